@@ -4,6 +4,7 @@
 import { existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { cliSections, commandPages, commandPagesDirectory } from './docs/cli.ts';
+import { composeSections } from './docs/compose.ts';
 import { configurationSections } from './docs/configuration.ts';
 import { errorSections } from './docs/errors.ts';
 import { httpApiSections } from './docs/http-api.ts';
@@ -15,6 +16,7 @@ import { postureSections } from './docs/posture.ts';
 /** Pages with parts between `<!-- begin name -->` and `<!-- end name -->`. */
 export const generatedPages: Readonly<Record<string, () => Sections>> = {
   'docs/reference/cli.md': cliSections,
+  'docs/reference/compose.md': composeSections,
   'docs/reference/configuration.md': configurationSections,
   'docs/reference/errors.md': errorSections,
   'docs/reference/http-api.md': httpApiSections,

@@ -85,6 +85,8 @@ const peers: Readonly<Record<string, string>> = {
   restic: 'restic=0.18.1',
   weed: 'seaweedfs=4.18',
   traefik: 'traefik=3.7.1',
+  'docker-compose': 'docker-compose=5.5.1',
+  'docker-buildx': 'docker-buildx=0.34.1',
   'oauth2-proxy': 'oauth2-proxy=7.15.1',
 };
 

@@ -3,7 +3,8 @@
 // which release it. Must not know about flags or terminals.
 
 export { type ComposeProject, composeNames, convertCompose } from './convert/convert.ts';
-export { type Finding, findingsOf, leadingFindings } from './convert/findings.ts';
+export { type Finding, findingsOf, shownFindings } from './convert/findings.ts';
+export { type ComposeKeyRule, composeKeys } from './convert/key-table.ts';
 export { convertPastedCompose } from './convert/pasted.ts';
 export type { ConvertedStack } from './convert/stack.ts';
 export { readLocalDockerSettings } from './docker/local-settings.ts';

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Packs local files and directories as the layer of a pushed image, and unpacks that layer on a node. The same content
-// gives the same layer, whatever the owners and times, so unchanged files replace no allocation.
+// gives the same layer, whatever its times, so unchanged files replace no allocation.
 
 import { createReadStream, type Stats } from 'node:fs';
 import { lstat, readdir, readlink, stat } from 'node:fs/promises';
@@ -34,7 +34,16 @@ export interface PushedPath {
 /** An entry of the archive of pushed files, with its path on this machine. */
 export interface PackedEntry extends TarEntry {
   readonly source: string;
+  /** Its owner and mode on this machine. Undefined for a directory that only leads to a pushed path. */
+  readonly local?: Pick<TarEntry, 'uid' | 'gid' | 'mode'>;
 }
+
+/** Receives why an entry can't be pushed. If it returns, the entry is left out. */
+type OnUnusable = (problem: string) => void;
+
+const reject: OnUnusable = (problem) => {
+  throw new AppError('invalid', problem);
+};
 
 const blank = { source: '', sizeBytes: 0, uid: 0, gid: 0, modifiedMs: 0, target: '' };
 
@@ -64,26 +73,34 @@ function packedMode(stats: Stats): number {
 }
 
 /** Yields an entry and everything below it. `depth` counts the directories between it and the pushed path. */
-async function* walk(source: string, path: string, depth: number): AsyncGenerator<PackedEntry> {
+async function* walk(
+  { source, target: path }: PushedPath,
+  depth: number,
+  onUnusable: OnUnusable,
+): AsyncGenerator<PackedEntry> {
   const stats = await (depth === 0 ? stat : lstat)(source);
-  const entry = { ...blank, source, path, mode: packedMode(stats) };
+  const local = { uid: stats.uid, gid: stats.gid, mode: stats.mode & 0o777 };
+  const entry = { ...blank, source, path, local, mode: packedMode(stats) };
   if (stats.isDirectory()) {
     if (path !== '') yield { ...entry, kind: 'directory' };
     for (const name of (await readdir(source)).sort())
-      yield* walk(join(source, name), posix.join(path, name), depth + 1);
+      yield* walk({ source: join(source, name), target: posix.join(path, name) }, depth + 1, onUnusable);
   } else if (path === '') throw new AppError('invalid', `${source} is not a directory`);
   else if (stats.isFile()) yield { ...entry, kind: 'file', sizeBytes: stats.size };
   else if (stats.isSymbolicLink()) {
     const given = await readlink(source);
     const target = posix.normalize(localPlatform.withSlashes(given));
     if (isAbsolute(given) || target.split('/').lastIndexOf('..') + 1 >= depth)
-      throw new AppError('invalid', `${source} links to ${given}, outside the pushed directory`);
-    yield { ...entry, kind: 'symlink', mode: 0o777, target };
-  } else throw new AppError('invalid', `${source} is not a file, directory or symbolic link`);
+      onUnusable(`${source} links to ${given}, outside the pushed directory`);
+    else yield { ...entry, kind: 'symlink', mode: 0o777, target };
+  } else (depth === 0 ? reject : onUnusable)(`${source} is not a file, directory or symbolic link`);
 }
 
 /** Lists what these paths contain. @throws AppError `invalid` if it is too much, or can't be used on a node */
-export async function listFiles(paths: readonly PushedPath[]): Promise<readonly PackedEntry[]> {
+export async function listFiles(
+  paths: readonly PushedPath[],
+  onUnusable = reject,
+): Promise<readonly PackedEntry[]> {
   const entries = new Map<string, PackedEntry>();
   const budget = new Budget();
   budget.take({ bytes: tarEnd.length });
@@ -95,7 +112,8 @@ export async function listFiles(paths: readonly PushedPath[]): Promise<readonly 
     entries.set(path, entry);
   };
   for (const { source, target } of paths)
-    for await (const entry of walk(source, splitSafePath(target).join('/'), 0)) add(entry);
+    for await (const entry of walk({ source, target: splitSafePath(target).join('/') }, 0, onUnusable))
+      add(entry);
   for (const names of paths.map(({ target }) => splitSafePath(target)))
     for (let length = 1; length < names.length; length++) {
       const path = names.slice(0, length).join('/');
@@ -122,7 +140,7 @@ export async function* packFiles(entries: readonly PackedEntry[]): AsyncGenerato
 
 /**
  * Unpacks the tar archive of pushed files into an empty directory. The archive is not trusted: it can't write outside,
- * and sets no special mode bits. The caller checks where its links lead.
+ * and sets no special mode bits. The caller checks where its links lead. Without `owner`, the archive's apply.
  */
 export async function unpackFiles(
   archive: AsyncIterable<Buffer>,
@@ -135,9 +153,9 @@ export async function unpackFiles(
       yield piece;
     }
   };
-  const owned = owner ? { owner } : {};
-  for await (const { path, kind, mode, target, content } of readTar(counted())) {
+  for await (const { path, kind, mode, uid, gid, target, content } of readTar(counted())) {
     budget.take({ entries: 1 });
+    const owned = owner || process.getuid?.() === 0 ? { owner: owner ?? { uid, gid } } : {};
     if (kind === 'directory') await into.mkdir(path, { mode: (mode & 0o777) | 0o700, ...owned });
     else if (kind === 'symlink') await into.symlink(target, path);
     else {

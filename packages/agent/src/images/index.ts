@@ -11,11 +11,17 @@ export {
 } from './archive/image-archive.ts';
 export { type ImageConfig, isSameContent, maxImageLayers } from './archive/image-config.ts';
 export { digested, hasLayers } from './archive/layer-digests.ts';
-export { type PushedPath, unpackFiles } from './files.ts';
 export {
-  type BuildRequest,
-  type BuiltImage,
-  buildImage,
+  listFiles,
+  maxPushedFiles,
+  maxPushedFilesBytes,
+  type PackedEntry,
+  type PushedPath,
+  unpackFiles,
+} from './files.ts';
+export { type BuiltImage, buildImage } from './push/build.ts';
+export type { BuildDefinition, BuildRequest } from './push/build-command.ts';
+export {
   type EngineOptions,
   type ImageEngine,
   imageEngines,
@@ -25,7 +31,8 @@ export {
   type LocalImage,
   runningEngine,
 } from './push/engine.ts';
+export { needsOwnLogin, pullImage } from './push/private-image.ts';
 export { nodePlatforms, type PushOptions, type PushProgress, type PushResult } from './push/push.ts';
-export { pushArchive, pushFiles, pushLocalImage } from './push/sources.ts';
+export { filesId, pushArchive, pushEntries, pushFiles, pushLocalImage } from './push/sources.ts';
 export { type BlobPosition, blobReadTimeoutMs, downloadBlob } from './store/blob-download.ts';
 export { BlobFiles, type BlobKey, type BlobPart, type DiskSpace } from './store/blob-files.ts';

@@ -61,7 +61,7 @@ export { podmanRequests, restrictingBindOptions } from './drivers/podman-request
 export * from './drivers/privilege-requests.ts';
 export * from './drivers/qemu-args.ts';
 export { records } from './drivers/request-values.ts';
-export { isSystemPath } from './drivers/system-paths.ts';
+export { isSystemPath, isTimeZonePath, timeZoneAttribute } from './drivers/system-paths.ts';
 export * from './drivers/task-users.ts';
 export * from './equality.ts';
 export * from './healthcheck.ts';
@@ -115,6 +115,7 @@ export {
   releasesAttribute,
   runsOnce,
 } from './release/release.ts';
+export { seedsAttribute, unseededEventType } from './release/volume-seed.ts';
 export {
   contestedVolume,
   singleWriterMode,

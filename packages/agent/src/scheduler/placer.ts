@@ -27,6 +27,7 @@ import { GroupFit } from './place/fit.ts';
 import { Proposal } from './place/proposal.ts';
 import { QuotaBudget } from './place/quota-budget.ts';
 import { settingsFor } from './place/settings.ts';
+import { suitsVolumePartners } from './place/volume-partners.ts';
 import { EvictionTally } from './preempt/eviction-tally.ts';
 import { type Eviction, Preemptor } from './preempt/preemptor.ts';
 import { Ranking, type Selection } from './rank/ranking.ts';
@@ -129,7 +130,11 @@ export class Placer {
       preferred: request.preferredNode === undefined ? undefined : this.fleet.rowOf(request.preferredNode),
       accept: limitedTo(request.only, rule?.accept),
     };
-    const selection = ranking.select(select);
+    const suits = hasVolumes ? this.#suitsPartners(request) : undefined;
+    // If no node suits them all, the group that does not fit reports why.
+    const selection =
+      (suits && ranking.select({ ...select, accept: limitedTo(suits, select.accept) })) ??
+      ranking.select(select);
     const chosen = selection
       ? { selection, evicted: [] }
       : this.#preempt({ ranking, preemptor }, select.accept);
@@ -275,6 +280,11 @@ export class Placer {
       return reason;
     };
     return { accept, refusals };
+  }
+
+  #suitsPartners({ job, group }: PlaceRequest): PlaceRequest['only'] {
+    const fitOf = (each: TaskGroup): GroupFit => this.fitFor(job, each);
+    return suitsVolumePartners(job, group, { state: this.#options.state, proposal: this.proposal, fitOf });
   }
 
   /** Whether any node offers a dynamic host volume of this name, even one that the state lacks. */

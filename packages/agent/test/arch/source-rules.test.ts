@@ -159,6 +159,7 @@ const renamers: Readonly<Record<string, string>> = {
   'artifact/fetch/fetch.ts': 'moves a download within its staging directory',
   'client/artifacts/install.ts': 'moves a download into the task directory',
   'client/task/alloc-dir.ts': "moves the previous allocation's data",
+  'client/volumes/seed.ts': 'streams a file into a volume that tasks can write to',
 };
 
 test('only the listed files rename; all others replace files with writeFileAtomic', () => {

@@ -218,6 +218,8 @@ export const VolumeMount = struct('VolumeMount', {
   ReadOnly: bool,
   PropagationMode: str,
   SELinuxLabel: opt(str),
+  /** A file or directory of the task, with which a created volume is filled and updated. */
+  Seed: opt(str),
 });
 export interface VolumeMount extends Static<typeof VolumeMount> {}
 

@@ -3,7 +3,7 @@
 
 import type { TaskEvent, TaskState } from '@serai/api';
 import { formatDuration, make, TaskEvent as TaskEventSchema } from '@serai/api';
-import { runLimitEventType } from '#model';
+import { runLimitEventType, unseededEventType } from '#model';
 
 /** Maximum number of events kept per task. The oldest are dropped first. */
 export const maxTaskEvents = 10;
@@ -169,6 +169,7 @@ export const taskEvents = {
       FailsTask: true,
       Details: { kill_reason: reason, fails_task: 'true' },
     }),
+  unseeded: (message: string) => draft(unseededEventType, message, { Message: message }),
   hookMessage: (message: string) =>
     draft('Task hook message', message, { Message: message, Details: { message } }),
   runningPreStop: (command: string, once: boolean) => {

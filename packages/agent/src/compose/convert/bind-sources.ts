@@ -3,18 +3,25 @@
 
 import { posix } from 'node:path';
 import { AppError } from '#base';
-import { isSystemPath } from '#model';
+import { isSystemPath, isTimeZonePath, olderFilesDirectory } from '#model';
 import { type ComposeMount, normalizedTarget } from '../read/values.ts';
+import { hasStaticPorts } from './host-constraint.ts';
 import type { ServiceContext } from './service-context.ts';
-import { dataKeyOf, hasPathVolume } from './volumes.ts';
+import { dataKeyOf, declaredMounts, hasPathVolume } from './volumes.ts';
 
 /** Maximum size in bytes of a mounted file that `import compose` puts into the job's variable. Larger ones stay on the node. */
 const maxImportedFileBytes = 16 * 1024;
 
-/** A `path` of the node, a `volume` that starts empty, a `copy` that is pushed, or an `item` of the job's variable. */
+/**
+ * A `path` of the node, a `volume` that starts empty, one that is `seeded` with the project's files, a `copy` that is
+ * pushed, an `older` copy that is always read-only, an `empty` directory, or an `item` of the job's variable.
+ */
 type BindSource =
   | { readonly kind: 'path'; readonly path: string }
-  | { readonly kind: 'volume' | 'copy' | 'item' };
+  | { readonly kind: 'volume' | 'seeded' | 'copy' | 'older' | 'empty' | 'item' };
+
+/** The directory of a task into which the project's files are unpacked. */
+export const filesDirectory = 'local/project';
 
 /** Logs grow, and certificates are renewed, between two releases. A copy would miss that. */
 const changingFile = /\.(log|pem|crt|cer|key)$/i;
@@ -46,40 +53,111 @@ function sourceForJobFile({ source, readOnly }: ComposeMount, context: ServiceCo
   return isItem ? { kind: 'item' } : { kind: 'path', path: context.absolute(source) };
 }
 
+/** Returns what a service has mounted at a path so far: a path of the node, or a relative one for a copy. */
+export const earlierSourceOf = (
+  target: string,
+  { earlier, serviceName }: Pick<ServiceContext, 'earlier' | 'serviceName'>,
+): string => earlier?.get(serviceName)?.binds.get(normalizedTarget(target)) ?? '';
+
+/** Whether a mount stays as Serai 0.4.0 uploaded it, since any change would restart its service. */
+export const isOlderCopy = (target: string, context: ServiceContext): boolean =>
+  earlierSourceOf(target, context).startsWith(`${olderFilesDirectory}/`) &&
+  !context.isRecreated?.(context.serviceName);
+
+/** Whether the command runs on a node on which the project keeps its data as Docker Compose does. */
+export function isDataOnThisNode({ hostPaths, volumes, earlier, absolute }: ServiceContext): boolean {
+  if (hostPaths !== 'data') return hostPaths === 'all';
+  const paths = [...(earlier?.values() ?? [])].flatMap(({ binds }) => [...binds.values()]);
+  return volumes === 'docker' || paths.some((path) => slashed(path).startsWith(slashed(absolute('.'))));
+}
+
+/** Returns the path of the node that any service has for the same source. */
+function sharedPath(mount: ComposeMount, context: ServiceContext): string | undefined {
+  const { services, file, earlier } = context;
+  return services
+    .flatMap(({ name, raw }) =>
+      declaredMounts(raw, file.services)
+        .filter((each) => dataKeyOf(each, context) === dataKeyOf(mount, context))
+        .map(({ target }) => (earlier ? earlierSourceOf(target, { earlier, serviceName: name }) : '')),
+    )
+    .find((path) => path.startsWith('/') && isSamePath(path, mount.source, context));
+}
+
 /** Returns where the source of a bind mount is. Data stays wherever an earlier release has put it. */
 export function bindSourceOf(mount: ComposeMount, context: ServiceContext): BindSource {
   const { source, target } = mount;
-  const { absolute, earlier } = context;
-  if (isSystemPath(source)) return { kind: 'path', path: source };
+  if (isSystemPath(source) || isTimeZonePath(source)) return { kind: 'path', path: source };
   if (!context.pushed) return sourceForJobFile(mount, context);
-  const before = earlier?.get(context.serviceName)?.binds.get(normalizedTarget(target));
-  if (before?.startsWith('/') && isSamePath(before, source, context)) return { kind: 'path', path: before };
-  const wasCopied = before !== undefined && !before.startsWith('/');
-  const isOfNode = source.startsWith('/') && !slashed(source).startsWith(slashed(absolute('.')));
+  const before = earlierSourceOf(target, context);
+  if (before.startsWith('/') && isSamePath(before, source, context)) return { kind: 'path', path: before };
+  const wasCopied = before !== '' && !before.startsWith('/');
+  const isOfNode = source.startsWith('/') && !slashed(source).startsWith(slashed(context.absolute('.')));
   if (isOfNode && !wasCopied) return { kind: 'path', path: source };
-  if (hasPathVolume(mount, context)) return { kind: 'volume' };
   const found = context.localFile(source);
-  if (wasCopied && found) return { kind: 'copy' };
-  if (isOfNode) return { kind: 'path', path: source };
-  return newSource(mount, context);
+  if (found && isOlderCopy(target, context) && !hasPathVolume('path', mount, context))
+    return { kind: 'older' };
+  const volume = existingVolume(mount, context);
+  if (volume) return volume;
+  if (isOfNode && !found) return { kind: 'path', path: source };
+  const path = wasCopied ? undefined : (sharedPath(mount, context) ?? pathOnThisNode(mount, context));
+  return path === undefined ? newSource(mount, context) : { kind: 'path', path };
 }
 
-/** This depends on the machine that runs the command, so a note says where new data goes. Later releases keep that. */
-function newSource(mount: ComposeMount, context: ServiceContext): BindSource {
-  const { source, readOnly } = mount;
-  const { absolute, hostPaths = 'none', remark } = context;
+function existingVolume(mount: ComposeMount, context: ServiceContext): BindSource | undefined {
+  const { source, target } = mount;
+  const { remark, writers } = context;
+  const found = context.localFile(source);
+  if (hasPathVolume('files', mount, context)) {
+    if (!found || writers.has(dataKeyOf(mount, context))) return { kind: 'seeded' };
+    if (earlierSourceOf(target, context) === '')
+      remark(`${source} is read-only now, so what was written there stays behind in its volume`, 'risk');
+    return undefined;
+  }
+  // A file that was missing at first has become a directory, as in Compose.
+  if (!hasPathVolume('path', mount, context) || (found && !found.directory)) return undefined;
+  if (found?.directory === 'filled')
+    remark(
+      `the files in ${source} are not uploaded, since its volume started empty and has its own data: copy them with "serai compose cp"`,
+    );
+  return { kind: 'volume' };
+}
+
+function pathOnThisNode({ source, readOnly }: ComposeMount, context: ServiceContext): string | undefined {
+  const { absolute, hostPaths, remark } = context;
+  if (hostPaths === 'all') return absolute(source);
+  if (!isDataOnThisNode(context) && !(hostPaths === 'data' && source.startsWith('/'))) return undefined;
   const found = context.localFile(source);
   const isConfig = readOnly && found !== undefined && !found.directory && !isWritten(source, context);
-  if (hostPaths === 'all' || (hostPaths === 'data' && (!isConfig || changingFile.test(source)))) {
-    if (hostPaths === 'data' && !readOnly)
-      remark(
-        `${source} is ${absolute(source)} on this node from now on, also in releases from other machines`,
-        'risk',
-      );
-    return { kind: 'path', path: absolute(source) };
-  }
-  const startsEmpty = found ? found.directory === 'empty' : !mount.mustExist;
-  if (startsEmpty && context.createsVolumes && context.writers.has(dataKeyOf(mount, context))) {
+  if (isConfig && !changingFile.test(source)) return undefined;
+  if (!readOnly)
+    remark(
+      `${source} is ${absolute(source)} on this node from now on, also in releases from other machines`,
+      'risk',
+    );
+  return absolute(source);
+}
+
+/** A path that any service may write to is a volume, and any other a copy. */
+function newSource(mount: ComposeMount, context: ServiceContext): BindSource {
+  const { source, target, readOnly } = mount;
+  const { remark, services, serviceName } = context;
+  const found = context.localFile(source);
+  const isVolume = context.createsVolumes && context.writers.has(dataKeyOf(mount, context));
+  const hadFiles = [filesDirectory, olderFilesDirectory].includes(
+    posix.dirname(earlierSourceOf(target, context)),
+  );
+  if (!found && (mount.mustExist || (!isVolume && (hadFiles || !readOnly))))
+    throw new AppError(
+      'invalid',
+      `${source} does not exist: create it, or name a directory of the node by its absolute path`,
+    );
+  if (isWritten(posix.dirname(slashed(context.absolute(source))), context))
+    remark(
+      `${source} is separate from the directory above it, so neither gets what is written to the other: mount the same path`,
+      'risk',
+    );
+  if (!isVolume) return { kind: found ? 'copy' : 'empty' };
+  if (!found || found.directory === 'empty') {
     if (!readOnly)
       remark(
         `${source} is a new, empty volume from now on. To use a directory of the node, give its absolute path`,
@@ -87,9 +165,13 @@ function newSource(mount: ComposeMount, context: ServiceContext): BindSource {
       );
     return { kind: 'volume' };
   }
-  if (found) return { kind: 'copy' };
-  throw new AppError(
-    'invalid',
-    `${source} does not exist: create it, or name a directory of the node by its absolute path`,
-  );
+  // Each replica then needs a node of its own, and a volume is on one.
+  if (services.some((each) => each.name === serviceName && each.count > 1 && hasStaticPorts(each)))
+    return { kind: 'copy' };
+  if (!readOnly)
+    remark(
+      `${source} is writable, so it becomes a volume on one node, filled from this machine. If the service only reads it, add ":ro"`,
+      'risk',
+    );
+  return { kind: 'seeded' };
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Reads the `build` section of a Compose service. Pure.
 
-import { AppError, shellQuote } from '#base';
+import { shellQuote } from '#base';
 import type { ComposeFileAccess } from '../read/file-access.ts';
 import { keyValuePairs, mappingOf, scalarString, type YamlMapping } from '../read/values.ts';
 import type { ComposeBuild } from './service-context.ts';
@@ -13,11 +13,12 @@ const isRemote = (context: string): boolean => /^([a-z]+:\/\/|git@)/.test(contex
 
 /**
  * Whether a service's image is built. One that also names an `image` is built only if `prefersBuild` is set, its source
- * is here, and its `pull_policy` does not ask for the registry.
+ * is here, and its `pull_policy` does not ask for the registry. `isRunning` means that it runs that `image` so far.
  */
 export function isBuilt(
   { build, image, pull_policy: policy }: YamlMapping,
   { prefersBuild, files }: { readonly prefersBuild?: boolean; readonly files: ComposeFileAccess },
+  isRunning: boolean,
 ): boolean {
   if (build === undefined || build === null) return false;
   if (scalarString(image) === undefined) return true;
@@ -26,16 +27,15 @@ export function isBuilt(
   const dockerfile = scalarString(mappingOf(build)['dockerfile']) ?? 'Dockerfile';
   return (
     isRemote(context) ||
+    (Boolean(mappingOf(build)['dockerfile_inline']) && !isRunning) ||
     files.localFile(dockerfile.startsWith('/') ? dockerfile : `${context}/${dockerfile}`) !== undefined
   );
 }
 
-/** Reads how a service's image is built. @throws AppError `invalid` */
+/** Reads how a service's image is built. */
 export function buildOf(name: string, section: YamlMapping, files: ComposeFileAccess): ComposeBuild {
   const context = contextOf(section['build']);
   const build = mappingOf(section['build']);
-  if (build['dockerfile_inline'])
-    throw new AppError('invalid', '"dockerfile_inline" is not supported: put it into a Dockerfile');
   const args = Object.entries(keyValuePairs(build['args'])).flatMap(([key, given]) => {
     const value = given ?? files.variable(key);
     return value === undefined ? [] : [[key, value] as const];

@@ -99,7 +99,12 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
   source.check?.(file);
 
   const stack = convertStack(file, { secretsFile: `${job}.secrets.json`, ...source, job, project, files });
-  const empty = [...missing].map((name) => `the variable ${name} has no value: it is empty`);
+  const names = [...missing].join(', ');
+  const text =
+    missing.size > 1
+      ? `the variables ${names} have no value: they are empty`
+      : `the variable ${names} has no value: it is empty`;
+  const empty = missing.size > 0 ? [text] : [];
   for (const name of passedVariables(file)) {
     if (files.variable(name) === undefined) missing.add(name);
     else if (files.variable(name) !== '') filled.add(name);

@@ -167,12 +167,12 @@ export function serviceVariables(
   for (const [name, given] of environment) {
     const value = given ?? context.variable(name);
     if (value !== undefined) values.set(name, value);
-    else {
-      values.delete(name);
-      context.remark(
-        `its variable ${name} has no value here and is left out: if the image sets it, that value applies, unlike in Compose`,
-      );
-    }
+    else values.delete(name);
   }
+  const unset = environment.flatMap(([name]) => (values.has(name) ? [] : name));
+  if (unset.length > 0)
+    context.remark(
+      `its ${unset.length > 1 ? `variables ${unset.join(', ')} have no value here and are` : `variable ${unset[0]} has no value here and is`} left out: a value that the image sets applies, unlike in Compose`,
+    );
   return values;
 }

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // What a user should know about a Compose project's job, by importance. Pure.
 
-/** The number of notes that are shown without `-verbose`. Risks are always shown. */
-const shownNotes = 3;
-
 /** A note about a Compose project. */
 export interface Finding {
   /** A `risk` can cost data or open access. A `difference` behaves unlike Compose. A `detail` says how something is done. */
@@ -23,9 +20,16 @@ export function rankedFindings(findings: readonly Finding[]): Finding[] {
   return unique.sort((a, b) => kinds.indexOf(a.kind) - kinds.indexOf(b.kind));
 }
 
-/** Returns the findings to show by default: every risk, and then differences until there are three. */
-export function leadingFindings(findings: readonly Finding[]): Finding[] {
-  return rankedFindings(findings).filter(
-    ({ kind }, at) => kind === 'risk' || (kind === 'difference' && at < shownNotes),
-  );
+/** Returns the findings to show, the most important first. Services with the same note share one. */
+export function shownFindings(findings: readonly Finding[], { verbose = false } = {}): Finding[] {
+  const parts = rankedFindings(findings)
+    .filter(({ kind }) => verbose || kind !== 'detail')
+    .map(({ kind, text }) => {
+      const service = /^[\w.-]+(?=: )/.exec(text)?.[0] ?? '';
+      return { kind, service, rest: text.slice(service.length) };
+    });
+  return [...Map.groupBy(parts, ({ rest }) => rest)].map(([rest, same]) => ({
+    kind: same[0]?.kind ?? 'risk',
+    text: same.map(({ service }) => service).join(', ') + rest,
+  }));
 }

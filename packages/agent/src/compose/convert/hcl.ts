@@ -87,10 +87,12 @@ function literal(text: string): string {
   return text.replaceAll('${', () => '$${').replaceAll('%{', '%%{');
 }
 
+/** The escapes of JSON that HCL lacks. */
+const longEscapes: Readonly<Record<string, string>> = { '\\b': '\\u0008', '\\f': '\\u000c' };
+
 /** Quotes a string as an HCL literal, escaping interpolation. */
 function quoteHcl(text: string): string {
-  // HCL accepts JSON's escapes.
-  return literal(JSON.stringify(text));
+  return literal(JSON.stringify(text).replace(/\\./g, (sequence) => longEscapes[sequence] ?? sequence));
 }
 
 const marker = 'EOT';

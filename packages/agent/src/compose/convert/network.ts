@@ -26,26 +26,18 @@ import type { ComposeService, ProjectContext, ServiceContext } from './service-c
 const groupAliases = 32;
 
 function networkNames({ networks, network_mode: mode }: YamlMapping): string[] {
-  if (mode !== undefined) return [];
+  if (mode !== undefined && mode !== '') return [];
   const names = isYamlMapping(networks) ? Object.keys(networks) : stringList(networks);
   return names.length > 0 ? names : ['default'];
 }
 
 interface NetworkContext extends Pick<ProjectContext, 'file' | 'project' | 'allowEgress'> {
-  /** The file without tracking of its reads. */
-  readonly source: ComposeFile;
   readonly findings: Finding[];
 }
 
 /** Reads a network. Its name is the one that Docker has for it, so that projects can share an external one. */
-function networkOf(
-  key: string,
-  { file, source, project }: NetworkContext,
-): { name: string; isInternal: boolean } {
+function networkOf(key: string, { file, project }: NetworkContext): { name: string; isInternal: boolean } {
   const network = mappingOf(file.networks[key]);
-  // The cluster network does what both of these drivers do.
-  if (['bridge', 'overlay'].includes(String(mappingOf(source.networks[key])['driver'])))
-    void network['driver'];
   const given = scalarString(network['name']) ?? scalarString(mappingOf(network['external'])['name']);
   const name = given ?? (isExternal(network) ? key : `${project}_${key}`);
   return { name, isInternal: isYamlTrue(network['internal']) };

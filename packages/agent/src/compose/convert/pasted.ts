@@ -7,6 +7,7 @@ import { AppError } from '#base';
 import { parseEnvFile } from '../read/env-file.ts';
 import { parseComposeYaml } from '../read/yaml-file.ts';
 import { convertCompose } from './convert.ts';
+import { shownFindings } from './findings.ts';
 import { releaseOptionsOf } from './stack.ts';
 
 /** Maximum size in characters of a Compose file, and of its variables, in the web UI. Larger files need `import compose`. */
@@ -97,7 +98,7 @@ export function convertPastedCompose({
   );
   if (unset.length > 0) throw new AppError('invalid', `set these secrets in .env: ${unset.join(', ')}`);
   const notes = [
-    ...stack.findings.flatMap(({ kind, text: note }) => (kind === 'detail' ? [] : note)),
+    ...shownFindings(stack.findings).map(({ text: note }) => note),
     ...(stack.usesLocalData
       ? [
           `its volumes are Docker volumes on the node whose operating system has the host name ${hostname}, which must allow them with plugin "docker" { config { volumes { enabled = true } } }; that gives jobs root access to the node, which host volumes do not`,

@@ -14,6 +14,7 @@ import {
   stringList,
   type YamlMapping,
 } from '../read/values.ts';
+import { buildDefinitionOf } from './build-definition.ts';
 import { buildOf, isBuilt } from './builds.ts';
 import { serviceVariables } from './environment.ts';
 import { networkOwnerOf } from './network.ts';
@@ -24,23 +25,19 @@ import type { ComposeService, StackOptions } from './service-context.ts';
 const maxServices = 200;
 
 interface Reading extends StackOptions {
-  /** The file whose key reads are tracked. */
   readonly file: ComposeFile;
-
   readonly remarks: string[];
 }
 
-/** Reads the services of a Compose file. `source` is the same file without tracking. @throws AppError `invalid` */
-export function readComposeServices(source: ComposeFile, reading: Reading): ComposeService[] {
+/** Reads the services of a Compose file. @throws AppError `invalid` */
+export function readComposeServices(reading: Reading): ComposeService[] {
   const entries = Object.entries(reading.file.services);
   if (entries.length === 0)
     throw new AppError('invalid', 'all services belong to profiles: select one with -profile');
   if (entries.length > maxServices)
     throw new AppError('invalid', `it has more than ${maxServices} services: split it into several projects`);
 
-  const services = entries.map(([name, section]) =>
-    inService(name, () => serviceOf(name, section, source, reading)),
-  );
+  const services = entries.map(([name, section]) => inService(name, () => serviceOf(name, section, reading)));
   checkComposePortCount(services.reduce((sum, { listens }) => sum + listens.length, 0));
   // A service may run the image that another one builds.
   const builds = new Map(
@@ -66,13 +63,8 @@ export function inService<T>(name: string, work: () => T): T {
   }
 }
 
-function serviceOf(
-  name: string,
-  section: YamlMapping,
-  source: ComposeFile,
-  reading: Reading,
-): ComposeService {
-  const { job, files, remarks } = reading;
+function serviceOf(name: string, section: YamlMapping, reading: Reading): ComposeService {
+  const { job, file: source, files, remarks } = reading;
   const raw = mappingOf(source.services[name]);
   const given = scalarString(mappingOf(section['deploy'])['replicas'] ?? section['scale']);
   const count = Number(given ?? 1);
@@ -84,10 +76,19 @@ function serviceOf(
       'invalid',
       `it has no replicas, but would run with ${owner}, whose network it shares: disable it with "profiles" instead`,
     );
-  const build = isBuilt(raw, reading) ? buildOf(pushedNameOf(job, name, 'image'), section, files) : undefined;
+  const runsImage = reading.earlier?.get(name)?.task?.Config?.['image'] === raw['image'];
+  const build = isBuilt(raw, reading, runsImage)
+    ? {
+        ...buildOf(pushedNameOf(job, name, 'image'), section, files),
+        definition: buildDefinitionOf(name, reading),
+      }
+    : undefined;
+  if (raw['build'] && !build) remarks.push(`${name}: "build" is left out, and its "image" runs`);
   if (scalarString(section['image']) === undefined && !build)
     throw new AppError('invalid', 'it needs an "image" or a "build"');
   const ports = portMappings(section['ports']);
+  // `expose` opens nothing, so the ends of a range stand for it.
+  const exposed = stringList(section['expose']).flatMap((each) => each.split('-'));
   const remark = (text: string): void => void remarks.push(`${name}: ${text}`);
   return {
     name,
@@ -102,7 +103,7 @@ function serviceOf(
     networks: [],
     isInternal: false,
     ports,
-    listens: [...ports, ...portMappings(section['expose'])].map(({ target }) => target),
+    listens: [...ports, ...portMappings(exposed)].map(({ target }) => target),
     variables: serviceVariables(section, { ...files, remark }),
     fileLabels: fileLabelsOf(section, files),
     variableFiles: variableFilesOf(raw, source, files),
@@ -110,7 +111,7 @@ function serviceOf(
 }
 
 function networkOf(section: YamlMapping, all: ComposeFile['services']): ComposeService['network'] {
-  const mode = scalarString(section['network_mode']) ?? 'bridge';
+  const mode = scalarString(section['network_mode']) || 'bridge';
   const owner = networkOwnerOf(section);
   const isKnown =
     owner === undefined

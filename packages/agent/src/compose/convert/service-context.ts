@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // The options of a conversion, and what converting one Compose service needs from the conversion of the whole file.
 
-import type { PushedPath } from '#images';
+import type { Task } from '@serai/api';
+import type { BuildDefinition, PushedPath } from '#images';
 import type { ComposeFile } from '../read/document.ts';
 import type { ComposeFileAccess } from '../read/file-access.ts';
 import type { PortMapping, YamlMapping } from '../read/values.ts';
@@ -39,11 +40,27 @@ export interface EarlierService {
   readonly node: NodePin | undefined;
   /** The source of each bind mount, by its target: a path of the node, or a relative one for a copy. */
   readonly binds: ReadonlyMap<string, string>;
+  /** Undefined if the job has left the service out. */
+  readonly task?: Task | undefined;
+}
+
+/** Files of the project that travel with a service, as one artifact. */
+export interface Upload {
+  /** The directory of the task into which they are unpacked. */
+  readonly destination: string;
+  readonly paths: readonly PushedPath[];
+  /** Whether they fill a volume. */
+  readonly isSeed: boolean;
+  /** The service's `user`, or ''. */
+  readonly user: string;
+  /** What the service has there so far. */
+  readonly earlier: string | undefined;
 }
 
 /** What has been pushed for a project's services, by their names. */
 export interface PushedContent {
   readonly images: ReadonlyMap<string, string>;
+  /** By `<service>/<destination>`. */
   readonly files: ReadonlyMap<string, string>;
 }
 
@@ -67,6 +84,8 @@ export interface StackOptions {
   readonly createsVolumes?: boolean;
   /** The names of the project's host volumes that exist. */
   readonly existingVolumes?: ReadonlySet<string>;
+  /** The names of all host volumes of the namespace. Without them, no volume is shared with other projects. */
+  readonly namespaceVolumes?: readonly string[] | undefined;
   /** The anonymous Docker volumes to keep using. */
   readonly anonymousVolumes?: readonly AnonymousVolume[];
   /** Lets other jobs and replicas write to the project's Docker volumes. */
@@ -84,6 +103,16 @@ export interface StackOptions {
   /** The values for interpolation: the project's `.env`, overridden by the environment. */
   readonly variables?: Readonly<Record<string, string | undefined>>;
   readonly earlier?: ReadonlyMap<string, EarlierService>;
+  /** Whether a service is replaced on request, so that it need not keep the mounts that Serai 0.4.0 gave it. */
+  readonly isRecreated?: (service: string) => boolean;
+  /** The services whose files have changed since Serai 0.4.0 uploaded them. */
+  readonly changedUploads?: ReadonlySet<string> | undefined;
+  /** Set if the job's variable has no space for secrets that are not text. */
+  readonly isVariableFull?: boolean;
+  /** The services for whose second instance no node has capacity. */
+  readonly stopsFirst?: readonly string[] | undefined;
+  /** Set if the job only serves to list the project's Docker volumes. */
+  readonly isSurvey?: boolean;
   /** Whether the cluster lets a task use more memory than it reserves. */
   readonly oversubscribes?: boolean;
   /** Whether the servers roll a failed release back. Default: true. */
@@ -115,6 +144,7 @@ export interface ComposeBuild {
   readonly target: string | undefined;
   /** Undefined for the platform of the nodes. */
   readonly platform: string | undefined;
+  readonly definition?: BuildDefinition | undefined;
 }
 
 /** A Compose service, with the files that it refers to. */
@@ -200,7 +230,7 @@ export interface ProjectContext extends StackOptions {
   readonly hostNetworks: Map<string, string>;
   readonly hostVolumes: Set<string>;
   readonly requiredVolumes: Set<string>;
-  readonly uploads: Map<string, readonly PushedPath[]>;
+  readonly uploads: Map<string, readonly Upload[]>;
   /** The groups that mount Docker volumes or data directories of their node. */
   readonly local: Set<string>;
   readonly unpinned: Set<string>;

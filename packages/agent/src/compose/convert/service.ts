@@ -3,7 +3,7 @@
 
 import { formatDuration } from '@serai/api';
 import { AppError } from '#base';
-import { composeStopNs, noMemoryLimit, pushedReference } from '#model';
+import { composeStopNs, isSafeLogOption, noMemoryLimit, pushedReference, safeLogDrivers } from '#model';
 import {
   commandWords,
   isYamlMapping,
@@ -204,7 +204,7 @@ function containerOf(
     ...attribute('shm_size', sizeInBytes(service['shm_size'], '"shm_size"')),
     ...attribute('sysctl', stringMap(service['sysctls'])),
     ...attribute('ulimit', ulimitsOf(service['ulimits'])),
-    ...loggingOf(own, environment),
+    ...loggingOf(own, conversion, environment),
     ...devicesOf(service['devices']),
   ];
 }
@@ -248,12 +248,28 @@ function ulimitsOf(value: unknown): Record<string, HclValue> {
   return Object.fromEntries(entries) as Record<string, HclValue>;
 }
 
-function loggingOf({ section, raw }: ComposeService, environment: ServiceEnvironment): HclNode[] {
+function loggingOf(
+  { name, section, raw }: ComposeService,
+  { earlier, remark }: ServiceContext,
+  environment: ServiceEnvironment,
+): HclNode[] {
   const { driver, options } = mappingOf(section['logging']);
   if (driver === undefined && options === undefined) return [];
+  const type = scalarString(driver) ?? 'json-file';
+  const before = JSON.stringify(earlier?.get(name)?.task?.Config?.['logging'] ?? '');
+  // Docker's log files are only a buffer, so their size is not worth a setting of the node, unless that has allowed it.
+  const kept = Object.entries(stringMap(options)).filter(([key, value]) => {
+    const isTooLarge =
+      safeLogDrivers.includes(type) &&
+      /^max-(size|file|buffer-size)$/.test(key) &&
+      !isSafeLogOption(key, value);
+    if (!isTooLarge || before.includes(`"${key}":"${value}"`) || before.includes(`"${key}":"$`)) return true;
+    remark(`the log option "${key}" ${value} is left out: it is more than nodes allow by default`);
+    return false;
+  });
   const body = [
-    ...attribute('type', scalarString(driver) ?? 'json-file'),
-    ...attribute('config', environment.concealValues(stringMap(options), raw['logging'])),
+    ...attribute('type', type),
+    ...attribute('config', environment.concealValues(Object.fromEntries(kept), raw['logging'])),
   ];
   return [block('logging', [], body)];
 }
@@ -282,7 +298,7 @@ function devicesOf(value: unknown): HclNode[] {
 
 function resourcesOf(
   service: YamlMapping,
-  { oversubscribes, limited, serviceName }: ServiceContext,
+  { oversubscribes, limited, serviceName, earlier }: ServiceContext,
 ): HclNode[] {
   const deployed = mappingOf(mappingOf(service['deploy'])['resources']);
   const reservations = mappingOf(deployed['reservations']);
@@ -299,7 +315,10 @@ function resourcesOf(
     if (limit === 0) limited.add(serviceName);
     return [...cpu, ...attribute('memory', limit || Math.max(fallbackMemoryMb, reserved))];
   }
-  const memory = Math.min(reserved || limit || reservedMemoryMb, limit || Infinity);
+  // A limit reserves nothing. Serai 0.4.0 reserved it, and a change would restart the service.
+  const before = earlier?.get(serviceName)?.task?.Resources;
+  const kept = before?.MemoryMB === limit && !before.MemoryMaxMB ? limit : 0;
+  const memory = Math.min(reserved || kept || reservedMemoryMb, limit || Infinity);
   const most = limit === memory ? undefined : limit || noMemoryLimit;
   return [...cpu, ...attribute('memory', memory), ...attribute('memory_max', most)];
 }

@@ -85,17 +85,17 @@ test('every key that is not converted is reported, at any depth', () => {
     'x-own': 1,
     future_key: 1,
     deploy: { replicas: 1, rollback_config: { delay: '1s' } },
-    ports: [{ target: 80, mode: 'host' }],
+    ports: [{ target: 80, mode: 'ingress' }],
     networks: { n: { ipv4_address: '10.0.0.9' } },
   };
   const { notes } = convert({ a }, { models: { m: { model: 'x' } }, networks: { n: { driver: 'macvlan' } } });
-  assert.deepEqual([...notes.matchAll(/"(.*)" is left out$/gm)].map(([, key]) => key).sort(), [
+  assert.deepEqual([...notes.matchAll(/"(.*)" is left out/g)].map(([, key]) => key).sort(), [
     'deploy.rollback_config',
     'future_key',
     'models',
     'networks.n.driver',
     'networks.n.ipv4_address',
-    'ports.0.mode',
+    'ports.mode',
   ]);
 });
 

@@ -3,8 +3,8 @@
 
 import type { ReleaseOptions } from '@serai/api';
 import { shellQuote } from '#base';
-import type { PushedPath } from '#images';
 import type { ComposeFile } from '../read/document.ts';
+import { mergeCompose } from '../read/merge.ts';
 import { scalarString } from '../read/values.ts';
 import { buildCommand } from './builds.ts';
 import { composeJobType } from './deploy.ts';
@@ -12,6 +12,7 @@ import { applyDockerProxies } from './docker-proxies.ts';
 import { type Finding, findingsOf, rankedFindings } from './findings.ts';
 import { groupBlock } from './group.ts';
 import { attribute, block, comment, writeHcl } from './hcl.ts';
+import { keyWarnings } from './key-warnings.ts';
 import {
   applyComposeNetworks,
   checkComposeAliases,
@@ -29,9 +30,9 @@ import type {
   ProcessSettings,
   ProjectContext,
   StackOptions,
+  Upload,
 } from './service-context.ts';
 import { applyTraefikLabels } from './traefik.ts';
-import { trackKeyReads } from './unread-keys.ts';
 import { dataKeyOf, declaredMounts } from './volumes.ts';
 
 /** The job file converted from a Compose file, with what it needs and notes for the user. */
@@ -54,7 +55,7 @@ export interface ConvertedStack {
   /** The `platform` of each service whose image is not built, if it has one. */
   readonly imagePlatforms: ReadonlyMap<string, string>;
   /** The files to push, by service. */
-  readonly uploads: ReadonlyMap<string, readonly PushedPath[]>;
+  readonly uploads: ReadonlyMap<string, readonly Upload[]>;
   /** The `pull_policy` of each service. */
   readonly pullPolicies: ReadonlyMap<string, string | undefined>;
   /** The services whose number of replicas the files set. */
@@ -100,17 +101,14 @@ export function convertStack(
   const remarks: string[] = [];
   const brokenRoutes: string[] = [];
   const findings: Finding[] = [];
-  const source = withHostNetwork({ ...given, services: withNetworkOwners(given.services) }, remarks);
-  const { services: sections, volumes, configs, secrets, networks } = source;
-  const tracked = trackKeyReads({ services: sections, volumes, configs, secrets, networks });
-  const file = { ...source, ...tracked.value };
-  const declared = readComposeServices(source, { ...options, file, remarks });
-  const attached = applyComposeNetworks(declared, { ...options, file, source, findings });
+  const sections = withStopFirst(withNetworkOwners(given.services), options.stopsFirst);
+  const file = withHostNetwork({ ...given, services: sections }, remarks);
+  const declared = readComposeServices({ ...options, file, remarks });
+  const attached = applyComposeNetworks(declared, { ...options, file, findings });
   const routed = options.ingress === false ? attached : applyTraefikLabels(attached, findings);
   const services = withPrivateLinks(applyDockerProxies(routed, { remarks, brokenRoutes }), options.project);
   checkComposeAliases(services);
   const context = projectContext(options, {
-    source,
     file,
     services,
     findings,
@@ -119,8 +117,12 @@ export function convertStack(
   const groups = services
     .filter(({ name, group }) => name === group)
     .map((each) => groupBlock(each, context));
-  const unread = [...tracked.unread(), ...source.otherKeys.map((key) => [key])];
-  remarks.push(...unreadRemarks(unread, new Set(services.map(({ name }) => name))));
+  remarks.push(
+    ...keyWarnings(
+      file,
+      services.map(({ name }) => name),
+    ),
+  );
   const head = [...attribute('type', context.type), ...attribute('meta', jobMetaOf(context))];
   const builds = new Map(services.flatMap(({ name, build }) => (build ? [[name, build] as const] : [])));
   return {
@@ -138,7 +140,7 @@ export function convertStack(
       ...findingsOf('difference', remarks),
       ...findingsOf(
         'detail',
-        source.leftOut.map((name) => `${name}: left out, since it belongs to another profile (-profile)`),
+        file.leftOut.map((name) => `${name}: left out, since it belongs to another profile (-profile)`),
       ),
     ]),
     brokenRoutes,
@@ -174,15 +176,12 @@ function imagePlatformsOf(services: readonly ComposeService[]): Map<string, stri
 
 function projectContext(
   options: StackOptions,
-  {
-    source,
-    ...parts
-  }: Pick<ProjectContext, 'file' | 'services' | 'findings' | 'type'> & { readonly source: ComposeFile },
+  parts: Pick<ProjectContext, 'file' | 'services' | 'findings' | 'type'>,
 ): ProjectContext {
   const declared = {
-    services: Object.keys(source.services),
-    secrets: Object.keys(source.secrets),
-    configs: Object.keys(source.configs),
+    services: Object.keys(parts.file.services),
+    secrets: Object.keys(parts.file.secrets),
+    configs: Object.keys(parts.file.configs),
   };
   // A created volume is on one node, which a global service is not.
   const isService = parts.type === 'service';
@@ -193,7 +192,7 @@ function projectContext(
     volumes: isService ? (options.volumes ?? 'docker') : 'docker',
     createsVolumes: isService && (options.createsVolumes ?? true),
     secrets: new ComposeSecrets(options.job, declared, options.stored),
-    writers: writersOf(parts.services, { ...options, file: source }),
+    writers: writersOf(parts.services, { ...options, file: parts.file }),
     awaited: isService ? awaitedServices(parts.services) : new Set(),
     serviceNames: new Set(),
     hostNetworks: new Map(),
@@ -271,11 +270,16 @@ function jobMetaOf(context: ProjectContext): Record<string, string> {
   };
 }
 
-function unreadRemarks(paths: readonly (readonly string[])[], services: ReadonlySet<string>): string[] {
-  return paths.flatMap((path) => {
-    const [section, name = '', ...keys] = path;
-    if (section !== 'services') return [`"${path.join('.')}" is left out`];
-    // Profiles were applied when the file was read.
-    return keys[0] === 'profiles' || !services.has(name) ? [] : [`${name}: "${keys.join('.')}" is left out`];
-  });
+/** Makes services stop before they are replaced, unless their file sets the order. */
+function withStopFirst(
+  services: ComposeFile['services'],
+  names: readonly string[] = [],
+): ComposeFile['services'] {
+  const base = { deploy: { update_config: { order: 'stop-first' } } };
+  return Object.fromEntries(
+    Object.entries(services).map(([name, own]) => [
+      name,
+      names.includes(name) ? mergeCompose(base, own) : own,
+    ]),
+  );
 }

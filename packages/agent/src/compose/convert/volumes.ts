@@ -21,6 +21,7 @@ import {
 } from '../read/values.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
 import type { GroupVolume, ServiceContext } from './service-context.ts';
+import { isSharedExternal, sharedVolumeOf } from './shared-volumes.ts';
 
 const multiWriterMode = 'single-node-multi-writer';
 
@@ -72,19 +73,32 @@ function labelOfPath(owner: string, path: string): string {
     .slice(0, 20)}-${hash}`;
 }
 
-const pathLabel = (mount: ComposeMount, context: ServiceContext): string =>
-  labelOfPath('path', dataKeyOf(mount, context).slice('path '.length));
+/** A volume for a `path` started empty, and one for `files` with those of the project. */
+type PathKind = 'path' | 'files';
 
-/** Whether an earlier release has made a volume of a project's directory. */
-export function hasPathVolume(mount: ComposeMount, context: ServiceContext): boolean {
+/** Returns the label of the volume for a path of the project. */
+export const pathLabel = (kind: PathKind, mount: ComposeMount, context: ServiceContext): string =>
+  labelOfPath('path', dataKeyOf(mount, context).slice('path '.length)).replace('path', kind);
+
+/** Whether an earlier release has made a volume of a project's path. */
+export function hasPathVolume(kind: PathKind, mount: ComposeMount, context: ServiceContext): boolean {
   const [prefix] = hostVolumePrefixes(context.namespace, context.job);
-  return context.existingVolumes?.has(prefix + pathLabel(mount, context)) === true;
+  return context.existingVolumes?.has(prefix + pathLabel(kind, mount, context)) === true;
+}
+
+interface VolumeUse extends Pick<GroupVolume, 'accessMode' | 'perAlloc'> {
+  readonly label: string;
+  /** Its name in the namespace, if it is not the project's alone. */
+  readonly shared?: string | undefined;
+  readonly seed?: string;
+  /** Whether an old and a new instance may both have it. */
+  readonly mayOverlap?: boolean;
 }
 
 /** Adds a host volume of the project to the group, and returns the task's `volume_mount` block. */
 function mountHostVolume(
   { target, readOnly, options }: ComposeMount,
-  { label, ...volume }: Pick<GroupVolume, 'accessMode' | 'perAlloc'> & { readonly label: string },
+  { label, shared, seed, mayOverlap, ...volume }: VolumeUse,
   context: ServiceContext,
 ): HclNode {
   const { job, namespace, data, existingVolumes } = context;
@@ -92,14 +106,16 @@ function mountHostVolume(
   if (job.includes('--'))
     throw new AppError('invalid', `a project with host volumes cannot have "--" in its name: rename ${job}`);
   if (options.includes('nocopy')) context.remark(`the option "nocopy" of ${target} is left out`);
-  const [created, older] = hostVolumePrefixes(namespace, job);
+  const source = shared ?? `${job}--${label}`;
+  const [, older] = hostVolumePrefixes(namespace, job);
   // Serai 0.3.0 registered its volumes for several writers only.
   const place = existingVolumes?.has(older + label)
     ? { name: older + label, source: older + label, accessMode: multiWriterMode, isCreated: false }
-    : { name: created + label, source: `${job}--${label}`, isCreated: true };
-  const isRead = readOnly && (data.volumes.get(label)?.readOnly ?? true);
+    : { name: `${namespace}/${source}`, source, isCreated: true };
+  // Whichever service starts first fills a seeded volume.
+  const isRead = readOnly && !seed && (data.volumes.get(label)?.readOnly ?? true);
   data.volumes.set(label, { ...volume, ...place, readOnly: isRead });
-  data.isWritten ||= !readOnly && !volume.perAlloc;
+  data.isWritten ||= !readOnly && !volume.perAlloc && !mayOverlap;
   return block(
     'volume_mount',
     [],
@@ -107,17 +123,30 @@ function mountHostVolume(
       ...attribute('volume', label),
       ...attribute('destination', target),
       ...attribute('read_only', readOnly ? true : undefined),
+      ...attribute('seed', seed),
     ],
   );
 }
 
 /** Returns the `volume_mount` block for a directory of the project that starts empty and is written to. */
 export function pathVolumeMount(mount: ComposeMount, context: ServiceContext): HclNode {
-  const label = pathLabel(mount, context);
+  const label = pathLabel('path', mount, context);
   context.remark(`${mount.source} is the volume ${context.job}--${label} in the cluster`, 'detail');
   return mountHostVolume(
     mount,
     { label, accessMode: accessModeOf(mount, context), perAlloc: false },
+    context,
+  );
+}
+
+/** Returns the `volume_mount` block for writable files of the project, which the task has at `seed`. */
+export function seededVolumeMount(mount: ComposeMount, seed: string, context: ServiceContext): HclNode {
+  // A single text file is a configuration, which is no reason to stop before an update.
+  const mayOverlap = context.localFile(mount.source)?.text !== undefined;
+  const label = pathLabel('files', mount, context);
+  return mountHostVolume(
+    mount,
+    { label, seed, mayOverlap, accessMode: multiWriterMode, perAlloc: false },
     context,
   );
 }
@@ -133,21 +162,49 @@ export function hostVolumeMount(mount: ComposeMount, context: ServiceContext): H
     return context.createsVolumes ? mountHostVolume(mount, own, context) : undefined;
   }
   const label = hostLabelOf(source, context);
+  const accessMode = accessModeOf(mount, context);
+  if (mount.subpath && !context.isSurvey)
+    return mountHostVolume(
+      mount,
+      { label: subpathLabel(label, mount, context), accessMode, perAlloc: false },
+      context,
+    );
   if (label === undefined) return undefined;
+  const name = dockerNameOf(source, context);
+  const shared = label === `name.${name}` ? sharedVolumeOf(name, context) : undefined;
   return mountHostVolume(
     mount,
-    { label, accessMode: accessModeOf(mount, context), perAlloc: false },
+    { label, shared, accessMode: shared ? multiWriterMode : accessMode, perAlloc: false },
     context,
   );
+}
+
+/** A part of a volume becomes a volume of its own, unless something else has the whole. */
+function subpathLabel(
+  label: string | undefined,
+  { source, subpath = '' }: ComposeMount,
+  context: ServiceContext,
+): string {
+  const { services, file, namespace, job, existingVolumes } = context;
+  const overlaps = services
+    .flatMap(({ raw }) => declaredMounts(raw, file.services))
+    .some((each) => each.source === source && (!each.subpath || subpath.startsWith(`${each.subpath}/`)));
+  const exists = hostVolumePrefixes(namespace, job).some((prefix) => existingVolumes?.has(prefix + label));
+  if (label === undefined || label.startsWith('name.') || overlaps || exists)
+    throw new AppError(
+      'invalid',
+      `"subpath" is not supported for ${source}, which is also used as a whole: use a volume of its own`,
+    );
+  return labelOfPath(label, subpath);
 }
 
 /** Returns the label of the `volume` block for a named volume, or undefined if it stays in Docker. */
 function hostLabelOf(key: string, context: ServiceContext): string | undefined {
   if (context.volumes !== 'host' || !Object.hasOwn(context.file.volumes, key)) return undefined;
   const declared = mappingOf(context.file.volumes[key]);
-  if ((declared['driver'] ?? 'local') !== 'local' || declared['driver_opts'] || isExternal(declared))
-    return undefined;
+  if ((declared['driver'] ?? 'local') !== 'local' || declared['driver_opts']) return undefined;
   const name = dockerNameOf(key, context);
+  if (isExternal(declared)) return isSharedExternal(name, context) ? `name.${name}` : undefined;
   if (!/^[\w.-]+$/.test(name))
     throw new AppError('invalid', `${JSON.stringify(name)} is not a valid volume name`);
   return name.startsWith(`${context.project}_`) ? name.slice(context.project.length + 1) : `name.${name}`;

@@ -56,6 +56,8 @@ function selectedProfiles(
 export interface ComposeFile {
   readonly name: string;
   readonly services: Readonly<Record<string, YamlMapping>>;
+  /** Including those of other profiles. */
+  readonly allServices: YamlMapping;
   readonly volumes: YamlMapping;
   readonly configs: YamlMapping;
   readonly secrets: YamlMapping;
@@ -131,6 +133,7 @@ export function readCompose(input: ComposeInput): ComposeFile {
   return {
     name: scalarString(top['name']) ?? '',
     services: Object.fromEntries(services.filter(([, service]) => isWanted(service))),
+    allServices: Object.fromEntries(services),
     volumes: mappingOf(top['volumes']),
     configs: mappingOf(top['configs']),
     secrets: mappingOf(top['secrets']),

@@ -7,6 +7,10 @@ export interface LocalFile {
   readonly uid?: number;
   readonly gid?: number;
   readonly text: string | undefined;
+  /** The content of a small, readable file. */
+  readonly bytes?: Buffer | undefined;
+  /** Whether it belongs to another user than the one who runs the command. */
+  readonly isForeign?: boolean;
   /** Set for a directory. One that has only a placeholder for Git is empty. */
   readonly directory?: 'empty' | 'filled' | undefined;
 }

@@ -11,6 +11,7 @@ import {
   referenceTarget,
   scalarString,
   stringList,
+  stringMap,
   type YamlMapping,
 } from './values.ts';
 
@@ -32,7 +33,8 @@ const replacedLists = /^(command|entrypoint|healthcheck\.test)$/;
 /** Service keys where null replaces the value of the base. Elsewhere, null leaves it unchanged. */
 const nullableKeys = /^(command|entrypoint|(environment|labels)\..+)$/;
 /** Service keys that may be a list of `NAME=value` or a mapping. */
-const pairLists = /^(environment|(deploy\.)?labels|sysctls|annotations)$/;
+const pairLists =
+  /^(environment|(deploy\.|build\.)?labels|build\.(args|additional_contexts)|sysctls|annotations)$/;
 /** Service keys that may be one string or a list. */
 const stringLists = /^(dns|dns_search|dns_opt|env_file|label_file|tmpfs)$/;
 
@@ -157,8 +159,13 @@ function rebasedBuild({ build }: YamlMapping, directory: string): YamlMapping {
   const rebased = (value: unknown): unknown => {
     const own = isYamlMapping(value) ? value : { context: value };
     const context = scalarString(own['context']) ?? '.';
+    const contexts = Object.entries(stringMap(own['additional_contexts'])).map(([name, path]) => [
+      name,
+      path.includes(':') ? path : composePathIn(directory, path),
+    ]);
     return {
       ...own,
+      ...(contexts.length > 0 && { additional_contexts: Object.fromEntries(contexts) }),
       context: /^([a-z]+:\/\/|git@)/.test(context) ? context : composePathIn(directory, context),
     };
   };

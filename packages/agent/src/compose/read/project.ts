@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Reads a Compose project from disk: its files, its `.env`, and the files that its services name.
 
+import { isUtf8 } from 'node:buffer';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { basename, delimiter, dirname, join, relative, resolve } from 'node:path';
@@ -114,9 +115,12 @@ export function projectFiles(directory: string, values: Variables): ComposeProje
       const found = statSync(absolute(path));
       // Files in /proc have size 0.
       const isSmall = found.isFile() && found.size > 0 && found.size <= maxEmbeddedBytes;
-      const text = isSmall ? readableText(absolute(path)) : undefined;
+      const empty = found.isFile() && found.size === 0 ? Buffer.alloc(0) : undefined;
+      const bytes = isSmall ? readableBytes(absolute(path)) : empty;
+      const text = bytes?.length && isUtf8(bytes) && !bytes.includes(0) ? String(bytes) : undefined;
+      const isForeign = found.uid !== (process.getuid?.() ?? found.uid);
       const directory = found.isDirectory() ? directoryContent(absolute(path)) : undefined;
-      return { mode: found.mode & 0o777, uid: found.uid, gid: found.gid, text, directory };
+      return { mode: found.mode & 0o777, uid: found.uid, gid: found.gid, text, bytes, isForeign, directory };
     },
   };
 }
@@ -135,11 +139,9 @@ function rawVariables(text: string, known: Variables): Record<string, string> {
   );
 }
 
-function readableText(path: string): string | undefined {
+function readableBytes(path: string): Buffer | undefined {
   try {
-    const bytes = readFileSync(path);
-    const text = bytes.toString('utf8');
-    return Buffer.from(text).equals(bytes) && !text.includes('\0') ? text : undefined;
+    return readFileSync(path);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EACCES') return undefined;
     throw error;

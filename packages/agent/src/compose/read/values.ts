@@ -93,7 +93,7 @@ const byteUnits: Readonly<Record<string, number>> = {
 /** Reads a Compose size such as `512m` or `1.5gb` as bytes. `what` names it in errors. */
 export function sizeInBytes(value: unknown, what: string): number | undefined {
   const text = scalarString(value)?.trim().toLowerCase();
-  if (text === undefined || text === '') return undefined;
+  if (text === undefined || text === '' || text === '-1') return undefined;
   const match = /^(\d+(?:\.\d+)?)\s*([bkmgt]?)(?:i?b)?$/.exec(text);
   if (!match) throw new AppError('invalid', `${what} is not a size: ${text}`);
   return Math.round(Number(match[1]) * (byteUnits[match[2] ?? ''] ?? 1));
@@ -137,7 +137,7 @@ export function portMappings(value: unknown): PortMapping[] {
     }
     const target = Number(scalarString(item['target']));
     const published = scalarString(item['published']);
-    const protocol = scalarString(item['protocol']) ?? 'tcp';
+    const protocol = scalarString(item['protocol'])?.toLowerCase() ?? 'tcp';
     const address = (scalarString(item['host_ip']) ?? '').replace(/[[\]]/g, '');
     return [
       { target, published: published ? Number(published.split('-')[0]) : undefined, address, protocol },
@@ -167,7 +167,7 @@ function portRange(text: string): PortMapping[] {
     target: from + at,
     published: outer === undefined ? undefined : (outerFrom ?? 0) + at,
     address: address.replace(/[[\]]/g, ''),
-    protocol,
+    protocol: protocol.toLowerCase(),
   }));
 }
 
@@ -178,16 +178,18 @@ export interface ComposeMount {
   readonly source: string;
   readonly target: string;
   readonly readOnly: boolean;
-  /** The options of the short syntax other than `ro`, `rw` and `size`. */
+  /** The options of the short syntax other than `ro`, `rw`, `size` and those without effect on Linux. */
   readonly options: readonly string[];
   /** The size of a tmpfs in bytes; undefined for the host's default. */
   readonly size?: number | undefined;
   /** Set by `create_host_path: false`. */
   readonly mustExist?: boolean;
+  /** The part of a named volume that is mounted. */
+  readonly subpath?: string;
 }
 
 const otherOptions = (text: string): string[] =>
-  text.split(',').filter((each) => !/^(|ro|rw|size=.*)$/.test(each));
+  text.split(',').filter((each) => !/^(|ro|rw|size=[^%]*|cached|delegated|consistent)$/.test(each));
 
 /** Returns the form in which the targets of mounts are compared: `/data/` and `/srv/../data` are both `/data`. */
 export const normalizedTarget = (target: string): string => posix.normalize(target).replace(/(?<=.)\/$/, '');
@@ -202,7 +204,7 @@ export function referenceTarget(section: 'configs' | 'secrets', source: string, 
 export function tmpfsMounts(value: unknown): ComposeMount[] {
   return stringList(value).map((text) => {
     const [target = '', options = ''] = text.split(':');
-    const size = /(?:^|,)size=([^,]+)/.exec(options)?.[1];
+    const size = /(?:^|,)size=([^,%]+)(?=,|$)/.exec(options)?.[1];
     return {
       type: 'tmpfs',
       source: '',
@@ -229,9 +231,6 @@ function longOptions(type: ComposeMount['type'], item: YamlMapping): string[] {
   if (type === 'bind') return stringList([options['propagation'], options['selinux']]);
   if (type === 'tmpfs')
     return options['mode'] === undefined ? [] : [`mode=${fileMode(options['mode'])?.toString(8)}`];
-  // Mounting the whole volume instead would expose the rest of it, and hide the data.
-  if (options['subpath'])
-    throw new AppError('invalid', 'a volume with "subpath" is not supported: use a volume of its own');
   return isYamlTrue(options['nocopy']) ? ['nocopy'] : [];
 }
 
@@ -246,7 +245,9 @@ export function volumeMounts(value: unknown): ComposeMount[] {
       const source = scalarString(item['source']) ?? '';
       const size =
         type === 'tmpfs' ? sizeInBytes(mappingOf(item['tmpfs'])['size'], 'the size of a tmpfs') : undefined;
+      const subpath = scalarString(mappingOf(item['volume'])['subpath']);
       return {
+        ...(subpath && { subpath: normalizedTarget(subpath) }),
         type,
         source,
         target: scalarString(item['target']) ?? '',

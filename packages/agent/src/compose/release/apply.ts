@@ -93,7 +93,15 @@ async function dryRun(
       `the containers keep running, because their sites would be unreachable: ${noIngressNodeWarning}. To keep Traefik instead, pass -ingress=false`,
     );
   if (planned?.Warnings) session.warn(`Job Warnings:\n${planned.Warnings}\n`);
-  return planned?.FailedTGAllocs ?? {};
+  const unplaced = planned?.FailedTGAllocs ?? {};
+  const lacking = Object.values(unplaced).flatMap(({ DimensionExhausted }) =>
+    Object.keys(DimensionExhausted ?? {}),
+  );
+  if (lacking.some((dimension) => /port collision .*=(80|443)$/.test(dimension)))
+    session.warn(
+      'On the nodes that run it, the ingress holds ports 80 and 443: publish another port, or use Traefik labels.',
+    );
+  return unplaced;
 }
 
 function submit(

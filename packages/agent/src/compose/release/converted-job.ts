@@ -10,6 +10,7 @@ import {
   rootCapabilities,
   safeLogDrivers,
   tasksOf,
+  timeZoneAttribute,
   validateJob,
 } from '#model';
 import type { ConvertedStack } from '../convert/stack.ts';
@@ -46,25 +47,45 @@ export function composeJobOf(stack: ConvertedStack, directory: string): ComposeJ
   };
 }
 
+const defaultCapabilities = [...rootCapabilities, 'net_bind_service'];
+
 /** The attributes of a node that allows nothing optional. */
 const strictNode = {
   'driver.docker.allow_memory_hard_limit': 'false',
-  'driver.docker.caps': [...rootCapabilities, 'net_bind_service'].join(),
+  'driver.docker.caps': defaultCapabilities.join(),
+  [timeZoneAttribute]: 'true',
   'driver.docker.log_drivers': safeLogDrivers.join(),
 };
 
 /** Returns the client settings that the job depends on, each with the tasks that need it. */
 function nodeRequirements(job: Job, hostNetworks: ReadonlyMap<string, string>): string[] {
-  const users = new Map<string, Set<string>>();
-  for (const group of job.TaskGroups ?? [])
-    for (const task of group.Tasks ?? [])
-      for (const { setting, isAgentSetting, driver, isAllowed } of privilegeRequests(task, group)) {
-        if (isAllowed(strictNode)) continue;
-        const line = isAgentSetting ? setting : `${setting} in the config of plugin "${driver}"`;
-        users.set(line, (users.get(line) ?? new Set<string>()).add(task.Name));
-      }
+  const needs = (job.TaskGroups ?? []).flatMap((group) =>
+    (group.Tasks ?? []).flatMap((task) =>
+      privilegeRequests(task, group)
+        .filter(({ isAllowed }) => !isAllowed(strictNode))
+        .map((request) => ({ ...request, task: task.Name })),
+    ),
+  );
+  // The setting replaces the default list, so it is given in full.
+  const capabilityOf = (setting: string): string | undefined =>
+    /^allow_caps = \[\.\.\., "(\w+)"\]$/.exec(setting)?.[1]?.toLowerCase();
+  const capabilities = new Set([
+    ...defaultCapabilities,
+    ...needs.flatMap(({ setting }) => capabilityOf(setting) ?? []),
+  ]);
+  const allowCaps = `allow_caps = ["${[...capabilities].join('", "')}"]`;
+  const lines = Map.groupBy(needs, ({ setting, isAgentSetting, driver }) =>
+    isAgentSetting
+      ? setting
+      : `${capabilityOf(setting) ? allowCaps : setting} in the config of plugin "${driver}"`,
+  );
   return [
-    ...[...users].map(([line, tasks]) => `${line}, for ${[...tasks].join(', ')}`),
+    ...[...lines].map(([line, users]) => {
+      const risk = /^(allow_privileged|volumes) /.test(line)
+        ? '. That gives every job root access to the node'
+        : '';
+      return `${line}, for ${[...new Set(users.map(({ task }) => task))].join(', ')}${risk}`;
+    }),
     ...[...hostNetworks].map(
       ([name, cidr]) =>
         `host_network "${name}" { cidr = "${cidr}" } in the client block, for ports on that address only`,

@@ -27,6 +27,8 @@ export interface UpRequest {
   readonly allowEgress: boolean;
   /** Whether the user has chosen the project's name. */
   readonly isNamed: boolean;
+  /** The services that are replaced even if they are unchanged. Empty for all. */
+  readonly recreated?: readonly string[] | undefined;
 }
 
 /** What exists of a Compose project before `compose up`. */

@@ -26,7 +26,7 @@ function jobOf(image: string, Reference = ''): Job {
 async function choose(
   job: Job | undefined,
   images: readonly LocalImage[],
-  { onNode = '', pull = false, inRegistry = false, isDown = false } = {},
+  { onNode = '', pull = false, inRegistry = false, isDown = false, isPrivate = false } = {},
 ): Promise<string> {
   const node = { isThisMachine: onNode !== '', pin: { id: onNode } };
   const seen = { job, node, request: { pull }, allocs: [{ TaskGroup: 'app', NodeID: 'own' }] };
@@ -37,6 +37,7 @@ async function choose(
       find: async (name) => (name === 'app:1' ? images[0] : images.find(({ id }) => id === name)),
       isLocalOnly: async ({ digests }) => digests.length === 0,
       isInRegistry: async () => (isDown ? undefined : inRegistry),
+      needsOwnLogin: async () => isPrivate,
       fitsNodes: async ({ platform }) => platform === 'linux/amd64',
     },
   );
@@ -75,4 +76,14 @@ test("a pin of 0.4.0 to a node's image stays until the tag has other content on 
     assert.equal(await on('own', pulled('two'), built('one')), 'pull');
     assert.equal(await on('own', pulled('two')), 'pull', 'built and pushed on the node');
   }
+});
+
+test("a private image is pulled with this machine's login once, unless a node has its own", async () => {
+  const login = { isPrivate: true, inRegistry: true };
+  const stored = jobOf(`serai.invalid/shop/app:${storedTagOf('app:1')}@${digestOf('one')}`);
+  assert.equal(await choose(undefined, [], login), 'private');
+  assert.equal(await choose(jobOf('app:1'), [], login), 'private', 'after a failed pull');
+  assert.equal(await choose(stored, [], login), 'stored');
+  assert.equal(await choose(stored, [], { ...login, pull: true }), 'private');
+  assert.equal(await choose(jobOf('app:1', `app@${digestOf('one')}`), [], login), 'nodes');
 });

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // Decides where the `image` of each Compose service comes from. Nodes resolve a registry's tags, whatever copy this
 // machine has. An image that is in no registry is an input like a build's source: it is pushed, and the servers keep it.
+// So is one that takes this machine's login, which therefore reaches neither the cluster nor its other namespaces.
 
 import { createHash } from 'node:crypto';
-import type { Job } from '@serai/api';
+import type { Job, TaskGroup } from '@serai/api';
 import { isSameContent, type LocalImage } from '#images';
-import { isPushedImage, parsePushedReference, pinnedReference, tasksOf } from '#model';
+import { isPushedImage, mountsOf, parsePushedReference, pinnedReference, tasksOf } from '#model';
 import type { ConvertedStack } from '../convert/stack.ts';
 import type { Inspection } from './inspect.ts';
 
@@ -16,9 +17,21 @@ export interface LocalImages {
   /** Undefined if the registry did not respond. False without an engine to ask it. */
   isInRegistry(tag: string): Promise<boolean | undefined>;
   fitsNodes(image: LocalImage): Promise<boolean>;
+  needsOwnLogin(tag: string): Promise<boolean>;
+}
+
+/** An image that this machine pulls with its login, and pushes. */
+export interface PrivateSource {
+  readonly kind: 'private';
+  readonly tag: string;
+  /** The one that an earlier release has pushed. */
+  readonly id: string | undefined;
+  /** Whether somebody has asked for the pull. */
+  readonly isRequired: boolean;
 }
 
 type ImageSource =
+  | PrivateSource
   | { readonly kind: 'push'; readonly tag: string; readonly image: LocalImage }
   /** An earlier release has pushed it. */
   | { readonly kind: 'stored'; readonly tag: string; readonly id: string; readonly why: string }
@@ -51,25 +64,66 @@ export async function chooseImageSources(
     const source = isPushedImage(tag) || tag.includes('@') ? undefined : await sourceOf(tag, seen, local);
     if (source) for (const { Name } of users) sources.set(Name, source);
   }
+  for (const [tag, users] of Map.groupBy(tasksOf(job), ({ Config }) => String(Config?.['image']))) {
+    const names = users.map(({ Name }) => Name);
+    if (isPushedImage(tag) || names.some((name) => sources.get(name)?.kind === 'push')) continue;
+    const source = privateSource(
+      tag,
+      seen,
+      names.map((name) => stack.pullPolicies.get(name)),
+    );
+    if (source && (source.kind === 'stored' || (await local.needsOwnLogin(tag))))
+      for (const name of names)
+        if (source.kind === 'private' || !sources.has(name)) sources.set(name, source);
+  }
   return sources;
+}
+
+/** Returns the source of an image if it should be private. It is pulled whenever a node would pull a public one. */
+function privateSource(
+  tag: string,
+  { job, request }: Seen,
+  policies: readonly (string | undefined)[],
+): ImageSource | undefined {
+  const { stored, resolved } = earlierUses(tag, job);
+  // A node has its own login.
+  if (resolved.length > 0) return undefined;
+  const id = stored[0]?.id;
+  const isRequired = request.pull || policies.includes('always');
+  const isRenewed =
+    isLatestTag(tag) && !policies.includes('never') && !stored.some(({ group }) => hasData(group));
+  return id === undefined || isRequired || isRenewed
+    ? { kind: 'private', tag, id, isRequired }
+    : { kind: 'stored', tag, id, why: 'it was pulled with a login' };
+}
+
+/** Whether a group has volumes or paths. A newer `latest` may be another major version of its database. */
+export const hasData = ({ Volumes, Tasks }: TaskGroup): boolean =>
+  Object.keys(Volumes ?? {}).length > 0 ||
+  (Tasks ?? []).flatMap(mountsOf).some(({ source }) => !/^(local|secrets)\//.test(source));
+
+/** Returns the groups of a job that run a pushed image for a tag, and those for which a node has resolved it. */
+function earlierUses(tag: string, job: Job | undefined) {
+  const all = (job?.TaskGroups ?? []).flatMap((group) =>
+    (group.Tasks ?? []).map(({ Name, Config }) => ({
+      group,
+      name: String(Config?.['image']),
+      pin: pinnedReference(job, group.Name, Name),
+    })),
+  );
+  const stored = all.flatMap(({ group, name }) => {
+    const pushed = parsePushedReference(name);
+    return pushed?.name.endsWith(`:${storedTagOf(tag)}`) ? { group, id: pushed.id } : [];
+  });
+  return { stored, resolved: all.filter(({ name, pin }) => name === tag && pin !== '') };
 }
 
 async function sourceOf(tag: string, seen: Seen, local: LocalImages): Promise<ImageSource | undefined> {
   const { job, node, request } = seen;
-  const earlier = (job?.TaskGroups ?? []).flatMap(({ Name: group, Tasks }) =>
-    (Tasks ?? []).map(({ Name, Config }) => ({
-      group,
-      name: String(Config?.['image']),
-      pin: pinnedReference(job, group, Name),
-    })),
-  );
-  const stored = earlier
-    .map(({ name }) => parsePushedReference(name))
-    .find((each) => each?.name.endsWith(`:${storedTagOf(tag)}`));
-  if (stored) return await storedSource({ kind: 'stored', tag, id: stored.id }, seen, local);
-  const resolved = earlier.filter(({ name, pin }) => name === tag && pin !== '');
+  const { stored, resolved } = earlierUses(tag, job);
+  if (stored[0]) return await storedSource({ kind: 'stored', tag, id: stored[0].id }, seen, local);
   for (const { group, pin } of resolved) {
-    const source = await pinnedSource({ tag, group, pin }, seen, local);
+    const source = await pinnedSource({ tag, group: group.Name, pin }, seen, local);
     if (source) return source;
   }
   if (resolved.length > 0) return undefined;

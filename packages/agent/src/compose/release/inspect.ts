@@ -4,7 +4,7 @@
 import { hostname } from 'node:os';
 import { type AllocListStub, type Project, routes, unlessStatus, type Variable } from '@serai/api';
 import { UsageError } from '#base';
-import { noOversubscriptionWarning, oversubscriptionProbe, tasksOf } from '#model';
+import { isProjectVolume, noOversubscriptionWarning, oversubscriptionProbe, tasksOf } from '#model';
 import { type ComposeProject, composeNames, convertCompose } from '../convert/convert.ts';
 import { LocalComposeProject } from '../docker/local-docker.ts';
 import { composeJobOf } from './converted-job.ts';
@@ -13,7 +13,7 @@ import { type ExistingProject, isMigrated, type UpRequest, volumeMode } from './
 import { findTargetNode, type TargetNode } from './nodes.ts';
 import { type ComposeSession, checkComposeOwner, checkServersRelease, findComposeJob } from './session.ts';
 import { withSwarmVariables } from './swarm-files.ts';
-import { composeHostVolumes } from './volumes.ts';
+import { listHostVolumes } from './volumes.ts';
 
 /** Everything that the plan of a release depends on. */
 export interface Inspection extends ExistingProject {
@@ -27,6 +27,8 @@ export interface Inspection extends ExistingProject {
   readonly variable: Pick<Variable, 'Items'> | undefined;
   /** Whether the token may not read that variable. */
   readonly isVariableDenied: boolean;
+  /** The names of the namespace's host volumes. */
+  readonly namespaceVolumes: readonly string[] | undefined;
   readonly node: TargetNode;
   /** Whether the containers of Docker Compose are taken over. */
   readonly isMigration: boolean;
@@ -50,16 +52,25 @@ export async function inspectProject(
   const job = await findComposeJob(session, id);
   checkComposeOwner(job, project);
   const node = await findTargetNode(session, request.migrate ? hostname() : request.hostname);
+  const allVolumes = await listHostVolumes(session);
   const existing: ExistingProject = {
     job,
-    hostVolumes: await composeHostVolumes(session, { id, job }),
+    hostVolumes: allVolumes?.filter(({ Name }) =>
+      isProjectVolume(Name, { Namespace: namespace, ID: id }, job),
+    ),
     local:
       node.isThisMachine || request.migrate ? await LocalComposeProject.find(project, session) : undefined,
   };
   const earlierProfiles = record?.Profiles ?? { services: tasksOf(job).map(({ Name }) => Name) };
   const source = withSwarmVariables({ ...given, earlierProfiles }, session, { request, existing });
   const dockerVolumesIn = (volumes: 'docker' | 'host'): string[] => {
-    const stack = convertCompose({ ...source, profiles: request.profiles, namespace, volumes });
+    const stack = convertCompose({
+      ...source,
+      profiles: request.profiles,
+      namespace,
+      volumes,
+      isSurvey: true,
+    });
     return dockerVolumesOf(tasksOf(composeJobOf(stack, session.cwd).job)).map(({ name }) => name);
   };
   const ofJob = { params: { id } };
@@ -79,6 +90,7 @@ export async function inspectProject(
     namespace,
     node,
     record,
+    namespaceVolumes: allVolumes?.map(({ Name }) => Name),
     allocs: (job && (await client.value(routes.jobs.allocations, ofJob))) ?? [],
     variable: stored?.variable,
     isVariableDenied: stored === undefined,

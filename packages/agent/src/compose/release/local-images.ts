@@ -7,6 +7,7 @@ import {
   inspectImage,
   isInRegistry,
   isLocalOnly,
+  needsOwnLogin,
   nodePlatforms,
   runningEngine,
 } from '#images';
@@ -60,6 +61,14 @@ export function localImages(session: ComposeSession): LocalImages {
       return (
         engine !== undefined &&
         (await attempt(`the registry of ${tag}`, (options) => isInRegistry(engine, tag, options)))
+      );
+    },
+    needsOwnLogin: async (tag) => {
+      const engine = await engineOf();
+      return (
+        (engine &&
+          (await attempt(`the registry of ${tag}`, (options) => needsOwnLogin(engine, tag, options)))) ??
+        false
       );
     },
     fitsNodes: async ({ platform }) => (await nodePlatforms(session)).includes(platform),

@@ -137,14 +137,13 @@ test('an empty volume that the CLI of 0.3.0 has left does not replace the one in
   assert.deepEqual(plan({ db }, { job, hostVolumes }).stack.hostVolumes, ['a/shop--data']);
 });
 
-test("the project's files travel, an empty directory becomes a volume, and a missing one is an error", () => {
-  const { stack } = plan({ web: { image: 'web:1', volumes: ['./public:/srv', './rows:/rows'] } });
-  assert.deepEqual(stack.uploads.get('web'), [{ source: '/shop/public', target: 'srv' }]);
-  assert.match(stack.hostVolumes.join(), /^a\/shop--path\.rows-\w{8}$/);
-  assert.throws(
-    () => plan({ web: { image: 'web:1', volumes: ['./typo:/srv:ro'] } }),
-    /\.\/typo does not exist/,
-  );
+test("the project's files travel, an empty directory becomes a volume, and one that has gone missing is an error", () => {
+  const first = plan({ web: { image: 'web:1', volumes: ['./public:/srv:ro', './rows:/rows'] } });
+  assert.deepEqual(first.stack.uploads.get('web')?.[0]?.paths, [{ source: '/shop/public', target: 'srv' }]);
+  assert.match(first.stack.hostVolumes.join(), /^a\/shop--path\.rows-\w{8}$/);
+  const typo = { web: { image: 'web:1', volumes: ['./typo:/srv:ro'] } };
+  assert.throws(() => plan(typo, after(first)), /\.\/typo does not exist/);
+  assert.match(plan(typo).findings[0]?.text ?? '', /\.\/typo does not exist, so \/srv is an empty directory/);
   assert.throws(() => plan({ web: { image: 'web:1', volumes: ['/srv:/srv'] } }), /-hostname/);
 });
 
@@ -199,14 +198,6 @@ test('the command for a missing secret keeps the other items and names the names
   assert.deepEqual([...withVariable({ Items: { one: '1', two: '2' } }).items.keys()], []);
 });
 
-test('a secret file that is not text is uploaded instead of being corrupted', () => {
-  const text =
-    'name: shop\nservices: { a: { image: a, secrets: [p] } }\nsecrets: { p: { file: ./store.p12 } }';
-  const binary = { ...files, localFile: () => ({ mode: 0o644, text: undefined }) };
-  const { stack, items } = plan({}, { source: { text, files: binary } });
-  assert.deepEqual([stack.uploads.get('a')?.[0]?.source, items.size], ['/shop/store.p12', 0]);
-});
-
 test('an update keeps -ingress=false', () => {
   const settingOf = (ingress: boolean | undefined, before: object = {}): string | undefined =>
     plan({ web: { image: 'web:1' } }, { ...before, request: { profiles: [], hostname: '', ingress } }).job
@@ -258,7 +249,8 @@ test('a note says where a new directory goes, and the record then decides on eve
   const services = { db: { ...db, volumes: ['./rows:/data'] } };
   const node = { isThisMachine: true, allowsPaths: true, pin: { hostname: 'm1', id: 'n1' } };
   assert.match(plan(services).findings[0]?.text ?? '', /is a new, empty volume/);
-  const first = plan(services, { node });
+  assert.equal(plan(services, { node }).hcl, plan(services).hcl, 'also on a node that allows paths');
+  const first = plan(services, { node, volumes: 'docker' });
   assert.match(first.findings[0]?.text ?? '', /is .shop.rows on this node/);
   const Places = [{ Service: 'db', Host: 'm1', NodeID: 'n1', Paths: { '/data': '/shop/rows' } }];
   const back = plan(services, { ...after(plan({ web: { image: 'web:1' } })), record: { Places } });

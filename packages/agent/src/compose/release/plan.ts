@@ -2,9 +2,10 @@
 // The second step of `compose up`: decides what a release registers, stores and pulls. Pure.
 
 import { posix } from 'node:path';
-import type { Task, TaskGroup } from '@serai/api';
+import type { Task } from '@serai/api';
 import { AppError } from '#base';
 import {
+  environmentSizeError,
   findTaskGroup,
   hasSharedGroups,
   isAnonymousVolume,
@@ -22,7 +23,7 @@ import type { EarlierService, PushedContent } from '../convert/service-context.t
 import type { ConvertedStack } from '../convert/stack.ts';
 import { type ComposeJob, composeJobOf } from './converted-job.ts';
 import { dockerVolumesOf, forgottenVolumeNotes } from './data-mounts.ts';
-import { type ImageSources, isLatestTag } from './image-sources.ts';
+import { hasData, type ImageSources, isLatestTag } from './image-sources.ts';
 import type { Inspection } from './inspect.ts';
 import {
   privilegesLostByMigration,
@@ -47,12 +48,21 @@ export interface ReleasePlan extends ComposeJob {
 
 /** Plans a release. Before anything is `pushed`, the plan says what to push. @throws AppError `invalid` */
 export function planRelease(
-  seen: Inspection & { readonly imageSources?: ImageSources },
+  seen: Inspection & { readonly imageSources?: ImageSources } & Pick<
+      ComposeProject,
+      'changedUploads' | 'stopsFirst'
+    >,
   pushed: PushedContent = { images: new Map(), files: new Map() },
 ): ReleasePlan {
-  const { job: previous } = seen;
+  const { job: previous, changedUploads, stopsFirst } = seen;
   // A migration that fails goes back to Docker Compose, not to an earlier release.
-  const stack = convertCompose({ ...optionsOf(seen), pushed, reverts: !seen.isMigration });
+  const stack = convertWithinVariable({
+    ...optionsOf(seen),
+    pushed,
+    changedUploads,
+    stopsFirst,
+    reverts: !seen.isMigration,
+  });
   const withoutVariable = seen.isVariableDenied ? checkWithoutVariable(stack, seen) : [];
   const items = variableItems(stack, seen);
   const converted = composeJobOf(stack, '.');
@@ -86,6 +96,11 @@ export function planRelease(
           `${task.Name}: has data, so it keeps the ${task.Config?.['image']} that it runs: upgrade it with -pull`,
       ),
       ...(migrated.length > 0 ? privilegesLostByMigration(tasks) : []),
+      ...(migrated.length > 0 && items.size > 0
+        ? [
+            '"docker exec" will not have the environment of the services: change scripts to "serai compose exec"',
+          ]
+        : []),
     ]),
     ...stack.findings,
   ];
@@ -97,6 +112,15 @@ export function planRelease(
     pulled,
     optionallyPulled,
   };
+}
+
+/** Converts a project. Its binary secrets are uploaded, with a warning, if they would make its variable too large. */
+function convertWithinVariable(project: ComposeProject): ConvertedStack {
+  const stack = convertCompose(project);
+  const items = new Map(
+    [...stack.secretItems].map(([key, item]) => [key, 'value' in item ? item.value : '']),
+  );
+  return environmentSizeError(items) ? convertCompose({ ...project, isVariableFull: true }) : stack;
 }
 
 /** Decides which tags are pulled again. The `held` tasks keep a `latest` image. */
@@ -115,16 +139,11 @@ function planPulls(
       if (isPushedImage(image) || source === 'push' || source === 'stored') continue;
       if (request.pull || policy === 'always' || source === 'pull') asked.add(group);
       else if (!before || !isLatestTag(image) || policy === 'never') continue;
-      // A newer `latest` may be another major version of a database.
       else if (hasData(before)) held.push(task);
       else latest.add(group);
     }
   return { pulled: [...asked.union(latest)], optionallyPulled: [...latest.difference(asked)], held };
 }
-
-const hasData = ({ Volumes, Tasks }: TaskGroup): boolean =>
-  Object.keys(Volumes ?? {}).length > 0 ||
-  (Tasks ?? []).flatMap(mountsOf).some(({ source }) => !/^(local|secrets)\//.test(source));
 
 /** Returns the options of the conversion. Those that the request does not set are kept from the existing job. */
 function optionsOf(seen: Inspection): ComposeProject {
@@ -162,6 +181,8 @@ function optionsOf(seen: Inspection): ComposeProject {
     hostPaths: !mountsPaths ? 'none' : isMigration ? 'all' : 'data',
     createsVolumes: seen.hostVolumes !== undefined,
     existingVolumes: new Set(seen.hostVolumes?.map(({ Name }) => Name)).difference(strays),
+    isRecreated: (name) => request.recreated?.length === 0 || Boolean(request.recreated?.includes(name)),
+    namespaceVolumes: seen.namespaceVolumes,
     withoutVariable: seen.isVariableDenied,
     stored: new Map(Object.entries(seen.variable?.Items ?? {})),
     anonymousVolumes:
@@ -191,6 +212,7 @@ function withRecordedPlaces(
     const now = running.get(Service);
     const node = Host === '' || isNodeChosen ? undefined : { hostname: Host, id: NodeID || undefined };
     all.set(Service, {
+      task: now?.task,
       node: now?.node ?? node,
       binds: new Map([...Object.entries(Paths ?? {}), ...(now?.binds ?? [])]),
     });
@@ -226,7 +248,7 @@ function earlierServices({
         )
         .map(({ source, target: path }) => [posix.resolve('/', path), source] as const);
       const node = hostname === undefined ? undefined : { hostname, id: id ?? latest?.NodeID };
-      return [task.Name, { node, binds: new Map(binds) }];
+      return [task.Name, { node, task, binds: new Map(binds) }];
     });
   });
   return new Map(entries);

@@ -26,7 +26,7 @@ test('the platform of a service that is not built is checked too', async () => {
 
 test('an interrupted upload says that nothing was released', async () => {
   const warnings: string[] = [];
-  const stack = { job: 'shop', builds: new Map(), uploads: new Map([['web', []]]) } as never;
+  const stack = { job: 'shop', builds: new Map(), uploads: new Map([['web', [{ paths: [] }]]]) } as never;
   const pushing = (): Promise<never> => Promise.reject(new Error('ended'));
   const warn = (text: string): number => warnings.push(text);
   for (const signal of [new AbortController().signal, AbortSignal.abort()])

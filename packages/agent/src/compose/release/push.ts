@@ -10,14 +10,16 @@ import {
   nodePlatforms,
   type PushProgress,
   type PushResult,
-  pushFiles,
+  pullImage,
+  pushEntries,
   pushLocalImage,
 } from '#images';
 import { parsePushedReference, pushedImageOf, pushedNameOf, pushedReference, tasksOf } from '#model';
 import type { ComposeBuild, PushedContent } from '../convert/service-context.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
-import { type ImageSources, storedTagOf } from './image-sources.ts';
+import { type ImageSources, type PrivateSource, storedTagOf } from './image-sources.ts';
 import type { ComposeSession } from './session.ts';
+import { listUpload, uploadReference } from './uploads.ts';
 
 /** A session that can show builds and uploads. */
 export interface PushSession extends ComposeSession {
@@ -79,6 +81,14 @@ async function buildAndPush(
   for (const [service, source] of imageSources ?? []) {
     if (source.kind === 'pull') continue;
     const name = pushedNameOf(job, service, 'image');
+    if (source.kind === 'private') {
+      const image = built.get(source.tag) ?? (await pullPrivate(session, source));
+      // On a node, the jobs of other namespaces could run it by its name.
+      if (image) built.set(source.tag, node?.isThisMachine ? results.use(image) : image);
+      const id = image ? (await push(service, name, image)).image.ID : source.id;
+      if (id) images.set(service, pushedReference(`${name}:${storedTagOf(source.tag)}`, id));
+      continue;
+    }
     if (source.kind === 'push')
       session.step(`${service}: using this machine's ${source.tag}, which is not from a registry`);
     else session.note(`${service}: keeps the ${source.tag} that the servers store: ${source.why}`);
@@ -94,15 +104,48 @@ async function buildAndPush(
       images.set(service, source.image.id);
     }
   }
+  return { images, files: await pushUploads(session, { job, uploads }) };
+}
+
+async function pushUploads(
+  session: PushSession,
+  { job, uploads }: Pick<ConvertedStack, 'job' | 'uploads'>,
+): Promise<Map<string, string>> {
+  const { client, signal } = session;
   const files = new Map<string, string>();
-  for (const [service, paths] of uploads) {
-    const name = pushedNameOf(job, service, 'files');
-    const { reference } = await session.pushing(name, (onProgress) =>
-      pushFiles(paths, { client, name, signal, onProgress }),
+  for (const [service, own] of uploads)
+    for (const upload of own) {
+      const name = pushedNameOf(job, service, 'files');
+      const listed = await listUpload(upload, session.warn);
+      const push = (): Promise<PushResult> =>
+        session.pushing(name, (onProgress) =>
+          pushEntries(listed.entries, { client, name, signal, onProgress }),
+        );
+      files.set(
+        `${service}/${upload.destination}`,
+        listed.kept ?? uploadReference(name, listed, await push()),
+      );
+    }
+  return files;
+}
+
+/** Pulls a private image with this machine's login. Returns undefined if that fails, and the release can do without. */
+async function pullPrivate(
+  session: PushSession,
+  { tag, id, isRequired }: PrivateSource,
+): Promise<BuiltImage | undefined> {
+  const [platform] = await nodePlatforms(session);
+  if (platform === undefined) return undefined;
+  session.step(`Pulling ${tag} with this machine's login`);
+  try {
+    return await pullImage(tag, platform, session);
+  } catch (error) {
+    if (session.signal.aborted || (id && isRequired)) throw error;
+    session.warn(
+      `${id ? `Keeping the current ${tag}` : `Leaving ${tag} to the nodes`}: ${AppError.from(error).message}`,
     );
-    files.set(service, reference);
+    return undefined;
   }
-  return { images, files };
 }
 
 /** Other names that Docker accepts for architectures. */
@@ -150,5 +193,8 @@ async function buildFor(session: PushSession, service: string, build: ComposeBui
   session.step(`Building ${service} for ${platform}`);
   // The developer's own image of the service may be for another platform.
   const tag = `serai-build/${build.name}`;
-  return await buildImage({ ...build, platform, tag }, { env, signal, onOutput: session.buildOutput });
+  return await buildImage(
+    { ...build, platform, tag },
+    { env, signal, onOutput: session.buildOutput, warn: (text) => session.warn(`${service}: ${text}`) },
+  );
 }

@@ -19,6 +19,7 @@ import { readableNodes } from './nodes.ts';
 import { planRelease, type ReleasePlan } from './plan.ts';
 import { checkImagePlatforms, type PushSession, pushProject } from './push.ts';
 import type { ComposeSession } from './session.ts';
+import { changedOlderUploads } from './uploads.ts';
 import { checkWritableLayers } from './writable-layer.ts';
 
 /** A session for `compose up`. */
@@ -34,16 +35,28 @@ export async function composeUp(
   request: UpRequest,
 ): Promise<{ readonly plan: ReleasePlan; readonly outcome: ReleaseOutcome }> {
   const found = await inspectProject(session, source, request);
-  const imageSources = await chooseImageSources(found, planRelease(found), localImages(session));
-  const seen = { ...found, imageSources };
+  const first = planRelease(found);
+  const imageSources = await chooseImageSources(found, first, localImages(session));
+  const seen = { ...found, imageSources, changedUploads: await changedOlderUploads(first.stack) };
   if (request.migrate && !seen.isMigration)
     session.note('the project is already migrated, so this is an update');
   const draft = planRelease(seen);
   const findings = [...(await checkRelease(session, seen, draft)), ...draft.findings];
   session.report(rankedFindings(await findingsForIngress(session, findings)));
   await checkAdmission(session, seen, draft);
-  const plan = planRelease(seen, await pushProject(session, draft.stack, seen));
-  return { plan, outcome: await applyRelease(session, seen, plan) };
+  const pushed = await pushProject(session, draft.stack, seen);
+  const plan = planRelease(seen, pushed);
+  const outcome = await applyRelease(session, seen, plan);
+  const unplaced = Object.entries('unplaced' in outcome ? outcome.unplaced : {});
+  const stopsFirst = unplaced.flatMap(([name, { Surge, NodesExhausted }]) =>
+    Surge && NodesExhausted > 0 ? name : [],
+  );
+  const smaller = stopsFirst.length > 0 ? planRelease({ ...seen, stopsFirst }, pushed) : plan;
+  if (smaller.hcl === plan.hcl) return { plan, outcome };
+  session.note(
+    `${stopsFirst.join(', ')}: stops before it is replaced, since no node has capacity for a second instance`,
+  );
+  return { plan: smaller, outcome: await applyRelease(session, seen, smaller) };
 }
 
 /** Compares a plan with what Docker and other jobs do with the project's data. Throws if any could be lost. */

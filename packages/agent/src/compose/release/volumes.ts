@@ -24,13 +24,16 @@ export function abandonedVolumeNotes(
   );
 }
 
-async function listHostVolumes({ client }: ComposeSession): Promise<readonly HostVolumeStub[] | undefined> {
+/** Returns the host volumes of the namespace, or undefined if the token may not list them. */
+export async function listHostVolumes({
+  client,
+}: ComposeSession): Promise<readonly HostVolumeStub[] | undefined> {
   const all = await unlessStatus([403], client.value(routes.volumes.list, { query: { type: 'host' } }));
   return all === undefined ? undefined : ((all ?? []) as readonly HostVolumeStub[]);
 }
 
 /** Returns the host volumes of a Compose project, or undefined if the token may not list volumes. */
-export async function composeHostVolumes(
+async function composeHostVolumes(
   session: ComposeSession,
   { id, job }: { readonly id: string; readonly job: Job | undefined },
 ): Promise<HostVolumeStub[] | undefined> {

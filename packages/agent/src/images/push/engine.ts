@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
-// Builds, inspects and saves images with the `docker` or `podman` command. The commands know how to reach their engine,
+// Inspects and saves images with the `docker` or `podman` command. The commands know how to reach their engine,
 // whether it is local, in a virtual machine or behind a context.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createWriteStream } from 'node:fs';
-import { resolve } from 'node:path';
 import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { finished, pipeline } from 'node:stream/promises';
 import { any, decode, list, opt, str, struct } from '@serai/api';
-import { AppError, readBody, readTar, systemClock, systemRandom } from '#base';
+import { AppError, readBody, readTar } from '#base';
 import type { ImageConfig } from '../archive/image-config.ts';
 
 /** Maximum size in bytes of what `docker image inspect` prints for an image to push. More is an error. */
@@ -35,11 +34,20 @@ interface Run<T> extends EngineOptions {
   readonly read: (output: Readable) => Promise<T>;
   /** Receives standard error, which is otherwise quoted if the command fails. */
   readonly onErrorOutput?: (chunk: Buffer) => void;
+  readonly input?: string | undefined;
+  readonly cwd?: string | undefined;
 }
 
-async function run<T>(engine: ImageEngine, args: readonly string[], options: Run<T>): Promise<T> {
-  const { env, signal, read, onErrorOutput } = options;
-  const child = spawn(engine, args, { env, signal, stdio: ['ignore', 'pipe', 'pipe'], windowsHide: true });
+/** Runs a command of a container engine. @throws AppError if it is missing or fails */
+export async function run<T>(
+  engine: ImageEngine | 'docker-compose',
+  args: readonly string[],
+  options: Run<T>,
+): Promise<T> {
+  const { env, signal, read, onErrorOutput, input, cwd } = options;
+  const child = spawn(engine, args, { env, signal, cwd, windowsHide: true });
+  // The exit code says why a command did not read its input.
+  child.stdin.on('error', () => {}).end(input);
   let lastOutput = '';
   child.stderr.on('data', (chunk: Buffer) => {
     if (onErrorOutput) onErrorOutput(chunk);
@@ -78,9 +86,11 @@ async function withFirstEngine<T>(
   throw new AppError('invalid', failures.join('; '));
 }
 
-const discard = (output: Readable): Promise<void> => finished(output.resume());
+/** Reads a command's output to its end. */
+export const discard = (output: Readable): Promise<void> => finished(output.resume());
 
-async function readText(output: Readable): Promise<string> {
+/** Reads a command's output as a string. */
+export async function readText(output: Readable): Promise<string> {
   const error = (): AppError => new AppError('limit', 'the output of the container engine is too large');
   return String(await readBody(output, { maxBytes: maxInspectBytes, error }));
 }
@@ -150,16 +160,20 @@ export async function isLocalOnly(
   return await run(engine, ['save', '--', id], { ...options, read });
 }
 
+/** Returns the arguments that ask an image's registry for it. The daemon needs no TLS on loopback, but this command does. */
+export function manifestArguments(image: string): string[] {
+  const flags = /^(localhost|127(\.\d+){3})[:/]/.test(image) ? ['--insecure'] : [];
+  return ['manifest', 'inspect', ...flags, '--', image];
+}
+
 /** Asks an image's registry for it, with the user's login. @throws AppError if it can't be reached */
 export async function isInRegistry(
   engine: ImageEngine,
   image: string,
   options: EngineOptions,
 ): Promise<boolean> {
-  // The daemon needs no TLS on loopback, but this command does.
-  const flags = /^(localhost|127(\.\d+){3})[:/]/.test(image) ? ['--insecure'] : [];
   try {
-    await run(engine, ['manifest', 'inspect', ...flags, '--', image], { ...options, read: discard });
+    await run(engine, manifestArguments(image), { ...options, read: discard });
     return true;
   } catch (error) {
     // The command prints only text. Docker Hub denies access to a repository that does not exist.
@@ -189,76 +203,4 @@ export async function saveImage(
     return writing;
   };
   await run(engine, ['save', '--', image], { ...options, read });
-}
-
-/** What to build, with the meaning of a Compose service's `build`. */
-export interface BuildRequest {
-  /** The absolute path of a directory, or a URL that the engine can fetch. */
-  readonly context: string;
-  /** Relative to the context. By default, the engine looks for `Dockerfile`. */
-  readonly dockerfile?: string | undefined;
-  /** They are not for secrets: the image's history records them. */
-  readonly args?: Readonly<Record<string, string>> | undefined;
-  readonly target?: string | undefined;
-  /** Such as `linux/amd64`. See `nodePlatforms`. */
-  readonly platform: string;
-  /** The local name that the image gets. */
-  readonly tag: string;
-}
-
-const buildRepository = 'serai-build';
-
-/** Removes the tags that killed commands have left more than a day ago. */
-async function untagAbandonedBuilds(engine: ImageEngine, options: EngineOptions): Promise<void> {
-  const listed = await run(engine, ['images', '--format={{.Tag}}', buildRepository], {
-    ...options,
-    read: readText,
-  });
-  for (const [tag, madeMs] of listed.matchAll(/^(\d{13})-[\da-f-]+$/gm))
-    if (systemClock.nowMs() - Number(madeMs) > 86_400_000)
-      await run(engine, ['rmi', '--', `${buildRepository}:${tag}`], { ...options, read: discard });
-}
-
-/** The result of a build. The engine keeps it until it is disposed of, even if another build takes its tag. */
-export type BuiltImage = LocalImage & AsyncDisposable;
-
-/**
- * Builds an image. `onOutput` receives everything that the build prints.
- * @throws AppError if no engine is running or the build fails
- */
-export async function buildImage(
-  { context, dockerfile, args = {}, target, platform, tag }: BuildRequest,
-  { onOutput, ...options }: EngineOptions & { readonly onOutput: (chunk: Buffer) => void },
-): Promise<BuiltImage> {
-  const engine = await runningEngine(options);
-  // Most builders of buildx keep their result without `--load`, which Docker's legacy builder rejects.
-  const loads =
-    engine === 'docker' &&
-    (await run(engine, ['build', '--help'], { ...options, read: readText })).includes('--load');
-  // Unlike `--iidfile`, a tag also works with a sandboxed command, and keeps the image.
-  const ownTag = `${buildRepository}:${systemClock.nowMs()}-${systemRandom.uuid()}`;
-  await untagAbandonedBuilds(engine, options).catch(() => options.signal.throwIfAborted());
-  const isRemote = /^([a-z]+:\/\/|git@)/.test(context);
-  const words = [
-    'build',
-    `--platform=${platform}`,
-    `--tag=${tag}`,
-    `--tag=${ownTag}`,
-    ...(loads ? ['--load'] : []),
-    ...(dockerfile ? [`--file=${isRemote ? dockerfile : resolve(context, dockerfile)}`] : []),
-    ...(target ? [`--target=${target}`] : []),
-    ...Object.entries(args).map(([name, value]) => `--build-arg=${name}=${value}`),
-    // Podman's default format has no place for HEALTHCHECK or SHELL.
-    ...(engine === 'podman' ? ['--format=docker'] : []),
-    '--',
-    context,
-  ];
-  const read = (output: Readable): Promise<void> => finished(output.on('data', onOutput));
-  await run(engine, words, { ...options, read, onErrorOutput: onOutput });
-  const untag = async (): Promise<void> => {
-    // It also runs after an interrupt. A tag that is left only takes space.
-    const { signal } = new AbortController();
-    await run(engine, ['rmi', '--', ownTag], { env: options.env, signal, read: discard }).catch(() => {});
-  };
-  return { ...(await inspectImage(ownTag, { ...options, engine })), [Symbol.asyncDispose]: untag };
 }

@@ -8,7 +8,7 @@ import { AppError, localPlatform } from '#base';
 import { imagePlatformError, isImageDigest, pushedImageName, shortDigest } from '#model';
 import { type ArchivedImage, ImageArchive, unreadableArchive } from '../archive/image-archive.ts';
 import { filesConfig, parseImageConfig } from '../archive/image-config.ts';
-import { listFiles, type PushedPath, packFiles } from '../files.ts';
+import { listFiles, type PackedEntry, type PushedPath, packFiles } from '../files.ts';
 import { type EngineOptions, inspectImage, saveImage } from './engine.ts';
 import {
   commitImage,
@@ -125,15 +125,30 @@ async function* readLayers(archivePath: string, wanted: Map<string, string>): As
  * directory.
  */
 export async function pushFiles(paths: readonly PushedPath[], given: PushOptions): Promise<PushResult> {
-  const options = await prepare(given);
-  const entries = await listFiles(paths);
+  return await pushEntries(await listFiles(paths), given);
+}
+
+async function layerOf(entries: readonly PackedEntry[]): Promise<Omit<SourceLayer, 'content'>> {
   const hash = createHash('sha256');
   let sizeBytes = 0;
   for await (const piece of packFiles(entries)) {
     hash.update(piece);
     sizeBytes += piece.length;
   }
-  const digest = `sha256:${hash.digest('hex')}`;
+  return { digest: `sha256:${hash.digest('hex')}`, sizeBytes };
+}
+
+/** Returns the ID that listed files would get if they were pushed. */
+export async function filesId(entries: readonly PackedEntry[]): Promise<string> {
+  return `sha256:${createHash('sha256')
+    .update(filesConfig((await layerOf(entries)).digest))
+    .digest('hex')}`;
+}
+
+/** Pushes listed files, with the owners and modes of their entries. */
+export async function pushEntries(entries: readonly PackedEntry[], given: PushOptions): Promise<PushResult> {
+  const options = await prepare(given);
+  const { digest, sizeBytes } = await layerOf(entries);
   const read = (): SourceLayer[] => [{ digest, sizeBytes, content: packFiles(entries) }];
   return await push({ config: filesConfig(digest), layers: [digest], read }, options);
 }

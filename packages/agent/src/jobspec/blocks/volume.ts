@@ -33,6 +33,7 @@ export const volumeMountSpec: BlockSpec = blockSpec(VolumeMount, {
     read_only: 'ReadOnly',
     propagation_mode: 'PropagationMode',
     selinux_label: 'SELinuxLabel',
+    seed: 'Seed',
   },
 });
 

@@ -13,6 +13,7 @@ import {
 } from './docker-safe-values.ts';
 import { isOn, quoted, records, strings } from './request-values.ts';
 import type { SandboxRequest as Request } from './sandbox-requests.ts';
+import { isTimeZonePath, timeZoneAttribute } from './system-paths.ts';
 
 type Config = Readonly<Record<string, unknown>>;
 type Attributes = Readonly<Record<string, string>>;
@@ -89,7 +90,12 @@ export function dockerMountRequests(
   return [
     ...sources
       .filter((source) => source.startsWith('/'))
-      .map((path) => ({ description: `the host path ${quoted(path)}`, setting, isAllowed })),
+      .map((path) => ({
+        description: `the host path ${quoted(path)}`,
+        setting,
+        isAllowed: (attributes: Attributes) =>
+          isAllowed(attributes) || (isTimeZonePath(path) && isOn(timeZoneAttribute)(attributes)),
+      })),
     ...others.map((description) => request(description, setting, isAllowed)),
   ];
 }

@@ -122,6 +122,12 @@ export const hostVolumePrefixes = (
   job: string,
 ): readonly [created: string, older: string] => [`${namespace}/${job}--`, `${namespace}--${job}--`];
 
+/** Starts the name of a volume that the projects of a namespace share, because their files give it a `name`. */
+export const sharedVolumePrefix = 'shared.';
+
+/** The directory of a task into which Serai 0.4.0 unpacked all files of the project, to mount them read-only. */
+export const olderFilesDirectory = 'local/files';
+
 /** Returns a host volume's name without the index of its replica. */
 export const withoutReplicaIndex = (name: string): string => name.replace(/\[\d+\]$/, '');
 

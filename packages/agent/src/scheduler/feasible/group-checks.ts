@@ -19,6 +19,7 @@ import {
   predatesConfinement,
   privilegeRequests,
   releasesAttribute,
+  seedsAttribute,
   usesNodeAccess,
 } from '#model';
 import { loopbackHostNetwork } from '../fleet/port-use.ts';
@@ -45,6 +46,7 @@ export function groupChecks(job: Job, group: TaskGroup, { isRunning = false } = 
     group: [
       driverCheck(group),
       ...versionChecks(group),
+      ...seedChecks(group),
       ...(isRunning ? [] : [...privilegeChecks(group), ...confinementChecks(job, group)]),
       ...constraintChecks(groupConstraints(group), context),
       ...volumeChecks(group),
@@ -77,6 +79,13 @@ function versionChecks(group: TaskGroup): readonly NodeCheck[] {
   if (!needsSupport) return [];
   const reason = 'missing support for run, pin_images or volumes: upgrade the node to Serai 0.4.0 or later';
   return [{ unique: false, refuse: (node) => (node.Attributes?.[releasesAttribute] ? undefined : reason) }];
+}
+
+/** A client before Serai 0.5.0 would start the task on an empty volume. */
+function seedChecks({ Tasks }: TaskGroup): readonly NodeCheck[] {
+  if (!Tasks?.some(({ VolumeMounts }) => VolumeMounts?.some(({ Seed }) => Seed))) return [];
+  const reason = "client can't fill a volume with files: upgrade it to Serai 0.5.0, or mount them read-only";
+  return [{ unique: false, refuse: (node) => (node.Attributes?.[seedsAttribute] ? undefined : reason) }];
 }
 
 /** Returns why a node can't run a group, regardless of its free resources, or undefined if it can. */

@@ -11,6 +11,7 @@ import {
   isServerTerminal,
   keepsCrashing,
   runsOnce,
+  unseededEventType,
 } from '#model';
 import {
   deploymentOfVersion,
@@ -117,6 +118,7 @@ function* stepsOf(
   if (runsOnce(group)) yield 'running';
   else yield stopsFirst ? 'restarting, with the old instance stopped first' : 'starting';
   for (const [name, task] of started.flatMap(({ TaskStates }) => Object.entries(TaskStates ?? {}))) {
+    for (const { Type, Message } of task.Events ?? []) if (Type === unseededEventType) yield Message;
     const code = errorExitCode(task);
     if (code !== undefined) yield `exited with code ${code}: see "serai compose logs ${name}"`;
   }

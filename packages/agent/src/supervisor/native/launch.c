@@ -9,6 +9,7 @@
 
 /* More than the kernel accepts for arguments and environment together. Only the pages that are used take memory. */
 enum { maxEnvironmentBytes = 8 * 1024 * 1024, maxPathBytes = 4096 };
+enum { unknownFormat = -8 /* ENOEXEC */ };
 
 static u64 length(const char *text) {
   u64 n = 0;
@@ -55,11 +56,25 @@ static char **environment(char **inherited) {
   return all;
 }
 
+/* Runs a file. As with execvp, one without a #! line goes to the shell, for which the entry before `command` is used. */
+static long executeFile(const char *path, char **command, char **variables) {
+  long error = C3(execve, path, command, variables);
+  if (error != unknownFormat) return error;
+  char first = 0;
+  C3(read, C3(openat, AT_FDCWD, path, O_RDONLY | O_CLOEXEC), &first, 1);
+  /* An ELF file for another architecture. */
+  if (first == 0x7f) return error;
+  command[-1] = "/bin/sh";
+  command[0] = (char *)path;
+  C3(execve, command[-1], command - 1, variables);
+  return error;
+}
+
 /* Searches PATH as execvp does, and returns the error if no candidate runs. */
 static long execute(char **command, char **variables) {
   const char *name = command[0], *directories = valueIn(variables, "PATH=");
   for (const char *c = name; *c; c++)
-    if (*c == '/') return C3(execve, name, command, variables);
+    if (*c == '/') return executeFile(name, command, variables);
   static char path[maxPathBytes];
   long result = -ENOENT_;
   for (const char *at = directories; at && *at; at += *at == ':') {
@@ -69,7 +84,7 @@ static long execute(char **command, char **variables) {
     if (n == 0 || n + length(name) + 2 > maxPathBytes) continue;
     path[n++] = '/';
     for (const char *c = name; (path[n++] = *c); c++) {}
-    long error = C3(execve, path, command, variables);
+    long error = executeFile(path, command, variables);
     if (error == -EACCES_) result = error;
     else if (error != -ENOENT_ && error != -ENOTDIR_) return error;
   }

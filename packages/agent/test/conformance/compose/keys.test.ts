@@ -1,17 +1,20 @@
 // SPDX-License-Identifier: MPL-2.0
-// Every key of the Compose specification changes the job, is named in a note, or is rejected by name.
+// Every key of the Compose specification is either in the project that is compared with Docker Compose, or warned about.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
+import { parse } from 'yaml';
 import { AppError } from '#base';
-import { convertCompose } from '#compose';
+import { type ComposeKeyRule, composeKeys, convertCompose } from '#compose';
+import { projectDirectory } from './compared-project.ts';
 import { composeKeysFile } from './schema-keys.ts';
 
 /** Values for keys where a generic sample of their type is not valid, by path suffix. */
 const samples: readonly (readonly [RegExp, unknown])[] = [
   [/^include$/, ['other.yaml']],
-  [/create_host_path$/, false],
+  [/create_host_path$|enable_ipv4$/, false],
   [/^include.*path$/, 'other.yaml'],
   [/extends$/, 'b'],
   [/extends\.service$/, 'c'],
@@ -44,6 +47,7 @@ const samples: readonly (readonly [RegExp, unknown])[] = [
   [/\.required$/, false],
   [/\.ulimits$/, { nofile: 7 }],
   [/\.capabilities$/, ['gpu']],
+  [/\.build\.args$/, ['A=b']],
   [/\.gpus$/, 'all'],
   [/(memory|mem_limit|mem_reservation)$/, '777m'],
 ];
@@ -98,7 +102,7 @@ function projectWith(path: string, value: unknown): object {
     if (/^(secrets|configs)\.\*$/.test(here) && /file|content|external/.test(step)) delete own['environment'];
     return { ...own, [name]: put(own[name], at + 1) };
   };
-  const b = { image: 'b', expose: [80], volumes: ['n:/n'], secrets: ['n'], configs: ['n'] };
+  const b = { image: 'b', expose: [80], volumes: ['n:/volume'], secrets: ['n'], configs: ['n'] };
   const sources = { n: { environment: 'N' }, m: { environment: 'M' } };
   const services = { a: { image: 'a' }, b, c: { image: 'c', user: 'c', networks: ['n'] } };
   return put(
@@ -122,6 +126,7 @@ function resultOf(project: object): { readonly hcl: string; readonly messages: r
       secrets = '',
     } = convertCompose({
       text: JSON.stringify(project),
+      prefersBuild: true,
       variables: { N: 'one', M: 'two' },
       files: {
         absolute: (path) => path,
@@ -142,35 +147,68 @@ function resultOf(project: object): { readonly hcl: string; readonly messages: r
 }
 
 test('the key list contains the keys of the Compose specification', () => {
-  assert.ok(types.size >= 344, `${types.size} keys`);
+  assert.ok(types.size >= 353, `${types.size} keys`);
   assert.equal(types.get('services.*.deploy.placement.constraints'), 'array');
 });
 
-test('every key of the Compose specification is converted or reported', () => {
-  const paths = [...types.keys()];
-  // A mapping is covered by its keys. Compose ignores `version`, too.
-  const leaves = paths.filter(
-    (path) =>
-      // `expose` only documents a port, as in Compose.
-      !/^version$|\.expose$/.test(path) &&
-      (types.get(path) !== 'object' || !paths.some((each) => each.startsWith(`${path}.`))),
+const isBelow = (path: string, parent: string): boolean => path.startsWith(`${parent}.`);
+const listed = composeKeys.flatMap(({ paths }) => paths);
+const rulesFor = (path: string): ComposeKeyRule[] =>
+  composeKeys.filter(({ paths, support }) =>
+    paths.some((each) => each === path || (support === 'warned' && isBelow(path, each))),
   );
-  const silent = leaves.filter((path) => {
+const keysThatAre = (support: ComposeKeyRule['support']): string[] =>
+  [...types.keys()].filter((path) => rulesFor(path)[0]?.support === support);
+
+test('the table has one rule for every key of the specification, and no other', () => {
+  const leaves = [...types.keys()].filter((path) => !listed.some((each) => isBelow(each, path)));
+  assert.deepEqual(
+    leaves.filter((path) => rulesFor(path).length !== 1),
+    [],
+  );
+  assert.deepEqual(
+    listed.filter((path) => !types.has(path)),
+    [],
+  );
+});
+
+test('every key that is not honored gets its warning', () => {
+  const silent = keysThatAre('warned').filter((path) => {
+    const { paths, text } = rulesFor(path)[0] ?? assert.fail();
+    const name = paths
+      .find((each) => each === path || isBelow(path, each))
+      ?.split('.')
+      .at(-1);
+    return !resultOf(projectWith(path, sampleOf(path))).messages.some((each) =>
+      each.endsWith(`${name}" ${text}`),
+    );
+  });
+  assert.deepEqual(silent, []);
+});
+
+test('every honored key is in the project that is compared with Docker Compose', () => {
+  const has = (value: unknown, [step, ...rest]: readonly string[]): boolean =>
+    step === undefined ||
+    (typeof value === 'object' &&
+      Object.entries(value ?? {}).some(([key, item]) => ['*', '[]', key].includes(step) && has(item, rest)));
+  const files = ['compose.yaml', 'unstarted.yaml'].map((name) =>
+    parse(readFileSync(join(projectDirectory, name), 'utf8'), { merge: true }),
+  );
+  assert.deepEqual(
+    keysThatAre('honored').filter((path) => !files.some((file) => has(file, path.split('.')))),
+    [],
+  );
+});
+
+test('every other key changes the result, unless it has no effect in Compose either', () => {
+  const silent = [...keysThatAre('honored'), ...keysThatAre('swarm')].filter((path) => {
+    // Docker's tools get the values of a build, and the platform is checked against the nodes.
+    if (rulesFor(path)[0]?.text.startsWith('No effect') || /\.build\.\w+\.|\.platform$/.test(path))
+      return false;
     const withKey = resultOf(projectWith(path, sampleOf(path)));
-    const names = path.split('.').filter((step) => step !== '*' && step !== '[]');
-    // An error counts only if it is about this key, and not about a sample that does not fit.
-    if (withKey.hcl === '') return !withKey.messages.some((text) => text.includes(`"${names.at(-1)}"`));
-    const leftOut = withKey.messages.flatMap((text) => /"([^"]+)" is left out$/.exec(text)?.[1] ?? []);
-    const prefixes = leftOut.map((text) =>
-      text
-        .split('.')
-        .filter((step) => !/^(0|n|b)$/.test(step))
-        .join('.'),
+    return (
+      withKey.hcl === '' || JSON.stringify(withKey) === JSON.stringify(resultOf(projectWith(path, undefined)))
     );
-    const isReported = prefixes.some((prefix) =>
-      `${names.join('.').replace(/^services\./, '')}.`.startsWith(`${prefix}.`),
-    );
-    return !isReported && JSON.stringify(withKey) === JSON.stringify(resultOf(projectWith(path, undefined)));
   });
   assert.deepEqual(silent, []);
 });

@@ -1,30 +1,28 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run conformance compose -- [--schema compose-spec.json] DIRECTORY…`: converts every Compose file below the
+// `npm run conformance compose -- DIRECTORY…`: converts every Compose file below the
 // directories, has a real server validate its job, and compares its meaning with `docker compose config`. Nothing is run.
-// COMPOSE_PROGRAM names the Compose binary (default: docker-compose). --schema updates keys.txt.
+// COMPOSE_PROGRAM names the Compose binary (default: docker-compose).
 // --behavior runs behavior.ts instead.
 
 import { spawnSync } from 'node:child_process';
-import { globSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { globSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { composeJobOf, convertCompose, projectFiles, readProjectEnv } from '#compose';
 import { toApiJob } from '#jobspec';
 import { Stage } from '../../e2e/stage/stage.ts';
 import { differencesInMeaning, type ResolvedProject } from './meaning.ts';
-import { composeKeysFile, composeKeysOf } from './schema-keys.ts';
 
 const targetShare = 0.95;
 const program = process.env['COMPOSE_PROGRAM'] ?? 'docker-compose';
 const { values, positionals } = parseArgs({
-  options: { schema: { type: 'string' }, behavior: { type: 'boolean' } },
+  options: { behavior: { type: 'boolean' } },
   allowPositionals: true,
 });
 if (values.behavior)
   process.exitCode =
     spawnSync(process.execPath, [resolve(import.meta.dirname, 'behavior.ts')], { stdio: 'inherit' }).status ??
     1;
-else if (values.schema) writeFileSync(composeKeysFile, composeKeysOf(readFileSync(values.schema, 'utf8')));
 else if (positionals.length === 0)
   throw new Error('name directories with Compose files, such as a clone of docker/awesome-compose');
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Lists the keys of the Compose specification's JSON schema. `run.ts --schema` records them in keys.txt.
+// Lists the keys of the Compose specification's JSON schema.
 
 import { fileURLToPath } from 'node:url';
 
@@ -36,4 +36,10 @@ export function composeKeysOf(schemaText: string): string {
       ...(items ? linesOf(items, [...path, '[]']) : []),
     ]);
   return `${linesOf(root, []).join('\n')}\n`;
+}
+
+/** Returns the schema that is embedded in Docker Compose's binary. */
+export function embeddedSchema(binary: Buffer): string {
+  const id = binary.indexOf('"$id": "compose_spec.json"');
+  return binary.toString('utf8', binary.lastIndexOf('{', id), binary.indexOf('\n}', id) + 2);
 }

@@ -18,6 +18,7 @@ export const notCompared: ReadonlySet<string> = new Set([
   ...['Job.ID', 'Job.Namespace', 'Job.Region', 'Job.DependsOn', 'Job.Origin', 'Job.OneOff', 'Port.Protocol'],
   ...['UpdateStrategy.Surge', 'MigrateStrategy.Surge', 'Task.PreStop', 'Task.WaitForHealthy', 'Task.Backup'],
   ...['Job.ConfinedUsers', 'Service.Role'],
+  'VolumeMount.Seed',
   ...['Job.ConfinedAs', 'NetworkResource.Networks', 'NetworkResource.Aliases', 'NetworkResource.Internal'],
   ...['TaskLifecycleConfig.After', 'TaskLifecycleConfig.IgnoreFailure', 'Task.Healthcheck'],
   ...['Job.Release', 'TaskGroup.DependsOn', 'TaskGroup.Run', 'TaskGroup.KeepImageVolumes'],

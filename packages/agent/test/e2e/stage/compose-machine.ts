@@ -47,11 +47,19 @@ export class ComposeMachine {
       await machine.until('node status -self -verbose', /^driver\.docker\.version/m);
       return machine;
     }
-    await machine.ok('down');
-    appendFileSync(join(data, 'serai.hcl'), nodeSettings);
-    await machine.ok('up');
-    await machine.until('node status -self -verbose', /^driver\.docker\.volumes\.enabled += true/m);
+    await machine.allowVolumes();
     return machine;
+  }
+
+  /** Restarts a default node with Docker volumes and host paths, and with `more` in the plugin's configuration. */
+  async allowVolumes(more = ''): Promise<void> {
+    await this.ok('down');
+    appendFileSync(
+      join(this.directory, 'data/serai.hcl'),
+      nodeSettings.replace('config {', `config {\n${more}`),
+    );
+    await this.ok('up');
+    await this.until('node status -self -verbose', /^driver\.docker\.volumes\.enabled += true/m);
   }
 
   /** Runs a command as the operator, unless `options.env` has a token. */

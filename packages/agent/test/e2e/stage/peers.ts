@@ -6,7 +6,17 @@ import { fileURLToPath } from 'node:url';
 
 /** Returns the binary's path, or undefined if it can't be installed. Tests that need it are then skipped. */
 export function peerProgram(
-  name: 'patroni' | 'vault' | 'consul' | 'nomad' | 'restic' | 'weed' | 'traefik' | 'oauth2-proxy',
+  name:
+    | 'patroni'
+    | 'vault'
+    | 'consul'
+    | 'nomad'
+    | 'restic'
+    | 'weed'
+    | 'traefik'
+    | 'oauth2-proxy'
+    | 'docker-compose'
+    | 'docker-buildx',
 ): string | undefined {
   const path = fileURLToPath(new URL(`../../../../../.cache/peers/${name}/bin/${name}`, import.meta.url));
   return existsSync(path) ? path : undefined;

@@ -682,6 +682,7 @@ job "everything" {
         read_only        = true
         propagation_mode = "host-to-task"
         selinux_label    = "Z"
+        seed             = "local/seed"
       }
       csi_plugin {
         id                     = "plug"

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { isOperationOpen } from '@serai/api';
-import { counted, runProgram, UsageError } from '#base';
+import { runProgram, UsageError } from '#base';
 import {
   composeAddresses,
   composeNames,
   composeUp,
   type Finding,
-  leadingFindings,
+  shownFindings,
   type UpSession,
 } from '#compose';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
@@ -168,10 +168,7 @@ function upSession(
   return {
     ...session,
     report: (findings: readonly Finding[]) => {
-      const shown = verbose ? findings : leadingFindings(findings);
-      for (const { text } of shown) session.note(text);
-      const hidden = findings.filter(({ kind }) => kind !== 'detail').length - shown.length;
-      if (hidden > 0) context.ui.output(`      -verbose shows ${counted(hidden, 'more note')}`);
+      for (const { text } of shownFindings(findings, { verbose })) session.note(text);
     },
     buildOutput: (chunk) => void context.ui.writeError(chunk).catch(() => {}),
     pushing: (name, push) => withPushProgress(context, name, push),

@@ -12,6 +12,7 @@ import {
   findingsOf,
   hostSettingNotes,
   readLocalDockerSettings,
+  shownFindings,
 } from '#compose';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import type { Flags } from '../../flags.ts';
@@ -83,7 +84,10 @@ use "serai compose up".`,
       await readLocalDockerSettings(context.env),
       stack.environments,
     );
-    for (const { text } of [...stack.findings, ...findingsOf('difference', notes)]) say(`note  ${text}`);
+    for (const { text } of shownFindings([...stack.findings, ...findingsOf('difference', notes)], {
+      verbose: true,
+    }))
+      say(`note  ${text}`);
     if (stack.secrets !== undefined)
       say(`note  ${secretsFile} holds secret values: delete it after "serai var put"`);
     if (stack.usesLocalData)

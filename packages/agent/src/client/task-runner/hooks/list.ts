@@ -35,6 +35,7 @@ import { validateHook } from './validate.ts';
 import { vaultHook } from './vault.ts';
 import { type VolumeGateDependencies, volumeGateHook } from './volume-gate.ts';
 import { volumeMountsHook } from './volume-mounts.ts';
+import { volumeSeedsHook } from './volume-seeds.ts';
 
 /**
  * The client services needed to build all task setup and teardown steps (hooks), such as those for artifacts and
@@ -93,6 +94,7 @@ export const taskHooks = (
   envReferencesHook,
   dispatchPayloadHook,
   artifactsHook(deps),
+  volumeSeedsHook(deps),
   templatesHook(deps),
   identity.refresh,
   // Again, because the variables that select a container's devices must win over those of an env template.

@@ -25,8 +25,9 @@ export const volumeMountsHook = ({
   name: 'volumes',
   prestart: async (context, { env }) => {
     const { task, driver } = context;
-    const asked = task.VolumeMounts ?? [];
-    if (asked.length === 0) return {};
+    if (!task.VolumeMounts?.length) return {};
+    // The others are mounted once their seeds have been downloaded.
+    const asked = task.VolumeMounts.filter(({ Seed }) => !Seed);
     if (!driver.capabilities.mounts)
       throw new AppError(
         'unsupported',
@@ -53,7 +54,8 @@ export const volumeMountsHook = ({
       const Destination = taskEnv(env, context).replace(mount.Destination);
       const offered = mountOf(context, { ...mount, Destination }, csi.mounts);
       const held = mounts.find(({ target }) => target === offered.target);
-      if (held && held.source !== offered.source)
+      // A seeded file is mounted through a link.
+      if (held && !mount.Seed && held.source !== offered.source)
         throw new AppError(
           'denied',
           `host volume "${Source}" is no longer ${held.source}, which the task has mounted`,
@@ -114,7 +116,8 @@ function submountProblem(driver: string, { readOnly, propagation }: Mount): stri
     : undefined;
 }
 
-function mountOf(
+/** Returns where a task's `volume_mount` is on the node. */
+export function mountOf(
   { alloc, group, node }: TaskContext,
   mount: VolumeMount,
   csi: Pick<CsiVolumes['mounts'], 'mounted'>,

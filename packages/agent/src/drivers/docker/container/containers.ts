@@ -15,7 +15,7 @@ import type { UsedImage } from '../image/image-store.ts';
 import { containerCreateRequest } from './create-request.ts';
 import { withExtraHosts } from './hosts-file.ts';
 import { containerLabels, containerName, stateDirLabel, taskIdLabel } from './labels.ts';
-import { checkMountSources } from './mount-sources.ts';
+import { checkMountSources, withoutMissingTimeZones } from './mount-sources.ts';
 import { containerMounts } from './mounts.ts';
 import { withSeccompProfiles } from './seccomp.ts';
 
@@ -58,7 +58,7 @@ export class Containers {
     const config = task.config as DockerTaskConfig;
     const { plugin } = this.#options;
     const mounts = containerMounts(config, { task, plugin, hasSelinux: await this.hasSelinux() });
-    const binds = await withExtraHosts(mounts.binds, { task, config });
+    const binds = await withExtraHosts(withoutMissingTimeZones(mounts.binds, report), { task, config });
     const { isPodman } = await this.#engine.info();
     // Podman reads a profile itself. Without the permission, the option is rejected below.
     const security_opt =

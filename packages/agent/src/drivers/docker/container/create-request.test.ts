@@ -304,3 +304,15 @@ test("a job's own resolv.conf and hosts file replace the generated ones", () => 
     assert.deepEqual(sources({}, [generated, { ...generated, source: '/volume' }]), ['/volume']);
   }
 });
+
+test('the time zone is the only host path that needs no permission, and is read-only then', () => {
+  const bind = (volume: string) =>
+    containerMounts(parseDockerTaskConfig({ image: 'a', volumes: [volume] }), {
+      task,
+      plugin: parsePluginConfig({}),
+    }).binds.at(-1);
+  assert.partialDeepStrictEqual(bind('/etc/timezone:/zone'), { create: false });
+  assert.deepEqual(bind('/etc/localtime:/zone:rw,Z')?.options, ['ro']);
+  for (const path of ['/etc', '/etc/localtime2', '/usr/share/zoneinfo/../other'])
+    assert.throws(() => bind(`${path}:/zone:ro`), /volumes are not enabled/);
+});

@@ -2,8 +2,10 @@
 // Checks the mount sources inside an allocation's directory before the daemon, which runs as root, follows them: a task
 // can leave a symbolic link where its next start mounts something.
 
+import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { AppError, SafeDir } from '#base';
+import { isTimeZonePath } from '#model';
 import type { TaskPaths } from '../../contract.ts';
 import type { BindMount } from './mounts.ts';
 
@@ -26,4 +28,16 @@ export async function checkMountSources(binds: readonly BindMount[], paths: Task
     if (kind === 'symlink')
       throw new AppError('denied', `${JSON.stringify(inside)} is a symbolic link, which is not mounted`);
   }
+}
+
+/** Leaves out the time zone files that the node lacks, as many distributions do /etc/timezone. */
+export function withoutMissingTimeZones(
+  binds: readonly BindMount[],
+  report: (text: string) => void,
+): BindMount[] {
+  const missing = binds.filter(
+    ({ source, create }) => !create && isTimeZonePath(source) && !existsSync(source),
+  );
+  for (const { source } of missing) report(`${source} is not mounted, since this node does not have it`);
+  return binds.filter((bind) => !missing.includes(bind));
 }

@@ -4,7 +4,13 @@
 
 import { dirname, isAbsolute, join, normalize, relative, resolve } from 'node:path';
 import { AppError } from '#base';
-import { type DockerMount, type DockerTaskConfig, restrictingBindOptions, safeBindOptions } from '#model';
+import {
+  type DockerMount,
+  type DockerTaskConfig,
+  isTimeZonePath,
+  restrictingBindOptions,
+  safeBindOptions,
+} from '#model';
 import type { Mount, TaskStart } from '../../contract.ts';
 import type { DockerPluginConfig } from '../config/plugin-config.ts';
 
@@ -102,10 +108,17 @@ export function containerMounts(config: DockerTaskConfig, context: MountContext)
     if (mount.type === 'bind') binds.push(bindOf(mount, context));
     else others.push(mount.type === 'tmpfs' ? tmpfsOf(mount) : namedVolume(mount, context));
   }
-  const kept = withoutReplaced(binds, others);
+  const kept = withoutReplaced(binds, others).map((bind) => withProtectedTimeZone(bind, context));
   if (mayMountOnHost(context)) return { binds: kept, others, unshared: [] };
   const shared = kept.filter(({ options }) => options.some((option) => option.endsWith('shared')));
   return { binds: kept.map(withoutSharing), others, unshared: shared.map(({ target }) => target) };
+}
+
+/** Without the permission for host paths, a task can't change, relabel or create the node's time zone files. */
+function withProtectedTimeZone(bind: BindMount, { plugin }: MountContext): BindMount {
+  return isTimeZonePath(bind.source) && !plugin.volumes.enabled
+    ? { ...bind, options: ['ro'], create: false }
+    : bind;
 }
 
 /** Drops the client's mounts of the network files and `/secrets` if the job mounts its own. The client's come first. */
@@ -191,7 +204,7 @@ function bindSource(source: string, context: MountContext): Pick<BindMount, 'sou
     );
   if ([taskDir, sharedDir].some((dir) => path === dir || path.startsWith(`${dir}/`)))
     return { source: path, inside: path.slice(allocDir.length + 1) };
-  allowVolumes(`the host path ${JSON.stringify(source)}`, context);
+  if (!isTimeZonePath(path)) allowVolumes(`the host path ${JSON.stringify(source)}`, context);
   return { source: path, inside: undefined };
 }
 

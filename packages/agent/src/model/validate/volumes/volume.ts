@@ -122,6 +122,16 @@ export function validateMounts(errors: ErrorList, task: Task, group: TaskGroup):
       !['private', 'host-to-task', 'bidirectional'].includes(mount.PropagationMode),
       `Volume Mount (${i}) has an invalid propagation mode: ${quote(mount.PropagationMode)}`,
     );
+    if (!mount.Seed) continue;
+    const volume = group.Volumes?.[mount.Volume];
+    errors.addIf(
+      !volume?.Create || volume.ReadOnly,
+      `Volume Mount (${i}) has a seed, so its volume must be writable and have create = true`,
+    );
+    errors.addIf(
+      !/^local(\/\w[\w.-]*)+$/.test(mount.Seed),
+      `Volume Mount (${i}) has the seed ${quote(mount.Seed)}; must be a path such as local/files`,
+    );
   }
 }
 

@@ -1,7 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
 
+import { posix } from 'node:path';
 import type { Job } from '@serai/api';
-import { changedMounts, hasSharedGroups, isComposeJob, isProjectJob, tasksOf } from '#model';
+import {
+  changedMounts,
+  hasSharedGroups,
+  isComposeJob,
+  isProjectJob,
+  mountsOf,
+  olderFilesDirectory,
+  sharedVolumePrefix,
+  tasksOf,
+} from '#model';
 import type { AdmissionRule } from '../rule.ts';
 
 /** Admission rule: the CLI of an earlier release must not start a Compose project on empty volumes. */
@@ -19,9 +29,25 @@ function lostVolumeErrors(current: Job, next: Job): string[] {
   const isOlder = isComposeJob(next) && hasSharedGroups(next) && !hasSharedGroups(current);
   const services = new Set(tasksOf(next).map(({ Name }) => Name));
   return changedMounts(current, next).flatMap(({ from: { Service, Target, Kind, Source }, to }) => {
-    const isRenamed = to?.Source === Source.replace('/', '--');
+    const olderNames = [
+      Source.replace('/', '--'),
+      Source.replace('--files.', '--path.'),
+      Source.replace(`/${sharedVolumePrefix}`, `/${next.ID}--name.`),
+    ];
+    const isRenamed = to
+      ? olderNames.includes(to.Source)
+      : Source.includes('--files.') && isOlderCopy(next, Service, Target);
     return Kind === 'host' && services.has(Service) && (isOlder || isRenamed)
       ? `${Service} has its data for ${Target} in the volume ${Source}, and would start ${to ? `on ${to.Source} instead` : 'without it'}: release the project with the current Serai CLI`
       : [];
   });
 }
+
+const isOlderCopy = (job: Job, service: string, path: string): boolean =>
+  tasksOf(job)
+    .filter(({ Name }) => Name === service)
+    .flatMap(mountsOf)
+    .some(
+      ({ source, target }) =>
+        posix.resolve('/', target) === path && source.startsWith(`${olderFilesDirectory}/`),
+    );

@@ -12,6 +12,7 @@ import {
   mountTargets,
   pinnedHostOf,
   pinnedNodeOf,
+  sharedVolumePrefix,
   writableSources,
 } from '#model';
 import type { ProjectRow, ServiceRow } from '../../tables/project-rows.ts';
@@ -76,8 +77,9 @@ function serviceRow(
   const isPath = (source: string): boolean =>
     source.startsWith('/') && (!hasSharedGroups(job) || writableSources(task).includes(source));
   const [created, older] = hostVolumePrefixes(job.Namespace, job.ID);
+  const prefixes = [created, `${job.Namespace}/${sharedVolumePrefix}`];
   const volumes = Object.values(group.Volumes ?? {}).flatMap(({ Create, FromImage, Source }) =>
-    FromImage || Source.startsWith(Create ? created : older) ? Source : [],
+    FromImage || (Create ? prefixes : [older]).some((prefix) => Source.startsWith(prefix)) ? Source : [],
   );
   const host = pinnedHostOf(group);
   // The image's own volume only fills the place of a mount that the files have left out.

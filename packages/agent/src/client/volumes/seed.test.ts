@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join, relative } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { SafeDir } from '#base';
+import { linkSeededFile, seedVolume } from './seed.ts';
+
+type Files = Readonly<Record<string, string>>;
+
+function scene(t: TestContext) {
+  const root = mkdtempSync(join(tmpdir(), 'serai-seed-'));
+  t.after(() => rmSync(root, { recursive: true }));
+  const volume = join(root, 'volume');
+  mkdirSync(volume);
+  const write = (files: Files, into = volume): void => {
+    for (const [name, text] of Object.entries(files)) {
+      mkdirSync(dirname(join(into, name)), { recursive: true });
+      writeFileSync(join(into, name), text);
+    }
+  };
+  const start = async () =>
+    (await seedVolume(new SafeDir(volume), { dir: new SafeDir(root), path: 'seed' })).held;
+  const release = (files: Files) => {
+    rmSync(join(root, 'seed'), { recursive: true, force: true });
+    write(files, join(root, 'seed'));
+    return start();
+  };
+  const content = (): Files =>
+    Object.fromEntries(
+      readdirSync(volume, { recursive: true, withFileTypes: true })
+        .filter((each) => each.isFile() && each.name !== '.serai-seed')
+        .map(({ parentPath, name }) => join(parentPath, name))
+        .map((path) => [relative(volume, path), readFileSync(path, 'utf8')]),
+    );
+  return { root, volume, write, start, release, content };
+}
+
+test('a volume that no task writes to follows its seed', async (t) => {
+  const { release, content } = scene(t);
+  await assert.rejects(release({}), /the volume is empty/);
+  for (const files of [{ a: '1', 'd/b': '\0' }, { 'a/x': '2', d: '3' }, { e: '' }]) {
+    assert.deepEqual(await release(files), []);
+    assert.deepEqual(content(), files);
+  }
+});
+
+test("a changed configuration arrives, and a task's changes and deletions stay", async (t) => {
+  const { volume, write, start, release, content } = scene(t);
+  await release({ conf: '1', rows: '1', old: '1', used: '1' });
+  write({ rows: 'live', 'up/load': 'x' });
+  rmSync(join(volume, 'used'));
+  assert.deepEqual(await release({ conf: '2', rows: 'tried', used: '1' }), ['old', 'rows']);
+  assert.deepEqual(await start(), ['rows']);
+  await release({});
+  assert.deepEqual(content(), { conf: '2', rows: 'live', old: '1', 'up/load': 'x' });
+});
+
+for (const written of ['db', 'db-wal'])
+  test(`a database that has written ${written} gets none of another's files`, async (t) => {
+    const { write, release, content } = scene(t);
+    await release({ db: '\0a', CURRENT: '1' });
+    write({ [written]: '\0live' });
+    const before = content();
+    assert.deepEqual(await release({ db: '\0b', CURRENT: '2', log: '\0' }), ['CURRENT', 'db', 'log']);
+    assert.deepEqual(content(), before);
+  });
+
+test('links in a volume are neither followed nor mounted', async (t) => {
+  const { root, volume, write, release } = scene(t);
+  write({ 'outside/file': 'kept' }, root);
+  await release({ 'd/file': '1' });
+  rmSync(join(volume, 'd'), { recursive: true });
+  symlinkSync('../outside', join(volume, 'd'));
+  assert.deepEqual(await release({ 'd/file': '2' }), ['d/file']);
+  assert.equal(readFileSync(join(root, 'outside/file'), 'utf8'), 'kept');
+  symlinkSync('../outside/file', join(volume, '.serai-file'));
+  await assert.rejects(linkSeededFile(volume, join(root, 'links/a')), /not a regular file/);
+});
+
+test('a record beyond maxSeedRecordBytes is ignored, and too large a seed is rejected', async (t) => {
+  const { root, volume, start, release } = scene(t);
+  await release({ a: '1' });
+  writeFileSync(join(volume, '.serai-seed'), ' '.repeat(2 ** 24), { flag: 'a' });
+  assert.deepEqual(await release({ a: '2' }), ['a']);
+  truncateSync(join(root, 'seed/a'), 2 ** 28 + 1);
+  await assert.rejects(start(), /larger than pushed files may be/);
+});

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: MPL-2.0
+// Converts a Compose service's bind mounts. Pure.
+
+import { AppError } from '#base';
+import { isSystemPath, isTimeZonePath, olderFilesDirectory } from '#model';
+import type { ComposeMount } from '../read/values.ts';
+import { bindSourceOf, filesDirectory } from './bind-sources.ts';
+import { attribute, block, type HclNode } from './hcl.ts';
+import { type Mounts, mountItem, mountTaskFile, permissionsOf, seedsDirectory } from './task-mounts.ts';
+import { pathLabel, pathVolumeMount, seededVolumeMount } from './volumes.ts';
+
+/** Matches the options of a bind mount that have an effect on a path of the node. */
+export const bindOptions = /^(z|Z|r?(shared|slave|private))$/;
+
+/** Mounts a copy of a file or directory, which each instance has for itself. */
+export function addCopy({ source, target, readOnly }: ComposeMount, isOlder: boolean, mounts: Mounts): void {
+  const { absolute, remark } = mounts.context;
+  const directory = isOlder ? olderFilesDirectory : filesDirectory;
+  const path = mountTaskFile(directory, { target, readOnly: readOnly || isOlder }, mounts);
+  const upload = { source: absolute(source), target: path.slice(directory.length + 1) };
+  mounts.uploads.set(directory, [...(mounts.uploads.get(directory) ?? []), upload]);
+  if (readOnly) remark(`${source} is copied to the cluster`, 'detail');
+  else if (isOlder)
+    remark(
+      `${source} is still read-only, as Serai 0.4.0 mounted it: add ":ro", or make it writable with --force-recreate`,
+      'risk',
+    );
+  else
+    remark(
+      `what it writes to ${source} is lost with its instance, since it can't have a volume for that: if it only reads, add ":ro"`,
+      'risk',
+    );
+}
+
+function addSeeded(mount: ComposeMount, { context, uploads, templates }: Mounts): void {
+  const destination = `${seedsDirectory}/${pathLabel('files', mount, context)}`;
+  const found = context.localFile(mount.source);
+  const isHere = found !== undefined && found.directory !== 'empty';
+  if (!isHere) context.remark(`${mount.source} is missing or empty here, so its volume stays as it is`);
+  uploads.set(destination, isHere ? [{ source: context.absolute(mount.source), target: 'seed' }] : []);
+  templates.push(seededVolumeMount(mount, `${destination}/seed`, context));
+}
+
+/** Adds a bind mount, wherever its source is in the cluster. */
+export function addBind(mount: ComposeMount, mounts: Mounts): void {
+  const { context } = mounts;
+  const place = bindSourceOf(mount, context);
+  if (place.kind === 'path') addHostPath({ ...mount, source: place.path }, mounts);
+  else if (place.kind === 'volume') mounts.templates.push(pathVolumeMount(mount, context));
+  else if (place.kind === 'seeded') addSeeded(mount, mounts);
+  else if (place.kind === 'copy' || place.kind === 'older') addCopy(mount, place.kind === 'older', mounts);
+  else if (place.kind === 'empty') {
+    mountTaskFile('local/empty', mount, mounts);
+    context.remark(
+      `${mount.source} does not exist, so ${mount.target} is an empty directory, as in Compose`,
+      'risk',
+    );
+  } else {
+    const file = context.absolute(mount.source);
+    const key = context.secrets.addOwn(context.serviceName, `file${mount.target}`, { file });
+    const options = permissionsOf(context.localFile(mount.source) ?? { mode: 0o644, text: '' });
+    mountItem(key, { path: mount.target, options }, mounts);
+  }
+}
+
+function addHostPath(mount: ComposeMount, { context, binds, blocks }: Mounts): void {
+  const { source, target, readOnly } = mount;
+  if (source.includes('${'))
+    throw new AppError(
+      'invalid',
+      `a job would read "\${" in the path ${source} as a variable: use a symbolic link with another name`,
+    );
+  const options = mount.options.filter((each) => bindOptions.test(each));
+  // Only the short form can relabel, and only a mount block fails if its source is missing.
+  const isStrict = mount.mustExist === true && !options.some((each) => /^z$/i.test(each));
+  if (isStrict) blocks.push(strictBind({ ...mount, options }));
+  else {
+    const mode = [...(readOnly ? ['ro'] : []), ...options].join();
+    binds.push([source, target, ...(mode === '' ? [] : [mode])].join(':'));
+  }
+  if (isTimeZonePath(source) && !readOnly)
+    context.remark(`${source} is read-only, unless the node allows host paths`);
+  // Serai 0.4.0 kept a service with a file of /usr/share/zoneinfo on its node.
+  if (isSystemPath(source) || (isTimeZonePath(source) && !context.earlier?.get(context.serviceName)?.node))
+    return;
+  context.data.isLocal = true;
+  context.data.isWritten ||= !readOnly;
+  if (mount.mustExist && !isStrict)
+    context.remark(
+      `"create_host_path: false" of ${target} is left out: it cannot be combined with "selinux"`,
+    );
+  context.remark(`${source} is mounted from the node`, 'detail');
+}
+
+/** Returns a bind mount whose source Docker does not create, so that an unmounted disk is not replaced by an empty directory. */
+function strictBind({
+  source,
+  target,
+  readOnly,
+  options: [propagation],
+}: Pick<ComposeMount, 'source' | 'target' | 'readOnly' | 'options'>): HclNode {
+  return block(
+    'mount',
+    [],
+    [
+      ...attribute('type', 'bind'),
+      ...attribute('source', source),
+      ...attribute('target', target),
+      ...attribute('readonly', readOnly ? true : undefined),
+      ...(propagation ? [block('bind_options', [], attribute('propagation', propagation))] : []),
+    ],
+  );
+}

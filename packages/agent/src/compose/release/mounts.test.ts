@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { tasksOf } from '#model';
+import { shownFindings } from '../convert/findings.ts';
+import { planRelease, type ReleasePlan } from './plan.ts';
+import { withOwner } from './uploads.ts';
+
+const local: Readonly<Record<string, object>> = {
+  './data': { mode: 0o755, directory: 'filled' },
+  './conf': { mode: 0o644, text: 'a' },
+  './small': { mode: 0o600, uid: 1000, gid: 0, bytes: Buffer.from([255, 0]) },
+  './large': { mode: 0o600, bytes: Buffer.alloc(60_000) },
+};
+const files = {
+  absolute: (path: string) => path.replace(/^\./, '/shop'),
+  localFile: (path: string) => local[path],
+  variable: () => undefined,
+};
+
+function plan(web: object, seen: object = {}, others: object = {}): ReleasePlan {
+  const text = JSON.stringify({
+    name: 'shop',
+    services: { web: { image: 'a:1', restart: 'always', ...web }, ...others },
+    volumes: { data: {}, media: { name: 'media' }, theirs: { name: 'media', external: true } },
+    secrets: { small: { file: './small' }, large: { file: './large' } },
+  });
+  return planRelease({
+    source: { text, files },
+    request: { profiles: [], hostname: '' },
+    namespace: 'a',
+    allocs: [],
+    hostVolumes: [],
+    namespaceVolumes: [],
+    node: {},
+    volumes: 'host',
+    oversubscribes: true,
+    ...seen,
+  } as never);
+}
+
+const notes = ({ findings }: ReleasePlan): string =>
+  shownFindings(findings)
+    .map(({ text }) => text)
+    .join('\n');
+
+/** Returns a project whose service has these binds. */
+const mounting = (...volumes: string[]): object => ({
+  job: { ...plan({}).job, TaskGroups: [{ Name: 'web', Tasks: [{ Name: 'web', Config: { volumes } }] }] },
+});
+
+test('a binary secret goes into the variable, and a warning says when it does not', () => {
+  const { items, stack, job } = plan({ user: '1000', secrets: ['small'] });
+  const [template] = tasksOf(job)[0]?.Templates ?? [];
+  assert.deepEqual(
+    [items.get('small'), stack.uploads.size, template?.Uid, template?.Perms],
+    ['/wA=', 0, 1000, '0600'],
+  );
+  assert.match(notes(plan({ secrets: ['large'] })), /large is stored without encryption/);
+  const older = mounting('local/files/run_secrets_small:/run/secrets/small:ro');
+  assert.match(notes(plan({ secrets: ['small'] }, older)), /without encryption, since Serai 0\.4\.0/);
+  assert.equal(plan({ secrets: ['small'] }, { ...older, changedUploads: new Set(['web']) }).items.size, 1);
+});
+
+test('the readers of a writable directory share its volume, and a writable text file does not stop its service first', () => {
+  const { job } = plan(
+    { volumes: ['./data:/data'] },
+    {},
+    { proxy: { image: 'b:1', volumes: ['./data:/srv:ro', './conf:/conf'] } },
+  );
+  const [web, proxy] = tasksOf(job).map(({ VolumeMounts }) => VolumeMounts?.[0]);
+  assert.ok(web?.Seed);
+  assert.deepEqual(proxy, { ...web, Destination: '/srv', ReadOnly: true });
+  assert.deepEqual(
+    job.TaskGroups?.map(({ Update }) => Update?.Surge ?? 0),
+    [0, 1],
+  );
+});
+
+test('a new service shares the directory that another has on its node', () => {
+  const mounts = { image: 'a:1', volumes: ['./data:/data'] };
+  const { job } = plan(
+    mounts,
+    { ...mounting('/old/data:/data'), node: { pin: { hostname: 'm1' } } },
+    { mounts },
+  );
+  assert.deepEqual(tasksOf(job)[1]?.Config?.['volumes'], ['/old/data:/data']);
+});
+
+test("a volume with a name is the namespace's, unless the project has its own already", () => {
+  const web = { volumes: ['media:/media'] };
+  assert.deepEqual(plan(web).stack.hostVolumes, ['a/shared.media']);
+  const namespaceVolumes = ['a/shared.media'];
+  assert.deepEqual(
+    plan({ volumes: ['theirs:/media'] }, { namespaceVolumes }).stack.hostVolumes,
+    namespaceVolumes,
+  );
+  const own = plan(web, { namespaceVolumes, hostVolumes: [{ Name: 'a/shop--name.media' }] });
+  assert.deepEqual(own.stack.hostVolumes, ['a/shop--name.media']);
+  assert.match(notes(own), /is not shared/);
+  assert.match(notes(plan(web, { namespaceVolumes: ['a/blog--name.media'] })), /media starts empty/);
+});
+
+test('each subpath is a volume, unless the whole is mounted too', () => {
+  const volumes = ['a', 'b'].map((subpath) => ({
+    source: 'data',
+    target: `/${subpath}`,
+    volume: { subpath },
+  }));
+  assert.equal(plan({ volumes }).stack.hostVolumes.length, 2);
+  assert.throws(() => plan({ volumes: [...volumes, 'data:/all'] }), /also used as a whole/);
+});
+
+test('the time zone and large logs need no setting, and a capability only its own', () => {
+  const volumes = ['/etc/localtime:/etc/localtime:ro', '/usr/share/zoneinfo/Etc/UTC:/zone:ro'];
+  assert.equal(plan({ volumes, logging: { options: { 'max-size': '1g' } } }).requirements, '');
+  assert.match(
+    plan({ cap_add: ['NET_ADMIN', 'NET_RAW'] }).requirements,
+    /^.*\n {2}allow_caps = \["audit_write", .*"net_admin", "net_raw"\] .*, for web$/,
+  );
+  assert.match(
+    plan({ volumes: ['/var/run/docker.sock:/sock'] }).requirements,
+    /volumes \{ enabled = true \}.* root access/,
+  );
+});
+
+test('repeated notes are grouped, and none is hidden', () => {
+  const web = {
+    image: 'a:1',
+    environment: ['A', 'B'],
+    cpu_shares: 2,
+    domainname: 'a',
+    mac_address: 'b',
+    develop: {},
+  };
+  const lines = notes(plan(web, {}, { worker: web })).split('\n');
+  assert.deepEqual(
+    lines.map((line) => line.split(':')[0]),
+    Array(5).fill('web, worker'),
+  );
+});
+
+test('control characters reach a command', () => {
+  const args = ['\b\f', '\\b'];
+  assert.deepEqual(tasksOf(plan({ command: ['echo', ...args] }).job)[0]?.Config?.['args'], args);
+});
+
+test("outside Linux, files go to the service's user", () => {
+  const entry = { kind: 'file', uid: 0, local: { uid: 501 } } as never;
+  assert.deepEqual(
+    [true, false].map((isLinux) => withOwner(entry, { user: '33', isSeed: true }, isLinux).uid),
+    [501, 33],
+  );
+});
+
+test('unusual values that Docker Compose accepts need no change', () => {
+  const web = {
+    ports: ['80:80/TCP'],
+    expose: ['7000-9000'],
+    mem_limit: -1,
+    network_mode: '',
+    tmpfs: ['/t:size=50%'],
+  };
+  assert.match(notes(plan(web)), /"size=50%" of \/t is left out/);
+});
+
+test('a writable mount that 0.4.0 made read-only becomes writable when its service is recreated', () => {
+  const volumesWith = (recreated?: string[]): number =>
+    plan(
+      { volumes: ['./data:/data'] },
+      { ...mounting('local/files/data:/data:ro'), request: { profiles: [], hostname: '', recreated } },
+    ).stack.hostVolumes.length;
+  assert.deepEqual([undefined, ['db'], ['web'], []].map(volumesWith), [0, 0, 1, 1]);
+});

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: MPL-2.0
+// Pushes the files that a Compose project mounts, with their owners and modes.
+
+import { AppError, localPlatform } from '#base';
+import { filesId, listFiles, type PackedEntry, type PushResult } from '#images';
+import { olderFilesDirectory, parsePushedReference, pushedReference, shortDigest } from '#model';
+import type { Upload } from '../convert/service-context.ts';
+import type { ConvertedStack } from '../convert/stack.ts';
+
+/** Gives an entry its owner and mode. Outside Linux, Docker lets every container use it, so the service's user gets it. */
+export function withOwner(
+  entry: PackedEntry,
+  { user, isSeed }: Pick<Upload, 'user' | 'isSeed'>,
+  isLinux = localPlatform.runsAgents,
+): PackedEntry {
+  if (isLinux || !entry.local) return { ...entry, ...entry.local };
+  const [, uid, gid = '0'] = /^(\d+)(?::(\d+))?$/.exec(user) ?? [];
+  if (uid !== undefined) return { ...entry, uid: Number(uid), gid: Number(gid) };
+  return isSeed && entry.kind === 'directory' ? { ...entry, mode: 0o777 } : entry;
+}
+
+/** Drops what differs between two checkouts of the same public file: the account of whoever deploys, and their umask. */
+function comparable(entry: PackedEntry): PackedEntry {
+  const isUsual =
+    (entry.mode & 0o004) !== 0 && entry.uid === process.getuid?.() && entry.gid === process.getgid?.();
+  return isUsual ? { ...entry, uid: 0, gid: 0, mode: entry.mode & ~0o020 } : entry;
+}
+
+/** Files of a service, as they would be pushed. */
+interface ListedUpload {
+  readonly entries: readonly PackedEntry[];
+  /** Ends the tag in the job's reference, so that the next release can tell whether they have changed. */
+  readonly suffix: string;
+  /** The reference that the service keeps, if they have not. */
+  readonly kept: string | undefined;
+}
+
+/** Reads the files of an upload. @throws AppError `invalid` if they can't be pushed */
+export async function listUpload(
+  upload: Upload,
+  warn: (text: string) => void = () => {},
+): Promise<ListedUpload> {
+  const { paths, earlier, isSeed } = upload;
+  try {
+    // A service that has run on this machine leaves sockets and links behind.
+    const plain = await listFiles(paths, isSeed ? (problem) => warn(`Not uploaded: ${problem}`) : undefined);
+    const entries = plain.map((entry) => withOwner(entry, upload));
+    const suffix = `-${shortDigest(await filesId(entries.map(comparable)))}`;
+    const before = parsePushedReference(earlier ?? '');
+    // Serai 0.4.0 pushed no owners.
+    const isSame = before?.name.endsWith(':files')
+      ? before.id === (await filesId(plain))
+      : before?.name.endsWith(suffix);
+    return { entries, suffix, kept: isSame ? earlier : undefined };
+  } catch (cause) {
+    if (!isSeed) throw cause;
+    throw new AppError(
+      'invalid',
+      `cannot upload ${paths[0]?.source}: ${AppError.from(cause).message}. If the cluster does not need this machine's data, move it away`,
+      { cause },
+    );
+  }
+}
+
+/** Returns how a job refers to files that were pushed under a name. */
+export const uploadReference = (name: string, { suffix }: ListedUpload, { image }: PushResult): string =>
+  pushedReference(name + suffix, image.ID);
+
+/** Returns the services whose files have changed since Serai 0.4.0 uploaded them. */
+export async function changedOlderUploads({
+  uploads,
+}: Pick<ConvertedStack, 'uploads'>): Promise<Set<string>> {
+  const changed = new Set<string>();
+  for (const [service, own] of uploads)
+    for (const upload of own.filter(({ destination }) => destination === olderFilesDirectory))
+      if (!(await listUpload(upload)).kept) changed.add(service);
+  return changed;
+}

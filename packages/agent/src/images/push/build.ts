@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: MPL-2.0
+// Builds an image on this machine. Docker Compose reads a `build` if it and buildx are installed. Otherwise the engine's
+// own `build` command gets the keys that it has flags for.
+
+import type { Readable } from 'node:stream';
+import { finished } from 'node:stream/promises';
+import { AppError, systemClock, systemRandom } from '#base';
+import { type BuildRequest, bakeFile, buildFlags, cacheFlags } from './build-command.ts';
+import {
+  discard,
+  type EngineOptions,
+  type ImageEngine,
+  inspectImage,
+  type LocalImage,
+  readText,
+  run,
+  runningEngine,
+} from './engine.ts';
+
+const buildRepository = 'serai-build';
+
+/** Removes the tags that killed commands have left more than a day ago. */
+async function untagAbandonedBuilds(engine: ImageEngine, options: EngineOptions): Promise<void> {
+  const listed = await run(engine, ['images', '--format={{.Tag}}', buildRepository], {
+    ...options,
+    read: readText,
+  });
+  for (const [tag, madeMs] of listed.matchAll(/^(\d{13})-[\da-f-]+$/gm))
+    if (systemClock.nowMs() - Number(madeMs) > 86_400_000)
+      await run(engine, ['rmi', '--', `${buildRepository}:${tag}`], { ...options, read: discard });
+}
+
+/** The result of a build. The engine keeps it until it is disposed of, even if another build takes its tag. */
+export type BuiltImage = LocalImage & AsyncDisposable;
+
+interface BuildOptions extends EngineOptions {
+  /** Receives everything that the build prints. */
+  readonly onOutput: (chunk: Buffer) => void;
+  readonly warn?: (text: string) => void;
+}
+
+interface BuildCommand {
+  readonly words: readonly string[];
+  readonly input: string | undefined;
+  readonly env: EngineOptions['env'];
+}
+
+/** Returns the command that builds what Docker Compose has read, or undefined if this machine lacks the tools. */
+async function bakeCommand(
+  request: BuildRequest,
+  tags: readonly string[],
+  options: EngineOptions,
+): Promise<BuildCommand | undefined> {
+  const { definition, args = {} } = request;
+  if (!definition) return undefined;
+  // The project's variables have been applied, and its files may be anywhere, as with Compose.
+  const env = {
+    ...options.env,
+    ...definition.env,
+    COMPOSE_DISABLE_ENV_FILE: '1',
+    COMPOSE_ENV_FILES: undefined,
+    BUILDX_BAKE_ENTITLEMENTS_FS: '0',
+  };
+  const asking = { ...options, env, cwd: definition.directory, read: readText };
+  const bakeHelp = await run('docker', ['buildx', 'bake', '--help'], asking).catch(() => '');
+  if (!bakeHelp.includes('--allow')) return undefined;
+  for (const [program, ...start] of [['docker', 'compose'], ['docker-compose']] as const) {
+    if (!(await run(program, [...start, 'build', '--help'], asking).catch(() => '')).includes('--print'))
+      continue;
+    const given = Object.entries(args).map(([name, value]) => `--build-arg=${name}=${value}`);
+    const words = [
+      ...start,
+      '--file=-',
+      `--project-name=${buildRepository}`,
+      'build',
+      '--print',
+      ...given,
+      definition.service,
+    ];
+    const printed = await run(program, words, { ...asking, input: definition.composeFile });
+    return {
+      words: [
+        'buildx',
+        'bake',
+        '--file=-',
+        '--allow=network.host',
+        ...cacheFlags(request),
+        definition.service,
+      ],
+      input: bakeFile(printed, request, tags),
+      env,
+    };
+  }
+  return undefined;
+}
+
+/** An image that is built without these keys lacks something. */
+const inputKeys = ['secrets', 'ssh', 'additional_contexts'];
+
+async function engineCommand(
+  request: BuildRequest,
+  tags: readonly string[],
+  options: BuildOptions & { readonly engine: ImageEngine },
+): Promise<BuildCommand> {
+  const { context, definition } = request;
+  const { engine, warn } = options;
+  const helpWith = (env: EngineOptions['env']): Promise<string> =>
+    run(engine, ['build', '--help'], { ...options, env, read: readText });
+  const own = { ...options.env, ...definition?.env };
+  // Before version 23, Docker uses its built-in BuildKit only if asked. Later versions fail then if they lack buildx.
+  const withBuildKit = { DOCKER_BUILDKIT: '1', ...own };
+  const hasInputs = inputKeys.some((key) => definition?.flags[key]);
+  const env = hasInputs && (await helpWith(withBuildKit).catch(() => '')) ? withBuildKit : own;
+  const { flags, leftOut } = buildFlags(request, await helpWith(env));
+  const fix = 'install Docker Compose and buildx';
+  // The builder would pull an image with the context's name instead.
+  if (leftOut.includes('additional_contexts'))
+    throw new AppError('unsupported', `${engine} can't build with these "additional_contexts": ${fix}`);
+  for (const key of leftOut) warn?.(`"build.${key}" is left out: ${fix}`);
+  // Podman's default format has no place for HEALTHCHECK or SHELL.
+  const format = engine === 'podman' ? ['--format=docker'] : [];
+  const words = ['build', ...tags.map((tag) => `--tag=${tag}`), ...flags, ...format, '--', context];
+  return { words, input: definition?.inlineDockerfile, env };
+}
+
+/** Builds an image. @throws AppError if no engine is running or the build fails */
+export async function buildImage(request: BuildRequest, options: BuildOptions): Promise<BuiltImage> {
+  const { onOutput } = options;
+  const engine = await runningEngine(options);
+  // Unlike `--iidfile`, a tag also works with a sandboxed command, and keeps the image.
+  const ownTag = `${buildRepository}:${systemClock.nowMs()}-${systemRandom.uuid()}`;
+  await untagAbandonedBuilds(engine, options).catch(() => options.signal.throwIfAborted());
+  const tags = [request.tag, ownTag];
+  const baking = engine === 'docker' ? await bakeCommand(request, tags, options) : undefined;
+  const { words, input, env } = baking ?? (await engineCommand(request, tags, { ...options, engine }));
+  const read = (output: Readable): Promise<void> => finished(output.on('data', onOutput));
+  await run(engine, words, {
+    ...options,
+    env,
+    input,
+    cwd: request.definition?.directory,
+    read,
+    onErrorOutput: onOutput,
+  });
+  const untag = async (): Promise<void> => {
+    // It also runs after an interrupt. A tag that is left only takes space.
+    const { signal } = new AbortController();
+    await run(engine, ['rmi', '--', ownTag], { env: options.env, signal, read: discard }).catch(() => {});
+  };
+  return { ...(await inspectImage(ownTag, { ...options, engine })), [Symbol.asyncDispose]: untag };
+}

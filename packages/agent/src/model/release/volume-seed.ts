@@ -1,0 +1,8 @@
+// SPDX-License-Identifier: MPL-2.0
+// What clients report about the `seed` of a `volume_mount`.
+
+/** The node attribute of clients that fill a volume from a `seed`. */
+export const seedsAttribute = 'serai.volume_seeds';
+
+/** The type of the task event that names the changes of a seed that a volume did not get. */
+export const unseededEventType = 'Volume not updated';

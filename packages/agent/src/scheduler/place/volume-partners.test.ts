@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { canonicalizeJob, releasesAttribute, seedsAttribute } from '#model';
+import { mockNode, mockTask, SchedulerHarness } from '#testing';
+
+const { Driver, Config } = mockTask();
+const port = { Networks: [{ ReservedPorts: [{ Label: 'http', Value: 80 }] }] };
+const on = (RTarget: string): object => ({
+  Constraints: [{ LTarget: '${node.unique.id}', Operand: '=', RTarget }],
+});
+const group = (Name: string, volumes: readonly string[], more: object = {}): object => ({
+  Name,
+  Volumes: Object.fromEntries(
+    volumes.map((name) => [
+      name,
+      { Type: 'host', Source: `default/${name}`, Create: true, AccessMode: 'single-node-multi-writer' },
+    ]),
+  ),
+  Tasks: [{ Name, Driver, Config }],
+  ...more,
+});
+
+/** Returns the nodes of the groups. Bin packing prefers `busy`, where port 80 is taken, and which can't seed volumes. */
+function nodesOf(...TaskGroups: object[]): string[] {
+  const harness = new SchedulerHarness();
+  const Attributes = { ...mockNode().Attributes, [releasesAttribute]: 'true' };
+  harness.putNodes(
+    mockNode({ ID: 'busy', Attributes }),
+    mockNode({ ID: 'free', Attributes: { ...Attributes, [seedsAttribute]: 'true' } }),
+  );
+  const proxy = group('proxy', [], { ...port, ...on('busy') });
+  harness.evaluate(harness.putJob(canonicalizeJob({ ID: 'proxy', TaskGroups: [proxy] })));
+  harness.evaluate(harness.putJob(canonicalizeJob({ ID: 'shop', TaskGroups })));
+  return harness.allocsByJob('default', 'shop').map(({ NodeID }) => NodeID);
+}
+
+test('a new volume goes to a node that suits all groups that share it', () => {
+  assert.deepEqual(nodesOf(group('app', ['a'])), ['busy']);
+  assert.deepEqual(nodesOf(group('app', ['a']), group('web', ['a'], port)), ['free', 'free']);
+  assert.deepEqual(nodesOf(group('app', ['a']), group('db', ['b'], on('free')), group('web', ['a', 'b'])), [
+    'free',
+    'free',
+    'free',
+  ]);
+  assert.deepEqual(nodesOf(group('app', ['a']), group('web', ['a'], on('none'))), ['busy']);
+});
+
+test('a client that would ignore a seed does not get its group', () => {
+  const Tasks = [
+    { Name: 'app', Driver, Config, VolumeMounts: [{ Volume: 'a', Destination: '/a', Seed: 'local/a' }] },
+  ];
+  assert.deepEqual(nodesOf(group('app', ['a'], { Tasks })), ['free']);
+});

@@ -1,0 +1,2 @@
+services:
+  base: { environment: { BASE: inherited } }

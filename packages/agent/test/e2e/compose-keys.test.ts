@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import { after, describe, test } from 'node:test';
+import { isInDockerBox } from '../integration/docker/docker-box.ts';
+import {
+  checkFullNode,
+  checkOlderProject,
+  checkPrivateInputs,
+  checkWritableMounts,
+} from './compose-keys/default-node.ts';
+import { compareBuilds, compareContainers, compareSchema } from './compose-keys/peer.ts';
+import { ComposeMachine } from './stage/compose-machine.ts';
+import { peerProgram } from './stage/peers.ts';
+
+if (isInDockerBox(import.meta.filename)) {
+  const machine = await ComposeMachine.start({ isDefault: true });
+  after(() => machine.stop());
+  const skip =
+    !(peerProgram('docker-compose') && peerProgram('docker-buildx')) &&
+    'needs docker-compose and docker-buildx';
+  describe('on a default node', { concurrency: true }, () => {
+    test('writable mounts keep their data and get changes, and projects share a named volume', () =>
+      checkWritableMounts(machine));
+    test("a private image and build secrets work with the deployer's login alone", { skip }, () =>
+      checkPrivateInputs(machine),
+    );
+    test('a service stops first if its node has no capacity for a second instance', () =>
+      checkFullNode(machine));
+    test('an unchanged project of 0.4.0 keeps its container', () => checkOlderProject(machine));
+  });
+  describe('beside Docker Compose', { skip }, () => {
+    test('the recorded keys are those of its schema', compareSchema);
+    test('a build has the same definition', () => compareBuilds(machine));
+    test('containers have the same settings, and observe the same', () => compareContainers(machine));
+  });
+}

@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: MPL-2.0
+// Mounts, private images and builds of tenants' projects on a default node. Runs inside the test sandbox.
+
+import assert from 'node:assert/strict';
+import { execFile, spawn } from 'node:child_process';
+import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+import { oldProgram } from '../../released/old-program.ts';
+import type { ComposeMachine } from '../stage/compose-machine.ts';
+import { eventually, waitTimeoutMs } from '../stage/program.ts';
+import { withPlugins } from './peer.ts';
+
+const base = {
+  image: 'serai/test:1',
+  init: true,
+  restart: 'always',
+  command: 'sleep 999',
+  deploy: { update_config: { monitor: '200ms' } },
+};
+
+/** Creates a namespace with a tenant, and the directory of its projects. */
+async function deployer(machine: ComposeMachine, namespace: string) {
+  const cwd = join(machine.directory, namespace);
+  const env = await machine.tenant(namespace, 'shop*');
+  const write = (files: Readonly<Record<string, string>>): void => {
+    for (const [name, text] of Object.entries(files)) {
+      mkdirSync(dirname(join(cwd, name)), { recursive: true });
+      writeFileSync(join(cwd, name), text, 'latin1');
+    }
+  };
+  const container = (service: string): string => machine.daemon.docker('ps', '-lqf', `name=^${service}-`);
+  const older = {
+    PATH: process.env['PATH'],
+    HOME: machine.directory,
+    DOCKER_HOST: machine.daemon.endpoint,
+    ...env,
+  };
+  return {
+    cwd,
+    env,
+    write,
+    container,
+    define: (services: object, top: object = {}) =>
+      write({ 'compose.yaml': JSON.stringify({ name: 'shop', services, ...top }) }),
+    compose: (line: string, more: object = {}) =>
+      machine.ok(`compose ${line}`, { cwd, env: { ...env, ...more } }),
+    upWithOlderCli: () => promisify(execFile)(oldProgram('0.4.0'), ['compose', 'up'], { cwd, env: older }),
+    sh: (service: string, script: string) =>
+      machine.daemon.docker('exec', container(service), 'sh', '-c', script),
+  };
+}
+
+const media = { volumes: { media: { name: 'media' } } };
+
+export async function checkWritableMounts(machine: ComposeMachine): Promise<void> {
+  const { cwd, write, define, compose, upWithOlderCli, sh, container } = await deployer(machine, 'mounts');
+  write({ 'data/conf': 'one\n', 'data/rows': 'local\n', 'app.ini': 'one\n', start: 'exec sleep $TIME\n' });
+  chmodSync(join(cwd, 'start'), 0o755);
+  const zones = ['/etc/localtime:/etc/localtime:ro', '/usr/share/zoneinfo/Nowhere:/etc/timezone:ro'];
+  const volumes = ['./data:/data', './app.ini:/app.ini', './start:/start:ro', 'media:/media', ...zones];
+  // The script has no #! line, and the limit is more than any node has.
+  define(
+    { writer: { ...base, command: '/start', environment: { TIME: 999 }, mem_limit: '9000g', volumes } },
+    media,
+  );
+  await compose('up');
+  if (existsSync('/etc/localtime'))
+    assert.equal(sh('writer', 'busybox base64 -w0 /etc/localtime'), readFileSync('/etc/localtime', 'base64'));
+  sh('writer', 'echo live >>/data/rows && echo shared >/media/file');
+  write({ 'data/conf': 'two\n', 'data/rows': 'tried\n', 'app.ini': 'two\n' });
+  assert.match(await compose('up'), /writer: your changes to rows in \/data are not applied/);
+  assert.equal(
+    sh('writer', 'echo own >>/app.ini; echo $(cat /data/conf /data/rows /app.ini)'),
+    'two local live two own',
+  );
+  await assert.rejects(upWithOlderCli(), /data for \/data .*data for \/media /s);
+
+  // Another checkout, with another umask and without the data.
+  const before = container('writer');
+  rmSync(join(cwd, 'data'), { recursive: true });
+  chmodSync(join(cwd, 'start'), 0o775);
+  await compose('up');
+  assert.equal(container('writer'), before);
+
+  define({ sharer: { ...base, volumes: ['media:/media'] } }, media);
+  await compose('up -p shop2');
+  assert.match(await compose('down -purge'), /Kept host volume mounts\/shared\.media/);
+  assert.equal(sh('sharer', 'cat /media/file'), 'shared');
+  assert.match(await compose('down -purge -p shop2'), /Deleted host volume mounts\/shared\.media/);
+}
+
+export async function checkPrivateInputs(machine: ComposeMachine): Promise<void> {
+  const { daemon } = machine;
+  const { write, define, compose, sh, container } = await deployer(machine, 'private');
+  const users = machine.file('htpasswd', 'me:$2b$04$PPDnqbLNOJbUlCloFLtJHegI1jWr4xQUrJgYbGX4SItAXYa36Q8T2\n');
+  const config = {
+    version: 0.1,
+    storage: { inmemory: {} },
+    http: { addr: '127.0.0.1:5002' },
+    auth: { htpasswd: { realm: 'test', path: users } },
+  };
+  using _registry = spawn('docker-registry', ['serve', machine.file('private.yml', JSON.stringify(config))], {
+    stdio: 'ignore',
+  });
+  const [image, DOCKER_CONFIG] = ['127.0.0.1:5002/private:1', withPlugins(machine, 'private')];
+  await eventually('the registry', waitTimeoutMs, async () =>
+    daemon.docker('--config', DOCKER_CONFIG, 'login', '-u', 'me', '-p', 'secret', '127.0.0.1:5002'),
+  );
+  daemon.import(daemon.imageRoot, image, ['private']);
+  daemon.docker('--config', DOCKER_CONFIG, 'push', image);
+  daemon.docker('rmi', image);
+  write({ key: 'file\n', '.env': 'TOKEN=variable' });
+  const step = 'RUN --mount=type=secret,id=renamed --mount=type=secret,id=token cat /run/secrets/* >/built';
+  const build = {
+    dockerfile_inline: `FROM serai/test:1\n${step}`,
+    secrets: ['token', { source: 'key', target: 'renamed' }],
+    no_cache_filter: ['none'],
+  };
+  const secrets = { key: { file: 'key' }, token: { environment: 'TOKEN' } };
+  define({ pulled: { ...base, image }, baked: { ...base, image: undefined, build } }, { secrets });
+  assert.doesNotMatch(await compose('up', { DOCKER_CONFIG }), /left out/);
+  assert.equal(sh('baked', 'cat /built'), 'file\nvariable');
+  assert.doesNotMatch(daemon.docker('inspect', container('baked')), /com\.docker\.compose/);
+
+  // A colleague has neither the login nor Compose.
+  const before = container('pulled');
+  rmSync(join(DOCKER_CONFIG, 'config.json'));
+  rmSync(join(DOCKER_CONFIG, 'cli-plugins/docker-compose'));
+  write({ key: 'other\n' });
+  define(
+    { pulled: { ...base, image }, baked: { ...base, image: undefined, build: { ...build, no_cache: true } } },
+    { secrets },
+  );
+  await compose('up', { DOCKER_CONFIG });
+  assert.deepEqual([sh('baked', 'cat /built'), container('pulled')], ['other\nvariable', before]);
+
+  const other = await deployer(machine, 'other');
+  other.define({ denied: { ...base, image } });
+  await assert.rejects(other.compose('up'), /no basic auth credentials/);
+}
+
+export async function checkOlderProject(machine: ComposeMachine): Promise<void> {
+  const { cwd, write, define, compose, upWithOlderCli, sh, container } = await deployer(machine, 'older');
+  write({ 'conf/a': 'a', store: '\xff\0one', token: 'text' });
+  for (const name of ['conf/a', 'store', 'token']) {
+    chownSync(join(cwd, name), 1000, 1000);
+    chmodSync(join(cwd, name), 0o600);
+  }
+  const volumes = ['./conf:/conf:rw', './rows:/rows', 'media:/media'];
+  const top = { ...media, secrets: { store: { file: 'store' }, token: { file: 'token' } } };
+  define({ older: { ...base, volumes, mem_limit: '200m', secrets: ['store', 'token'] } }, top);
+  await upWithOlderCli();
+  const before = container('older');
+  sh('older', 'echo kept >/rows/a; echo kept >/media/a');
+  write({ 'rows/a': 'tried' });
+  assert.match(await compose('up'), /\.\/conf is still read-only.*store is stored without encryption/s);
+  assert.equal(container('older'), before);
+  write({ store: '\xff\0two' });
+  assert.doesNotMatch(await compose('up'), /without encryption/);
+  assert.equal(sh('older', 'cat /rows/a /media/*; busybox tail -c 3 /secrets/*store'), 'kept\nkept\ntwo');
+}
+
+export async function checkFullNode(machine: ComposeMachine): Promise<void> {
+  const { define, compose, sh } = await deployer(machine, 'full');
+  const { MemoryMB } = JSON.parse(await machine.ok('node status -self -json')).NodeResources.Memory;
+  const large = { ...base, mem_reservation: `${Math.ceil(MemoryMB / 2) + 1}m` };
+  define({ large });
+  await compose('up');
+  define({ large: { ...large, hostname: 'second' } });
+  assert.match(await compose('up'), /large: stops before it is replaced/);
+  assert.equal(sh('large', 'busybox hostname'), 'second');
+  define({ large: { ...large, ports: ['80:80'] } });
+  await assert.rejects(compose('up'), /the ingress holds ports 80 and 443/);
+}

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: MPL-2.0
+// docs/reference/compose.md: what becomes of each key of the Compose specification.
+
+import { type ComposeKeyRule, composeKeys } from '../../packages/agent/src/compose/index.ts';
+import { type Sections, table } from './page.ts';
+
+const shown = (path: string): string => `\`${path.replace('services.*.', '').replaceAll('.[]', '[]')}\``;
+
+function rowsOf(wanted: ComposeKeyRule['support']): string[][] {
+  return composeKeys
+    .filter(({ support }) => support === wanted)
+    .map(({ paths, text, except = [] }) => [
+      paths.map(shown).join(', '),
+      except.length > 0 ? `${text} (no warning for ${except.map(shown).join(' or ')})` : text,
+    ]);
+}
+
+/** Returns the generated tables of Compose keys. */
+export function composeSections(): Sections {
+  return {
+    honored: table(['Key', 'In the job'], rowsOf('honored')),
+    swarm: table(['Key', 'In the job'], rowsOf('swarm')),
+    warned: table(['Key', 'Warning'], rowsOf('warned')),
+  };
+}

@@ -137,7 +137,10 @@ function addBinarySecret(
   mounts: Mounts,
 ): void {
   const { context } = mounts;
-  const fits = found.bytes !== undefined && !context.isVariableFull && !context.withoutVariable;
+  const fits =
+    found.bytes !== undefined &&
+    found.bytes.length <= (context.binarySecretBytes ?? Infinity) &&
+    !context.withoutVariable;
   const isOlder = isOlderCopy(target.path, context) && !context.changedUploads?.has(context.serviceName);
   if (fits && !isOlder && context.pushed && !staysOnNode(target.path, context)) {
     const key = context.secrets.add('secrets', name, { value: found.bytes.toString('base64') });

@@ -107,8 +107,8 @@ export interface StackOptions {
   readonly isRecreated?: (service: string) => boolean;
   /** The services whose files have changed since Serai 0.4.0 uploaded them. */
   readonly changedUploads?: ReadonlySet<string> | undefined;
-  /** Set if the job's variable has no space for secrets that are not text. */
-  readonly isVariableFull?: boolean;
+  /** The size up to which the job's variable has space for a secret that is not text. */
+  readonly binarySecretBytes?: number;
   /** The services for whose second instance no node has capacity. */
   readonly stopsFirst?: readonly string[] | undefined;
   /** Set if the job only serves to list the project's Docker volumes. */

@@ -57,7 +57,10 @@ test('a binary secret goes into the variable, and a warning says when it does no
     [items.get('small'), stack.uploads.size, template?.Uid, template?.Perms],
     ['/wA=', 0, 1000, '0600'],
   );
-  assert.match(notes(plan({ secrets: ['large'] })), /large is stored without encryption/);
+  assert.match(
+    notes(plan({ secrets: ['small', 'large'] })),
+    /^web: the secret large is stored without encryption.*$/,
+  );
   const older = mounting('local/files/run_secrets_small:/run/secrets/small:ro');
   assert.match(notes(plan({ secrets: ['small'] }, older)), /without encryption, since Serai 0\.4\.0/);
   assert.equal(plan({ secrets: ['small'] }, { ...older, changedUploads: new Set(['web']) }).items.size, 1);

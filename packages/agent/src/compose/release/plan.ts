@@ -114,13 +114,15 @@ export function planRelease(
   };
 }
 
-/** Converts a project. Its binary secrets are uploaded, with a warning, if they would make its variable too large. */
+/** Converts a project. Its largest binary secrets are uploaded, with a warning, until the rest fits into its variable. */
 function convertWithinVariable(project: ComposeProject): ConvertedStack {
-  const stack = convertCompose(project);
-  const items = new Map(
-    [...stack.secretItems].map(([key, item]) => [key, 'value' in item ? item.value : '']),
-  );
-  return environmentSizeError(items) ? convertCompose({ ...project, isVariableFull: true }) : stack;
+  for (let binarySecretBytes = 64 * 1024; ; binarySecretBytes >>= 1) {
+    const stack = convertCompose({ ...project, binarySecretBytes });
+    const items = new Map(
+      [...stack.secretItems].map(([key, item]) => [key, 'value' in item ? item.value : '']),
+    );
+    if (binarySecretBytes === 0 || !environmentSizeError(items)) return stack;
+  }
 }
 
 /** Decides which tags are pulled again. The `held` tasks keep a `latest` image. */

@@ -46,6 +46,7 @@ export const cacheFlags = ({ pull, noCache }: BuildRequest): string[] => [
 /** Returns the flags of an engine's `build` command, whose `help` shows what it can do, and the keys that it can't. */
 export function buildFlags(
   request: BuildRequest,
+  tags: readonly string[],
   help: string,
 ): { readonly flags: string[]; readonly leftOut: string[] } {
   const { context, dockerfile, args = {}, target, platform, definition } = request;
@@ -57,6 +58,7 @@ export function buildFlags(
   return {
     flags: [
       `--platform=${platform}`,
+      ...tags.map((tag) => `--tag=${tag}`),
       // Most builders of buildx keep their result without `--load`, which Docker's legacy builder rejects.
       ...(help.includes('--load') ? ['--load'] : []),
       ...(file ? [`--file=${file}`] : []),

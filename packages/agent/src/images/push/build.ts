@@ -111,7 +111,8 @@ async function engineCommand(
   const withBuildKit = { DOCKER_BUILDKIT: '1', ...own };
   const hasInputs = inputKeys.some((key) => definition?.flags[key]);
   const env = hasInputs && (await helpWith(withBuildKit).catch(() => '')) ? withBuildKit : own;
-  const { flags, leftOut } = buildFlags(request, await helpWith(env));
+  const help = engine === 'docker' || definition ? await helpWith(env) : '';
+  const { flags, leftOut } = buildFlags(request, tags, help);
   const fix = 'install Docker Compose and buildx';
   // The builder would pull an image with the context's name instead.
   if (leftOut.includes('additional_contexts'))
@@ -119,7 +120,7 @@ async function engineCommand(
   for (const key of leftOut) warn?.(`"build.${key}" is left out: ${fix}`);
   // Podman's default format has no place for HEALTHCHECK or SHELL.
   const format = engine === 'podman' ? ['--format=docker'] : [];
-  const words = ['build', ...tags.map((tag) => `--tag=${tag}`), ...flags, ...format, '--', context];
+  const words = ['build', ...flags, ...format, '--', context];
   return { words, input: definition?.inlineDockerfile, env };
 }
 

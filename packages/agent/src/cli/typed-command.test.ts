@@ -25,10 +25,13 @@ for (const [chain, expected] of Object.entries(chains))
     assert.equal(isTyped(processes), expected);
   });
 
-test('it is unknown on Windows, and behind ssh -t', () => {
+test('it is unknown on Windows, and behind ssh -t or docker exec -t', () => {
   const remote = ['serai', 'sshd: ann@pts/0'].map((commandLine, at) => ({
     commandLine,
     leadsForeground: at === 0,
   }));
-  assert.deepEqual([isTyped([]), isTyped(remote)], [undefined, undefined]);
+  assert.deepEqual(
+    [isTyped([]), isTyped(remote), isTyped(remote.slice(0, 1))],
+    [undefined, undefined, undefined],
+  );
 });

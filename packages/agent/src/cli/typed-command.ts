@@ -24,8 +24,13 @@ export function isTyped(chain: readonly Ancestor[]): boolean | undefined {
   const starter = chain.findIndex(({ commandLine }, at) => at > 0 && !wrapper.test(commandLine));
   // Only the outermost wrapper counts, since sudo gives its command a terminal of its own.
   const outermost = chain.at(starter < 0 ? -1 : starter - 1);
-  // Windows has no such processes to examine, and `ssh -t` hides what started it.
-  if (!outermost || chain[starter]?.commandLine.startsWith('sshd')) return undefined;
+  // Windows has no such processes to examine, and `ssh -t` and `docker exec -t` hide what started them.
+  if (
+    !outermost ||
+    (starter < 0 && outermost.leadsForeground) ||
+    chain[starter]?.commandLine.startsWith('sshd')
+  )
+    return undefined;
   return outermost.leadsForeground && !scriptShell.test(chain[starter]?.commandLine ?? '');
 }
 

@@ -22,11 +22,11 @@ const harmlessVerbs = list(`
 
 /** Commands whose effect can be reversed or repeated without loss, although their verb or a flag may suggest otherwise. */
 const harmlessCommands = list(`
-  acl session end, alloc stop, backup setup, ca import, compose rollback, compose scale, consul force-leave, consul keyring,
-  consul kv import, consul leave, consul logout, consul services deregister, deployment fail, git create, git sync, git update,
+  acl session end, alloc stop, ca import, compose rollback, compose scale, consul force-leave, consul keyring,
+  consul kv import, consul leave, consul logout, consul services deregister, deployment fail, git sync,
   import client, import compose, import nomad, ingress configure, job periodic force, job revert, job tag unset,
   join-token delete, operation cancel, operation resolve, operator etcd upgrade, operator gossip keyring remove,
-  operator gossip keyring rotate, operator impact, operator keyring, operator raft transfer-leadership, operator root keyring rotate, restore,
+  operator gossip keyring rotate, operator impact, operator keyring, operator raft transfer-leadership, operator root keyring rotate,
   server force-leave, server migrate-state, service delete, system gc, system reconcile summaries, tls migrate,
   volume claim delete, volume detach, volume move`);
 

@@ -30,7 +30,8 @@ type Open = 'search' | 'keys' | 'settings' | undefined;
 
 /** The web UI's outer layout, which renders the navigation, search, settings and toasts around the current page. */
 export function AppFrame(props: FrameProps): JSX.Element {
-  const { pages, current, children } = props;
+  const { current, children } = props;
+  const pages = useUsablePages(props.pages);
   const [open, setOpen] = useState<Open>();
   const [menu, setMenu] = useState(false);
   const { path } = useLocation();
@@ -73,6 +74,13 @@ export function AppFrame(props: FrameProps): JSX.Element {
       <Toasts path={path} />
     </div>
   );
+}
+
+/** Returns the pages that the navigation, the search and the shortcuts offer to this user. */
+function useUsablePages(all: readonly PageEntry[]): readonly PageEntry[] {
+  const { deniedReason } = usePermissions([...new Set(all.flatMap(({ menu }) => menu?.needs ?? []))]);
+  const usable = all.filter(({ menu }) => menu?.needs?.some((action) => !deniedReason(action)) ?? true);
+  return useMemo(() => usable, [usable.map(({ path }) => path).join()]);
 }
 
 function shortcutsOf(pages: readonly PageEntry[], open: (what: Open) => void): Shortcuts {
@@ -128,12 +136,10 @@ function Regions(): JSX.Element | null {
 const groups = ['top', 'run', 'cluster', 'access'] as const;
 
 function Navigation({ pages, current }: Pick<FrameProps, 'pages' | 'current'>): JSX.Element {
-  const { deniedReason } = usePermissions([...new Set(pages.flatMap(({ menu }) => menu?.needs ?? []))]);
-  const usable = pages.filter(({ menu }) => menu?.needs?.some((action) => !deniedReason(action)) ?? true);
   return (
     <nav class="menu" aria-label={strings.navigation}>
       {groups.map((group) => {
-        const entries = usable.filter(({ menu }) => menu?.group === group);
+        const entries = pages.filter(({ menu }) => menu?.group === group);
         if (entries.length === 0) return null;
         return (
           <section key={group}>
@@ -174,7 +180,7 @@ function Person(props: FrameProps & { readonly onSettings: () => void }): JSX.El
       <div class="person-line">
         <Icon name="user" />
         <span class="person-name" title={name}>
-          {name}
+          {user.kind === 'user' ? <a href={to('access-control/sessions')}>{name}</a> : name}
         </span>
         <button
           type="button"

@@ -59,7 +59,10 @@ export async function composeDown(session: ComposeSession, request: DownRequest)
   }
   const path = projectVariablePath(id);
   if (job) session.step(`Deleted job "${id}" and variable ${path}`);
-  else session.note(`if the project had secrets, delete them with "serai var purge ${path}"`);
+  else
+    session.note(
+      `if the project had secrets, delete them with "serai var purge -namespace=${session.namespace} ${path}"`,
+    );
 }
 
 async function confirmPurge(

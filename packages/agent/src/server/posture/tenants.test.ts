@@ -103,6 +103,24 @@ test('a job that its namespace no longer allows is reported until it is stopped'
   assert.deepEqual(denied(), []);
 });
 
+test("a policy that can influence an operator's raw_exec job gets a warning", async (t) => {
+  const { cluster, root, value } = await aclCluster(t);
+  const TaskGroups = [mockTaskGroup({ Tasks: [mockTask({ Driver: 'raw_exec' })] })];
+  await cluster.addNode({ Attributes: { 'driver.raw_exec': '1' } });
+  await cluster.server.context.writes.write('setup', (tx) =>
+    tx.put('jobs', mockJob({ ID: 'cron', TaskGroups })),
+  );
+  await value(root, 'PUT /v1/namespace/default', {
+    Name: 'default',
+    Capabilities: { DisabledTaskDrivers: ['raw_exec'] },
+  });
+  const Rules = 'namespace "default" { policy = "write" }';
+  assert.match(
+    JSON.stringify(await value(root, 'PUT /v1/acl/policy/ci', { Name: 'ci', Rules })),
+    /unconfined raw_exec job cron/,
+  );
+});
+
 test('a denied version is reported while a deployment has not replaced it', async (t) => {
   const { cluster, root, value } = await aclCluster(t);
   const { writes } = cluster.server.context;

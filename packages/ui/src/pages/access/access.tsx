@@ -2,7 +2,7 @@
 // The access control page and its tabs.
 
 import type { JSX } from 'preact';
-import { type PageProps, to, useFrame, useTitle } from '../../app/index.ts';
+import { type PageProps, to, useFrame, usePermissions, useTitle } from '../../app/index.ts';
 import { EmptyState, PageHeader, Tabs } from '../../design/index.ts';
 import { accessStrings as strings } from '../../strings/security.ts';
 import { AuthMethods } from './auth-methods.tsx';
@@ -20,6 +20,8 @@ export function Page({ params, query }: PageProps): JSX.Element {
   const view = views.find((each) => each === params['view']) ?? 'tokens';
   useTitle(strings.views[view], strings.title);
   const { user } = useFrame();
+  const isLimited = usePermissions(['management']).deniedReason('management') !== undefined;
+  const usable = views.filter((key) => !isLimited || key === 'sessions' || key === view);
   return (
     <>
       <PageHeader title={strings.title} />
@@ -30,7 +32,7 @@ export function Page({ params, query }: PageProps): JSX.Element {
           <Tabs
             label={strings.sections}
             current={view}
-            tabs={views.map((key) => ({ key, text: strings.views[key], href: to(`access-control/${key}`) }))}
+            tabs={usable.map((key) => ({ key, text: strings.views[key], href: to(`access-control/${key}`) }))}
           />
           <Part view={view} query={query} />
         </>

@@ -4,7 +4,7 @@
 import { type BackupSettings, type BackupSource, BackupTargetSpec, routes, zero } from '@serai/api';
 import { newRecoveryKey, recoveryKeyId } from '#backup';
 import { type Secret, systemRandom, UsageError } from '#base';
-import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
+import { type CommandContext, defineCommand, type Flags, type FlagsOf } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { confirmLoss, confirmNewLoss } from '../../guard.ts';
@@ -48,7 +48,7 @@ Without a target, the command changes only the schedule, the retention and -node
       kind: 'bool',
       help: 'End a trial restore, or take the target from another cluster, which can then no longer back up to it.',
     },
-    yes: { kind: 'bool', help: 'Do not ask before -take-over.' },
+    yes: { kind: 'bool', help: 'Do not ask before -take-over or a shorter retention.' },
     'first-backup': { kind: 'bool', default: true, help: 'Make a backup once the target is set.' },
   },
   usesApi: true,
@@ -58,7 +58,7 @@ Without a target, the command changes only the schedule, the retention and -node
     const [url, ...more] = args;
     if (more.length > 0) throw new UsageError('this command takes at most one argument: the target');
     const api = connect(context, flags);
-    const { Configured, Trial, CanDrain } = await readOverview(api);
+    const { Configured, Trial, CanDrain, Settings } = await readOverview(api);
     const needsTarget = (['new-key', 'take-over', 'ssh-key', 'known-hosts', 's3-ca-file'] as const).some(
       (name) => flags.has(name),
     );
@@ -71,6 +71,7 @@ Without a target, the command changes only the schedule, the retention and -node
     if (NodeTarget && !CanDrain) throw new Error('-node-target needs servers that are newer than 0.4.0');
     if (flags.bool('take-over'))
       await confirmNewLoss(context, takeOverLines(Target, Trial), flags.bool('yes'));
+    await confirmNewLoss(context, retentionLines(Settings, flags), flags.bool('yes'));
     const settings = await save(api, flags, { Target, NodeTarget, key });
     const isTrial = Trial && !flags.bool('take-over');
     context.ui.output(isTrial ? trialText : `Backups go to ${settings.URL}: ${scheduleText(settings)}.`);
@@ -124,6 +125,21 @@ async function save(
     if (key && stored && stored.KeyID === recoveryKeyId(key)) return stored;
     throw error;
   }
+}
+
+function retentionLines(
+  now: BackupSettings | null,
+  flags: Flags<'keep-last' | 'keep-daily' | 'keep-weekly'>,
+): string[] {
+  if (!now) return [];
+  const counts = [
+    ['keep-last', now.KeepLast],
+    ['keep-daily', now.KeepDaily],
+    ['keep-weekly', now.KeepWeekly],
+  ] as const;
+  return counts
+    .filter(([name, count]) => flags.has(name) && flags.int(name) < count)
+    .map(([name, count]) => `This lowers -${name} from ${count}, so older backups are deleted for good.`);
 }
 
 const keyText = (key: Secret, { URL }: BackupSettings): string => `

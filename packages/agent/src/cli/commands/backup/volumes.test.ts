@@ -12,11 +12,13 @@ async function run(sources: readonly object[], ...words: readonly string[]) {
   const Sources = sources.map((each) => ({ ...source, Backups: [{ ID: 'b' }], ...each }));
   const [ui, transport] = [
     new FakeTerminal(),
-    new FakeTransport().on('GET /v1/backups', { body: { Sources } }),
+    new FakeTransport().on('GET /v1/backups', {
+      body: { Sources, Configured: true, Settings: { KeepLast: 24 } },
+    }),
   ];
   for (const path of ['restore', 'clone'])
     transport.on(`PUT /v1/backup/${path}`, { body: { Kind: 'restore' } });
-  const code = await dispatch([...words, 'db'], {
+  const code = await dispatch(words.includes('setup') ? words : [...words, 'db'], {
     ui,
     env: {},
     cwd: '/',
@@ -60,4 +62,9 @@ test('a dismissal with two shrinks only asks to choose', async () => {
   );
   assert.match(warnings, /^.*Nothing was dismissed.*\n.*-item=b.*\n.*-item=a/);
   assert.equal(path, '/v1/backups');
+});
+
+test('a shorter retention is announced as a loss', async () => {
+  assert.match((await run([], 'backup', 'setup', '-keep-last=1')).warnings, /lowers -keep-last from 24/);
+  assert.doesNotMatch((await run([], 'backup', 'setup', '-keep-last=48')).warnings, /lowers/);
 });

@@ -4,9 +4,10 @@
 import { type BackupSettings, type BackupSource, BackupTargetSpec, routes, zero } from '@serai/api';
 import { newRecoveryKey, recoveryKeyId } from '#backup';
 import { type Secret, systemRandom, UsageError } from '#base';
-import { type CommandContext, defineCommand, type Flags, type FlagsOf } from '../../command.ts';
+import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
+import type { Flags } from '../../flags.ts';
 import { confirmLoss, confirmNewLoss } from '../../guard.ts';
 import { scheduleText, trialText } from './list.ts';
 import { detachFlag, findSource, followBackup, readOverview, sourceName } from './operations.ts';

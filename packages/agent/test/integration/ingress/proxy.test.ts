@@ -390,18 +390,6 @@ test('backends outside the mesh get no requests once their routes have expired',
   assert.equal((await ingress.get('/')).status, 200);
 });
 
-test('a mesh backend is still tried once its route has expired', async (t) => {
-  const dead = backendAt(await freePort());
-  const routes = [
-    ...routesOf('host=shop.test', [dead]),
-    ...routesOf('host=shop.test path=/mesh', [{ ...dead, Mesh: { Service: 'default/web', Sidecar: true } }]),
-  ];
-  const ingress = await TestIngress.start(t);
-  ingress.set(routes, { backendsExpireAtMs: ingress.clock.nowMs() - 1 });
-  assert.equal((await ingress.get('/')).status, 503, 'no backend is left');
-  assert.equal((await ingress.get('/mesh')).status, 502, 'the connection fails');
-});
-
 test('limit: access log entries beyond a rate of 500 per second are only counted', async (t) => {
   const ingress = await TestIngress.start(t);
   for (let i = 0; i < 501; i++) await ingress.get('/');

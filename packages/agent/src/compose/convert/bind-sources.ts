@@ -4,6 +4,7 @@
 import { posix } from 'node:path';
 import { AppError } from '#base';
 import { isSystemPath, isTimeZonePath, olderFilesDirectory } from '#model';
+import type { LocalFile } from '../read/file-access.ts';
 import { type ComposeMount, normalizedTarget } from '../read/values.ts';
 import { hasStaticPorts } from './host-constraint.ts';
 import type { ServiceContext } from './service-context.ts';
@@ -137,6 +138,10 @@ function pathOnThisNode({ source, readOnly }: ComposeMount, context: ServiceCont
   return absolute(source);
 }
 
+/** Whether a file's owner was chosen for a service with this `user`. The account of whoever deploys means nothing on a node. */
+export const isOwnerChosen = ({ isForeign, uid }: LocalFile, user: unknown): boolean =>
+  Boolean(isForeign) || String(user ?? '').split(':')[0] === String(uid);
+
 /** A path that any service may write to is a volume, and any other a copy. */
 function newSource(mount: ComposeMount, context: ServiceContext): BindSource {
   const { source, target, readOnly } = mount;
@@ -157,7 +162,15 @@ function newSource(mount: ComposeMount, context: ServiceContext): BindSource {
       'risk',
     );
   if (!isVolume) return { kind: found ? 'copy' : 'empty' };
-  if (!found || found.directory === 'empty') {
+  const users = services.filter(({ raw }) =>
+    declaredMounts(raw, context.file.services).some(
+      (each) => dataKeyOf(each, context) === dataKeyOf(mount, context),
+    ),
+  );
+  if (
+    !found ||
+    (found.directory === 'empty' && !users.some(({ raw }) => isOwnerChosen(found, raw['user'])))
+  ) {
     if (!readOnly)
       remark(
         `${source} is a new, empty volume from now on. To use a directory of the node, give its absolute path`,

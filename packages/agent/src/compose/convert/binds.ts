@@ -7,7 +7,7 @@ import type { ComposeMount } from '../read/values.ts';
 import { bindSourceOf, filesDirectory } from './bind-sources.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
 import { type Mounts, mountItem, mountTaskFile, permissionsOf, seedsDirectory } from './task-mounts.ts';
-import { pathLabel, pathVolumeMount, seededVolumeMount } from './volumes.ts';
+import { hasPathVolume, pathLabel, pathVolumeMount, seededVolumeMount } from './volumes.ts';
 
 /** Matches the options of a bind mount that have an effect on a path of the node. */
 export const bindOptions = /^(z|Z|r?(shared|slave|private))$/;
@@ -35,8 +35,9 @@ export function addCopy({ source, target, readOnly }: ComposeMount, isOlder: boo
 function addSeeded(mount: ComposeMount, { context, uploads, templates }: Mounts): void {
   const destination = `${seedsDirectory}/${pathLabel('files', mount, context)}`;
   const found = context.localFile(mount.source);
-  const isHere = found !== undefined && found.directory !== 'empty';
-  if (!isHere) context.remark(`${mount.source} is missing or empty here, so its volume stays as it is`);
+  const isHere =
+    found !== undefined && (found.directory !== 'empty' || !hasPathVolume('files', mount, context));
+  if (!found) context.remark(`${mount.source} is missing here, so its volume stays as it is`);
   uploads.set(destination, isHere ? [{ source: context.absolute(mount.source), target: 'seed' }] : []);
   templates.push(seededVolumeMount(mount, `${destination}/seed`, context));
 }

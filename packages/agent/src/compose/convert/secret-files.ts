@@ -13,7 +13,7 @@ import {
   scalarString,
   type YamlMapping,
 } from '../read/values.ts';
-import { earlierSourceOf, isDataOnThisNode, isOlderCopy } from './bind-sources.ts';
+import { earlierSourceOf, isDataOnThisNode, isOlderCopy, isOwnerChosen } from './bind-sources.ts';
 import { addBind, addCopy } from './binds.ts';
 import { isNormalized } from './hcl.ts';
 import { isObviousSecret, obviousSecrets } from './secrets.ts';
@@ -163,7 +163,7 @@ function addBinarySecret(
   context.remark(`the secret ${name} is stored without encryption, since ${why}`, 'risk');
 }
 
-/** A secret keeps its owner if that was chosen for the service. The account of whoever deploys means nothing on the node. */
+/** A secret keeps its owner if that was chosen for the service. */
 function secretPermissions(found: LocalFile, { path }: FileTarget, { context, user }: Mounts): YamlMapping {
   const { pushed, hostPaths = 'none', earlier, serviceName, stored } = context;
   if (!pushed || hostPaths !== 'none') return permissionsOf(found);
@@ -173,6 +173,6 @@ function secretPermissions(found: LocalFile, { path }: FileTarget, { context, us
   // Another owner alone is no reason to restart a service that can read its secret.
   const isUnchanged =
     before?.Perms === '0644' && [...(stored?.values() ?? [])].some((value) => value === found.text);
-  const isChosen = found.isForeign || user.split(':')[0] === String(found.uid);
+  const isChosen = isOwnerChosen(found, user);
   return isChosen && (!isUnchanged || context.isRecreated?.(serviceName)) ? permissionsOf(found) : {};
 }

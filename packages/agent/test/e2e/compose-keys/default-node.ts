@@ -83,8 +83,15 @@ export async function checkWritableMounts(machine: ComposeMachine): Promise<void
   await compose('up');
   assert.equal(container('writer'), before);
 
-  define({ sharer: { ...base, volumes: ['media:/media'] } }, media);
+  // The image has /tmp, which belongs to root.
+  mkdirSync(join(cwd, 'empty'));
+  chownSync(join(cwd, 'empty'), 1000, 1000);
+  define(
+    { sharer: { ...base, user: '1000', volumes: ['media:/media', './empty:/tmp', './missing:/missing'] } },
+    media,
+  );
   await compose('up -p shop2');
+  assert.equal(sh('sharer', 'touch /tmp/a /missing/a && echo written'), 'written');
   assert.match(await compose('down -purge'), /Kept host volume mounts\/shared\.media/);
   assert.equal(sh('sharer', 'cat /media/file'), 'shared');
   assert.match(await compose('down -purge -p shop2'), /Deleted host volume mounts\/shared\.media/);

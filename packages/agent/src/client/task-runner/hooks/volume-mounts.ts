@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // Task hook for `volume_mount`. A mount is read-only if the node, the group's volume or the mount itself says so.
 
-import { chown, opendir, realpath } from 'node:fs/promises';
+import { chown, opendir, realpath, stat } from 'node:fs/promises';
 import { posix } from 'node:path';
 import type { TaskGroup, VolumeMount, VolumeRequest } from '@serai/api';
 import { AppError, parseMountInfo } from '#base';
 import type { Mount, TaskSetup } from '#drivers';
 import { allocIndex } from '#model';
+import { containerOwner } from '../../artifacts/container-owner.ts';
 import type { HostReader } from '../../host/host-reader.ts';
 import { taskEnv } from '../../task/env-builder.ts';
 import { taskEvents } from '../../task/task-events.ts';
@@ -72,9 +73,19 @@ export const volumeMountsHook = ({
 /** An empty volume with `create = true` goes to the first task that can write to it: to its user, or to its image. */
 async function initialized(context: TaskContext, mount: Mount, env: TaskSetup['env']): Promise<Mount> {
   if (mount.readOnly || !(await isEmptyDirectory(mount.source))) return mount;
-  const user = await resolveTaskUser(context, env);
+  const user = (await resolveTaskUser(context, env)) ?? (await numericOwner(context, mount));
   if (user) await chown(mount.source, user.uid, user.gid);
   return { ...mount, isNew: true };
+}
+
+/** Returns a Docker task's numeric user, for a volume that is still root's. The image may lack the directory. */
+async function numericOwner(
+  { driver, task }: TaskContext,
+  { source }: Mount,
+): ReturnType<typeof containerOwner> {
+  if (driver.name !== 'docker' || !/^\d+(:\d+)?$/.test(task.User) || process.getuid?.() !== 0)
+    return undefined;
+  return (await stat(source)).uid === 0 ? await containerOwner(task.User) : undefined;
 }
 
 /** A directory that the agent can't read already belongs to a task. */

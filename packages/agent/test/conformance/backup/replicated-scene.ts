@@ -100,7 +100,7 @@ class ReplicatedScene {
         const isUp = !this.failing.has(index);
         const Services = [
           service('member', isUp),
-          service('primary', isUp && index === 0, { Readiness: true }),
+          service('primary', isUp && index === 0, { Readiness: true, Role: 'primary' }),
         ];
         await this.cluster.call(api.ServiceRegistration_Upsert, { Services, AuthToken: node.node.SecretID });
       }

@@ -31,6 +31,7 @@ const everywhere = [
   'examples/README.md',
 ];
 const secured = [
+  'docs/security/hardening.md',
   'docs/guides/acl.md',
   'docs/guides/audit.md',
   'docs/guides/variables.md',

@@ -1,4 +1,4 @@
-"""A small shop. The web process queues orders in Redis, and the worker stores them in PostgreSQL."""
+"""A small shop. The web process stores orders in PostgreSQL, and wakes the worker through Redis to confirm them."""
 
 import signal
 import subprocess
@@ -34,6 +34,7 @@ class Shop(BaseHTTPRequestHandler):
 
     def do_POST(self):
         self.rfile.read(min(int(self.headers.get("Content-Length", 0)), 1024))
+        sql("INSERT INTO orders DEFAULT VALUES")
         redis("RPUSH", "orders", "1")
         self.do_GET()
 
@@ -61,7 +62,7 @@ def worker():
         try:
             order = order or redis("BLPOP", "orders", "2")
             if order:
-                sql("INSERT INTO orders DEFAULT VALUES")
+                sql("UPDATE orders SET confirmed = true WHERE NOT confirmed")
                 order = None
         except subprocess.SubprocessError as error:
             # Keep the order and wait out an outage. Crash on any other error, such as a wrong password.

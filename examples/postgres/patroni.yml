@@ -1,4 +1,5 @@
 # The job adds each member's name, addresses and passwords.
+# The scope is the group's name, so that a restore resets Patroni's keys.
 scope: postgres
 
 restapi:

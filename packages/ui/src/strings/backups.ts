@@ -43,7 +43,7 @@ export const backupStrings = {
   restoreTitle: (name: string): string => `Restore volume ${name}?`,
   restoreHint: 'Its tasks restart on the restored data. The present data is kept on its node for 7 days.',
   replicatedHint:
-    "All members of this replicated volume go back together, and their job's own catalog keys are deleted.",
+    "All members of this replicated volume go back together, and their group's catalog keys are deleted.",
   cutOff: 'The old tasks may still be serving',
   cutOffHint: 'The servers cannot reach its node. Turn that machine off first, or keep clients from it.',
   restoreAs: 'Restore as',

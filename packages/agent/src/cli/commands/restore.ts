@@ -290,7 +290,7 @@ async function followVolumes(
   for (const source of (Sources ?? []).filter(({ NodeID, NodeName }) => NodeID !== '' && NodeName === ''))
     if (source.AwaitsRebuild)
       ui.warn(
-        `==> Volume ${sourceName(source)} is rebuilt from the other members once a machine has joined for it`,
+        `==> Volume ${sourceName(source)} is rebuilt from the other members once they are healthy and a machine has joined for it`,
       );
     else if (!source.Backups?.length)
       ui.warn(

@@ -47,9 +47,11 @@ export function volumeLocationRule(
 function replicaWait(state: LocationState, { job, group, name }: VolumeUser): string | undefined {
   const source = replicatedVolume(group)?.Source;
   if (source === undefined) return undefined;
-  const members = Array.from({ length: group.Count }, (_, index) =>
-    state.volumeRecords?.(job.Namespace, `${source}[${index}]`).find(({ ID }) => state.hostVolume?.(ID)),
-  );
+  const memberAt = (index: number) =>
+    state.volumeRecords?.(job.Namespace, `${source}[${index}]`).find(({ ID }) => state.hostVolume?.(ID));
+  const members = Array.from({ length: group.Count }, (_, index) => memberAt(index));
+  // Those beyond the count may be the only ones with data.
+  while (memberAt(members.length)) members.push(memberAt(members.length));
   const own = members[allocIndex(name)];
   const hasOrigin = (): boolean =>
     state

@@ -3,7 +3,15 @@
 // sort and stop (group-allocs.ts) → in-place updates → canaries → placements → destructive updates → migrations → deployment.
 
 import type { Allocation, Job, TaskGroup } from '@serai/api';
-import { availabilityOf, groupSurge, isFailing, isHealthyReplica, spareReplicas, updateSurge } from '#model';
+import {
+  availabilityOf,
+  groupSurge,
+  isFailing,
+  isHealthyReplica,
+  replicatedVolume,
+  spareReplicas,
+  updateSurge,
+} from '#model';
 import { delayedRescheduling } from '../evaluations.ts';
 import { byIndex, type DelayedAlloc, without } from './alloc-lists.ts';
 import { AllocNames } from './alloc-names.ts';
@@ -163,10 +171,16 @@ function placeAndReplace(context: GroupContext, sets: Updated, missing: readonly
   const { collected, counts, group, allocs } = context;
   const { progress } = collected;
   const ready = !progress.paused && !progress.failed && !isCanarying(context);
+  const isReplicated = replicatedVolume(group) !== undefined;
+  // An instance that had to wait for its volume, as in a restore, has lost the link to its predecessor.
+  const hasData = (name: string): boolean =>
+    isReplicated ||
+    (Object.values(group.Volumes ?? {}).some(({ Create }) => Create) &&
+      allocs.some((alloc) => alloc.Name === name && alloc.DesiredDescription === stopReason.migrating));
   // A paused or failed deployment still replaces allocations, except the failed ones of a deployment that has failed.
-  const isReplacement = ({ previous, reschedule }: Placement): boolean =>
-    previous !== undefined &&
-    !(reschedule && progress.failed && previous.DeploymentID === progress.current?.ID);
+  const isReplacement = ({ name, previous, reschedule }: Placement): boolean =>
+    (previous !== undefined || hasData(name)) &&
+    !(reschedule && progress.failed && previous?.DeploymentID === progress.current?.ID);
   const placing = ready ? missing : missing.filter(isReplacement);
   for (const placement of placing) {
     collected.place(placement);
@@ -184,7 +198,8 @@ function placeAndReplace(context: GroupContext, sets: Updated, missing: readonly
     changing,
     isCanarying: isCanarying(context),
   };
-  const limit = ready ? updateLimit(of) - placing.length : 0;
+  // A member that waits for its node must not hold up the repair of the others.
+  const limit = ready ? updateLimit(of) - (isReplicated ? 0 : placing.length) : 0;
   const surge = updateSurge(group);
   const healthyLimit = outdated.length > 0 ? limit - relapsedCount(of, checks) : 0;
   const replaced: Allocation[] = [];
@@ -192,7 +207,7 @@ function placeAndReplace(context: GroupContext, sets: Updated, missing: readonly
   for (const alloc of outdated) {
     if (replaced.length >= limit) break;
     if (replaced.length >= healthyLimit && !isFailing(availabilityOf(checks, alloc, group.Update))) continue;
-    if (spare < Infinity && isHealthyReplica(checks, alloc) && spare-- <= 0) continue;
+    if (isReplicated && isHealthyReplica(checks, alloc) && spare-- <= 0) continue;
     if (surge === 0 || sets.surge?.isExpendable(alloc))
       collected.place({ name: alloc.Name, group, previous: alloc, stopPrevious: stopReason.updating });
     else if (sets.surge?.take(surge)) placeBeside(context, alloc, undefined);

@@ -9,7 +9,7 @@ import { rebuildDestination } from './destination.ts';
 import { rescheduleUsers } from './holds.ts';
 import { operationOn } from './operation.ts';
 import { startRelocation } from './relocate.ts';
-import { hasDataNow, healthyUser, isWantedMember, rebuildObstacle } from './replica-health.ts';
+import { dataStatusOf, healthyUser, isWantedMember, rebuildObstacle } from './replica-health.ts';
 import { awaitsRebuild, membersOf } from './replica-set.ts';
 import { sourceOf } from './sources.ts';
 
@@ -51,10 +51,11 @@ export class ReplicaRebuilder {
     { isNewlyHealthy }: { readonly isNewlyHealthy: boolean },
   ): Promise<void> {
     const { store, writes } = this.#context;
-    if (!isNewlyHealthy && hasDataNow(store.snapshot(), row) === Boolean(row.HasData)) return;
+    const { HasData, IsBehind } = dataStatusOf(store.snapshot(), row);
+    if (!isNewlyHealthy && HasData === Boolean(row.HasData) && IsBehind === Boolean(row.IsBehind)) return;
     const stamp = stampFor(this.#context);
     await writes.write('note data of replicated volume', (tx) => {
-      updateBackupSource(tx, row, () => ({ HasData: hasDataNow(tx, row) }));
+      updateBackupSource(tx, row, () => dataStatusOf(tx, row));
       rescheduleUsers(tx, [row], stamp());
     });
   }

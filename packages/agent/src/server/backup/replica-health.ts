@@ -7,7 +7,7 @@ import { findTaskGroup, isClientTerminal, isHealthyReplica, spareReplicas } from
 import { failingFirst } from '#scheduler';
 import type { BackupSourceRow, StateReader } from '#state';
 import { awaitsRebuild, isIntact, membersOf, siblingsOf } from './replica-set.ts';
-import { groupsUsing, labelOf, type Source, sourceOf } from './sources.ts';
+import { groupsUsing, isCutOff, labelOf, type Source, sourceOf } from './sources.ts';
 
 /** Returns the allocation that runs on a member, if its node reports it as healthy. */
 export function healthyUser(state: StateReader, { row, users }: Source): Allocation | undefined {
@@ -39,10 +39,10 @@ export function backupReader(state: StateReader, source: Source): Source {
   const isStopped = members.every(
     ({ row, users }) => users.every(isClientTerminal) && !isWantedMember(state, row),
   );
-  const lastRead = members.find(({ row }) => row.ID === source.row.Backups[0]?.ReadFrom) ?? members[0];
+  const current = members.find(({ row, nodeId }) => !row.IsBehind && !isCutOff(state, nodeId));
   const reader =
     members.find(({ row, users }) => row.AwaitsDump || users.some(({ ID }) => ID === best?.ID)) ??
-    (isStopped ? lastRead : undefined);
+    (isStopped ? current : undefined);
   if (reader) return reader;
   throw new AppError('unavailable', 'none of its members is healthy');
 }
@@ -68,12 +68,17 @@ export function rebuildObstacle(state: StateReader, row: BackupSourceRow): strin
   return weak && `the instance with ${labelOf(weak)} is not healthy`;
 }
 
-/** Whether a member has its group's data. One beyond the group's count falls behind while the others run. */
-export function hasDataNow(state: StateReader, known: BackupSourceRow): boolean {
+/** Returns what is known of a member's data now. One beyond the group's count loses its claim while the others run. */
+export function dataStatusOf(
+  state: StateReader,
+  known: BackupSourceRow,
+): Record<'HasData' | 'IsBehind', boolean> {
   const source = sourceOf(state, known);
   const { row } = source;
-  if (healthyUser(state, source)) return true;
+  const { HasData = false, IsBehind = false } = row;
+  if (healthyUser(state, source)) return { HasData: true, IsBehind: false };
   const isAhead = (other: BackupSourceRow): boolean =>
     isWantedMember(state, other) && healthyUser(state, sourceOf(state, other)) !== undefined;
-  return row.HasData === true && (isWantedMember(state, row) || !siblingsOf(state, row).some(isAhead));
+  if (!siblingsOf(state, row).some(isAhead)) return { HasData, IsBehind };
+  return { HasData: HasData && isWantedMember(state, row), IsBehind: true };
 }

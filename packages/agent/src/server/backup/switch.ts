@@ -17,7 +17,7 @@ import { chooseDestination } from './destination.ts';
 import { holdVolumes, liveUsers, needsStopping, releaseVolumes } from './holds.ts';
 import { attend, requireAttended } from './operation.ts';
 import { requireSpareMember } from './replica-health.ts';
-import { siblingsOf } from './replica-set.ts';
+import { hasIntactSibling, siblingsOf } from './replica-set.ts';
 import { isCutOff, labelOf, sourceOf, storedSources } from './sources.ts';
 import {
   addCopy,
@@ -203,13 +203,18 @@ export async function undoSwitch(run: RelocationRun): Promise<void> {
 async function undoReplacement(run: RelocationRun, orders: TransferOrders): Promise<string[]> {
   const { ID, CopyID, Replaces, AwaitedDump } = orders.transfer;
   const result = run.stored().Data.HasStages ? await orders.ask('unstage').catch(() => undefined) : undefined;
-  const label = labelOf(volumeRow(run.context.store.snapshot(), ID));
+  const row = volumeRow(run.context.store.snapshot(), ID);
+  const label = labelOf(row);
   const advice = `restore it again. What was replaced is the kept copy ${CopyID.slice(0, 8)}`;
   // A member that may have gone back must not start beside those that have not.
   if (result?.Stage === 'committing' || (run.args.Seeds && result?.Stage !== '')) {
     await run.save(
       (tx) => void updateBackupSource(tx, volumeRow(tx, Replaces), () => ({ IsIncomplete: true })),
     );
+    if (run.args.Seeds && hasIntactSibling(run.context.store.snapshot(), row))
+      return [
+        `${label} may be half replaced, so it stays stopped, and the other members resume with their data. Restart its node's agent. Then restore it again to take all back, or with -backup=empty to rebuild only this one`,
+      ];
     return [`${label} is half replaced, so its jobs stay stopped: restart its node's agent, and ${advice}`];
   }
   if (result?.Stage !== '')

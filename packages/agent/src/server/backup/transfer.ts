@@ -198,6 +198,7 @@ export function recordSwitch(
     updateBackupSource(tx, row, ({ Copies, Shrinks = [] }) => ({
       AwaitsDump: LoadsDump,
       HasData: args.Seeds === true,
+      IsBehind: false,
       RestoredMs: nowMs,
       // Restoring what was kept for a decision is that decision.
       Shrinks: Shrinks.filter((shrink) => shrink.Backup !== Backup),
@@ -207,9 +208,10 @@ export function recordSwitch(
     }));
 }
 
-/** The job's keys in the catalog go too: they name a leader and a history that the restored data doesn't have. */
+/** The group's keys in the catalog go too: they name a leader and a history that the restored data doesn't have. */
 function recordSeed(tx: Tx, row: BackupSourceRow, nowMs: number): void {
   for (const other of siblingsOf(tx, row))
     updateBackupSource(tx, other, () => ({ HasData: false, IsOutdated: true, AwaitsDump: false }));
-  if (row.ReplicaOf) deleteTree(tx, jobKeyPrefix(row.Namespace, row.ReplicaOf.JobID), nowMs);
+  if (row.ReplicaOf)
+    deleteTree(tx, `${jobKeyPrefix(row.Namespace, row.ReplicaOf.JobID)}${row.ReplicaOf.TaskGroup}/`, nowMs);
 }

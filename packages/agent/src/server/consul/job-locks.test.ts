@@ -16,6 +16,7 @@ import {
   make,
   Namespace,
   Namespace_UpsertNamespaces,
+  PreparedQuery,
   Session_Apply,
   Session_List,
   Session_Renew,
@@ -23,7 +24,7 @@ import {
 } from '@serai/api';
 import { must } from '#base';
 import { noAcls } from '#server';
-import { setKey } from '#state';
+import { putQuery, setKey } from '#state';
 import { mockJob, mockTask, mockTaskGroup, TestCluster } from '#testing';
 
 const [denied, limit] = [{ code: 'denied' }, { code: 'limit' }];
@@ -149,4 +150,26 @@ test("a job's sessions end when it is purged", async (t) => {
   const other = await (await task('blue', 'pg')).create();
   await cluster.call(Job_Deregister, { ...root, Namespace: 'red', JobID: 'pg', Purge: true });
   assert.deepEqual(await operator.list(), [other]);
+});
+
+test("an operator's deny above a job's prefix holds", async (t) => {
+  const { grant, pg } = await setUp(t);
+  await grant('red', 'key_prefix "serai/" { policy = "deny" }');
+  await assert.rejects(pg.write('set', `${own}a`), denied);
+});
+
+// maxJobSharesOfNamespace
+test("neither other job IDs nor prepared queries get around a job's limits", async (t) => {
+  const { cluster, pg } = await setUp(t);
+  const { writes } = cluster.server.context;
+  const Session = await pg.create();
+  await assert.rejects(
+    writes.write('query', (tx) => putQuery(tx, make(PreparedQuery, { ID: 'q', Session }))),
+    /can't hold/,
+  );
+  for (let job = 0; job < 16; job++)
+    await writes.write('fill', (tx) => {
+      for (let at = 0; at < 1_000; at++) setKey(tx, make(KvPair, { Key: `serai/jobs/red/old${job}/${at}` }));
+    });
+  await assert.rejects(pg.write('set', `${own}a`), limit);
 });

@@ -17,15 +17,20 @@ import {
 import { type Backoff, backoffMs } from '#base';
 import {
   allocIndex,
+  type CheckSource,
   findTaskGroup,
   isAllocRestarting,
   isAllocRestartPending,
   isAllocRestartQueued,
   isAllocRestartRetried,
+  isHealthyReplica,
   isServerTerminal,
   isTerminal,
+  replicatedVolume,
+  spareReplicas,
   updateSurge,
 } from '#model';
+import { failingFirst } from '#scheduler';
 import { type StateReader, stopAllocs, type Tx, updateAllocDesiredTransition } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
@@ -39,6 +44,8 @@ import {
 const { canceled, complete, failed, restarting } = allocRestartStatus;
 /** Delay before a template's failed replacement is tried again. */
 const retryBackoff: Backoff = { minMs: 30_000, maxMs: 3_600_000 };
+/** Milliseconds after which a restart that waits for healthy members of a replicated volume looks again. */
+const replicaRecheckMs = 5_000;
 const unchanged = { Migrate: null, Reschedule: null, ForceReschedule: null, NoShutdownDelay: null };
 
 /**
@@ -72,7 +79,7 @@ export function restartTransition(Restart: AllocRestart): DesiredTransition {
 
 /** Decides which of a job's rolling restarts have ended, and which allocations restart next. */
 export function planRestarts(
-  state: Pick<StateReader, 'job' | 'allocsByJob'> & RolloutReader,
+  state: Pick<StateReader, 'job' | 'allocsByJob'> & RolloutReader & CheckSource,
   of: Pick<Job, 'Namespace' | 'ID'>,
   now: Now,
 ): RestartPlan {
@@ -106,7 +113,9 @@ export function planRestarts(
     // The next step sees these results before it starts anything.
     if (!group || plan.transitions.size > changes || queued.length === 0) continue;
     const budget = isScheduling ? undefined : new RestartBudget(members, isDeploying);
-    startNext(plan, { group, members, queued, busy: running.length, budget }, now);
+    const next = replicatedVolume(group) ? nextReplica(state, { group, members, queued }) : queued;
+    if (next.length === 0) plan.wakeAtMs = Math.min(plan.wakeAtMs, now.nowMs + replicaRecheckMs);
+    startNext(plan, { group, members, queued: next, busy: running.length, budget }, now);
   }
   return plan;
 }
@@ -163,6 +172,22 @@ function settle(
   const keepsServing = restart.Replace && alloc.DesiredTransition.Surge === true && !isTerminal(alloc);
   plan.transitions.set(alloc.ID, keepsServing ? { ...transition, Migrate: false } : transition);
   if (keepsServing) plan.abandoned.push(...successors.map(({ ID }) => ID));
+}
+
+/** The primary restarts last. Only a user's request may take one of the last healthy members down. */
+function nextReplica(
+  checks: CheckSource,
+  {
+    group,
+    members,
+    queued,
+  }: { group: TaskGroup; members: readonly Allocation[]; queued: readonly Allocation[] },
+): Allocation[] {
+  const hasSpare = spareReplicas(checks, group, members) > 0;
+  return queued
+    .filter((alloc) => hasSpare || !restartOf(alloc)?.Automatic || !isHealthyReplica(checks, alloc))
+    .sort(failingFirst(checks, members))
+    .slice(0, 1);
 }
 
 function startNext(

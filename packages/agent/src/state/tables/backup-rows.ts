@@ -97,6 +97,8 @@ export interface BackupSourceRow {
   readonly ReplicaOf?: { readonly JobID: string; readonly TaskGroup: string } | null;
   /** Whether this member was restored or has been healthy, and was not emptied or left behind by scaling since. */
   readonly HasData?: boolean;
+  /** Whether this member was not healthy when another one last was. */
+  readonly IsBehind?: boolean;
   /** Whether another member was restored. This one stays held until it is emptied. */
   readonly IsOutdated?: boolean;
   /** Its newest allocation as of its last backup. It outlives that allocation. */

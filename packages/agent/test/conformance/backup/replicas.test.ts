@@ -5,9 +5,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as api from '@serai/api';
 import { must } from '#base';
+import { allocIndex } from '#model';
 import { setKey } from '#state';
 import { startClusterRestore } from '../../../src/server/backup/cluster-restore.ts';
 import { stampNow } from '../../../src/server/core/stamp.ts';
+import { planRestarts, restartTransition } from '../../../src/server/deployments/restart-steps.ts';
 import { replicatedJob, replicatedScene } from './replicated-scene.ts';
 import { addMachine, type Scene } from './scene.ts';
 
@@ -45,9 +47,12 @@ for (const [Backup, rows] of [
     const { scene, cluster } = db;
     await scene.backUp();
     await db.write('much later rows');
-    const keys = ['default/db/leader', 'default/db2/leader', 'lab/db/leader'].map(
-      (key) => `serai/jobs/${key}`,
-    );
+    const keys = [
+      'default/db/web/leader',
+      'default/db/mode',
+      'default/db2/web/leader',
+      'lab/db/web/leader',
+    ].map((key) => `serai/jobs/${key}`);
     await cluster.server.context.writes.write('test', (tx) =>
       keys.map((Key) => setKey(tx, { Key, Value: '', Flags: 0 })),
     );
@@ -252,4 +257,64 @@ test('a replicated volume is rejected where the setting could have no effect', a
     run({ Update: { ...must(group.Update, 'update'), HealthCheck: 'task_states' } }),
     /needs rolling updates/,
   );
+});
+
+test('an update repairs a member while another is missing, and a restore works after it has failed', async (t) => {
+  const db = await replicatedScene(t);
+  const { scene, cluster } = db;
+  await scene.backUp();
+  await db.remove(2);
+  db.failing.add(1);
+  await db.write('later rows');
+  await cluster.run(replicatedJob({ version: '2' }));
+  await db.pass(10);
+  assert.deepEqual(
+    [0, 1].map((index) => db.instance(index)?.Job?.Version),
+    [0, 1],
+  );
+  await cluster.call(api.Deployment_Fail, {
+    DeploymentID: cluster.state.latestDeployment('default', 'db')?.ID ?? '',
+  });
+  db.failing.clear();
+  assert.equal(await scene.errorsOf(db.startRestore(0)), '');
+  await db.pass(60);
+  assert.deepEqual(db.served(), ['rows', 'rows', undefined]);
+});
+
+test('the backup of a stopped job skips a member that had fallen behind', async (t) => {
+  const db = await replicatedScene(t);
+  await db.scene.backUp();
+  db.failing.add(0).add(1);
+  await db.pass(10);
+  await db.cluster.call(api.Job_Deregister, { JobID: 'db' });
+  await db.pass(10);
+  await db.scene.backUp();
+  assert.equal(db.machine(2).orders.at(-1)?.Action, 'backup');
+});
+
+test('a rolling restart begins with a failing member, and an automatic one spares the last healthy ones', async (t) => {
+  const db = await replicatedScene(t);
+  db.failing.add(2);
+  await db.pass(5);
+  const first = (indexes: readonly number[], Automatic: boolean) => {
+    const Restart = api.make(api.AllocRestart, { ID: 'r', Status: 'queued', BatchSize: 1, Automatic });
+    const allocs = db.cluster
+      .live('db')
+      .map((alloc) =>
+        indexes.includes(allocIndex(alloc.Name))
+          ? { ...alloc, DesiredTransition: restartTransition(Restart) }
+          : alloc,
+      );
+    const { state } = db.cluster;
+    const view = {
+      job: state.job.bind(state),
+      reportedChecks: state.reportedChecks.bind(state),
+      allocsByJob: () => allocs,
+      evalsByJob: () => [],
+      latestDeployment: () => undefined,
+    };
+    const { transitions } = planRestarts(view, { Namespace: 'default', ID: 'db' }, { nowMs: 0, index: 1 });
+    return allocs.filter(({ ID }) => transitions.has(ID)).map(({ Name }) => allocIndex(Name));
+  };
+  assert.deepEqual([first([0, 1, 2], true), first([0, 1], true), first([0, 1], false)], [[2], [], [1]]);
 });

@@ -99,7 +99,7 @@ function replicaLines({ Replicated }: BackupSource, wanted: string): string[] {
   if (wanted === 'empty')
     return ['It is replicated, so its task can copy the data again if another member has it.'];
   return [
-    "It is replicated, so all members stop and go back together, and their job's own catalog keys are deleted.",
+    "It is replicated, so all members stop and go back together, and their group's catalog keys are deleted.",
   ];
 }
 

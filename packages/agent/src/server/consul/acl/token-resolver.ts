@@ -182,7 +182,8 @@ export class CatalogTokenResolver {
       .flatMap((name) => policyByName(state, name) ?? [])
       .filter(({ Datacenters }) => this.#isHere(Datacenters));
     const ruleSets = [...attached.map((policy) => this.#read(policy)), ...impliedRules(principal)];
-    const limitedPrefix = prefix && this.#compile(ruleSets).key(prefix) !== 'write' ? prefix : undefined;
+    const granted = prefix === undefined ? undefined : this.#compile(ruleSets).decide('key', prefix);
+    const limitedPrefix = granted?.level === 'write' || granted?.rule?.level === 'deny' ? undefined : prefix;
     if (limitedPrefix) ruleSets.push(ownKeyRules(limitedPrefix));
     const authorizer = withJobKeys({ ...this.#compile(ruleSets), accessorId: principal.id }, principal);
     // Where everything is allowed by default, a token must not see less than a caller without one.

@@ -5,6 +5,7 @@
 import { isSystemLike } from '#model';
 import type { StateReader } from '#state';
 import { shrinksOf } from '../../backup/records.ts';
+import { hasIntactSibling } from '../../backup/replica-set.ts';
 import { groupsUsing, isNamesake, labelOf, type Source } from '../../backup/sources.ts';
 import type { Issue } from './issue.ts';
 
@@ -51,10 +52,10 @@ export function keptDataIssues(
       ...common,
       kind: 'volume-incomplete',
       severity: 'high',
-      what: `The files of ${label} are half replaced, so its jobs stay stopped`,
+      what: `The files of ${label} are half replaced, so ${row.ReplicaOf ? 'its instance stays' : 'its jobs stay'} stopped`,
       why: 'its node failed while it put restored or moved data in place',
       next: "restart that node's agent, and restore the volume",
-      command: `serai volume restore ${id}`,
+      command: `serai volume restore ${hasIntactSibling(state, row) ? '-backup=empty ' : ''}${id}`,
       sinceMs: 0,
     });
   if (isLost && row.Backups[0]) {

@@ -56,7 +56,7 @@ export function unavailableVolume(
   return undefined;
 }
 
-/** A restore would take the other members back, so it is never the advice while one of them has the data. */
+/** A restore would take the other members back, so it is only the last resort while one of them has the data. */
 function missingMember(
   state: StateReader,
   { row, nodeId }: Source,
@@ -74,7 +74,7 @@ function missingMember(
       };
     return {
       why: `${why}, but ${obstacle}`,
-      next: 'that starts as soon as they are healthy, so check them',
+      next: `that starts as soon as they are healthy, so check them: a lone survivor may have to be promoted by hand. If none can be repaired, take all back to a backup with "serai volume restore ${row.ID.slice(0, 8)}"`,
       command: `serai job status -namespace=${shellQuote(job.Namespace)} ${shellQuote(job.ID)}`,
     };
   }

@@ -9,6 +9,8 @@ import { pairBytes } from './kv.ts';
 const maxJobKeys = 1_000;
 /** Maximum size in bytes of a job's own KV keys, as JSON. A task that writes more gets a 413. */
 const maxJobKeyBytes = 4 * 1024 * 1024;
+/** Maximum multiple of a job's keys and bytes that all jobs of a namespace may have, including purged ones. */
+const maxJobSharesOfNamespace = 16;
 
 /** Returns a job's own KV prefix, `serai/jobs/<namespace>/<job>/`. Slashes in its ID are escaped, so that none overlap. */
 export const jobKeyPrefix = (namespace: string, jobId: string): string =>
@@ -30,11 +32,20 @@ export function withinJobLimits<T>(tx: Tx, prefix: string | undefined, write: ()
   const before = usageOf(tx, prefix);
   const result = write();
   const { keys, bytes } = usageOf(tx, prefix);
-  if (keys <= Math.max(maxJobKeys, before.keys) && bytes <= Math.max(maxJobKeyBytes, before.bytes))
+  const fits = (scope: string, shares: number): boolean => {
+    const used = usageOf(tx, scope);
+    return (
+      (keys <= before.keys || used.keys <= shares * maxJobKeys) &&
+      (bytes <= before.bytes || used.bytes <= shares * maxJobKeyBytes)
+    );
+  };
+  // A lock's holder rewrites its keys all the time, so only a new key or each further 4 KiB has the namespace measured.
+  const isGrowing = keys > before.keys || bytes >> 12 > before.bytes >> 12;
+  if (fits(prefix, 1) && (!isGrowing || fits(prefix.replace(/[^/]+\/$/, ''), maxJobSharesOfNamespace)))
     return result;
   throw new AppError(
     'limit',
-    `A job may have ${maxJobKeys} keys, including recently deleted ones, and ${maxJobKeyBytes} bytes below ${JSON.stringify(prefix)}: delete some, or have an operator grant the prefix in a catalog policy`,
+    `A job may have ${maxJobKeys} keys, including recently deleted ones, and ${maxJobKeyBytes} bytes below ${JSON.stringify(prefix)}, and its namespace ${maxJobSharesOfNamespace} times that: delete some, or have an operator grant the prefix in a catalog policy`,
     { status: 413 },
   );
 }

@@ -13,6 +13,9 @@ export function putQuery(tx: Tx, query: PreparedQuery): void {
   const existing = tx.get('preparedQueries', query.ID);
   if (query.Session !== '' && !tx.get('catalogSessions', query.Session))
     throw failure(`invalid session ${JSON.stringify(query.Session)}`);
+  // A query needs nothing but a session, and would escape the job's limits.
+  if (tx.get('catalogSessions', query.Session)?.Job)
+    throw failure("a job's own session can't hold a prepared query");
   const isTemplate = query.Template.Type !== '';
   if (query.Name !== '' || isTemplate) {
     const others = isTemplate

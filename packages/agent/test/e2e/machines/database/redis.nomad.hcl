@@ -26,7 +26,7 @@ job "redis" {
       template {
         destination = "local/start.sh"
         data        = <<-EOT
-          key="$CONSUL_HTTP_ADDR/v1/kv/serai/jobs/$NOMAD_NAMESPACE/redis/founded?cas=0"
+          key="$CONSUL_HTTP_ADDR/v1/kv/serai/jobs/$NOMAD_NAMESPACE/redis/$NOMAD_GROUP_NAME/founded?cas=0"
           if [ "$(curl -sSX PUT -H "X-Consul-Token: $CONSUL_HTTP_TOKEN" "$key")" = true ]; then
             master=$(hostname -I | cut -d' ' -f1)
           else

@@ -309,7 +309,8 @@ export const keyNotes: Readonly<Record<string, string>> = {
     'Let anyone profile the agent through `/v1/agent/pprof` when ACLs are disabled. With ACLs, profiling requires `agent:write`.',
   'client.disable_remote_exec': "Disable running commands in this node's tasks (`alloc exec` and actions).",
   'client.nomad_service_discovery': 'Allow jobs with services of the `nomad` provider on this node.',
-  'client.max_kill_timeout': 'Maximum `kill_timeout` of a task.',
+  'client.max_kill_timeout':
+    'Maximum `kill_timeout` of a task. Unless it is set, a Compose service may take an hour.',
   'client.min_dynamic_port': 'Lowest dynamically assigned port.',
   'client.max_dynamic_port': 'Highest dynamically assigned port.',
   'client.gc_interval': 'Interval between checks of disk usage and allocation count. `-dev`: 10 min.',

@@ -70,7 +70,7 @@ export function buildAllocs(
   deps: ClientDependencies & ConsulDependency,
   parts: AllocsParts,
 ): Allocs {
-  const { region, allocDir, maxKillTimeoutMs, stateDir, catalog } = options;
+  const { region, allocDir, maxKillTimeoutMs, composeKillTimeoutMs, stateDir, catalog } = options;
   const { node, registration, csi, mesh, stopping, taskStateDir } = parts;
   const secretId = (): string => node().SecretID;
   const identities = new IdentitySigner({ region, secretId }, deps);
@@ -100,7 +100,7 @@ export function buildAllocs(
   const setups =
     deps.supervisor && new SetupsInMemory(new SharedMemorySecrets({ allocDir: stateDir }, { log }));
   return new Allocs(
-    { region, allocDir, stateDir, maxKillTimeoutMs, taskStateDir },
+    { region, allocDir, stateDir, maxKillTimeoutMs, composeKillTimeoutMs, taskStateDir },
     {
       ...parts,
       clock,

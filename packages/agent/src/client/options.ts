@@ -123,6 +123,8 @@ export interface ClientOptions extends TaskLogOptions {
   readonly disableRemoteExec: boolean;
   /** Upper bound of a task's `kill_timeout`. */
   readonly maxKillTimeoutMs: number;
+  /** Replaces that maximum for the services of Compose projects. */
+  readonly composeKillTimeoutMs?: number | undefined;
   /** Whether services with the provider `nomad` may be placed here. */
   readonly nomadServiceDiscovery: boolean;
   /** The `options` map, with keys such as `driver.allowlist` and `user.denylist`. */

@@ -102,6 +102,13 @@ export * from './readiness.ts';
 export { unqualifiedVolumeName, withCreatedVolumes } from './release/created-volumes.ts';
 export { excludeEachOther } from './release/exclusive.ts';
 export {
+  handoverAttribute,
+  handoverModes,
+  handsOver,
+  sharesVolumesWith,
+  takesOverFrom,
+} from './release/handover.ts';
+export {
   groupRelease,
   groupsToPull,
   hasFinished,

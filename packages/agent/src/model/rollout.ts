@@ -4,6 +4,7 @@
 import { type Allocation, allocRestartStatus, type Job, type TaskGroup } from '@serai/api';
 import { isTerminal } from './alloc.ts';
 import { hasImageVolume } from './release/created-volumes.ts';
+import { handsOver } from './release/handover.ts';
 import { runsOnce } from './release/release.ts';
 
 /**
@@ -20,8 +21,9 @@ export function groupSurge(group: TaskGroup | undefined): number {
   return Math.max(updateSurge(group), migrateSurge(group));
 }
 
-/** Returns the `surge` that applies to a task group's updates and restarts, or 0. */
-export const updateSurge = (group: TaskGroup | undefined): number => usableSurge(group, group?.Update?.Surge);
+/** Returns the `surge` that applies to a task group's updates and restarts, or 0. A handover is a surge on one node. */
+export const updateSurge = (group: TaskGroup | undefined): number =>
+  handsOver(group) ? (group?.Update?.MaxParallel ?? 0) : usableSurge(group, group?.Update?.Surge);
 
 /** Returns the `surge` that applies when a task group leaves a draining node, or 0. */
 export const migrateSurge = (group: TaskGroup | undefined): number =>

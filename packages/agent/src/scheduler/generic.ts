@@ -6,10 +6,13 @@ import { matchesAnyGlob } from '#base';
 import {
   findTaskGroup,
   groupRelease,
+  handsOver,
+  isClientTerminal,
   isServerTerminal,
   isSinceStart,
   isTerminal,
   replicatedVolume,
+  takesOverFrom,
   tasksUpdated,
 } from '#model';
 import { newCanary, preemptedAllocation, stoppedAllocation } from './alloc-rows.ts';
@@ -25,7 +28,7 @@ import {
 } from './attempt.ts';
 import { type YieldPoint, yieldPoint } from './contract.ts';
 import { allPools } from './place/candidates.ts';
-import { Placer } from './placer.ts';
+import { type PlaceOutcome, type PlaceRequest, Placer } from './placer.ts';
 import { PlanBuilder } from './plan-builder.ts';
 import { KeptAllocs } from './rank/kept-allocs.ts';
 import type { UpdateVerdict } from './reconcile/collector.ts';
@@ -194,9 +197,9 @@ class GenericAttempt {
   }
 
   /** Number of allocations that had to go for it. */
-  #place(placement: Placement, deploymentId: string | undefined): number {
-    const { group, previous } = placement;
-    const job = placement.job ?? this.#job;
+  #place(wanted: Placement, deploymentId: string | undefined): number {
+    const { group } = wanted;
+    const job = wanted.job ?? this.#job;
     if (!job) return 0;
     this.#queued.set(group.Name, (this.#queued.get(group.Name) ?? 0) + 1);
     const hasFailed = this.#failures.has(group);
@@ -212,20 +215,8 @@ class GenericAttempt {
       fail(waiting);
       return 0;
     }
-    const replaced = placement.stopPrevious === undefined ? undefined : previous;
-    if (replaced) this.#placing.proposal.stop(replaced);
-    const outcome = this.#placing.place({
-      job,
-      group,
-      name: placement.name,
-      penalty: previous ? avoidedNodes(previous, placement.reschedule === true) : [],
-      leavingNode: placement.surge?.NodeID,
-      preferredNode:
-        keepsFiles(group) || hasImagesThere(placement)
-          ? previous?.NodeID
-          : ((previous ?? placement.surge)?.DesiredTransition.MoveTo ?? addressNode(job, placement)),
-      row: this.#rowOf(placement, deploymentId),
-    });
+    const { placement, outcome } = this.#findNode(job, wanted, deploymentId);
+    const replaced = replacedBy(placement);
     if (outcome.kind === 'failed') {
       if (replaced) this.#placing.proposal.keep(replaced);
       fail(placement.surge ? { ...outcome.metric, Surge: true } : outcome.metric);
@@ -243,7 +234,47 @@ class GenericAttempt {
     return outcome.evicted.length;
   }
 
-  #rowOf(placement: Placement, deploymentId: string | undefined): Parameters<Placer['place']>[0]['row'] {
+  /** A handover that the old allocation's node can't do, or has no capacity for, stops that allocation first. */
+  #findNode(
+    job: Job,
+    wanted: Placement,
+    deploymentId: string | undefined,
+  ): { readonly placement: Placement; readonly outcome: PlaceOutcome } {
+    const attempt = (placement: Placement, limits?: Pick<PlaceRequest, 'beside' | 'only'>) => {
+      const replaced = replacedBy(placement);
+      if (replaced) this.#placing.proposal.stop(replaced);
+      const request = this.#requestOf(job, placement, deploymentId);
+      return { placement, outcome: this.#placing.place(limits ? { ...request, ...limits } : request) };
+    };
+    if (!handsOver(wanted.group)) return attempt(wanted);
+    const next = { Job: job, TaskGroup: wanted.group.Name, Name: wanted.name };
+    const beside = this.#allocs.filter(
+      (old) => !isClientTerminal(old) && takesOverFrom(next, old, this.#input.state.node(old.NodeID)),
+    );
+    const serving = beside.find((old) => !isServerTerminal(old) && old.ID !== wanted.previous?.ID);
+    const handover = serving && attempt(wanted, { beside, only: ({ ID }) => ID === serving.NodeID });
+    if (handover?.outcome.kind === 'placed') return handover;
+    const { surge, ...plain } = wanted;
+    return attempt(surge ? { ...plain, previous: surge, stopPrevious: stopReason.updating } : wanted);
+  }
+
+  #requestOf(job: Job, placement: Placement, deploymentId: string | undefined): PlaceRequest {
+    const { group, previous } = placement;
+    return {
+      job,
+      group,
+      name: placement.name,
+      penalty: previous ? avoidedNodes(previous, placement.reschedule === true) : [],
+      leavingNode: placement.surge?.NodeID,
+      preferredNode:
+        keepsFiles(group) || hasImagesThere(placement) || staysAtItsPorts(placement)
+          ? previous?.NodeID
+          : ((previous ?? placement.surge)?.DesiredTransition.MoveTo ?? addressNode(job, placement)),
+      row: this.#rowOf(placement, deploymentId),
+    };
+  }
+
+  #rowOf(placement: Placement, deploymentId: string | undefined): PlaceRequest['row'] {
     const { previous } = placement;
     // an older version stays outside the deployment of the new one
     const joins = deploymentId !== undefined && placement.job === undefined;
@@ -270,6 +301,12 @@ class GenericAttempt {
     return this.#kept.keep(alloc, group) ? { kind: 'inplace', alloc } : { kind: 'destructive' };
   }
 }
+
+const replacedBy = ({ previous, stopPrevious }: Placement): Allocation | undefined =>
+  stopPrevious === undefined ? undefined : previous;
+
+const staysAtItsPorts = ({ group, stopPrevious }: Placement): boolean =>
+  handsOver(group) && stopPrevious === stopReason.updating;
 
 /** Returns the nodes on which the allocation and its predecessors failed. */
 function avoidedNodes(previous: Allocation, isRescheduled: boolean): string[] {

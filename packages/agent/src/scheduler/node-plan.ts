@@ -7,10 +7,13 @@ import {
   addNodeUsage,
   allocResourcesTotal,
   devicesInUse,
+  findTaskGroup,
+  handsOver,
   isClientTerminal,
   isTerminal,
   nodeAvailableResources,
   type Plan,
+  takesOverFrom,
   usesOnlyQuantities,
 } from '#model';
 import { allocUsageOn, isReadyNode } from './fleet/fleet.ts';
@@ -53,7 +56,11 @@ export function evaluateNodePlan(state: NodeState, plan: NodeChanges, nodeId: st
   );
   const updated = planned.filter((alloc) => known.has(alloc.ID) && !isTerminal(alloc));
   const kept = existing.filter((alloc) => !replaced.has(alloc.ID));
-  return heldPortsFit(state, node, added) ?? allocsFit(node, [...kept, ...updated], added);
+  const predecessorsOf = (alloc: Allocation): string[] =>
+    handsOver(findTaskGroup(alloc.Job, alloc.TaskGroup))
+      ? state.allocsByNode(nodeId).flatMap((old) => (takesOverFrom(alloc, old, node) ? old.ID : []))
+      : [];
+  return heldPortsFit(state, node, added) ?? allocsFit(node, [...kept, ...updated], added, predecessorsOf);
 }
 
 function heldPortsFit(
@@ -99,15 +106,20 @@ function sumFits(state: NodeState, added: readonly Allocation[], nodeId: string)
 
 /**
  * Checks whether the allocations in `added` fit on a node alongside `present`. Client-terminal allocations use nothing.
+ * `predecessorsOf` returns the IDs of those that hand their ports over to an allocation.
  */
 export function allocsFit(
   node: Node,
   present: readonly AllocUsage[],
   added: readonly Allocation[],
+  predecessorsOf: (alloc: Allocation) => readonly string[] = () => [],
 ): NodePlanVerdict {
   const running = present.filter((alloc) => !isClientTerminal(alloc));
   return (
-    amountsFit(node, running, added) ?? devicesFit(running, added) ?? portsFit(node, running, added) ?? fits
+    amountsFit(node, running, added) ??
+    devicesFit(running, added) ??
+    portsFit(node, running, added, predecessorsOf) ??
+    fits
   );
 }
 
@@ -155,10 +167,14 @@ function portsFit(
   node: Node,
   running: readonly AllocUsage[],
   added: readonly Allocation[],
+  predecessorsOf: (alloc: Allocation) => readonly string[],
 ): NodePlanVerdict | undefined {
   const addresses = hostAddresses(node);
   const use = portUseOf(node, addresses, running);
   for (const alloc of added) {
+    const old = predecessorsOf(alloc);
+    const isOther = ({ ID }: AllocUsage): boolean => ID !== alloc.ID && !old.includes(ID);
+    const taken = old.length === 0 ? use : portUseOf(node, addresses, [...running, ...added].filter(isOther));
     const shareable = new Set(
       (alloc.AllocatedResources?.Shared.Ports ?? [])
         .filter((port) => port.IgnoreCollision)
@@ -166,7 +182,7 @@ function portsFit(
     );
     let collision: string | undefined;
     forEachPort(alloc, addresses, (address, port, label) => {
-      if (use.isTaken(address, port) && !shareable.has(label)) collision = `${label}=${port}`;
+      if (taken.isTaken(address, port) && !shareable.has(label)) collision = `${label}=${port}`;
       use.take(address, port);
     });
     if (collision !== undefined) return refused(`reserved port collision ${collision}`);

@@ -59,6 +59,8 @@ export interface PlaceRequest {
   readonly preferredNode?: string | undefined;
   /** Limits the placement to the nodes for which it is true. */
   readonly only?: (node: Node) => boolean;
+  /** The allocations whose static ports it takes over. Nothing is preempted for it. */
+  readonly beside?: readonly Allocation[];
   /** other fields of the new row */
   readonly row: Pick<
     Parameters<typeof newAllocation>[0],
@@ -118,7 +120,7 @@ export class Placer {
   place(request: PlaceRequest): PlaceOutcome {
     const { nowNs } = this.#options.deps;
     const startNs = nowNs();
-    const { ranking, fit, preemptor, hasVolumes } = this.#stackOf(request.job, request.group);
+    const { ranking, fit, preemptor, hasVolumes } = this.#stackOf(request);
     const QuotaExhausted = this.quota?.lacks(request.job, fit.ask.total);
     if (QuotaExhausted)
       return { kind: 'failed', metric: { ...ranking.metric({ failed: true }), QuotaExhausted } };
@@ -218,9 +220,9 @@ export class Placer {
   }
 
   /** A GroupFit on this attempt's proposal, with the operator's settings. */
-  fitFor(job: Job, group: TaskGroup): GroupFit {
+  fitFor(job: Job, group: TaskGroup, beside?: readonly Allocation[]): GroupFit {
     const { memoryOversubscription } = settingsFor(this.#options.state, job);
-    return new GroupFit(groupAsk(job, group, { memoryOversubscription }), this.proposal);
+    return new GroupFit(groupAsk(job, group, { memoryOversubscription }), this.proposal, beside);
   }
 
   /** Returns a preemptor for a group, or undefined if preemption is disabled for the job's type. */
@@ -295,11 +297,11 @@ export class Placer {
     return known;
   }
 
-  #stackOf(job: Job, group: TaskGroup): Stack {
+  #stackOf({ job, group, beside }: PlaceRequest): Stack {
     const key = `${job.Version}/${group.Name}`;
-    let stack = this.#stacks.get(key);
+    let stack = beside ? undefined : this.#stacks.get(key);
     if (!stack) {
-      const fit = this.fitFor(job, group);
+      const fit = this.fitFor(job, group, beside);
       const ranking = new Ranking({
         proposal: this.proposal,
         job,
@@ -318,8 +320,8 @@ export class Placer {
         Object.keys(group.Volumes ?? {}).length > 0 ||
         writesDockerVolume(group) ||
         declaredVolumes(group).length > 0;
-      stack = { ranking, fit, hasVolumes, preemptor: this.preemptorFor(job, fit) };
-      this.#stacks.set(key, stack);
+      stack = { ranking, fit, hasVolumes, preemptor: beside ? undefined : this.preemptorFor(job, fit) };
+      if (!beside) this.#stacks.set(key, stack);
     }
     return stack;
   }

@@ -616,6 +616,11 @@ export const UpdateStrategy = struct('UpdateStrategy', {
   AutoPromote: bool,
   Canary: int,
   Surge: opt(int),
+  /**
+   * Serai extension: a new allocation starts on the node of the old one, which keeps their static ports until the new
+   * one is healthy. It is `ports`, or `ports_and_volumes` if both may write to the group's volumes meanwhile.
+   */
+  Handover: opt(str),
   /** Serai extension: images are pulled before anything stops, and every allocation runs the digest that was pulled. */
   PinImages: opt(bool),
 });

@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path';
 import { splitHostPort } from '#base';
 import type { ClientOptions } from '#client';
 import { allowListOf, type CompiledConfig } from '#config';
+import { maxStopGraceMs } from '#model';
 import { clientVaults } from '../vault/vault-options.ts';
 
 /** Default metadata of every Nomad node, which jobs and tools read. */
@@ -66,6 +67,7 @@ export function clientOptions(
     cgroupParent: client.cgroupParent,
     disableRemoteExec: client.disableRemoteExec,
     maxKillTimeoutMs: client.maxKillTimeoutMs,
+    composeKillTimeoutMs: config.hasMaxKillTimeout ? undefined : maxStopGraceMs,
     nomadServiceDiscovery: client.nomadServiceDiscovery,
     templates: templateSettings(config),
     options: client.options,

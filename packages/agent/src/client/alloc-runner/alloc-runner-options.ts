@@ -17,6 +17,8 @@ export interface AllocRunnerOptions {
   /** Parent of the tasks' private state directories. */
   readonly taskStateDir: string;
   readonly maxKillTimeoutMs: number;
+  /** Replaces that maximum for the services of Compose projects. */
+  readonly composeKillTimeoutMs?: number | undefined;
   readonly alloc: Allocation;
   /** The stored state from before an agent restart, if any. */
   readonly record: AllocRecord | undefined;

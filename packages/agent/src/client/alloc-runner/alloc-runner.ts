@@ -9,7 +9,7 @@ import type {
   TaskState,
 } from '@serai/api';
 import { AppError, type Logger, Notifier, TaskSet } from '#base';
-import { findTaskGroup, isServerTerminal } from '#model';
+import { findTaskGroup, isComposeJob, isServerTerminal } from '#model';
 import { AllocServices } from '../services/alloc-services.ts';
 import { servedAlloc } from '../services/served-alloc.ts';
 import { type AllocRecord, type AllocSetup, emptySetup } from '../store/alloc-record.ts';
@@ -472,7 +472,9 @@ export class AllocRunner {
   }
 
   #makeTask(taskName: string): TaskRunner {
-    const { region, maxKillTimeoutMs, alloc, record } = this.#options;
+    const { region, composeKillTimeoutMs, alloc, record } = this.#options;
+    const maxKillTimeoutMs =
+      (isComposeJob(alloc.Job) && composeKillTimeoutMs) || this.#options.maxKillTimeoutMs;
     return new TaskRunner(
       { region, maxKillTimeoutMs, taskName, alloc, record: record?.tasks[taskName] },
       {

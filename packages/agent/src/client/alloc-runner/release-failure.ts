@@ -2,7 +2,7 @@
 // Decides when a crashing or unhealthy container fails its deployment, ahead of the healthy deadline. Pure.
 
 import { type Allocation, crashRestarts, type Job, rootCauseEvent, type TaskGroup } from '@serai/api';
-import { groupSurge, isComposeJob, isPlacedForVersion, keepsCrashing } from '#model';
+import { groupSurge, handsOver, isComposeJob, isPlacedForVersion, keepsCrashing } from '#model';
 import type { CheckHealth } from '../checks/check-runner.ts';
 import type { HookedTask } from './alloc-hook.ts';
 
@@ -26,7 +26,8 @@ export interface FailurePolicy {
 export function failurePolicyOf(alloc: Allocation, job: Job, group: TaskGroup): FailurePolicy {
   // At a project's first start, a service may crash until its database has been set up.
   const isUpdate = isPlacedForVersion(alloc) && job.Version > (job.Release?.StartVersion ?? 0);
-  const isOutage = isUpdate && alloc.PreviousAllocation !== '' && groupSurge(group) === 0;
+  const isOutage =
+    isUpdate && alloc.PreviousAllocation !== '' && (groupSurge(group) === 0 || handsOver(group));
   return {
     limitsCrashes: isUpdate && isComposeJob(job),
     isOutage,

@@ -3,6 +3,7 @@
 
 import { parseDuration } from '@serai/api';
 import { AppError } from '#base';
+import { maxStopGraceMs } from '#model';
 import {
   type ComposeFile,
   type ComposeText,
@@ -16,9 +17,6 @@ import { keyValuePairs, scalarString } from '../read/values.ts';
 import { findingsOf, rankedFindings } from './findings.ts';
 import type { StackOptions } from './service-context.ts';
 import { type ConvertedStack, convertStack } from './stack.ts';
-
-/** The default `max_kill_timeout` of a client, in nanoseconds. */
-const defaultKillCapNs = 30e9;
 
 /** A Compose project to convert. Only `text` is required, as for a file that was pasted. */
 export interface ComposeProject extends Partial<Omit<StackOptions, 'job' | 'project' | 'files'>> {
@@ -146,9 +144,9 @@ function swarmTemplateRemarks({ services, volumes }: ComposeFile): string[] {
 function gracePeriodRemarks({ services }: ComposeFile): string[] {
   return Object.entries(services).flatMap(([name, service]) => {
     const period = scalarString(service['stop_grace_period']) ?? '';
-    return (parseDuration(period) ?? 0) > defaultKillCapNs
+    return (parseDuration(period) ?? 0) > maxStopGraceMs * 1e6
       ? [
-          `${name}: is killed 30s after its stop signal, unless the node sets max_kill_timeout = "${period}" or more in its client block`,
+          `${name}: is killed 1h after its stop signal, unless the node sets max_kill_timeout = "${period}" or more in its client block`,
         ]
       : [];
   });

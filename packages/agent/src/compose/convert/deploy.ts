@@ -3,7 +3,7 @@
 
 import { formatDuration, hour, minute, parseDuration, second } from '@serai/api';
 import { AppError } from '#base';
-import { composeHealthyNs, composeStartNs } from '#model';
+import { composeHealthyNs, composeStartNs, handoverModes } from '#model';
 import { mappingOf, scalarString, stringList, type YamlMapping } from '../read/values.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
 import type { ComposeService, ProjectContext } from './service-context.ts';
@@ -77,19 +77,19 @@ export function groupPlacement(service: YamlMapping, remark: (text: string) => v
 }
 
 /** What decides how a group is updated, besides its service's own settings. */
-interface UpdatePolicy {
-  readonly remark: (text: string) => void;
+export interface UpdatePolicy {
+  readonly remark: (text: string, kind?: 'risk') => void;
   readonly runsOnce: boolean;
-  /** Whether an old and a new instance can run side by side. */
-  readonly canSurge: boolean;
+  /** What an old and a new instance would have in common if they ran side by side, or `never` if they can't. */
+  readonly overlap: 'nothing' | 'ports' | 'data' | 'never';
   readonly pinsImages: boolean;
   readonly reverts: boolean;
 }
 
-/** Returns a group's `update` block, and whether new instances start before old ones stop. */
+/** Returns a group's `update` block, and whether it has `surge`. */
 export function groupUpdate(
   { section, raw, count }: ComposeService,
-  { remark, runsOnce, canSurge, pinsImages, reverts }: UpdatePolicy,
+  { remark, runsOnce, overlap, pinsImages, reverts }: UpdatePolicy,
 ): { readonly block: HclNode; readonly surges: boolean } {
   const config = mappingOf(mappingOf(section['deploy'])['update_config']);
   const [order, onFailure, given] = ['order', 'failure_action', 'parallelism'].map((key) =>
@@ -98,15 +98,26 @@ export function groupUpdate(
   // 0 means all at once.
   const parallelism = Number(given ?? 1) || Math.max(1, count);
   const isSpread = Number(mappingOf(mappingOf(raw['deploy'])['placement'])['max_replicas_per_node']) > 0;
-  const surges = canSurge && (order === undefined ? !isSpread : order === 'start-first');
-  if (order === 'start-first' && !surges)
-    remark('"order: start-first" is left out: two instances would share volumes, devices or published ports');
+  const isAsked = order === 'start-first';
+  // Two database processes on one volume corrupt it, so only the file can ask for that.
+  const startsFirst =
+    overlap !== 'never' && (isAsked || (order === undefined && !isSpread && overlap !== 'data'));
+  const surges = startsFirst && overlap === 'nothing';
+  const handover = isAsked ? handoverModes.withVolumes : handoverModes.ports;
+  if (isAsked && !startsFirst && !runsOnce)
+    remark('"order: start-first" is left out: it is global, has devices, or has no network of its own');
+  if (isAsked && overlap === 'data')
+    remark(
+      'with "order: start-first", two instances write to its volumes during a release, which corrupts a database',
+      'risk',
+    );
   if (onFailure === 'continue') remark('"failure_action: continue" is left out: a failed update stops');
   const waitNs = durationNs(scalarString(config['monitor'])) + durationNs(scalarString(config['delay']));
   const healthyNs = waitNs || composeHealthyNs;
   const deadlineNs = (runsOnce ? completionNs : composeStartNs) + waitNs + allowedNs(section);
   const body = [
     ...attribute(surges ? 'surge' : 'max_parallel', parallelism),
+    ...attribute('handover', startsFirst && !surges ? handover : undefined),
     ...attribute('min_healthy_time', formatDuration(healthyNs)),
     ...attribute('healthy_deadline', formatDuration(deadlineNs)),
     // The first unhealthy instance fails the release, instead of being replaced for a while.

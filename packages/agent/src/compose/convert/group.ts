@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Converts one Compose service to a task group. Services that join its network with `network_mode` are further tasks. Pure.
 
-import { groupPlacement, groupUpdate } from './deploy.ts';
+import { groupPlacement, groupUpdate, type UpdatePolicy } from './deploy.ts';
 import type { Finding } from './findings.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
 import { hasStaticPorts, pinBlocks, reasonToPin } from './host-constraint.ts';
@@ -76,7 +76,7 @@ function reportGuest(guest: ComposeService, owner: ComposeService, context: Proj
 function nodeWideBlocks(owner: ComposeService, context: ProjectContext): HclNode[] {
   const remark = remarkFor(owner, context);
   if (dependenciesOf(owner.section).size > 0) remark('a global service does not wait for other services');
-  const policy = { remark, runsOnce: false, canSurge: false, pinsImages: false, reverts: false };
+  const policy = { remark, runsOnce: false, overlap: 'never', pinsImages: false, reverts: false } as const;
   return context.type === 'system' ? [groupUpdate(owner, policy).block] : [];
 }
 
@@ -93,12 +93,10 @@ function releaseBlocks(
   const runsOnce = context.awaited.has(name);
   // Two instances may share data only if the file itself has them do so.
   const isSingle = data.isWritten && count <= 1;
-  const hasOwnVolumes = [...data.volumes.values()].some(({ perAlloc }) => perAlloc);
-  const canSurge = !runsOnce && !isSingle && !hasOwnVolumes && !data.hasDevices && !hasStaticPorts(owner);
   const update = groupUpdate(owner, {
     remark,
     runsOnce,
-    canSurge,
+    overlap: runsOnce ? 'never' : overlapOf(owner, data),
     pinsImages: true,
     reverts: context.reverts ?? true,
   });
@@ -129,6 +127,17 @@ function releaseBlocks(
         ]
       : []),
   ];
+}
+
+function overlapOf(owner: ComposeService, data: GroupData): UpdatePolicy['overlap'] {
+  const hasPorts = hasStaticPorts(owner);
+  // Replicas without ports have their data in common already.
+  const hasData =
+    (data.isWritten && (owner.count <= 1 || hasPorts)) ||
+    [...data.volumes.values()].some(({ perAlloc }) => perAlloc);
+  if (data.hasDevices || (owner.network !== 'bridge' && (hasData || hasPorts))) return 'never';
+  if (hasData) return 'data';
+  return hasPorts ? 'ports' : 'nothing';
 }
 
 function pinOf(owner: ComposeService, data: GroupData, context: ProjectContext): HclNode[] {

@@ -31,8 +31,8 @@ test('a stop_grace_period that nodes shorten by default is reported', () => {
     convertCompose({ text: `services: { db: { image: x, stop_grace_period: ${period} } }` })
       .findings.map((each) => each.text)
       .join();
-  assert.match(remarks('1m30s'), /db: is killed 30s after .+ max_kill_timeout = "1m30s"/);
-  assert.doesNotMatch(remarks('30s'), /max_kill_timeout/);
+  assert.match(remarks('90m'), /db: is killed 1h after .+ max_kill_timeout = "90m"/);
+  assert.doesNotMatch(remarks('2m'), /max_kill_timeout/);
 });
 
 test('the Compose file is found in the nearest parent directory', (t) => {

@@ -42,6 +42,8 @@ export interface CompiledConfig extends AgentSettings {
   readonly usesConsul: boolean;
   /** `client.reserved.reserved_ports` as a list. */
   readonly reservedPorts: readonly number[];
+  /** Whether `client.max_kill_timeout` is set. Its default does not apply to Compose services. */
+  readonly hasMaxKillTimeout: boolean;
   /** Files that were read, in order. */
   readonly files: readonly string[];
   /** The directories among the `-config` paths. */
@@ -147,6 +149,7 @@ function build(raw: RawConfig, context: Context): CompiledConfig {
     ...settings,
     dev: raw.dev,
     devConnect: raw.devConnect,
+    hasMaxKillTimeout: problems.isSet('client.max_kill_timeout'),
     bind,
     advertised,
     join: { server: serverJoin(settings, problems), client: clientJoin(settings, problems) },

@@ -49,6 +49,7 @@ export const updateSpec: BlockSpec = blockSpec(UpdateStrategy, {
     auto_promote: 'AutoPromote',
     canary: 'Canary',
     surge: 'Surge',
+    handover: 'Handover',
     pin_images: 'PinImages',
   },
 });

@@ -101,3 +101,6 @@ export function oversubscriptionProbe(ID: string): Input<JobSpec> {
   const Tasks = [{ Name: 'probe', Driver: 'docker', Config: { image: 'probe:1' }, Resources }];
   return { ID, Name: ID, TaskGroups: [{ Name: 'probe', Tasks }] };
 }
+
+/** Maximum `stop_grace_period` in milliseconds on a node that sets no `max_kill_timeout`. Then the container is killed. */
+export const maxStopGraceMs = 3_600_000;

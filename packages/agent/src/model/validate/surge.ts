@@ -2,6 +2,8 @@
 // Checks `surge` and rolling restarts against the settings that keep two allocations from running side by side.
 
 import { type Job, type TaskGroup, type VolumeRequest, writtenVolumes } from '@serai/api';
+import { usesClusterNetwork } from '../cluster-network.ts';
+import { handoverModes } from '../release/handover.ts';
 import { singleWriterMode } from '../release/volume-writers.ts';
 import { groupSurge, hasRollingTemplate } from '../rollout.ts';
 import { type ErrorList, quote } from './error-list.ts';
@@ -13,7 +15,29 @@ export function validateSurge(errors: ErrorList, group: TaskGroup, job: Job): vo
     'change_mode "rolling_restart" requires a service or system job; use "restart"',
   );
   errors.addIf((group.Update?.Surge ?? 0) < 0 || (group.Migrate?.Surge ?? 0) < 0, 'surge cannot be negative');
-  if (groupSurge(group) <= 0) return;
+  if (group.Update?.Handover) validateHandover(errors, group, job);
+  else if (groupSurge(group) > 0) validateOverlap(errors, group, job);
+}
+
+function validateHandover(errors: ErrorList, group: TaskGroup, job: Job): void {
+  const { Update, Migrate, EphemeralDisk } = group;
+  const modes: readonly string[] = Object.values(handoverModes);
+  errors.addIf(!modes.includes(Update?.Handover ?? ''), `handover must be ${modes.map(quote).join(' or ')}`);
+  errors.addIf(
+    job.Type !== 'service' || !usesClusterNetwork(group),
+    'handover requires a service job and the network mode "cluster"',
+  );
+  errors.addIf(
+    Boolean(Update?.Surge || Migrate?.Surge || Update?.Canary || Update?.MaxParallel === 0),
+    'handover cannot be used with surge, canary or max_parallel = 0',
+  );
+  errors.addIf(
+    Boolean(EphemeralDisk?.Sticky || EphemeralDisk?.Migrate),
+    'handover cannot be used with a sticky or migrated ephemeral_disk',
+  );
+}
+
+function validateOverlap(errors: ErrorList, group: TaskGroup, job: Job): void {
   errors.addIf(job.Type !== 'service', 'surge requires a service job');
   for (const [name, block] of [
     ['update', group.Update],
@@ -50,7 +74,7 @@ function isExclusive({ Type, AccessMode, PerAlloc, Sticky, ReadOnly, Create }: V
  * run during updates or drains.
  */
 export function surgeWarnings(group: TaskGroup, job: Job): string[] {
-  if (groupSurge(group) <= 0) return [];
+  if (groupSurge(group) <= 0 || group.Update?.Handover) return [];
   const warnings: string[] = [];
   for (const [name, block] of [
     ['update', group.Update],

@@ -33,6 +33,7 @@ import { Ipv6Ports } from './ipv6-ports.ts';
 import { PathMonitor } from './path-monitor.ts';
 import { describePath, neededPeers, planTunnel } from './paths.ts';
 import { type NamePlan, planNames } from './policy.ts';
+import { PortSwitch } from './port-switch.ts';
 import { probePeer } from './probe.ts';
 import { type LocalEndpoint, planRules, type RuleSettings } from './rules.ts';
 import { NetworkView } from './view.ts';
@@ -87,6 +88,7 @@ export class ClusterMember {
   readonly #deps: ClusterMemberDependencies;
   readonly #monitor: PathMonitor;
   readonly #sweeper: FlowSweeper;
+  readonly #ports: PortSwitch;
   readonly #vouching = new Vouching();
   readonly #mutex = new KeyedMutex();
   #next: Promise<void> | undefined;
@@ -106,7 +108,9 @@ export class ClusterMember {
     this.host = new ClusterHost(dependencies.machine);
     this.#guestHost = new GuestHost(dependencies.machine);
     this.ipv6 = new Ipv6Ports(dependencies.machine);
-    this.#sweeper = new FlowSweeper(new HostFlows({ run: dependencies.machine.run, log: dependencies.log }));
+    const flows = new HostFlows({ run: dependencies.machine.run, log: dependencies.log });
+    this.#sweeper = new FlowSweeper(flows);
+    this.#ports = new PortSwitch(flows);
     this.#monitor = new PathMonitor((probe) => probePeer(probe, dependencies.clock));
   }
 
@@ -281,7 +285,8 @@ export class ClusterMember {
     if (this.isActive && (!isWanted || isReplaced || conflict !== '')) await this.#leave();
     if (!self || !isWanted) return;
     if (conflict !== '') throw new AppError('conflict', conflict);
-    const [local, endpoints] = [this.#local(), view.all('Endpoint')];
+    const networks = this.#ports.order([...this.#deps.networks()], view);
+    const [local, endpoints] = [this.#local(networks), view.all('Endpoint')];
     const own = local.map(({ endpoint }) => endpoint);
     const stale = endpoints.filter(({ Stale, NodeID }) => Stale && NodeID !== self.NodeID);
     const dead = new Set(
@@ -307,7 +312,8 @@ export class ClusterMember {
     this.#peers = neededPeers(view, self);
     this.#monitor.track(self, this.#peers);
     this.#deps.setZones(zones);
-    const hasIpv6 = await this.ipv6.apply(this.#deps.networks());
+    const hasIpv6 = await this.ipv6.apply(networks);
+    await this.#ports.moveSenders();
     await this.#deps.admit({ range: Range, port: this.#peers.length > 0 ? this.#options.port : 0, hasIpv6 });
     await this.#applyTunnel(self);
     await this.#sweeper.sweep(flows);
@@ -337,8 +343,8 @@ export class ClusterMember {
   }
 
   /** Returns the node's allocations that are in the view, with the network namespace of those that are set up. */
-  #local(): (LocalEndpoint & { readonly netns: string | undefined })[] {
-    return [...this.#deps.networks()].flatMap(({ allocId, cluster, ports, ready, namespace }) => {
+  #local(networks = [...this.#deps.networks()]): (LocalEndpoint & { readonly netns: string | undefined })[] {
+    return networks.flatMap(({ allocId, cluster, ports, ready, namespace }) => {
       const endpoint = cluster && this.view.endpoint(cluster.namespace, cluster.address);
       return cluster && endpoint?.AllocID === allocId
         ? [{ endpoint, isInternal: cluster.isInternal, ports, netns: ready ? namespace?.path : undefined }]

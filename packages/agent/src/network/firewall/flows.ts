@@ -83,6 +83,11 @@ export class HostFlows {
     }
   }
 
+  /** Deletes the UDP flows to an allocation, so that their next datagram is translated again. */
+  async resetSenders(address: string): Promise<void> {
+    await this.#delete(isIP(address) === 4 ? 'ipv4' : 'ipv6', ['-p', 'udp', '--reply-src', address]);
+  }
+
   /** Deletes the flows to a removed allocation, and its own UDP flows, to which its peers' packets would count as replies. */
   async resetAllocation(address: string): Promise<void> {
     const family = isIP(address) === 4 ? 'ipv4' : 'ipv6';

@@ -15,8 +15,10 @@ import {
   contestedVolume,
   csiRequests,
   findTaskGroup,
+  handoverAttribute,
   isClientTerminal,
   isTerminal,
+  sharesVolumesWith,
   singleWriterMode,
   writerOf,
 } from '#model';
@@ -78,8 +80,12 @@ export function needsVolumeRules(
 export function hostVolumeError(
   state: VolumeState,
   user: VolumeUser,
-  { node, others }: { readonly node: Node; readonly others: readonly Allocation[] },
+  { node, others: all }: { readonly node: Node; readonly others: readonly Allocation[] },
 ): string | undefined {
+  const self = { Job: user.job, TaskGroup: user.group.Name, Name: user.name };
+  const others = node.Attributes?.[handoverAttribute]
+    ? all.filter((other) => !sharesVolumesWith(self, other))
+    : all;
   for (const [name, request] of hostRequests(user.group, user.name)) {
     const isCreatedLater = request.Create === true && !node.HostVolumes?.[name];
     if (!isCreatedLater && !hasHostVolume(node, name, request)) return missingVolumes;

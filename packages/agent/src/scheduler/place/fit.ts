@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // Does one more allocation of a group fit on a node, and what would it get there?
 
-import type { AllocatedPortMapping, AllocatedResources, NetworkResource, Node, Port } from '@serai/api';
+import type {
+  AllocatedPortMapping,
+  AllocatedResources,
+  Allocation,
+  NetworkResource,
+  Node,
+  Port,
+} from '@serai/api';
 import { allocatedResourcesTotal, devicesInUse } from '#model';
 import { type AssignedDevices, assignDevices } from '../feasible/devices.ts';
 import { hostNetworkOf } from '../feasible/network.ts';
@@ -29,8 +36,11 @@ export class GroupFit {
   readonly #cpu: number;
   readonly #memory: number;
   readonly #disk: number;
+  readonly #beside: readonly Allocation[] | undefined;
 
-  constructor(ask: GroupAsk, proposal: Proposal) {
+  /** The allocations in `beside` hand their static ports over, so those count as free. */
+  constructor(ask: GroupAsk, proposal: Proposal, beside?: readonly Allocation[]) {
+    this.#beside = beside;
     this.ask = ask;
     this.#proposal = proposal;
     this.#cpu = ask.cores > 0 ? -1 : ask.total.cpuShares;
@@ -82,7 +92,7 @@ export class GroupFit {
 
   #portsExhausted(row: number): string | undefined {
     const node = this.#proposal.fleet.rows[row];
-    const use = this.#proposal.portsOf(row);
+    const use = this.#beside ? this.#proposal.portsWithout(row, this.#beside) : this.#proposal.portsOf(row);
     if (!node || !use) return 'network: no networks available';
     for (const ask of this.ask.hostNetworks) {
       const address = this.addressOn(row, ask.hostNetwork);

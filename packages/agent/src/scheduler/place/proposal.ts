@@ -116,9 +116,21 @@ export class Proposal {
       for (const alloc of changes?.placed ?? [])
         forEachPort(alloc, addresses, (address, port) => use.take(address, port));
     }
+    this.#ports.set(row, this.#withWithheld(use, addresses));
+    return use;
+  }
+
+  /** Like `portsOf`, without the ports that only these allocations have. */
+  portsWithout(row: number, allocs: readonly Allocation[]): PortUse | undefined {
+    const node = this.fleet.rows[row];
+    if (!node || !allocs.some(({ NodeID }) => NodeID === node.node.ID)) return this.portsOf(row);
+    const others = this.allocsOf(row).filter(({ ID }) => !allocs.some((each) => each.ID === ID));
+    return this.#withWithheld(portUseOf(node.node, addressesOf(node), others), addressesOf(node));
+  }
+
+  #withWithheld(use: PortUse, addresses: HostAddresses): PortUse {
     for (const address of addresses.values())
       for (const port of this.#withheld(address)) use.take(address, port);
-    this.#ports.set(row, use);
     return use;
   }
 

@@ -4,7 +4,15 @@
 // canaries → tainted nodes → failures → surge pairs → unreachable clients → excess.
 
 import type { Allocation, DeploymentState, Job, TaskGroup } from '@serai/api';
-import { allocIndex, clientStatus, groupSurge, hasFinished, mayFinish } from '#model';
+import {
+  allocIndex,
+  clientStatus,
+  findTaskGroup,
+  groupSurge,
+  handsOver,
+  hasFinished,
+  mayFinish,
+} from '#model';
 import { type DelayedAlloc, without } from './alloc-lists.ts';
 import { AllocNames } from './alloc-names.ts';
 import { currentCanaries, failedCanaries, promotedBefore, stopOldCanaries } from './canaries.ts';
@@ -178,7 +186,10 @@ function sortByFailure(context: GroupContext, sets: GroupAllocs): GroupAllocs {
 /** Leaves one allocation per name to the later stages. An old one whose replacement is not healthy yet is set aside. */
 function pairSurge(context: GroupContext, sets: GroupAllocs): GroupAllocs {
   const { input, job, group, collected, counts } = context;
-  if (groupSurge(group) <= 0) return sets;
+  // A rollback may return to a version without a handover while one is under way.
+  const isHandingOver = ({ Job }: Allocation): boolean =>
+    Job !== job && handsOver(findTaskGroup(Job, group.Name));
+  if (groupSurge(group) <= 0 && !sets.untainted.some(isHandingOver)) return sets;
   const all = [...sets.untainted, ...sets.migrate, ...sets.rescheduleNow];
   const { held, stop } = pairSurgeAllocs({
     allocs: isCanarying(context) ? all.filter((alloc) => !alloc.DeploymentStatus?.Canary) : all,

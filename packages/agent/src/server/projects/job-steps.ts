@@ -3,7 +3,7 @@
 
 import type { Job } from '@serai/api';
 import { AppError } from '#base';
-import { findTaskGroup, runningMigration, runsOnce } from '#model';
+import { findTaskGroup, handsOver, isServerTerminal, runningMigration, runsOnce } from '#model';
 import { findProject, jobKey, type StateReader, type Tx, upsertJob } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
@@ -119,6 +119,20 @@ export async function awaitStopped(run: Run): Promise<void> {
   await run.warn(...(await stopped));
 }
 
+/** Waits until the instances that have handed their ports and volumes over have exited. */
+export async function awaitOldInstances(run: Run): Promise<void> {
+  const { Namespace, ID } = run.args;
+  const exited = untilJob(run, (state) => {
+    const job = state.job(Namespace, ID);
+    const old = state.allocsByJob(Namespace, ID).filter((alloc) => {
+      const group = findTaskGroup(job, alloc.TaskGroup);
+      return isServerTerminal(alloc) && handsOver(group);
+    });
+    return !old.some(isActive);
+  });
+  await run.waitFor('the old instances to exit', exited);
+}
+
 /** Logs the steps of a job version's services until it has a result. The deployment's deadlines limit the wait. */
 export async function followVersion(
   run: Run,
@@ -154,4 +168,4 @@ export async function followVersion(
 }
 
 /** Milliseconds that the tasks of a project have to stop. Then the operation fails. */
-export const projectStopTimeoutMs = 3_600_000;
+export const projectStopTimeoutMs = 3_900_000;

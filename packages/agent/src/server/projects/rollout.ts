@@ -24,6 +24,7 @@ import type { ProjectContext, ProjectName } from './context.ts';
 import {
   awaitCanceledMigrations,
   awaitMigration,
+  awaitOldInstances,
   awaitStopped,
   checkNotOvertaken,
   followVersion,
@@ -184,6 +185,7 @@ async function deploy(run: Rollout<ProjectName>): Promise<void> {
   const { Target } = run.stored().Data;
   if (!Target) return;
   const status = await followVersion(run, Target);
+  if (status.kind === 'done') await awaitOldInstances(run);
   await run.save((tx) => {
     const job = tx.jobVersion(run.args.Namespace, run.args.ID, Target.version);
     // A change without a deployment has nothing else that marks it.

@@ -181,6 +181,8 @@ export interface TaskStart extends TaskSetup {
   readonly pinnedImage?: string;
   /** Whether the client runs the container's health check, so that its daemon must not. */
   readonly isCheckedByClient?: boolean;
+  /** Whether a session gets the container's standard streams. Its input ends with that session's. */
+  readonly isAttached?: boolean;
   readonly paths: TaskPaths;
   readonly resources: AllocatedTaskResources;
   readonly logs: LogConfig;
@@ -207,6 +209,8 @@ export interface StartContext {
   readonly beforeProcess?: ((cgroup: string | undefined) => Promise<void>) | undefined;
   /** Whether the task's job is confined. */
   readonly isConfined?: boolean;
+  /** For a task with `isAttached`: gets its standard streams, and resolves when its process may start. */
+  readonly attach?: ((streams: ExecSession) => Promise<void>) | undefined;
 }
 
 /** A request to pull a task's image before the task has an allocation. */
@@ -274,6 +278,8 @@ export interface TaskExec extends TaskSetup {
   readonly command: readonly string[];
   /** Allocates a terminal of this size. Undefined for pipes. */
   readonly terminal?: TerminalSize | undefined;
+  /** For a container: the user and working directory, where they are not empty, instead of its own. */
+  readonly container?: { readonly user: string; readonly workDir: string };
   readonly paths: Pick<TaskPaths, 'taskDir' | 'localDir'>;
 }
 

@@ -77,7 +77,7 @@ export * from './log-search.ts';
 export * from './meta.ts';
 export * from './node-class.ts';
 export * from './node-usage.ts';
-export { isOneOffJob, oneOffJob } from './one-off.ts';
+export { attachAttribute, awaitsSessionDetail, isOneOffJob, oneOffJob } from './one-off.ts';
 export {
   accessorToken,
   createIndexToken,
@@ -96,6 +96,7 @@ export * from './project/bindings.ts';
 export * from './project/changes.ts';
 export * from './project/mounts.ts';
 export * from './project/project.ts';
+export * from './project/stops.ts';
 export * from './pushed-images.ts';
 export * from './quota.ts';
 export * from './readiness.ts';
@@ -116,11 +117,13 @@ export {
   hasRunOnce,
   imageConfigOf,
   isOfSameRun,
+  isRecreated,
   isSinceStart,
   mayFinish,
   pinnedReference,
   releasesAttribute,
   runsOnce,
+  withDependencies,
 } from './release/release.ts';
 export { seedsAttribute, unseededEventType } from './release/volume-seed.ts';
 export {

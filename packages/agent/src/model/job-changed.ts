@@ -15,6 +15,7 @@ const bookkeeping: ReadonlySet<string> = new Set([
   'Origin',
   'ConfinedAs',
   'OneOff',
+  'OneOffMode',
   'Release',
   'SubmitTime',
   'CreateIndex',

@@ -25,7 +25,18 @@ interface OneOffRequest {
   readonly Entrypoint: readonly string[] | null;
   readonly Env: Readonly<Record<string, string>> | null;
   readonly User: string;
+  /** Further keys of the task's `config`. */
+  readonly config?: Readonly<Record<string, unknown>>;
+  readonly mode?: Job['OneOffMode'];
+  /** Whether an instance of the group is running. Default: if it should be. */
+  readonly isRunning?: boolean;
 }
+
+/** The node attribute of clients on which a session can attach to a one-off run. */
+export const attachAttribute = 'serai.attach';
+
+/** The key in the details of the task event which says that a one-off run is waiting for its session. */
+export const awaitsSessionDetail = 'awaits_session';
 
 /**
  * Returns the job that runs a task once: with its image, variables, networks, volumes and prestart tasks, but without
@@ -38,10 +49,17 @@ export function oneOffJob(
   request: OneOffRequest,
 ): { readonly job: Job; readonly task: string; readonly warnings: readonly string[] } {
   const { group: own, task } = findTask(parent, request);
-  const { Origin: _origin, DependsOn: _jobs, Release: _release, ...rest } = parent;
-  const { DependsOn: _groups, Run: _run, KeepImageVolumes: _keeps, ...plain } = withoutImageVolumes(own);
+  const { Origin: _origin, DependsOn: _jobs, Release: _release, OneOffMode: _mode, ...rest } = parent;
+  const {
+    DependsOn: _groups,
+    Run: _run,
+    KeepImageVolumes: _keeps,
+    StoppedCount: _stopped,
+    ...plain
+  } = withoutImageVolumes(own);
+  const { mode, isRunning = own.Count > 0 && !runsOnce(own) } = request;
   // The group's own allocation is their writer.
-  const readOnly = own.Count > 0 && !runsOnce(own) ? singleWriterNames(plain) : [];
+  const readOnly = isRunning && mode?.SharesVolumes !== 'all' ? singleWriterNames(plain) : [];
   const Tasks = (plain.Tasks ?? [])
     // A task with a `Kind` is the mesh proxy of a service.
     .filter(
@@ -82,6 +100,7 @@ export function oneOffJob(
     Payload: null,
     Multiregion: null,
     OneOff: true,
+    ...(mode && { OneOffMode: mode }),
     Update: { ...parent.Update, Stagger: 0, MaxParallel: 0 },
     ...(Images && { Release: { StartVersion: 0, Groups: { [own.Name]: { Images } } } }),
   };
@@ -121,7 +140,7 @@ const singleWriterNames = (group: TaskGroup): string[] =>
     .filter(({ mode }) => mode === singleWriterMode)
     .map(({ name }) => name);
 
-function withChanges(task: Task, { Command, Entrypoint, Env, User }: OneOffRequest): Task {
+function withChanges(task: Task, { Command, Entrypoint, Env, User, config }: OneOffRequest): Task {
   const [command, ...args] = Command ?? [];
   if (Entrypoint?.length && !isContainerTask(task))
     throw new AppError(
@@ -137,6 +156,7 @@ function withChanges(task: Task, { Command, Entrypoint, Env, User }: OneOffReque
     ...Object.fromEntries(Object.entries(task.Config ?? {}).filter(([key]) => !isReplaced(key))),
     ...(command !== undefined && { command, args }),
     ...(Entrypoint?.length ? { entrypoint: Entrypoint } : {}),
+    ...config,
   };
   return {
     ...task,

@@ -6,7 +6,14 @@ import type { GroupRelease, Job, PinnedImage, TaskGroup } from '@serai/api';
 import { findTaskGroup } from './alloc.ts';
 import { isComposeJob } from './healthcheck.ts';
 import { withImageVolumes } from './release/created-volumes.ts';
-import { groupRelease, groupsToPull, hasReleaseStep, isPinnable, runsOnce } from './release/release.ts';
+import {
+  groupRelease,
+  groupsToPull,
+  hasReleaseStep,
+  isPinnable,
+  runsOnce,
+  withDependencies,
+} from './release/release.ts';
 import { tasksUpdated } from './tasks-updated.ts';
 
 /**
@@ -29,6 +36,8 @@ function withRuns(pinned: Job, current: Job | undefined): Job {
     const own = groupRelease(pinned, group.Name) ?? {};
     if (!runsOnce(group)) return own;
     const { RunID, HasRun } = groupRelease(current, group.Name) ?? {};
+    // After a pull, what `withSelection` has decided stands.
+    if (own.RecreateVersion || (RunID && own.RunID === RunID)) return own;
     const isSameRun = changed !== undefined && !changed.has(group.Name);
     return { ...own, ...(isSameRun && RunID ? { RunID, ...(HasRun && { HasRun }) } : newRun(current)) };
   });
@@ -53,6 +62,27 @@ export function withRevertedRelease(target: Job, current: Job): Job {
   return target.Stable && reverted.Release
     ? { ...reverted, Release: { ...reverted.Release, IsRollback: true } }
     : reverted;
+}
+
+/** Makes the version after `current` replace the `recreated` groups in any case, and run none of the `kept` ones again. */
+export function withSelection(
+  job: Job,
+  current: Job | undefined,
+  {
+    recreated = [],
+    kept = [],
+  }: { readonly recreated?: readonly string[]; readonly kept?: readonly string[] },
+): Job {
+  if (!job.Release || !current || current.Stop) return job;
+  return withGroups(job, current, (group) => {
+    const own = groupRelease(job, group.Name) ?? {};
+    if (recreated.includes(group.Name)) {
+      const { HasRun: _, ...rest } = own;
+      return { ...rest, ...(runsOnce(group) && newRun(current)), RecreateVersion: current.Version + 1 };
+    }
+    const { RunID, HasRun } = groupRelease(current, group.Name) ?? {};
+    return kept.includes(group.Name) && RunID ? { ...own, RunID, ...(HasRun && { HasRun }) } : own;
+  });
 }
 
 /** Lets the tasks of these groups keep the pins that they have in `current`, if their tags can't be pulled again. */
@@ -123,8 +153,8 @@ function needsPull({ Count }: TaskGroup, images: GroupRelease['Images'], before?
 /** Returns the groups whose tasks a new version replaces, and all groups that those depend on, directly or not. */
 function changedWithDependencies(job: Job, current: Job): Set<string> {
   const groups = job.TaskGroups?.some(runsOnce) ? job.TaskGroups : [];
-  const names = new Set(groups.map(({ Name }) => Name).filter((name) => tasksUpdated(job, current, name)));
-  // A set's iterator also visits the entries that are added on the way.
-  for (const name of names) for (const { Name } of findTaskGroup(job, name)?.DependsOn ?? []) names.add(Name);
-  return names;
+  return withDependencies(
+    job,
+    groups.map(({ Name }) => Name).filter((name) => tasksUpdated(job, current, name)),
+  );
 }

@@ -8,6 +8,7 @@ import {
   groupRelease,
   handsOver,
   isClientTerminal,
+  isRecreated,
   isServerTerminal,
   isSinceStart,
   isTerminal,
@@ -290,7 +291,8 @@ class GenericAttempt {
   #updateVerdict(alloc: Allocation, job: Job, group: TaskGroup): UpdateVerdict {
     if (alloc.Job?.JobModifyIndex === job.JobModifyIndex && alloc.Job.CreateIndex === job.CreateIndex)
       return { kind: 'ignore' };
-    if (!alloc.Job || tasksUpdated(job, alloc.Job, group.Name)) return { kind: 'destructive' };
+    if (!alloc.Job || isRecreated(alloc, job) || tasksUpdated(job, alloc.Job, group.Name))
+      return { kind: 'destructive' };
     if (isTerminal(alloc)) return { kind: isStartedAgain(alloc, job) ? 'destructive' : 'ignore' };
     const node = this.#input.state.node(alloc.NodeID);
     if (!node || !matchesAnyGlob(job.Datacenters, node.Datacenter)) return { kind: 'destructive' };

@@ -6,6 +6,7 @@ import { backupKinds } from './backup/kinds.ts';
 import type { ServerContext } from './context.ts';
 import { namespaceCascadeKind } from './namespaces/cascade.ts';
 import type { OperationKind } from './operations/kind.ts';
+import { controlKind } from './projects/control.ts';
 import { downKind } from './projects/down.ts';
 import { environmentKind } from './projects/environment.ts';
 import { releaseKind } from './projects/release.ts';
@@ -22,6 +23,7 @@ export const operationKinds: readonly OperationKind<ServerContext>[] = [
   listed(releaseKind),
   listed(rollbackKind),
   listed(scaleKind),
+  listed(controlKind),
   listed(environmentKind),
   listed(downKind),
   listed(machineLockoutKind),

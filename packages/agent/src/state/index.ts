@@ -85,7 +85,7 @@ export {
   updateProject,
   visibleKeys,
 } from './operations/project/project.ts';
-export { knownServices, ownVolumes } from './operations/project/services.ts';
+export { knownServices, ownVolumes, withServicesOf } from './operations/project/services.ts';
 export * from './operations/project/values.ts';
 export { deleteQuotas, upsertQuotas } from './operations/quota.ts';
 export * from './operations/references/deletion.ts';

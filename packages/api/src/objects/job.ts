@@ -691,6 +691,8 @@ export const TaskGroup = struct('TaskGroup', {
   Run: opt(str),
   /** Serai extension: each `VOLUME` of a pinned image gets a host volume. */
   KeepImageVolumes: opt(bool),
+  /** Serai extension, for a Compose service that is stopped and so has a count of 0: the count that it starts with. */
+  StoppedCount: opt(int),
 });
 export interface TaskGroup extends Static<typeof TaskGroup> {}
 
@@ -764,6 +766,8 @@ export const GroupRelease = struct('GroupRelease', {
   RunID: opt(uint),
   /** Whether that run is known to have succeeded, because the version is a rollback. */
   HasRun: opt(bool),
+  /** The allocations of job versions before this one are replaced, even if their tasks are the same. */
+  RecreateVersion: opt(uint),
   /** For a Compose service with published ports: the node that it last ran on, which the scheduler prefers. */
   NodeID: opt(str),
 });
@@ -777,9 +781,19 @@ export const JobRelease = struct('JobRelease', {
   IsRollback: opt(bool),
   /** Set for a Compose project from Serai 0.4.0 or earlier, whose checks may fail until the healthy deadline. */
   KeepsDeadline: opt(bool),
+  /** Set if this version only stops Compose services. It has no deployment, since others may fail without them. */
+  OnlyStops: opt(bool),
   Groups: map(GroupRelease),
 });
 export interface JobRelease extends Static<typeof JobRelease> {}
+
+/** What the servers record about a one-off run of a Compose service. */
+const OneOffMode = struct('OneOffMode', {
+  /** Whose volumes it may write to while they run: those of `all` services of its project, or of the `others`. */
+  SharesVolumes: str,
+  /** Whether its container starts only once a session has attached to its standard streams. */
+  IsAttached: bool,
+});
 
 /** A registered job. Status is pending, running or dead. SubmitTime is in Unix nanoseconds. */
 export const Job = struct('Job', {
@@ -833,6 +847,7 @@ export const Job = struct('Job', {
   ConfinedUsers: opt(list(str)),
   /** Whether it runs one task of its parent once, as for `job run-task`. Set by the servers. */
   OneOff: opt(bool),
+  OneOffMode: opt(OneOffMode),
   /** Set by the servers, which ignore a submitted value. */
   Release: opt(ptr(JobRelease)),
   VersionTag: opt(ptr(JobVersionTag)),

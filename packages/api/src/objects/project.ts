@@ -45,6 +45,8 @@ export const ProjectService = struct('ProjectService', {
   /** The instances that have crashed, and have not become healthy in their release. */
   Crashing: int,
   RunsOnce: bool,
+  /** Whether `compose stop` has stopped it. Its count is 0 then. */
+  IsStopped: opt(bool),
   /** Why it can't have several instances, or ''. */
   ScalingProblem: str,
   /** Its published ports, as `ip:port`. */
@@ -128,6 +130,8 @@ export const Project = struct('Project', {
   Profiles: list(str),
   /** The interpolated variables that have a value. */
   Variables: list(str),
+  /** The services with a newer image than their release has, each with the command that said so: `pull` or `build`. */
+  NewImages: opt(map(str)),
   /** What a conversion of the project's files depends on. Pass it on with the release. */
   Basis: map(str),
 });
@@ -151,6 +155,10 @@ export const ReleaseOptions = struct('ReleaseOptions', {
   OptionalPullGroups: opt(list(str)),
   /** The services that keep whichever pushed image they have when the release has its turn. */
   KeptImages: opt(list(str)),
+  /** The groups that stay as the project has them when the release has its turn. */
+  KeptGroups: opt(list(str)),
+  /** The groups whose instances are replaced even if they are unchanged. */
+  RecreatedGroups: opt(list(str)),
   /** The project's `Basis` when the files were converted. The release fails instead of undoing a later change to it. */
   Basis: opt(map(str)),
   /** The release fails unless the job has this modify index when it has its turn. 0 means that there is no job. */

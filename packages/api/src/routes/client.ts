@@ -145,6 +145,16 @@ export const clientRoutes = routeGroup('client', {
     cors: false,
     security: execSecurity,
   }),
+  /** Like `allocExec`, as another user or in another directory. With `attach`, it connects to a waiting one-off run. */
+  allocContainer: route({
+    by: Allocations_Exec,
+    methods: read,
+    path: '/v1/client/allocation/:id/container',
+    query: { task: text, command: text, tty: flag, user: text, workdir: text, attach: flag },
+    response: webSocketResponse,
+    cors: false,
+    security: execSecurity,
+  }),
   allocPortForward: route({
     by: Allocations_Exec,
     methods: read,

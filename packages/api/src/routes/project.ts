@@ -4,12 +4,16 @@ import { JobSpec } from '../objects/job.ts';
 import { Operation } from '../objects/operation.ts';
 import { Project, ProjectStub, ReleaseOptions } from '../objects/project.ts';
 import {
+  Project_Control,
   Project_Down,
   Project_Get,
   Project_List,
+  Project_MarkImages,
   Project_Release,
   Project_Rollback,
+  Project_Run,
   Project_Scale,
+  ServiceRun,
 } from '../rpc/project.ts';
 import { bool, int, list, map, ptr, str, struct, uint } from '../schema.ts';
 import { route, routeGroup } from './declare.ts';
@@ -56,6 +60,31 @@ export const projectRoutes = routeGroup('project', {
     security: { bodyLimitBytes: smallBodyBytes },
     args: ({ params, body }) => ({ JobID: params.id, Counts: body.Counts }),
     result: (reply) => reply.Operation,
+  }),
+  control: forward({
+    by: Project_Control,
+    path: '/v1/project/:id/control',
+    request: body(struct('', { Action: str, Services: list(str) })),
+    response: json(Operation),
+    security: { bodyLimitBytes: smallBodyBytes },
+    args: ({ params, body }) => ({ JobID: params.id, Action: body.Action, Services: body.Services }),
+    result: (reply) => reply.Operation,
+  }),
+  markImages: forward({
+    by: Project_MarkImages,
+    path: '/v1/project/:id/images',
+    request: body(struct('', { Source: str, Services: list(str) })),
+    response: json(Project_MarkImages.reply),
+    security: { bodyLimitBytes: smallBodyBytes },
+    args: ({ params, body }) => ({ JobID: params.id, Source: body.Source, Services: body.Services }),
+    result: (reply) => reply,
+  }),
+  run: route({
+    by: Project_Run,
+    path: '/v1/project/:id/run',
+    request: sparseBody(struct('', { Run: ServiceRun, Job: ptr(JobSpec), Items: map(str) })),
+    response: json(Project_Run.reply),
+    security: { bodyLimitBytes: jobBodyBytes, rate: 'expensive', audit: 'critical' },
   }),
   down: forward({
     by: Project_Down,

@@ -4,9 +4,9 @@
 import { Job } from '../objects/job.ts';
 import { Project, ProjectStub, ReleaseOptions } from '../objects/project.ts';
 import { lists, reads, writes } from '../permissions/access.ts';
-import { anyOf } from '../permissions/requirement.ts';
+import { allOf, anyOf } from '../permissions/requirement.ts';
 import { bool, int, list, map, ptr, str, struct, uint } from '../schema.ts';
-import { GenericRequest, method, queryMeta, queryOptions, writeRequest } from './method.ts';
+import { GenericRequest, method, queryMeta, queryOptions, writeMeta, writeRequest } from './method.ts';
 import { OperationResponse } from './operation.ts';
 
 /** RPC that lists the Compose projects. */
@@ -38,6 +38,53 @@ export const Project_Rollback = method('Project.Rollback', writes(anyOf('submit-
 export const Project_Scale = method('Project.Scale', writes(anyOf('scale-job', 'submit-job')), {
   request: struct('ProjectScaleRequest', { JobID: str, Counts: map(int), ...writeRequest }),
   reply: OperationResponse,
+});
+/** RPC that does `stop`, `start` or `restart` to services, or without any to all. */
+export const Project_Control = method('Project.Control', writes('submit-job'), {
+  request: struct('ProjectControlRequest', { JobID: str, Action: str, Services: list(str), ...writeRequest }),
+  reply: OperationResponse,
+});
+/** RPC that records that services have a newer image, from a `pull` or a `build`, until a release of them succeeds. */
+export const Project_MarkImages = method('Project.MarkImages', writes('submit-job'), {
+  request: struct('ProjectMarkImagesRequest', {
+    JobID: str,
+    Source: str,
+    Services: list(str),
+    ...writeRequest,
+  }),
+  reply: struct('ProjectMarkImagesResponse', writeMeta),
+});
+/** What a one-off run changes about a Compose service. Empty values change nothing. */
+export const ServiceRun = struct('ServiceRun', {
+  Service: str,
+  Command: list(str),
+  Entrypoint: list(str),
+  Env: map(str),
+  User: str,
+  WorkDir: str,
+  /** Whether the caller will attach to the container's standard streams, and whether those are a terminal. */
+  Attach: bool,
+  Tty: bool,
+  /** Whether the image's tag is pulled again. */
+  Pull: bool,
+});
+/** RPC that runs a service once: that of the current release, or else of `Job` and `Items`, which are as for a release. */
+export const Project_Run = method('Project.Run', writes(allOf('submit-job', 'read-job')), {
+  request: struct('ProjectRunRequest', {
+    JobID: str,
+    Run: ServiceRun,
+    Job: ptr(Job),
+    Items: map(str),
+    ...writeRequest,
+  }),
+  reply: struct('ProjectRunResponse', {
+    JobID: str,
+    Task: str,
+    EvalID: str,
+    IsAttached: bool,
+    Warnings: str,
+    ...writeMeta,
+  }),
 });
 /** RPC that stops a project. `Purge` also deletes all that it owns. */
 export const Project_Down = method(

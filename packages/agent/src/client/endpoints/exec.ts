@@ -3,10 +3,12 @@
 
 import { type Allocation, Allocations_Exec, type RequestOf } from '@serai/api';
 import { AppError, type Logger, SharedSlots } from '#base';
+import type { ExecSession } from '#drivers';
 import { findTaskGroup } from '#model';
 import type { Router, RpcContext, RpcStream } from '#rpc';
 import type { AllocRunner } from '../alloc-runner/alloc-runner.ts';
 import { confinedId } from '../task/confined-account.ts';
+import type { TaskRunner } from '../task-runner/task-runner.ts';
 import { serveExec } from './exec-session.ts';
 import { forwardTarget, openPortSession } from './port-forward.ts';
 import type { Timed } from './timed.ts';
@@ -58,19 +60,21 @@ export class ExecEndpoint {
   }
 
   async #run(request: ExecRequest, stream: RpcStream, signal: AbortSignal): Promise<void> {
-    const { AllocID, Task, Tty, Action, Port } = request;
+    const { AllocID, Task, Tty, Action, Port, Container } = request;
     if (AllocID === '') throw new AppError('invalid', 'must provide a valid alloc id');
     if (Task === '') throw new AppError('invalid', 'must provide task name');
     const runner = this.#deps.runner(AllocID);
     const task = runner.tasks.get(Task);
     if (!task) throw new AppError('invalid', `unknown task name "${Task}"`);
-    const given = Action === '' ? (request.Cmd ?? []) : actionCommand(runner.alloc, request);
+    const given = Action === '' ? ((Container ?? request).Cmd ?? []) : actionCommand(runner.alloc, request);
     const command = Port ? [`port-forward ${Port}`] : given;
     if ((command[0] ?? '') === '') throw new AppError('invalid', 'command is not present');
     if (command.length > maxExecArguments)
       throw new AppError('invalid', `a command may have ${maxExecArguments} arguments at most`);
-    if (Port ? ![...runner.tasks.values()].some(({ isRunning }) => isRunning) : !task.isRunning)
-      throw new AppError('not-found', `task "${Task}" is not running.`);
+    const isReachable = Port
+      ? [...runner.tasks.values()].some(({ isRunning }) => isRunning)
+      : task.isRunning || Container?.Attach;
+    if (!isReachable) throw new AppError('not-found', `task "${Task}" is not running.`);
     if (!Port && mustBeConfined(runner.alloc, Task) && !task.isConfined)
       throw new AppError('conflict', `task "${Task}" was started without its confinement: restart it first`);
     const { Namespace } = runner.alloc;
@@ -86,7 +90,7 @@ export class ExecEndpoint {
           forwardTarget({ ...runner.alloc, NetworkStatus: runner.setup.networkStatus }, Port),
           signal,
         )
-      : await task.exec({ command, terminal: Tty ? firstSize : undefined });
+      : await openSession(task, { ...request, Cmd: command });
     log.info('task exec session starting', { program: command[0], tty: Tty, action: Action });
     try {
       const { exitCode } = await serveExec(session, stream, signal);
@@ -96,6 +100,16 @@ export class ExecEndpoint {
       throw error;
     }
   }
+}
+
+async function openSession(task: TaskRunner, { Cmd, Tty, Container }: ExecRequest): Promise<ExecSession> {
+  if (Container?.Attach) return task.attach();
+  const container = Container && { user: Container.User, workDir: Container.WorkDir };
+  return await task.exec({
+    command: Cmd ?? [],
+    terminal: Tty ? firstSize : undefined,
+    ...(container && { container }),
+  });
 }
 
 /** Whether the servers take a command in a task to be confined, and so allow it without `alloc-node-exec`. */

@@ -19,6 +19,7 @@ export function startRequest(context: TaskContext, setup: TaskSetup, random: Ran
     ...setup,
     ...(pinnedImage ? { pinnedImage } : {}),
     ...(hasDockerHealth(job, task) && { isCheckedByClient: true }),
+    ...(job.OneOffMode?.IsAttached && !task.Lifecycle && { isAttached: true }),
     id: startId(alloc.ID, task.Name, random),
     allocId: alloc.ID,
     taskName: task.Name,

@@ -10,6 +10,7 @@ import { taskEnv } from '../task/env-builder.ts';
 import type { Redactor } from '../task/redactor.ts';
 import { taskEvents } from '../task/task-events.ts';
 import type { TaskContext, TaskRun } from '../task/task-hook.ts';
+import { Attachment } from './attachment.ts';
 import { addedValues, HookRunner, ownEnv, setupFromJob } from './hook-runner.ts';
 import { stopParameters } from './kill-options.ts';
 import { startRequest } from './start-request.ts';
@@ -61,6 +62,7 @@ function reportUnsetVariables(context: TaskContext, setup: TaskSetup): void {
  * after an agent restart.
  */
 export class TaskLaunch {
+  readonly attachment = new Attachment();
   readonly #deps: TaskLaunchDependencies;
   readonly #hooks: HookRunner;
   /** Set once the prestart hooks have begun, even if no process was started. */
@@ -90,11 +92,13 @@ export class TaskLaunch {
     };
     const isConfined = Boolean(context.job.ConfinedAs);
     const beforeProcess = isConfined || setup.user?.uid ? runHooks : undefined;
+    const attach: StartContext['attach'] = (streams) =>
+      this.attachment.offer(streams, { clock: this.#deps.clock, signal, report });
     const start = (): Promise<void> =>
       process.start(context.driver, {
         request,
         setup,
-        context: { signal, report, beforeProcess, isConfined },
+        context: { signal, report, beforeProcess, isConfined, attach },
       });
     // A new task is better placed elsewhere. One that ran here must not use up its restarts while its daemon is away.
     if (context.first) return await start();

@@ -21,7 +21,7 @@ import type { DriverTaskRecord } from '../store/alloc-record.ts';
 import { interpolateValue } from '../task/interpolate.ts';
 
 /** What to run in a task, and whether in a terminal. */
-export type ExecCommand = Pick<TaskExec, 'command' | 'terminal'> & {
+export type ExecCommand = Pick<TaskExec, 'command' | 'terminal' | 'container'> & {
   /** Replaces `${NAME}` in the command from the running task's environment, which includes that of its templates. */
   readonly interpolates?: boolean;
 };
@@ -138,6 +138,8 @@ export class TaskProcess {
     const { driver, id } = this.#running();
     if (!driver.capabilities.exec)
       throw new AppError('unsupported', `driver "${driver.name}" can't run commands in a task`);
+    if (options.container && !['docker', 'podman'].includes(driver.name))
+      throw new AppError('unsupported', 'only a command in a container can choose its user or directory');
     // Never fall back to the agent's user.
     if (!this.setup)
       throw new AppError('unavailable', 'the user and environment of the task are unknown; restart it first');

@@ -276,6 +276,11 @@ export class TaskRunner {
     return await this.#process.exec(options, this.#deps.allocDir.taskPaths(this.name));
   }
 
+  /** Returns the standard streams of a one-off run that waits for its session, and lets it start. */
+  attach(): ExecSession {
+    return this.#launch.attachment.take();
+  }
+
   /** Returns the task's driver network, or the reason why there is none. */
   async network(): Promise<DriverNetwork | string> {
     return await this.#process.network();

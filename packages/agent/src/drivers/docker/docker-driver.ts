@@ -29,6 +29,7 @@ import type { DriverDependencies, DriverFactory } from '../driver-factory.ts';
 import { containerCapabilities } from './config/capabilities.ts';
 import { checkDockerPermissions, pluginWithoutHostAccess } from './config/permissions.ts';
 import { type DockerPluginConfig, parsePluginConfig } from './config/plugin-config.ts';
+import { startAttached } from './container/attached-start.ts';
 import { ContainerWatcher } from './container/container-watch.ts';
 import { Containers } from './container/containers.ts';
 import { containerFootprint } from './container/disk-footprint.ts';
@@ -353,7 +354,7 @@ export class DockerDriver implements TaskDriver {
       : task;
     const containerId = await this.#containers.create(shown, image, (text) => context.report(text));
     const running = this.#running(task, { containerId, tty: config.tty, image, reach: addressingOf(config) });
-    await running.start();
+    await (task.isAttached ? startAttached(running, this.#engine, context.attach) : running.start());
     return running;
   }
 

@@ -77,6 +77,22 @@ export const clientHandlers: HandlersOf<typeof routes.client> = {
     return execOutcome(call, target, ws_handshake);
   },
 
+  allocContainer: (call) => {
+    const { task: Task = '', command = '', tty: Tty, user = '', workdir = '', attach } = call.query;
+    if (Task === '') throw new AppError('invalid', 'must provide task name');
+    const Container = {
+      Cmd: attach ? ['attach'] : parseCommand(command),
+      User: user,
+      WorkDir: workdir,
+      Attach: attach,
+    };
+    return execOutcome(
+      call,
+      { AllocID: call.params.id, Task, Tty, Container, Cmd: [], JobID: '', Action: '' },
+      false,
+    );
+  },
+
   allocPortForward: (call) => {
     const { task: Task = '', port: Port = '' } = call.query;
     if (Task === '' || Port === '') throw new AppError('invalid', 'must provide task name and port');

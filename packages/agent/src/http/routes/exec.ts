@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Exec over a WebSocket: translates between Nomad's JSON messages and the frames of the streaming RPC.
 
-import { Allocations_Exec, type ExecInput, type QueryOptions } from '@serai/api';
+import { Allocations_Exec, type ExecInput, type QueryOptions, type RequestOf } from '@serai/api';
 import { AppError } from '#base';
 import { payloads, type RpcStream } from '#rpc';
 import type { Services } from '../dependencies.ts';
@@ -19,6 +19,7 @@ export interface ExecTarget {
   readonly Action: string;
   /** For `alloc port-forward`: the port to connect to, instead of a command. */
   readonly Port?: string;
+  readonly Container?: NonNullable<RequestOf<typeof Allocations_Exec>['Container']>;
 }
 
 /**
@@ -139,7 +140,10 @@ const heartbeat = Buffer.from('{}');
 function subjectOf(target: ExecTarget | LateTarget): SessionSubject {
   const { JobID: job, Action: action } = target;
   if ('find' in target) return { allocId: '', job, program: action };
-  const program = target.Port === undefined ? (target.Cmd[0] ?? action) : `port-forward ${target.Port}`;
+  const program =
+    target.Port === undefined
+      ? ((target.Container ?? target).Cmd?.[0] ?? action)
+      : `port-forward ${target.Port}`;
   return { allocId: target.AllocID, job, program };
 }
 

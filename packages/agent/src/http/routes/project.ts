@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { decode, Project_Release, type routes } from '@serai/api';
+import { decode, Project_Release, Project_Run, type routes } from '@serai/api';
 import type { HandlersOf } from '../request/call.ts';
 import { json } from '../response/outcome.ts';
 import { prepareJob } from './jobs.ts';
@@ -13,5 +13,16 @@ export const projectHandlers: HandlersOf<typeof routes.project> = {
     const { Items, Options } = decode(Project_Release.request, rest);
     const reply = await call.services.rpc.call(Project_Release, { ...write, Job: job, Items, Options }, call);
     return json(reply.Operation, { Index: reply.Index });
+  },
+  run: async (call) => {
+    const { Job: spec, ...rest } = call.body;
+    const { job, write } = spec ? await prepareJob(call, spec, {}) : { job: null, write: call.write() };
+    const { Run, Items } = decode(Project_Run.request, rest);
+    const reply = await call.services.rpc.call(
+      Project_Run,
+      { ...write, JobID: call.params.id, Run, Job: job, Items },
+      call,
+    );
+    return json(reply, { Index: reply.Index });
   },
 };

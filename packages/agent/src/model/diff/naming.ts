@@ -67,6 +67,7 @@ const ignored: Readonly<Record<string, ReadonlySet<string>>> = {
     'ConfinedAs',
     'ConfinedUsers',
     'OneOff',
+    'OneOffMode',
     'Release',
     'Stable',
     'CreateIndex',

@@ -11,6 +11,7 @@ import { tasksUpdated } from '../tasks-updated.ts';
 import { itemUses } from './bindings.ts';
 import { changedMounts } from './mounts.ts';
 import { withCounts } from './project.ts';
+import { isStoppedGroup } from './stops.ts';
 
 /** Number of characters that the description of one service's changes keeps. */
 const keptChangeLength = 300;
@@ -19,10 +20,19 @@ const keptChanges = 30;
 
 /** Whether two job versions differ only in their counts, or in being stopped. */
 export function isSameRelease(a: Job, b: Job): boolean {
-  const scaled = withCounts(b, ({ Name }) => findTaskGroup(a, Name)?.Count);
+  const [one, other] = [withCounts(a, () => 0), withCounts(b, () => 0)];
   return (
-    !jobSpecChanged(a, { ...scaled, Stop: a.Stop }) &&
+    !jobSpecChanged(one, { ...other, Stop: a.Stop }) &&
     !b.TaskGroups?.some(({ Name }) => tasksUpdated(a, b, Name))
+  );
+}
+
+/** Whether a job version does nothing but stop services of the one before it. */
+export function onlyStops(previous: Job, next: Job): boolean {
+  const changed =
+    next.TaskGroups?.filter(({ Name, Count }) => Count !== findTaskGroup(previous, Name)?.Count) ?? [];
+  return (
+    !previous.Stop && changed.length > 0 && changed.every(isStoppedGroup) && isSameRelease(previous, next)
   );
 }
 
@@ -80,7 +90,7 @@ function* serviceChanges(a: Service, b: Service): Generator<string> {
 function otherSettings({ group, task }: Service): unknown {
   const Config = { ...task.Config, image: '', command: '', args: null };
   return [
-    { ...group, Count: 0, Tasks: null, Scaling: null, Constraints: null },
+    { ...group, Count: 0, StoppedCount: 0, Tasks: null, Scaling: null, Constraints: null },
     { ...task, Config, Artifacts: null, Templates: null, Env: null, Constraints: null },
   ];
 }

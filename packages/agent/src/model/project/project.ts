@@ -7,6 +7,7 @@ import { isComposeJob } from '../healthcheck.ts';
 import { runsOnce } from '../release/release.ts';
 import { noMemoryLimit } from '../resources.ts';
 import { dataChangingGroup } from './mounts.ts';
+import { withStop } from './stops.ts';
 
 /** Whether a job is that of a Compose project, and not one of its one-off runs. */
 export const isProjectJob = (job: Job | undefined): boolean => isComposeJob(job) && job?.ParentID === '';
@@ -54,10 +55,13 @@ export function scalingProblem(job: Job, service: string, count: number): string
     : undefined;
 }
 
-/** Returns a job with the counts that `countOf` gives its groups. */
+/** Returns a job with the counts that `countOf` gives its groups. Those are no longer stopped. */
 export const withCounts = (job: Job, countOf: (group: TaskGroup) => number | undefined): Job => ({
   ...job,
-  TaskGroups: (job.TaskGroups ?? []).map((group) => ({ ...group, Count: countOf(group) ?? group.Count })),
+  TaskGroups: (job.TaskGroups ?? []).map((group) => {
+    const Count = countOf(group);
+    return Count === undefined ? group : { ...withStop(group, false), Count };
+  }),
 });
 
 /** Starts the comment in a job's source in which the CLI of Serai 0.4.0 keeps the names of the variables with a value. */

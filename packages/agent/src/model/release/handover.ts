@@ -43,5 +43,12 @@ export function takesOverFrom(next: Instance, old: Instance, node: Node | undefi
 
 /** Whether `next` may write to the single-writer volumes that `other` has on a node. */
 export function sharesVolumesWith(next: Instance, other: Instance): boolean {
+  if (isRunBeside(next, other) || isRunBeside(other, next)) return true;
   return isSameInstance(next, other) && handsOverVolumes(groupOf(next));
+}
+
+function isRunBeside({ Job: run, TaskGroup: service }: Instance, other: Instance): boolean {
+  if (!run?.OneOffMode || run.Namespace !== other.Job?.Namespace) return false;
+  const isOfProject = run.ParentID === (other.Job.ParentID || other.Job.ID);
+  return isOfProject && (run.OneOffMode.SharesVolumes === 'all' || service !== other.TaskGroup);
 }

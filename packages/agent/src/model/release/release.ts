@@ -93,3 +93,15 @@ export function hasRunOnce(job: Job, { Name, Count }: TaskGroup, allocs: readonl
 export function isSinceStart({ Job: ran }: Pick<Allocation, 'Job'>, job: Job): boolean {
   return ran?.CreateIndex === job.CreateIndex && ran.Version >= (job.Release?.StartVersion ?? 0);
 }
+
+/** Returns the names of these groups, and of all that they depend on, directly or not. */
+export function withDependencies(job: Job, groups: Iterable<string>): Set<string> {
+  const names = new Set(groups);
+  // A set's iterator also visits the entries that are added on the way.
+  for (const name of names) for (const { Name } of findTaskGroup(job, name)?.DependsOn ?? []) names.add(Name);
+  return names;
+}
+
+/** Whether a job version replaces an allocation on request, even if its tasks are the same. */
+export const isRecreated = ({ Job: ran, TaskGroup: name }: Allocation, job: Job): boolean =>
+  (ran?.Version ?? 0) < (groupRelease(job, name)?.RecreateVersion ?? 0);

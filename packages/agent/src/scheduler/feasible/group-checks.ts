@@ -11,6 +11,7 @@ import {
   type VolumeRequest,
 } from '@serai/api';
 import {
+  attachAttribute,
   deniedPrivilegeRequest,
   isDriverUsable,
   keepsUser,
@@ -47,6 +48,7 @@ export function groupChecks(job: Job, group: TaskGroup, { isRunning = false } = 
       driverCheck(group),
       ...versionChecks(group),
       ...seedChecks(group),
+      ...attachChecks(job),
       ...(isRunning ? [] : [...privilegeChecks(group), ...confinementChecks(job, group)]),
       ...constraintChecks(groupConstraints(group), context),
       ...volumeChecks(group),
@@ -86,6 +88,12 @@ function seedChecks({ Tasks }: TaskGroup): readonly NodeCheck[] {
   if (!Tasks?.some(({ VolumeMounts }) => VolumeMounts?.some(({ Seed }) => Seed))) return [];
   const reason = "client can't fill a volume with files: upgrade it to Serai 0.5.0, or mount them read-only";
   return [{ unique: false, refuse: (node) => (node.Attributes?.[seedsAttribute] ? undefined : reason) }];
+}
+
+function attachChecks({ OneOffMode }: Job): readonly NodeCheck[] {
+  if (!OneOffMode?.IsAttached) return [];
+  const reason = 'missing support for the input of a run: upgrade the node, or pass -interactive=false';
+  return [{ unique: false, refuse: (node) => (node.Attributes?.[attachAttribute] ? undefined : reason) }];
 }
 
 /** Returns why a node can't run a group, regardless of its free resources, or undefined if it can. */

@@ -23,6 +23,12 @@ export function reconcile(input: ReconcileInput): ReconcileResult {
     return collected.result();
   }
   const { job } = input;
+  if (job.Release?.OnlyStops) {
+    for (const [name, allocs] of groups)
+      if (findTaskGroup(job, name)?.Count) holdGroup(name, { input, job, allocs, collected });
+      else collected.stopGroup(name, allocs);
+    return collected.result();
+  }
   const gates = new ReleaseGates({ input, job, progress, groups });
   const waiting: Record<string, string> = {};
   let complete = true;

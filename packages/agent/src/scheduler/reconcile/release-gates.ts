@@ -11,6 +11,7 @@ import {
   hasFinished,
   hasRunOnce,
   isOfSameRun,
+  isRecreated,
   isSinceStart,
   isTerminal,
   runsOnce,
@@ -123,7 +124,10 @@ export class ReleaseGates {
         : `${waiting} start`;
     }
     const hasTasks = (alloc: Allocation): boolean =>
-      alloc.Job !== null && isSinceStart(alloc, job) && !tasksUpdated(job, alloc.Job, group.Name);
+      alloc.Job !== null &&
+      isSinceStart(alloc, job) &&
+      !isRecreated(alloc, job) &&
+      !tasksUpdated(job, alloc.Job, group.Name);
     const isReady = (alloc: Allocation): boolean => {
       if (hasFinished(alloc)) return hasTasks(alloc);
       if (!isRunning(alloc)) return false;

@@ -24,7 +24,7 @@ export function checkEvalPriority(priority: number): void {
  * groups lose their pinned images.
  */
 export function withServerFields(
-  { Origin: _origin, OneOff: _oneOff, ...job }: Job,
+  { Origin: _origin, OneOff: _oneOff, OneOffMode: _mode, ...job }: Job,
   existing: Job | undefined,
   pulled: readonly string[] = [],
 ): Job {

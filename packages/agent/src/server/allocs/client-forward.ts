@@ -31,6 +31,7 @@ import {
   NodeIdentity_Renew,
   NodeMeta_Apply,
   NodeMeta_Read,
+  type RequestOf,
   type RpcMethod,
   type StreamMethod,
 } from '@serai/api';
@@ -39,7 +40,7 @@ import type { AccessGuard } from '../authz/guard.ts';
 import { pipeStreams } from '../cluster/pipe.ts';
 import { callNode, streamNode } from '../cluster/to-node.ts';
 import { type Endpoint, endpoint, type StreamEndpoint, streamEndpoint } from '../core/endpoint.ts';
-import { requireExecPermissions } from '../jobs/job-permissions.ts';
+import { requireExecPermissions, requireUserPermissions } from '../jobs/job-permissions.ts';
 import type { AllocContext } from './context.ts';
 
 /** Returns the RPC endpoints that forward a call to a client node. */
@@ -129,6 +130,8 @@ function streamToAlloc(context: AllocContext, method: StreamMethod): StreamEndpo
     if (method === Allocations_Exec) {
       const node = must(context.store.snapshot().node(alloc.NodeID), 'node of the allocation');
       requireExecPermissions(rpc.guard, { alloc, node, taskName: String(request['Task'] ?? '') });
+      const { Task: taskName, Container } = args as RequestOf<typeof Allocations_Exec>;
+      if (Container?.User) requireUserPermissions(rpc.guard, { alloc, node, taskName, user: Container.User });
       // A heartbeat that tells the caller's agent, for its audit log, that the session is authorized.
       await stream.send({ Error: null, Payload: Buffer.from('{}') });
     }

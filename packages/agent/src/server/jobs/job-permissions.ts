@@ -10,7 +10,8 @@ import {
   type TaskGroup,
 } from '@serai/api';
 import type { Action } from '#acl';
-import { confinesTasks, isNomadNode } from '#model';
+import { AppError } from '#base';
+import { confinesTasks, findTaskGroup, isNomadNode, optionDenyingUser, publishedUserPolicy } from '#model';
 import type { Submitter } from '../admission/rule.ts';
 import type { AccessGuard } from '../authz/guard.ts';
 import { anonymousId } from '../authz/principal.ts';
@@ -97,6 +98,20 @@ export function requireExecPermissions(
   if (task && isIsolated(node, task.Driver)) return;
   if (task?.Driver === 'raw_exec' && alloc.Job?.ConfinedAs && confinesTasks(node)) return;
   guard.demand({ on: 'namespace', namespace: alloc.Namespace, capability: 'alloc-node-exec' });
+}
+
+/** Lets a command choose its user only if the caller could submit the task with that user. @throws AppError `denied` */
+export function requireUserPermissions(
+  guard: Pick<AccessGuard, 'demand'>,
+  { alloc, node, taskName, user }: Parameters<typeof requireExecPermissions>[1] & { readonly user: string },
+): void {
+  guard.demand({ on: 'namespace', namespace: alloc.Namespace, capability: 'submit-job' });
+  const task = findTaskGroup(alloc.Job, alloc.TaskGroup)?.Tasks?.find(({ Name }) => Name === taskName);
+  const policy = publishedUserPolicy(task?.Driver ?? '', node.Attributes ?? {});
+  // Docker reads an empty name, and any spelling of the number 0, as root.
+  const [name = ''] = user.split(':');
+  const option = optionDenyingUser(policy, Number.isInteger(Number(name)) ? String(Number(name)) : name);
+  if (option) throw new AppError('denied', `the node's option "${option}" does not allow that user`);
 }
 
 /** Nomad's clients don't report isolation. These drivers always have it on Linux. */

@@ -23,6 +23,7 @@ import {
   isProjectJob,
   jobSpecChanged,
   withPullFallbacks,
+  withSelection,
 } from '#model';
 import {
   deleteJob,
@@ -169,6 +170,9 @@ interface JobRegistration {
   readonly pulled: readonly string[];
   /** Those of them that keep their pins if that fails. */
   readonly optionallyPulled?: readonly string[];
+  /** The groups that are replaced even if they are unchanged, and those that must not run again. */
+  readonly recreated?: readonly string[];
+  readonly kept?: readonly string[];
   readonly trackedVersions: number;
   readonly enforceIndex?: number;
 }
@@ -181,8 +185,9 @@ export function registerJob(
 ): { readonly job: Job; readonly evalId: string } {
   const existing = tx.job(of.job.Namespace, of.job.ID);
   const counted = of.preserveCounts ? withCountsOf(existing, of.job) : of.job;
+  const selected = withSelection(withServerFields(counted, existing, of.pulled), existing, of);
   const job = {
-    ...withPullFallbacks(withServerFields(counted, existing, of.pulled), existing, of.optionallyPulled ?? []),
+    ...withPullFallbacks(selected, existing, of.optionallyPulled ?? []),
     SubmitTime: stamp.nowNs,
     ...(of.origin && { Origin: of.origin }),
   };
@@ -192,7 +197,9 @@ export function registerJob(
   const evalId = evals[0]?.ID ?? '';
   const indexMatches = of.enforceIndex === undefined || of.enforceIndex === existing?.JobModifyIndex;
   const isPulled = groupsToPull(job).some(({ Name }) => of.pulled.includes(Name));
-  const isUnchanged = existing !== undefined && indexMatches && !isPulled && !jobSpecChanged(existing, job);
+  // A version that only stops services starts none that is missing.
+  const isForced = isPulled || Boolean(of.recreated?.length || existing?.Release?.OnlyStops);
+  const isUnchanged = existing !== undefined && indexMatches && !isForced && !jobSpecChanged(existing, job);
   // A pull or a migration may have failed for a reason outside the job.
   const retries = of.retryFailed || Boolean(existing?.Release && hasFailedDeployment(tx, existing));
   const isRetried = isUnchanged && retries && prepareRetry(tx, existing, stamp);

@@ -6,39 +6,37 @@ import {
   JobSubmission,
   make,
   type Operation,
+  Project_Control,
   Project_Down,
   Project_Get,
   Project_List,
+  Project_MarkImages,
   Project_Release,
   Project_Rollback,
+  Project_Run,
   Project_Scale,
 } from '@serai/api';
 import { AppError } from '#base';
-import {
-  bindingsOf,
-  environmentSizeError,
-  isProjectJob,
-  projectVariablePath,
-  unversionedKey,
-  withBindings,
-} from '#model';
-import { findProject, findVariable, jobKey, type Tx } from '#state';
-import { admitSpecification } from '../admission/admission.ts';
+import { isProjectJob, projectVariablePath } from '#model';
+import { findProject, findVariable, jobKey, knownServices, type Tx, updateProject } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { namespaceOf, queryMetaAt } from '../core/query.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { ingressStatus } from '../ingress/status.ts';
-import { requireJobPermissions, submitterOf, tokenIdOf } from '../jobs/job-permissions.ts';
+import { submitterOf } from '../jobs/job-permissions.ts';
 import { keptSubmission } from '../jobs/job-writes.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { releaseDraftPurpose } from '../keyring/sealed-fields.ts';
 import { startOperation } from '../operations/start.ts';
 import { onProject, type ProjectContext, type ProjectName } from './context.ts';
+import { controlActions, controlKind } from './control.ts';
+import { admitConvertedFiles } from './converted-files.ts';
 import { downKind } from './down.ts';
 import { releaseKind } from './release.ts';
 import { rollbackKind } from './rollback.ts';
 import { projectJob } from './rollout.ts';
+import { runService } from './run.ts';
 import { scaleKind } from './scale.ts';
 import { projectStub, projectView } from './view.ts';
 
@@ -102,6 +100,9 @@ export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
         ),
       );
     }),
+    endpoint(Project_Control, (args, { guard }) => control(context, args, guard)),
+    endpoint(Project_MarkImages, (args) => markImages(context, args)),
+    endpoint(Project_Run, (args, { guard }) => runService(context, args, guard)),
     endpoint(Project_Down, (args, { guard }) => down(context, args, guard)),
   ];
 }
@@ -126,13 +127,8 @@ async function release(
   request: Args<typeof Project_Release>,
   guard: AccessGuard,
 ): Started {
-  const { Job: given, Options } = request;
-  if (!given || !isProjectJob(given))
-    throw new AppError('invalid', 'a release needs a job that was converted from a Compose file');
-  const [namespace, items] = [namespaceOf(request), new Map(Object.entries(request.Items ?? {}))];
-  requireJobPermissions(guard, { job: given, override: false });
-  for (const capability of items.size > 0 ? (['read', 'write'] as const) : [])
-    guard.demand({ on: 'variable', namespace, path: projectVariablePath(given.ID), capability });
+  const { Options } = request;
+  const Job = await admitConvertedFiles(context, request, guard);
   if (
     Buffer.byteLength(JSON.stringify([Options.Commit, Options.Profiles, Options.Variables])) >
     maxReleaseNoteBytes
@@ -145,14 +141,7 @@ async function release(
   if (Buffer.byteLength(JSON.stringify(settings)) > maxReleaseOptionBytes)
     throw new AppError('invalid', `its options exceed ${maxReleaseOptionBytes} bytes`);
   const { kept, warnings: Warnings } = keptSubmission(context, make(JobSubmission, { Source }));
-  const submitter = submitterOf(guard);
-  const { job } = await admitSpecification(context, given, { namespace, submitter });
-  const unread = [...new Set(items.keys()).difference(bindingsOf(job))];
-  const problem =
-    environmentSizeError(items) ?? (unread.length > 0 && `the job does not read the item ${unread[0]}`);
-  if (problem) throw new AppError('invalid', problem);
-  const Job = { ...withBindings(job, unversionedKey), NomadTokenID: tokenIdOf(submitter) };
-  const args = { Namespace: namespace, ID: job.ID };
+  const args = { Namespace: Job.Namespace, ID: Job.ID };
   return await start(context, args, (tx, stamp) => {
     const operation = startOperation(
       tx,
@@ -164,12 +153,50 @@ async function release(
       OperationID: operation.ID,
       Job,
       Options: kept ? Options : settings,
-      ConfinesChanges: !given.ConfinedAs && submitter.controlsNodes?.(namespace) === false,
+      ConfinesChanges:
+        !request.Job?.ConfinedAs && submitterOf(guard).controlsNodes?.(Job.Namespace) === false,
       Warnings,
       Sealed,
     });
     return operation;
   });
+}
+
+function control(
+  context: ProjectContext,
+  request: Args<typeof Project_Control>,
+  guard: AccessGuard,
+): Started {
+  const Action = controlActions.find((each) => each === request.Action);
+  if (!Action) throw new AppError('invalid', `Action must be one of ${controlActions.join(', ')}`);
+  const args = { ...nameOf(request), Action, Services: request.Services ?? [] };
+  return start(context, args, (tx, stamp) =>
+    startOperation(
+      tx,
+      { ...onProject(projectJob(tx, args), Action), kind: controlKind, args, by: guard.caller },
+      stamp,
+    ),
+  );
+}
+
+async function markImages(
+  context: ProjectContext,
+  request: Args<typeof Project_MarkImages>,
+): Promise<Reply<typeof Project_MarkImages>> {
+  const { Source, Services } = request;
+  if (Source !== 'pull' && Source !== 'build') throw new AppError('invalid', 'Source must be pull or build');
+  const { index } = await context.writes.write('mark project images', (tx) => {
+    const job = projectJob(tx, nameOf(request));
+    updateProject(tx, job, (project) => {
+      const NewImages = knownServices(project, job).flatMap(({ Service }) =>
+        Services?.includes(Service)
+          ? { Service, Source, Index: tx.index }
+          : (project.NewImages?.find((each) => each.Service === Service) ?? []),
+      );
+      return { ...project, NewImages };
+    });
+  });
+  return { Index: index };
 }
 
 function down(context: ProjectContext, request: Args<typeof Project_Down>, guard: AccessGuard): Started {

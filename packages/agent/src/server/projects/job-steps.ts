@@ -3,7 +3,14 @@
 
 import type { Job } from '@serai/api';
 import { AppError } from '#base';
-import { findTaskGroup, handsOver, isServerTerminal, runningMigration, runsOnce } from '#model';
+import {
+  findTaskGroup,
+  handsOver,
+  isServerTerminal,
+  isStoppedGroup,
+  runningMigration,
+  runsOnce,
+} from '#model';
 import { findProject, jobKey, type StateReader, type Tx, upsertJob } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
@@ -119,14 +126,14 @@ export async function awaitStopped(run: Run): Promise<void> {
   await run.warn(...(await stopped));
 }
 
-/** Waits until the instances that have handed their ports and volumes over have exited. */
+/** Waits until the instances of stopped services, and those that have handed their ports over, have exited. */
 export async function awaitOldInstances(run: Run): Promise<void> {
   const { Namespace, ID } = run.args;
   const exited = untilJob(run, (state) => {
     const job = state.job(Namespace, ID);
     const old = state.allocsByJob(Namespace, ID).filter((alloc) => {
       const group = findTaskGroup(job, alloc.TaskGroup);
-      return isServerTerminal(alloc) && handsOver(group);
+      return isServerTerminal(alloc) && (handsOver(group) || isStoppedGroup(group));
     });
     return !old.some(isActive);
   });

@@ -4,6 +4,7 @@
 import { type Job, Job_Plan, JobSubmission, make, Project_Release, type ReleaseOptions } from '@serai/api';
 import { AppError } from '#base';
 import {
+  bindingsOf,
   findTaskGroup,
   hasSharedGroups,
   isProjectJob,
@@ -11,10 +12,12 @@ import {
   projectMounts,
   restartsAllServices,
   runsOnce,
+  tasksOf,
   unversionedKey,
   variablesComment,
-  withBindings,
   withCounts,
+  withKeys,
+  withoutStops,
 } from '#model';
 import {
   currentRelease,
@@ -22,6 +25,7 @@ import {
   isGoodRelease,
   type ProjectRow,
   type StateReader,
+  type Tx,
   updateProject,
   withCurrentRelease,
   withSettledValues,
@@ -31,6 +35,7 @@ import { registerJob } from '../jobs/job-writes.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { releaseDraftPurpose } from '../keyring/sealed-fields.ts';
 import type { ProjectName } from './context.ts';
+import { withKeptGroups, withoutGroups } from './kept-groups.ts';
 import { withKeptImages } from './kept-images.ts';
 import { mergeValues } from './merge-values.ts';
 import { type Change, type Rollout, type RolloutKind, rolloutKind } from './rollout.ts';
@@ -38,8 +43,27 @@ import { type Change, type Rollout, type RolloutKind, rolloutKind } from './roll
 /** The operation behind `compose up`. Its job and values wait in a row of their own, so that its record has no secret. */
 export const releaseKind: RolloutKind<ProjectName> = {
   ...rolloutKind({ name: 'project-release', needs: Project_Release.access.capability, plan, check }),
-  onEnd: (tx, { ID }) => tx.delete('releaseDrafts', ID),
+  onEnd: (tx, { ID, Status, CreateIndex }) => {
+    const draft = tx.get('releaseDrafts', ID);
+    if (draft && Status === 'succeeded') forgetNewImages(tx, draft, CreateIndex);
+    tx.delete('releaseDrafts', ID);
+  },
 };
+
+/** Forgets the pulls and builds that came before a release, except those of the services that it has left alone. */
+function forgetNewImages(
+  tx: Tx,
+  draft: { readonly Job: Job; readonly Options: ReleaseOptions },
+  index: number,
+): void {
+  const released = tasksOf(withoutGroups(draft.Job, draft.Options.KeptGroups ?? [])).map(({ Name }) => Name);
+  updateProject(tx, draft.Job, (project) => {
+    const NewImages = project.NewImages?.filter(
+      ({ Service, Index }) => Index > index || !released.includes(Service),
+    );
+    return NewImages ? { ...project, NewImages } : project;
+  });
+}
 
 /** The cluster and the starter's permissions may have changed while the release was queued. */
 async function check(run: Rollout<ProjectName>): Promise<void> {
@@ -69,15 +93,22 @@ function plan(state: StateReader, { id, context }: Rollout<ProjectName>): Change
   const files = new Map(
     Object.entries<string>(JSON.parse(context.keyring.open(Sealed, releaseDraftPurpose))),
   );
-  const { keys, Files, notes } = mergeValues(state, given, { files, values });
-  const merged = withKeptCounts(
-    withBindings(withKeptImages(given, current, Options.KeptImages ?? []), (name) => keys.get(name)),
-    { current, project, Options },
-  );
+  const kept = Options.KeptGroups ?? [];
+  const { keys, Files, notes } = mergeValues(state, withoutGroups(given, kept), { files, values });
+  const counted = withKeptCounts(withKeptImages(given, current, Options.KeptImages ?? []), {
+    current: current && withoutStops(current),
+    project,
+    Options,
+  });
+  // A name has one value, so a kept service gets the new value of a secret that it shares.
+  const merged = withKeys(withKeptGroups(counted, current, kept), keys);
   const job = draft.ConfinesChanges
     ? withConfinement(state, { ...merged, ConfinedAs: 0 }, { controlsNodes: () => false })
     : merged;
-  const External = [...keys.keys()].filter((name) => !files.has(name));
+  const earlier = currentRelease(project)?.Inputs.External;
+  const External = [...bindingsOf(job).keys()].filter((name) =>
+    keys.has(name) ? !files.has(name) : earlier?.includes(name),
+  );
   const Inputs = {
     Profiles: Options.Profiles ?? [],
     Variables: Options.Variables ?? [],
@@ -96,6 +127,8 @@ function plan(state: StateReader, { id, context }: Rollout<ProjectName>): Change
     retryFailed: true,
     pulled: Options.PullGroups ?? [],
     optionallyPulled: Options.OptionalPullGroups ?? [],
+    recreated: Options.RecreatedGroups ?? [],
+    kept,
     trackedVersions: context.options.jobTrackedVersions,
   };
   const store: Change['store'] = (tx, stamp) => {

@@ -8,10 +8,13 @@ import {
   findTaskGroup,
   hasSharedGroups,
   isSameRelease,
+  isStoppedGroup,
   runsOnce,
   tasksOf,
   withCounts,
+  withoutStops,
   withRevertedRelease,
+  withStops,
 } from '#model';
 import {
   type CallerReference,
@@ -92,11 +95,13 @@ function plan(state: StateReader, run: Rollout<RollbackArgs>): Change {
       'invalid',
       `its Vault policies need a token: run "serai job revert ${args.ID} ${target.job.Version}"`,
     );
-  const scaled = withCounts(target.job, (group) =>
+  const started = withoutStops(current);
+  const counted = withCounts(withoutStops(target.job), (group) =>
     hasSharedGroups(target.job) || group.Scaling || runsOnce(group)
       ? undefined
-      : findTaskGroup(current, group.Name)?.Count,
+      : findTaskGroup(started, group.Name)?.Count,
   );
+  const scaled = withStops(counted, ({ Name }) => isStoppedGroup(findTaskGroup(current, Name)));
   const { Starter } = run.stored();
   const job = Starter
     ? admitted(state, run, { scaled, current, Starter })

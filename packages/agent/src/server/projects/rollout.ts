@@ -107,6 +107,15 @@ export function projectJob(state: StateReader, { Namespace, ID }: ProjectName): 
 export const isPaused = (state: StateReader, job: Job): boolean =>
   deploymentOfVersion(state, job)?.Status === 'paused';
 
+/** @throws AppError `conflict` if the job's deployment is paused */
+export function checkNotPaused(state: StateReader, job: Job): void {
+  if (isPaused(state, job))
+    throw new AppError(
+      'conflict',
+      'its deployment is paused: end that with "serai deployment resume" or "serai deployment fail"',
+    );
+}
+
 const hasStoppedFirst = ({ From = -1, Target }: Partial<RolloutData>): boolean =>
   Target !== undefined && Target.version > From + 1;
 
@@ -189,13 +198,18 @@ async function deploy(run: Rollout<ProjectName>): Promise<void> {
   await run.save((tx) => {
     const job = tx.jobVersion(run.args.Namespace, run.args.ID, Target.version);
     // A change without a deployment has nothing else that marks it.
-    if (status.kind === 'done' && job && !job.Stop) markStable(tx, job, true);
+    if (status.kind === 'done' && job && isProven(tx, job)) markStable(tx, job, true);
     return status.kind === 'blocked' ? { Outcome: status.kind, Cause: 'unplaced' } : { Outcome: status.kind };
   });
   if (status.kind === 'blocked' && !hasStoppedFirst(run.stored().Data))
     throw new AppError('unavailable', `${status.reason}. The change takes effect when one can`);
   if ('reason' in status) throw new AppError('unavailable', status.reason);
 }
+
+/** Stopping services does not make a good release of one that has failed. */
+const isProven = (state: StateReader, { Namespace, ID, Stop, Release }: Job): boolean =>
+  !Stop &&
+  (!Release?.OnlyStops || currentRelease(findProject(state, Namespace, ID))?.Status === 'successful');
 
 function markStable(tx: Tx, job: Job, isStable: boolean): void {
   setStable(tx, { namespace: job.Namespace, jobId: job.ID, version: job.Version }, isStable);

@@ -10,7 +10,7 @@ import { submitterOf } from '../jobs/job-permissions.ts';
 import { checkCount } from '../jobs/scaling.ts';
 import type { ProjectName } from './context.ts';
 import { storeVersion } from './job-steps.ts';
-import { type Change, isPaused, projectJob, type Rollout, rolloutKind } from './rollout.ts';
+import { type Change, checkNotPaused, projectJob, type Rollout, rolloutKind } from './rollout.ts';
 
 interface ScaleArgs extends ProjectName {
   readonly Counts: readonly (readonly [service: string, count: number])[];
@@ -23,11 +23,7 @@ function plan(state: StateReader, run: Rollout<ScaleArgs>): Change {
   const { context, args } = run;
   // No file or commit declares the new counts.
   const { Origin: _, ...current } = projectJob(state, args);
-  if (isPaused(state, current))
-    throw new AppError(
-      'conflict',
-      'its deployment is paused: end that with "serai deployment resume" or "serai deployment fail"',
-    );
+  checkNotPaused(state, current);
   const changes = args.Counts.map(([service, count]) => {
     const problem = scalingProblem(current, service, count);
     if (problem) throw new AppError('invalid', problem);

@@ -16,6 +16,7 @@ import {
   hasFinished,
   isServerTerminal,
   isServing,
+  isStoppedGroup,
   itemUses,
   projectMounts,
   projectVariablePath,
@@ -52,11 +53,15 @@ export function projectStub(
   const isHealthy = Services.every(
     ({ RunsOnce, Ready, Completed, Count }) => RunsOnce || Ready + Completed >= Count,
   );
+  const isStopped =
+    job.Stop ||
+    (Services.some(({ IsStopped }) => IsStopped) &&
+      Services.every(({ Count, RunsOnce }) => RunsOnce || Count === 0));
   const health = isHealthy ? 'healthy' : 'unhealthy';
   return {
     Namespace: job.Namespace,
     ID: job.ID,
-    Status: job.Stop ? 'stopped' : deployment && !isTerminalDeployment(deployment) ? 'releasing' : health,
+    Status: isStopped ? 'stopped' : deployment && !isTerminalDeployment(deployment) ? 'releasing' : health,
     URLs: routeUrls(routes, job),
     Services,
     Release: project.Current,
@@ -97,8 +102,9 @@ function servicesOf(state: StateReader, job: Job): ProjectService[] {
         Completed: Math.min(group.Count, allocs.filter(hasFinished).length),
         Crashing: allocs.filter((alloc) => isCrashing(alloc, Name)).length,
         RunsOnce: runsOnce(group),
+        ...(isStoppedGroup(group) && { IsStopped: true }),
         ScalingProblem: scalingProblem(job, Name, 2) ?? '',
-        Addresses: ports.map(({ HostIP, Value }) => `${HostIP}:${Value}`),
+        Addresses: [...new Set(ports.map(({ HostIP, Value }) => `${HostIP}:${Value}`))],
       };
     });
   });
@@ -146,6 +152,7 @@ export function projectView(state: StateReader, project: ProjectRow, reading: Re
     Environment: itemsOf(job, project, reading),
     Profiles: inputs?.Profiles ?? null,
     Variables: inputs?.Variables ?? [],
+    NewImages: Object.fromEntries(project.NewImages?.map(({ Service, Source }) => [Service, Source]) ?? []),
     Basis: Object.fromEntries(basisOf(job, inputs?.Profiles)),
   };
 }

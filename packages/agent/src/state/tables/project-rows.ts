@@ -68,6 +68,12 @@ export interface ProjectRow {
   readonly Services?: readonly ServiceRow[];
   /** It is not in the job, where the CLI of Serai 0.4.0 would erase it. */
   readonly RestartsByDefault?: true;
+  /** The services for which `compose pull` or `compose build` has run since their last successful release. */
+  readonly NewImages?: readonly {
+    readonly Service: string;
+    readonly Source: string;
+    readonly Index: number;
+  }[];
   /** The index of the newest job version that a leader of Serai 0.4.0 has stored. */
   readonly UnrecordedIndex?: number;
   /** The newest job version for which the servers have started an operation by themselves. */

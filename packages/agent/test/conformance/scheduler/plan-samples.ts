@@ -19,6 +19,8 @@ export const notCompared: ReadonlySet<string> = new Set([
   ...['UpdateStrategy.Surge', 'MigrateStrategy.Surge', 'Task.PreStop', 'Task.WaitForHealthy', 'Task.Backup'],
   ...['Job.ConfinedUsers', 'Service.Role'],
   'VolumeMount.Seed',
+  'Job.OneOffMode',
+  'TaskGroup.StoppedCount',
   'UpdateStrategy.Handover',
   ...['Job.ConfinedAs', 'NetworkResource.Networks', 'NetworkResource.Aliases', 'NetworkResource.Internal'],
   ...['TaskLifecycleConfig.After', 'TaskLifecycleConfig.IgnoreFailure', 'Task.Healthcheck'],

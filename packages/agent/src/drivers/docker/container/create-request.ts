@@ -54,6 +54,7 @@ export function containerCreateRequest(input: CreateInput): Readonly<Record<stri
     WorkingDir: config.work_dir,
     Tty: config.tty,
     OpenStdin: config.interactive,
+    ...(task.isAttached && { StdinOnce: true, AttachStdin: true }),
     // The daemon uses these when it shuts down.
     ...(task.stop?.signal ? { StopSignal: String(signalNumber(task.stop.signal)) } : {}),
     ...(task.stop ? { StopTimeout: Math.ceil(task.stop.timeoutMs / 1000) } : {}),

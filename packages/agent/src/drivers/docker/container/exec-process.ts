@@ -4,15 +4,14 @@
 
 import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
-import { PassThrough, Writable } from 'node:stream';
 import { bool, float, ptr, type Static, str, struct } from '@serai/api';
 import { AppError, type Clock } from '#base';
 import type { ExecSession, ExitResult, TaskExec, TerminalSize } from '../../contract.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { hasErrorCode } from '../engine/engine-error.ts';
-import { FrameReader } from '../engine/frames.ts';
 import { ContainerInspect } from '../engine/objects.ts';
 import { killCommand } from './kill-command.ts';
+import { ProcessStreams } from './process-streams.ts';
 
 /** Interval in milliseconds between polls of an exec process. */
 const pollIntervalMs = 10;
@@ -52,6 +51,7 @@ export async function openExec(
       // Supported since API 1.42. Older daemons get a resize right after the start.
       ...(request.terminal ? { ConsoleSize: [request.terminal.rows, request.terminal.columns] } : {}),
       Cmd: request.command,
+      ...(request.container && { User: request.container.user, WorkingDir: request.container.workDir }),
       Env: Object.entries(request.env).map(([name, value]) => `${name}=${value}`),
     },
   });
@@ -72,46 +72,19 @@ interface ExecOf {
   readonly tty: boolean;
 }
 
-class ExecProcess implements ExecSession {
-  readonly stdin: Writable;
-  readonly stdout = new PassThrough();
-  readonly stderr = new PassThrough();
+class ExecProcess extends ProcessStreams implements ExecSession {
   readonly #of: ExecOf;
   readonly #deps: ExecDependencies;
-  readonly #frames = new FrameReader();
   readonly #ended: Promise<ExitResult>;
   #killed = false;
   /** Whether it still ran when it was killed. A script may then exit with 0, having lost only its child. */
   #isCutShort = false;
 
   constructor(of: ExecOf, deps: ExecDependencies) {
+    super(of);
     this.#of = of;
     this.#deps = deps;
-    const { socket, tty } = of;
-    this.stdin = new Writable({
-      write: (chunk: Buffer, _, done) => {
-        if (socket.destroyed || !socket.writable) done();
-        else socket.write(chunk, () => done());
-      },
-      // In a terminal, end of input is Ctrl-D.
-      final: (done) => {
-        if (tty) socket.write('\x04', () => done());
-        else socket.end(() => done());
-      },
-    });
-    this.stdin.on('error', () => {});
-    socket.on('error', () => {});
-    socket.on('data', (chunk: Buffer) => this.take(chunk));
-    const closed = Promise.withResolvers<void>();
-    socket.on('end', closed.resolve);
-    socket.on('close', closed.resolve);
-    this.#ended = closed.promise.then(() => this.#end());
-  }
-
-  take(chunk: Buffer): void {
-    if (chunk.length === 0) return;
-    if (this.#of.tty) this.#pass(this.stdout, chunk);
-    else for (const { kind, data } of this.#frames.push(chunk)) this.#pass(this[kind], data);
+    this.#ended = this.closed.then(() => this.#end());
   }
 
   resize(size: TerminalSize): void {
@@ -150,13 +123,6 @@ class ExecProcess implements ExecSession {
     return await this.#ended;
   }
 
-  /** Forwards output with backpressure. */
-  #pass(to: PassThrough, data: Buffer): void {
-    if (to.write(data)) return;
-    this.#of.socket.pause();
-    to.once('drain', () => this.#of.socket.resume());
-  }
-
   async #kill(): Promise<void> {
     const { Pid, Running } = await this.#inspect();
     if (!Running) return;
@@ -170,8 +136,6 @@ class ExecProcess implements ExecSession {
   }
 
   async #end(): Promise<ExitResult> {
-    this.stdout.end();
-    this.stderr.end();
     const exitCode = await this.#exitCode();
     this.#of.socket.destroy();
     // The daemon does not report signals, so this exit code is taken to mean SIGKILL.

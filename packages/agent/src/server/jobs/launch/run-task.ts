@@ -4,7 +4,7 @@
 import { type Job, Job_RunTask } from '@serai/api';
 import { AppError } from '#base';
 import { formatWarnings, oneOffJob } from '#model';
-import { upsertJob } from '#state';
+import { type Tx, upsertJob } from '#state';
 import { admitSpecification } from '../../admission/admission.ts';
 import { checkRegistrationAllowed } from '../../admission/requests.ts';
 import type { AccessGuard } from '../../authz/guard.ts';
@@ -21,7 +21,6 @@ export function runTaskEndpoint(context: JobContext): Endpoint {
   return endpoint(Job_RunTask, (args, { guard }) => runTask(context, args, guard));
 }
 
-/** The caller chooses the command, so the child needs the same permissions and checks as a submitted job. */
 async function runTask(
   context: JobContext,
   args: Args<typeof Job_RunTask>,
@@ -33,6 +32,23 @@ async function runTask(
   const parent = state.job(namespace, args.JobID);
   if (!parent) throw new AppError('not-found', `job ${JSON.stringify(args.JobID)} not found`);
   const run = oneOffJob(parent, oneOffId(parent, stampNow(context)), args);
+  return await startOneOff(context, guard, { run, args });
+}
+
+interface OneOffStart {
+  readonly run: ReturnType<typeof oneOffJob>;
+  readonly args: { readonly PolicyOverride: boolean; readonly VaultToken: string };
+  /** Does more in the commit, and calls `store` with the job to run. */
+  readonly around?: ((tx: Tx, job: Job, store: (job: Job) => void) => void) | undefined;
+}
+
+/** Starts a one-off run. The caller chooses its command, so it needs the same permissions and checks as a submitted job. */
+export async function startOneOff(
+  context: JobContext,
+  guard: AccessGuard,
+  { run, args, around = (_, job, store) => store(job) }: OneOffStart,
+): Promise<Reply<typeof Job_RunTask>> {
+  const { Namespace: namespace } = run.job;
   requireJobPermissions(guard, { job: run.job, override: args.PolicyOverride });
   const submitter = submitterOf(guard, args.PolicyOverride);
   const submitted = { ...run.job, VaultToken: args.VaultToken };
@@ -42,7 +58,8 @@ async function runTask(
     const at = stamp();
     const job: Job = { ...admitted.job, SubmitTime: at.nowNs, NomadTokenID: tokenIdOf(submitter) };
     const evaluation = jobEvaluation(job, { triggeredBy: 'job-register' }, at);
-    upsertJob(tx, { job, evals: [evaluation], trackedVersions: context.options.jobTrackedVersions });
+    const trackedVersions = context.options.jobTrackedVersions;
+    around(tx, job, (final) => upsertJob(tx, { job: final, evals: [evaluation], trackedVersions }));
     return evaluation.ID;
   });
   return {

@@ -101,7 +101,7 @@ function withVersion(state: StateReader, project: ProjectRow, job: Job): Project
   const same = good.findLast(matches);
   // A scaling, a start after a stop, or the way back from a failure.
   if (same && same === good.at(-1)) return { ...ended, Current: same.Number };
-  if (job.Stop) return project;
+  if (job.Stop || job.Release?.OnlyStops) return project;
   const restores = (release: ReleaseRow): boolean => {
     const other = jobOfRelease(state, project, release);
     return other !== undefined && isSameRelease(withKeys(other, clusterKeys(project)), job);

@@ -8,6 +8,7 @@ import {
   groupRelease,
   hasFixedAddress,
   isProjectJob,
+  onlyStops,
   projectVariablePath,
 } from '#model';
 import type { StateReader } from '../../reader.ts';
@@ -80,5 +81,15 @@ export function withProjectPast(state: StateReader, job: Job, previous: Job | un
       allocs.find(({ TaskGroup }) => TaskGroup === Name)?.NodeID ?? groupRelease(previous, Name)?.NodeID;
     if (NodeID) Groups[Name] = { ...Groups[Name], NodeID };
   }
-  return { ...job, Release: { ...job.Release, Groups, ...(project.IsAdopted && { KeepsDeadline: true }) } };
+  const { OnlyStops: was, ...release } = job.Release;
+  const OnlyStops = previous?.Version === job.Version ? was : previous && onlyStops(previous, job);
+  return {
+    ...job,
+    Release: {
+      ...release,
+      Groups,
+      ...(OnlyStops && { OnlyStops }),
+      ...(project.IsAdopted && { KeepsDeadline: true }),
+    },
+  };
 }

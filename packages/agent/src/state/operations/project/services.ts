@@ -94,7 +94,7 @@ function serviceRow(
     NodeID: (host ? pinnedNodeOf(group) : old?.NodeID) ?? '',
     Paths: withMounts(old?.Paths, declared, isPath),
     AnonymousVolumes: withMounts(old?.AnonymousVolumes, declared, isAnonymousVolume),
-    Count: hasSharedGroups(job) ? 1 : group.Count,
+    Count: hasSharedGroups(job) ? 1 : group.Count || (group.StoppedCount ?? 0),
     OwnVolumes: [...new Set([...(old?.OwnVolumes ?? []), ...volumes])].slice(-keptMounts),
   };
 }

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: MPL-2.0
+// Stops, starts or restarts services of a project, in one job version.
+
+import { type Job, Project_Control, type TaskGroup } from '@serai/api';
+import { AppError, must } from '#base';
+import {
+  hasSharedGroups,
+  isStoppedGroup,
+  isTerminal,
+  runsOnce,
+  withDependencies,
+  withRelease,
+  withSelection,
+  withStops,
+} from '#model';
+import type { StateReader } from '#state';
+import { admitDerivedJob } from '../admission/admission.ts';
+import { submitterOf } from '../jobs/job-permissions.ts';
+import type { ProjectName } from './context.ts';
+import { storeVersion } from './job-steps.ts';
+import { type Change, checkNotPaused, projectJob, type Rollout, rolloutKind } from './rollout.ts';
+
+/** What `Project.Control` can do. */
+export const controlActions = ['stop', 'start', 'restart'] as const;
+
+interface ControlArgs extends ProjectName {
+  readonly Action: (typeof controlActions)[number];
+  /** Empty for all. */
+  readonly Services: readonly string[];
+}
+
+/** The operation behind `compose stop`, `start` and `restart`. */
+export const controlKind = rolloutKind({
+  name: 'project-control',
+  needs: Project_Control.access.capability,
+  plan,
+});
+
+function plan(state: StateReader, run: Rollout<ControlArgs>): Change | undefined {
+  const { context, args } = run;
+  const { Origin: _, ...current } = projectJob(state, args);
+  const stops = args.Action === 'stop';
+  const groups = affectedGroups(state, current, args);
+  if (current.Stop && !stops) throw new AppError('conflict', 'it is down: start it with "serai compose up"');
+  if (current.Stop || groups.length === 0) return undefined;
+  if (!current.Release && args.Action === 'restart')
+    throw new AppError('unsupported', `restart its services with "serai job restart ${args.ID}"`);
+  checkNotPaused(state, current);
+  const changed = withStops(current, (group) => (groups.includes(group) ? stops : isStoppedGroup(group)));
+  const recreated = stops ? [] : groups.filter((group) => runsAgain(group, args)).map(({ Name }) => Name);
+  const job = withSelection(withRelease(changed, current), current, { recreated });
+  const caller = context.authorizer.byReference(must(run.stored().Starter, 'starter'));
+  // What the cluster no longer admits can still be stopped.
+  if (!stops) admitDerivedJob(context, state, { job, submitter: submitterOf({ caller }) });
+  return {
+    job,
+    notes: stops ? groups.filter((group) => !runsOnce(group)).map(({ Name }) => `${Name}: stopping`) : [],
+    store: (tx, stamp) => storeVersion(tx, run, { job, stamp }),
+  };
+}
+
+/** A migration that has succeeded runs again only if it is named. */
+const runsAgain = (group: TaskGroup, { Services }: ControlArgs): boolean =>
+  !runsOnce(group) || Services.includes(group.Name);
+
+function affectedGroups(state: StateReader, job: Job, args: ControlArgs): TaskGroup[] {
+  const { Action, Services } = args;
+  const named = Services.map((service) => groupNameOf(job, service, args));
+  const selected = Action === 'start' ? withDependencies(job, named) : new Set(named);
+  const live = state.allocsByJob(job.Namespace, job.ID).filter((alloc) => !isTerminal(alloc));
+  return (job.TaskGroups ?? []).filter((group) => {
+    if (named.length > 0 && !selected.has(group.Name)) return false;
+    if (Action === 'stop') return group.Count > 0;
+    if (group.Count === 0) return isStoppedGroup(group);
+    return (
+      runsAgain(group, args) &&
+      (Action === 'restart' || !live.some((alloc) => alloc.TaskGroup === group.Name))
+    );
+  });
+}
+
+function groupNameOf(job: Job, service: string, { Action, Services }: ControlArgs): string {
+  const group = job.TaskGroups?.find(({ Tasks }) => Tasks?.some(({ Name }) => Name === service));
+  if (!group) throw new AppError('invalid', `there is no service ${JSON.stringify(service)}`);
+  if (hasSharedGroups(job))
+    throw new AppError(
+      'invalid',
+      'the project is from Serai 0.3.0: convert it with "serai compose up" first',
+    );
+  if (Action === 'start' || Services.includes(group.Name)) return group.Name;
+  throw new AppError('invalid', `${service} shares the network of ${group.Name}: ${Action} that service`);
+}

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: MPL-2.0
+// Admits the job and the values that a caller has converted from a project's files.
+
+import type { Job } from '@serai/api';
+import { AppError } from '#base';
+import {
+  bindingsOf,
+  environmentSizeError,
+  isProjectJob,
+  projectVariablePath,
+  unversionedKey,
+  withBindings,
+} from '#model';
+import { admitSpecification } from '../admission/admission.ts';
+import type { AccessGuard } from '../authz/guard.ts';
+import { namespaceOf } from '../core/query.ts';
+import { requireJobPermissions, submitterOf, tokenIdOf } from '../jobs/job-permissions.ts';
+import type { ProjectContext } from './context.ts';
+
+interface ConvertedFiles {
+  readonly Namespace: string;
+  readonly Job: Job | null;
+  readonly Items: Readonly<Record<string, string>> | null;
+}
+
+/** Returns the admitted job, which reads its items by their names. Throws if the caller may not submit it or them. */
+export async function admitConvertedFiles(
+  context: ProjectContext,
+  request: ConvertedFiles,
+  guard: AccessGuard,
+): Promise<Job> {
+  const { Job: given } = request;
+  if (!given || !isProjectJob(given))
+    throw new AppError('invalid', 'a release needs a job that was converted from a Compose file');
+  const [namespace, items] = [namespaceOf(request), new Map(Object.entries(request.Items ?? {}))];
+  requireJobPermissions(guard, { job: given, override: false });
+  for (const capability of items.size > 0 ? (['read', 'write'] as const) : [])
+    guard.demand({ on: 'variable', namespace, path: projectVariablePath(given.ID), capability });
+  const submitter = submitterOf(guard);
+  const { job } = await admitSpecification(context, given, { namespace, submitter });
+  const unread = [...new Set(items.keys()).difference(bindingsOf(job))];
+  const problem =
+    environmentSizeError(items) ?? (unread.length > 0 && `the job does not read the item ${unread[0]}`);
+  if (problem) throw new AppError('invalid', problem);
+  return { ...withBindings(job, unversionedKey), NomadTokenID: tokenIdOf(submitter) };
+}

@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: MPL-2.0
+// Project.Run: runs a Compose service once, as its release or the caller's files define it.
+
+import { allocAddressKeyword, type Job, type Project_Run } from '@serai/api';
+import { AppError } from '#base';
+import {
+  attachAttribute,
+  bindingsOf,
+  handoverAttribute,
+  isProjectJob,
+  isTerminal,
+  oneOffJob,
+  tasksOf,
+  withCounts,
+  withKeys,
+  withRelease,
+} from '#model';
+import { knownServices, type StateReader, type Tx, updateProject, upsertJob, withServicesOf } from '#state';
+import { checkRegistrationAllowed, withServerFields } from '../admission/requests.ts';
+import type { AccessGuard } from '../authz/guard.ts';
+import type { Args, Reply } from '../core/endpoint.ts';
+import { namespaceOf } from '../core/query.ts';
+import { stampNow } from '../core/stamp.ts';
+import { oneOffId } from '../jobs/launch/child-job.ts';
+import { startOneOff } from '../jobs/launch/run-task.ts';
+import { ProjectValues } from '../jobs/project-values.ts';
+import type { ProjectContext } from './context.ts';
+import { admitConvertedFiles } from './converted-files.ts';
+import { mergeValues } from './merge-values.ts';
+import { projectJob } from './rollout.ts';
+
+type Request = Args<typeof Project_Run>;
+
+/** Starts a one-off run of a service. */
+export async function runService(
+  context: ProjectContext,
+  request: Request,
+  guard: AccessGuard,
+): Promise<Reply<typeof Project_Run>> {
+  const { JobID: ID, Run } = request;
+  if (request.Job && request.Job.ID !== ID) throw new AppError('invalid', 'Job ID does not match');
+  const given = request.Job && (await admitConvertedFiles(context, request, guard));
+  const [state, Namespace] = [context.store.snapshot(), namespaceOf(request)];
+  checkRegistrationAllowed(state);
+  const source = given ?? projectJob(state, { Namespace, ID });
+  const pulled = Run.Pull ? [Run.Service] : [];
+  const parent = given || Run.Pull ? withRelease(source, state.job(Namespace, ID), pulled) : source;
+  const mode = modeOf(state, parent, { ...Run, Attach: Run.Attach && guard.has('alloc-exec') });
+  const IsAttached = mode?.IsAttached === true;
+  const run = oneOffJob(parent, oneOffId(parent, stampNow(context)), {
+    ...Run,
+    Group: '',
+    Task: Run.Service,
+    mode,
+    config: configOf(parent, Run, IsAttached),
+    isRunning: state
+      .allocsByJob(Namespace, ID)
+      .some((alloc) => alloc.TaskGroup === Run.Service && !isTerminal(alloc)),
+  });
+  const files = new Map(Object.entries(request.Items ?? {}));
+  const reply = await startOneOff(context, guard, {
+    run,
+    args: { PolicyOverride: false, VaultToken: '' },
+    around: given
+      ? (tx, job, store) => storeWithValues(context, tx, { given, files, job, store })
+      : undefined,
+  });
+  return { ...reply, IsAttached };
+}
+
+/** Returns undefined while the project's nodes are from Serai 0.4.0, where a second writer would wait forever. */
+function modeOf(state: StateReader, { Namespace, ID }: Job, run: Request['Run']): Job['OneOffMode'] {
+  const ready = [...state.nodes()].filter(({ Status }) => Status === 'ready');
+  const used = new Set(state.allocsByJob(Namespace, ID).map(({ NodeID }) => NodeID));
+  const isSupported = (attribute: string): boolean =>
+    ready.some(({ Attributes }) => Attributes?.[attribute]) &&
+    ready.every((node) => !used.has(node.ID) || node.Attributes?.[attribute]);
+  if (!isSupported(handoverAttribute)) return undefined;
+  // A database's own command, or only options for it, would start a second server on the data of the first.
+  const isOwnCommand = !run.Entrypoint?.length && (run.Command?.[0]?.startsWith('-') ?? true);
+  return {
+    SharesVolumes: isOwnCommand ? 'others' : 'all',
+    IsAttached: run.Attach && isSupported(attachAttribute),
+  };
+}
+
+function configOf(
+  parent: Job,
+  { Service, WorkDir, Tty, Pull }: Request['Run'],
+  isAttached: boolean,
+): Record<string, unknown> {
+  const hosts = tasksOf(parent).find(({ Name }) => Name === Service)?.Config?.['extra_hosts'];
+  return {
+    // The service's name leads to its instances, and not to the run.
+    ...(Array.isArray(hosts) && {
+      extra_hosts: hosts.filter((each) => each !== `${Service}:${allocAddressKeyword}`),
+    }),
+    ...(WorkDir !== '' && { work_dir: WorkDir }),
+    ...(Pull && { force_pull: true }),
+    ...(isAttached && { interactive: true, tty: Tty }),
+  };
+}
+
+interface RunOfFiles {
+  readonly given: Job;
+  readonly files: ReadonlyMap<string, string>;
+  readonly job: Job;
+  readonly store: (job: Job) => void;
+}
+
+/** The project owns the run's values, volumes and images, so that its purge deletes them. A new one is created as down. */
+function storeWithValues(context: ProjectContext, tx: Tx, { given, files, job, store }: RunOfFiles): void {
+  const current = tx.job(given.Namespace, given.ID);
+  if (
+    current &&
+    (!isProjectJob(current) || current.Meta?.['compose_project'] !== given.Meta?.['compose_project'])
+  )
+    throw new AppError(
+      'conflict',
+      `job "${current.ID}" does not belong to this Compose project: choose another name`,
+    );
+  const values = new ProjectValues(context, tx, given);
+  // The user has stored these, and they must outlast the run.
+  const supplied = [...bindingsOf(given).keys()].filter(
+    (name) => !values.owns(name) && values.stored.has(name),
+  );
+  const { keys } = mergeValues(tx, given, { files, values });
+  if (!current) {
+    const first = withServerFields(
+      withCounts(withKeys(given, keys), () => 0),
+      undefined,
+    );
+    const trackedVersions = context.options.jobTrackedVersions;
+    upsertJob(tx, { job: { ...first, Stop: true, SubmitTime: job.SubmitTime }, trackedVersions });
+  }
+  store(withKeys(job, keys));
+  updateProject(tx, given, (project) => {
+    const known = knownServices(project, current);
+    const Services = withServicesOf(known, given).map((row) => ({
+      ...(known.find(({ Service }) => Service === row.Service) ?? row),
+      OwnVolumes: row.OwnVolumes,
+    }));
+    const Unread = [
+      ...new Map([...(project.Unread ?? []), ...supplied.map((name) => [name, name] as const)]),
+    ];
+    return { ...project, Services, Unread };
+  });
+  if (files.size > 0) values.save(tx);
+}

@@ -15,6 +15,7 @@ import {
   shortcuts,
   unsupportedConsulCommands,
 } from './command-list.ts';
+import { composeEquivalent, withComposeCommandFirst } from './compose-line.ts';
 import { destructiveCommands } from './destructive-commands.ts';
 
 /** An entry in the table of CLI commands: the command's name, its one-line description, and how to load it. */
@@ -94,9 +95,10 @@ export type Resolution =
   | { readonly kind: 'none'; readonly suggestion: string };
 
 /** Finds the command or group with the longest name that matches the start of `argv`. */
-export function resolveCommand(argv: readonly string[]): Resolution {
+export function resolveCommand(given: readonly string[]): Resolution {
+  const argv = withComposeCommandFirst(given);
   const absent = argv.slice(0, 2).join(' ');
-  const instead = unsupportedConsulCommands.get(absent);
+  const instead = unsupportedConsulCommands.get(absent) ?? composeEquivalent(argv);
   if (instead !== undefined) return { kind: 'absent', name: absent, instead };
   const longest = Math.max(...commandTable.map((command) => command.name.split(' ').length));
   for (let words = Math.min(longest, argv.length); words > 0; words--) {

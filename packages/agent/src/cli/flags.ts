@@ -18,6 +18,8 @@ export interface FlagSpec {
   readonly hidden?: boolean;
   /** older name of the same flag */
   readonly alias?: string;
+  /** For a boolean: words that it also takes as its value, even as the next argument. */
+  readonly words?: ReadonlyMap<string, boolean>;
 }
 /** A command's flag declarations by name. */
 export type FlagSpecs = Readonly<Record<string, FlagSpec>>;
@@ -61,6 +63,10 @@ export class FlagError extends Error {
 interface ParseOptions {
   /** Flags may also follow the arguments (`agent`: flags anywhere on the line). */
   readonly anywhere?: boolean;
+  /** One-letter flags can be written together, as in `-Ti` or `-n5`. */
+  readonly combinesLetters?: boolean;
+  /** Returns what to use instead of an unknown flag. */
+  readonly equivalentOf?: (flag: string) => string | undefined;
 }
 
 /**
@@ -69,14 +75,17 @@ interface ParseOptions {
  */
 export function parseFlags<Specs extends FlagSpecs>(
   specs: Specs,
-  argv: readonly string[],
+  given: readonly string[],
   options: ParseOptions = {},
 ): ParsedArgs<keyof Specs & string> {
   const values = new Map<string, string[]>();
   const inOrder: { name: string; value: string }[] = [];
   const args: string[] = [];
   const names = byName(specs);
+  const argv = [...given];
   for (let i = 0; i < argv.length; i++) {
+    if (options.combinesLetters)
+      argv.splice(i, 1, ...separateLetters(argv[i] ?? '', (key) => specs[names.get(key) ?? '']));
     const arg = argv[i] ?? '';
     if (arg === '--') {
       args.push(...argv.slice(i + 1));
@@ -91,18 +100,31 @@ export function parseFlags<Specs extends FlagSpecs>(
     }
     const name = names.get(match[1] ?? '');
     const spec = name === undefined ? undefined : specs[name];
-    if (name === undefined || !spec) throw new FlagError(unknownFlag(match[1] ?? '', [...names.keys()]));
+    if (name === undefined || !spec)
+      throw new FlagError(unknownFlag(match[1] ?? '', [...names.keys()], options));
     let value = match[2];
     if (value === undefined) {
-      if (spec.kind === 'bool') value = 'true';
+      if (spec.kind === 'bool' && !spec.words?.has(argv[i + 1] ?? '')) value = 'true';
       else if (i + 1 < argv.length) value = argv[++i] ?? '';
       else throw new FlagError(`flag needs an argument: -${name}`);
     }
+    value = String(spec.words?.get(value) ?? value);
     check(name, spec, value);
     inOrder.push({ name, value });
     values.set(name, [...(values.get(name) ?? []), value]);
   }
   return { flags: new ParsedFlags(specs, values, inOrder), args };
+}
+
+/** Only a number can be attached as a value, so that a mistyped `-purg` is not `-p urg`. */
+function separateLetters(arg: string, specOf: (name: string) => FlagSpec | undefined): string[] {
+  const [, letters = '', number = ''] = /^-([a-zA-Z]+)(\d*)$/.exec(arg) ?? [];
+  const kinds = [...letters].map((letter) => specOf(letter)?.kind);
+  const last = kinds.pop();
+  if (!last || specOf(arg.slice(1)) || kinds.some((kind) => kind !== 'bool')) return [arg];
+  return [...letters].map((letter, at) =>
+    number && at === kinds.length ? `-${letter}=${number}` : `-${letter}`,
+  );
 }
 
 function byName(specs: FlagSpecs): Map<string, string> {
@@ -195,7 +217,9 @@ class ParsedFlags implements Flags<string> {
   }
 }
 
-function unknownFlag(name: string, known: readonly string[]): string {
+function unknownFlag(name: string, known: readonly string[], { equivalentOf }: ParseOptions): string {
+  const instead = equivalentOf?.(name);
+  if (instead !== undefined) return `flag -${name} is not supported: ${instead}`;
   const near = closestMatch(name, known);
   return `flag provided but not defined: -${name}${near === undefined ? '' : `; did you mean -${near}?`}`;
 }

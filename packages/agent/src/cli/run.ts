@@ -6,6 +6,7 @@ import { installPaths, localPlatform, stripEnvCarriageReturns, systemClock, Usag
 import { apiFlags } from './api-flags.ts';
 import type { Command, CommandContext } from './command.ts';
 import { type CommandEntry, commandTable, resolveCommand } from './command-table.ts';
+import { composeFlagEquivalent } from './compose-line.ts';
 import { FlagError, type FlagSpecs, type Flags, parseFlags } from './flags.ts';
 import { commandHelp, groupHelp, mainHelp } from './help.ts';
 import { ask, readBytes, readInput, stdinIsPiped } from './input.ts';
@@ -146,7 +147,11 @@ async function runCommand(
   let parsed: Flags<string> | undefined;
   let hasAddress = Boolean(context.env['NOMAD_ADDR']);
   try {
-    const { flags, args } = parseFlags(specs, argv, { anywhere: command.flagsAnywhere ?? false });
+    const { flags, args } = parseFlags(specs, argv, {
+      anywhere: command.flagsAnywhere ?? false,
+      combinesLetters: entry.name.startsWith('compose '),
+      equivalentOf: (flag) => composeFlagEquivalent(entry.name, flag),
+    });
     positional = args;
     parsed = flags;
     hasAddress ||= flags.has('address');

@@ -7,6 +7,7 @@ export { type Finding, findingsOf, shownFindings } from './convert/findings.ts';
 export { type ComposeKeyRule, composeKeys } from './convert/key-table.ts';
 export { convertPastedCompose } from './convert/pasted.ts';
 export type { ConvertedStack } from './convert/stack.ts';
+export { copyFromContainer, copyIntoContainer } from './copy/copy.ts';
 export { readLocalDockerSettings } from './docker/local-settings.ts';
 export {
   composeEnvFiles,
@@ -16,13 +17,21 @@ export {
   projectFiles,
   readProjectEnv,
 } from './read/project.ts';
+export { commandWords } from './read/values.ts';
+export { composeConfig } from './release/config.ts';
 export { composeJobOf, groupOfService } from './release/converted-job.ts';
 export { composeDown } from './release/down.ts';
+export type { UpRequest } from './release/existing-project.ts';
 export { hostSettingNotes } from './release/host-settings.ts';
+export { composeBuild, composePull } from './release/new-images.ts';
+export { previewRelease } from './release/preview.ts';
+export { runDependencies, whyRunFromFiles } from './release/run-plan.ts';
+export { selectServices } from './release/selection.ts';
 export {
   type ComposeSession,
   checkComposeOwner,
   checkServersRelease,
+  findComposeJob,
   requireComposeJob,
 } from './release/session.ts';
-export { composeAddresses, composeUp, type UpSession } from './release/up.ts';
+export { composeAddresses, composeUp, prepareRelease, type UpSession } from './release/up.ts';

@@ -17,6 +17,7 @@ export {
   maxPushedFilesBytes,
   type PackedEntry,
   type PushedPath,
+  packFiles,
   unpackFiles,
 } from './files.ts';
 export { type BuiltImage, buildImage } from './push/build.ts';

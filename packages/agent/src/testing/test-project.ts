@@ -69,9 +69,9 @@ export class TestProject {
     this.cluster = cluster;
   }
 
-  async addNode(): Promise<this> {
+  async addNode(attributes: Readonly<Record<string, string>> = {}): Promise<this> {
     const node = await this.cluster.addNode({
-      Attributes: { ...mockNode().Attributes, [releasesAttribute]: 'true' },
+      Attributes: { ...mockNode().Attributes, [releasesAttribute]: 'true', ...attributes },
     });
     node.outcome = (alloc): FakeOutcome => {
       if (!alloc.TaskGroup.startsWith('migrate'))

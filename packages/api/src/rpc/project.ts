@@ -44,7 +44,7 @@ export const Project_Control = method('Project.Control', writes('submit-job'), {
   request: struct('ProjectControlRequest', { JobID: str, Action: str, Services: list(str), ...writeRequest }),
   reply: OperationResponse,
 });
-/** RPC that records that services have a newer image, from a `pull` or a `build`, until a release of them succeeds. */
+/** RPC that records that services have a newer image, from a `pull` or a `build`, until their next release. */
 export const Project_MarkImages = method('Project.MarkImages', writes('submit-job'), {
   request: struct('ProjectMarkImagesRequest', {
     JobID: str,

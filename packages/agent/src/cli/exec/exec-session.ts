@@ -4,7 +4,7 @@
 import { decode, ExecSocketOutput } from '@serai/api';
 import type { WebSocket } from 'ws';
 import type { CommandContext } from '../command.ts';
-import type { LocalTerminal } from '../terminal.ts';
+import type { LocalTerminal, Ui } from '../terminal.ts';
 import { EscapeFilter } from './escape-filter.ts';
 import { processTerminal } from './local-terminal.ts';
 import { dialWebSocket, type SocketTarget, waitUntilOpen } from './socket.ts';
@@ -26,6 +26,8 @@ export interface ExecOptions {
   /** Whether to forward standard input. */
   readonly interactive: boolean;
   readonly escapeKey: string;
+  /** Takes the output instead of the terminal. */
+  readonly output?: Pick<Ui, 'write' | 'writeError' | 'error'>;
 }
 
 /**
@@ -34,7 +36,7 @@ export interface ExecOptions {
 export async function runExec(context: CommandContext, options: ExecOptions): Promise<number> {
   const terminal = context.terminal ?? processTerminal();
   const socket = dialWebSocket(options.target);
-  const end = untilEnd(context, socket);
+  const end = untilEnd(options.output ?? context.ui, context.signal, socket);
   const stop = (): void => socket.close(1000);
   context.signal.addEventListener('abort', stop, { once: true });
   try {
@@ -105,7 +107,11 @@ function sendMessage(socket: WebSocket, message: unknown, sent: () => void = () 
 }
 
 /** Prints the session's output in order, with backpressure. Resolves with the exit code. */
-function untilEnd({ ui, signal }: CommandContext, socket: WebSocket): Promise<number> {
+function untilEnd(
+  ui: NonNullable<ExecOptions['output']>,
+  signal: AbortSignal,
+  socket: WebSocket,
+): Promise<number> {
   return new Promise((resolve) => {
     let code: number | undefined;
     let printed = Promise.resolve();

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Follows a one-off run to its output and exit code, across lost connections to the agent or to the run's node.
 
-import { type AllocListStub, ApiError, routes } from '@serai/api';
+import { type AllocListStub, ApiError, routes, type TaskEvent } from '@serai/api';
 import { AppError, must } from '#base';
-import { isClientTerminal } from '#model';
+import { awaitsSessionDetail, isClientTerminal } from '#model';
 import type { CommandContext } from '../command.ts';
 import type { Api } from '../connection/api.ts';
 import { hasPlacementFailures } from '../sections/placement-failures.ts';
@@ -27,7 +27,20 @@ interface Run {
   };
   readonly task: string;
   readonly evalId: string;
+  /** For a run that waits for a session: connects to its standard streams until they end or the connection breaks. */
+  readonly attach?: ((allocId: string) => Promise<AttachOutcome>) | undefined;
 }
+
+/** How the session of a one-off run has ended. */
+export interface AttachOutcome {
+  readonly isComplete: boolean;
+  /** Why the logs can't stand in for the rest of a session that broke, or ''. */
+  readonly loss: string;
+  /** Number of bytes that it has copied, by stream. */
+  readonly copied: Readonly<Record<string, number>>;
+}
+
+const awaitsSession = ({ Details }: TaskEvent): boolean => Boolean(Details?.[awaitsSessionDetail]);
 
 /** Copies the output of a one-off run until it ends, and returns its exit code. @throws NotStartedError */
 export async function followOneOffRun(api: Api, outer: CommandContext, run: Run): Promise<number> {
@@ -82,7 +95,7 @@ async function untilPlaced(api: Api, context: CommandContext, id: string): Promi
   );
 }
 
-async function followTask(api: Api, context: CommandContext, { job, task }: Run): Promise<number> {
+async function followTask(api: Api, context: CommandContext, { job, task, attach }: Run): Promise<number> {
   const printed = new Set<string>();
   const hasStarted = ({ TaskStates }: AllocListStub): boolean =>
     Date.parse(TaskStates?.[task]?.StartedAt ?? '') > 0;
@@ -92,7 +105,9 @@ async function followTask(api: Api, context: CommandContext, { job, task }: Run)
       new Timeline(context).follow(api, watch, async (allocs) => {
         progressed();
         const alloc = must(allocs?.[0], 'allocation of the run');
-        const downloads = (alloc.TaskStates?.[task]?.Events ?? []).filter(({ Type }) => Type === 'Driver');
+        const downloads = (alloc.TaskStates?.[task]?.Events ?? []).filter(
+          (event) => event.Type === 'Driver' && !awaitsSession(event),
+        );
         const lines = [...downloads.map(({ DisplayMessage }) => DisplayMessage), ...taskProblems([alloc])];
         for (const line of hasStarted(alloc) ? [] : lines.filter((each) => !printed.has(each))) {
           printed.add(line);
@@ -101,10 +116,21 @@ async function followTask(api: Api, context: CommandContext, { job, task }: Run)
         return isReached(alloc) || isClientTerminal(alloc) ? alloc : undefined;
       }),
     );
+  const waiting =
+    attach &&
+    (await until(
+      (each) => hasStarted(each) || Boolean(each.TaskStates?.[task]?.Events?.some(awaitsSession)),
+    ));
+  const session = waiting && !isClientTerminal(waiting) ? await attach(waiting.ID) : undefined;
+  context.signal.throwIfAborted();
   let alloc = await until(hasStarted);
   if (!hasStarted(alloc) && alloc.ClientStatus !== 'lost')
     throw new NotStartedError('The task did not start');
-  const logs = ['stdout', 'stderr'].map((type) => logCopier(api, context, { id: alloc.ID, task, type }));
+  if (session?.isComplete) alloc = await until(() => false);
+  else if (session?.loss) throw new Error(`the connection was lost, and with it ${session.loss}`);
+  const logs = (session?.isComplete ? [] : ['stdout', 'stderr']).map((type) =>
+    logCopier(api, context, { id: alloc.ID, task, type }, session?.copied[type]),
+  );
   // A stream that was cut off can look like one that has ended, so only the allocation tells when the log is complete.
   for (let round = 0; !isClientTerminal(alloc); round++) {
     if (round > 0) await context.clock.sleep(Math.min(100 * round, retries.everyMs), context.signal);
@@ -123,9 +149,10 @@ function logCopier(
   { client }: Api,
   context: CommandContext,
   { id, task, type }: { readonly id: string; readonly task: string; readonly type: string },
+  copied = 0,
 ): (follow: boolean) => Promise<void> {
   const { ui, signal } = context;
-  let offset = 0;
+  let offset = copied;
   return (follow) =>
     persisting(context, async (progressed) => {
       const query = { task, type, plain: true, follow, origin: 'start', offset };

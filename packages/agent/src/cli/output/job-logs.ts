@@ -34,7 +34,9 @@ export async function printJobLogs(
     json,
     tasks = [],
     skip,
+    format = (line) => formatJobLogLine(ui, line),
   }: {
+    readonly format?: (line: JobLogLine) => string;
     readonly json: boolean;
     readonly tasks?: readonly string[];
     readonly skip?: ReadonlyMap<string, number> | undefined;
@@ -62,7 +64,7 @@ export async function printJobLogs(
         toSkip.set(logOf(found), left - 1);
         continue;
       }
-      ui.output(json ? line : formatJobLogLine(ui, found));
+      ui.output(json ? line : format(found));
       printed += 1;
     }
   }

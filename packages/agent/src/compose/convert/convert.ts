@@ -29,6 +29,8 @@ export interface ComposeProject extends Partial<Omit<StackOptions, 'job' | 'proj
   readonly profiles?: readonly string[];
   /** What applies if neither selects any. */
   readonly earlierProfiles?: ProfileChoice;
+  /** Services that are included whatever their profiles. */
+  readonly named?: readonly string[];
   /** The job's name. Default: the project's. */
   readonly name?: string | undefined;
   /** The name of the project's directory, which names the project if nothing else does. */
@@ -62,19 +64,9 @@ export function composeNames(source: ComposeProject): { readonly project: string
   return { project, job: composeJobName(source.name || name) };
 }
 
-/** Converts a Compose project to a job file. @throws AppError `invalid` with the file or service and the fix */
-export function convertCompose(source: ComposeProject): ConvertedStack {
-  const { project, job } = composeNames(source);
-  const values = { ...source.variables, COMPOSE_PROJECT_NAME: project };
-  const access = source.files ?? withoutFiles(values);
-  const files: ComposeProjectFiles = {
-    ...access,
-    envFile: (path, isRaw, scope) =>
-      access.envFile(path, isRaw, {
-        ...scope,
-        earlier: { ...scope?.earlier, COMPOSE_PROJECT_NAME: project },
-      }),
-  };
+/** Reads a project's files. It also returns the profiles that were chosen, and the variables without and with a value. */
+export function resolveCompose(source: ComposeProject) {
+  const values = { ...source.variables, COMPOSE_PROJECT_NAME: composeNames(source).project };
   const [missing, filled] = [new Set<string>(), new Set<string>()];
   const chosen = source.profiles?.length
     ? source.profiles
@@ -92,8 +84,26 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
       },
     },
     profiles: chosen ?? source.earlierProfiles ?? [],
-    readFile: files.readFile,
+    named: source.named,
+    readFile: (source.files ?? withoutFiles(values)).readFile,
   });
+  return { file, chosen, missing, filled };
+}
+
+/** Converts a Compose project to a job file. @throws AppError `invalid` with the file or service and the fix */
+export function convertCompose(source: ComposeProject): ConvertedStack {
+  const { project, job } = composeNames(source);
+  const values = { ...source.variables, COMPOSE_PROJECT_NAME: project };
+  const access = source.files ?? withoutFiles(values);
+  const files: ComposeProjectFiles = {
+    ...access,
+    envFile: (path, isRaw, scope) =>
+      access.envFile(path, isRaw, {
+        ...scope,
+        earlier: { ...scope?.earlier, COMPOSE_PROJECT_NAME: project },
+      }),
+  };
+  const { file, chosen, missing, filled } = resolveCompose(source);
   source.check?.(file);
 
   const stack = convertStack(file, { secretsFile: `${job}.secrets.json`, ...source, job, project, files });

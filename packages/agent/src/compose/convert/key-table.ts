@@ -129,7 +129,7 @@ export const composeKeys: readonly ComposeKeyRule[] = [
 
   swarm(
     service('deploy.update_config.{order,parallelism,failure_action,monitor,delay}'),
-    '`order: stop-first` keeps two instances from overlapping, and `failure_action: pause` turns the rollback off. `monitor` plus `delay` is the healthy time, by default 3 seconds',
+    '`order: stop-first` keeps two instances from overlapping, `start-first` lets them share volumes, and `failure_action: pause` turns the rollback off. `monitor` plus `delay` is the healthy time, by default 3 seconds',
   ),
   swarm(
     service('deploy.mode deploy.placement.{constraints,preferences.[].spread,max_replicas_per_node}'),

@@ -84,6 +84,8 @@ interface ComposeInput extends ComposeText {
   readonly overrides?: readonly ComposeText[] | undefined;
   readonly scope: Interpolation;
   readonly profiles: ProfileChoice;
+  /** Services that are included whatever their profiles. Each is then selected as the profile `service:<name>`. */
+  readonly named?: readonly string[] | undefined;
   /** Reads a file that `extends` or `include` names. Throws AppError `not-found` if it does not exist. */
   readonly readFile: (path: string) => string;
 }
@@ -126,20 +128,22 @@ export function readCompose(input: ComposeInput): ComposeFile {
   );
   if (services.length === 0) throw invalid(input, 'there are no services in it');
   const profiles = selectedProfiles(input.profiles, services);
-  const isWanted = (service: YamlMapping): boolean => {
+  const isWanted = (name: string, service: YamlMapping): boolean => {
     const own = stringList(service['profiles']);
-    return own.length === 0 || own.some((each) => profiles.includes(each) || profiles.includes('*'));
+    return own.length === 0 || [...own, '*', `service:${name}`].some((each) => profiles.includes(each));
   };
+  for (const [name, service] of services)
+    if (input.named?.includes(name) && !isWanted(name, service)) profiles.push(`service:${name}`);
   return {
     name: scalarString(top['name']) ?? '',
-    services: Object.fromEntries(services.filter(([, service]) => isWanted(service))),
     allServices: Object.fromEntries(services),
+    services: Object.fromEntries(services.filter(([name, service]) => isWanted(name, service))),
     volumes: mappingOf(top['volumes']),
     configs: mappingOf(top['configs']),
     secrets: mappingOf(top['secrets']),
     networks: mappingOf(top['networks']),
     profiles,
-    leftOut: services.flatMap(([name, service]) => (isWanted(service) ? [] : [name])),
+    leftOut: services.flatMap(([name, service]) => (isWanted(name, service) ? [] : [name])),
     otherKeys: Object.keys(top).filter(
       (key) => !/^(x-.*|version|name)$/.test(key) && !sections.some((each) => each === key),
     ),

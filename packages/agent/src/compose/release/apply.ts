@@ -18,6 +18,7 @@ import { dockerVolumesOf } from './data-mounts.ts';
 import type { Inspection } from './inspect.ts';
 import type { planRelease, ReleasePlan } from './plan.ts';
 import { checkSameDaemon } from './same-daemon.ts';
+import { recreatedGroups } from './selection.ts';
 import type { ComposeSession } from './session.ts';
 import { checkNoTaskRuns, stopComposeJob } from './stop.ts';
 
@@ -107,10 +108,13 @@ async function dryRun(
 function submit(
   { client }: ComposeSession,
   { request, record, imageSources }: Parameters<typeof planRelease>[0],
-  { spec, hcl, stack, items, pulled, optionallyPulled }: ReleasePlan,
+  { spec, job, hcl, stack, items, pulled, optionallyPulled, kept = [] }: ReleasePlan,
 ): Promise<Operation> {
   const Options = {
-    Source: hcl,
+    // The job file has all services as the files define them.
+    Source: request.selection ? '' : hcl,
+    KeptGroups: kept,
+    RecreatedGroups: recreatedGroups(job, request),
     Commit: request.commit,
     ...releaseOptionsOf(stack),
     PullGroups: pulled,

@@ -8,6 +8,13 @@ import { tasksOf } from '#model';
 import type { LocalComposeProject } from '../docker/local-docker.ts';
 import { dataHosts } from './data-mounts.ts';
 
+/** The services of a release, and what becomes of the project's others. */
+export interface ServiceSelection {
+  readonly services: readonly string[];
+  /** `declared` keeps those that the files still have. `none` is for a job that is not released. */
+  readonly keeps: 'all' | 'declared' | 'none';
+}
+
 /** What a user asks of `compose up`. Settings that are undefined stay as the project has them. */
 export interface UpRequest {
   readonly profiles: readonly string[];
@@ -27,6 +34,8 @@ export interface UpRequest {
   readonly allowEgress: boolean;
   /** Whether the user has chosen the project's name. */
   readonly isNamed: boolean;
+  /** Set for a release of only some services. */
+  readonly selection?: ServiceSelection | undefined;
   /** The services that are replaced even if they are unchanged. Empty for all. */
   readonly recreated?: readonly string[] | undefined;
 }

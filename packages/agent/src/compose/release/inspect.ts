@@ -21,7 +21,9 @@ export interface Inspection extends ExistingProject {
   readonly request: UpRequest;
   readonly project: string;
   readonly namespace: string;
-  readonly record: Pick<Project, 'Variables' | 'Basis' | 'Places' | 'RestartsByDefault'> | undefined;
+  readonly record:
+    | Pick<Project, 'Variables' | 'Basis' | 'Places' | 'RestartsByDefault' | 'NewImages'>
+    | undefined;
   readonly allocs: readonly Pick<AllocListStub, 'TaskGroup' | 'NodeID' | 'CreateIndex'>[];
   /** With the values that the files had, by which the conversion recognizes the passwords among them. */
   readonly variable: Pick<Variable, 'Items'> | undefined;
@@ -62,7 +64,8 @@ export async function inspectProject(
       node.isThisMachine || request.migrate ? await LocalComposeProject.find(project, session) : undefined,
   };
   const earlierProfiles = record?.Profiles ?? { services: tasksOf(job).map(({ Name }) => Name) };
-  const source = withSwarmVariables({ ...given, earlierProfiles }, session, { request, existing });
+  const named = request.selection?.services ?? [];
+  const source = withSwarmVariables({ ...given, earlierProfiles, named }, session, { request, existing });
   const dockerVolumesIn = (volumes: 'docker' | 'host'): string[] => {
     const stack = convertCompose({
       ...source,

@@ -44,6 +44,8 @@ export interface ReleasePlan extends ComposeJob {
   readonly pulled: readonly string[];
   /** Those of them for which nobody has asked, and which keep their images if that fails. */
   readonly optionallyPulled: readonly string[];
+  /** The groups that stay as the project has them. */
+  readonly kept?: readonly string[];
 }
 
 /** Plans a release. Before anything is `pushed`, the plan says what to push. @throws AppError `invalid` */
@@ -127,7 +129,7 @@ function convertWithinVariable(project: ComposeProject): ConvertedStack {
 
 /** Decides which tags are pulled again. The `held` tasks keep a `latest` image. */
 function planPulls(
-  { job: previous, request, imageSources }: Parameters<typeof planRelease>[0],
+  { job: previous, request, imageSources, record }: Parameters<typeof planRelease>[0],
   { job, stack }: Pick<ReleasePlan, 'job' | 'stack'>,
 ): Pick<ReleasePlan, 'pulled' | 'optionallyPulled'> & { readonly held: readonly Task[] } {
   const [asked, latest] = [new Set<string>(), new Set<string>()];
@@ -139,7 +141,8 @@ function planPulls(
       const policy = stack.pullPolicies.get(task.Name);
       const before = findTaskGroup(previous, group);
       if (isPushedImage(image) || source === 'push' || source === 'stored') continue;
-      if (request.pull || policy === 'always' || source === 'pull') asked.add(group);
+      const isRequested = request.pull || record?.NewImages?.[task.Name] === 'pull';
+      if (isRequested || policy === 'always' || source === 'pull') asked.add(group);
       else if (!before || !isLatestTag(image) || policy === 'never') continue;
       else if (hasData(before)) held.push(task);
       else latest.add(group);

@@ -11,13 +11,14 @@ import { findingsForIngress } from './certificates.ts';
 import { checkJobType, checkProjectData } from './data-checks.ts';
 import { checkSameProject, type UpRequest } from './existing-project.ts';
 import { checkDockerFirewall, hostSettingNotes } from './host-settings.ts';
-import { chooseImageSources } from './image-sources.ts';
+import { chooseImageSources, type ImageSources } from './image-sources.ts';
 import { type Inspection, inspectProject } from './inspect.ts';
 import { localImages } from './local-images.ts';
 import { filesOmittedByMigration } from './migration-changes.ts';
 import { readableNodes } from './nodes.ts';
 import { planRelease, type ReleasePlan } from './plan.ts';
 import { checkImagePlatforms, type PushSession, pushProject } from './push.ts';
+import { narrowedPlan, releasedPart } from './selection.ts';
 import type { ComposeSession } from './session.ts';
 import { changedOlderUploads } from './uploads.ts';
 import { checkWritableLayers } from './writable-layer.ts';
@@ -28,30 +29,64 @@ export interface UpSession extends PushSession {
   readonly report: (findings: readonly Finding[]) => void;
 }
 
+const planSelected: typeof planRelease = (seen, pushed) =>
+  narrowedPlan(planRelease(seen, pushed), seen, seen.request.selection);
+
+/** After `compose pull`, a service's image is chosen as with `-pull`. */
+async function imageSourcesOf(
+  session: ComposeSession,
+  found: Inspection,
+  plan: ReleasePlan,
+): Promise<ImageSources> {
+  const [job, local] = [releasedPart(plan), localImages(session)];
+  const byPull = Map.groupBy(
+    job.TaskGroups ?? [],
+    ({ Tasks }) =>
+      found.request.pull || (Tasks ?? []).some(({ Name }) => found.record?.NewImages?.[Name] === 'pull'),
+  );
+  const sources = [];
+  for (const [pull, TaskGroups] of byPull) {
+    const seen = { ...found, request: { ...found.request, pull } };
+    sources.push(...(await chooseImageSources(seen, { ...plan, job: { ...job, TaskGroups } }, local)));
+  }
+  return new Map(sources);
+}
+
+/** Plans and checks a release, and reports its findings. It builds and changes nothing. */
+export async function draftRelease(session: UpSession, source: ComposeProject, request: UpRequest) {
+  const found = await inspectProject(session, source, request);
+  const first = planSelected(found);
+  const imageSources = await imageSourcesOf(session, found, first);
+  const seen = { ...found, imageSources, changedUploads: await changedOlderUploads(first.stack) };
+  if (request.migrate && !seen.isMigration)
+    session.note('the project is already migrated, so this is an update');
+  const draft = planSelected(seen);
+  const findings = [...(await checkRelease(session, seen, draft)), ...draft.findings];
+  session.report(rankedFindings(await findingsForIngress(session, findings)));
+  await checkAdmission(session, seen, draft);
+  return { seen, draft };
+}
+
+/** Like `draftRelease`, and then builds and pushes what the plan needs. */
+export async function prepareRelease(session: UpSession, source: ComposeProject, request: UpRequest) {
+  const { seen, draft } = await draftRelease(session, source, request);
+  const pushed = await pushProject(session, draft.stack, seen);
+  return { seen, pushed, plan: planSelected(seen, pushed) };
+}
+
 /** Runs or updates a Compose project. */
 export async function composeUp(
   session: UpSession,
   source: ComposeProject,
   request: UpRequest,
 ): Promise<{ readonly plan: ReleasePlan; readonly outcome: ReleaseOutcome }> {
-  const found = await inspectProject(session, source, request);
-  const first = planRelease(found);
-  const imageSources = await chooseImageSources(found, first, localImages(session));
-  const seen = { ...found, imageSources, changedUploads: await changedOlderUploads(first.stack) };
-  if (request.migrate && !seen.isMigration)
-    session.note('the project is already migrated, so this is an update');
-  const draft = planRelease(seen);
-  const findings = [...(await checkRelease(session, seen, draft)), ...draft.findings];
-  session.report(rankedFindings(await findingsForIngress(session, findings)));
-  await checkAdmission(session, seen, draft);
-  const pushed = await pushProject(session, draft.stack, seen);
-  const plan = planRelease(seen, pushed);
+  const { seen, pushed, plan } = await prepareRelease(session, source, request);
   const outcome = await applyRelease(session, seen, plan);
   const unplaced = Object.entries('unplaced' in outcome ? outcome.unplaced : {});
   const stopsFirst = unplaced.flatMap(([name, { Surge, NodesExhausted }]) =>
     Surge && NodesExhausted > 0 ? name : [],
   );
-  const smaller = stopsFirst.length > 0 ? planRelease({ ...seen, stopsFirst }, pushed) : plan;
+  const smaller = stopsFirst.length > 0 ? planSelected({ ...seen, stopsFirst }, pushed) : plan;
   if (smaller.hcl === plan.hcl) return { plan, outcome };
   session.note(
     `${stopsFirst.join(', ')}: stops before it is replaced, since no node has capacity for a second instance`,

@@ -36,6 +36,7 @@ import {
   type StreamMethod,
 } from '@serai/api';
 import { AppError, must } from '#base';
+import { handoverAttribute } from '#model';
 import type { AccessGuard } from '../authz/guard.ts';
 import { pipeStreams } from '../cluster/pipe.ts';
 import { callNode, streamNode } from '../cluster/to-node.ts';
@@ -131,6 +132,8 @@ function streamToAlloc(context: AllocContext, method: StreamMethod): StreamEndpo
       const node = must(context.store.snapshot().node(alloc.NodeID), 'node of the allocation');
       requireExecPermissions(rpc.guard, { alloc, node, taskName: String(request['Task'] ?? '') });
       const { Task: taskName, Container } = args as RequestOf<typeof Allocations_Exec>;
+      if (Container && !node.Attributes?.[handoverAttribute])
+        throw new AppError('unsupported', 'upgrade the node to choose the user or directory of a command');
       if (Container?.User) requireUserPermissions(rpc.guard, { alloc, node, taskName, user: Container.User });
       // A heartbeat that tells the caller's agent, for its audit log, that the session is authorized.
       await stream.send({ Error: null, Payload: Buffer.from('{}') });

@@ -43,9 +43,10 @@ import { type Change, type Rollout, type RolloutKind, rolloutKind } from './roll
 /** The operation behind `compose up`. Its job and values wait in a row of their own, so that its record has no secret. */
 export const releaseKind: RolloutKind<ProjectName> = {
   ...rolloutKind({ name: 'project-release', needs: Project_Release.access.capability, plan, check }),
-  onEnd: (tx, { ID, Status, CreateIndex }) => {
+  onEnd: (tx, { ID, Data, CreateIndex }) => {
     const draft = tx.get('releaseDrafts', ID);
-    if (draft && Status === 'succeeded') forgetNewImages(tx, draft, CreateIndex);
+    // Also after a failure, or a bad image would fail every later release.
+    if (draft && Data.Target) forgetNewImages(tx, draft, CreateIndex);
     tx.delete('releaseDrafts', ID);
   },
 };

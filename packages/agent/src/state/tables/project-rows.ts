@@ -68,7 +68,7 @@ export interface ProjectRow {
   readonly Services?: readonly ServiceRow[];
   /** It is not in the job, where the CLI of Serai 0.4.0 would erase it. */
   readonly RestartsByDefault?: true;
-  /** The services for which `compose pull` or `compose build` has run since their last successful release. */
+  /** The services for which `compose pull` or `compose build` has run since their last release. */
   readonly NewImages?: readonly {
     readonly Service: string;
     readonly Source: string;

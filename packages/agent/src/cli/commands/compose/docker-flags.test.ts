@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
+import { logTimeOf } from './log-search.ts';
+import { composeFlagEquivalent } from '../../compose-line.ts';
+import { resolveCommand } from '../../command-table.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseFlags } from '../../flags.ts';
@@ -40,4 +43,26 @@ test('down -v leads to -purge, and changes nothing', async () => {
     const { flags } = parseFlags(down.flags, [flag]);
     await assert.rejects(async () => await down.run({} as never, flags as never, []), /pass -purge/);
   }
+});
+
+test('global flags come first, letters combine, and what is missing names its equivalent', () => {
+  const found = resolveCommand('compose -f a.yaml --compatibility -p=x logs -tf -n5 web'.split(' '));
+  assert.ok(found.kind === 'command');
+  const { flags, args } = parseFlags(logs.flags, found.rest, { combinesLetters: true });
+  assert.deepEqual(
+    [flags.list('file'), flags.text('project-name'), flags.bool('follow'), flags.text('tail'), args],
+    [['a.yaml'], 'x', true, '5', ['web']],
+  );
+  assert.throws(() => parseFlags(down.flags, ['-purg'], { combinesLetters: true }), /did you mean -purge/);
+  assert.match(JSON.stringify(resolveCommand(['compose', '-p', 'x', 'kill'])), /absent.*serai compose stop/);
+  const equivalentOf = (flag: string): string | undefined => composeFlagEquivalent('compose up', flag);
+  assert.throws(() => parseFlags(up.flags, ['--scale', 'web=2'], { equivalentOf }), /serai compose scale/);
+  for (const [line, pulls] of [['-pull web', true], ['--pull always web', true], ['--pull=never web', false]] as const) {
+    const parsed = parseFlags(up.flags, line.split(' '));
+    assert.deepEqual([parsed.flags.bool('pull'), parsed.args], [pulls, ['web']]);
+  }
+});
+
+test('--since takes Unix seconds and local dates', () => {
+  assert.deepEqual(['60', '2026-03-04', '2h'].map(logTimeOf), ['1970-01-01T00:01:00.000Z', new Date(2026, 2, 4).toISOString(), '2h']);
 });

@@ -6,13 +6,15 @@ import { defineCommand } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import { confirmNewLoss, guardFlags } from '../../guard.ts';
 import {
+  composeGlobalFlags,
   composeProfileFlag,
-  composeProjectFlags,
   composeSession,
   hasComposeFile,
   readComposeProject,
   removeOrphansFlag,
   selectedComposeNames,
+  timeoutFlags,
+  warnAboutTimeouts,
 } from './project.ts';
 
 /** The `serai compose down` command. */
@@ -25,10 +27,11 @@ Stops the job of a Compose project and waits until its tasks have stopped. Its v
 -purge deletes the host volumes that the project has created or adopted, also those for its directories and for
 services that the files or profiles leave out.`,
   flags: {
-    ...composeProjectFlags,
+    ...composeGlobalFlags,
     ...composeProfileFlag,
     ...removeOrphansFlag,
     ...guardFlags,
+    ...timeoutFlags,
     purge: {
       kind: 'bool',
       help: 'Also delete the job, its releases, images and variable, and its host volumes with their data.',
@@ -41,7 +44,11 @@ services that the files or profiles leave out.`,
   },
   usesApi: true,
   run: async (context, flags, args) => {
-    if (args.length > 0) throw new UsageError('this command takes no arguments');
+    if (args.length > 0)
+      throw new UsageError(
+        'this command takes no arguments: to stop single services, use "serai compose stop"',
+      );
+    warnAboutTimeouts(context, flags);
     // It is no alias, because -purge deletes more than Docker Compose would.
     if (flags.bool('volumes'))
       throw new UsageError(

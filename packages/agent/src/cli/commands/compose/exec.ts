@@ -1,14 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { routes } from '@serai/api';
-import { AppError, UsageError } from '#base';
-import { groupOfService } from '#compose';
+import { UsageError } from '#base';
 import { defineCommand } from '../../command.ts';
 import { execSessionFlags, openExecSession } from '../alloc/exec.ts';
-import { composeEnvPairs, composeProjectFlags, selectedComposeJob } from './project.ts';
-
-// In Docker Compose, -e sets a variable.
-const { e: escapeFlag, ...terminalFlags } = execSessionFlags;
+import { commandRequest, containerFlags, runningReplicas } from './instances.ts';
+import { composeEnvPairs, composeGlobalFlags, selectedComposeJob } from './project.ts';
 
 /** The `serai compose exec` command. */
 export const command = defineCommand({
@@ -16,9 +12,9 @@ export const command = defineCommand({
   help: `
     Runs a command in a running container of a service, connected to this terminal. Exits with the command's exit code.`,
   flags: {
-    ...composeProjectFlags,
-    ...terminalFlags,
-    'no-tty': { kind: 'bool', alias: 'T', help: 'Allocate no pseudo-terminal.' },
+    ...composeGlobalFlags,
+    ...containerFlags,
+    it: execSessionFlags.it,
     env: {
       kind: 'list',
       alias: 'e',
@@ -33,23 +29,19 @@ export const command = defineCommand({
     if (service === undefined || words.length === 0)
       throw new UsageError('this command takes at least two arguments: the service and the command');
     const { api, job } = await selectedComposeJob(context, flags);
-    const name = `${job.ID}.${groupOfService(job, service).Name}[${flags.int('index') - 1}]`;
-    const alloc = (await api.client.value(routes.jobs.allocations, { params: { id: job.ID } }))?.find(
-      ({ Name, DesiredStatus, TaskStates }) =>
-        Name === name && DesiredStatus === 'run' && TaskStates?.[service]?.State === 'running',
-    );
-    if (!alloc)
-      throw new AppError(
-        'not-found',
-        `replica ${flags.int('index')} of ${service} is not running: see "serai compose ps"`,
-      );
-    const path = routes.client.allocExec.path.replace(':id', alloc.ID);
+    if (flags.int('index') < 1) throw new UsageError('-index counts from 1');
+    const [alloc] = await runningReplicas(context, api, { job, service, index: flags.int('index') });
     const pairs = composeEnvPairs(flags.list('env'), context.env);
-    const query = {
-      task: service,
-      command: JSON.stringify(pairs.length > 0 ? ['env', ...pairs, ...words] : words),
+    const request = {
+      ...commandRequest(api, alloc, {
+        task: service,
+        words: pairs.length > 0 ? ['env', ...pairs, ...words] : words,
+        user: flags.text('user'),
+        workdir: flags.text('workdir'),
+      }),
+      withoutTty: flags.bool('no-tty') || flags.bool('no-TTY'),
     };
-    const request = { api, path, query, namespace: job.Namespace, withoutTty: flags.bool('no-tty') };
-    return await openExecSession(context, flags.withDefaults({ e: escapeFlag }), request);
+    // Here -e sets a variable, as in Docker Compose, so the escape character keeps its default.
+    return await openExecSession(context, flags.withDefaults({ e: execSessionFlags.e }), request);
   },
 });

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { routes } from '@serai/api';
+import { type JobLogLine, routes } from '@serai/api';
 import { UsageError } from '#base';
 import { defineCommand } from '../../command.ts';
-import { jobLogFlags, linesBeforeTail, printJobLogs } from '../../output/job-logs.ts';
-import { composeProjectFlags, selectedComposeJob } from './project.ts';
+import { formatJobLogLine, jobLogFlags, linesBeforeTail, printJobLogs } from '../../output/job-logs.ts';
+import { searchServiceLogs } from './log-search.ts';
+import { composeGlobalFlags, selectedComposeJob } from './project.ts';
 
-const { alias: _, ...fileFlag } = composeProjectFlags.file;
+const { alias: _, ...fileFlag } = composeGlobalFlags.file;
 
 /** Returns how many bytes to read from the end of each log to find its last lines. */
 const bytesFor = (lines: number): number => Math.min(20_000 + lines * 1_000, 10_000_000);
@@ -24,20 +25,31 @@ export const command = defineCommand({
 Merges the output of the services of a Compose project, or of those named, into one stream. Each line is prefixed with
 its allocation and service.`,
   flags: {
-    ...composeProjectFlags,
+    ...composeGlobalFlags,
     file: fileFlag,
     follow: { kind: 'bool', alias: 'f', help: 'Follow the logs until interrupted.' },
     tail: {
       kind: 'text',
       hint: 'lines',
+      alias: 'n',
       help: 'Number of lines to show from the end of each log, or "all". At most its last 10 MB are read.',
     },
+    since: {
+      kind: 'text',
+      hint: 'time',
+      help: 'Only lines from this time, or this long ago, such as 2h. Lines without a timestamp can be up to 10 seconds older.',
+    },
+    until: { kind: 'text', hint: 'time', help: 'Only lines up to this time, or this long ago.' },
+    timestamps: { kind: 'bool', alias: 't', help: 'Show the time of each line.' },
+    'no-log-prefix': { kind: 'bool', help: 'Leave out the allocation and service.' },
     ...jobLogFlags,
   },
   usesApi: true,
   flagsAnywhere: true,
   run: async (context, flags, args) => {
     const tail = flags.has('tail') ? parseTail(flags.text('tail')) : undefined;
+    if (flags.has('until') && flags.bool('follow'))
+      throw new UsageError('-until cannot be combined with -follow');
     const { api, job } = await selectedComposeJob(context, flags);
     const id = job.ID;
     const services = (job.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []).map(({ Name }) => Name);
@@ -56,11 +68,24 @@ its allocation and service.`,
       });
       return response.textChunks();
     };
+    const [json, follow] = [flags.bool('json'), flags.bool('follow')];
+    const format = (line: JobLogLine): string => {
+      const Text = flags.bool('timestamps') ? `${line.Time} ${line.Text}` : line.Text;
+      return flags.bool('no-log-prefix') ? Text : formatJobLogLine(context.ui, { ...line, Text });
+    };
+    // Only a search knows when a line was written.
+    const searches = flags.has('since') || flags.has('until') || flags.bool('timestamps');
+    const streams = follow || !searches;
+    const past = searches ? 0 : (tail ?? Infinity);
     // A followed log does not say where its past ends, so the lines are counted first.
-    const isCut = tail !== undefined && Number.isFinite(tail);
-    const skip = isCut ? await linesBeforeTail(await read(false), tail) : undefined;
-    const chunks = await read(flags.bool('follow'));
-    await printJobLogs(context, chunks, { json: flags.bool('json'), tasks: args, skip });
-    return 0;
+    const skip =
+      streams && Number.isFinite(past) ? await linesBeforeTail(await read(false), past) : undefined;
+    const chunks = streams && (await read(follow));
+    const range = { id, services: args, since: flags.text('since'), until: flags.text('until'), tail };
+    const { lines, problem } = searches ? await searchServiceLogs(api, range) : { lines: [], problem: '' };
+    for (const line of lines) context.ui.output(json ? JSON.stringify(line) : format(line));
+    if (problem !== '') context.ui.warn(problem);
+    if (chunks) await printJobLogs(context, chunks, { json, tasks: args, skip, format });
+    return problem === '' ? 0 : 2;
   },
 });

@@ -49,11 +49,51 @@ export const composeProfileFlag = {
   profile: { kind: 'list', hint: 'name', help: 'Include the services of this profile; * for all.' },
 } satisfies FlagSpecs;
 
+/** A flag of Docker Compose that changes nothing here, such as one for its progress display. */
+export const ignoredSwitch = { kind: 'bool', hidden: true, help: 'Accepted for Docker Compose.' } as const;
+const ignoredText = { ...ignoredSwitch, kind: 'text' } as const;
+
+/** The flags of every `serai compose` command. */
+export const composeGlobalFlags = {
+  ...composeProjectFlags,
+  'project-directory': {
+    kind: 'text',
+    hint: 'path',
+    help: 'Directory of .env and of relative paths. Default: that of the first Compose file.',
+  },
+  profile: { ...composeProfileFlag.profile, hidden: true },
+  ansi: ignoredText,
+  progress: ignoredText,
+  parallel: ignoredText,
+  compatibility: ignoredSwitch,
+} as const satisfies FlagSpecs;
+
+/** The `-pull` flag, which also takes the policies of Docker Compose. */
+export const pullFlag = {
+  kind: 'bool',
+  words: new Map([
+    ['always', true],
+    ['missing', false],
+    ['never', false],
+    ['policy', false],
+  ]),
+} as const;
+
+/** The timeouts of Docker Compose's commands. The servers take them from the files instead. */
+export const timeoutFlags = { timeout: { ...ignoredText, alias: 't' }, 'wait-timeout': ignoredText } as const;
+
+/** Says what applies instead of those timeouts, if one is set. */
+export function warnAboutTimeouts({ ui }: CommandContext, flags: Flags<keyof typeof timeoutFlags>): void {
+  if (flags.has('timeout')) ui.warn('-timeout has no effect: each service has its "stop_grace_period"');
+  if (flags.has('wait-timeout'))
+    ui.warn('-wait-timeout has no effect: each service has the time that its "healthcheck" allows');
+}
+
 /** A flag of Docker Compose that asks for what always happens. */
 export const removeOrphansFlag = {
   'remove-orphans': {
     kind: 'bool',
-    help: 'As in Docker Compose. Services that the files no longer have always stop.',
+    help: 'As in Docker Compose. Services that the files no longer have stop anyway, unless "up" names services.',
   },
 } satisfies FlagSpecs;
 
@@ -86,6 +126,11 @@ async function logicalCwd({ cwd, env }: Pick<CommandContext, 'cwd' | 'env'>): Pr
   return target === cwd ? resolve(pwd) : cwd;
 }
 
+const projectDirectory = (cwd: string, flags: Flags<never>): string | undefined =>
+  flags.declares('project-directory') && flags.has('project-directory')
+    ? resolve(cwd, flags.text('project-directory'))
+    : undefined;
+
 /** Reads the Compose project in `paths`, or without any the one in the working directory. */
 export async function readComposeProject(
   context: Pick<CommandContext, 'cwd' | 'env' | 'readInput'>,
@@ -96,13 +141,15 @@ export async function readComposeProject(
   const envFiles = composeEnvFiles(cwd, flags.list('env-file'), context.env);
   const given = flags.declares('project-name') ? flags.text('project-name') : '';
   const env = given ? { ...context.env, COMPOSE_PROJECT_NAME: given } : context.env;
+  const base = projectDirectory(cwd, flags);
   // Without -f, Compose reads the .env of the working directory first, and it overrides that of the project.
-  const outer = paths.length > 0 ? env : readProjectEnv(cwd, envFiles, env);
-  const names = paths.length > 0 ? paths : findComposeFiles(cwd, outer);
+  const outer = paths.length > 0 ? env : readProjectEnv(base ?? cwd, envFiles, env);
+  const found = paths.length > 0 ? [] : findComposeFiles(base ?? cwd, outer);
+  const names = [...paths, ...found.map((name) => (base ? resolve(base, name) : name))];
   if (names.length === 0)
     throw new AppError(
       'not-found',
-      `there is no compose.yaml in ${cwd} or above it: name the file with -file`,
+      `there is no compose.yaml in ${base ?? cwd} or above it: name the file with -file`,
     );
   const texts = [];
   for (const name of names)
@@ -113,7 +160,7 @@ export async function readComposeProject(
       throw new AppError('invalid', `cannot read ${name}: ${AppError.from(cause).message}`, { cause });
     }
   const [first = { text: '' }, ...overrides] = texts;
-  const directory = dirname(resolve(cwd, names[0] ?? '-'));
+  const directory = base ?? dirname(resolve(cwd, names[0] ?? '-'));
   const variables = readProjectEnv(directory, envFiles, outer);
   const files = projectFiles(directory, variables);
   const envPaths = envFiles ?? defaultEnvPaths(directory, outer);
@@ -127,7 +174,9 @@ export async function hasComposeFile(
 ): Promise<boolean> {
   const cwd = await logicalCwd(context);
   const env = readProjectEnv(cwd, composeEnvFiles(cwd, flags.list('env-file'), context.env), context.env);
-  return flags.list('file').length > 0 || findComposeFiles(cwd, env).length > 0;
+  return (
+    flags.list('file').length > 0 || findComposeFiles(projectDirectory(cwd, flags) ?? cwd, env).length > 0
+  );
 }
 
 /** Returns the names of the selected Compose project and its job. With `-project-name`, no file is needed. */
@@ -167,4 +216,26 @@ export async function selectedComposeJob(
   const api = connect(context, flags);
   const session = composeSession(api, context);
   return { api, session, job: await requireComposeJob(session, id) };
+}
+
+/** Returns a context that prints everything to stderr, for the steps before a command's own output. */
+export function withOutputOnStderr(context: CommandContext): CommandContext {
+  const { ui } = context;
+  const [error, writeError] = [ui.error.bind(ui), ui.writeError.bind(ui)];
+  const output = (text: string): void => void writeError(`${text}\n`).catch(() => {});
+  const { color, width, height } = ui;
+  return {
+    ...context,
+    ui: {
+      output,
+      error,
+      warn: ui.warn.bind(ui),
+      write: writeError,
+      writeError,
+      color,
+      width,
+      height,
+      interactive: false,
+    },
+  };
 }

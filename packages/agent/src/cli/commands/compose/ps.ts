@@ -8,55 +8,69 @@ import {
   routes,
   type TaskState,
 } from '@serai/api';
-import { UsageError } from '#base';
-import { errorExitCode, groupRelease } from '#model';
+import { findComposeJob, groupOfService, requireComposeJob } from '#compose';
+import { allocIndex, errorExitCode, groupRelease, isStoppedGroup, tasksOf } from '#model';
 import { defineCommand } from '../../command.ts';
-import type { Api } from '../../connection/api.ts';
+import { type Api, connect } from '../../connection/api.ts';
 import { dataFlags, printData } from '../../output/data.ts';
 import { shortId } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 import { placementFailures } from '../../sections/placement-failures.ts';
-import { composeProjectFlags, selectedComposeJob } from './project.ts';
-
-/** One instance of a Compose service, as `-json` prints it. */
-interface ServiceInstance {
-  readonly Service: string;
-  readonly Allocation: string;
-  readonly Node: string;
-  readonly State: string;
-  /** Of a task that has exited. */
-  readonly ExitCode?: number;
-  /** Why a service is not placed. */
-  readonly Reason?: string;
-  /** Empty without a health check. */
-  readonly Health: string;
-  readonly Restarts: number;
-  readonly Ports: readonly string[];
-}
+import { awaitInstances } from './instances.ts';
+import { composeGlobalFlags, composeSession, ignoredSwitch, selectedComposeNames } from './project.ts';
+import {
+  dockerPsFlags,
+  hasDockerFormat,
+  printDockerFormat,
+  type ServiceInstance,
+  stateFilter,
+} from './ps-formats.ts';
 
 /** The `serai compose ps` command. */
 export const command = defineCommand({
-  usage: 'compose ps [options]',
+  usage: 'compose ps [options] [<service>...]',
   help: 'Lists the instances of the services of a Compose project, with their state, health and published ports.',
   flags: {
-    ...composeProjectFlags,
+    ...composeGlobalFlags,
     all: { kind: 'bool', alias: 'a', help: 'Include instances that were stopped or replaced.' },
+    ...dockerPsFlags,
+    'no-trunc': ignoredSwitch,
     ...dataFlags,
   },
   usesApi: true,
+  flagsAnywhere: true,
   run: async (context, flags, args) => {
-    if (args.length > 0) throw new UsageError('this command takes no arguments');
-    const { api, job } = await selectedComposeJob(context, flags);
-    const id = job.ID;
+    const [isWanted, isForScript] = [stateFilter(flags), hasDockerFormat(flags)];
+    const { job: id, project } = await selectedComposeNames(context, flags);
+    const api = connect(context, flags);
+    const job = await (isForScript ? findComposeJob : requireComposeJob)(composeSession(api, context), id);
+    if (!job) return 0;
+    for (const service of args) groupOfService(job, service);
+    if (isForScript && !context.ask) await awaitInstances(context, api, { job, enough: () => false });
     const all = (await api.client.value(routes.jobs.allocations, { params: { id } })) ?? [];
-    const allocs = flags.bool('all') ? all : currentAllocs(all);
-    const instances: ServiceInstance[] = [];
-    for (const alloc of allocs) instances.push(...(await instancesOf(api, job, alloc)));
+    // To Docker Compose, a container that was replaced no longer exists.
+    const current = currentAllocs(all).filter(({ DesiredStatus }) => !isForScript || DesiredStatus === 'run');
+    const allocs = flags.bool('all') && !isForScript ? all : current;
+    const found: ServiceInstance[] = [];
+    for (const alloc of allocs) found.push(...(await instancesOf(api, job, alloc)));
     const ofJob = { params: { id } };
     const deployment = await api.client.value(routes.jobs.deployment, ofJob);
     const evals = (await api.client.value(routes.jobs.evaluations, ofJob)) ?? [];
-    instances.push(...unplacedServices(job, allocs, (group) => whyUnplaced(group, deployment, evals)));
+    found.push(...unplacedServices(job, allocs, (group) => whyUnplaced(group, deployment, evals)));
+    const instances = found.filter(
+      (each) => isWanted(each) && (args.length === 0 || args.includes(each.Service)),
+    );
     instances.sort((a, b) => a.Service.localeCompare(b.Service));
+    if (isForScript) {
+      const containers = instances.map((instance) => {
+        const alloc = all.find(({ ID }) => ID === instance.Allocation);
+        const task = tasksOf(job).find(({ Name }) => Name === instance.Service);
+        const Name = `${project}-${instance.Service}-${alloc ? allocIndex(alloc.Name) + 1 : 1}`;
+        return { instance, Name, Project: project, Image: String(task?.Config?.['image'] ?? '') };
+      });
+      await printDockerFormat(context, flags, containers);
+      return 0;
+    }
     if (await printData(context, flags, { value: instances })) return 0;
     const rows = instances.map(({ Service, Allocation, Node, State, ExitCode, Health, Restarts, Ports }) => [
       Service,
@@ -109,7 +123,7 @@ export function whyUnplaced(
     : (deployment?.Waiting?.[group] ?? '');
 }
 
-/** Returns a row for each long-running service whose group should run but has no allocation. */
+/** Returns a row for each long-running service that is stopped, or should run but has no allocation. */
 export function unplacedServices(
   job: Job,
   allocs: readonly Pick<AllocListStub, 'TaskGroup'>[],
@@ -117,15 +131,16 @@ export function unplacedServices(
 ): ServiceInstance[] {
   if (job.Stop || job.Type.endsWith('batch')) return [];
   return (job.TaskGroups ?? [])
-    .filter(({ Name, Count }) => Count > 0 && !allocs.some(({ TaskGroup }) => TaskGroup === Name))
+    .filter((group) => group.Count > 0 || isStoppedGroup(group))
+    .filter(({ Name }) => !allocs.some(({ TaskGroup }) => TaskGroup === Name))
     .filter(({ Name }) => !groupRelease(job, Name)?.HasRun)
-    .flatMap(({ Name: group, Tasks }) => (Tasks ?? []).map(({ Name }) => ({ Name, group })))
-    .map(({ Name, group }) => ({
+    .flatMap(({ Name: group, Tasks, Count }) => (Tasks ?? []).map(({ Name }) => ({ Name, group, Count })))
+    .map(({ Name, group, Count }) => ({
       Service: Name,
       Allocation: '',
       Node: '',
-      State: 'not placed',
-      Reason: reasonOf(group),
+      State: Count > 0 ? 'not placed' : 'stopped',
+      Reason: Count > 0 ? reasonOf(group) : '',
       Health: '',
       Restarts: 0,
       Ports: [],

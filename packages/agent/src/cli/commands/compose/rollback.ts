@@ -8,7 +8,7 @@ import { detachFlag, verboseFlag } from '../../common-flags.ts';
 import { formatUnixNano } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 import { awaitProject, detachFromProject } from './follow.ts';
-import { composeProjectFlags, selectedComposeJob } from './project.ts';
+import { composeGlobalFlags, selectedComposeJob } from './project.ts';
 
 /** The `serai compose rollback` command. */
 export const command = defineCommand({
@@ -19,7 +19,7 @@ differ are replaced. Data, replica counts and values that were set in the cluste
 
 A second rollback undoes the first.`,
   flags: {
-    ...composeProjectFlags,
+    ...composeGlobalFlags,
     ...detachFlag,
     ...verboseFlag,
     list: { kind: 'bool', help: 'List the releases, and change nothing.' },

@@ -1,53 +1,152 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { UsageError } from '#base';
-import { groupOfService } from '#compose';
-import { defineCommand } from '../../command.ts';
-import { runOneOff, command as runTask } from '../job/run-task.ts';
-import { composeEnvPairs, composeProjectFlags, removeOrphansFlag, selectedComposeJob } from './project.ts';
+import { routes, type ServiceRun, type Static } from '@serai/api';
+import { AppError, UsageError } from '#base';
+import { checkServersRelease, commandWords } from '#compose';
+import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
+import { type Api, connect } from '../../connection/api.ts';
+import { attachToRun } from '../../exec/attach.ts';
+import { processTerminal } from '../../exec/local-terminal.ts';
+import { sessionTarget } from '../alloc/exec.ts';
+import { parseEnv, runOneOff, command as runTask } from '../job/run-task.ts';
+import { containerFlags } from './instances.ts';
+import {
+  composeEnvPairs,
+  composeGlobalFlags,
+  composeSession,
+  ignoredSwitch,
+  pullFlag,
+  selectedComposeNames,
+  withOutputOnStderr,
+} from './project.ts';
+import { prepareRun } from './run-source.ts';
 
-const { env, user, entrypoint, detach } = runTask.flags;
+const { env, entrypoint, detach } = runTask.flags;
 
 /** The `serai compose run` command. */
 export const command = defineCommand({
   usage: 'compose run [options] <service> [<command> [<args>...]]',
   help: `
-Runs a command once in a new container of a service, with the image, environment, networks and volumes of the current
-release, and prints its output. A volume that a running instance writes to alone is read-only.
+Runs a command once in a new container of a service, connected to this terminal. Services that it depends on are started
+first. It has the image, environment, networks and volumes of the current release. It is taken from the files instead if
+it is in no release, if they name another image, or after "compose build" or "compose pull".
 
-Exits with the command's exit code, or with 125 if it could not be run or followed. It has no standard input: for a terminal, use
-"serai compose exec".`,
+Exits with the command's exit code, or with 125 if it could not be run or followed.`,
   flags: {
-    ...composeProjectFlags,
+    ...composeGlobalFlags,
+    ...containerFlags,
     env: { ...env, alias: 'e' },
-    user: { ...user, alias: 'u' },
-    entrypoint,
+    entrypoint: { ...entrypoint, help: 'Replace the entrypoint: a command line, or one word per flag.' },
+    volume: {
+      kind: 'list',
+      alias: 'v',
+      hint: 'source:target',
+      help: 'Also mount a volume of the project, or a path with ":ro".',
+    },
     detach: { ...detach, alias: 'd' },
     rm: { kind: 'bool', help: 'As in Docker Compose. The container is always removed.' },
-    'no-tty': { kind: 'bool', alias: 'T', help: 'As in Docker Compose. A run never has a terminal.' },
-    'no-deps': { kind: 'bool', help: 'As in Docker Compose. A run never starts other services.' },
-    ...removeOrphansFlag,
-    build: { kind: 'bool', hidden: true, help: 'Rejected: a run has the image of the current release.' },
+    'no-deps': { kind: 'bool', help: 'Start no other service.' },
+    'remove-orphans': { kind: 'bool', help: 'As in Docker Compose. Only "up" and "down" stop services.' },
+    build: { kind: 'bool', help: 'Take the service from the files, and build its image.' },
+    pull: { ...pullFlag, help: 'Pull its image again.' },
+    'quiet-pull': ignoredSwitch,
+    'quiet-build': ignoredSwitch,
   },
   usesApi: true,
   errorExitCode: 125,
-  run: async (context, flags, args) => {
+  run: async (context, flags, args): Promise<number> => {
     const [service, ...words] = args;
     if (service === undefined) throw new UsageError('this command takes a service, and optionally a command');
-    if (flags.bool('build'))
-      throw new UsageError(
-        'a run has the image of the current release: run "serai compose up" instead of -build',
-      );
-    const { api, job } = await selectedComposeJob(context, flags);
-    // The node would expand it.
-    const literal = words.map((word) => word.replaceAll('${', () => '$${'));
-    const target = {
-      Group: groupOfService(job, service).Name,
-      Task: service,
-      PolicyOverride: false,
-      VaultToken: '',
+    const { terminal = processTerminal() } = context;
+    const { job: id } = await selectedComposeNames(context, flags);
+    const api = connect(context, flags);
+    const wanted = requestOf(context, flags, { service, words, isTty: terminal.isTty });
+    const isUpgraded = await runsServices(context, api, flags);
+    const { files, pulls = false } = isUpgraded
+      ? await prepareRun(withOutputOnStderr(context), flags, { api, id, service })
+      : {};
+    const Run = { ...wanted, Pull: pulls };
+    const attach = async (allocId: string): ReturnType<typeof attachToRun> => {
+      const path = routes.client.allocContainer.path.replace(':id', allocId);
+      const query = { task: service, attach: 'true' };
+      const target = await sessionTarget(context, flags, { api, path, query, namespace: api.namespace });
+      return await attachToRun(context, { terminal, target, tty: Run.Tty });
     };
-    const pairs = composeEnvPairs(flags.list('env'), context.env);
-    return await runOneOff(api, context, { flags, env: pairs, job, words: literal, target });
+    const request = isUpgraded
+      ? api.client.value(routes.project.run, { params: { id }, body: { ...files, Run } })
+      : runOnEarlierServers(api, id, Run);
+    const started = request.then((reply) => {
+      if (Run.Attach && !reply.IsAttached && (context.stdinIsPiped || Run.Tty))
+        context.ui.warn(
+          'The command gets no input. That needs "alloc-exec", and servers and nodes newer than 0.4.0 that allow exec.',
+        );
+      return reply.IsAttached ? { ...reply, attach } : reply;
+    });
+    return await runOneOff(api, context, {
+      job: { ID: id, Namespace: api.namespace },
+      started,
+      detaches: flags.bool('detach'),
+    });
   },
 });
+
+type Request = Static<typeof ServiceRun>;
+
+function requestOf(
+  context: CommandContext,
+  flags: FlagsOf<typeof command>,
+  {
+    service,
+    words,
+    isTty,
+  }: { readonly service: string; readonly words: readonly string[]; readonly isTty: boolean },
+): Omit<Request, 'Pull'> {
+  // The node would expand it.
+  const literal = (word: string): string => word.replaceAll('${', () => '$${');
+  const given = flags.list('entrypoint');
+  const wantsTty = flags.has('t') ? flags.bool('t') : isTty;
+  return {
+    Service: service,
+    Command: (words[0] === '--' ? words.slice(1) : words).map(literal),
+    Entrypoint: given.length === 1 && given[0]?.includes(' ') ? commandWords(given[0]).map(literal) : given,
+    Env: parseEnv(composeEnvPairs(flags.list('env'), context.env)),
+    User: flags.text('user'),
+    WorkDir: literal(flags.text('workdir')),
+    Attach: flags.bool('i') && !flags.bool('detach'),
+    Tty: wantsTty && !flags.bool('no-tty') && !flags.bool('no-TTY'),
+  };
+}
+
+/** Whether the servers are newer than 0.4.0. Throws if they aren't, and would ignore part of the request. */
+async function runsServices(
+  context: CommandContext,
+  api: Api,
+  flags: FlagsOf<typeof command>,
+): Promise<boolean> {
+  try {
+    await checkServersRelease(composeSession(api, context));
+    return true;
+  } catch (error) {
+    const needsThem = (['workdir', 'pull', 'build', 'volume'] as const).some((name) => flags.has(name));
+    if (AppError.from(error).code !== 'unsupported' || needsThem) throw error;
+    return false;
+  }
+}
+
+async function runOnEarlierServers(
+  { client }: Api,
+  id: string,
+  { Service, Command, Entrypoint, Env, User }: Request,
+) {
+  const body = {
+    Group: '',
+    Task: Service,
+    Command,
+    Entrypoint,
+    Env,
+    User,
+    PolicyOverride: false,
+    VaultToken: '',
+  };
+  return { ...(await client.value(routes.jobs.runTask, { params: { id }, body })), IsAttached: false };
+}

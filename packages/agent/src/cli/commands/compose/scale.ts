@@ -6,7 +6,7 @@ import { checkServersRelease, groupOfService } from '#compose';
 import { defineCommand } from '../../command.ts';
 import { verboseFlag } from '../../common-flags.ts';
 import { awaitProject } from './follow.ts';
-import { composeProjectFlags, selectedComposeJob } from './project.ts';
+import { composeGlobalFlags, selectedComposeJob } from './project.ts';
 
 /** The `serai compose scale` command. */
 export const command = defineCommand({
@@ -14,7 +14,7 @@ export const command = defineCommand({
   help: `
     Changes the number of replicas of services, and waits until they are healthy. Nothing else restarts. A later
     "compose up" keeps a number above one, unless the Compose file sets "deploy.replicas".`,
-  flags: { ...composeProjectFlags, ...verboseFlag },
+  flags: { ...composeGlobalFlags, ...verboseFlag },
   usesApi: true,
   flagsAnywhere: true,
   finishesWithoutReader: true,

@@ -3,11 +3,15 @@
 import { isOperationOpen } from '@serai/api';
 import { runProgram, UsageError } from '#base';
 import {
+  type ComposeProject,
   composeAddresses,
   composeNames,
   composeUp,
   type Finding,
   shownFindings,
+  previewRelease,
+  selectServices,
+  type UpRequest,
   type UpSession,
 } from '#compose';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
@@ -21,19 +25,25 @@ import { failedGroups } from '../../sections/placement-failures.ts';
 import { awaitProject, detachFromProject, followProject } from './follow.ts';
 import {
   composeConversionFlags,
-  composeProjectFlags,
+  composeGlobalFlags,
   composeSession,
+  ignoredSwitch,
+  pullFlag,
   readComposeProject,
   removeOrphansFlag,
+  timeoutFlags,
+  warnAboutTimeouts,
 } from './project.ts';
 
 /** The `serai compose up` command. */
 export const command = defineCommand({
-  usage: 'compose up [options]',
+  usage: 'compose up [options] [<service>...]',
   help: `
 Runs or updates the Compose project in the working directory as a job, with one group for each service. It builds and
 pushes the images and mounted files, replaces the services that have changed, waits until they are healthy, and prints
 the project's URLs. If the release fails, the previous one is restored. -verbose shows all notes.
+
+With services, it releases only those and what they depend on, and leaves the others as they are.
 
 The servers carry out the release, so it continues if this command ends. It waits for any other change of the project.
 
@@ -43,7 +53,7 @@ containers only after the cluster has accepted the job's plan, and starts them a
 Exits with 2, before any secret or job is written, if the job cannot be placed, and with 1 on any other error, such as
 an option that no node allows.`,
   flags: {
-    ...composeProjectFlags,
+    ...composeGlobalFlags,
     ...composeConversionFlags,
     profile: {
       ...composeConversionFlags.profile,
@@ -74,40 +84,78 @@ an option that no node allows.`,
       kind: 'bool',
       help: 'Build the services that have both "build" and "image". Default: as before; true for a new project.',
     },
-    pull: { kind: 'bool', help: 'Pull every image again, and replace the services whose image has changed.' },
+    'no-build': { kind: 'bool', hidden: true, help: 'As -build=false.' },
+    pull: { ...pullFlag, help: 'Pull every image again, and replace the services whose image has changed.' },
     detach: {
       kind: 'bool',
       alias: 'd',
       help: 'Return once the job is registered, or the release is queued.',
     },
     wait: { kind: 'bool', help: 'Wait until the services are healthy, also with -detach.' },
+    'no-deps': { kind: 'bool', help: 'Leave out the services that the named ones depend on.' },
+    'force-recreate': { kind: 'bool', help: 'Replace the services even if they are unchanged.' },
+    'dry-run': {
+      kind: 'bool',
+      help: 'Check the project and say what would happen, without building or changing anything.',
+    },
+    'quiet-pull': ignoredSwitch,
+    'quiet-build': ignoredSwitch,
+    yes: { ...ignoredSwitch, alias: 'y' },
+    ...timeoutFlags,
     ...removeOrphansFlag,
     ...verboseFlag,
   },
   usesApi: true,
+  flagsAnywhere: true,
   finishesWithoutReader: true,
   run: async (context, flags, args): Promise<number> => {
-    if (args.length > 0)
-      throw new UsageError('this command takes no arguments: select services with -profile');
+    warnAboutTimeouts(context, flags);
+    if (args.length > 0 && flags.bool('migrate'))
+      throw new UsageError('-migrate takes over all services, so none can be named');
     if (flags.bool('migrate') && detaches(flags))
       throw new UsageError('-migrate waits for the result, so it cannot be combined with -detach');
     return flags.bool('migrate')
-      ? await withHangupAsInterrupt(context.signal, (signal) => release({ ...context, signal }, flags))
-      : await release(context, flags);
+      ? await withHangupAsInterrupt(context.signal, (signal) => up({ ...context, signal }, flags, args))
+      : await up(context, flags, args);
   },
 });
 
 const detaches = (flags: Flags<'detach' | 'wait'>): boolean => flags.bool('detach') && !flags.bool('wait');
 
-async function release(context: CommandContext, flags: FlagsOf<typeof command>): Promise<number> {
-  const { ui } = context;
+async function up(
+  context: CommandContext,
+  flags: FlagsOf<typeof command>,
+  named: readonly string[],
+): Promise<number> {
   const source = await readComposeProject(context, flags, flags.list('file'));
   const api = connect(context, flags);
   const { job: id } = composeNames(source);
   const session = upSession(api, context, { id, verbose: flags.bool('verbose') });
+  const services =
+    named.length > 0 && selectServices(source, named, { withDependencies: !flags.bool('no-deps') });
+  const request: UpRequest = {
+    ...(await upRequest(context, flags, source)),
+    selection: services ? { services, keeps: flags.bool('remove-orphans') ? 'declared' : 'all' } : undefined,
+    recreated: flags.bool('force-recreate') ? named : undefined,
+  };
+  if (!flags.bool('dry-run'))
+    return await release(context, api, { session, source, request, isDetached: detaches(flags) });
+  const { lines, unplaced } = await previewRelease(session, source, request);
+  session.step([`Dry run of "${id}": nothing was changed`, ...lines].join('\n    '));
+  for (const { title, reasons } of failedGroups(unplaced)) context.ui.error([title, ...reasons].join('\n  '));
+  return Object.keys(unplaced).length > 0 ? monitorExit.placementFailure : monitorExit.ok;
+}
+
+/** Returns what the flags of `compose up` ask for. Those that another command lacks have their defaults. */
+export async function upRequest(
+  context: CommandContext,
+  given: Flags<never>,
+  source: ComposeProject,
+): Promise<UpRequest> {
+  const flags = given.withDefaults(command.flags);
   const chosen = (name: 'ingress' | 'swarm' | 'build'): boolean | undefined =>
     flags.has(name) ? flags.bool(name) : undefined;
-  const { plan, outcome } = await composeUp(session, source, {
+  return {
     profiles: flags.list('profile'),
     envFiles: flags.list('env-file'),
     isNamed: flags.has('project-name'),
@@ -115,13 +163,31 @@ async function release(context: CommandContext, flags: FlagsOf<typeof command>):
     volumes: flags.text('volumes'),
     ingress: chosen('ingress'),
     swarm: chosen('swarm'),
-    build: chosen('build'),
+    build: flags.bool('no-build') ? false : chosen('build'),
     migrate: flags.bool('migrate'),
     pull: flags.bool('pull'),
     commit: await commitOf(source.files?.absolute('.') ?? context.cwd, context),
     sharesData: flags.bool('share-data'),
     allowEgress: flags.bool('open-internal-networks'),
-  });
+  };
+}
+
+interface Release {
+  readonly session: UpSession;
+  readonly source: ComposeProject;
+  readonly request: UpRequest;
+  readonly isDetached: boolean;
+}
+
+/** Releases a project, reports the result, and returns the exit code. */
+export async function release(
+  context: CommandContext,
+  api: Api,
+  { session, source, request, isDetached }: Release,
+): Promise<number> {
+  const { ui } = context;
+  const { plan, outcome } = await composeUp(session, source, request);
+  const { ID: id } = plan.job;
   if ('unplaced' in outcome) {
     for (const { title, reasons } of failedGroups(outcome.unplaced, plan.spec))
       ui.error([title, ...reasons].join('\n  '));
@@ -134,7 +200,7 @@ async function release(context: CommandContext, flags: FlagsOf<typeof command>):
     return monitorExit.placementFailure;
   }
   const change = { id, operation: outcome.operation, verb: 'release' };
-  if (detaches(flags)) return await detachFromProject(context, api, change);
+  if (isDetached) return await detachFromProject(context, api, change);
   if (isOperationOpen(change.operation)) session.step(`Releasing "${id}"`);
   const code = await awaitProject(context, api, change);
   if (code === monitorExit.ok)
@@ -159,7 +225,8 @@ async function commitOf(cwd: string, { env }: CommandContext): Promise<string> {
   return result?.exitCode === 0 ? result.stdout.trim() : '';
 }
 
-function upSession(
+/** Returns the session in which a project is built and released. */
+export function upSession(
   api: Api,
   context: CommandContext,
   { id, verbose }: { readonly id: string; readonly verbose: boolean },

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { ApiError, hasApiReason, routes } from '@serai/api';
+import { ApiError, hasApiReason, type Job_RunTask, type ReplyOf, routes } from '@serai/api';
 import { AppError, UsageError } from '#base';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { policyOverrideFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { findJobId, type JobId, jobTarget } from '../../connection/find.ts';
 import { attempting, connectionProblem, describeFailure } from '../../failure.ts';
-import type { Flags } from '../../flags.ts';
 import { followOneOffRun, NotStartedError } from '../../monitor/one-off-run.ts';
 
 /** The exit codes that are not the task's own, as with "docker run" and in shells. */
@@ -39,47 +38,40 @@ for a terminal, use "serai alloc exec".`,
     const [input, ...words] = args;
     if (input === undefined) throw new UsageError('this command takes a job, and optionally a command');
     const api = connect(context, flags);
-    const target = {
+    const job = await findJobId(api, input);
+    const body = {
       Group: flags.text('group'),
       Task: flags.text('task'),
+      Command: words[0] === '--' ? words.slice(1) : words,
+      Entrypoint: flags.list('entrypoint'),
+      Env: parseEnv(flags.list('env')),
+      User: flags.text('user'),
       PolicyOverride: flags.bool('policy-override'),
       VaultToken: flags.text('vault-token') || (context.env['VAULT_TOKEN'] ?? ''),
     };
-    const job = await findJobId(api, input);
-    return await runOneOff(api, context, { flags, env: flags.list('env'), job, words, target });
+    const started = api.client.value(routes.jobs.runTask, { ...jobTarget(api, job), body });
+    return await runOneOff(api, context, { job, started, detaches: flags.bool('detach') });
   },
 });
 
 interface OneOff {
-  readonly flags: Flags<'entrypoint' | 'user' | 'detach'>;
-  /** As `key=value`. */
-  readonly env: readonly string[];
   readonly job: JobId;
-  readonly words: readonly string[];
-  readonly target: {
-    readonly Group: string;
-    readonly Task: string;
-    readonly PolicyOverride: boolean;
-    readonly VaultToken: string;
-  };
+  /** The request that starts the run. */
+  readonly started: Promise<
+    ReplyOf<typeof Job_RunTask> & Pick<Parameters<typeof followOneOffRun>[2], 'attach'>
+  >;
+  readonly detaches: boolean;
 }
 
-/** Runs a task once for `job run-task` or `compose run`, copies its output, and returns its exit code. */
+/** Sees a run of `job run-task` or `compose run` through, copies its output, and returns its exit code. */
 export async function runOneOff(
   api: Api,
   context: CommandContext,
-  { flags, env, job: id, words, target }: OneOff,
+  { job: id, started, detaches }: OneOff,
 ): Promise<number> {
-  const body = {
-    ...target,
-    Command: words[0] === '--' ? words.slice(1) : words,
-    Entrypoint: flags.list('entrypoint'),
-    Env: parseEnv(env),
-    User: flags.text('user'),
-  };
   const parent = jobTarget(api, id);
   const where = `-namespace=${parent.options.namespace}`;
-  const request = api.client.value(routes.jobs.runTask, { ...parent, body }).catch((error: unknown) => {
+  const request = started.catch((error: unknown) => {
     if (isResponseLost(error))
       context.ui.warn(
         `The command may run anyway: look for "${id.ID}/run-…" in "serai job status ${where}".`,
@@ -88,7 +80,7 @@ export async function runOneOff(
   });
   const run = await attempting('Error running task', request);
   if (run.Warnings !== '') context.ui.warn(run.Warnings);
-  if (flags.bool('detach')) {
+  if (detaches) {
     context.ui.output(run.JobID);
     return 0;
   }
@@ -96,7 +88,12 @@ export async function runOneOff(
   const stop = (): Promise<unknown> =>
     attempting(`Error stopping job ${run.JobID}`, api.client.value(routes.jobs.deregister, job));
   try {
-    const code = await followOneOffRun(api, context, { job, task: run.Task, evalId: run.EvalID });
+    const code = await followOneOffRun(api, context, {
+      job,
+      task: run.Task,
+      evalId: run.EvalID,
+      attach: run.attach,
+    });
     // The user has seen the failure, and a stopped job causes no alert. The exit code stays that of the task.
     if (code !== 0) await stop().catch((error: unknown) => context.ui.warn(describeFailure(error).message));
     return code;
@@ -124,7 +121,8 @@ function isResponseLost(error: unknown): boolean {
   return error instanceof AppError && error.code === 'unavailable' && !connectionProblem(error);
 }
 
-function parseEnv(pairs: readonly string[]): Record<string, string> | null {
+/** Parses the values of `-env`. */
+export function parseEnv(pairs: readonly string[]): Record<string, string> | null {
   const entries = pairs.map((pair): [string, string] => {
     const at = pair.indexOf('=');
     if (at <= 0) throw new UsageError(`invalid -env ${JSON.stringify(pair)}: use key=value`);

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import { isAbsolute } from 'node:path';
+import { Readable } from 'node:stream';
+import { UsageError } from '#base';
+import { copyFromContainer, copyIntoContainer } from '#compose';
+import { defineCommand } from '../../command.ts';
+import { runExec } from '../../exec/exec-session.ts';
+import { processTerminal } from '../../exec/local-terminal.ts';
+import { sessionTarget } from '../alloc/exec.ts';
+import { commandRequest, runningReplicas } from './instances.ts';
+import { composeGlobalFlags, selectedComposeJob } from './project.ts';
+
+function parsePlace(text: string): { readonly service: string; readonly path: string } {
+  const [, service = '', path = text] = (!isAbsolute(text) && /^([^.:][^:]*):(.*)$/s.exec(text)) || [];
+  return { service, path };
+}
+
+/** The `serai compose cp` command. */
+export const command = defineCommand({
+  usage: 'compose cp [options] <source> <destination>',
+  help: `
+Copies a file or directory to or from a running service, whose path is written as SERVICE:PATH. A source that ends in
+"/." means the content of a directory, and "-" is a tar archive on standard input or output. The image needs sh and tar.
+
+What is not copied into a volume is lost when the service restarts.`,
+  flags: {
+    ...composeGlobalFlags,
+    index: { kind: 'int', help: 'Replica to use, counted from 1. Default: from the first, and to all.' },
+    archive: { kind: 'bool', alias: 'a', help: 'Keep the owners of the files.' },
+    'follow-link': { kind: 'bool', alias: 'L', help: 'Follow the source if it is a symbolic link.' },
+  },
+  usesApi: true,
+  flagsAnywhere: true,
+  run: async (context, flags, args) => {
+    const [from, to, extra] = args.map(parsePlace);
+    if (!from?.path || !to?.path || extra || (from.service === '') === (to.service === ''))
+      throw new UsageError('this command takes two paths, one of them as SERVICE:PATH');
+    const { ui, cwd, terminal = processTerminal() } = context;
+    const { api, job } = await selectedComposeJob(context, flags);
+    const service = from.service || to.service;
+    const index = flags.int('index') || (from.service ? 1 : 0);
+    const allocs = await runningReplicas(context, api, { job, service, index });
+    if (from.path === '-' && allocs.length > 1)
+      throw new UsageError('standard input can go to only one replica: pass -index');
+    const toStderr = ui.writeError.bind(ui);
+    for (const alloc of allocs) {
+      const copy: Parameters<typeof copyIntoContainer>[0] = {
+        cwd,
+        from: from.path,
+        to: to.path,
+        keepsOwners: flags.bool('archive'),
+        followsLink: flags.bool('follow-link'),
+        exec: async (words, { input = Readable.from([]), write = toStderr } = {}) => {
+          const target = await sessionTarget(
+            context,
+            flags,
+            commandRequest(api, alloc, { task: service, words, user: '0' }),
+          );
+          const output = { write, writeError: toStderr, error: ui.error.bind(ui) };
+          return await runExec(
+            { ...context, terminal: { ...terminal, input, release: () => input.destroy() } },
+            { target, tty: false, interactive: true, escapeKey: 'none', output },
+          );
+        },
+      };
+      if (from.service) await copyFromContainer(copy, to.path === '-' ? ui.write.bind(ui) : undefined);
+      else await copyIntoContainer(copy, from.path === '-' ? terminal.input : undefined);
+    }
+    return 0;
+  },
+});

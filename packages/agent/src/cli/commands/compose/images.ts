@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: MPL-2.0
+// `serai compose build` and `pull`.
+
+import { composeBuild, composeNames, composePull } from '#compose';
+import { defineCommand } from '../../command.ts';
+import { connect } from '../../connection/api.ts';
+import {
+  composeGlobalFlags,
+  composeProfileFlag,
+  composeSession,
+  ignoredSwitch,
+  readComposeProject,
+  withOutputOnStderr,
+} from './project.ts';
+import { upSession } from './up.ts';
+
+const imageFlags = {
+  ...composeGlobalFlags,
+  ...composeProfileFlag,
+  quiet: { kind: 'bool', alias: 'q', help: 'Print nothing to standard output.' },
+} as const;
+
+/** The `serai compose build` command. */
+export const build = defineCommand({
+  usage: 'compose build [options] [<service>...]',
+  help: `
+Builds the images of services, or all of a project, and pushes them to the servers. Nothing that runs changes. Until the
+next release, "compose run" takes these services from the files. It and "compose up" build again, from the cache.`,
+  flags: {
+    ...imageFlags,
+    pull: { kind: 'bool', help: 'Pull newer base images.' },
+    'no-cache': { kind: 'bool', help: 'Do not use the build cache.' },
+  },
+  usesApi: true,
+  flagsAnywhere: true,
+  finishesWithoutReader: true,
+  run: async (outer, flags, named) => {
+    const context = flags.bool('quiet') ? withOutputOnStderr(outer) : outer;
+    const source = {
+      ...(await readComposeProject(context, flags, flags.list('file'))),
+      profiles: flags.list('profile'),
+    };
+    const session = upSession(connect(context, flags), context, {
+      id: composeNames(source).job,
+      verbose: false,
+    });
+    const built = await composeBuild(session, source, {
+      named,
+      pull: flags.bool('pull'),
+      noCache: flags.bool('no-cache'),
+    });
+    session.step(built.length > 0 ? `Built ${built.join(', ')}` : 'There is nothing to build');
+    return 0;
+  },
+});
+
+/** The `serai compose pull` command. */
+export const pull = defineCommand({
+  usage: 'compose pull [options] [<service>...]',
+  help: `
+Has the next "compose up", and any "compose run" before it, pull the images of services again, or all of a project. The
+nodes pull before anything stops, so an image that is missing fails that command, and not this one.`,
+  flags: { ...imageFlags, 'ignore-buildable': ignoredSwitch },
+  usesApi: true,
+  flagsAnywhere: true,
+  run: async (context, flags, named) => {
+    const source = {
+      ...(await readComposeProject(context, flags, flags.list('file'))),
+      profiles: flags.list('profile'),
+    };
+    const session = composeSession(connect(context, flags), context);
+    const pulled = await composePull(session, source, named);
+    if (!flags.bool('quiet'))
+      session.step(
+        pulled.length > 0
+          ? `The next release pulls the images of ${pulled.join(', ')}`
+          : 'There is nothing to pull',
+      );
+    return 0;
+  },
+});

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: MPL-2.0
+// Prepares `compose run`: starts what the service depends on, and converts it from the files if the release won't do.
+
+import { type Job, routes, unlessStatus } from '@serai/api';
+import { AppError, UsageError } from '#base';
+import {
+  type ComposeProject,
+  findComposeJob,
+  groupOfService,
+  prepareRelease,
+  requireComposeJob,
+  runDependencies,
+  type UpSession,
+  whyRunFromFiles,
+} from '#compose';
+import type { CommandContext } from '../../command.ts';
+import type { Api } from '../../connection/api.ts';
+import type { Flags } from '../../flags.ts';
+import { controlServices } from './control.ts';
+import { awaitInstances } from './instances.ts';
+import { hasComposeFile, readComposeProject } from './project.ts';
+import { release, upRequest, upSession } from './up.ts';
+
+interface RunTarget {
+  readonly api: Api;
+  readonly id: string;
+  readonly service: string;
+}
+
+type RunFlags = Flags<'file' | 'env-file' | 'build' | 'pull' | 'volume' | 'no-deps'>;
+
+/** Returns the job and values that a run needs besides the project's release, and whether its image is pulled again. */
+export async function prepareRun(context: CommandContext, flags: RunFlags, target: RunTarget) {
+  const { api, id, service } = target;
+  const own = upSession(api, context, { id, verbose: false });
+  const session: UpSession = {
+    ...own,
+    report: (findings) => own.report(findings.filter(({ kind }) => kind === 'risk')),
+  };
+  const asked = flags.bool('build') ? '-build' : flags.has('volume') ? '-volume' : undefined;
+  const source =
+    asked || (await hasComposeFile(context, flags))
+      ? await readComposeProject(context, flags, flags.list('file'))
+      : undefined;
+  const job = await (source ? findComposeJob : requireComposeJob)(session, id);
+  const record = await unlessStatus([404], api.client.value(routes.project.get, { params: { id } }));
+  const basis = { service, job, record, source };
+  const why = asked ? `${asked} is set` : whyRunFromFiles(basis);
+  if (job && why === undefined) groupOfService(job, service);
+  const mounted = source && withVolumes(source, service, flags.list('volume'));
+  const { all, stopped, missing } = runDependencies(basis, why !== undefined);
+  if (!flags.bool('no-deps') && all.length > 0) {
+    if (job) await awaitDependencies(context, api, { job, all });
+    if (stopped.length > 0)
+      check(await controlServices(context, api, { id, verb: 'start', services: stopped }));
+    if (missing.length > 0 && source) {
+      const request = {
+        ...(await upRequest(context, flags, source)),
+        selection: { services: missing, keeps: 'all' },
+      } as const;
+      check(await release(context, api, { session, source, request, isDetached: false }));
+    } else if (missing.length > 0)
+      session.warn(`Without the project's files, ${missing.join(', ')} cannot be started`);
+  }
+  if (!mounted || why === undefined) return { files: undefined, pulls: flags.bool('pull') };
+  session.step(`Running ${service} from the files, because ${why}`);
+  const selection = { services: [service], keeps: 'none' } as const;
+  const { plan } = await prepareRelease(session, mounted, {
+    ...(await upRequest(context, flags, mounted)),
+    selection,
+  });
+  return {
+    files: { Job: plan.spec, Items: Object.fromEntries(plan.items) },
+    pulls: plan.pulled.some((name) => !plan.optionallyPulled.includes(name)),
+  };
+}
+
+function check(code: number): void {
+  if (code !== 0)
+    throw new AppError(
+      'unavailable',
+      'the command was not run, because a service that it depends on did not start',
+    );
+}
+
+const awaitDependencies = (
+  context: CommandContext,
+  api: Api,
+  { job, all }: { readonly job: Job; readonly all: readonly string[] },
+): Promise<unknown> =>
+  awaitInstances(context, api, {
+    job,
+    enough: (allocs) =>
+      all.every((name) =>
+        allocs.some(({ TaskStates, DeploymentStatus }) => TaskStates?.[name] && DeploymentStatus?.Healthy),
+      ),
+  });
+
+/** Adds the mounts of `-volume` as an override file would. */
+function withVolumes(source: ComposeProject, service: string, volumes: readonly string[]): ComposeProject {
+  if (volumes.length === 0) return source;
+  const local = volumes.find((each) => /^[./~].*:/.test(each) && !/[:,]ro(,|$)/.test(each));
+  if (local)
+    throw new UsageError(
+      `what the run writes to ${local} would not reach this machine: add ":ro", or redirect the command's output`,
+    );
+  const text = JSON.stringify({ services: { [service]: { volumes } } }).replaceAll('$', () => '$$');
+  return { ...source, overrides: [...(source.overrides ?? []), { text, filename: '-volume' }] };
+}

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { convertCompose } from '../convert/convert.ts';
+import { composeConfig } from './config.ts';
+import { composeJobOf } from './converted-job.ts';
+import { runDependencies, whyRunFromFiles } from './run-plan.ts';
+
+const text = `
+services:
+  web: { image: "app:\${TAG:-latest}", environment: { PW: "\${PW}" } }
+  tool: { image: x, profiles: [tools], depends_on: [web, cache] }
+  cache: { image: x, profiles: [tools] }
+`;
+const { job } = composeJobOf(convertCompose({ text, variables: { TAG: '1', PW: 'x' } }), '.');
+const basis = (service: string, variables: Record<string, string>, NewImages = {}) => ({
+  service,
+  job,
+  record: { Release: 1, Variables: ['TAG', 'PW'], NewImages },
+  source: { text, variables },
+});
+
+test('a run has the released service, unless this machine has chosen a new image', () => {
+  for (const variables of [{ TAG: '1', PW: 'other' }, { PW: 'x' }, { TAG: '2' }])
+    assert.equal(whyRunFromFiles(basis('web', variables)), undefined);
+  assert.match(whyRunFromFiles(basis('web', { TAG: '2', PW: 'x' })) ?? '', /app:2/);
+  assert.match(whyRunFromFiles(basis('web', {}, { web: 'pull' })) ?? '', /compose pull/);
+  assert.match(whyRunFromFiles(basis('tool', {})) ?? '', /no release/);
+  assert.deepEqual(runDependencies(basis('tool', {}), true).missing, ['cache']);
+});
+
+test('a named service stays selected without the rest of its profile', () => {
+  const { profiles } = convertCompose({ text, named: ['cache'] });
+  assert.deepEqual(composeConfig({ text, earlierProfiles: profiles }, []).names.services, ['web', 'cache']);
+});
+
+test('the output of "config" means the same as its input', () => {
+  const first = composeConfig({ text, variables: { PW: '0123$x' } }, []);
+  assert.equal(composeConfig({ text: first.yaml }, []).json, first.json);
+});

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: MPL-2.0
+// Narrows the release of a project to some of its services. Pure.
+
+import type { Job, TaskGroup } from '@serai/api';
+import { AppError, UsageError } from '#base';
+import { bindingsOf, findTaskGroup, tasksOf, withStop } from '#model';
+import { type ComposeProject, resolveCompose } from '../convert/convert.ts';
+import { networkOwnerOf } from '../convert/network.ts';
+import { dependenciesOf } from '../convert/restart.ts';
+import type { ComposeFile } from '../read/document.ts';
+import { mappingOf } from '../read/values.ts';
+import type { ServiceSelection, UpRequest } from './existing-project.ts';
+import type { Inspection } from './inspect.ts';
+import type { ReleasePlan } from './plan.ts';
+
+/** Returns the services of a project's files, whatever their profiles. */
+const declaredServices = (source: ComposeProject): ComposeFile['services'] =>
+  resolveCompose({ ...source, profiles: ['*'] }).file.services;
+
+/** Returns these services, and on request all that they depend on. @throws UsageError if the files lack one */
+export function selectServices(
+  source: ComposeProject,
+  names: readonly string[],
+  { withDependencies = false } = {},
+): string[] {
+  const all = declaredServices(source);
+  const unknown = names.find((name) => !Object.hasOwn(all, name));
+  if (unknown !== undefined)
+    throw new UsageError(`there is no service "${unknown}": the project has ${Object.keys(all).join(', ')}`);
+  const selected = new Set(names);
+  for (const name of withDependencies ? selected : []) {
+    const service = mappingOf(all[name]);
+    // An optional dependency does not turn its profile on.
+    const isOptional = (other: string): boolean =>
+      mappingOf(mappingOf(service['depends_on'])[other])['required'] === false &&
+      Boolean(all[other]?.['profiles']);
+    for (const other of [...dependenciesOf(service).keys(), networkOwnerOf(service) ?? ''])
+      if (Object.hasOwn(all, other) && !isOptional(other)) selected.add(other);
+  }
+  return [...selected];
+}
+
+const groupsOf = (job: Job, services: readonly string[]): TaskGroup[] =>
+  (job.TaskGroups ?? []).filter(({ Tasks }) => Tasks?.some(({ Name }) => services.includes(Name)));
+
+/** Returns the groups that a release replaces even if they are unchanged. */
+export function recreatedGroups(job: Job, { recreated }: Pick<UpRequest, 'recreated'>): string[] {
+  if (recreated && job.Type !== 'service')
+    throw new UsageError(`restart global services with "serai job restart ${job.ID}"`);
+  const groups = recreated?.length === 0 ? job.TaskGroups : groupsOf(job, recreated ?? []);
+  return (groups ?? []).map(({ Name }) => Name);
+}
+
+/** Returns a plan's job without the groups that it keeps. */
+export const releasedPart = ({ job, kept = [] }: ReleasePlan): Job => ({
+  ...job,
+  TaskGroups: (job.TaskGroups ?? []).filter(({ Name }) => !kept.includes(Name)),
+});
+
+/** Every task has the job's metadata, so a change of it would replace the kept services too. */
+function keptMeta(previous: Job, next: Job): Job['Meta'] {
+  const changed = Object.keys({ ...previous.Meta, ...next.Meta }).find(
+    (key) => key !== 'compose_build' && previous.Meta?.[key] !== next.Meta?.[key],
+  );
+  if (changed === undefined) return previous.Meta;
+  throw new AppError(
+    'conflict',
+    `the setting ${changed} changes for all services: run "serai compose up" without naming any`,
+  );
+}
+
+/** Returns the plan for only the selected services. Those that share a network are released together. */
+export function narrowedPlan(
+  plan: ReleasePlan,
+  { job: previous, source }: Pick<Inspection, 'job' | 'source'>,
+  selection: ServiceSelection | undefined,
+): ReleasePlan {
+  if (!selection) return plan;
+  const own = { ...plan.job, TaskGroups: groupsOf(plan.job, selection.services) };
+  const declared = selection.keeps === 'declared' ? declaredServices(source) : undefined;
+  const kept = ((selection.keeps !== 'none' && previous?.TaskGroups) || [])
+    // A run before the first release leaves a group that was never released.
+    .filter((group) => !previous?.Stop || withStop(group, false).Count > 0)
+    .filter(({ Name }) => !findTaskGroup(own, Name) && (!declared || Object.hasOwn(declared, Name)))
+    .map((group) => (previous?.Stop ? withStop(group, true) : group));
+  const names = [...own.TaskGroups, ...kept].map(({ Name }) => Name);
+  const merged = <T extends { readonly Name?: string | null | undefined }>(
+    groups: readonly T[] | null | undefined,
+  ) => {
+    const byName = new Map([...(groups ?? []), ...kept].map((group) => [group.Name ?? '', group]));
+    return [...byName].flatMap(([name, group]) => {
+      const all = (findTaskGroup(own, name) ?? findTaskGroup(previous, name))?.DependsOn;
+      const DependsOn = all?.filter(({ Name }) => names.includes(Name));
+      return names.includes(name) ? [DependsOn ? { ...group, DependsOn } : group] : [];
+    });
+  };
+  const Meta = previous && kept.length > 0 ? keptMeta(previous, plan.job) : plan.job.Meta;
+  const services = new Set(tasksOf(own).map(({ Name }) => Name));
+  const others = [...tasksOf(plan.job), ...kept].filter(({ Name }) => !services.has(Name));
+  const only = <T>(
+    all: ReadonlyMap<string, T>,
+    keys: Pick<ReadonlySet<string>, 'has'> = services,
+  ): Map<string, T> => new Map([...all].filter(([key]) => keys.has(key)));
+  const { builds, uploads, imagePlatforms } = plan.stack;
+  return {
+    ...plan,
+    spec: { ...plan.spec, Meta, TaskGroups: merged(plan.spec.TaskGroups) },
+    job: { ...plan.job, Meta, TaskGroups: merged(plan.job.TaskGroups) },
+    stack: {
+      ...plan.stack,
+      builds: only(builds),
+      uploads: only(uploads),
+      imagePlatforms: only(imagePlatforms),
+    },
+    findings: plan.findings.filter(({ text }) => !others.some(({ Name }) => text.startsWith(`${Name}: `))),
+    items: only(plan.items, bindingsOf(own)),
+    pulled: plan.pulled.filter((name) => findTaskGroup(own, name)),
+    kept: kept.map(({ Name }) => Name),
+  };
+}

@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { type Job, make, Project_Control, Project_Down, Project_MarkImages, Project_Rollback, Project_Run, Project_Scale, type ReleaseOptions, ServiceRun, System_GarbageCollect } from '@serai/api';
+import { must } from '#base';
+import { attachAttribute, bindingsOf, handoverAttribute, sharesVolumesWith } from '#model';
+import { mockProjectJob, TestCluster, TestProject } from '#testing';
+
+const JobID = 'shop';
+
+/** Has `migrate`, `web`, which waits for that, and `db`. */
+function jobOf(code: string): Job {
+  const job = mockProjectJob(code, { migrates: true, web: { DependsOn: [{ Name: 'migrate', Condition: 'completed' }] } });
+  const { Run: _, ...plain } = must(job.TaskGroups?.[0], 'group');
+  const db = { ...plain, Name: 'db', Tasks: (plain.Tasks ?? []).map((task) => ({ ...task, Name: 'db' })) };
+  // A service is found by the name of its task, which `migrate` shares with `web`.
+  return { ...job, TaskGroups: [...(job.TaskGroups ?? []).toReversed(), db] };
+}
+
+async function start(t: TestContext, attributes = {}) {
+  const cluster = await TestCluster.start(t);
+  const project = await new TestProject(cluster).addNode(attributes);
+  return {
+    cluster,
+    project,
+    release: (code: string, options: ReleaseOptions = {}, status?: string) => project.ends(project.submit(jobOf(code), 'a', options), status),
+    control: (Action: string, Services: string[], status?: string) => project.ends(cluster.call(Project_Control, { JobID, Action, Services }), status),
+    ids: (group: string) => cluster.live(JobID).flatMap(({ ID, TaskGroup }) => (TaskGroup === group ? ID : [])),
+    migrations: () => cluster.state.allocsByJob('default', JobID).filter(({ TaskGroup }) => TaskGroup === 'migrate').length,
+    run: async (run: object, rest = {}) => {
+      const reply = await cluster.call(Project_Run, { JobID, Run: make(ServiceRun, { Service: 'web', ...run }), ...rest });
+      await cluster.settle();
+      return must(cluster.state.job('default', reply.JobID), 'run');
+    },
+  };
+}
+
+test('a stopped service keeps its count through garbage collection, edits, rollbacks and releases of others', async (t) => {
+  const { cluster, project, release, control, ids } = await start(t);
+  await release('one');
+  await release('two');
+  await project.ends(cluster.call(Project_Scale, { JobID, Counts: { db: 2 } }));
+  const [web, deployments] = [ids('web'), cluster.state.count('deployments')];
+  await control('stop', ['db']);
+  assert.deepEqual([ids('db'), ids('web'), cluster.state.count('deployments')], [[], web, deployments]);
+  assert.equal((await project.get()).Releases?.length, 2);
+  await cluster.call(System_GarbageCollect, {});
+  await project.patch({ web__KEY: 'b' });
+  await project.ends(cluster.call(Project_Rollback, { JobID }));
+  await release('three', { KeptGroups: ['db'] });
+  assert.deepEqual(ids('db'), []);
+  await control('start', []);
+  assert.equal(ids('db').length, 2);
+  await control('stop', []);
+  assert.equal((await project.get()).Status, 'stopped');
+  await release('three');
+  assert.deepEqual([ids('db').length, ids('web').length], [2, 1]);
+  await project.ends(cluster.call(Project_Down, { JobID }));
+  assert.match(await control('start', [], 'failed'), /it is down/);
+});
+
+test('a stop does not turn a failed release into a good one', async (t) => {
+  const { project, release, control } = await start(t);
+  await release('bad', {}, 'failed');
+  await control('stop', ['db']);
+  assert.deepEqual((await project.get()).Releases?.map(({ Status }) => Status), ['failed']);
+});
+
+test('a restart, and a release of one service, replace nothing else and run no migration', async (t) => {
+  const { release, control, ids, migrations } = await start(t);
+  await release('one');
+  const [db, webs] = [ids('db'), new Set(ids('web'))];
+  const KeptGroups = ['db', 'migrate'];
+  for (const [change, instances] of [
+    [() => control('restart', ['web']), 2],
+    [() => release('one'), 2],
+    [() => release('one', { RecreatedGroups: ['web'] }), 3],
+    [() => release('two', { KeptGroups }), 4],
+  ] as const) {
+    await change();
+    assert.deepEqual([webs.add(ids('web').join()).size, ids('db'), migrations()], [instances, db, 1]);
+  }
+  await control('restart', []);
+  assert.deepEqual([ids('db').join() === db.join(), migrations()], [false, 1]);
+});
+
+test('a pull is remembered until a release of its service', async (t) => {
+  const { cluster, project, release } = await start(t);
+  await release('one');
+  await cluster.call(Project_MarkImages, { JobID, Source: 'pull', Services: ['web', 'db', 'unknown'] });
+  await release('one', { KeptGroups: ['db'] });
+  assert.deepEqual({ ...(await project.get()).NewImages }, { db: 'pull' });
+});
+
+test("a run from the files has their values, and leaves the release's and the user's own", async (t) => {
+  const { project, run } = await start(t);
+  const valueIn = async (job: Job) => (await project.items('task', job.ID))[[...bindingsOf({ ...job, ID: JobID }).values()].join()];
+  const files = (value: string) => ({ Job: mockProjectJob('new'), Items: { web__KEY: value } });
+  assert.equal(await valueIn(await run({}, files('early'))), 'early');
+  assert.equal((await project.get()).Status, 'stopped');
+  await project.release('one', 'a');
+  assert.equal(await valueIn(await run({}, files('b'))), 'b');
+  assert.deepEqual([await project.running(), await project.items()], ['one:a', { web__KEY: 'a' }]);
+  await project.patch({ external: 'mine' });
+  assert.equal(await valueIn(await run({}, { Job: mockProjectJob('new', { key: 'external' }) })), 'mine');
+  await project.release('two', 'c');
+  assert.deepEqual(await project.items(), { web__KEY: 'c', external: 'mine' });
+});
+
+test("a run shares its service's volumes only for another command, and on upgraded nodes", async (t) => {
+  const { cluster, project, run } = await start(t, { [handoverAttribute]: 'true', [attachAttribute]: 'true' });
+  await project.release('one');
+  const live = must(cluster.live(JobID)[0], 'allocation');
+  const shares = async (Command: string[], other = live) => sharesVolumesWith({ Job: await run({ Command }), TaskGroup: 'web', Name: 'run' }, other);
+  assert.deepEqual([await shares(['psql']), await shares([]), await shares(['-c', 'x'])], [true, false, false]);
+  for (const change of [{ ID: 'other' }, { Namespace: 'other' }])
+    assert.equal(await shares(['psql'], { ...live, Job: { ...must(live.Job, 'job'), ...change } }), false);
+  const earlier = await start(t);
+  await earlier.project.release('one');
+  assert.equal((await earlier.run({ Command: ['psql'], Attach: true })).OneOffMode, undefined);
+});

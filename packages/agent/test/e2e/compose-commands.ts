@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: MPL-2.0
+// Tests the commands of a Compose project beside Docker Compose, with the deployer role. Runs inside the test sandbox.
+
+import { oldProgram } from '../released/old-program.ts';
+import { skipUnlessNightly } from '#testing';
+import assert from 'node:assert/strict';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, describe, test } from 'node:test';
+import { checkPortSwitch, checkSwitchAcrossRestart } from './compose-ports.ts';
+import { ComposeMachine } from './stage/compose-machine.ts';
+import { peerProgram } from './stage/peers.ts';
+import { type Result, root, runProgram, waitTimeoutMs } from './stage/program.ts';
+
+const machine = await ComposeMachine.start({ isDefault: true });
+after(() => machine.stop());
+
+async function deployer(namespace: string): Promise<Record<string, string>> {
+  await machine.ok(`namespace apply ${namespace}`);
+  await machine.ok(`context invite -deployer=${namespace} ${namespace}`);
+  const { stdout } = await machine.serai(`acl token create -policy=serai-deployer-${namespace} -json`);
+  return { NOMAD_NAMESPACE: namespace, NOMAD_TOKEN: (JSON.parse(stdout) as { SecretID: string }).SecretID };
+}
+
+const [a, b] = await Promise.all([deployer('a'), deployer('b')]);
+
+const stack = `
+x-base: &base
+  init: true
+  environment: [TOKEN]
+  volumes: [data:/data]
+  healthcheck: { test: "busybox wget -qO- 127.0.0.1/index.html", interval: 1s, retries: 100 }
+  deploy: { update_config: { monitor: 100ms } }
+services:
+  db:
+    <<: *base
+    build: db
+    command: sh -c 'echo db-$$TOKEN >>/data/starts; touch /data/index.html; echo early; echo late; exec busybox httpd -f -h /data'
+    ports: ["\${DB_PORT}:80"]
+  web:
+    <<: *base
+    build: .
+    command: sh -c 'echo web-$$TOKEN >>/data/starts; exec busybox httpd -f -h /app'
+    ports: ["\${WEB_PORT}:80"]
+    depends_on: { db: { condition: service_healthy } }
+  tool: { image: "serai/test:1", profiles: [tools] }
+volumes: { data: }
+`;
+
+function deploy(name: string, env: Record<string, string>): Promise<Result> {
+  const cwd = join(machine.directory, name);
+  mkdirSync(join(cwd, 'db'), { recursive: true });
+  machine.file(`${name}/stack.yaml`, stack);
+  machine.file(`${name}/Dockerfile`, `FROM serai/test:1\nLABEL by=${name}\nCOPY index.html /app/\n`);
+  machine.file(
+    `${name}/db/Dockerfile`,
+    `FROM serai/test:1\nLABEL by=${name}\nRUN busybox ln -s busybox /bin/tar\n`,
+  );
+  return runProgram([join(import.meta.dirname, 'compose-deploy.sh')], {
+    program: 'sh',
+    cwd,
+    env: { HOME: machine.directory, DOCKER_HOST: machine.daemon.endpoint, ...env },
+    timeoutMs: 5 * waitTimeoutMs,
+  });
+}
+
+const media = machine.file('media.yaml', `
+services:
+  web:
+    image: serai/test:1
+    environment: [VERSION]
+    command: sh -c 'echo start-$$VERSION >>/data/log; trap "echo stop-$$VERSION >>/data/log; exit" TERM; sleep 999 & wait'
+    healthcheck: { test: grep -q $$VERSION /data/log, interval: 2s, retries: 100 }
+    ports: ["\${PORT}:80"]
+    volumes: [data:/data]
+    deploy: { update_config: { order: start-first, monitor: 100ms } }
+volumes: { data: }
+`);
+
+const peer = peerProgram('docker-compose');
+
+describe('projects of one name in two namespaces', { concurrency: true }, () => {
+  test('a deploy script has the effects and exit codes that it has with Docker Compose', {
+    skip: !peer,
+  }, async () => {
+    const [theirs, ours] = await Promise.all([
+      deploy('theirs', { COMPOSE: peer ?? '', PROJECT: 'peer', DB_PORT: '7001', WEB_PORT: '7002' }),
+      deploy('ours', {
+        ...a,
+        COMPOSE: `${root}serai compose`,
+        PROJECT: 'shop',
+        DB_PORT: '7003',
+        WEB_PORT: '7004',
+      }),
+    ]);
+    assert.match(
+      theirs.stdout,
+      /exit 3: first rows.*page: two.*starts: db-first db-first web-first web-second/s,
+      theirs.stdout + theirs.stderr,
+    );
+    const expected = theirs.stdout.replaceAll('peer', 'shop');
+    assert.equal(
+      ours.stdout,
+      expected,
+      `${ours.stderr}\nSerai:\n${ours.stdout}\nDocker Compose:\n${expected}`,
+    );
+    assert.match(ours.stderr, /db: would be replaced\n/);
+  });
+
+  test('a published port moves to a new instance only if that is healthy', () => checkPortSwitch(machine, b));
+
+  test('start-first and a run write to a volume beside its one writer', async () => {
+    const compose = (line: string, VERSION = 'two'): Promise<string> => machine.ok(`compose -f ${media} -p media ${line}`, { env: { ...b, VERSION, PORT: '7005' } });
+    await compose('up', 'one');
+    await compose('up');
+    await compose('run --rm web busybox cp /data/log /data/copy');
+    assert.equal(await compose('exec web cat /data/copy'), 'start-one\nstart-two\nstop-one\n');
+  });
+
+  test('a project of 0.4.0 keeps its container in an unchanged release', { skip: skipUnlessNightly() }, async () => {
+    const env = { ...b, VERSION: 'one', PORT: '7006' };
+    await machine.ok(`compose up -f ${media} -p old`, { env, program: oldProgram('0.4.0') });
+    await machine.ok(`compose up -f ${media} -p old`, { env });
+    await machine.ok('compose -p old restart', { env });
+    assert.equal(await machine.ok('compose -p old exec web cat /data/log', { env }), 'start-one\nstart-one\nstop-one\n');
+  });
+});
+
+test('a port moves although the agent restarts meanwhile', () => checkSwitchAcrossRestart(machine, b));
+
+test('a run has a terminal on request, and only a deployer of the namespace chooses a user', async () => {
+  const shell = await machine.serai('compose -p shop run -it web sh', { env: b, input: 'tty; exit 5\n' });
+  assert.deepEqual([shell.code, /\/dev\/pts\/\d/.test(shell.stdout)], [5, true], shell.stdout + shell.stderr);
+  assert.match((await machine.serai('compose -namespace b -p shop stop', { env: a })).stderr, /403/);
+  const policy = machine.file('exec.hcl', 'namespace "b" { capabilities = ["read-job", "alloc-exec"] }');
+  await machine.ok(`acl policy apply exec ${policy}`);
+  const { stdout } = await machine.serai('acl token create -policy=exec -json');
+  const env = { ...b, NOMAD_TOKEN: (JSON.parse(stdout) as { SecretID: string }).SecretID };
+  assert.equal(await machine.ok('compose -p shop exec -w /etc web busybox pwd', { env }), '/etc\n');
+  assert.match(
+    (await machine.serai('compose -p shop exec -u 0 web id', { env })).stderr,
+    /Permission denied/,
+  );
+});
+
+test('a stopped service gets its grace period, and raises no alert', async () => {
+  const id = (await machine.ok('compose -p shop ps -q', { env: b })).trim();
+  await machine.ok('compose -p shop stop', { env: b });
+  assert.match(await machine.ok(`alloc status ${id}`, { env: b }), /Waiting 2m0s before force killing/);
+  await machine.ok('system gc');
+  assert.match(await machine.ok('compose -p shop ps', { env: b }), /^web .* stopped /m);
+  assert.doesNotMatch(await machine.ok('attention', { env: b }), /shop/);
+});

@@ -27,6 +27,7 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'maxProjectReleases',
     'maxProjectEnvironmentBytes',
     'maxProjectValueBytes',
+    'maxStopGraceMs',
     'maxPastedComposeSize',
     'maxPastedComposeServices',
   ],

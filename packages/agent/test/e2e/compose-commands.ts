@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // Tests the commands of a Compose project beside Docker Compose, with the deployer role. Runs inside the test sandbox.
 
-import { oldProgram } from '../released/old-program.ts';
-import { skipUnlessNightly } from '#testing';
 import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
+import { skipUnlessNightly } from '#testing';
+import { oldProgram } from '../released/old-program.ts';
 import { checkPortSwitch, checkSwitchAcrossRestart } from './compose-ports.ts';
 import { ComposeMachine } from './stage/compose-machine.ts';
 import { peerProgram } from './stage/peers.ts';
@@ -64,7 +64,9 @@ function deploy(name: string, env: Record<string, string>): Promise<Result> {
   });
 }
 
-const media = machine.file('media.yaml', `
+const media = machine.file(
+  'media.yaml',
+  `
 services:
   web:
     image: serai/test:1
@@ -75,7 +77,8 @@ services:
     volumes: [data:/data]
     deploy: { update_config: { order: start-first, monitor: 100ms } }
 volumes: { data: }
-`);
+`,
+);
 
 const peer = peerProgram('docker-compose');
 
@@ -110,19 +113,25 @@ describe('projects of one name in two namespaces', { concurrency: true }, () => 
   test('a published port moves to a new instance only if that is healthy', () => checkPortSwitch(machine, b));
 
   test('start-first and a run write to a volume beside its one writer', async () => {
-    const compose = (line: string, VERSION = 'two'): Promise<string> => machine.ok(`compose -f ${media} -p media ${line}`, { env: { ...b, VERSION, PORT: '7005' } });
+    const compose = (line: string, VERSION = 'two'): Promise<string> =>
+      machine.ok(`compose -f ${media} -p media ${line}`, { env: { ...b, VERSION, PORT: '7005' } });
     await compose('up', 'one');
     await compose('up');
     await compose('run --rm web busybox cp /data/log /data/copy');
     assert.equal(await compose('exec web cat /data/copy'), 'start-one\nstart-two\nstop-one\n');
   });
 
-  test('a project of 0.4.0 keeps its container in an unchanged release', { skip: skipUnlessNightly() }, async () => {
+  test('a project of 0.4.0 keeps its container in an unchanged release', {
+    skip: skipUnlessNightly(),
+  }, async () => {
     const env = { ...b, VERSION: 'one', PORT: '7006' };
     await machine.ok(`compose up -f ${media} -p old`, { env, program: oldProgram('0.4.0') });
     await machine.ok(`compose up -f ${media} -p old`, { env });
     await machine.ok('compose -p old restart', { env });
-    assert.equal(await machine.ok('compose -p old exec web cat /data/log', { env }), 'start-one\nstart-one\nstop-one\n');
+    assert.equal(
+      await machine.ok('compose -p old exec web cat /data/log', { env }),
+      'start-one\nstart-one\nstop-one\n',
+    );
   });
 });
 

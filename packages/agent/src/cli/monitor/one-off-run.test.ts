@@ -4,12 +4,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ApiError } from '@serai/api';
 import { AppError } from '#base';
-import { followOneOffRun, NotStartedError, type AttachOutcome } from './one-off-run.ts';
+import { type AttachOutcome, followOneOffRun, NotStartedError } from './one-off-run.ts';
 
 const shutdown = new ApiError(500, 'rpc error: session shutdown');
 
 /** Follows a run that prints "abc" and exits with 3. `read` returns or throws the nth response for its stdout. */
-async function follow(read: (nth: number, rest: string) => (string | Error)[], session?: AttachOutcome): Promise<[number, string]> {
+async function follow(
+  read: (nth: number, rest: string) => (string | Error)[],
+  session?: AttachOutcome,
+): Promise<[number, string]> {
   let [reads, polls, printed] = [0, 0, ''];
   const state = { StartedAt: '2026-01-01T00:00:00Z', Events: [{ Type: 'Terminated', ExitCode: 3 }] };
   const client = {
@@ -67,5 +70,8 @@ test('a node that stays unreachable ends the wait, but not as a run that did not
 test('the logs continue a session that broke, unless input may have been lost', async () => {
   const broken = { isComplete: false, loss: '', copied: { stdout: 1 } };
   assert.deepEqual(await follow((_, rest) => [rest], broken), [3, 'bc']);
-  await assert.rejects(follow((_, rest) => [rest], { ...broken, loss: 'input' }), /connection was lost/);
+  await assert.rejects(
+    follow((_, rest) => [rest], { ...broken, loss: 'input' }),
+    /connection was lost/,
+  );
 });

@@ -15,10 +15,23 @@ test("a container's archive writes nothing outside the destination", async (t) =
   const entry = (kind: TarEntry['kind'], path: string, target = ''): Buffer =>
     tarHeader({ kind, path, target, sizeBytes: 0, mode: 0o755, uid: 0, gid: 0, modifiedMs: 0 });
   const unpack = (...entries: Buffer[]): Promise<void> =>
-    unpackLocally(Readable.from([entry('directory', './'), ...entries]), { rootFor: async () => join(parent, 'copy'), keepsOwners: false });
+    unpackLocally(Readable.from([entry('directory', './'), ...entries]), {
+      rootFor: async () => join(parent, 'copy'),
+      keepsOwners: false,
+    });
   await assert.rejects(unpack(entry('file', '../x')), /outside/);
   await assert.rejects(unpack(entry('directory', '..')), /outside/);
   await assert.rejects(unpack(entry('symlink', 'up', '..'), entry('file', 'up/x')), /outside/);
-  await unpack(entry('directory', 'up'), entry('file', 'up/x'), entry('symlink', 'y', '../y'), entry('file', 'y'));
-  assert.deepEqual(readdirSync(parent, { recursive: true }).sort(), ['copy', 'copy/up', 'copy/up/x', 'copy/y']);
+  await unpack(
+    entry('directory', 'up'),
+    entry('file', 'up/x'),
+    entry('symlink', 'y', '../y'),
+    entry('file', 'y'),
+  );
+  assert.deepEqual(readdirSync(parent, { recursive: true }).sort(), [
+    'copy',
+    'copy/up',
+    'copy/up/x',
+    'copy/y',
+  ]);
 });

@@ -2,7 +2,19 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { type Job, make, Project_Control, Project_Down, Project_MarkImages, Project_Rollback, Project_Run, Project_Scale, type ReleaseOptions, ServiceRun, System_GarbageCollect } from '@serai/api';
+import {
+  type Job,
+  make,
+  Project_Control,
+  Project_Down,
+  Project_MarkImages,
+  Project_Rollback,
+  Project_Run,
+  Project_Scale,
+  type ReleaseOptions,
+  ServiceRun,
+  System_GarbageCollect,
+} from '@serai/api';
 import { must } from '#base';
 import { attachAttribute, bindingsOf, handoverAttribute, sharesVolumesWith } from '#model';
 import { mockProjectJob, TestCluster, TestProject } from '#testing';
@@ -11,7 +23,10 @@ const JobID = 'shop';
 
 /** Has `migrate`, `web`, which waits for that, and `db`. */
 function jobOf(code: string): Job {
-  const job = mockProjectJob(code, { migrates: true, web: { DependsOn: [{ Name: 'migrate', Condition: 'completed' }] } });
+  const job = mockProjectJob(code, {
+    migrates: true,
+    web: { DependsOn: [{ Name: 'migrate', Condition: 'completed' }] },
+  });
   const { Run: _, ...plain } = must(job.TaskGroups?.[0], 'group');
   const db = { ...plain, Name: 'db', Tasks: (plain.Tasks ?? []).map((task) => ({ ...task, Name: 'db' })) };
   // A service is found by the name of its task, which `migrate` shares with `web`.
@@ -24,12 +39,20 @@ async function start(t: TestContext, attributes = {}) {
   return {
     cluster,
     project,
-    release: (code: string, options: ReleaseOptions = {}, status?: string) => project.ends(project.submit(jobOf(code), 'a', options), status),
-    control: (Action: string, Services: string[], status?: string) => project.ends(cluster.call(Project_Control, { JobID, Action, Services }), status),
-    ids: (group: string) => cluster.live(JobID).flatMap(({ ID, TaskGroup }) => (TaskGroup === group ? ID : [])),
-    migrations: () => cluster.state.allocsByJob('default', JobID).filter(({ TaskGroup }) => TaskGroup === 'migrate').length,
+    release: (code: string, options: ReleaseOptions = {}, status?: string) =>
+      project.ends(project.submit(jobOf(code), 'a', options), status),
+    control: (Action: string, Services: string[], status?: string) =>
+      project.ends(cluster.call(Project_Control, { JobID, Action, Services }), status),
+    ids: (group: string) =>
+      cluster.live(JobID).flatMap(({ ID, TaskGroup }) => (TaskGroup === group ? ID : [])),
+    migrations: () =>
+      cluster.state.allocsByJob('default', JobID).filter(({ TaskGroup }) => TaskGroup === 'migrate').length,
     run: async (run: object, rest = {}) => {
-      const reply = await cluster.call(Project_Run, { JobID, Run: make(ServiceRun, { Service: 'web', ...run }), ...rest });
+      const reply = await cluster.call(Project_Run, {
+        JobID,
+        Run: make(ServiceRun, { Service: 'web', ...run }),
+        ...rest,
+      });
       await cluster.settle();
       return must(cluster.state.job('default', reply.JobID), 'run');
     },
@@ -64,7 +87,10 @@ test('a stop does not turn a failed release into a good one', async (t) => {
   const { project, release, control } = await start(t);
   await release('bad', {}, 'failed');
   await control('stop', ['db']);
-  assert.deepEqual((await project.get()).Releases?.map(({ Status }) => Status), ['failed']);
+  assert.deepEqual(
+    (await project.get()).Releases?.map(({ Status }) => Status),
+    ['failed'],
+  );
 });
 
 test('a restart, and a release of one service, replace nothing else and run no migration', async (t) => {
@@ -95,7 +121,8 @@ test('a pull is remembered until a release of its service', async (t) => {
 
 test("a run from the files has their values, and leaves the release's and the user's own", async (t) => {
   const { project, run } = await start(t);
-  const valueIn = async (job: Job) => (await project.items('task', job.ID))[[...bindingsOf({ ...job, ID: JobID }).values()].join()];
+  const valueIn = async (job: Job) =>
+    (await project.items('task', job.ID))[[...bindingsOf({ ...job, ID: JobID }).values()].join()];
   const files = (value: string) => ({ Job: mockProjectJob('new'), Items: { web__KEY: value } });
   assert.equal(await valueIn(await run({}, files('early'))), 'early');
   assert.equal((await project.get()).Status, 'stopped');
@@ -109,11 +136,18 @@ test("a run from the files has their values, and leaves the release's and the us
 });
 
 test("a run shares its service's volumes only for another command, and on upgraded nodes", async (t) => {
-  const { cluster, project, run } = await start(t, { [handoverAttribute]: 'true', [attachAttribute]: 'true' });
+  const { cluster, project, run } = await start(t, {
+    [handoverAttribute]: 'true',
+    [attachAttribute]: 'true',
+  });
   await project.release('one');
   const live = must(cluster.live(JobID)[0], 'allocation');
-  const shares = async (Command: string[], other = live) => sharesVolumesWith({ Job: await run({ Command }), TaskGroup: 'web', Name: 'run' }, other);
-  assert.deepEqual([await shares(['psql']), await shares([]), await shares(['-c', 'x'])], [true, false, false]);
+  const shares = async (Command: string[], other = live) =>
+    sharesVolumesWith({ Job: await run({ Command }), TaskGroup: 'web', Name: 'run' }, other);
+  assert.deepEqual(
+    [await shares(['psql']), await shares([]), await shares(['-c', 'x'])],
+    [true, false, false],
+  );
   for (const change of [{ ID: 'other' }, { Namespace: 'other' }])
     assert.equal(await shares(['psql'], { ...live, Job: { ...must(live.Job, 'job'), ...change } }), false);
   const earlier = await start(t);

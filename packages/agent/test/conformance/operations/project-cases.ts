@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
-import { Project_Down, Project_Rollback, Project_Scale, Project_Control } from '@serai/api';
+import { Project_Control, Project_Down, Project_Rollback, Project_Scale } from '@serai/api';
 import { openOperations } from '#state';
 import { mockProjectJob, TestCluster, TestProject } from '#testing';
 import type { OperationCase } from './case.ts';
@@ -53,7 +53,9 @@ export const projectCases: readonly OperationCase[] = [
   projectCase('project-scale', 'two:b,two:b', ({ cluster }) =>
     cluster.call(Project_Scale, { JobID, Counts: { web: 2 } }),
   ),
-  projectCase('project-control', 'two:b', ({ cluster }) => cluster.call(Project_Control, { JobID, Action: 'restart' })),
+  projectCase('project-control', 'two:b', ({ cluster }) =>
+    cluster.call(Project_Control, { JobID, Action: 'restart' }),
+  ),
   projectCase('project-environment', 'two:c', (project) => project.patch({ web__KEY: 'c' })),
   projectCase('project-down', '', ({ cluster }) => cluster.call(Project_Down, { JobID, Purge: true })),
 ];

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { logTimeOf } from './log-search.ts';
-import { composeFlagEquivalent } from '../../compose-line.ts';
-import { resolveCommand } from '../../command-table.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { resolveCommand } from '../../command-table.ts';
+import { composeFlagEquivalent } from '../../compose-line.ts';
 import { parseFlags } from '../../flags.ts';
 import { linesBeforeTail, printJobLogs } from '../../output/job-logs.ts';
 import { command as down } from './down.ts';
 import { command as exec } from './exec.ts';
+import { logTimeOf } from './log-search.ts';
 import { command as logs } from './logs.ts';
 import { composeEnvPairs } from './project.ts';
 import { command as run } from './run.ts';
@@ -57,12 +57,20 @@ test('global flags come first, letters combine, and what is missing names its eq
   assert.match(JSON.stringify(resolveCommand(['compose', '-p', 'x', 'kill'])), /absent.*serai compose stop/);
   const equivalentOf = (flag: string): string | undefined => composeFlagEquivalent('compose up', flag);
   assert.throws(() => parseFlags(up.flags, ['--scale', 'web=2'], { equivalentOf }), /serai compose scale/);
-  for (const [line, pulls] of [['-pull web', true], ['--pull always web', true], ['--pull=never web', false]] as const) {
+  for (const [line, pulls] of [
+    ['-pull web', true],
+    ['--pull always web', true],
+    ['--pull=never web', false],
+  ] as const) {
     const parsed = parseFlags(up.flags, line.split(' '));
     assert.deepEqual([parsed.flags.bool('pull'), parsed.args], [pulls, ['web']]);
   }
 });
 
 test('--since takes Unix seconds and local dates', () => {
-  assert.deepEqual(['60', '2026-03-04', '2h'].map(logTimeOf), ['1970-01-01T00:01:00.000Z', new Date(2026, 2, 4).toISOString(), '2h']);
+  assert.deepEqual(['60', '2026-03-04', '2h'].map(logTimeOf), [
+    '1970-01-01T00:01:00.000Z',
+    new Date(2026, 2, 4).toISOString(),
+    '2h',
+  ]);
 });

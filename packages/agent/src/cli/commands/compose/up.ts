@@ -8,9 +8,9 @@ import {
   composeNames,
   composeUp,
   type Finding,
-  shownFindings,
   previewRelease,
   selectServices,
+  shownFindings,
   type UpRequest,
   type UpSession,
 } from '#compose';

@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // Fingerprints this client's own version, and the Nomad version that it is compatible with.
 
-import { attachAttribute, handoverAttribute, releasesAttribute, rollingRestartAttribute, secretPluginAttribute, seedsAttribute } from '#model';
+import {
+  attachAttribute,
+  handoverAttribute,
+  releasesAttribute,
+  rollingRestartAttribute,
+  secretPluginAttribute,
+  seedsAttribute,
+} from '#model';
 import type { Fingerprinter } from '../fingerprinter.ts';
 
 /** The Nomad version that this client is compatible with. Jobs constrain on it as `attr.nomad.version`. */

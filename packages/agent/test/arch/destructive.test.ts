@@ -22,7 +22,8 @@ const harmlessVerbs = list(`
 
 /** Commands whose effect can be reversed or repeated without loss, although their verb or a flag may suggest otherwise. */
 const harmlessCommands = list(`
-  acl session end, alloc stop, ca import, compose rollback, compose scale, consul force-leave, consul keyring,
+  acl session end, alloc stop, ca import, compose build, compose cp, compose ls, compose pull, compose rollback,
+  compose scale, compose stop, consul force-leave, consul keyring,
   consul kv import, consul leave, consul logout, consul services deregister, deployment fail, git sync,
   import client, import compose, import nomad, ingress configure, job periodic force, job revert, job tag unset,
   join-token delete, operation cancel, operation resolve, operator etcd upgrade, operator gossip keyring remove,

@@ -354,7 +354,9 @@ export class DockerDriver implements TaskDriver {
       : task;
     const containerId = await this.#containers.create(shown, image, (text) => context.report(text));
     const running = this.#running(task, { containerId, tty: config.tty, image, reach: addressingOf(config) });
-    await (task.isAttached ? startAttached(running, this.#engine, context.attach) : running.start());
+    await (task.isAttached
+      ? startAttached(running, { engine: this.#engine, clock: this.#deps.clock }, context.attach)
+      : running.start());
     return running;
   }
 

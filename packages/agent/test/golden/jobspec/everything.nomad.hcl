@@ -195,6 +195,7 @@ job "everything" {
     }
     update {
       canary     = 0
+      handover   = "ports"
       pin_images = true
     }
     scaling {

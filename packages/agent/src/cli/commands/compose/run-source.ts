@@ -38,8 +38,9 @@ export async function prepareRun(context: CommandContext, flags: RunFlags, targe
     report: (findings) => own.report(findings.filter(({ kind }) => kind === 'risk')),
   };
   const asked = flags.bool('build') ? '-build' : flags.has('volume') ? '-volume' : undefined;
+  // With -project-name, a run needs no file, not even a readable .env.
   const source =
-    asked || (await hasComposeFile(context, flags))
+    asked || (await hasComposeFile(context, flags).catch(() => false))
       ? await readComposeProject(context, flags, flags.list('file'))
       : undefined;
   const job = await (source ? findComposeJob : requireComposeJob)(session, id);

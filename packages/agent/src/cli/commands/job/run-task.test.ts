@@ -11,8 +11,6 @@ async function run(ExitCode: number, stop: () => void = () => {}): Promise<unkno
   const web = { StartedAt: '2026-01-01T00:00:00Z', Events: [{ Type: 'Terminated', ExitCode }] };
   const client = {
     value: async (route: unknown, { params }: { params: { id: string } }) => {
-      if (route === routes.jobs.runTask)
-        return { JobID: 'shop/run-1', Task: 'web', EvalID: 'e', Warnings: '' };
       assert.equal(route, routes.jobs.deregister);
       stop();
       stopped.push(params.id);
@@ -26,8 +24,8 @@ async function run(ExitCode: number, stop: () => void = () => {}): Promise<unkno
   };
   const clock = { monotonicMs: () => 0, sleep: async () => {} };
   const context = { clock, signal: new AbortController().signal, ui: { warn: () => {} } };
-  const flags = { list: () => [], text: () => '', bool: () => false };
-  const oneOff = { flags, env: [], job: { ID: 'shop', Namespace: 'a' }, words: [], target: {} };
+  const started = Promise.resolve({ JobID: 'shop/run-1', Task: 'web', EvalID: 'e', Warnings: '' });
+  const oneOff = { job: { ID: 'shop', Namespace: 'a' }, started, detaches: false };
   return [await runOneOff({ client } as never, context as never, oneOff as never), ...stopped];
 }
 

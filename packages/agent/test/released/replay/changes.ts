@@ -39,4 +39,8 @@ export const changes: readonly { readonly pattern: RegExp; readonly reason: stri
     pattern: /^0\.[123]\.0: operator gossip keyring rotate: no longer writes to \/v1\/agent\/keyring\//,
     reason: 'Security: the servers rotate the key themselves, and send it over mTLS.',
   },
+  {
+    pattern: /^0\.4\.0: compose run -detach .*: exits with 0, not 125/,
+    reason: 'As in Docker Compose, a run no longer needs an earlier `up`.',
+  },
 ];

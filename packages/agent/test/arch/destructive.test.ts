@@ -9,45 +9,67 @@ import { destructiveCommands } from '../../src/cli/destructive-commands.ts';
 
 const list = (text: string): string[] => text.trim().split(/,\s*/);
 
-/** The last words of commands that read, add, or set what their arguments say. */
-const harmlessVerbs = list(`
-  action, agent, agent-info, allocs, allow, api, apply, attention, bootstrap, ca, changes, check, checks, clone, completion,
-  config, configure, create, datacenters, debug, deny, deployments, dispatch, eligibility, eval, event, exec, explain, export,
-  fmt, follow, fs, generate, get, get-config, health, history, info, init, inspect, install, intentions, invite, jobs,
-  join, keygen, lifetime, list, list-peers, lock, login, logs, maint, match, members, metrics, monitor, nodes, overview,
-  password, patch, pause, placement, plan, port-forward, posture, promote, ps, push, put, read, register, reload, renew,
-  reserve, restart, resume, rtt, run, run-task, save, scaling-events, search, self, services, set-agent-token, set-config,
-  signal, start, status, test, times, top, translate-rules, ui, unblock, up, update, use, validate, verify, version, watch,
-  who, write`);
-
-/** Commands whose effect can be reversed or repeated without loss, although their verb or a flag may suggest otherwise. */
+/** The commands that read, add, set what their arguments say, or whose effect can be reversed or repeated without loss. */
 const harmlessCommands = list(`
-  acl session end, alloc stop, ca import, compose build, compose cp, compose ls, compose pull, compose rollback,
-  compose scale, compose stop, consul force-leave, consul keyring,
-  consul kv import, consul leave, consul logout, consul services deregister, deployment fail, git sync,
-  import client, import compose, import nomad, ingress configure, job periodic force, job revert, job tag unset,
-  join-token delete, operation cancel, operation resolve, operator etcd upgrade, operator gossip keyring remove,
-  operator gossip keyring rotate, operator impact, operator keyring, operator raft transfer-leadership, operator root keyring rotate,
-  server force-leave, server migrate-state, service delete, system gc, system reconcile summaries, tls migrate,
-  volume claim delete, volume detach, volume move`);
+  acl auth-method info, acl auth-method list, acl auth-method update, acl binding-rule create, acl binding-rule info,
+  acl binding-rule list, acl binding-rule update, acl bootstrap, acl explain, acl policy generate, acl policy info,
+  acl policy list, acl policy self, acl policy test, acl policy validate, acl role info, acl role list,
+  acl role update, acl session end, acl session list, acl status, acl token create, acl token info, acl token list,
+  acl token self, acl token update, acl who, agent, agent-info, alloc checks, alloc exec, alloc fs, alloc logs,
+  alloc port-forward, alloc restart, alloc signal, alloc status, alloc stop, attention, audit posture, audit search,
+  audit verify, backup list, backup run, backup verify, ca import, ca status, cert list, check, completion,
+  compose build, compose config, compose cp, compose exec, compose logs, compose ls, compose ps, compose pull,
+  compose restart, compose rollback, compose run, compose scale, compose start, compose stop, compose up,
+  config validate, consul acl auth-method create, consul acl auth-method list, consul acl auth-method read,
+  consul acl auth-method update, consul acl binding-rule create, consul acl binding-rule list,
+  consul acl binding-rule read, consul acl binding-rule update, consul acl bootstrap, consul acl explain,
+  consul acl policy create, consul acl policy list, consul acl policy read, consul acl policy update,
+  consul acl role create, consul acl role list, consul acl role read, consul acl role update,
+  consul acl set-agent-token, consul acl token clone, consul acl token create, consul acl token list,
+  consul acl token read, consul acl token update, consul acl translate-rules, consul agent,
+  consul catalog datacenters, consul catalog nodes, consul catalog services, consul config list, consul config read,
+  consul config write, consul debug, consul event, consul force-leave, consul info, consul intention check,
+  consul intention create, consul intention get, consul intention list, consul intention match, consul join,
+  consul keygen, consul keyring, consul kv export, consul kv get, consul kv import, consul kv put, consul leave,
+  consul lock, consul login, consul logout, consul maint, consul members, consul monitor,
+  consul operator autopilot get-config, consul operator raft list-peers, consul reload, consul rtt,
+  consul services deregister, consul services register, consul snapshot inspect, consul snapshot save,
+  consul tls ca create, consul tls cert create, consul validate, consul version, consul watch, context create,
+  context invite, context join, deployment fail, deployment list, deployment pause, deployment promote,
+  deployment resume, deployment status, deployment unblock, eval list, eval status, fmt, git status, git sync,
+  image list, image push, import client, import compose, import nomad, ingress ca, ingress certificate put,
+  ingress certificate renew, ingress configure, ingress password, ingress reserve, ingress status, job action,
+  job allocs, job deployments, job dispatch, job eval, job history, job init, job inspect, job logs, job overview,
+  job periodic force, job periodic times, job placement, job plan, job promote, job restart, job revert, job run,
+  job run-task, job scaling-events, job start, job status, job tag apply, job tag unset, job validate, join,
+  join-token create, join-token delete, join-token list, login, mesh allow, mesh ca lifetime, mesh ca status,
+  mesh deny, mesh explain, mesh intentions, mesh status, monitor, monitor export, namespace inspect, namespace list,
+  namespace status, network configure, network explain, network status, node config, node eligibility,
+  node identity get, node identity renew, node intro create, node meta apply, node meta read, node pool apply,
+  node pool info, node pool init, node pool jobs, node pool list, node pool nodes, node status, notify create,
+  notify list, notify test, operation cancel, operation follow, operation list, operation resolve, operation status,
+  operator api, operator autopilot get-config, operator autopilot health, operator autopilot set-config,
+  operator changes, operator debug, operator etcd status, operator etcd upgrade, operator gossip keyring generate,
+  operator gossip keyring install, operator gossip keyring list, operator gossip keyring remove,
+  operator gossip keyring rotate, operator gossip keyring use, operator impact, operator keyring, operator metrics,
+  operator raft list-peers, operator raft transfer-leadership, operator root keyring list,
+  operator root keyring rotate, operator scheduler get-config, operator scheduler set-config, operator snapshot agent,
+  operator snapshot inspect, operator snapshot save, plugin status, quota apply, quota init, quota inspect,
+  quota list, quota status, scaling policy info, scaling policy list, sentinel list, sentinel read, sentinel test,
+  server force-leave, server join, server members, server migrate-state, service delete, service info, service list,
+  status, system gc, system reconcile summaries, tls ca create, tls ca info, tls cert create, tls cert info,
+  tls migrate, tls status, top, ui, up, var get, var init, var list, var lock, var patch, version,
+  volume claim delete, volume claim list, volume create, volume detach, volume init, volume move, volume register,
+  volume snapshot create, volume snapshot list, volume status`);
 
 const commands = new Map(
   (await Promise.all(commandTable.map(({ load }) => load()))).map((each) => [commandName(each), each]),
 );
 
 test('every command declares whether it destroys something', () => {
-  const undeclared = [...commands].filter(([name, { flags }]) => {
-    if (name in destructiveCommands || harmlessCommands.includes(name)) return false;
-    const hasRiskyFlag = ['purge', 'prune', 'force', 'destroy', 'cascade'].some((flag) => flag in flags);
-    return hasRiskyFlag || !harmlessVerbs.includes(name.split(' ').at(-1) ?? '');
-  });
   assert.deepEqual(
-    undeclared.map(([name]) => name),
-    [],
-  );
-  assert.deepEqual(
-    harmlessCommands.filter((name) => !commands.has(name) || name in destructiveCommands),
-    [],
+    [...commands.keys()].sort(),
+    [...harmlessCommands, ...Object.keys(destructiveCommands)].sort(),
   );
 });
 

@@ -51,7 +51,10 @@ test('every route that has its own parameters or supports blocking queries is in
   );
   assert.deepEqual(
     // `client.apply-meta` takes the same parameters as the GET route with the same path.
-    missing.map(({ name }) => name).filter((name) => name !== 'client.apply-meta'),
+    // The only parameter of `acl-tokens.create` is Serai's own.
+    missing
+      .map(({ name }) => name)
+      .filter((name) => !['client.apply-meta', 'acl-tokens.create'].includes(name)),
     [],
   );
 });

@@ -71,7 +71,7 @@ function servicesOf(volume: string, policy: YamlMapping, { services, file }: Ser
     declaredMounts(service, file.services).some(
       ({ type, source, readOnly }) => type === 'volume' && source === volume && !readOnly,
     );
-  const writers = services.filter(({ raw }) => writes(raw)).map(({ name }) => name);
+  const writers = services.filter(({ section }) => writes(section)).map(({ name }) => name);
   const named = scalarString(policy['service']);
   const isAmbiguous = writers.length > 1 && isDump(policy);
   if (named ? writers.length > 0 && !writers.includes(named) : isAmbiguous)

@@ -76,8 +76,8 @@ export function isDataOnThisNode({ hostPaths, volumes, earlier, absolute }: Serv
 function sharedPath(mount: ComposeMount, context: ServiceContext): string | undefined {
   const { services, file, earlier } = context;
   return services
-    .flatMap(({ name, raw }) =>
-      declaredMounts(raw, file.services)
+    .flatMap(({ name, section }) =>
+      declaredMounts(section, file.services)
         .filter((each) => dataKeyOf(each, context) === dataKeyOf(mount, context))
         .map(({ target }) => (earlier ? earlierSourceOf(target, { earlier, serviceName: name }) : '')),
     )
@@ -162,14 +162,14 @@ function newSource(mount: ComposeMount, context: ServiceContext): BindSource {
       'risk',
     );
   if (!isVolume) return { kind: found ? 'copy' : 'empty' };
-  const users = services.filter(({ raw }) =>
-    declaredMounts(raw, context.file.services).some(
+  const users = services.filter(({ section }) =>
+    declaredMounts(section, context.file.services).some(
       (each) => dataKeyOf(each, context) === dataKeyOf(mount, context),
     ),
   );
   if (
     !found ||
-    (found.directory === 'empty' && !users.some(({ raw }) => isOwnerChosen(found, raw['user'])))
+    (found.directory === 'empty' && !users.some(({ section }) => isOwnerChosen(found, section['user'])))
   ) {
     if (!readOnly)
       remark(

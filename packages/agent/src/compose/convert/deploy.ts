@@ -88,7 +88,7 @@ export interface UpdatePolicy {
 
 /** Returns a group's `update` block, and whether it has `surge`. */
 export function groupUpdate(
-  { section, raw, count }: ComposeService,
+  { section, count }: ComposeService,
   { remark, runsOnce, overlap, pinsImages, reverts }: UpdatePolicy,
 ): { readonly block: HclNode; readonly surges: boolean } {
   const config = mappingOf(mappingOf(section['deploy'])['update_config']);
@@ -97,7 +97,7 @@ export function groupUpdate(
   );
   // 0 means all at once.
   const parallelism = Number(given ?? 1) || Math.max(1, count);
-  const isSpread = Number(mappingOf(mappingOf(raw['deploy'])['placement'])['max_replicas_per_node']) > 0;
+  const isSpread = Number(mappingOf(mappingOf(section['deploy'])['placement'])['max_replicas_per_node']) > 0;
   const isAsked = order === 'start-first';
   // Two database processes on one volume corrupt it, so only the file can ask for that.
   const startsFirst =

@@ -61,18 +61,18 @@ function withBackendUrls(service: ComposeService, problems: string[]): ComposeSe
   return { ...service, backendUrls };
 }
 
-function proxyProblems({ name, raw, variables, network }: ComposeService): string[] {
+function proxyProblems({ name, section, variables, network }: ComposeService): string[] {
   const [, major, minor] =
-    /:v?(\d+)(?:\.(\d+))?[^/]*$/.exec(scalarString(raw['image'])?.split('@')[0] ?? '') ?? [];
+    /:v?(\d+)(?:\.(\d+))?[^/]*$/.exec(scalarString(section['image'])?.split('@')[0] ?? '') ?? [];
   if (Number(major) < 3 || (Number(major) === 3 && Number(minor) < 4))
     return [`${name} can't reach the other services: it needs Traefik 3.4 or later`];
-  if (/providers[._](swarm|docker[._]swarmmode)/i.test(JSON.stringify([raw['command'], [...variables]])))
+  if (/providers[._](swarm|docker[._]swarmmode)/i.test(JSON.stringify([section['command'], [...variables]])))
     return [`${name} finds no services through Swarm: use Traefik's Docker provider`];
   return network === 'bridge' ? [] : [`${name} can't reach the other services from the ${network} network`];
 }
 
-function socketRemarks({ name, raw }: ComposeService): string[] {
-  if (!volumeMounts(raw['volumes']).some(({ source }) => source.endsWith('/docker.sock'))) return [];
+function socketRemarks({ name, section }: ComposeService): string[] {
+  if (!volumeMounts(section['volumes']).some(({ source }) => source.endsWith('/docker.sock'))) return [];
   return [
     `${name}: through Docker's socket, the project's containers have other names, no Compose labels and no address, and the job replaces any that it stops or recreates`,
   ];

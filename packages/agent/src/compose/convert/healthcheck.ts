@@ -21,11 +21,8 @@ function checkDuration(value: unknown): string {
 }
 
 /** Returns the body of a service's script check, if it has one. As in Compose, a failing check restarts nothing. */
-export function checkOf(
-  { section: service, raw }: ComposeService,
-  environment: ServiceEnvironment,
-): HclNode[] {
-  const [command, ...args] = environment.conceal(healthTestOf(service) ?? [], raw['healthcheck'], {
+export function checkOf({ section: service }: ComposeService, environment: ServiceEnvironment): HclNode[] {
+  const [command, ...args] = environment.conceal(healthTestOf(service) ?? [], service['healthcheck'], {
     escapes: false,
   });
   if (command === undefined) return [];
@@ -42,8 +39,8 @@ export function checkOf(
 }
 
 /** Returns the `healthcheck` block of a service's task. What the file leaves out comes from the image. */
-export function healthcheckBlock({ section, raw }: ComposeService, { remark }: ServiceContext): HclNode[] {
-  if (!raw['healthcheck'] || healthTestOf(section) === undefined) return [];
+export function healthcheckBlock({ section }: ComposeService, { remark }: ServiceContext): HclNode[] {
+  if (!section['healthcheck'] || healthTestOf(section) === undefined) return [];
   const health = mappingOf(section['healthcheck']);
   const times = ['interval', 'timeout', 'start_period', 'start_interval'].flatMap((key) => {
     const text = scalarString(health[key]) || '0s';

@@ -10,8 +10,8 @@ import type { ComposeService, GroupData, NodePin } from './service-context.ts';
 export const hasStaticPorts = ({ ports, network }: ComposeService): boolean =>
   network === 'host' || ports.some(({ published }) => published);
 
-const placementRules = ({ raw }: ComposeService): string[] =>
-  stringList(mappingOf(mappingOf(raw['deploy'])['placement'])['constraints']);
+const placementRules = ({ section }: ComposeService): string[] =>
+  stringList(mappingOf(mappingOf(section['deploy'])['placement'])['constraints']);
 
 /** Returns why a group must stay on one node, or undefined if the scheduler may choose. */
 export function reasonToPin(

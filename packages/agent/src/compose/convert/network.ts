@@ -96,10 +96,10 @@ const namesOn = (key: string, { name, section }: ComposeService): string[] => [
 
 /** Returns the names that the file gives a service, on any network and in the `links` of any other. */
 const givenNames = (service: ComposeService, services: readonly ComposeService[]): string[] => [
-  ...['default', ...networkNames(service.raw)].flatMap((key) => namesOn(key, service)),
+  ...['default', ...networkNames(service.section)].flatMap((key) => namesOn(key, service)),
   ...services
-    .flatMap(({ raw, privateLinks }) =>
-      stringList(raw['links']).filter((link) => !privateLinks?.includes(link)),
+    .flatMap(({ section, privateLinks }) =>
+      stringList(section['links']).filter((link) => !privateLinks?.includes(link)),
     )
     .flatMap((link) => (link.startsWith(`${service.name}:`) ? link.slice(service.name.length + 1) : [])),
 ];
@@ -109,16 +109,18 @@ const givenNames = (service: ComposeService, services: readonly ComposeService[]
  * The two linked services get a network of their own, which the caller searches first.
  */
 export function withPrivateLinks(services: readonly ComposeService[], project: string): ComposeService[] {
-  if (!services.some(({ raw }) => raw['links'])) return [...services];
+  if (!services.some(({ section }) => section['links'])) return [...services];
   const names = new Map(services.map((each) => [each.name, new Set(givenNames(each, services))]));
   const links = services.flatMap((caller) => {
     const hash = createHash('sha256').update(`${project} ${caller.name}`).digest('hex').slice(0, 12);
-    const own = stringList(caller.raw['links']).map((link) => link.split(':'));
+    const own = stringList(caller.section['links']).map((link) => link.split(':'));
     return own.flatMap(([to = '', alias = to]) => {
       const target = services.find(({ name }) => name === to);
       const isContested = [...names].some(([name, taken]) => name !== to && taken.has(alias));
       if (!target || alias === to || !isContested) return [];
-      const isReachable = networkNames(caller.raw).some((key) => networkNames(target.raw).includes(key));
+      const isReachable = networkNames(caller.section).some((key) =>
+        networkNames(target.section).includes(key),
+      );
       // The target brings its other names into that network, where they would hide those of further links.
       const hides = own.some(([other, name = '']) => other !== to && names.get(to)?.has(name));
       return isReachable && !hides ? [{ from: caller.name, to, alias, network: `link-${hash}` }] : [];
@@ -145,7 +147,9 @@ export function checkComposeAliases(services: readonly ComposeService[]): void {
   const all = services.map((service) => ({
     name: service.name,
     names: new Set(givenNames(service, services)),
-    networks: new Map(networkNames(service.raw).map((key) => [key, new Set(namesOn(key, service))] as const)),
+    networks: new Map(
+      networkNames(service.section).map((key) => [key, new Set(namesOn(key, service))] as const),
+    ),
   }));
   for (const [at, one] of all.entries())
     for (const other of all.slice(at + 1)) {

@@ -41,16 +41,18 @@ export function readComposeServices(reading: Reading): ComposeService[] {
   checkComposePortCount(services.reduce((sum, { listens }) => sum + listens.length, 0));
   // A service may run the image that another one builds.
   const builds = new Map(
-    services.flatMap(({ raw, build }) => (build && raw['image'] ? [[raw['image'], build] as const] : [])),
+    services.flatMap(({ section, build }) =>
+      build && section['image'] ? [[section['image'], build] as const] : [],
+    ),
   );
   const awaited = awaitedServices(services);
   return services.map((service) => ({
     ...service,
     restart:
       reading.restartsByDefault && !reading.swarm && !awaited.has(service.name)
-        ? composeRestart(service.raw, 'on-failure')
+        ? composeRestart(service.section, 'on-failure')
         : service.restart,
-    build: service.build ?? builds.get(service.raw['image'] ?? ''),
+    build: service.build ?? builds.get(service.section['image'] ?? ''),
   }));
 }
 
@@ -65,7 +67,6 @@ export function inService<T>(name: string, work: () => T): T {
 
 function serviceOf(name: string, section: YamlMapping, reading: Reading): ComposeService {
   const { job, file: source, files, remarks } = reading;
-  const raw = mappingOf(source.services[name]);
   const given = scalarString(mappingOf(section['deploy'])['replicas'] ?? section['scale']);
   const count = Number(given ?? 1);
   if (!Number.isInteger(count) || count < 0)
@@ -76,14 +77,14 @@ function serviceOf(name: string, section: YamlMapping, reading: Reading): Compos
       'invalid',
       `it has no replicas, but would run with ${owner}, whose network it shares: disable it with "profiles" instead`,
     );
-  const runsImage = reading.earlier?.get(name)?.task?.Config?.['image'] === raw['image'];
-  const build = isBuilt(raw, reading, runsImage)
+  const runsImage = reading.earlier?.get(name)?.task?.Config?.['image'] === section['image'];
+  const build = isBuilt(section, reading, runsImage)
     ? {
         ...buildOf(pushedNameOf(job, name, 'image'), section, files),
         definition: buildDefinitionOf(name, reading),
       }
     : undefined;
-  if (raw['build'] && !build) remarks.push(`${name}: "build" is left out, and its "image" runs`);
+  if (section['build'] && !build) remarks.push(`${name}: "build" is left out, and its "image" runs`);
   if (scalarString(section['image']) === undefined && !build)
     throw new AppError('invalid', 'it needs an "image" or a "build"');
   const ports = portMappings(section['ports']);
@@ -94,7 +95,6 @@ function serviceOf(name: string, section: YamlMapping, reading: Reading): Compos
     name,
     group: owner ?? name,
     section,
-    raw,
     build,
     count,
     hasCount: given !== undefined,
@@ -106,7 +106,7 @@ function serviceOf(name: string, section: YamlMapping, reading: Reading): Compos
     listens: [...ports, ...portMappings(exposed)].map(({ target }) => target),
     variables: serviceVariables(section, { ...files, remark }),
     fileLabels: fileLabelsOf(section, files),
-    variableFiles: variableFilesOf(raw, source, files),
+    variableFiles: variableFilesOf(section, source, files),
   };
 }
 

@@ -61,7 +61,7 @@ const completed = 'service_completed_successfully';
 export const awaitedServices = (services: readonly ComposeService[]): Set<string> =>
   new Set(
     services
-      .flatMap(({ raw }) => [...dependenciesOf(raw)])
+      .flatMap(({ section }) => [...dependenciesOf(section)])
       .flatMap(([name, how]) => (how === completed ? name : [])),
   );
 
@@ -80,7 +80,7 @@ export function dependencyBlocks(
     const isGuest = other.group !== other.name;
     if (how === completed && isGuest)
       remark(`does not wait for ${name} to complete, since that shares the network of ${other.group}`);
-    if (how === 'service_healthy' && !healthTestOf(other.raw)?.length)
+    if (how === 'service_healthy' && !healthTestOf(other.section)?.length)
       remark(
         `waits only until ${name} has run for a few seconds, unless the HEALTHCHECK of its image applies`,
       );

@@ -152,10 +152,8 @@ export interface ComposeService {
   readonly name: string;
   /** Its own name, or that of the service whose network it joins with `network_mode`. */
   readonly group: string;
-  /** Its definition. A key that is read here counts as converted; all others are reported. */
+  /** Its definition. */
   readonly section: YamlMapping;
-  /** The same definition, for reads that do not convert a key. */
-  readonly raw: YamlMapping;
   readonly build: ComposeBuild | undefined;
   readonly restart: ComposeRestart;
   readonly count: number;

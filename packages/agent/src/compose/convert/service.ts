@@ -43,18 +43,18 @@ interface ConvertedService {
 
 /** Converts a Compose service to the HCL of a Docker task. */
 export function convertService(service: ComposeService, conversion: ServiceContext): ConvertedService {
-  const { name, section, raw } = service;
+  const { name, section } = service;
   const environment = new ServiceEnvironment(service, conversion);
   const container = [...imageOf(service, conversion), ...containerOf(service, conversion, environment)];
   const labels = environment.concealValues(labelsOf(service), [
-    raw['labels'],
-    mappingOf(raw['deploy'])['labels'],
+    section['labels'],
+    mappingOf(section['deploy'])['labels'],
   ]);
   const check = checkOf(service, environment);
   const backup = backupBlock(conversion, environment);
   const files = mountedFiles(service, conversion);
   const gpus = gpusOf(section, conversion);
-  conversion.data.hasDevices ||= gpus.length > 0 || Boolean(raw['devices']);
+  conversion.data.hasDevices ||= gpus.length > 0 || Boolean(section['devices']);
   const task = block(
     'task',
     [name],
@@ -249,7 +249,7 @@ function ulimitsOf(value: unknown): Record<string, HclValue> {
 }
 
 function loggingOf(
-  { name, section, raw }: ComposeService,
+  { name, section }: ComposeService,
   { earlier, remark }: ServiceContext,
   environment: ServiceEnvironment,
 ): HclNode[] {
@@ -269,7 +269,7 @@ function loggingOf(
   });
   const body = [
     ...attribute('type', type),
-    ...attribute('config', environment.concealValues(Object.fromEntries(kept), raw['logging'])),
+    ...attribute('config', environment.concealValues(Object.fromEntries(kept), section['logging'])),
   ];
   return [block('logging', [], body)];
 }

@@ -152,7 +152,7 @@ export function convertStack(
     builds,
     imagePlatforms: imagePlatformsOf(services),
     uploads: context.uploads,
-    pullPolicies: new Map(services.map(({ name, raw }) => [name, scalarString(raw['pull_policy'])])),
+    pullPolicies: new Map(services.map(({ name, section }) => [name, scalarString(section['pull_policy'])])),
     fixedCounts: services.flatMap(({ name, hasCount }) => (hasCount ? name : [])),
     hostNetworks: context.hostNetworks,
     hostVolumes: [...context.hostVolumes],
@@ -161,14 +161,14 @@ export function convertStack(
     unpinned: [...context.unpinned],
     environments: new Map(services.map(({ name, variables }) => [name, variables])),
     variableFiles: new Map(services.map(({ name, variableFiles }) => [name, variableFiles])),
-    processes: new Map(services.map(({ name, raw }) => [name, processSettingsOf(raw)])),
+    processes: new Map(services.map(({ name, section }) => [name, processSettingsOf(section)])),
   };
 }
 
 function imagePlatformsOf(services: readonly ComposeService[]): Map<string, string> {
   return new Map(
-    services.flatMap(({ name, raw, build }) => {
-      const platform = build ? undefined : scalarString(raw['platform']);
+    services.flatMap(({ name, section, build }) => {
+      const platform = build ? undefined : scalarString(section['platform']);
       return platform ? [[name, platform] as const] : [];
     }),
   );
@@ -211,8 +211,8 @@ function writersOf(
   project: Pick<ProjectContext, 'file' | 'project'>,
 ): Map<string, number> {
   const writers = new Map<string, number>();
-  for (const { name, raw, count } of services) {
-    const mounts = inService(name, () => declaredMounts(raw, project.file.services));
+  for (const { name, section, count } of services) {
+    const mounts = inService(name, () => declaredMounts(section, project.file.services));
     const written = mounts.filter(
       ({ type, source, readOnly }) => type !== 'tmpfs' && source !== '' && !readOnly,
     );
@@ -229,11 +229,11 @@ function projectFindings({ services, awaited, limited, unpinned }: ProjectContex
     return list === '' ? [] : [`${list}: ${text}`];
   };
   const mortal = services.filter(
-    ({ name, raw, restart, listens, routes }) =>
+    ({ name, section, restart, listens, routes }) =>
       restart.kind === 'never' &&
-      raw['restart'] === undefined &&
+      section['restart'] === undefined &&
       !awaited.has(name) &&
-      Boolean(listens.length > 0 || routes?.length || raw['healthcheck'] || raw['volumes']),
+      Boolean(listens.length > 0 || routes?.length || section['healthcheck'] || section['volumes']),
   );
   return [
     ...findingsOf(

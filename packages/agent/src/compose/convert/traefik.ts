@@ -26,15 +26,15 @@ const dashboardPort = 8080;
 export const localCertificatesNote = `Traefik's certificates are not taken over: they come from the local CA unless "serai ingress configure -acme" has set another`;
 
 /** Whether a Compose service runs Traefik. */
-export const isTraefik = ({ raw }: ComposeService): boolean =>
-  /(^|\/)traefik([:@][^/]*)?$/.test(scalarString(raw['image']) ?? '');
+export const isTraefik = ({ section }: ComposeService): boolean =>
+  /(^|\/)traefik([:@][^/]*)?$/.test(scalarString(section['image']) ?? '');
 
 /** Returns the `traefik.*` labels of a Compose service. */
-export function traefikLabelsOf({ raw, fileLabels }: ComposeService): Record<string, string> {
+export function traefikLabelsOf({ section, fileLabels }: ComposeService): Record<string, string> {
   const all = {
     ...fileLabels,
-    ...stringMap(raw['labels']),
-    ...stringMap(mappingOf(raw['deploy'])['labels']),
+    ...stringMap(section['labels']),
+    ...stringMap(mappingOf(section['deploy'])['labels']),
   };
   return Object.fromEntries(Object.entries(all).filter(([key]) => /^traefik\./i.test(key)));
 }
@@ -125,11 +125,11 @@ export function applyTraefikLabels(
 }
 
 /** Describes what is lost with a Traefik service that the ingress replaces. */
-function replacementRemarks({ name, raw, ports }: ComposeService): string[] {
+function replacementRemarks({ name, section, ports }: ComposeService): string[] {
   const others = new Set(
     ports.flatMap(({ published }) => (published && published !== 80 && published !== 443 ? published : [])),
   );
-  const aliases = Object.values(mappingOf(raw['networks'])).flatMap((each) =>
+  const aliases = Object.values(mappingOf(section['networks'])).flatMap((each) =>
     stringList(mappingOf(each)['aliases']),
   );
   return [
@@ -144,8 +144,8 @@ function replacementRemarks({ name, raw, ports }: ComposeService): string[] {
 }
 
 /** Returns how a Traefik service restricts access to its routers in a way that the ingress would not, if it does. */
-function restrictionOf({ name, raw, variables, ports, network }: ComposeService): string | undefined {
-  const settings = JSON.stringify([raw['command'], Object.fromEntries(variables)]);
+function restrictionOf({ name, section, variables, ports, network }: ComposeService): string | undefined {
+  const settings = JSON.stringify([section['command'], Object.fromEntries(variables)]);
   if (/entrypoints[._][\w-]+[._]http[._](middlewares|tls[._]options)/i.test(settings))
     return `an entry point of ${name} has middlewares or TLS options`;
   if (/providers[._](docker|swarm)[._]constraints/i.test(settings))

@@ -187,7 +187,7 @@ function subpathLabel(
 ): string {
   const { services, file, namespace, job, existingVolumes } = context;
   const overlaps = services
-    .flatMap(({ raw }) => declaredMounts(raw, file.services))
+    .flatMap(({ section }) => declaredMounts(section, file.services))
     .some((each) => each.source === source && (!each.subpath || subpath.startsWith(`${each.subpath}/`)));
   const exists = hostVolumePrefixes(namespace, job).some((prefix) => existingVolumes?.has(prefix + label));
   if (label === undefined || label.startsWith('name.') || overlaps || exists)

@@ -17,7 +17,7 @@ services:
         id; pwd; busybox hostname; echo "$$A|$$QUOTED|$$RAW|$$BASE"; grep -c 10.9.8.7 /etc/hosts
         busybox stat -c '%n %a' /short /long; grep -o '/long .*size=[0-9k]*' /proc/mounts | grep -o 'size.*'
         grep CapBnd /proc/self/status; echo end; sleep 999
-    environment: { A: "a \"b\" #c $${HOME}" }
+    environment: { A: 'a "b" #c $${HOME}' }
     env_file: [quoted.vars, { path: raw.vars, format: raw }, { path: missing.vars, required: false }]
     working_dir: /tmp
     user: "1000:50"
@@ -65,7 +65,13 @@ services:
     dns_opt: ["timeout:1"]
     devices: [{ source: /dev/null, target: /dev/nothing, permissions: rw }]
     volumes:
-      - { type: bind, source: "${OF_NODE}", target: /node, read_only: true, bind: { propagation: private, create_host_path: false } }
+      - {
+          type: bind,
+          source: "${OF_NODE}",
+          target: /node,
+          read_only: true,
+          bind: { propagation: private, create_host_path: false },
+        }
       - { type: bind, source: "${OF_NODE}", target: /node-labeled, bind: { selinux: z } }
       - memory:/memory
       - outside:/outside:ro
@@ -103,10 +109,12 @@ services:
       - { source: content, target: /given-content, uid: "1000", gid: "8", mode: 0o400 }
       - { source: variable, target: /given-variable, mode: 0o444 }
     command: sh -c "busybox stat -c '%n %u:%g %a' /given-*; grep . /given-*; echo served >/tmp/index.html; echo end; exec busybox httpd -f -h /tmp"
-    networks: { default: , back: { aliases: [cache] }, outside: }
+    networks: { default: null, back: { aliases: [cache] }, outside: null }
     expose: [80]
-    ports: [{ name: web, target: 80, published: "8080", host_ip: 127.0.0.1, protocol: tcp, app_protocol: http }]
-    healthcheck: { test: [CMD, cat, /tmp/index.html], interval: 1s, timeout: 9s, retries: 30, start_period: 2s }
+    ports:
+      [{ name: web, target: 80, published: "8080", host_ip: 127.0.0.1, protocol: tcp, app_protocol: http }]
+    healthcheck:
+      { test: [CMD, cat, /tmp/index.html], interval: 1s, timeout: 9s, retries: 30, start_period: 2s }
     deploy:
       restart_policy: { condition: on-failure, max_attempts: 4 }
       resources: { limits: { cpus: "0.7", memory: 48m, pids: 88 }, reservations: { memory: 16m } }

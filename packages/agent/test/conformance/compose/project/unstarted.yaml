@@ -6,7 +6,7 @@ services:
     build:
       context: sub
       dockerfile_inline: "FROM base\nRUN echo $$HOME"
-      args: { A: "$$b", WORD: }
+      args: { A: "$$b", WORD: null }
       secrets: [variable, { source: file, target: renamed }]
       ssh: [default]
       additional_contexts: { base: "service:base", more: ./sub }

@@ -37,6 +37,7 @@ export * from './csi-claims.ts';
 export { annotateDiff } from './diff/annotate.ts';
 export { diffInSlices, diffJobs } from './diff/job.ts';
 export * from './drivers/advice.ts';
+export * from './drivers/allowed-paths.ts';
 export * from './drivers/config/capabilities.ts';
 export * from './drivers/config/config-schema.ts';
 export * from './drivers/config/docker-config.ts';
@@ -96,6 +97,7 @@ export * from './project/bindings.ts';
 export * from './project/changes.ts';
 export * from './project/mounts.ts';
 export * from './project/project.ts';
+export * from './project/shared-data.ts';
 export * from './project/stops.ts';
 export * from './pushed-images.ts';
 export * from './quota.ts';
@@ -125,7 +127,7 @@ export {
   runsOnce,
   withDependencies,
 } from './release/release.ts';
-export { seedsAttribute, unseededEventType } from './release/volume-seed.ts';
+export { noSeedsReason, seedsAttribute, unseededEventType } from './release/volume-seed.ts';
 export {
   contestedVolume,
   singleWriterMode,

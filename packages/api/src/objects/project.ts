@@ -118,7 +118,7 @@ export const Project = struct('Project', {
   /** The newest first. */
   Releases: list(ProjectRelease),
   Volumes: list(ProjectVolume),
-  /** The host volumes that it has created or adopted, without the index of a replica. A purge deletes them. */
+  /** The host volumes that it has created or adopted and shares with no other job, without the index of a replica. A purge deletes them. */
   OwnVolumes: list(str),
   Places: list(ProjectPlace),
   /** Whether services without `restart` are restarted after a crash, as they were in Serai 0.3.0. */

@@ -1,57 +1,63 @@
 // SPDX-License-Identifier: MPL-2.0
-// Decides which changes of a seed a volume gets. What a task has written is never overwritten or deleted. Pure.
+// Decides which changes of a seed a volume gets. Seeding replaces and deletes only what it has written itself. Pure.
 
 import { posix } from 'node:path';
 
-/** The content of each path: `directory`, `link <target>`, `text <hash>` or `binary <hash>`. */
+/**
+ * The content of each path: `directory`, `link <target>`, `text <hash>` or `binary <hash>`. In a volume, what no seed has
+ * is `other`, or `empty` like the mount points that Docker leaves.
+ */
 export type Contents = ReadonlyMap<string, string>;
 
 interface Versions {
-  /** What earlier seeds have put into the volume. */
-  readonly base: Contents;
+  /** What seeding has written. */
+  readonly own: Contents;
   readonly seed: Contents;
-  /** The volume, without what is below the directories that no seed has. */
   readonly volume: Contents;
+  readonly wasWritten: boolean;
+  /** Whether a running task can write to the volume. */
+  readonly isInUse: boolean;
 }
 
-interface SeedMerge {
+interface SeedChanges {
   /** The paths that become as in the seed, parents first. */
   readonly applied: readonly string[];
   /** The paths whose change is not applied. */
   readonly held: readonly string[];
-  /** Whether no task has written to the volume. */
-  readonly isPristine: boolean;
+  /** Whether a task has ever written to the volume. */
+  readonly isWritten: boolean;
 }
 
-/** Merges a seed into a volume. The result is the same after an interrupted attempt. */
-export function mergeSeed({ base, seed, volume }: Versions): SeedMerge {
-  const isWritten = (path: string): boolean =>
-    volume.has(path) && ![base.get(path), seed.get(path)].includes(volume.get(path));
-  const changed = [...new Set([...base.keys(), ...seed.keys()])]
-    .filter((path) => seed.get(path) !== base.get(path) && seed.get(path) !== volume.get(path))
+const isBinary = (content: string | undefined): boolean => content?.startsWith('binary') === true;
+
+/** SQLite would replay these over another version of its file. */
+const journalFile = /-(wal|shm|journal)$/;
+
+/** Decides which changes of a seed are applied. */
+export function mergeSeed({ own, seed, volume, wasWritten, isInUse }: Versions): SeedChanges {
+  const isForeign = (path: string): boolean =>
+    volume.get(path) !== own.get(path) &&
+    !(volume.get(path) === 'directory' && seed.get(path) === 'directory');
+  const foreign = [...own.keys(), ...volume.keys()].filter(isForeign);
+  const isWritten = wasWritten || foreign.some((path) => volume.get(path) !== 'empty');
+  const changed = [...new Set([...own.keys(), ...seed.keys()])]
+    .filter((path) => seed.get(path) !== own.get(path) && seed.get(path) !== volume.get(path))
     .sort();
-  if (![...volume.keys()].some(isWritten)) return { applied: changed, held: [], isPristine: true };
-  const conflicts = new Set<string>();
-  for (const path of changed.filter((each) => seed.has(each))) {
-    const replacesDirectory = volume.get(path) === 'directory';
-    // SQLite keeps recent writes beside its file.
-    const hasWrites = ['', '-wal', '-journal'].some((end) => isWritten(path + end));
-    if (
-      replacesDirectory ||
-      hasWrites ||
-      parentsOf(path).some((parent) => conflicts.has(parent) || isWritten(parent))
-    )
-      conflicts.add(path);
-  }
-  // A database that has run in both places would be corrupted by a part of the other's files.
-  const isAllHeld = conflicts.size > 0 && changed.some((path) => seed.get(path)?.startsWith('binary'));
-  // A file that the seed has lost may be a part of the task's data by now.
-  const isHeld = (path: string): boolean => isAllHeld || conflicts.has(path) || !seed.has(path);
-  return {
-    applied: changed.filter((path) => !isHeld(path)),
-    held: changed.filter(isHeld),
-    isPristine: false,
-  };
+  const incoming = changed.filter((path) => seed.has(path));
+  const replacesBinary = incoming.some((path) => isBinary(volume.get(path)));
+  const bringsBinary = replacesBinary || incoming.some((path) => isBinary(seed.get(path)));
+  // A database is corrupted by any file of another, even by its text files.
+  if (isWritten ? isInUse || bringsBinary : isInUse && replacesBinary)
+    return { applied: [], held: changed, isWritten };
+  // Another checkout lacks the data that Git ignores.
+  const kept = changed.filter(
+    (path) => !seed.has(path) && (isWritten || (isBinary(own.get(path)) && !journalFile.test(path))),
+  );
+  const fixed = new Set([...foreign, ...kept]);
+  const occupied = new Set([...fixed].flatMap(parentsOf));
+  const isHeld = (path: string): boolean =>
+    occupied.has(path) || [path, ...parentsOf(path)].some((each) => fixed.has(each));
+  return { applied: changed.filter((path) => !isHeld(path)), held: changed.filter(isHeld), isWritten };
 }
 
 function parentsOf(path: string): string[] {

@@ -7,6 +7,7 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  statSync,
   symlinkSync,
   truncateSync,
   writeFileSync,
@@ -30,12 +31,14 @@ function scene(t: TestContext) {
       writeFileSync(join(into, name), text);
     }
   };
-  const start = async () =>
-    (await seedVolume(new SafeDir(volume), { dir: new SafeDir(root), path: 'seed' })).held;
-  const release = (files: Files) => {
+  const usual = { job: { CreateIndex: 1, Version: 1 }, isRestart: false, isInUse: false, signal: t.signal };
+  const start = async (how: Partial<typeof usual> = {}) =>
+    (await seedVolume(new SafeDir(volume), { dir: new SafeDir(root), path: 'seed' }, { ...usual, ...how }))
+      .held;
+  const release = (files: Files, how: Partial<typeof usual> = {}) => {
     rmSync(join(root, 'seed'), { recursive: true, force: true });
     write(files, join(root, 'seed'));
-    return start();
+    return start(how);
   };
   const content = (): Files =>
     Object.fromEntries(
@@ -50,7 +53,7 @@ function scene(t: TestContext) {
 test('a volume that no task writes to follows its seed', async (t) => {
   const { release, content } = scene(t);
   await assert.rejects(release({}), /the volume is empty/);
-  for (const files of [{ a: '1', 'd/b': '\0' }, { 'a/x': '2', d: '3' }, { e: '' }]) {
+  for (const files of [{ a: '1', 'd/b': '2', 'db-wal': '\0' }, { 'a/x': '2', d: '3' }, { e: '' }]) {
     assert.deepEqual(await release(files), []);
     assert.deepEqual(content(), files);
   }
@@ -62,7 +65,7 @@ test("a changed configuration arrives, and a task's changes and deletions stay",
   write({ rows: 'live', 'up/load': 'x' });
   rmSync(join(volume, 'used'));
   assert.deepEqual(await release({ conf: '2', rows: 'tried', used: '1' }), ['old', 'rows']);
-  assert.deepEqual(await start(), ['rows']);
+  assert.deepEqual(await start(), ['old', 'rows']);
   await release({});
   assert.deepEqual(content(), { conf: '2', rows: 'live', old: '1', 'up/load': 'x' });
 });
@@ -96,4 +99,73 @@ test('a record beyond maxSeedRecordBytes is ignored, and too large a seed is rej
   assert.deepEqual(await release({ a: '2' }), ['a']);
   truncateSync(join(root, 'seed/a'), 2 ** 28 + 1);
   await assert.rejects(start(), /larger than pushed files may be/);
+});
+
+test("a laptop's WAL does not reach a database that has closed its own", async (t) => {
+  const { write, release, content } = scene(t);
+  await release({ db: '\0a' });
+  write({ db: '\0live' });
+  assert.deepEqual(await release({ db: '\0a', 'db-wal': '\0' }), ['db-wal']);
+  assert.deepEqual(content(), { db: '\0live' });
+});
+
+test("a release of a copy of the volume, and its rollback, keep the service's files", async (t) => {
+  const { write, release, content } = scene(t);
+  const [first, live] = [{ rows: '1' }, { rows: 'live', 'up/load': 'x' }];
+  await release(first);
+  write(live);
+  await release(live);
+  await release(first);
+  assert.deepEqual(content(), live);
+});
+
+test('a checkout without the media deletes neither them nor an empty file of the service', async (t) => {
+  const { write, release, content } = scene(t);
+  await release({ README: '1', 'media/a': '\0', 'old/a': '1' });
+  write({ 'old/lock': '' });
+  assert.deepEqual(await release({ README: '2' }), ['media', 'media/a', 'old']);
+  assert.deepEqual(content(), { README: '2', 'media/a': '\0', 'old/lock': '' });
+});
+
+test('an empty seed passes on its mode, and leaves the volume empty', async (t) => {
+  const { root, volume, start } = scene(t);
+  mkdirSync(join(root, 'seed'), 0o700);
+  await start();
+  assert.deepEqual([readdirSync(volume), statSync(volume).mode & 0o777], [[], 0o700]);
+});
+
+test('changes wait for a running writer, and a restart does not bring an older seed back', async (t) => {
+  const { write, start, release, content } = scene(t);
+  await release({ conf: '0' });
+  assert.deepEqual(await release({ conf: '1' }, { isInUse: true }), []);
+  write({ rows: 'live' });
+  assert.deepEqual(await release({ conf: '2' }, { isInUse: true }), ['conf']);
+  await start({ job: { CreateIndex: 1, Version: 2 } });
+  await release({ conf: '1' }, { isRestart: true });
+  assert.deepEqual(content(), { conf: '2', rows: 'live' });
+});
+
+test('a changed single file reaches the tasks that have mounted it', async (t) => {
+  const { root, volume, write, start } = scene(t);
+  write({ seed: 'first' }, root);
+  await start();
+  await linkSeededFile(volume, join(root, 'mounted'));
+  write({ seed: 'two' }, root);
+  await start();
+  assert.equal(readFileSync(join(root, 'mounted'), 'utf8'), 'two');
+});
+
+test('an interrupted seeding goes on', async (t) => {
+  const { start, release, content } = scene(t);
+  const signal = { throwIfAborted: () => assert.deepEqual(content(), {}) } as AbortSignal;
+  await assert.rejects(release({ a: '\0', b: '\0' }, { signal }));
+  await start();
+  assert.deepEqual(content(), { a: '\0', b: '\0' });
+});
+
+test('a volume beyond maxComparedBytes starts without the changes', async (t) => {
+  const { volume, release } = scene(t);
+  await release({ conf: '1', log: '1' });
+  truncateSync(join(volume, 'log'), 2 ** 29 + 1);
+  assert.deepEqual(await release({ conf: '2', log: '1' }), ['conf']);
 });

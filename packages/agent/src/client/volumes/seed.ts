@@ -4,8 +4,7 @@
 import { createHash } from 'node:crypto';
 import { link, lstat, mkdir, rm } from 'node:fs/promises';
 import { dirname, join, posix } from 'node:path';
-import { isDeepStrictEqual } from 'node:util';
-import { decode, map, str } from '@serai/api';
+import { bool, decode, map, type Static, str, struct, uint, zero } from '@serai/api';
 import { AppError, type SafeDir, type SafeOwner, type SafeStat } from '#base';
 import { maxPushedFiles, maxPushedFilesBytes } from '#images';
 import { type Contents, mergeSeed } from './seed-merge.ts';
@@ -17,6 +16,24 @@ const incomingName = '.serai-incoming';
 const fileName = '.serai-file';
 /** Maximum size in bytes of a volume's list of seeded files. A larger one is ignored. */
 const maxSeedRecordBytes = 16 * 1024 * 1024;
+
+/** Maximum number of entries of a volume that are compared with its seed. With more, it gets no change. */
+const maxComparedEntries = 2 * maxPushedFiles;
+/** Maximum size in bytes of the files of a volume that are compared with its seed. With more, it gets no change. */
+const maxComparedBytes = 2 * maxPushedFilesBytes;
+
+const SeedRecord = struct('SeedRecord', {
+  /** What seeding has written. */
+  Files: map(str),
+  /** What it was about to write, or to delete (''), when it was interrupted. */
+  Pending: map(str),
+  /** The hash of the seed that has nothing left to write. */
+  Seed: str,
+  IsWritten: bool,
+  JobCreateIndex: uint,
+  JobVersion: uint,
+});
+type SeedRecord = Static<typeof SeedRecord>;
 
 /** A path in a directory that a task can write to. */
 interface Place {
@@ -63,34 +80,40 @@ async function readSeed({ dir, path: root }: Place, top: SafeStat): Promise<Map<
   return entries;
 }
 
-/** Reads the `known` paths of a volume, and notes what else is beside them. Docker leaves empty mount points. */
-async function readVolume(dir: SafeDir, known: ReadonlySet<string>): Promise<Contents> {
+/** Reads the `known` paths of a volume, and notes what else is beside them. @throws AppError `limit` */
+async function readVolume(dir: SafeDir, known: ReadonlySet<string>, signal: AbortSignal): Promise<Contents> {
   const contents = new Map<string, string>();
+  let [maxEntries, bytes] = [maxComparedEntries, 0];
   const isEmpty = async (path: string, { kind, sizeBytes }: SafeStat): Promise<boolean> =>
     kind === 'directory'
       ? Boolean(await dir.list(path, { maxEntries: 0 }).catch(() => false))
       : sizeBytes === 0;
   const visit = async (parent: string): Promise<void> => {
-    for (const stat of await dir.list(parent)) {
+    const listed = await dir.list(parent, { maxEntries });
+    maxEntries -= listed.length;
+    for (const stat of listed) {
+      signal.throwIfAborted();
       const path = posix.join(parent, stat.name);
       if (known.has(path)) {
+        bytes += stat.kind === 'file' ? stat.sizeBytes : 0;
+        if (bytes > maxComparedBytes) throw new AppError('limit', 'the volume is too large to compare');
         contents.set(path, await contentOf({ dir, path }, stat));
         if (stat.kind === 'directory') await visit(path);
-      } else if (path !== recordName && path !== incomingName && !(await isEmpty(path, stat)))
-        contents.set(path, 'other');
+      } else if (path !== recordName && path !== incomingName)
+        contents.set(path, (await isEmpty(path, stat)) ? 'empty' : 'other');
     }
   };
   await visit('');
   return contents;
 }
 
-/** Without its record, every file of a volume that differs from the seed counts as written by a task. */
-async function readRecord(volume: SafeDir): Promise<Contents> {
+/** Without its record, every file of a volume counts as written by a task. */
+async function readRecord(volume: SafeDir): Promise<SeedRecord> {
   try {
     const text = String(await volume.readFile(recordName, { maxBytes: maxSeedRecordBytes }));
-    return new Map(Object.entries(decode(map(str), JSON.parse(text)) ?? {}));
+    return decode(SeedRecord, JSON.parse(text));
   } catch {
-    return new Map();
+    return zero(SeedRecord);
   }
 }
 
@@ -98,71 +121,140 @@ function attributesOf({ mode, uid, gid }: SafeStat): { mode: number; owner?: Saf
   return process.getuid?.() === 0 ? { mode: mode & 0o777, owner: { uid, gid } } : { mode: mode & 0o777 };
 }
 
-/** Makes one path of a volume as it is in the seed. A file that is replaced keeps its owner and mode. */
-async function apply(volume: SafeDir, path: string, entry: SeedEntry): Promise<void> {
-  // A task may have removed it.
-  if (path.includes('/')) await volume.mkdir(posix.dirname(path), { recursive: true });
+/** Makes one path of a volume as it is in the seed, if it is still as `expected`. A replaced file keeps its owner and mode. */
+async function apply(
+  volume: SafeDir,
+  path: string,
+  entry: SeedEntry | undefined,
+  expected: string | undefined,
+): Promise<void> {
   const old = (await volume.exists(path)) ? await volume.stat(path) : undefined;
-  const { kind } = entry.stat;
-  if (old && (old.kind !== 'file' || kind !== 'file')) await volume.remove(path, { recursive: true });
+  if (old && (await contentOf({ dir: volume, path }, old)) !== expected)
+    throw new AppError('unavailable', `${path} was written to while its volume was updated`);
+  if (old && (old.kind !== 'file' || entry?.stat.kind !== 'file')) await volume.remove(path);
+  if (!entry) return;
+  const { kind, sizeBytes } = entry.stat;
   if (kind === 'directory') return await volume.mkdir(path, attributesOf(entry.stat));
   if (kind === 'symlink') return await volume.symlink(await entry.dir.readlink(entry.path), path);
+  // Other tasks have mounted the inode of a single file.
+  const isInPlace = path === fileName && old?.kind === 'file';
   await volume.remove(incomingName, { recursive: true });
-  await using file = await volume.openWrite(incomingName, {
-    how: 'exclusive',
+  await using file = await volume.openWrite(isInPlace ? path : incomingName, {
+    how: isInPlace ? 'update' : 'exclusive',
     ...attributesOf(old?.kind === 'file' ? old : entry.stat),
   });
   for await (const piece of piecesOf(entry)) await file.writeFile(piece);
+  await file.truncate(sizeBytes);
   await file.sync();
-  await volume.rename(incomingName, path);
+  if (!isInPlace) await volume.rename(incomingName, path);
 }
 
-/** The key in the record for the owners and modes of the last seed. No path is empty. */
-const attributesKey = '';
+/** The start of a task that has a seed. */
+interface SeedingStart {
+  readonly job: { readonly CreateIndex: number; readonly Version: number };
+  readonly isRestart: boolean;
+  /** Whether another task that can write to the volume is running. */
+  readonly isInUse: boolean;
+  readonly signal: AbortSignal;
+}
 
-/**
- * Brings a seed's changes into a volume, and returns the paths that it left as they are. Without the seed, a volume stays
- * unchanged. @throws AppError `invalid` if there is neither a seed nor data
- */
+interface SeedOutcome {
+  /** The changed paths that were left as they are. */
+  readonly held: readonly string[];
+  readonly deleted: readonly string[];
+}
+
+const unchanged: SeedOutcome = { held: [], deleted: [] };
+
+/** Brings a seed's changes into a volume. @throws AppError `invalid` if there is neither a seed nor data */
 export async function seedVolume(
   volume: SafeDir,
   from: Place,
-): Promise<{ readonly isFile: boolean; readonly held: readonly string[] }> {
+  start: SeedingStart,
+): Promise<SeedOutcome & { readonly isFile: boolean }> {
+  const isEmpty = await volume.list('', { maxEntries: 0 }).catch(() => false);
   if (!(await from.dir.exists(from.path))) {
-    if (await volume.list('', { maxEntries: 0 }).catch(() => false))
+    if (isEmpty)
       throw new AppError('invalid', `the volume is empty, and its seed ${from.path} does not exist`);
-    return { isFile: await volume.exists(fileName), held: [] };
+    return { ...unchanged, isFile: await volume.exists(fileName) };
   }
   const top = await from.dir.stat(from.path);
-  const isFile = top.kind !== 'directory';
   const entries = await readSeed(from, top);
+  // It gets no record, since PostgreSQL initializes only an empty directory.
+  if (entries.size === 0 && isEmpty) await volume.setAttributes('', attributesOf(top));
+  const outcome = entries.size === 0 ? unchanged : await update(volume, { top, entries }, start);
+  return { ...outcome, isFile: top.kind !== 'directory' };
+}
+
+/** Returns what seeding has written, including the pending changes that a volume has got. */
+function ownFiles({ Files, Pending }: SeedRecord, volume: Contents): Contents {
+  const own = new Map(Object.entries(Files ?? {}));
+  for (const [path, content] of Object.entries(Pending ?? {}))
+    if (!volume.has(path)) own.delete(path);
+    else if (volume.get(path) === content) own.set(path, content);
+  return own;
+}
+
+async function writeRecord(volume: SafeDir, record: SeedRecord): Promise<void> {
+  const options = { ...attributesOf(await volume.stat('')), mode: 0o600, sync: true };
+  await volume.writeFile(recordName, JSON.stringify(record), options);
+  await volume.syncDirectory('');
+}
+
+async function update(
+  volume: SafeDir,
+  { top, entries }: { readonly top: SafeStat; readonly entries: ReadonlyMap<string, SeedEntry> },
+  { job, isRestart, isInUse, signal }: SeedingStart,
+): Promise<SeedOutcome> {
   const seed = new Map([...entries].map(([path, { content }]) => [path, content]));
   const stats = new Map([...entries].map(([path, { stat }]) => [path, stat]));
-  if (!isFile) stats.set('', top);
-  const attributes = createHash('sha256').update(JSON.stringify([...stats.values()].map(attributesOf)));
-  const record = new Map(seed).set(attributesKey, attributes.digest('base64url'));
-  const base = new Map(await readRecord(volume));
-  if (isDeepStrictEqual(base, record)) return { isFile, held: [] };
-  base.delete(attributesKey);
+  if (top.kind === 'directory') stats.set('', top);
+  const hash = createHash('sha256')
+    .update(JSON.stringify([[...seed], [...stats.values()].map(attributesOf)]))
+    .digest('base64url');
+  const before = await readRecord(volume);
+  const isOutdated =
+    isRestart && before.JobCreateIndex === job.CreateIndex && before.JobVersion > job.Version;
+  if (before.Seed === hash || isOutdated) return unchanged;
 
-  const found = await readVolume(volume, new Set([...base.keys(), ...seed.keys()]));
-  const { applied, held, isPristine } = mergeSeed({ base, seed, volume: found });
-  for (const path of applied.toReversed())
-    if (!seed.has(path)) await volume.remove(path, { recursive: true });
-  for (const path of applied) {
-    const entry = entries.get(path);
-    if (entry) await apply(volume, path, entry);
+  const known = new Set([...Object.keys({ ...before.Files, ...before.Pending }), ...seed.keys()]);
+  const found = await readVolume(volume, known, signal).catch((error: unknown) => {
+    if (AppError.from(error).code !== 'limit') throw error;
+  });
+  if (!found)
+    return { held: [...seed.keys()].filter((path) => seed.get(path) !== before.Files?.[path]), deleted: [] };
+  const own = ownFiles(before, found);
+  const { applied, held, isWritten } = mergeSeed({
+    own,
+    seed,
+    volume: found,
+    wasWritten: before.IsWritten,
+    isInUse,
+  });
+  const record: SeedRecord = {
+    Files: Object.fromEntries(own),
+    Pending: Object.fromEntries(applied.map((path) => [path, seed.get(path) ?? ''])),
+    Seed: '',
+    IsWritten: isWritten,
+    JobCreateIndex: job.CreateIndex,
+    JobVersion: job.Version,
+  };
+  if (applied.length > 0) await writeRecord(volume, record);
+  const [written, deleted] = [
+    applied.filter((path) => seed.has(path)),
+    applied.filter((path) => !seed.has(path)),
+  ];
+  for (const path of [...deleted.toReversed(), ...written]) {
+    signal.throwIfAborted();
+    await apply(volume, path, entries.get(path), found.get(path));
   }
-  for (const parent of new Set(applied.filter((path) => seed.has(path)).map(posix.dirname)))
-    await volume.syncDirectory(parent);
-  for (const [path, stat] of isPristine ? stats : [])
-    if (stat.kind !== 'symlink' && (await volume.exists(path)))
-      await volume.setAttributes(path, attributesOf(stat));
-  // A change stays pending until the volume has it. A file that the seed has lost belongs to the task from now on.
-  for (const path of held.filter((each) => seed.has(each))) record.set(path, base.get(path) ?? 'missing');
-  const own = { ...attributesOf(await volume.stat('')), mode: 0o600, sync: true };
-  await volume.writeFile(recordName, JSON.stringify(Object.fromEntries(record)), own);
-  return { isFile, held };
+  for (const parent of new Set(written.map(posix.dirname))) await volume.syncDirectory(parent);
+  const isComplete = !held.some((path) => seed.has(path));
+  for (const [path, stat] of isComplete && !isWritten ? stats : [])
+    if (stat.kind !== 'symlink') await volume.setAttributes(path, attributesOf(stat));
+  const Files = Object.fromEntries(ownFiles(record, seed));
+  await writeRecord(volume, { ...record, Files, Pending: null, Seed: isComplete ? hash : '' });
+  return { held, deleted };
 }
 
 /**

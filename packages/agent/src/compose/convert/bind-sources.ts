@@ -65,12 +65,8 @@ export const isOlderCopy = (target: string, context: ServiceContext): boolean =>
   earlierSourceOf(target, context).startsWith(`${olderFilesDirectory}/`) &&
   !context.isRecreated?.(context.serviceName);
 
-/** Whether the command runs on a node on which the project keeps its data as Docker Compose does. */
-export function isDataOnThisNode({ hostPaths, volumes, earlier, absolute }: ServiceContext): boolean {
-  if (hostPaths !== 'data') return hostPaths === 'all';
-  const paths = [...(earlier?.values() ?? [])].flatMap(({ binds }) => [...binds.values()]);
-  return volumes === 'docker' || paths.some((path) => slashed(path).startsWith(slashed(absolute('.'))));
-}
+/** Whether the command runs on a node that mounts the project's data as Docker Compose does. */
+export const isDataOnThisNode = ({ hostPaths = 'none' }: ServiceContext): boolean => hostPaths !== 'none';
 
 /** Returns the path of the node that any service has for the same source. */
 function sharedPath(mount: ComposeMount, context: ServiceContext): string | undefined {
@@ -126,7 +122,7 @@ function existingVolume(mount: ComposeMount, context: ServiceContext): BindSourc
 function pathOnThisNode({ source, readOnly }: ComposeMount, context: ServiceContext): string | undefined {
   const { absolute, hostPaths, remark } = context;
   if (hostPaths === 'all') return absolute(source);
-  if (!isDataOnThisNode(context) && !(hostPaths === 'data' && source.startsWith('/'))) return undefined;
+  if (!isDataOnThisNode(context)) return undefined;
   const found = context.localFile(source);
   const isConfig = readOnly && found !== undefined && !found.directory && !isWritten(source, context);
   if (isConfig && !changingFile.test(source)) return undefined;
@@ -162,15 +158,7 @@ function newSource(mount: ComposeMount, context: ServiceContext): BindSource {
       'risk',
     );
   if (!isVolume) return { kind: found ? 'copy' : 'empty' };
-  const users = services.filter(({ section }) =>
-    declaredMounts(section, context.file.services).some(
-      (each) => dataKeyOf(each, context) === dataKeyOf(mount, context),
-    ),
-  );
-  if (
-    !found ||
-    (found.directory === 'empty' && !users.some(({ section }) => isOwnerChosen(found, section['user'])))
-  ) {
+  if (!found || found.directory === 'empty') {
     if (!readOnly)
       remark(
         `${source} is a new, empty volume from now on. To use a directory of the node, give its absolute path`,
@@ -178,6 +166,7 @@ function newSource(mount: ComposeMount, context: ServiceContext): BindSource {
       );
     return { kind: 'volume' };
   }
+  if (context.withoutSeeds || context.job.includes('--')) return { kind: 'copy' };
   // Each replica then needs a node of its own, and a volume is on one.
   if (services.some((each) => each.name === serviceName && each.count > 1 && hasStaticPorts(each)))
     return { kind: 'copy' };

@@ -4,7 +4,7 @@
 import { AppError } from '#base';
 import { isSystemPath, isTimeZonePath, olderFilesDirectory } from '#model';
 import type { ComposeMount } from '../read/values.ts';
-import { bindSourceOf, filesDirectory } from './bind-sources.ts';
+import { bindSourceOf, filesDirectory, isOwnerChosen } from './bind-sources.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
 import { type Mounts, mountItem, mountTaskFile, permissionsOf, seedsDirectory } from './task-mounts.ts';
 import { hasPathVolume, pathLabel, pathVolumeMount, seededVolumeMount } from './volumes.ts';
@@ -42,12 +42,29 @@ function addSeeded(mount: ComposeMount, { context, uploads, templates }: Mounts)
   templates.push(seededVolumeMount(mount, `${destination}/seed`, context));
 }
 
+/** A new volume gets the owner and mode that were chosen for its directory. Later releases keep that seed. */
+function addEmptyVolume(mount: ComposeMount, { context, user, uploads, templates }: Mounts): void {
+  const destination = `${seedsDirectory}/${pathLabel('path', mount, context)}`;
+  const seed = `${destination}/seed`;
+  const found = context.localFile(mount.source);
+  if (context.earlier?.get(context.serviceName)?.task?.VolumeMounts?.some(({ Seed }) => Seed === seed))
+    uploads.set(destination, []);
+  else if (
+    found &&
+    isOwnerChosen(found, user) &&
+    !context.withoutSeeds &&
+    !hasPathVolume('path', mount, context)
+  )
+    uploads.set(destination, [{ source: context.absolute(mount.source), target: 'seed' }]);
+  templates.push(pathVolumeMount(mount, uploads.has(destination) ? seed : undefined, context));
+}
+
 /** Adds a bind mount, wherever its source is in the cluster. */
 export function addBind(mount: ComposeMount, mounts: Mounts): void {
   const { context } = mounts;
   const place = bindSourceOf(mount, context);
   if (place.kind === 'path') addHostPath({ ...mount, source: place.path }, mounts);
-  else if (place.kind === 'volume') mounts.templates.push(pathVolumeMount(mount, context));
+  else if (place.kind === 'volume') addEmptyVolume(mount, mounts);
   else if (place.kind === 'seeded') addSeeded(mount, mounts);
   else if (place.kind === 'copy' || place.kind === 'older') addCopy(mount, place.kind === 'older', mounts);
   else if (place.kind === 'empty') {
@@ -86,6 +103,7 @@ function addHostPath(mount: ComposeMount, { context, binds, blocks }: Mounts): v
     return;
   context.data.isLocal = true;
   context.data.isWritten ||= !readOnly;
+  context.data.hasOwnData ||= !readOnly;
   if (mount.mustExist && !isStrict)
     context.remark(
       `"create_host_path: false" of ${target} is left out: it cannot be combined with "selinux"`,

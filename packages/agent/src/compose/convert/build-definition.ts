@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Extracts the part of a Compose file that Docker's tools need to build one service. Pure.
 
-import { AppError } from '#base';
 import type { BuildDefinition } from '#images';
 import type { ComposeFile } from '../read/document.ts';
 import {
@@ -46,19 +45,33 @@ interface BuildSecret {
   readonly source: { readonly file: string } | { readonly environment: string };
 }
 
+const secretName = (reference: unknown): string =>
+  scalarString(reference) ?? scalarString(mappingOf(reference)['source']) ?? '';
+
+/** Returns the secrets of a build that have a source on this machine. */
 function secretsOf(build: YamlMapping, { file, files }: Reading): BuildSecret[] {
-  return [build['secrets'] ?? []].flat().map((reference) => {
-    const name = scalarString(reference) ?? scalarString(mappingOf(reference)['source']) ?? '';
+  return [build['secrets'] ?? []].flat().flatMap((reference): BuildSecret[] => {
+    const name = secretName(reference);
     const id = scalarString(mappingOf(reference)['target']) ?? name;
-    const declared = declarationOf(file.secrets, name, 'secrets');
+    const declared = mappingOf(file.secrets[name]);
     const [path, environment] = [scalarString(declared['file']), scalarString(declared['environment'])];
-    if (path && files.localFile(path)) return { name, id, source: { file: files.absolute(path) } };
-    if (environment) return { name, id, source: { environment } };
-    throw new AppError(
-      'invalid',
-      `the build secret "${name}" needs an "environment", or a "file" that exists`,
-    );
+    if (path && files.localFile(path)) return [{ name, id, source: { file: files.absolute(path) } }];
+    return environment ? [{ name, id, source: { environment } }] : [];
   });
+}
+
+/** The Dockerfile decides whether a build can do without a secret. */
+function withoutMissingSecrets(service: string, build: YamlMapping, reading: Reading): YamlMapping {
+  const present = secretsOf(build, reading).map(({ name }) => name);
+  const all = [build['secrets'] ?? []].flat();
+  const missing = all.map(secretName).filter((name) => !present.includes(name));
+  for (const name of missing)
+    reading.remarks.push(
+      `${service}: the build secret ${name} is left out: it needs an "environment", or a "file" that exists`,
+    );
+  return missing.length > 0
+    ? { ...build, secrets: all.filter((each) => present.includes(secretName(each))) }
+    : build;
 }
 
 /** Returns the flags of `docker build` for one key, or null if it takes Docker Compose to read it. */
@@ -111,7 +124,13 @@ export function buildDefinitionOf(name: string, reading: Reading): BuildDefiniti
   for (const each of names) {
     const section = declarationOf(file.allServices, each, 'services');
     const { context, dockerfile, args, target } = buildOf(each, section, files);
-    const build = { ...passedKeysOf(section), context, dockerfile, args, target };
+    const build = {
+      ...withoutMissingSecrets(each, passedKeysOf(section), reading),
+      context,
+      dockerfile,
+      args,
+      target,
+    };
     services.set(each === name ? builtService : each, { build });
     for (const base of baseServicesOf(build)) names.add(base);
   }
@@ -130,6 +149,7 @@ export function buildDefinitionOf(name: string, reading: Reading): BuildDefiniti
     service: builtService,
     env: Object.fromEntries(variables.map((each) => [each, files.variable(each) ?? ''])),
     flags: Object.fromEntries(Object.keys(own).map((key) => [key, flagsOf(key, own, reading)])),
+    contexts: Object.keys(stringMap(own['additional_contexts'])),
     inlineDockerfile: scalarString(own['dockerfile_inline']),
   };
 }

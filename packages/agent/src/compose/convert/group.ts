@@ -28,7 +28,13 @@ export function groupBlock(owner: ComposeService, context: ProjectContext): HclN
   const remark = remarkFor(owner, context);
   const members = [owner, ...context.services.filter((each) => each !== owner && each.group === name)];
   const network = inService(name, () => composeGroupNetwork(owner, { ...context, remark }));
-  const data: GroupData = { volumes: new Map(), isLocal: false, isWritten: false, hasDevices: false };
+  const data: GroupData = {
+    volumes: new Map(),
+    isLocal: false,
+    isWritten: false,
+    hasOwnData: false,
+    hasDevices: false,
+  };
   const converted = members.map((service) =>
     inService(service.name, () =>
       convertService(service, {
@@ -92,7 +98,7 @@ function releaseBlocks(
   const remark = remarkFor(owner, context);
   const runsOnce = context.awaited.has(name);
   // Two instances may share data only if the file itself has them do so.
-  const isSingle = data.isWritten && count <= 1;
+  const isSingle = data.hasOwnData && count <= 1;
   const update = groupUpdate(owner, {
     remark,
     runsOnce,

@@ -54,7 +54,7 @@ const staysOnNode = (target: string, context: ServiceContext): boolean =>
 function addFile(source: string, target: string, mounts: Mounts): void {
   const mount: ComposeMount = { type: 'bind', source, target, readOnly: true, options: [] };
   const { context } = mounts;
-  if (!context.pushed || staysOnNode(target, context) || isDataOnThisNode(context)) addBind(mount, mounts);
+  if (!context.pushed || isDataOnThisNode(context)) addBind(mount, mounts);
   else addCopy(mount, isOlderCopy(target, context), mounts);
 }
 

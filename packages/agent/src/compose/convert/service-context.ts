@@ -3,6 +3,7 @@
 
 import type { Task } from '@serai/api';
 import type { BuildDefinition, PushedPath } from '#images';
+import type { SharedWriter } from '#model';
 import type { ComposeFile } from '../read/document.ts';
 import type { ComposeFileAccess } from '../read/file-access.ts';
 import type { PortMapping, YamlMapping } from '../read/values.ts';
@@ -51,6 +52,8 @@ export interface Upload {
   readonly paths: readonly PushedPath[];
   /** Whether they fill a volume. */
   readonly isSeed: boolean;
+  /** Whether the volume gets only their directory's owner and mode. */
+  readonly isOwnerOnly: boolean;
   /** The service's `user`, or ''. */
   readonly user: string;
   /** What the service has there so far. */
@@ -86,6 +89,10 @@ export interface StackOptions {
   readonly existingVolumes?: ReadonlySet<string>;
   /** The names of all host volumes of the namespace. Without them, no volume is shared with other projects. */
   readonly namespaceVolumes?: readonly string[] | undefined;
+  /** The services of the namespace's other projects that write to shared volumes. */
+  readonly otherWriters?: readonly SharedWriter[] | undefined;
+  /** Set if the nodes can't fill a volume with files. */
+  readonly withoutSeeds?: boolean | undefined;
   /** The anonymous Docker volumes to keep using. */
   readonly anonymousVolumes?: readonly AnonymousVolume[];
   /** Lets other jobs and replicas write to the project's Docker volumes. */
@@ -206,6 +213,8 @@ export interface GroupData {
   isLocal: boolean;
   /** Whether they write to data that a second instance would write to as well. */
   isWritten: boolean;
+  /** Whether some of that is not the project's files, which are often writable only for lack of `:ro`. */
+  hasOwnData: boolean;
   hasDevices: boolean;
 }
 

@@ -8,8 +8,8 @@ import { fileMode, scalarString, type YamlMapping } from '../read/values.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
 import type { ServiceContext } from './service-context.ts';
 
-/** The directory of a task below which the files that fill its volumes are unpacked. */
-export const seedsDirectory = 'local/seeds';
+/** The directory of a task below which the files that fill its volumes are unpacked. Its container can't reach it. */
+export const seedsDirectory = 'seeds';
 
 /** The mounts of one task, as they are collected. */
 export interface Mounts {
@@ -33,6 +33,7 @@ export function artifactsOf({ uploads, user, context }: Mounts): HclNode[] {
     paths,
     user,
     isSeed: destination.startsWith(seedsDirectory),
+    isOwnerOnly: destination.startsWith(`${seedsDirectory}/path.`),
     earlier: before?.find(({ RelativeDest }) => RelativeDest === destination)?.GetterSource,
   }));
   const present = all.filter(({ paths }) => paths.length > 0);

@@ -4,7 +4,7 @@
 import { createHash } from 'node:crypto';
 import { posix } from 'node:path';
 import { AppError } from '#base';
-import { hostVolumePrefixes, singleWriterMode } from '#model';
+import { externalLabelPrefix, hostVolumePrefixes, singleWriterMode } from '#model';
 import type { ComposeFile } from '../read/document.ts';
 import {
   type ComposeMount,
@@ -21,7 +21,7 @@ import {
 } from '../read/values.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
 import type { GroupVolume, ServiceContext } from './service-context.ts';
-import { isSharedExternal, sharedVolumeOf } from './shared-volumes.ts';
+import { externalLabelOf, isBorrowed, sharedVolumeOf } from './shared-volumes.ts';
 
 const multiWriterMode = 'single-node-multi-writer';
 
@@ -90,7 +90,7 @@ interface VolumeUse extends Pick<GroupVolume, 'accessMode' | 'perAlloc'> {
   readonly label: string;
   /** Its name in the namespace, if it is not the project's alone. */
   readonly shared?: string | undefined;
-  readonly seed?: string;
+  readonly seed?: string | undefined;
   /** Whether an old and a new instance may both have it. */
   readonly mayOverlap?: boolean;
 }
@@ -112,10 +112,10 @@ function mountHostVolume(
   const place = existingVolumes?.has(older + label)
     ? { name: older + label, source: older + label, accessMode: multiWriterMode, isCreated: false }
     : { name: `${namespace}/${source}`, source, isCreated: true };
-  // Whichever service starts first fills a seeded volume.
-  const isRead = readOnly && !seed && (data.volumes.get(label)?.readOnly ?? true);
+  const isRead = readOnly && (data.volumes.get(label)?.readOnly ?? true);
   data.volumes.set(label, { ...volume, ...place, readOnly: isRead });
   data.isWritten ||= !readOnly && !volume.perAlloc && !mayOverlap;
+  data.hasOwnData ||= !readOnly && !volume.perAlloc && !(seed && label.startsWith('files.'));
   return block(
     'volume_mount',
     [],
@@ -129,24 +129,36 @@ function mountHostVolume(
 }
 
 /** Returns the `volume_mount` block for a directory of the project that starts empty and is written to. */
-export function pathVolumeMount(mount: ComposeMount, context: ServiceContext): HclNode {
+export function pathVolumeMount(
+  mount: ComposeMount,
+  seed: string | undefined,
+  context: ServiceContext,
+): HclNode {
   const label = pathLabel('path', mount, context);
   context.remark(`${mount.source} is the volume ${context.job}--${label} in the cluster`, 'detail');
   return mountHostVolume(
     mount,
-    { label, accessMode: accessModeOf(mount, context), perAlloc: false },
+    { label, seed, accessMode: accessModeOf(mount, context), perAlloc: false },
     context,
   );
 }
 
+/** Matches the names of files that hold no data, and so are no reason to stop a service before its update. */
+const configFile = /(\.(conf|cnf|cfg|ini|toml|ya?ml|env|properties|template|sh)|\bCaddyfile)$/;
+
 /** Returns the `volume_mount` block for writable files of the project, which the task has at `seed`. */
 export function seededVolumeMount(mount: ComposeMount, seed: string, context: ServiceContext): HclNode {
-  // A single text file is a configuration, which is no reason to stop before an update.
-  const mayOverlap = context.localFile(mount.source)?.text !== undefined;
+  const mayOverlap = configFile.test(mount.source) && !context.localFile(mount.source)?.directory;
   const label = pathLabel('files', mount, context);
   return mountHostVolume(
     mount,
-    { label, seed, mayOverlap, accessMode: multiWriterMode, perAlloc: false },
+    {
+      label,
+      seed,
+      mayOverlap,
+      accessMode: mayOverlap ? multiWriterMode : accessModeOf(mount, context),
+      perAlloc: false,
+    },
     context,
   );
 }
@@ -171,12 +183,41 @@ export function hostVolumeMount(mount: ComposeMount, context: ServiceContext): H
     );
   if (label === undefined) return undefined;
   const name = dockerNameOf(source, context);
-  const shared = label === `name.${name}` ? sharedVolumeOf(name, context) : undefined;
+  reportParts(label, mount, context);
+  const shared = [`name.${name}`, externalLabelPrefix + name].includes(label)
+    ? sharedVolumeOf(name, label.startsWith(externalLabelPrefix) ? [] : writersOf(mount, context), context)
+    : undefined;
   return mountHostVolume(
     mount,
     { label, shared, accessMode: shared ? multiWriterMode : accessMode, perAlloc: false },
     context,
   );
+}
+
+const writersOf = (mount: ComposeMount, context: ServiceContext): string[] =>
+  context.services
+    .filter(({ section }) =>
+      declaredMounts(section, context.file.services).some(
+        (each) => !each.readOnly && dataKeyOf(each, context) === dataKeyOf(mount, context),
+      ),
+    )
+    .map(({ name }) => name);
+
+/** Warns if a volume is new as a whole, and its data is in the volumes of its parts. */
+function reportParts(
+  label: string,
+  { source }: ComposeMount,
+  { namespace, job, existingVolumes, remark }: ServiceContext,
+): void {
+  const [prefix] = hostVolumePrefixes(namespace, job);
+  const parts = [...(existingVolumes ?? [])].filter(
+    (name) => name.replace(/\.[\w-]*-[\da-f]{8}$/, '.') === `${prefix}${label.slice(0, 30)}.`,
+  );
+  if (parts.length > 0 && !existingVolumes?.has(prefix + label))
+    remark(
+      `${source} starts empty without "subpath", and its data stays behind in ${parts.join(', ')}`,
+      'risk',
+    );
 }
 
 /** A part of a volume becomes a volume of its own, unless something else has the whole. */
@@ -190,7 +231,13 @@ function subpathLabel(
     .flatMap(({ section }) => declaredMounts(section, file.services))
     .some((each) => each.source === source && (!each.subpath || subpath.startsWith(`${each.subpath}/`)));
   const exists = hostVolumePrefixes(namespace, job).some((prefix) => existingVolumes?.has(prefix + label));
-  if (label === undefined || label.startsWith('name.') || overlaps || exists)
+  if (
+    label === undefined ||
+    label.startsWith('name.') ||
+    label.startsWith(externalLabelPrefix) ||
+    overlaps ||
+    exists
+  )
     throw new AppError(
       'invalid',
       `"subpath" is not supported for ${source}, which is also used as a whole: use a volume of its own`,
@@ -204,10 +251,11 @@ function hostLabelOf(key: string, context: ServiceContext): string | undefined {
   const declared = mappingOf(context.file.volumes[key]);
   if ((declared['driver'] ?? 'local') !== 'local' || declared['driver_opts']) return undefined;
   const name = dockerNameOf(key, context);
-  if (isExternal(declared)) return isSharedExternal(name, context) ? `name.${name}` : undefined;
+  if (isExternal(declared)) return externalLabelOf(name, context);
   if (!/^[\w.-]+$/.test(name))
     throw new AppError('invalid', `${JSON.stringify(name)} is not a valid volume name`);
-  return name.startsWith(`${context.project}_`) ? name.slice(context.project.length + 1) : `name.${name}`;
+  if (name.startsWith(`${context.project}_`)) return name.slice(context.project.length + 1);
+  return isBorrowed(name, context) ? externalLabelPrefix + name : `name.${name}`;
 }
 
 /** Returns how the job refers to a named volume of the project. */
@@ -286,6 +334,7 @@ function dockerVolume(mount: ComposeMount, context: ServiceContext): DockerVolum
   const { source: key, target, readOnly } = mount;
   data.isLocal = true;
   data.isWritten ||= !readOnly;
+  data.hasOwnData ||= !readOnly;
   const isAnonymous = context.anonymousVolumes?.some((each) => each.name === key) === true;
   const declared = isAnonymous ? {} : declarationOf(file.volumes, key, 'volumes');
   const source = isAnonymous ? key : dockerNameOf(key, context);

@@ -9,7 +9,7 @@ export interface LocalFile {
   readonly text: string | undefined;
   /** The content of a small, readable file. */
   readonly bytes?: Buffer | undefined;
-  /** Whether it belongs to another user than the one who runs the command. */
+  /** Whether it belongs neither to the user who runs the command nor to the owner of the project's directory. */
   readonly isForeign?: boolean;
   /** Set for a directory. One that has only a placeholder for Git is empty. */
   readonly directory?: 'empty' | 'filled' | undefined;

@@ -118,7 +118,12 @@ export function projectFiles(directory: string, values: Variables): ComposeProje
       const empty = found.isFile() && found.size === 0 ? Buffer.alloc(0) : undefined;
       const bytes = isSmall ? readableBytes(absolute(path)) : empty;
       const text = bytes?.length && isUtf8(bytes) && !bytes.includes(0) ? String(bytes) : undefined;
-      const isForeign = found.uid !== (process.getuid?.() ?? found.uid);
+      // With sudo, the checkout is still its user's.
+      const deployers = [
+        process.getuid?.() ?? found.uid,
+        statSync(absolute('.'), { throwIfNoEntry: false })?.uid,
+      ];
+      const isForeign = !deployers.includes(found.uid);
       const directory = found.isDirectory() ? directoryContent(absolute(path)) : undefined;
       return { mode: found.mode & 0o777, uid: found.uid, gid: found.gid, text, bytes, isForeign, directory };
     },

@@ -5,6 +5,7 @@ import type { Input, Job, JobSpec, TaskGroup } from '@serai/api';
 import { AppError, systemRandom, UsageError } from '#base';
 import { formatHcl, localFiles, parseJob } from '#jobspec';
 import {
+  allowPathsSetting,
   canonicalizeJob,
   privilegeRequests,
   rootCapabilities,
@@ -27,7 +28,7 @@ export interface ComposeJob {
 }
 
 /** Parses the job of a converted Compose project. @throws AppError `invalid` if `job validate` would reject it */
-export function composeJobOf(stack: ConvertedStack, directory: string): ComposeJob {
+export function composeJobOf(stack: ConvertedStack, directory: string, namespace = 'default'): ComposeJob {
   const filename = `${stack.job}.nomad.hcl`;
   const hcl = formatHcl(stack.hcl, filename);
   const { job: spec } = parseJob(
@@ -38,7 +39,7 @@ export function composeJobOf(stack: ConvertedStack, directory: string): ComposeJ
   const { errors } = validateJob(job);
   if (errors.length > 0)
     throw new AppError('invalid', `the converted job is not valid:\n${errors.join('\n')}`);
-  const needs = nodeRequirements(job, stack.hostNetworks).map((line) => `\n  ${line}`);
+  const needs = nodeRequirements(job, stack.hostNetworks, namespace).map((line) => `\n  ${line}`);
   return {
     hcl,
     spec,
@@ -57,11 +58,19 @@ const strictNode = {
   'driver.docker.log_drivers': safeLogDrivers.join(),
 };
 
+function riskOf(setting: string): string {
+  if (/^(allow_privileged|volumes \{ enabled) /.test(setting))
+    return '. That gives every job root access to the node';
+  return /((docker|podman|containerd)\.sock|:\/((var\/)?run)?)(:ro)?"/.test(setting)
+    ? '. That gives the jobs of this namespace root access to the node'
+    : '';
+}
+
 /** Returns the client settings that the job depends on, each with the tasks that need it. */
-function nodeRequirements(job: Job, hostNetworks: ReadonlyMap<string, string>): string[] {
+function nodeRequirements(job: Job, hostNetworks: ReadonlyMap<string, string>, namespace: string): string[] {
   const needs = (job.TaskGroups ?? []).flatMap((group) =>
     (group.Tasks ?? []).flatMap((task) =>
-      privilegeRequests(task, group)
+      privilegeRequests(task, group, namespace)
         .filter(({ isAllowed }) => !isAllowed(strictNode))
         .map((request) => ({ ...request, task: task.Name })),
     ),
@@ -74,18 +83,18 @@ function nodeRequirements(job: Job, hostNetworks: ReadonlyMap<string, string>): 
     ...needs.flatMap(({ setting }) => capabilityOf(setting) ?? []),
   ]);
   const allowCaps = `allow_caps = ["${[...capabilities].join('", "')}"]`;
-  const lines = Map.groupBy(needs, ({ setting, isAgentSetting, driver }) =>
-    isAgentSetting
-      ? setting
-      : `${capabilityOf(setting) ? allowCaps : setting} in the config of plugin "${driver}"`,
-  );
+  const needsAll = needs.find(({ setting }) => setting === 'volumes { enabled = true }')?.setting;
+  const allowPaths =
+    needsAll ?? allowPathsSetting([...new Set(needs.flatMap(({ pathEntry }) => pathEntry ?? []))]);
+  const lines = Map.groupBy(needs, ({ setting, isAgentSetting, driver, pathEntry }) => {
+    const whole = pathEntry ? allowPaths : capabilityOf(setting) ? allowCaps : setting;
+    return isAgentSetting ? setting : `${whole} in the config of plugin "${driver}"`;
+  });
   return [
-    ...[...lines].map(([line, users]) => {
-      const risk = /^(allow_privileged|volumes) /.test(line)
-        ? '. That gives every job root access to the node'
-        : '';
-      return `${line}, for ${[...new Set(users.map(({ task }) => task))].join(', ')}${risk}`;
-    }),
+    ...[...lines].map(
+      ([line, users]) =>
+        `${line}, for ${[...new Set(users.map(({ task }) => task))].join(', ')}${riskOf(line)}`,
+    ),
     ...[...hostNetworks].map(
       ([name, cidr]) =>
         `host_network "${name}" { cidr = "${cidr}" } in the client block, for ports on that address only`,

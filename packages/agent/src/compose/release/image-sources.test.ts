@@ -87,3 +87,10 @@ test("a private image is pulled with this machine's login once, unless a node ha
   assert.equal(await choose(stored, [], { ...login, pull: true }), 'private');
   assert.equal(await choose(jobOf('app:1', `app@${digestOf('one')}`), [], login), 'nodes');
 });
+
+test('without the login, -pull does not keep a private image', async () => {
+  const stored = jobOf(`serai.invalid/shop/app:${storedTagOf('app:1', true)}@${digestOf('one')}`);
+  assert.equal(await choose(stored, []), 'stored');
+  assert.equal(await choose(stored, [], { pull: true }), 'private');
+  assert.equal(await choose(stored, [], { pull: true, inRegistry: true }), 'nodes');
+});

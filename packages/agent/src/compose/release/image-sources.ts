@@ -46,11 +46,21 @@ type Seen = Pick<Inspection, 'job' | 'request' | 'node' | 'allocs'>;
 /** Whether an image's name has the tag `latest`, or none. */
 export const isLatestTag = (image: string): boolean => /(^|\/)[^/:@]+(:latest)?$/.test(image);
 
-/** Returns the tag by which a job's reference to a pushed image records the `image` that it stands for. */
-export function storedTagOf(image: string): string {
+/** Returns the tag by which a job's reference to a pushed image records the `image` that it stands for, and whether that took a login. */
+export function storedTagOf(image: string, isPrivate = false): string {
   const name = image.replace(/:latest$/, '');
-  return `${name.replace(/[^\w.]/g, '_').slice(0, 100)}-${createHash('sha256').update(name).digest('hex').slice(0, 8)}`;
+  return `${name.replace(/[^\w.]/g, '_').slice(0, 100)}-${createHash('sha256').update(name).digest('hex').slice(0, 8)}${isPrivate ? '-private' : ''}`;
 }
+
+/** Whether a job's reference to a pushed image stands for an `image`. */
+export const standsFor = (reference: string, image: string): boolean =>
+  [false, true].some((isPrivate) =>
+    parsePushedReference(reference)?.name.endsWith(`:${storedTagOf(image, isPrivate)}`),
+  );
+
+/** Whether the image that a job has for a tag was pulled with a login. */
+export const isStoredPrivate = (tag: string, job: Job | undefined): boolean =>
+  tasksOf(job).some(({ Config }) => String(Config?.['image']).includes(`:${storedTagOf(tag, true)}@`));
 
 /** Chooses the sources of a release's images. Services with the same `image` get the same one. */
 export async function chooseImageSources(
@@ -72,11 +82,21 @@ export async function chooseImageSources(
       seen,
       names.map((name) => stack.pullPolicies.get(name)),
     );
-    if (source && (source.kind === 'stored' || (await local.needsOwnLogin(tag))))
+    if (source && (source.kind === 'stored' || (await isPulledHere(source, seen, local))))
       for (const name of names)
         if (source.kind === 'private' || !sources.has(name)) sources.set(name, source);
   }
   return sources;
+}
+
+/** Without the login, a required pull of a private image fails here instead of keeping the old one. */
+async function isPulledHere(
+  { tag, isRequired }: PrivateSource,
+  { job }: Seen,
+  local: LocalImages,
+): Promise<boolean> {
+  if (await local.needsOwnLogin(tag)) return true;
+  return isRequired && isStoredPrivate(tag, job) && !(await local.isInRegistry(tag));
 }
 
 /** Returns the source of an image if it should be private. It is pulled whenever a node would pull a public one. */
@@ -84,7 +104,7 @@ function privateSource(
   tag: string,
   { job, request }: Seen,
   policies: readonly (string | undefined)[],
-): ImageSource | undefined {
+): Extract<ImageSource, { kind: 'private' | 'stored' }> | undefined {
   const { stored, resolved } = earlierUses(tag, job);
   // A node has its own login.
   if (resolved.length > 0) return undefined;
@@ -113,7 +133,7 @@ function earlierUses(tag: string, job: Job | undefined) {
   );
   const stored = all.flatMap(({ group, name }) => {
     const pushed = parsePushedReference(name);
-    return pushed?.name.endsWith(`:${storedTagOf(tag)}`) ? { group, id: pushed.id } : [];
+    return pushed && standsFor(name, tag) ? { group, id: pushed.id } : [];
   });
   return { stored, resolved: all.filter(({ name, pin }) => name === tag && pin !== '') };
 }
@@ -146,13 +166,19 @@ const leavesToRegistry = async (
 /** Only another local-only image, or `-pull`, replaces an image that the servers store. */
 async function storedSource(
   stored: { readonly kind: 'stored'; readonly tag: string; readonly id: string },
-  { request }: Seen,
+  { request, job }: Seen,
   local: LocalImages,
 ): Promise<ImageSource | undefined> {
   const { tag } = stored;
   if (await leavesToRegistry(tag, request, local)) return undefined;
   const image = await local.find(tag);
-  if (!image) return { ...stored, why: 'no running container engine on this machine has it' };
+  if (!image)
+    return {
+      ...stored,
+      why: isStoredPrivate(tag, job)
+        ? 'it was pulled with a login'
+        : 'no running container engine on this machine has it',
+    };
   if (!(await local.isLocalOnly(image)))
     return request.pull ? undefined : { ...stored, why: "to use the registry's, pass -pull" };
   if (await local.fitsNodes(image)) return { kind: 'push', tag, image };

@@ -4,13 +4,20 @@
 import { hostname } from 'node:os';
 import { type AllocListStub, type Project, routes, unlessStatus, type Variable } from '@serai/api';
 import { UsageError } from '#base';
-import { isProjectVolume, noOversubscriptionWarning, oversubscriptionProbe, tasksOf } from '#model';
+import {
+  isProjectVolume,
+  noOversubscriptionWarning,
+  oversubscriptionProbe,
+  type SharedWriter,
+  tasksOf,
+} from '#model';
 import { type ComposeProject, composeNames, convertCompose } from '../convert/convert.ts';
 import { LocalComposeProject } from '../docker/local-docker.ts';
 import { composeJobOf } from './converted-job.ts';
 import { dockerVolumesOf } from './data-mounts.ts';
 import { type ExistingProject, isMigrated, type UpRequest, volumeMode } from './existing-project.ts';
 import { findTargetNode, type TargetNode } from './nodes.ts';
+import { otherSharedWriters } from './other-jobs.ts';
 import { type ComposeSession, checkComposeOwner, checkServersRelease, findComposeJob } from './session.ts';
 import { withSwarmVariables } from './swarm-files.ts';
 import { listHostVolumes } from './volumes.ts';
@@ -22,7 +29,7 @@ export interface Inspection extends ExistingProject {
   readonly project: string;
   readonly namespace: string;
   readonly record:
-    | Pick<Project, 'Variables' | 'Basis' | 'Places' | 'RestartsByDefault' | 'NewImages'>
+    | Pick<Project, 'Profiles' | 'Variables' | 'Basis' | 'Places' | 'RestartsByDefault' | 'NewImages'>
     | undefined;
   readonly allocs: readonly Pick<AllocListStub, 'TaskGroup' | 'NodeID' | 'CreateIndex'>[];
   /** With the values that the files had, by which the conversion recognizes the passwords among them. */
@@ -31,6 +38,7 @@ export interface Inspection extends ExistingProject {
   readonly isVariableDenied: boolean;
   /** The names of the namespace's host volumes. */
   readonly namespaceVolumes: readonly string[] | undefined;
+  readonly otherWriters: readonly SharedWriter[];
   readonly node: TargetNode;
   /** Whether the containers of Docker Compose are taken over. */
   readonly isMigration: boolean;
@@ -94,6 +102,7 @@ export async function inspectProject(
     node,
     record,
     namespaceVolumes: allVolumes?.map(({ Name }) => Name),
+    otherWriters: await otherSharedWriters(session, id, allVolumes),
     allocs: (job && (await client.value(routes.jobs.allocations, ofJob))) ?? [],
     variable: stored?.variable,
     isVariableDenied: stored === undefined,

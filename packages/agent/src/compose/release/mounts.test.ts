@@ -2,14 +2,17 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { tasksOf } from '#model';
+import { scalingProblem, tasksOf, withCounts } from '#model';
 import { shownFindings } from '../convert/findings.ts';
 import { planRelease, type ReleasePlan } from './plan.ts';
+import { uploadedSecretNotes } from './uploaded-secrets.ts';
 import { withOwner } from './uploads.ts';
 
 const local: Readonly<Record<string, object>> = {
   './data': { mode: 0o755, directory: 'filled' },
-  './conf': { mode: 0o644, text: 'a' },
+  './pg': { mode: 0o700, uid: 999, directory: 'empty' },
+  './db.json': { mode: 0o644, text: '{}' },
+  './app.conf': { mode: 0o644, text: 'a' },
   './small': { mode: 0o600, uid: 1000, gid: 0, bytes: Buffer.from([255, 0]) },
   './large': { mode: 0o600, bytes: Buffer.alloc(60_000) },
 };
@@ -24,7 +27,7 @@ function plan(web: object, seen: object = {}, others: object = {}): ReleasePlan 
     name: 'shop',
     services: { web: { image: 'a:1', restart: 'always', ...web }, ...others },
     volumes: { data: {}, media: { name: 'media' }, theirs: { name: 'media', external: true } },
-    secrets: { small: { file: './small' }, large: { file: './large' } },
+    secrets: { small: { file: './small' }, large: { file: './large' }, gone: { file: './gone' } },
   });
   return planRelease({
     source: { text, files },
@@ -66,14 +69,14 @@ test('a binary secret goes into the variable, and a warning says when it does no
   assert.equal(plan({ secrets: ['small'] }, { ...older, changedUploads: new Set(['web']) }).items.size, 1);
 });
 
-test('the readers of a writable directory share its volume, and a writable text file does not stop its service first', () => {
+test('the readers of a writable directory share its volume, and a writable configuration does not stop its service first', () => {
   const { job } = plan(
     { volumes: ['./data:/data'] },
     {},
-    { proxy: { image: 'b:1', volumes: ['./data:/srv:ro', './conf:/conf'] } },
+    { proxy: { image: 'b:1', volumes: ['./data:/srv:ro', './app.conf:/conf'] } },
   );
   const [web, proxy] = tasksOf(job).map(({ VolumeMounts }) => VolumeMounts?.[0]);
-  assert.ok(web?.Seed);
+  assert.match(web?.Seed ?? '', /^seeds\//, 'no container has this directory');
   assert.deepEqual(proxy, { ...web, Destination: '/srv', ReadOnly: true });
   assert.deepEqual(
     job.TaskGroups?.map(({ Update }) => Update?.Surge ?? 0),
@@ -123,8 +126,8 @@ test('the time zone and large logs need no setting, and a capability only its ow
     /^.*\n {2}allow_caps = \["audit_write", .*"net_admin", "net_raw"\] .*, for web$/,
   );
   assert.match(
-    plan({ volumes: ['/var/run/docker.sock:/sock'] }).requirements,
-    /volumes \{ enabled = true \}.* root access/,
+    plan({ volumes: ['/var/run/docker.sock:/sock', '/sys:/host:ro'] }).requirements,
+    /allow_paths = \["a:\/var\/run\/docker.sock", "a:\/sys:ro"\].* this namespace root access/,
   );
 });
 
@@ -175,4 +178,70 @@ test('a writable mount that 0.4.0 made read-only becomes writable when its servi
       { ...mounting('local/files/data:/data:ro'), request: { profiles: [], hostname: '', recreated } },
     ).stack.hostVolumes.length;
   assert.deepEqual([undefined, ['db'], ['web'], []].map(volumesWith), [0, 0, 1, 1]);
+});
+
+const requesting = (more: object) => ({ request: { profiles: [], hostname: '', ...more } });
+
+test('a copy of a project gets its own named volume, unless it asks to share the data', () => {
+  const web = { volumes: ['media:/media'] };
+  const source = 'a/shared.media';
+  const seen = { namespaceVolumes: [source], otherWriters: [{ project: 'live', service: 'web', source }] };
+  const copy = plan(web, seen, { proxy: { image: 'b:1', volumes: ['media:/media:ro'] } });
+  assert.deepEqual(copy.stack.hostVolumes, ['a/shop--name.media']);
+  assert.match(notes(copy), /starts empty .* the project live /);
+  const { job, stack, hcl } = plan(web, { ...seen, ...requesting({ sharesData: true }) });
+  assert.deepEqual(stack.hostVolumes, [source]);
+  assert.equal(plan(web, { ...seen, job }).hcl, hcl);
+});
+
+test("an empty directory of the service's user passes on only its owner", () => {
+  const web = { user: '999', volumes: ['./pg:/pg'] };
+  const { stack, job, hcl } = plan(web);
+  assert.match(stack.hostVolumes.join(), /--path\.pg-/);
+  assert.equal(stack.uploads.get('web')?.[0]?.isOwnerOnly, true);
+  assert.equal(plan(web, { job, hostVolumes: [{ Name: stack.hostVolumes[0] }] }).hcl, hcl);
+});
+
+test('writable files have one writer until their service is scaled', () => {
+  for (const volume of ['./data:/data', './db.json:/db.json']) {
+    const { job } = plan({ volumes: [volume] });
+    const modeWith = (count: number) =>
+      Object.values(withCounts(job, () => count).TaskGroups?.[0]?.Volumes ?? {})[0]?.AccessMode;
+    assert.equal(scalingProblem(job, 'web', 3), undefined);
+    assert.deepEqual([1, 3].map(modeWith), ['single-node-single-writer', 'single-node-multi-writer']);
+  }
+});
+
+test('writable files that can have no volume are a copy, with a warning', () => {
+  const web = { image: 'a:1', volumes: ['./data:/data'] };
+  const source = { files, text: JSON.stringify({ name: 'pr--12', services: { web } }) };
+  for (const seen of [{ source }, requesting({ withoutSeeds: true })])
+    assert.match(notes(plan(web, seen)), /is lost with its instance/);
+});
+
+test('a warning says that a volume starts empty without its subpath', () => {
+  const [Name] = plan({ volumes: [{ source: 'data', target: '/a', volume: { subpath: 'a' } }] }).stack
+    .hostVolumes;
+  assert.match(notes(plan({ volumes: ['data:/a'] }, { hostVolumes: [{ Name }] })), /data starts empty/);
+});
+
+test('a build goes on without a missing secret, and a note names the keys that 0.4.0 ignored', () => {
+  const web = { image: undefined, build: { context: './data', secrets: ['gone', 'small'] } };
+  const first = plan(web, mounting());
+  assert.match(notes(first), /the build secret gone is left out/);
+  assert.doesNotMatch(JSON.stringify(first.stack.builds.get('web')), /gone/);
+  assert.match(notes(first), /"build.secrets", which Serai 0\.4\.0 ignored, and restarts/);
+  assert.doesNotMatch(notes(plan(web, { ...mounting(), record: { Profiles: [] } })), /ignored/);
+});
+
+test('the warning about an uploaded secret lasts as long as its release', async () => {
+  const web = { secrets: ['small'] };
+  const [older, { job }] = [
+    plan(web, mounting('local/files/run_secrets_small:/run/secrets/small:ro')),
+    plan(web),
+  ];
+  const notesWith = (...Versions: object[]) =>
+    uploadedSecretNotes({ client: { value: async () => ({ Versions }) } } as never, job);
+  assert.match(String(await notesWith(job, older.job)), /unencrypted \/run\/secrets\/small/);
+  assert.deepEqual(await notesWith(job), []);
 });

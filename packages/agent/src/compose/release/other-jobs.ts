@@ -2,6 +2,7 @@
 // Finds the other jobs that could run a service on a Compose project's data.
 
 import { type Job, routes, unlessStatus } from '@serai/api';
+import { isSharedVolume, type SharedWriter, sharedWriters } from '#model';
 import type { ComposeContainer } from '../docker/docker-containers.ts';
 import type { LocalComposeProject } from '../docker/local-docker.ts';
 import { canonicalSource } from './container-checks.ts';
@@ -45,4 +46,21 @@ export async function otherJobOnData(
     if (shared) return { ...shared, owner: `job "${ID}" in namespace "${Namespace}"` };
   }
   return undefined;
+}
+
+/** Lists the services of the namespace's other projects, stopped or not, that write to one of its shared `volumes`. */
+export async function otherSharedWriters(
+  { client }: ComposeSession,
+  own: string,
+  volumes: readonly { readonly Name: string }[] = [],
+): Promise<SharedWriter[]> {
+  if (!volumes.some(({ Name }) => isSharedVolume(Name))) return [];
+  const listed = await unlessStatus([403], client.value(routes.jobs.list, { query: { meta: true } }));
+  const writers: SharedWriter[] = [];
+  for (const { ID: id, ParentID, Meta } of listed ?? []) {
+    if (id === own || ParentID || Meta?.['compose_project'] === undefined) continue;
+    const other = await unlessStatus([403, 404], client.value(routes.jobs.get, { params: { id } }));
+    if (other) writers.push(...sharedWriters(other));
+  }
+  return writers;
 }

@@ -249,8 +249,7 @@ test('a note says where a new directory goes, and the record then decides on eve
   const services = { db: { ...db, volumes: ['./rows:/data'] } };
   const node = { isThisMachine: true, allowsPaths: true, pin: { hostname: 'm1', id: 'n1' } };
   assert.match(plan(services).findings[0]?.text ?? '', /is a new, empty volume/);
-  assert.equal(plan(services, { node }).hcl, plan(services).hcl, 'also on a node that allows paths');
-  const first = plan(services, { node, volumes: 'docker' });
+  const first = plan(services, { node });
   assert.match(first.findings[0]?.text ?? '', /is .shop.rows on this node/);
   const Places = [{ Service: 'db', Host: 'm1', NodeID: 'n1', Paths: { '/data': '/shop/rows' } }];
   const back = plan(services, { ...after(plan({ web: { image: 'web:1' } })), record: { Places } });

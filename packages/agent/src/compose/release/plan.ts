@@ -67,7 +67,7 @@ export function planRelease(
   });
   const withoutVariable = seen.isVariableDenied ? checkWithoutVariable(stack, seen) : [];
   const items = variableItems(stack, seen);
-  const converted = composeJobOf(stack, '.');
+  const converted = composeJobOf(stack, '.', seen.namespace);
   if (stack.unpinned.length > 0)
     throw new AppError(
       'invalid',
@@ -93,6 +93,7 @@ export function planRelease(
     ),
     ...findingsOf('difference', [
       ...removedServiceNotes(previous?.Stop ? [] : tasksOf(previous), tasks),
+      ...newBuildKeyNotes(seen, stack),
       ...held.map(
         (task) =>
           `${task.Name}: has data, so it keeps the ${task.Config?.['image']} that it runs: upgrade it with -pull`,
@@ -114,6 +115,16 @@ export function planRelease(
     pulled,
     optionallyPulled,
   };
+}
+
+/** A release without profiles was registered directly, as by Serai 0.4.0, which ignored most keys of `build`. */
+function newBuildKeyNotes({ job, record }: Inspection, { builds }: ConvertedStack): string[] {
+  return (record?.Profiles ? [] : tasksOf(job)).flatMap(({ Name }) => {
+    const keys = Object.keys(builds.get(Name)?.definition?.flags ?? {}).map((key) => `"build.${key}"`);
+    return keys.length > 0
+      ? `${Name}: is now built with ${keys.join(', ')}, which Serai 0.4.0 ignored, and restarts if that changes its image`
+      : [];
+  });
 }
 
 /** Converts a project. Its largest binary secrets are uploaded, with a warning, until the rest fits into its variable. */
@@ -187,6 +198,8 @@ function optionsOf(seen: Inspection): ComposeProject {
     createsVolumes: seen.hostVolumes !== undefined,
     existingVolumes: new Set(seen.hostVolumes?.map(({ Name }) => Name)).difference(strays),
     isRecreated: (name) => request.recreated?.length === 0 || Boolean(request.recreated?.includes(name)),
+    otherWriters: seen.otherWriters,
+    withoutSeeds: request.withoutSeeds,
     namespaceVolumes: seen.namespaceVolumes,
     withoutVariable: seen.isVariableDenied,
     stored: new Map(Object.entries(seen.variable?.Items ?? {})),

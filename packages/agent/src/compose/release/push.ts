@@ -17,7 +17,7 @@ import {
 import { parsePushedReference, pushedImageOf, pushedNameOf, pushedReference, tasksOf } from '#model';
 import type { ComposeBuild, PushedContent } from '../convert/service-context.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
-import { type ImageSources, type PrivateSource, storedTagOf } from './image-sources.ts';
+import { type ImageSources, isStoredPrivate, type PrivateSource, storedTagOf } from './image-sources.ts';
 import type { ComposeSession } from './session.ts';
 import { listUpload, uploadReference } from './uploads.ts';
 
@@ -53,7 +53,7 @@ export async function pushProject(
 
 async function buildAndPush(
   session: PushSession,
-  { job, builds, uploads }: ConvertedStack,
+  { job, builds, uploads, imagePlatforms }: ConvertedStack,
   { job: previous, imageSources, node }: PushBasis,
 ): Promise<PushedContent> {
   const { client, signal, env } = session;
@@ -82,11 +82,13 @@ async function buildAndPush(
     if (source.kind === 'pull') continue;
     const name = pushedNameOf(job, service, 'image');
     if (source.kind === 'private') {
-      const image = built.get(source.tag) ?? (await pullPrivate(session, source));
+      const platform = imagePlatforms.get(service);
+      const key = `${source.tag} ${platform}`;
+      const image = built.get(key) ?? (await pullPrivate(session, source, platform));
       // On a node, the jobs of other namespaces could run it by its name.
-      if (image) built.set(source.tag, node?.isThisMachine ? results.use(image) : image);
+      if (image) built.set(key, node?.isThisMachine ? results.use(image) : image);
       const id = image ? (await push(service, name, image)).image.ID : source.id;
-      if (id) images.set(service, pushedReference(`${name}:${storedTagOf(source.tag)}`, id));
+      if (id) images.set(service, pushedReference(`${name}:${storedTagOf(source.tag, true)}`, id));
       continue;
     }
     if (source.kind === 'push')
@@ -94,7 +96,8 @@ async function buildAndPush(
     else session.note(`${service}: keeps the ${source.tag} that the servers store: ${source.why}`);
     try {
       const id = source.kind === 'push' ? (await push(service, name, source.image)).image.ID : source.id;
-      images.set(service, pushedReference(`${name}:${storedTagOf(source.tag)}`, id));
+      const isPrivate = source.kind === 'stored' && isStoredPrivate(source.tag, previous);
+      images.set(service, pushedReference(`${name}:${storedTagOf(source.tag, isPrivate)}`, id));
     } catch (error) {
       if (source.kind !== 'push' || !node?.isThisMachine || storedId(service) || !(error instanceof ApiError))
         throw error;
@@ -133,8 +136,9 @@ async function pushUploads(
 async function pullPrivate(
   session: PushSession,
   { tag, id, isRequired }: PrivateSource,
+  asked: string | undefined,
 ): Promise<BuiltImage | undefined> {
-  const [platform] = await nodePlatforms(session);
+  const platform = asked ?? (await nodePlatforms(session))[0];
   if (platform === undefined) return undefined;
   session.step(`Pulling ${tag} with this machine's login`);
   try {

@@ -2,10 +2,10 @@
 // Decides whether `compose run` takes a service from the current release or from the files, and what it starts first. Pure.
 
 import type { Job, Project } from '@serai/api';
-import { findTaskGroup, isStoppedGroup, parsePushedReference, tasksOf, withDependencies } from '#model';
+import { findTaskGroup, isStoppedGroup, tasksOf, withDependencies } from '#model';
 import { type ComposeProject, resolveCompose } from '../convert/convert.ts';
 import { scalarString } from '../read/values.ts';
-import { storedTagOf } from './image-sources.ts';
+import { standsFor } from './image-sources.ts';
 import { selectServices } from './selection.ts';
 
 interface RunBasis {
@@ -27,12 +27,7 @@ export function whyRunFromFiles({ service, job, record, source }: RunBasis): str
     chosenImage(source, service, record?.Variables ?? []),
     String(task.Config?.['image']),
   ];
-  if (
-    tag === undefined ||
-    tag === released ||
-    parsePushedReference(released)?.name.endsWith(`:${storedTagOf(tag)}`)
-  )
-    return undefined;
+  if (tag === undefined || tag === released || standsFor(released, tag)) return undefined;
   return `they name the image ${tag}`;
 }
 

@@ -2,7 +2,7 @@
 // `compose up`: inspects a project, plans its release, checks that no data is at stake, builds, and applies the plan.
 
 import { allowListAttribute, routes } from '@serai/api';
-import { tasksOf } from '#model';
+import { noSeedsReason, tasksOf } from '#model';
 import type { ComposeProject } from '../convert/convert.ts';
 import { type Finding, findingsOf, rankedFindings } from '../convert/findings.ts';
 import { readLocalDockerSettings } from '../docker/local-settings.ts';
@@ -20,6 +20,7 @@ import { planRelease, type ReleasePlan } from './plan.ts';
 import { checkImagePlatforms, type PushSession, pushProject } from './push.ts';
 import { narrowedPlan, releasedPart } from './selection.ts';
 import type { ComposeSession } from './session.ts';
+import { uploadedSecretNotes } from './uploaded-secrets.ts';
 import { changedOlderUploads } from './uploads.ts';
 import { checkWritableLayers } from './writable-layer.ts';
 
@@ -83,6 +84,15 @@ export async function composeUp(
   const { seen, pushed, plan } = await prepareRelease(session, source, request);
   const outcome = await applyRelease(session, seen, plan);
   const unplaced = Object.entries('unplaced' in outcome ? outcome.unplaced : {});
+  if (
+    !request.withoutSeeds &&
+    unplaced.some(([, { ConstraintFiltered }]) => ConstraintFiltered?.[noSeedsReason])
+  ) {
+    session.note(
+      'nodes before Serai 0.5.0 cannot fill a volume with files, so new mounts are copies instead',
+    );
+    return await composeUp(session, source, { ...request, withoutSeeds: true });
+  }
   const stopsFirst = unplaced.flatMap(([name, { Surge, NodesExhausted }]) =>
     Surge && NodesExhausted > 0 ? name : [],
   );
@@ -113,6 +123,7 @@ async function checkRelease(
   const risks = [
     ...filesOmittedByMigration(migrated, 1 + (seen.source.overrides?.length ?? 0)),
     ...(await checkProjectData(session, { request, isMigration, project, stack, job, existing: seen })),
+    ...(seen.job ? await uploadedSecretNotes(session, job) : []),
     ...(await checkWritableLayers(
       migrated,
       tasksOf(job),

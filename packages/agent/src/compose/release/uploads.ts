@@ -44,7 +44,9 @@ export async function listUpload(
   try {
     // A service that has run on this machine leaves sockets and links behind.
     const plain = await listFiles(paths, isSeed ? (problem) => warn(`Not uploaded: ${problem}`) : undefined);
-    const entries = plain.map((entry) => withOwner(entry, upload));
+    const entries = plain
+      .slice(0, upload.isOwnerOnly ? 1 : undefined)
+      .map((entry) => withOwner(entry, upload));
     const suffix = `-${shortDigest(await filesId(entries.map(comparable)))}`;
     const before = parsePushedReference(earlier ?? '');
     // Serai 0.4.0 pushed no owners.

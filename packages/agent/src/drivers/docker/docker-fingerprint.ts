@@ -4,7 +4,7 @@
 
 import { conditionAttributes, type NodeCondition } from '@serai/api';
 import { AppError, formatIp, parseCidr } from '#base';
-import { safeLogDrivers, timeZoneAttribute } from '#model';
+import { allowedPathsAttribute, safeLogDrivers, timeZoneAttribute } from '#model';
 import type { DriverFingerprint } from '../contract.ts';
 import type { DockerPluginConfig } from './config/plugin-config.ts';
 import type { EngineClient } from './engine/engine-client.ts';
@@ -69,6 +69,9 @@ export function dockerAllowances(plugin: DockerPluginConfig): Readonly<Record<st
       ? { 'driver.docker.host_network.enabled': 'true' }
       : {}),
     ...(plugin.pids_limit > 0 ? { 'driver.docker.pids.limit': String(plugin.pids_limit) } : {}),
+    ...(plugin.volumes.allow_paths.length > 0
+      ? { [allowedPathsAttribute]: plugin.volumes.allow_paths.join(',') }
+      : {}),
     [timeZoneAttribute]: 'true',
     'driver.docker.networks': allowed(plugin, ['bridge', 'none', ...plugin.allow_networks]),
     'driver.docker.log_drivers': allowed(plugin, [...safeLogDrivers, ...plugin.allow_log_drivers]),

@@ -15,6 +15,8 @@ export interface BuildDefinition {
   readonly env: Readonly<Record<string, string>>;
   /** For a machine without Compose and buildx: the flags of each key, or null if it has none. */
   readonly flags: Readonly<Record<string, readonly string[] | null>>;
+  /** The names of its `additional_contexts`. */
+  readonly contexts: readonly string[];
   readonly inlineDockerfile: string | undefined;
 }
 
@@ -69,6 +71,25 @@ export function buildFlags(
     ],
     leftOut: keys.flatMap(([key, flags]) => (flags?.every(isKnown) ? [] : key)),
   };
+}
+
+/** Whether a stage of a Dockerfile, up to the target, reads one of these contexts. */
+export function readsContext(
+  dockerfile: string,
+  contexts: readonly string[],
+  target: string | undefined,
+): boolean {
+  const stages = dockerfile
+    .toLowerCase()
+    .replace(/^[ \t]*#.*$/gm, '')
+    .split(/^(?=[ \t]*from\s)/m);
+  const last = target
+    ? stages.findIndex((stage) => /^.*\sas\s+(\S+)/.exec(stage)?.[1] === target.toLowerCase())
+    : -1;
+  const built = stages.slice(0, last < 0 ? undefined : last + 1).join('');
+  // An argument may be the name in a FROM.
+  const names = built.matchAll(/(?:^[ \t]*from\s+(?:--\S+\s+)*|\bfrom=|^[ \t]*arg\s+\w+=)"?([^\s,"]+)/gm);
+  return names.some(([, name]) => contexts.some((each) => each.toLowerCase() === name));
 }
 
 const BakeFile = struct('BakeFile', { target: map(map(any)) });

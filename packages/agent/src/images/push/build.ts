@@ -2,10 +2,12 @@
 // Builds an image on this machine. Docker Compose reads a `build` if it and buildx are installed. Otherwise the engine's
 // own `build` command gets the keys that it has flags for.
 
+import { readFile } from 'node:fs/promises';
+import { resolve } from 'node:path';
 import type { Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import { AppError, systemClock, systemRandom } from '#base';
-import { type BuildRequest, bakeFile, buildFlags, cacheFlags } from './build-command.ts';
+import { type BuildRequest, bakeFile, buildFlags, cacheFlags, readsContext } from './build-command.ts';
 import {
   discard,
   type EngineOptions,
@@ -97,6 +99,14 @@ async function bakeCommand(
 /** An image that is built without these keys lacks something. */
 const inputKeys = ['secrets', 'ssh', 'additional_contexts'];
 
+/** A Dockerfile that is not on this machine may need them. */
+async function needsContexts({ context, dockerfile, target, definition }: BuildRequest): Promise<boolean> {
+  const text =
+    definition?.inlineDockerfile ??
+    (await readFile(resolve(context, dockerfile ?? 'Dockerfile'), 'utf8').catch(() => undefined));
+  return text === undefined || readsContext(text, definition?.contexts ?? [], target);
+}
+
 async function engineCommand(
   request: BuildRequest,
   tags: readonly string[],
@@ -115,7 +125,7 @@ async function engineCommand(
   const { flags, leftOut } = buildFlags(request, tags, help);
   const fix = 'install Docker Compose and buildx';
   // The builder would pull an image with the context's name instead.
-  if (leftOut.includes('additional_contexts'))
+  if (leftOut.includes('additional_contexts') && (await needsContexts(request)))
     throw new AppError('unsupported', `${engine} can't build with these "additional_contexts": ${fix}`);
   for (const key of leftOut) warn?.(`"build.${key}" is left out: ${fix}`);
   // Podman's default format has no place for HEALTHCHECK or SHELL.

@@ -3,6 +3,13 @@
 
 import { posix } from 'node:path';
 import type { Task } from '@serai/api';
+import {
+  allowedPathEntry,
+  allowedPathsAttribute,
+  allowPathsSetting,
+  isAllowedPath,
+  type PathUse,
+} from './allowed-paths.ts';
 import { hasRuntimeVariable } from './config/config-schema.ts';
 import {
   isSafeLogOption,
@@ -11,7 +18,7 @@ import {
   privateDockerModes,
   safeBindOptions,
 } from './docker-safe-values.ts';
-import { isOn, quoted, records, strings } from './request-values.ts';
+import { isOn, isTrue, quoted, records, strings } from './request-values.ts';
 import type { SandboxRequest as Request } from './sandbox-requests.ts';
 import { isTimeZonePath, timeZoneAttribute } from './system-paths.ts';
 
@@ -58,16 +65,27 @@ const entries = (value: unknown): [string, unknown][] => records(value).flatMap(
  */
 export function dockerMountRequests(
   config: Config,
-  { taskName, hasSiblings }: { readonly taskName: string; readonly hasSiblings: boolean },
+  {
+    taskName,
+    hasSiblings,
+    namespace,
+  }: { readonly namespace: string; readonly taskName: string; readonly hasSiblings: boolean },
 ): Request[] {
   const setting = 'volumes { enabled = true }';
   const isAllowed = isOn('driver.docker.volumes.enabled');
   const mounts = [...records(config['mount']), ...records(config['mounts'])];
   const volumes = strings(config['volumes']).map((volume) => volume.split(':'));
-  const sources = [
-    ...volumes.map(([source = '']) => source),
-    ...mounts.filter(({ type }) => type === 'bind').map(({ source }) => String(source ?? '')),
+  const binds = [
+    ...volumes.map(([path = '', , options = '']) => ({ namespace, path, options: options.split(',') })),
+    ...mounts
+      .filter(({ type }) => type === 'bind')
+      .map(({ source, readonly }) => ({
+        namespace,
+        path: String(source ?? ''),
+        options: isTrue(readonly) ? ['ro'] : [],
+      })),
   ];
+  const sources = binds.map(({ path }) => path);
   const relative = sources.filter((source) => !source.startsWith('/') && !hasRuntimeVariable(source));
   const hasNamedVolumes = volumes.some(([source = '']) => !source.startsWith('/'));
   const others = [
@@ -88,16 +106,22 @@ export function dockerMountRequests(
     ...mounts.filter(({ type }) => (type ?? 'volume') === 'volume').flatMap(describeVolume),
   ];
   return [
-    ...sources
-      .filter((source) => source.startsWith('/'))
-      .map((path) => ({
-        description: `the host path ${quoted(path)}`,
-        setting,
-        isAllowed: (attributes: Attributes) =>
-          isAllowed(attributes) || (isTimeZonePath(path) && isOn(timeZoneAttribute)(attributes)),
-      })),
+    ...binds.filter(({ path }) => path.startsWith('/')).map(hostPathRequest),
     ...others.map((description) => request(description, setting, isAllowed)),
   ];
+}
+
+function hostPathRequest(use: PathUse): Request {
+  const pathEntry = hasRuntimeVariable(use.path) ? undefined : allowedPathEntry(use);
+  return {
+    description: `the host path ${quoted(use.path)}`,
+    setting: pathEntry ? allowPathsSetting([pathEntry]) : 'volumes { enabled = true }',
+    pathEntry,
+    isAllowed: (attributes) =>
+      isOn('driver.docker.volumes.enabled')(attributes) ||
+      isAllowedPath(attributes[allowedPathsAttribute]?.split(',') ?? [], use) ||
+      (isTimeZonePath(use.path) && isOn(timeZoneAttribute)(attributes)),
+  };
 }
 
 /** Whether a relative mount source is outside the task's directory and the allocation's shared one. */

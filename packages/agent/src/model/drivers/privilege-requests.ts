@@ -26,6 +26,8 @@ export interface PrivilegeRequest {
   readonly description: string;
   /** The key in the driver's plugin `config` that allows it. */
   readonly setting: string;
+  /** The entry of `allow_paths` in that setting. */
+  readonly pathEntry?: string | undefined;
   /** `setting` is a complete block of the agent's configuration instead. */
   readonly isAgentSetting?: boolean;
   /** Replaces the suggestion of `setting` where that alone would not make the task run. */
@@ -38,19 +40,20 @@ type Request = Omit<PrivilegeRequest, 'driver'>;
 
 /**
  * Returns the settings of a task that a client must explicitly allow, such as `privileged = true`, in job order. Values
- * known only on the client, such as `${node.datacenter}`, are skipped.
+ * known only on the client, such as `${node.datacenter}`, are skipped. Without a namespace, host paths ask for all of them.
  */
 export function privilegeRequests(
   task: Pick<Task, 'Driver' | 'Config'> & Partial<Pick<Task, 'User' | 'Name' | 'Resources'>>,
   group: ConfiguredGroup = {},
+  namespace = '',
 ): PrivilegeRequest[] {
   const { Driver: driver, Config } = task;
   const config = Config ?? {};
   const requests =
     driver === 'docker'
-      ? containerRequests(config, task, group)
+      ? containerRequests(config, task, group, namespace)
       : driver === 'podman'
-        ? podmanTaskRequests(task, group)
+        ? podmanTaskRequests(task, group, namespace)
         : ['exec', 'java'].includes(driver)
           ? isolationRequests(driver, config)
           : [];
@@ -77,10 +80,16 @@ type Config = Readonly<Record<string, unknown>>;
 
 type RequestingTask = Parameters<typeof privilegeRequests>[0];
 
-function containerRequests(config: Config, task: RequestingTask, group: ConfiguredGroup): Request[] {
+function containerRequests(
+  config: Config,
+  task: RequestingTask,
+  group: ConfiguredGroup,
+  namespace: string,
+): Request[] {
   return [
     ...dockerRequests(config),
     ...dockerMountRequests(config, {
+      namespace,
       taskName: task.Name ?? '',
       hasSiblings: (group.Tasks?.length ?? 0) > 1,
     }),
@@ -92,7 +101,7 @@ function containerRequests(config: Config, task: RequestingTask, group: Configur
 }
 
 /** A Podman task asks for what the equivalent Docker task would, and for its own options. */
-function podmanTaskRequests(task: RequestingTask, group: ConfiguredGroup): Request[] {
+function podmanTaskRequests(task: RequestingTask, group: ConfiguredGroup, namespace: string): Request[] {
   const { parsed } = checkTaskConfig(podmanTaskSchema, task.Config ?? {});
   if (!parsed) return [];
   const isPrivate = privatePodmanNetworks.includes(parsed.network_mode);
@@ -103,7 +112,7 @@ function podmanTaskRequests(task: RequestingTask, group: ConfiguredGroup): Reque
   };
   const memoryLimitMb = Math.max(task.Resources?.MemoryMB ?? 0, task.Resources?.MemoryMaxMB ?? 0);
   const requests = [
-    ...containerRequests(docker, task, group).map((request) => ({
+    ...containerRequests(docker, task, group, namespace).map((request) => ({
       ...request,
       isAllowed: (attributes: Attributes) => request.isAllowed(podmanAttributesAsDocker(attributes)),
     })),

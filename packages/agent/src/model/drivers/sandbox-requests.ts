@@ -18,6 +18,8 @@ import {
 export interface SandboxRequest {
   readonly description: string;
   readonly setting: string;
+  /** The entry of `allow_paths` in that setting. */
+  readonly pathEntry?: string | undefined;
   /** `setting` is a complete block of the agent's configuration, not a key of the plugin's `config`. */
   readonly isAgentSetting?: boolean;
   /** Replaces the suggestion of `setting` where that alone would not make the task run. */

@@ -7,6 +7,7 @@ import { isComposeJob } from '../healthcheck.ts';
 import { runsOnce } from '../release/release.ts';
 import { noMemoryLimit } from '../resources.ts';
 import { dataChangingGroup } from './mounts.ts';
+import { withSharedFiles } from './shared-data.ts';
 import { withStop } from './stops.ts';
 
 /** Whether a job is that of a Compose project, and not one of its one-off runs. */
@@ -60,7 +61,7 @@ export const withCounts = (job: Job, countOf: (group: TaskGroup) => number | und
   ...job,
   TaskGroups: (job.TaskGroups ?? []).map((group) => {
     const Count = countOf(group);
-    return Count === undefined ? group : { ...withStop(group, false), Count };
+    return Count === undefined ? group : withSharedFiles({ ...withStop(group, false), Count });
   }),
 });
 

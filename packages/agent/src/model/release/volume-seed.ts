@@ -6,3 +6,7 @@ export const seedsAttribute = 'serai.volume_seeds';
 
 /** The type of the task event that names the changes of a seed that a volume did not get. */
 export const unseededEventType = 'Volume not updated';
+
+/** Why the scheduler rejects a node without `seedsAttribute`. */
+export const noSeedsReason =
+  "client can't fill a volume with files: upgrade it to Serai 0.5.0, or mount them read-only";

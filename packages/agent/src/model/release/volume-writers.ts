@@ -18,7 +18,7 @@ import { runsOnce } from './release.ts';
 /** The access mode of a volume to which only one allocation writes at a time. */
 export const singleWriterMode = 'single-node-single-writer';
 /** The access mode that declares a volume safe for several writers. */
-const multiWriterMode = 'single-node-multi-writer';
+export const multiWriterMode = 'single-node-multi-writer';
 
 /** A group, and the name of one of its allocations. */
 interface Writer {

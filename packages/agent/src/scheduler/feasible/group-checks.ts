@@ -16,6 +16,7 @@ import {
   isDriverUsable,
   keepsUser,
   mayFinish,
+  noSeedsReason,
   predatesAllowedUsers,
   predatesConfinement,
   privilegeRequests,
@@ -49,7 +50,7 @@ export function groupChecks(job: Job, group: TaskGroup, { isRunning = false } = 
       ...versionChecks(group),
       ...seedChecks(group),
       ...attachChecks(job),
-      ...(isRunning ? [] : [...privilegeChecks(group), ...confinementChecks(job, group)]),
+      ...(isRunning ? [] : [...privilegeChecks(job, group), ...confinementChecks(job, group)]),
       ...constraintChecks(groupConstraints(group), context),
       ...volumeChecks(group),
       ...deviceChecks(group),
@@ -86,8 +87,9 @@ function versionChecks(group: TaskGroup): readonly NodeCheck[] {
 /** A client before Serai 0.5.0 would start the task on an empty volume. */
 function seedChecks({ Tasks }: TaskGroup): readonly NodeCheck[] {
   if (!Tasks?.some(({ VolumeMounts }) => VolumeMounts?.some(({ Seed }) => Seed))) return [];
-  const reason = "client can't fill a volume with files: upgrade it to Serai 0.5.0, or mount them read-only";
-  return [{ unique: false, refuse: (node) => (node.Attributes?.[seedsAttribute] ? undefined : reason) }];
+  return [
+    { unique: false, refuse: (node) => (node.Attributes?.[seedsAttribute] ? undefined : noSeedsReason) },
+  ];
 }
 
 function attachChecks({ OneOffMode }: Job): readonly NodeCheck[] {
@@ -108,8 +110,8 @@ export function nodeRefusal(job: Job, group: TaskGroup): (node: Node) => string 
 }
 
 /** Returns checks that a node allows the driver privileges that tasks request. The driver checks them again. */
-function privilegeChecks(group: TaskGroup): readonly NodeCheck[] {
-  const requests = (group.Tasks ?? []).flatMap((task) => privilegeRequests(task, group));
+function privilegeChecks(job: Job, group: TaskGroup): readonly NodeCheck[] {
+  const requests = (group.Tasks ?? []).flatMap((task) => privilegeRequests(task, group, job.Namespace));
   if (requests.length === 0) return [];
   return [
     {

@@ -5,12 +5,14 @@
 import type { Allocation, Job, TaskGroup } from '@serai/api';
 import {
   availabilityOf,
+  contestedVolume,
   groupSurge,
   isFailing,
   isHealthyReplica,
   replicatedVolume,
   spareReplicas,
   updateSurge,
+  writerOf,
 } from '#model';
 import { delayedRescheduling } from '../evaluations.ts';
 import { byIndex, type DelayedAlloc, without } from './alloc-lists.ts';
@@ -181,7 +183,7 @@ function placeAndReplace(context: GroupContext, sets: Updated, missing: readonly
   const isReplacement = ({ name, previous, reschedule }: Placement): boolean =>
     (previous !== undefined || hasData(name)) &&
     !(reschedule && progress.failed && previous?.DeploymentID === progress.current?.ID);
-  const placing = ready ? missing : missing.filter(isReplacement);
+  const placing = ready && !awaitsSharing(group, sets.destructive) ? missing : missing.filter(isReplacement);
   for (const placement of placing) {
     collected.place(placement);
     counts.place++;
@@ -217,6 +219,16 @@ function placeAndReplace(context: GroupContext, sets: Updated, missing: readonly
   counts.destructive += replaced.length;
   counts.ignore += outdated.length - replaced.length;
   return replaced;
+}
+
+/** Whether an outdated instance is the single writer of a volume that further ones need, so that it is replaced first. */
+function awaitsSharing(group: TaskGroup, outdated: readonly Allocation[]): boolean {
+  const shared = Object.values(group.Volumes ?? {}).filter(({ Create, PerAlloc }) => Create && !PerAlloc);
+  if (shared.length === 0 || !hasUpdateStrategy(group)) return false;
+  return outdated.some((alloc) => {
+    const contested = contestedVolume({ group, name: alloc.Name }, writerOf(alloc));
+    return shared.some(({ Source }) => Source === contested);
+  });
 }
 
 /** Places a surge replacement. It has no `previous`, for whose exit its client would wait. */

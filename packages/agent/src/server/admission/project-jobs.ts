@@ -9,6 +9,7 @@ import {
   groupRelease,
   isComposeJob,
   isProjectJob,
+  movesOffNewerVolumes,
   projectLock,
   runningMigration,
   unversionedKey,
@@ -125,4 +126,13 @@ function cancelCommand(state: StateReader, job: Job): string | undefined {
   return deployment && !isTerminalDeployment(deployment)
     ? `serai deployment fail${scope} ${deployment.ID.slice(0, 8)}`
     : undefined;
+}
+
+/** @throws AppError `conflict` if a job, as the CLI of Serai 0.4.0 converts it, takes a service off its data */
+export function checkKeepsVolumes(state: StateReader, next: Job): void {
+  const current = state.job(next.Namespace, next.ID);
+  const moves =
+    current && isProjectJob(current) && isComposeJob(next) ? movesOffNewerVolumes(current, next) : [];
+  if (moves.length > 0)
+    throw new AppError('conflict', `${moves.join('; ')}: release the project with the current Serai CLI`);
 }

@@ -36,7 +36,12 @@ import {
   upsertJob,
 } from '#state';
 import { admitSpecification, checkJob } from '../admission/admission.ts';
-import { checkMayStop, checkMigrationSurvives, dropAddedItems } from '../admission/project-jobs.ts';
+import {
+  checkKeepsVolumes,
+  checkMayStop,
+  checkMigrationSurvives,
+  dropAddedItems,
+} from '../admission/project-jobs.ts';
 import { checkEvalPriority, checkRegistrationAllowed, withServerFields } from '../admission/requests.ts';
 import type { Submitter } from '../admission/rule.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
@@ -95,6 +100,7 @@ async function register(
   const submission = keptSubmission(context, args.Submission);
   const stamp = stampFor(context);
   const { index, result } = await context.writes.write('register job', (tx) => {
+    checkKeepsVolumes(tx, job);
     if (isProjectJob(tx.job(job.Namespace, job.ID)) && !isComposeJob(job))
       new ProjectValues(context, tx, job).flatten(tx);
     const registered = registerJob(

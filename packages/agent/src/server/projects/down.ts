@@ -33,6 +33,7 @@ import {
 import type { OperationKind, OperationRun } from '../operations/kind.ts';
 import type { ProjectContext, ProjectName } from './context.ts';
 import { awaitMigration, awaitStopped, checkNotOvertaken, projectStopTimeoutMs } from './job-steps.ts';
+import { otherUser } from './shared-volumes.ts';
 
 type Run = OperationRun<ProjectContext, ProjectName, unknown>;
 
@@ -74,14 +75,6 @@ async function stop(run: Run): Promise<void> {
   stoppedJob(run.context.store.snapshot(), run.args);
 }
 
-/** Returns another project that shares a volume, even if it is stopped. */
-function otherOwner(state: StateReader, { Namespace, ID }: ProjectName, volume: string): Job | undefined {
-  return [...state.jobs()].find((job) => {
-    const project = job.Namespace === Namespace && job.ID !== ID && findProject(state, Namespace, job.ID);
-    return project && isPurgedVolume(volume, ownVolumes(project, job));
-  });
-}
-
 async function deleteVolumes(run: Run): Promise<void> {
   const { context, args, call, log } = run;
   const state = context.store.snapshot();
@@ -95,9 +88,9 @@ async function deleteVolumes(run: Run): Promise<void> {
         await log(`Kept host volume ${Name}, which the project is not known to have created`);
       continue;
     }
-    const user = otherOwner(context.store.snapshot(), args, Name);
+    const user = otherUser(context.store.snapshot(), args, Name);
     if (user) {
-      await log(`Kept host volume ${Name}, which the project ${user.ID} uses too`);
+      await log(`Kept host volume ${Name}, which the job ${user.ID} uses too`);
       continue;
     }
     stoppedJob(context.store.snapshot(), args);

@@ -39,6 +39,7 @@ import { withKeptGroups, withoutGroups } from './kept-groups.ts';
 import { withKeptImages } from './kept-images.ts';
 import { mergeValues } from './merge-values.ts';
 import { type Change, type Rollout, type RolloutKind, rolloutKind } from './rollout.ts';
+import { checkSharedWriters } from './shared-volumes.ts';
 
 /** The operation behind `compose up`. Its job and values wait in a row of their own, so that its record has no secret. */
 export const releaseKind: RolloutKind<ProjectName> = {
@@ -89,6 +90,7 @@ function plan(state: StateReader, { id, context }: Rollout<ProjectName>): Change
     state.job(given.Namespace, given.ID),
     findProject(state, given.Namespace, given.ID),
   ];
+  checkSharedWriters(state, given);
   if (current) checkAgainst(current, { project, given, Options });
   const values = new ProjectValues(context, state, given);
   const files = new Map(

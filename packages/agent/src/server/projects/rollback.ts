@@ -9,6 +9,7 @@ import {
   hasSharedGroups,
   isSameRelease,
   isStoppedGroup,
+  movesOffNewerVolumes,
   runsOnce,
   tasksOf,
   withCounts,
@@ -111,6 +112,7 @@ function plan(state: StateReader, run: Rollout<RollbackArgs>): Change {
     notes: [
       ...undoneNotes(state, args),
       `Rolling back to release ${target.release.Number}`,
+      ...movesOffNewerVolumes(current, job),
       ...keptValueNotes(state, current, target.release.JobVersion),
     ],
     store: (tx, stamp) => storeVersion(tx, run, { job, stamp }),

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // A scaling: changes the counts of a project's services in one job version.
 
+import { isDeepStrictEqual } from 'node:util';
 import { make, Project_Scale, ScalingEvent } from '@serai/api';
 import { AppError, must } from '#base';
 import { findTaskGroup, scalingProblem, withCounts, withRelease } from '#model';
@@ -40,7 +41,14 @@ function plan(state: StateReader, run: Rollout<ScaleArgs>): Change {
   admitDerivedJob(context, state, { job, submitter: submitterOf({ caller }) });
   return {
     job,
-    notes: changes.map(({ group, count }) => `${group.Name}: scaling from ${group.Count} to ${count}`),
+    notes: changes.flatMap(({ group, count }) => [
+      `${group.Name}: scaling from ${group.Count} to ${count}`,
+      ...(isDeepStrictEqual(group.Volumes, findTaskGroup(job, group.Name)?.Volumes)
+        ? []
+        : [
+            `${group.Name}: restarts, so that its instances share its writable files, which corrupts a database. If it only reads them, add ":ro"`,
+          ]),
+    ]),
     store: (tx, stamp) => {
       for (const { group, count } of changes) {
         const event = make(ScalingEvent, {

@@ -40,6 +40,7 @@ import type { ProjectValues } from '../jobs/project-values.ts';
 import { basisOf } from './release.ts';
 import { rollbackTargets } from './rollback.ts';
 import { projectJob } from './rollout.ts';
+import { otherUser } from './shared-volumes.ts';
 
 /** Returns a project's entry in a list. */
 export function projectStub(
@@ -139,7 +140,7 @@ export function projectView(state: StateReader, project: ProjectRow, reading: Re
         mount.Kind === 'host' && withoutReplicaIndex(Name) === mount.Source ? ID : [],
       ),
     })),
-    OwnVolumes: ownVolumes(project, job),
+    OwnVolumes: ownVolumes(project, job).filter((name) => !otherUser(state, job, name)),
     Places: knownServices(project, job).map(({ Service, Host, NodeID, Paths, AnonymousVolumes = null }) => ({
       Service,
       Host,

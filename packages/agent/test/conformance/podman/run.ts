@@ -284,7 +284,7 @@ async function images({ shop, other }: Scene): Promise<void> {
 async function guards({ machine, shop }: Scene): Promise<void> {
   for (const [config, expected] of [
     ['privileged = true', /allow_privileged = true/],
-    ['volumes = ["/etc:/host"]', /volumes \{ enabled = true \}/],
+    ['volumes = ["/etc:/host"]', /allow_paths = \["default:\/etc"\]/],
     ['socket = "missing"', /the Podman socket "missing"/],
     ['shm_size = "big"', /shop\.hcl:\d+[\s\S]*"shm_size" must be a size/],
   ] as const) {

@@ -84,13 +84,15 @@ export async function checkWritableMounts(machine: ComposeMachine): Promise<void
   assert.equal(container('writer'), before);
 
   // The image has /tmp, which belongs to root.
-  mkdirSync(join(cwd, 'empty'));
+  write({ 'empty/.gitkeep': '' });
   chownSync(join(cwd, 'empty'), 1000, 1000);
   define(
     { sharer: { ...base, user: '1000', volumes: ['media:/media', './empty:/tmp', './missing:/missing'] } },
     media,
   );
   await compose('up -p shop2');
+  assert.equal(sh('sharer', 'busybox ls -A /tmp; busybox find /local -name seed'), '');
+  assert.match(await compose('up -p shop3 -dry-run'), /media starts empty .* the project shop2 /);
   assert.equal(sh('sharer', 'touch /tmp/a /missing/a && echo written'), 'written');
   assert.match(await compose('down -purge'), /Kept host volume mounts\/shared\.media/);
   assert.equal(sh('sharer', 'cat /media/file'), 'shared');
@@ -142,6 +144,8 @@ export async function checkPrivateInputs(machine: ComposeMachine): Promise<void>
   await compose('up', { DOCKER_CONFIG });
   assert.deepEqual([sh('baked', 'cat /built'), container('pulled')], ['other\nvariable', before]);
 
+  await assert.rejects(compose('up -pull', { DOCKER_CONFIG }), /no basic auth credentials/);
+
   const other = await deployer(machine, 'other');
   other.define({ denied: { ...base, image } });
   await assert.rejects(other.compose('up'), /no basic auth credentials/);
@@ -164,7 +168,9 @@ export async function checkOlderProject(machine: ComposeMachine): Promise<void> 
   assert.match(await compose('up'), /\.\/conf is still read-only.*store is stored without encryption/s);
   assert.equal(container('older'), before);
   write({ store: '\xff\0two' });
-  assert.doesNotMatch(await compose('up'), /without encryption/);
+  const rotated = await compose('up');
+  assert.doesNotMatch(rotated, /without encryption/);
+  assert.match(rotated, /keep an unencrypted \/run\/secrets\/store for an earlier release/);
   assert.equal(sh('older', 'cat /rows/a /media/*; busybox tail -c 3 /secrets/*store'), 'kept\nkept\ntwo');
 }
 

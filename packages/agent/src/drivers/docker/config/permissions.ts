@@ -52,7 +52,7 @@ export function pluginWithoutHostAccess(plugin: DockerPluginConfig): DockerPlugi
     ...plugin,
     allow_privileged: false,
     allow_host_network: plugin.allow_host_network || plugin.allow_privileged,
-    volumes: { ...plugin.volumes, enabled: false },
+    volumes: { ...plugin.volumes, enabled: false, allow_paths: [] },
   };
 }
 

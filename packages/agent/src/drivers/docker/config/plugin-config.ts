@@ -2,10 +2,12 @@
 // The Docker driver's plugin configuration: `plugin "docker" { config { … } }`.
 
 import {
+  allowedPathProblem,
   blockField,
   boolField,
   type ConfigOf,
   capabilitiesField,
+  checkedField,
   durationField,
   intField,
   parseDriverConfig,
@@ -49,7 +51,11 @@ export function sharedPluginFields(label: string) {
     auth: blockField(`"auth" in ${label}`, authFields),
     extra_labels: stringListField(),
     gc: blockField(`"gc" in ${label}`, gcFields),
-    volumes: blockField(`"volumes" in ${label}`, { enabled: boolField(), selinuxlabel: stringField() }),
+    volumes: blockField(`"volumes" in ${label}`, {
+      enabled: boolField(),
+      allow_paths: checkedField(stringListField(), allowedPathProblem),
+      selinuxlabel: stringField(),
+    }),
     allow_privileged: boolField(),
     allow_host_network: boolField(),
     allow_caps: capabilitiesField(`"allow_caps" in ${label}`, defaultCapabilities),

@@ -137,7 +137,7 @@ test('client settings: omitted keys in a block get defaults, and errors include 
       container: false,
       dangling_containers: { enabled: true, dry_run: false, period: 300_000, creation_grace: 300_000 },
       pids_limit: 4096,
-      volumes: { enabled: false, selinuxlabel: '' },
+      volumes: { enabled: false, allow_paths: [], selinuxlabel: '' },
       allow_privileged: false,
     },
   );

@@ -10,9 +10,10 @@ import {
   make,
   zero,
 } from '@serai/api';
-import { parseDockerTaskConfig } from '#model';
+import { parseDockerTaskConfig, privilegeRequests } from '#model';
 import { emptyTaskSetup, type TaskStart } from '../../contract.ts';
 import { parsePluginConfig } from '../config/plugin-config.ts';
+import { dockerAllowances } from '../docker-fingerprint.ts';
 import { containerCreateRequest } from './create-request.ts';
 import { containerName } from './labels.ts';
 import { containerMounts } from './mounts.ts';
@@ -315,4 +316,27 @@ test('the time zone is the only host path that needs no permission, and is read-
   assert.deepEqual(bind('/etc/localtime:/zone:rw,Z')?.options, ['ro']);
   for (const path of ['/etc', '/etc/localtime2', '/usr/share/zoneinfo/../other'])
     assert.throws(() => bind(`${path}:/zone:ro`), /volumes are not enabled/);
+});
+
+test('allow_paths gives one namespace exactly these paths, on the servers and on the node', () => {
+  const plugin = { volumes: { allow_paths: ['default:/srv/own', '*:/srv/all:ro', 'other:/srv/theirs'] } };
+  const isPlaced = (Config: Config): boolean =>
+    privilegeRequests({ Driver: 'docker', Config }, {}, 'default').every(({ isAllowed }) =>
+      isAllowed(dockerAllowances(parsePluginConfig(plugin))),
+    );
+  const short = (volume: string): Config => ({ volumes: [`/srv/${volume}`] });
+  const long = (source: string, readonly = false): Config => ({
+    mount: [{ type: 'bind', source, target: '/a', readonly }],
+  });
+  for (const config of [...['own:/a', 'own/:/a:ro', 'all:/a:ro'].map(short), long('/srv/all', true)]) {
+    assert.ok(isPlaced(config));
+    requestOf(config, plugin);
+  }
+  const others = ['theirs:/a', 'own/below:/a', 'own/..:/a', 'own2:/a', 'own:/a:Z', 'all:/a', 'all:/a:ro,rw'];
+  for (const config of [...others.map(short), long('/srv/all'), long('/srv/all:ro')]) {
+    assert.ok(!isPlaced(config));
+    assert.throws(() => requestOf(config, plugin), /volumes are not enabled/);
+  }
+  assert.throws(() => requestOf(short('new:/a:ro')), /allow_paths = \["default:\/srv\/new:ro"\]/);
+  assert.throws(() => parsePluginConfig({ volumes: { allow_paths: ['/srv'] } }), /must be a namespace and/);
 });

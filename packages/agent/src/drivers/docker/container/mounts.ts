@@ -5,8 +5,11 @@
 import { dirname, isAbsolute, join, normalize, relative, resolve } from 'node:path';
 import { AppError } from '#base';
 import {
+  allowedPathEntry,
+  allowPathsSetting,
   type DockerMount,
   type DockerTaskConfig,
+  isAllowedPath,
   isTimeZonePath,
   restrictingBindOptions,
   safeBindOptions,
@@ -170,7 +173,7 @@ function volumeOf(text: string, driver: string, context: MountContext): BindMoun
     const safe = [...safeBindOptions, ...(context.plugin.driver === 'podman' ? restrictingBindOptions : [])];
     for (const option of options)
       if (!safe.includes(option)) allowVolumes(`the mount option ${JSON.stringify(option)}`, context);
-    return { ...bindSource(source, context), target, options, create: true };
+    return { ...bindSource(source, options, context), target, options, create: true };
   }
   allowVolumes(`the volume driver ${JSON.stringify(driver)}`, context);
   return {
@@ -185,7 +188,7 @@ function volumeOf(text: string, driver: string, context: MountContext): BindMoun
 function bindOf(mount: DockerMount, context: MountContext): BindMount {
   const { propagation: wanted } = mount.bind_options;
   return {
-    ...bindSource(mount.source, context),
+    ...bindSource(mount.source, mount.readonly ? ['ro'] : [], context),
     target: mount.target,
     options: [...(mount.readonly ? ['ro'] : []), ...(wanted === '' ? [] : [wanted])],
     create: false,
@@ -193,7 +196,11 @@ function bindOf(mount: DockerMount, context: MountContext): BindMount {
 }
 
 /** Resolves a mount source. Relative paths, such as `local/x` or `../alloc/x`, start at the task directory. */
-function bindSource(source: string, context: MountContext): Pick<BindMount, 'source' | 'inside'> {
+function bindSource(
+  source: string,
+  options: readonly string[],
+  context: MountContext,
+): Pick<BindMount, 'source' | 'inside'> {
   const { taskDir, sharedDir } = context.task.paths;
   const path = normalize(isAbsolute(source) ? source : join(taskDir, source)).replace(/(?<=.)\/$/, '');
   const allocDir = dirname(sharedDir);
@@ -204,7 +211,13 @@ function bindSource(source: string, context: MountContext): Pick<BindMount, 'sou
     );
   if ([taskDir, sharedDir].some((dir) => path === dir || path.startsWith(`${dir}/`)))
     return { source: path, inside: path.slice(allocDir.length + 1) };
-  if (!isTimeZonePath(path)) allowVolumes(`the host path ${JSON.stringify(source)}`, context);
+  const use = { namespace: context.task.owner.namespace, path, options };
+  if (!isTimeZonePath(path) && !isAllowedPath(context.plugin.volumes.allow_paths, use))
+    allowVolumes(
+      `the host path ${JSON.stringify(source)}`,
+      context,
+      isAbsolute(source) ? allowedPathEntry(use) : undefined,
+    );
   return { source: path, inside: undefined };
 }
 
@@ -244,10 +257,11 @@ function namedVolume(mount: DockerMount, context: MountContext): EngineMount {
 }
 
 /** Requires `volumes.enabled`. Like host paths, named volumes outlive the allocation and are shared between jobs. */
-function allowVolumes(asked: string, { plugin }: MountContext): void {
+function allowVolumes(asked: string, { plugin }: MountContext, pathEntry?: string): void {
   if (plugin.volumes.enabled) return;
+  const narrow = pathEntry ? `${allowPathsSetting([pathEntry])}, or all paths with ` : '';
   throw new AppError(
     'denied',
-    `volumes are not enabled; this client does not allow ${asked}: its operator can allow it with volumes { enabled = true } in the config of plugin "${plugin.driver}"`,
+    `volumes are not enabled; this client does not allow ${asked}: its operator can allow it with ${narrow}volumes { enabled = true } in the config of plugin "${plugin.driver}"`,
   );
 }

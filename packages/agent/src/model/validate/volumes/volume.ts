@@ -124,13 +124,10 @@ export function validateMounts(errors: ErrorList, task: Task, group: TaskGroup):
     );
     if (!mount.Seed) continue;
     const volume = group.Volumes?.[mount.Volume];
+    errors.addIf(!volume?.Create, `Volume Mount (${i}) has a seed, so its volume must have create = true`);
     errors.addIf(
-      !volume?.Create || volume.ReadOnly,
-      `Volume Mount (${i}) has a seed, so its volume must be writable and have create = true`,
-    );
-    errors.addIf(
-      !/^local(\/\w[\w.-]*)+$/.test(mount.Seed),
-      `Volume Mount (${i}) has the seed ${quote(mount.Seed)}; must be a path such as local/files`,
+      !/^(local|seeds)(\/\w[\w.-]*)+$/.test(mount.Seed),
+      `Volume Mount (${i}) has the seed ${quote(mount.Seed)}; must be a path such as seeds/files`,
     );
   }
 }

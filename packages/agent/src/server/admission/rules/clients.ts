@@ -55,7 +55,7 @@ function lookFor(
   task: Task,
   { job, group, state }: { readonly job: Job; readonly group: TaskGroup; readonly state: StateReader },
 ): AdmissionResult {
-  const privileges = privilegeRequests(task, group);
+  const privileges = privilegeRequests(task, group, job.Namespace);
   const others: Node[] = [];
   let denied:
     | { readonly node: Node; readonly privilege: NonNullable<ReturnType<typeof deniedPrivilegeRequest>> }

@@ -4,6 +4,7 @@
 import { posix } from 'node:path';
 import type { GroupRelease, Job, Task, TaskGroup } from '@serai/api';
 import {
+  externalVolumes,
   groupRelease,
   hasSharedGroups,
   hostVolumePrefixes,
@@ -43,7 +44,10 @@ export function withServicesOf(
           : row,
       );
     }
-  return [...rows.values()].slice(-keptServices);
+  const external = externalVolumes(job);
+  return [...rows.values()]
+    .slice(-keptServices)
+    .map((row) => ({ ...row, OwnVolumes: row.OwnVolumes.filter((name) => !external.includes(name)) }));
 }
 
 /** Returns the services that a project's job has, or has had. */

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { type Job, Job_Register, Project_Rollback, Project_Scale } from '@serai/api';
+import { seedsAttribute, tasksOf } from '#model';
+import { mockProjectJob, TestCluster, TestProject } from '#testing';
+
+async function start(t: TestContext) {
+  const cluster = await TestCluster.start(t);
+  const project = await new TestProject(cluster).addNode({ [seedsAttribute]: 'true' });
+  return {
+    cluster,
+    project,
+    release: (job: Job, status?: string) => project.ends(project.submit(job), status),
+  };
+}
+
+function mounting(Volume: string, Source: string, Seed?: string): Job {
+  const AccessMode = `single-node-${Seed ? 'single' : 'multi'}-writer`;
+  const Volumes = { [Volume]: { Name: Volume, Type: 'host', Source, Create: true, AccessMode } };
+  const Tasks = [
+    { ...tasksOf(mockProjectJob('one'))[0], VolumeMounts: [{ Volume, Destination: '/data', Seed }] },
+  ];
+  return mockProjectJob('one', { web: { Volumes, Tasks } });
+}
+
+test("a copy of a service joins another project's volume only as an external one", async (t) => {
+  const { cluster, release } = await start(t);
+  const job = mounting('name.pg', 'shared.pg');
+  await cluster.call(Job_Register, { Job: { ...job, ID: 'live', Name: 'live' } });
+  assert.match(await release(job, 'failed'), /web of another project writes to/);
+  await release(mounting('external.pg', 'shared.pg'));
+});
+
+test('a purge deletes neither an external volume nor one that a stopped job uses', async (t) => {
+  const { cluster, project, release } = await start(t);
+  const purged = async () => (await project.get()).OwnVolumes;
+  await release(mounting('external.pg', 'shared.pg'));
+  assert.deepEqual(await purged(), []);
+  const job = mounting('name.pg', 'shared.pg');
+  await release(job);
+  assert.deepEqual(await purged(), ['default/shared.pg']);
+  await cluster.call(Job_Register, { Job: { ...job, ID: 'plain', Name: 'plain', Meta: null, Stop: true } });
+  assert.deepEqual(await purged(), []);
+});
+
+test('a service on a seeded volume can be scaled, an older CLI cannot take it off, and a rollback warns', async (t) => {
+  const { cluster, project, release } = await start(t);
+  await project.release('zero');
+  await release(mounting('files.data', 'shop--files.data', 'seeds/data'));
+  assert.match(
+    await project.ends(cluster.call(Project_Scale, { JobID: 'shop', Counts: { web: 3 } })),
+    /share its writable files/,
+  );
+  await assert.rejects(cluster.call(Job_Register, { Job: mockProjectJob('two') }), /current Serai CLI/);
+  assert.match(
+    await project.ends(cluster.call(Project_Rollback, { JobID: 'shop', Release: 1 })),
+    /web has its data for \/data/,
+  );
+});

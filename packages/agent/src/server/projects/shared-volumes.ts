@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: MPL-2.0
+// What the other jobs of a namespace mean for the volumes that a project shares with them.
+
+import type { Job } from '@serai/api';
+import { AppError } from '#base';
+import { externalVolumes, isProjectJob, isSharedVolume, projectMounts, sharedWriters } from '#model';
+import { findProject, ownVolumes, type StateReader } from '#state';
+import type { ProjectName } from './context.ts';
+
+const otherJobs = (state: StateReader, { Namespace, ID }: ProjectName): Job[] =>
+  [...state.jobs()].filter((job) => job.Namespace === Namespace && job.ID !== ID && job.ParentID !== ID);
+
+/** Returns another job that owns or uses a shared volume, even if it is stopped. A purge keeps such a volume. */
+export function otherUser(state: StateReader, name: ProjectName, volume: string): Job | undefined {
+  if (!isSharedVolume(volume)) return undefined;
+  return otherJobs(state, name).find((job) => {
+    const project = findProject(state, job.Namespace, job.ID);
+    const used = (job.TaskGroups ?? []).flatMap(({ Volumes }) => Object.values(Volumes ?? {}));
+    return (
+      used.some(({ Source }) => Source === volume) || (project && ownVolumes(project, job).includes(volume))
+    );
+  });
+}
+
+/** @throws AppError `conflict` if a project would join a volume that a copy of one of its services writes to */
+export function checkSharedWriters(state: StateReader, job: Job): void {
+  const agreed = [
+    ...externalVolumes(job),
+    ...projectMounts(state.job(job.Namespace, job.ID)).map(({ Source }) => Source),
+  ];
+  const added = sharedWriters(job).filter(({ source }) => !agreed.includes(source));
+  if (added.length === 0) return;
+  const twin = otherJobs(state, job)
+    .flatMap((other) => (isProjectJob(other) ? sharedWriters(other) : []))
+    .find((theirs) =>
+      added.some(({ service, source }) => service === theirs.service && source === theirs.source),
+    );
+  if (twin)
+    throw new AppError(
+      'conflict',
+      `${twin.service} of another project writes to the volume ${twin.source}: give the volume another "name", or pass -share-data if both can safely write there`,
+    );
+}

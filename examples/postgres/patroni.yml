@@ -8,6 +8,10 @@ restapi:
 # Read when the database is created or restored. For a running one, also use "patronictl edit-config".
 bootstrap:
   initdb: [data-checksums, encoding: UTF8]
+  # In quorum mode, Patroni 4.1 lets a new database commit alone until its first standby has connected.
+  post_bootstrap: >-
+    sh -ec "cd /var/lib/postgresql/data/patroni;
+    echo \"synchronous_standby_names = '*'\" >> postgresql.base.conf; pg_ctl reload -D ."
   dcs:
     # A standby takes over this many seconds after the primary's last sign of life.
     ttl: 20

@@ -51,11 +51,13 @@ export class ReplicaRebuilder {
     { isNewlyHealthy }: { readonly isNewlyHealthy: boolean },
   ): Promise<void> {
     const { store, writes } = this.#context;
-    const { HasData, IsBehind } = dataStatusOf(store.snapshot(), row);
-    if (!isNewlyHealthy && HasData === Boolean(row.HasData) && IsBehind === Boolean(row.IsBehind)) return;
+    const nowMs = this.#context.clock.nowMs();
+    const { HasData, BehindSinceMs } = dataStatusOf(store.snapshot(), row, nowMs);
+    if (!isNewlyHealthy && HasData === Boolean(row.HasData) && BehindSinceMs === (row.BehindSinceMs ?? 0))
+      return;
     const stamp = stampFor(this.#context);
     await writes.write('note data of replicated volume', (tx) => {
-      updateBackupSource(tx, row, () => dataStatusOf(tx, row));
+      updateBackupSource(tx, row, () => dataStatusOf(tx, row, nowMs));
       rescheduleUsers(tx, [row], stamp());
     });
   }

@@ -39,7 +39,7 @@ export function backupReader(state: StateReader, source: Source): Source {
   const isStopped = members.every(
     ({ row, users }) => users.every(isClientTerminal) && !isWantedMember(state, row),
   );
-  const current = members.find(({ row, nodeId }) => !row.IsBehind && !isCutOff(state, nodeId));
+  const current = members.find(({ row, nodeId }) => !row.BehindSinceMs && !isCutOff(state, nodeId));
   const reader =
     members.find(({ row, users }) => row.AwaitsDump || users.some(({ ID }) => ID === best?.ID)) ??
     (isStopped ? current : undefined);
@@ -72,13 +72,14 @@ export function rebuildObstacle(state: StateReader, row: BackupSourceRow): strin
 export function dataStatusOf(
   state: StateReader,
   known: BackupSourceRow,
-): Record<'HasData' | 'IsBehind', boolean> {
+  nowMs: number,
+): Required<Pick<BackupSourceRow, 'HasData' | 'BehindSinceMs'>> {
   const source = sourceOf(state, known);
   const { row } = source;
-  const { HasData = false, IsBehind = false } = row;
-  if (healthyUser(state, source)) return { HasData: true, IsBehind: false };
+  const { HasData = false, BehindSinceMs = 0 } = row;
+  if (healthyUser(state, source)) return { HasData: true, BehindSinceMs: 0 };
   const isAhead = (other: BackupSourceRow): boolean =>
     isWantedMember(state, other) && healthyUser(state, sourceOf(state, other)) !== undefined;
-  if (!siblingsOf(state, row).some(isAhead)) return { HasData, IsBehind };
-  return { HasData: HasData && isWantedMember(state, row), IsBehind: true };
+  if (!siblingsOf(state, row).some(isAhead)) return { HasData, BehindSinceMs };
+  return { HasData: HasData && isWantedMember(state, row), BehindSinceMs: BehindSinceMs || nowMs };
 }

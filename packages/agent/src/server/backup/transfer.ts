@@ -198,7 +198,7 @@ export function recordSwitch(
     updateBackupSource(tx, row, ({ Copies, Shrinks = [] }) => ({
       AwaitsDump: LoadsDump,
       HasData: args.Seeds === true,
-      IsBehind: false,
+      BehindSinceMs: 0,
       RestoredMs: nowMs,
       // Restoring what was kept for a decision is that decision.
       Shrinks: Shrinks.filter((shrink) => shrink.Backup !== Backup),

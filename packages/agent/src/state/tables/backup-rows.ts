@@ -97,8 +97,8 @@ export interface BackupSourceRow {
   readonly ReplicaOf?: { readonly JobID: string; readonly TaskGroup: string } | null;
   /** Whether this member was restored or has been healthy, and was not emptied or left behind by scaling since. */
   readonly HasData?: boolean;
-  /** Whether this member was not healthy when another one last was. */
-  readonly IsBehind?: boolean;
+  /** Since when this member has not been healthy although another was, in Unix milliseconds, or 0. */
+  readonly BehindSinceMs?: number;
   /** Whether another member was restored. This one stays held until it is emptied. */
   readonly IsOutdated?: boolean;
   /** Its newest allocation as of its last backup. It outlives that allocation. */

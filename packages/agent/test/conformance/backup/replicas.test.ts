@@ -228,8 +228,9 @@ test('an update keeps a healthy majority whatever its max_parallel, and takes th
   db.failing.add(2);
   await db.pass(5);
   await db.cluster.run(replicatedJob({ version: '2' }));
-  await db.pass(30);
+  await db.pass(130);
   assert.equal(replaced(), '2');
+  assert.deepEqual(await db.scene.attention(), ['medium replica-behind default/data[2]']);
   db.failing.clear();
   await db.pass(5);
   assert.equal(replaced(), '2,1');

@@ -24,6 +24,7 @@ import {
 } from '../../backup/sources.ts';
 import type { Issue } from './issue.ts';
 import { keptDataIssues } from './kept-data.ts';
+import { replicaIssues } from './replicas.ts';
 
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;
@@ -35,7 +36,7 @@ export function backupIssues(state: StateReader): readonly Issue[] {
   const settings = backupSettings(state);
   const all = volumeSources(state);
   const volumes = all.filter(isBackedUp);
-  const kept = all.flatMap((source) => keptDataIssues(state, source, all));
+  const kept = all.flatMap((source) => [...keptDataIssues(state, source, all), ...replicaIssues(source)]);
   if (!settings) return [...kept, ...withoutTarget(state, volumes)];
   const unloaded = all
     .filter(({ row, nodeId }) => row.AwaitsDump && nodeId !== '')

@@ -63,27 +63,29 @@ function missingMember(
   { job, showsNodes }: { readonly job: Job; readonly showsNodes: boolean },
 ): Advice | undefined {
   const node = state.node(nodeId);
+  const jobStatus = `serai job status -namespace=${shellQuote(job.Namespace)} ${shellQuote(job.ID)}`;
+  const who = showsNodes ? '' : 'have an operator ';
   if (!node || awaitsRebuild(state, row)) {
     const obstacle = rebuildObstacle(state, row);
     const why = `${labelOf(row)} is to be rebuilt from the other members`;
     if (obstacle === undefined)
       return {
         why,
-        next: 'that starts as soon as a node can run it, so join a machine if there is none',
-        command: 'serai join-token create',
+        next: `that starts as soon as a node can run it, so ${who}join a machine if there is none`,
+        command: showsNodes ? 'serai join-token create' : jobStatus,
       };
     return {
       why: `${why}, but ${obstacle}`,
       next: `that starts as soon as they are healthy, so check them: a lone survivor may have to be promoted by hand. If none can be repaired, take all back to a backup with "serai volume restore ${row.ID.slice(0, 8)}"`,
-      command: `serai job status -namespace=${shellQuote(job.Namespace)} ${shellQuote(job.ID)}`,
+      command: jobStatus,
     };
   }
   const status = node.Status === 'ready' ? node.SchedulingEligibility : node.Status;
   if (status === 'eligible' || status === 'initializing') return undefined;
   return {
     why: `${labelOf(row)} is on ${showsNodes ? `node ${node.Name}, which is` : 'a node that is'} ${status}`,
-    next: `${node.Status === 'ready' ? 'make that node eligible again' : 'start that machine'}. If it is gone for good, remove it with "serai node remove", and the member is rebuilt on another`,
-    command: `serai node status${showsNodes ? ` ${node.ID.slice(0, 8)}` : ''}`,
+    next: `${who}${node.Status === 'ready' ? 'make that node eligible again' : 'start that machine'}. If it is gone for good, remove it with "serai node remove", and the member is rebuilt on another`,
+    command: showsNodes ? `serai node status ${node.ID.slice(0, 8)}` : jobStatus,
   };
 }
 

@@ -140,6 +140,8 @@ async function restoreCluster(cluster: DatabaseCluster): Promise<void> {
     `${env.join(' ')} serai restore -yes ${machines.target}`,
     (await cluster.addMachine()).name,
   );
+  const setting = "docker exec $(docker ps -qf name=patroni) psql -Atc 'SHOW synchronous_standby_names'";
+  assert.match(await cluster.operator(setting), /\*/, 'a lone member must not commit');
   while (cluster.nodes.length < 3) await cluster.join(await cluster.addMachine());
   await cluster.inviteDeployer();
   await cluster.placeWriters();

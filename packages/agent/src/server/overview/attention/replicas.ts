@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: MPL-2.0
+// A member of a replicated volume that runs, but is no working copy. One that is not placed is its job's issue.
+
+import { isTerminal } from '#model';
+import { labelOf, type Source } from '../../backup/sources.ts';
+import type { Issue } from './issue.ts';
+
+/** Milliseconds for which a member may start or catch up before it is reported, whatever its deployment allows. */
+const catchUpMs = 120_000;
+
+/** Reports a member that has been behind the others for a while. */
+export function replicaIssues({ row, users }: Source): Issue[] {
+  const alloc = users.find((each) => !isTerminal(each));
+  if (!row.ReplicaOf || !row.BehindSinceMs || !alloc) return [];
+  return [
+    {
+      kind: 'replica-behind',
+      severity: 'medium',
+      object: 'backup',
+      namespace: row.Namespace,
+      id: row.ID,
+      name: row.Name,
+      what: `Job ${alloc.JobID} lacks a working copy in ${labelOf(row)}`,
+      why: 'its instance is not healthy, so drains and updates of the others may wait for it',
+      next: `read its log. Unless it is still copying the data, rebuild it with "serai volume restore -backup=empty ${row.ID.slice(0, 8)}"`,
+      command: `serai alloc logs -namespace=${row.Namespace} -stderr ${alloc.ID.slice(0, 8)}`,
+      sinceMs: row.BehindSinceMs,
+      fromMs: row.BehindSinceMs + catchUpMs,
+    },
+  ];
+}

@@ -15,6 +15,7 @@ import { keyFile as auditKeyFile } from '#audit';
 import { type Clock, joinHostPort } from '#base';
 import { configFilesOf, containsSecrets, diskFiles } from '#config';
 import { parseDockerPlugin, parsePodmanPlugin, pluginCredentialFiles } from '#drivers';
+import { opensHost } from '#model';
 import type { AgentOptions } from '../options.ts';
 import type { PendingConfig } from '../pending-config.ts';
 import { runsRawExec } from '../protections/workload-settings.ts';
@@ -101,7 +102,7 @@ export async function agentFacts(
     GossipKeyInFile: options.gossip?.key !== null && options.gossip !== null,
     RawExec: runsRawExec(options),
     Privileged: docker.allow_privileged || podman.allow_privileged,
-    HostPaths: docker.volumes.enabled || podman.volumes.enabled,
+    HostPaths: [docker, podman].some(({ volumes }) => volumes.enabled || volumes.allow_paths.some(opensHost)),
     Capabilities: capabilitiesOf(options),
     DeniedUsers: (client?.options['user.denylist'] ?? 'root,Administrator')
       .split(',')

@@ -40,3 +40,7 @@ export const isAllowedPath = (entries: readonly string[], use: PathUse): boolean
 /** Returns the setting that allows these entries. */
 export const allowPathsSetting = (entries: readonly string[]): string =>
   `volumes { allow_paths = [${entries.map((each) => JSON.stringify(each)).join(', ')}] }`;
+
+/** Whether an entry amounts to all paths: a container engine's socket, or a directory above it, even if read-only. */
+export const opensHost = (entry: string): boolean =>
+  /:(\/|\/var|(\/var)?\/run|.*\/(docker|podman|containerd)\.sock)(:ro)?$/.test(entry);

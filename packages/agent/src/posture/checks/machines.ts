@@ -310,7 +310,7 @@ export const machineChecks: readonly SecurityCheck[] = [
       ({ HostPaths }) => HostPaths,
       () => ({
         what: 'containers may mount any directory',
-        fix: 'plugin "docker" { config { volumes { enabled = false } } }, and the same for "podman"',
+        fix: 'plugin "docker" { config { volumes { enabled = false } } } without an engine\'s socket in allow_paths, and the same for "podman"',
       }),
     ),
   },

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { opensHost } from './allowed-paths.ts';
+
+test("an allowed path counts as all paths if it leads to an engine's socket", () => {
+  assert.deepEqual(['a:/var/run/docker.sock:ro', '*:/:ro', 'a:/run', 'a:/srv/run'].map(opensHost), [
+    true,
+    true,
+    true,
+    false,
+  ]);
+});

@@ -29,8 +29,9 @@ export async function confirmLoss(
   isConfirmed: boolean,
 ): Promise<void> {
   if (lines.length === 0) return;
-  ui.warn(lines.join('\n'));
-  if (ask && !isConfirmed && !/^y(es)?$/i.test((await ask('Continue? [y/N] ')).trim()))
+  const warning = lines.join('\n');
+  ui.warn(warning);
+  if (ask && !isConfirmed && !/^y(es)?$/i.test((await ask('Continue? [y/N] ', warning)).trim()))
     throw new Error('Canceled: nothing was changed');
 }
 

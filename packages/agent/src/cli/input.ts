@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Reads size-limited input from files and standard input, and prompts on the terminal.
 
-import { createReadStream, fstatSync } from 'node:fs';
+import { createReadStream, fstatSync, openSync } from 'node:fs';
+import { WriteStream } from 'node:tty';
 import { decodeTextFile } from '#base';
 
 /** Default maximum size in bytes of a file or standard input that the CLI reads. Larger input is rejected. */
@@ -49,14 +50,17 @@ export function stdinIsPiped(): boolean {
   }
 }
 
-/** Prompts on the terminal and returns the reply, or '' if the input ends. */
-export async function ask(question: string): Promise<string> {
+/** Prompts on the terminal and returns the reply, or '' if the input ends. If standard error is redirected, it repeats `warning`. */
+export async function ask(question: string, warning?: string): Promise<string> {
   const { createInterface } = await import('node:readline/promises');
-  const lines = createInterface({ input: process.stdin, output: process.stderr });
+  const terminal = process.stderr.isTTY ? undefined : new WriteStream(openSync('/dev/tty', 'w'));
+  if (warning) terminal?.write(`${warning}\n`);
+  const lines = createInterface({ input: process.stdin, output: terminal ?? process.stderr });
   const ended = new Promise<string>((resolve) => lines.once('close', () => resolve('')));
   try {
     return (await Promise.race([lines.question(`${question} `), ended])).trim();
   } finally {
     lines.close();
+    terminal?.destroy();
   }
 }

@@ -38,7 +38,7 @@ export async function runCli(argv: readonly string[]): Promise<number> {
   // With `2>&1 | tee`, Ctrl-C closes stderr, too. An unhandled write error would abort the rollback.
   if (mustFinish) process.stderr.on('error', () => {});
   const hasTerminal = isatty(0) && process.stderr.isTTY === true;
-  const isTyped = hasTerminal ? await (await import('./typed-command.ts')).wasTyped() : false;
+  const isTyped = isatty(0) ? await (await import('./typed-command.ts')).wasTyped() : false;
   const code = await dispatch(argv, {
     ui,
     env: stripEnvCarriageReturns(process.env),
@@ -49,8 +49,8 @@ export async function runCli(argv: readonly string[]): Promise<number> {
     readBytes,
     stdinIsPiped: stdinIsPiped(),
     program: installPaths.launcher,
-    ask: isTyped === false ? undefined : ask,
-    mayBeScript: isTyped === undefined,
+    ask: (isTyped ?? hasTerminal) ? ask : undefined,
+    mayBeScript: hasTerminal && isTyped === undefined,
     prompt: hasTerminal ? ask : undefined,
   });
   process.off('SIGINT', interrupt);

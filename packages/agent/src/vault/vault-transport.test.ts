@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, createServer as createTcpServer } from 'node:net';
 import { test } from 'node:test';
 import { VirtualClock } from '#testing';
 import { VaultTransport } from './vault-transport.ts';
@@ -27,4 +27,23 @@ test('a Vault response has at most 4 MiB', async (t) => {
   };
   assert.equal(await read(4 * 2 ** 20), 4 * 2 ** 20);
   await assert.rejects(read(4 * 2 ** 20 + 1), /the response is too large/);
+});
+
+test('a TLS alert about the client certificate names the settings', async (t) => {
+  const badCertificate = Buffer.from([21, 3, 3, 0, 2, 2, 42]);
+  const server = createTcpServer((socket) =>
+    socket.on('error', () => {}).once('data', () => socket.end(badCertificate)),
+  );
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => server.close());
+  const address = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const transport = new VaultTransport(
+    { address, namespace: '', tls: { serverName: '', skipVerify: false } },
+    new VirtualClock(),
+  );
+  t.after(() => transport.close());
+  await assert.rejects(
+    transport.send({ method: 'GET', path: 'sys/health', body: undefined, headers: {}, signal: undefined }),
+    /cert_file and key_file.*VAULT_CLIENT_KEY for a command$/,
+  );
 });

@@ -113,7 +113,7 @@ export class VaultTransport {
         mapError: ({ message }) =>
           new AppError(
             signal?.aborted ? 'canceled' : 'unavailable',
-            `${this.#server.what ?? 'Vault'} at ${url.host} is unreachable: ${withCaAdvice(message) || 'no connection'}`,
+            `${this.#server.what ?? 'Vault'} at ${url.host} is unreachable: ${withTlsAdvice(message) || 'no connection'}`,
           ),
       },
       { maxBytes: maxVaultResponseBytes, error: () => new Error('the response is too large') },
@@ -132,8 +132,10 @@ function systemTrust(own: { readonly cert?: string; readonly key?: string | unde
   });
 }
 
-/** Replaces Node's advice about its own flags in a certificate error with advice that applies here. */
-function withCaAdvice(message: string): string {
+/** Replaces Node's and OpenSSL's text in a certificate error with advice that applies here. */
+function withTlsAdvice(message: string): string {
+  if (/alert (bad certificate|certificate (required|expired|unknown)|unknown ca)/.test(message))
+    return "it requires a client certificate that it trusts: set cert_file and key_file in the agent's configuration, or VAULT_CLIENT_CERT and VAULT_CLIENT_KEY for a command";
   const [cause = ''] = message.split('; if the root CA');
   return /unable to (verify|get).*certificate|self[- ]signed certificate/.test(cause)
     ? `${cause}: name its CA in ca_file of the agent's configuration, or in VAULT_CACERT for a command`

@@ -88,6 +88,22 @@ async function inviteViewer(machine: ComposeMachine, browser: TestBrowser): Prom
   await viewer.goto('/ui/apps/shop@dev');
   await viewer.getByText('http://shop.test/').first().waitFor();
   await assertMenu(viewer, ['apps', 'jobs'], [...operatorPages, 'variables']);
+  for (const [path, shown, hidden] of [
+    ['apps', 'shop', ['Paste a Compose file']],
+    ['apps/shop@dev', 'Releases', ['Logs']],
+    ['jobs', 'Launches', ['Deploy an app', 'Run a job']],
+    ['jobs/shop@dev', 'Restart', ['Edit', 'Logs', 'Terminal']],
+    ['storage', 'CSI volumes', ['CSI plugins', 'Host volumes in node configuration']],
+  ] as const) {
+    const text = (page: typeof viewer, name: string) =>
+      page.getByRole('main').getByText(name, { exact: true }).first();
+    await Promise.all([admin.goto(`/ui/${path}`), viewer.goto(`/ui/${path}`)]);
+    await text(viewer, shown).waitFor();
+    for (const name of hidden) {
+      await text(admin, name).waitFor();
+      await text(viewer, name).waitFor({ state: 'detached' });
+    }
+  }
 }
 
 test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missing' }, async (t) => {

@@ -50,8 +50,18 @@ test('off-boarding', { skip: program === undefined && 'Vault is not installed he
     const alice = await create('-type=management -name=alice');
     const derived = await create(`-type=management -name=ci -token=${alice}`);
     await admin.ok(`context invite -management -token=${derived} laptop`);
+    const desk = { SERAI_CONTEXT: join(admin.directory, 'desk') };
+    const invitation = (await admin.ok('context invite -viewer=default alice')).stdout;
+    await admin.serai(/context join \S+/.exec(invitation)?.[0].split(' ') ?? [], desk);
+    assert.equal((await admin.serai(['job', 'status'], desk)).code, 0);
     await admin.ok('operator snapshot save before.snap');
     const { stderr } = await admin.ok('acl token delete -cascade -user alice');
+    await eventually(
+      'her CLI says why it is refused',
+      waitTimeoutMs,
+      async () =>
+        /certificate\s+was\s+revoked/.test((await admin.serai(['job', 'status'], desk)).stderr) || undefined,
+    );
     assert.match(stderr, /token: \w+ "alice"[\s\S]*open invitation or join token: \w+ for "laptop"/);
     await admin.ok('operator snapshot restore before.snap');
     assert.deepEqual(await Promise.all([alice, derived].map(works)), [false, false]);
@@ -158,6 +168,8 @@ test('off-boarding', { skip: program === undefined && 'Vault is not installed he
     await admin.ok('var put doomed a=b');
     for (const line of ['var purge doomed', 'operator snapshot restore before.snap'])
       assert.match((await onTerminal(`${root}serai ${line}`)).stdout, /Canceled/);
+    const redirected = await onTerminal(`exec ${root}serai var purge doomed >purge.log 2>&1`);
+    assert.match(redirected.stdout, /permanently deletes[\s\S]*Continue\?/);
     const { stdout } = await onTerminal(`sh ${file('purge.sh', `${root}serai var purge doomed\ntrue\n`)}`);
     assert.match(stdout, /permanently deletes[\s\S]*Successfully purged/);
   });

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// A button that depends on an ACL permission.
+// Buttons and other content that depend on an ACL permission.
 
-import type { ComponentProps, JSX } from 'preact';
+import type { ComponentChildren, ComponentProps, JSX } from 'preact';
 import { Button } from '../design/index.ts';
 import { usePermissions } from './permissions.ts';
 
@@ -16,4 +16,16 @@ export function GuardedButton({
 }: ComponentProps<typeof Button> & { readonly permission: string }): JSX.Element {
   const missing = usePermissions([permission]).deniedReason(permission);
   return <Button {...button} disabledReason={disabledReason ?? missing} />;
+}
+
+/** Hides a link or a section if the user's ACL token has none of the permissions in `anyOf`. */
+export function IfPermitted({
+  anyOf,
+  children,
+}: {
+  readonly anyOf: readonly string[];
+  readonly children: ComponentChildren;
+}): ComponentChildren {
+  const { deniedReason } = usePermissions(anyOf);
+  return anyOf.every(deniedReason) ? null : children;
 }

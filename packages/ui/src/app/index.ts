@@ -5,7 +5,7 @@ export { findExisting, useClusterActions, wasSignedOut } from './action.ts';
 export { useFrame, useTitle } from './context.ts';
 export { DiscardDraft } from './draft-status.tsx';
 export { type Draft, useDraft } from './drafts.ts';
-export { GuardedButton } from './guarded-button.tsx';
+export { GuardedButton, IfPermitted } from './guarded-button.tsx';
 export {
   apiSocketUrl,
   apiUrl,
@@ -21,6 +21,6 @@ export {
 } from './location.ts';
 export { NamespaceSelect, useHomeNamespace } from './namespace-select.tsx';
 export type { PageEntry, PageProps } from './page.ts';
-export { usePermissions } from './permissions.ts';
+export { usePermissions, useUsableTabs } from './permissions.ts';
 export { ProblemNotice, problemMessage } from './problem.tsx';
 export { client } from './session/session.ts';

@@ -26,3 +26,21 @@ export function usePermissions(actions: readonly string[]): Permissions {
     },
   };
 }
+
+/** The capabilities of which a tab of an allocation or an app needs one. */
+const tabNeeds: Readonly<Record<string, readonly string[]>> = {
+  logs: ['read-logs', 'read-fs'],
+  files: ['read-fs'],
+  terminal: ['alloc-exec'],
+};
+
+/** Returns the keys and titles of those tabs of an allocation or an app that the token may use in its namespace. */
+export function useUsableTabs(
+  titles: Readonly<Record<string, string>>,
+  namespace: string,
+): [string, string][] {
+  const needs = (key: string) =>
+    tabNeeds[key]?.map((capability) => `${capability} on namespace ${namespace}`);
+  const { deniedReason } = usePermissions(Object.keys(titles).flatMap((key) => needs(key) ?? []));
+  return Object.entries(titles).filter(([key]) => !needs(key)?.every(deniedReason));
+}

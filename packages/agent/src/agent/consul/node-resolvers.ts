@@ -6,6 +6,7 @@ import { createHash } from 'node:crypto';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { isDeepStrictEqual } from 'node:util';
 import {
   AppError,
   type Clock,
@@ -143,7 +144,7 @@ export class NodeResolvers implements TaskResolvers {
     if (!this.#options.isEnabled) return undefined;
     const address = gateway || (this.#records.get(id)?.address ?? this.#freeAddress());
     const record = { id, namespace, netns, address, source: '', hosts, ...(cluster && { cluster }) };
-    this.#records.set(id, record);
+    this.#records.set(id, { ...record, callees: this.#calleesOf(record) });
     this.#attach(id, client);
     try {
       const host = await this.#deps.machine.read('/etc/resolv.conf');
@@ -170,7 +171,17 @@ export class NodeResolvers implements TaskResolvers {
   setZones(...[zones]: Parameters<TaskResolvers['setZones']>): void {
     const before = JSON.stringify(this.#zones);
     this.#zones = Object.fromEntries(Array.from(zones, ([zone, names]) => [zone, [...names]]));
-    if (this.#records.size > 0 && JSON.stringify(this.#zones) !== before) this.#updateProxy();
+    const outdated = [...this.#records.values()].filter(
+      (record) => !isDeepStrictEqual(record.callees ?? [], this.#calleesOf(record)),
+    );
+    for (const record of outdated)
+      this.#records.set(record.id, { ...record, callees: this.#calleesOf(record) });
+    if (outdated.length > 0) this.#work.run('store DNS names', () => this.#save());
+    else if (this.#records.size > 0 && JSON.stringify(this.#zones) !== before) this.#updateProxy();
+  }
+
+  #calleesOf({ id, cluster }: ResolverRecord): NonNullable<ResolverRecord['callees']> {
+    return cluster ? [] : (this.#zones[id.slice(0, id.indexOf('/'))] ?? []);
   }
 
   async serve(...[id, client]: Parameters<TaskResolvers['serve']>): Promise<void> {

@@ -16,6 +16,8 @@ const StoredResolver = struct('resolver', {
   source: str,
   /** The `name:address` entries that the proxy answers itself. */
   hosts: list(str),
+  /** In other modes: pairs of a name in another namespace and its addresses. Stored, so that they resolve while the agent starts. */
+  callees: opt(list(list(str))),
   /** In cluster mode: the zones in which its names are looked up first, and whether others stay unresolved. */
   cluster: opt(struct('cluster', { zones: list(str), isInternal: bool, servers: opt(list(str)) })),
 });
@@ -89,6 +91,7 @@ export function dnsProxySetup(
     tcp: socketGrantName(resolverSocket(record, 'listen')),
     source: isOnGateway(record) ? record.source : undefined,
     hosts: record.hosts ?? [],
+    ...(record.callees?.length ? { callees: record.callees.map((pair) => pair ?? []) } : {}),
     ...(record.cluster && { zones: record.cluster.zones ?? [], isInternal: record.cluster.isInternal }),
     ...(record.cluster?.servers?.length ? { hasOwnServers: true } : {}),
   }));

@@ -294,11 +294,11 @@ async function followVolumes(
       );
     else if (!source.Backups?.length)
       ui.warn(
-        `==> Volume ${sourceName(source)} has no backup, so its job waits. To start it without data: serai volume restore -backup=empty ${source.ID}`,
+        `==> Volume ${sourceName(source)} has no backup, so its job waits. To start it without data: serai volume restore -namespace=${source.Namespace} -backup=empty ${source.ID}`,
       );
     else if (!hasFailed)
       ui.warn(
-        `==> One volume named ${sourceName(source)} was not restored. To look at its data: serai volume restore -as=<name> ${source.ID}`,
+        `==> One volume named ${sourceName(source)} was not restored. To look at its data: serai volume restore -namespace=${source.Namespace} -as=<name> ${source.ID}`,
       );
   if (hasFailed)
     ui.error(

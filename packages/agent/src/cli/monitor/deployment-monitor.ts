@@ -225,8 +225,10 @@ function endSign(ui: Ui, { Status }: Deployment): string {
   return Status === 'running' ? paint(ui, 'yellow', '!') : paint(ui, 'red', '×');
 }
 
-function endText({ ID, Status }: Deployment, waits: boolean): string {
-  return waits ? `requires promotion: run "serai deployment promote ${shortId(ID)}"` : Status;
+function endText({ ID, Namespace, Status }: Deployment, waits: boolean): string {
+  return waits
+    ? `requires promotion: run "serai deployment promote -namespace=${Namespace} ${shortId(ID)}"`
+    : Status;
 }
 
 function isOver({ Status }: Deployment): boolean {

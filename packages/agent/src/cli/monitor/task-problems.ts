@@ -30,7 +30,7 @@ function withFix(message: string): string {
   const [, path, namespace] = /^Missing: .*?nomad\.var\.block\(([^@()]+)@([^.()]+)\./.exec(message) ?? [];
   // A denied read has its own advice.
   if (!path || !namespace || message.includes('Permission denied')) return message;
-  const flag = namespace === 'default' ? '' : ` -namespace=${shellQuote(namespace)}`;
+  const flag = ` -namespace=${shellQuote(namespace)}`;
   return `${message}. If the variable does not exist, create it: serai var put${flag} ${shellQuote(path)} KEY=VALUE`;
 }
 

@@ -66,7 +66,7 @@ test("Ctrl-C withdraws a command's own queued operation, and says that any other
     return followOperation(context, connect(context, parseFlags(apiFlags, []).flags), { operation });
   };
   await assert.rejects(interrupt('queued'), /had not begun, and was withdrawn/);
-  await assert.rejects(interrupt('running'), /continues.*serai operation cancel 1234abcd/);
+  await assert.rejects(interrupt('running'), /continues.*serai operation cancel -namespace=\w+ 1234abcd/);
   const watcher = contextWith({ Status: 'queued' });
   await dispatch(['operation', 'follow', '1234'], watcher);
   assert.ok(watcher.server.requests.every(({ method }) => method === 'GET'));

@@ -68,9 +68,10 @@ export async function lostTrack(
 ): Promise<Error> {
   const { operation } = following;
   const { ID, Description } = operation;
+  const scope = operation.Namespace ? `-namespace=${operation.Namespace} ` : '';
   const advice = following.isLockout
     ? 'Run this command again to follow it'
-    : `Follow it with "serai operation follow ${shortId(ID)}", or cancel it with "serai operation cancel ${shortId(ID)}"`;
+    : `Follow it with "serai operation follow ${scope}${shortId(ID)}", or cancel it with "serai operation cancel ${scope}${shortId(ID)}"`;
   if (!terminal.signal.aborted)
     return new Error(
       `Lost track of the ${Description}, which may continue: ${(error as Error).message}. ${advice}`,

@@ -34,8 +34,13 @@ async function revokeInVault(
     const { caller, token, address } = vaultOf(env, { clock, random: systemRandom });
     ui.output(`Revoked ${await revokeVaultLogins(caller, token, filter)} tokens in Vault at ${address}`);
   } catch (cause) {
+    const { code, message } = AppError.from(cause);
+    const how =
+      code === 'unavailable'
+        ? `once you can reach Vault, which the servers know as ${serversAddress}`
+        : `with VAULT_ADDR=${serversAddress}, and a VAULT_TOKEN that may list, look up and revoke accessors`;
     throw new Error(
-      `Everything else is done, but its Vault tokens may still work: ${AppError.from(cause).message}\nRun this command again with VAULT_ADDR=${serversAddress}, and a VAULT_TOKEN that may list, look up and revoke accessors.`,
+      `Everything else is done, but its Vault tokens may still work: ${message}\nRun this command again ${how}.`,
       { cause },
     );
   }

@@ -51,3 +51,11 @@ test('a missing driver is named when the job is known', () => {
   assert.deepEqual(failedGroups(failed, job)[0]?.reasons, ['* Driver docker: missing on 2 nodes']);
   assert.match(failedGroups(failed)[0]?.reasons[0] ?? '', /^\* Constraint "missing drivers"/);
 });
+
+test('the advice for Vault begins with the detection that follows a reload', () => {
+  const ConstraintFiltered = { '${attr.vault.version} semver >= 0.6.1': 2 };
+  assert.match(
+    placementFailures(make(AllocMetric, { ConstraintFiltered })).join(),
+    /still detecting it.*Otherwise add vault/,
+  );
+});

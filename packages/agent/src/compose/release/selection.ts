@@ -46,7 +46,9 @@ const groupsOf = (job: Job, services: readonly string[]): TaskGroup[] =>
 /** Returns the groups that a release replaces even if they are unchanged. */
 export function recreatedGroups(job: Job, { recreated }: Pick<UpRequest, 'recreated'>): string[] {
   if (recreated && job.Type !== 'service')
-    throw new UsageError(`restart global services with "serai job restart ${job.ID}"`);
+    throw new UsageError(
+      `restart global services with "serai job restart -namespace=${job.Namespace} ${job.ID}"`,
+    );
   const groups = recreated?.length === 0 ? job.TaskGroups : groupsOf(job, recreated ?? []);
   return (groups ?? []).map(({ Name }) => Name);
 }

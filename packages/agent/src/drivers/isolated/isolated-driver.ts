@@ -113,6 +113,14 @@ export abstract class IsolatedDriver extends SupervisedDriver {
       context?.report(
         `A mount at ${hidden.slice(0, 10).join(', ')} hides the task's own files there: put them in local/`,
       );
+    // ssh and the JVM ignore HOME, so the directory has to be where /etc/passwd says.
+    const { paths, user } = task;
+    if (context?.isConfined && user)
+      await createWorkDir(user.home, {
+        paths,
+        user,
+        mounts: [...host, ...(await this.ownMounts()), ...task.mounts],
+      });
     return await super
       .start(task, context)
       .catch((error: unknown) => explainStartFailure(error, task.paths.stateDir));

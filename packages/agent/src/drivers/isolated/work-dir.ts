@@ -12,7 +12,7 @@ import { hostPathOf } from './root-mounts.ts';
 const systemDirectories = ['/proc', '/sys', '/dev'];
 
 /**
- * Creates a task's working directory for its user, if it is among the task's own files. It follows no symbolic link and
+ * Creates a task's working or home directory for its user, if it is among the task's own files. It follows no symbolic link and
  * never writes to a mounted directory. If the directory is still missing, the task's start reports it.
  */
 export async function createWorkDir(

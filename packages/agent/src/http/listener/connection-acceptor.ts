@@ -24,15 +24,20 @@ export interface ConnectionAcceptorOptions {
 /** First byte of a TLS record that holds a handshake message. */
 const tlsRecord = 0x16;
 
-const text = 'Client sent an HTTP request to an HTTPS server.\n';
-const plainHttpResponse = [
-  'HTTP/1.0 400 Bad Request',
-  'Content-Type: text/plain; charset=utf-8',
-  `Content-Length: ${text.length}`,
-  'Connection: close',
-  '',
-  text,
-].join('\r\n');
+const refusal = (status: string, text: string): string =>
+  [
+    `HTTP/1.0 ${status}`,
+    'Content-Type: text/plain; charset=utf-8',
+    `Content-Length: ${text.length}`,
+    'Connection: close',
+    '',
+    text,
+  ].join('\r\n');
+const plainHttpResponse = refusal('400 Bad Request', 'Client sent an HTTP request to an HTTPS server.\n');
+const revokedReply = refusal(
+  '401 Unauthorized',
+  'access with this client certificate was revoked: ask an operator for a new invitation',
+);
 
 /** Accepts TCP connections for an HTTP listener: applies the connection limit and terminates TLS. */
 export class ConnectionAcceptor {
@@ -50,6 +55,7 @@ export class ConnectionAcceptor {
       new TlsAcceptor(
         {
           handshakeTimeoutMs: this.#timeoutMs,
+          revokedReply,
           clientCertificate: ({ rules }) =>
             rules.verifyHttpsClient && !parts.browsers ? 'required' : 'none',
         },

@@ -20,7 +20,7 @@ export const vaultConstraint = (cluster: string): Constraint => ({
 
 /** What to do about nodes that fail the constraint which a task's use of Vault implies. */
 export const vaultConstraintAdvice =
-  'add vault { enabled = true, address = "…" } to the client configuration, with its own cert_file and key_file if Vault requires a client certificate. The client log shows why Vault is unreachable';
+  'if Vault was just added to the servers, wait: nodes are still detecting it, and the job is then placed. Otherwise add vault { enabled = true, address = "…" } to the client configuration, with its own cert_file and key_file if Vault requires a client certificate. The client log shows why Vault is unreachable';
 
 /** Whether a constraint, as placement metrics print it, is the one that a task's use of Vault implies. */
 export function isVaultConstraintText(text: string): boolean {

@@ -99,6 +99,6 @@ export function missingSecretError(
   { Namespace, ID }: Pick<Job, 'Namespace' | 'ID'>,
   hasVariable: boolean,
 ): string {
-  const scope = Namespace === 'default' ? '' : ` -namespace ${Namespace}`;
+  const scope = ` -namespace ${Namespace}`;
   return `the secret ${name} has no value: add it as an item of the variable, as in "serai var ${hasVariable ? 'patch' : 'put'}${scope} ${projectVariablePath(ID)} ${name}=…"`;
 }

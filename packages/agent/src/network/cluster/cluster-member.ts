@@ -32,7 +32,7 @@ import { Guest, GuestAccount, Guests } from './guests.ts';
 import { Ipv6Ports } from './ipv6-ports.ts';
 import { PathMonitor } from './path-monitor.ts';
 import { describePath, neededPeers, planTunnel } from './paths.ts';
-import { type NamePlan, planNames } from './policy.ts';
+import { type NamePlan, planGuestNames, planNames } from './policy.ts';
 import { PortSwitch } from './port-switch.ts';
 import { probePeer } from './probe.ts';
 import { type LocalEndpoint, planRules, type RuleSettings } from './rules.ts';
@@ -311,7 +311,7 @@ export class ClusterMember {
     await this.host.applyRouting(Range, self);
     this.#peers = neededPeers(view, self);
     this.#monitor.track(self, this.#peers);
-    this.#deps.setZones(zones);
+    this.#deps.setZones(new Map([...zones, ...planGuestNames(view, this.guests.filtered(), dead)]));
     const hasIpv6 = await this.ipv6.apply(networks);
     await this.#ports.moveSenders();
     await this.#deps.admit({ range: Range, port: this.#peers.length > 0 ? this.#options.port : 0, hasIpv6 });

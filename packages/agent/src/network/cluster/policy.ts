@@ -3,6 +3,7 @@
 
 import type { NetworkEndpoint } from '@serai/api';
 import { allowsSource } from '#mesh';
+import type { Guest } from './guests.ts';
 import type { NetworkView } from './view.ts';
 
 /** An allocation that connects. One in another network mode has no `Networks`, and reaches all of its namespace's. */
@@ -92,4 +93,39 @@ export function planNames(
   // A service that is named like another one's instance wins.
   for (const [names, name, address] of stable) names.set(name, address);
   return { zones, services, superseded };
+}
+
+/** Maximum number of addresses to which a guest resolves a name, so that the reply fits in a datagram. */
+const addressesPerName = 12;
+
+/**
+ * Plans a zone for each guest, with the names in other namespaces that intentions let it call. Stable addresses work only
+ * in cluster mode, so a name has those of its instances, separated by spaces.
+ */
+export function planGuestNames(
+  view: NetworkView,
+  guests: readonly Pick<Guest, 'allocId' | 'namespace' | 'services'>[],
+  dead: ReadonlySet<string>,
+): NamePlan['zones'] {
+  const callable = view.all('Endpoint').filter(({ Callers }) => Callers?.length);
+  const zones = new Map<string, Map<string, string>>();
+  for (const { allocId, namespace: Namespace, services: Services } of guests) {
+    const callees = callable.filter(
+      (to) => to.Namespace !== Namespace && mayConnect({ Namespace, Services }, to),
+    );
+    const names = new Map<string, string>();
+    for (const [namespace, all] of Map.groupBy(callees, (each) => each.Namespace.toLowerCase()))
+      for (const name of new Set(all.flatMap(({ Names }) => Names ?? []))) {
+        const present = all.filter(
+          ({ Names, Address, Superseded }) =>
+            Names?.includes(name) && !dead.has(Address) && !Superseded?.includes(name),
+        );
+        names.set(
+          `${name}.service.${namespace}.ns`,
+          backendsOf(name, present).slice(0, addressesPerName).join(' '),
+        );
+      }
+    if (names.size > 0) zones.set(allocId, names);
+  }
+  return zones;
 }

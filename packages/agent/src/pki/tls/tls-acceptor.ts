@@ -27,11 +27,15 @@ interface TlsAcceptorOptions {
   readonly clientCertificate: (generation: TlsGeneration) => 'required' | 'none';
   /** Also sends the CAs, including roots, for joining machines that know only the hash of a root's key. */
   readonly sendCas?: boolean;
+  /** The reply to whatever a peer with a revoked certificate sends first. Node can't send the TLS alert for that. */
+  readonly revokedReply?: string;
 }
 
 interface Waiting {
   /** the handshake's socket, once it has begun */
   socket?: TLSSocket;
+  /** Why its certificate is refused, if it is. */
+  refusal?: string | undefined;
   /** The socket's original setting, restored after the handshake. */
   readonly allowHalfOpen: boolean;
   readonly resolve: (accepted: TlsAccepted) => void;
@@ -68,7 +72,9 @@ export class TlsAcceptor {
       return await new Promise<TlsAccepted>((resolve, reject) => {
         const waiting: Waiting = { allowHalfOpen, resolve, reject };
         this.#waiting.set(key, waiting);
-        raw.once('close', () => reject(new AppError('denied', closedReason(waiting.socket))));
+        raw.once('close', () =>
+          reject(new AppError('denied', waiting.refusal ?? closedReason(waiting.socket))),
+        );
         raw.on('error', () => {});
         this.#current().emit('connection', raw);
       });
@@ -115,8 +121,22 @@ export class TlsAcceptor {
       if (peer instanceof AppError) waiting?.reject(peer);
       return;
     }
+    waiting.refusal = peer && this.#store.refusal(peer);
+    if (waiting.refusal !== undefined) {
+      if (peer?.forStateOnly) socket.destroy();
+      else this.#dismiss(socket);
+      return;
+    }
     socket.allowHalfOpen = waiting.allowHalfOpen;
     waiting.resolve({ socket, peer, generation: of.of.number });
+  }
+
+  /** Closing a socket with unread data would reset it, so the reply waits for the request, which is never parsed. */
+  #dismiss(socket: TLSSocket): void {
+    const { revokedReply, handshakeTimeoutMs } = this.#options;
+    const close = (): void => void socket.destroy();
+    if (revokedReply === undefined) close();
+    else socket.setTimeout(handshakeTimeoutMs, close).once('data', () => socket.end(revokedReply, close));
   }
 
   /** Never trusts `socket.authorized` alone: Node sets it for resumed sessions without a certificate. */
@@ -128,9 +148,7 @@ export class TlsAcceptor {
     if (socket.isSessionReused()) return new AppError('denied', 'resumed TLS sessions are not accepted');
     const certificate = peerCertificate(socket);
     if (!certificate || !socket.authorized) return new AppError('denied', 'the peer showed no certificate');
-    const peer = peerIdentity(certificate, of.of.material.alias);
-    const reason = this.#store.refusal(peer);
-    return reason === undefined ? peer : new AppError('denied', reason);
+    return peerIdentity(certificate, of.of.material.alias);
   }
 
   #failed(error: Error, socket: TLSSocket): void {

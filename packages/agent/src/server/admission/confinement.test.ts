@@ -69,7 +69,7 @@ test('an artifact that the node will deny is reported at submission', () => {
 
 test("losing other namespaces' addresses, or a capability, is reported at submission", () => {
   const job = jobOf({ Driver: 'exec' });
-  assert.match(submitAsTenant({ ...job, Meta: { a: 'b' } }, job).warnings, /intention create 'default\/\*'/);
+  assert.match(submitAsTenant({ ...job, Meta: { a: 'b' } }, job).warnings, /mesh allow 'default\/\*'/);
   assert.equal(submitAsTenant(job).warnings, '');
   assert.match(submitAsTenant(jobOf({ Driver: 'docker', Config: { cap_add: ['MKNOD'] } })).warnings, /mknod/);
 });

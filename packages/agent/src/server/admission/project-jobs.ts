@@ -117,7 +117,7 @@ export function checkMayStop(state: StateReader, job: Job): void {
 
 /** Returns the command that ends the rollout of a project's job, if one is under way. */
 function cancelCommand(state: StateReader, job: Job): string | undefined {
-  const scope = job.Namespace === 'default' ? '' : ` -namespace ${job.Namespace}`;
+  const scope = ` -namespace ${job.Namespace}`;
   const [operation] = openOperations(state, projectLock(job));
   // In its first step, it only waits for someone else's deployment.
   if (operation?.Cancelable && operation.Position > 0)

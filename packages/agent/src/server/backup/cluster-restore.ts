@@ -190,7 +190,7 @@ async function restoreVolumes(run: Run): Promise<void> {
       if (source.isLost && volumeSources(tx).some((other) => other.isLost && areRivals(tx, other, source)))
         throw new AppError(
           'conflict',
-          `several jobs had their own volume of this name. Constrain each to a node, and run "serai volume restore -node=<name> ${row.ID.slice(0, 8)}" for job ${lastUserOf(source)?.JobID}`,
+          `several jobs had their own volume of this name. Constrain each to a node, and run "serai volume restore -namespace=${row.Namespace} -node=<name> ${row.ID.slice(0, 8)}" for job ${lastUserOf(source)?.JobID}`,
         );
       const backup = chooseBackup(tx, source, row.Backups.length > 0 ? '' : 'empty');
       return startRelocation(tx, { context, sources: [source], wanted: '', backup, by: run.stored() }, stamp);

@@ -89,7 +89,7 @@ function effectOnVolume(state: StateReader, { ID, Namespace, Name }: HostVolume)
   if (row && hasIntactSibling(state, row))
     return `rebuilds replicated ${volume} on another node, once one can run it and the other members are healthy`;
   return row && backupsOf(state, row).length > 0
-    ? `keeps ${volume}, whose jobs wait until the machine joins again, or for "serai volume restore ${ID.slice(0, 8)}"`
+    ? `keeps ${volume}, whose jobs wait until the machine joins again, or for "serai volume restore -namespace=${Namespace} ${ID.slice(0, 8)}"`
     : `keeps ${volume}, so its jobs wait until the machine joins again. To give up its data: serai volume delete -type host -force -namespace ${Namespace} ${ID}`;
 }
 

@@ -2,7 +2,7 @@
 // Off-boards a team: stops and deletes what its namespace holds, and withdraws its tasks' identities.
 
 import { isOperationOpen, isOperationSettled, type Job } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, unlessAborted } from '#base';
 import { isClientTerminal, isParameterized, isPeriodic } from '#model';
 import {
   affectedBy,
@@ -34,7 +34,7 @@ import { vaultKeysStep, vaultTokensStep } from '../operations/vault-steps.ts';
 /** Number of a namespace's dependents that one write removes. */
 const dependentsPerWrite = 200;
 
-/** Milliseconds for which a namespace's allocations are awaited to stop. Then its cascade fails. */
+/** Milliseconds for which a namespace's allocations are awaited to stop. Then their identities are withdrawn, and its cascade fails. */
 const stopMs = 600_000;
 
 interface TeamArgs {
@@ -56,7 +56,7 @@ export const namespaceCascadeKind: OperationKind<KeyringContext, TeamArgs> = {
   lockoutCommand: ({ Name }) => `serai namespace delete -cascade ${Name}`,
   steps: {
     empty: { description: 'Stop its jobs, and delete its tokens, policies and variables', run: clear },
-    stop: { description: 'Wait for its allocations to stop', stallMs: stopMs, run: awaitStop },
+    stop: { description: 'Wait for its allocations to stop', stallMs: 2 * stopMs, run: awaitStop },
     identity: {
       description: 'Replace the key that signs workload identities',
       run: async ({ context, args }) => {
@@ -175,13 +175,37 @@ async function clear({ context, args, signal }: Run): Promise<void> {
 /** A task that still runs would get a new identity. Jobs that are submitted meanwhile are stopped too. */
 async function awaitStop(run: Run): Promise<void> {
   const { Name } = run.args;
-  do {
-    await run.until((state, watch) => {
-      watch.table('jobs', 'allocs', 'operations');
-      return !isRunning(state, Name) || jobsToStop(state, Name).length > 0;
-    });
-    await clear(run);
-  } while (isRunning(run.context.store.snapshot(), Name));
+  const late = new AbortController();
+  const timer = run.context.clock.after(stopMs, () => late.abort());
+  try {
+    do {
+      const stopped = run.until((state, watch) => {
+        watch.table('jobs', 'allocs', 'operations');
+        return !isRunning(state, Name) || jobsToStop(state, Name).length > 0;
+      });
+      await unlessAborted(stopped, late.signal);
+      await clear(run);
+    } while (isRunning(run.context.store.snapshot(), Name));
+  } catch (error) {
+    if (!late.signal.aborted || run.signal.aborted) throw error;
+    await giveUpWaiting(run);
+  } finally {
+    timer.cancel();
+  }
+}
+
+/** The step still fails, so that a repetition also withdraws what the remaining tasks have got since. */
+async function giveUpWaiting(run: Run): Promise<never> {
+  const withdraws = hasRelyingParties(run.context);
+  if (withdraws) {
+    await withdrawIdentities(run.context, { isKeyStolen: false });
+    await vaultKeysStep.run(run);
+  }
+  const note = withdraws ? '. The workload identities issued so far were withdrawn' : '';
+  throw new AppError(
+    'timeout',
+    `allocations of namespace "${run.args.Name}" have not stopped: check their nodes${note}`,
+  );
 }
 
 async function deleteUnlessKept(run: Run): Promise<void> {

@@ -195,7 +195,7 @@ function whyDenied(
   if (source.Namespace === target.Namespace)
     return `it is in network ${quoted(target.Networks)}; add a common one to "networks" in the network blocks`;
   const pair = `'${source.Namespace}/${source.Services?.[0] ?? '*'}' '${target.Namespace}/${target.name}'`;
-  return `it is in namespace "${target.Namespace}"; allow it with "serai consul intention create ${pair}", and connect to ${target.name}.service.${target.Namespace}.ns.consul`;
+  return `it is in namespace "${target.Namespace}"; allow it with "serai mesh allow ${pair}", and connect to ${target.name}.service.${target.Namespace}.ns.consul`;
 }
 
 /** Explains a name such as `web-5`, if `web` resolves. */

@@ -44,7 +44,10 @@ function plan(state: StateReader, run: Rollout<ControlArgs>): Change | undefined
   if (current.Stop && !stops) throw new AppError('conflict', 'it is down: start it with "serai compose up"');
   if (current.Stop || groups.length === 0) return undefined;
   if (!current.Release && args.Action === 'restart')
-    throw new AppError('unsupported', `restart its services with "serai job restart ${args.ID}"`);
+    throw new AppError(
+      'unsupported',
+      `restart its services with "serai job restart -namespace=${args.Namespace} ${args.ID}"`,
+    );
   checkNotPaused(state, current);
   const changed = withStops(current, (group) => (groups.includes(group) ? stops : isStoppedGroup(group)));
   const recreated = stops ? [] : groups.filter((group) => runsAgain(group, args)).map(({ Name }) => Name);

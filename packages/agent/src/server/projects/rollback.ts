@@ -94,7 +94,7 @@ function plan(state: StateReader, run: Rollout<RollbackArgs>): Change {
   if (tasksOf(target.job).some(({ Vault }) => Vault?.Policies?.length))
     throw new AppError(
       'invalid',
-      `its Vault policies need a token: run "serai job revert ${args.ID} ${target.job.Version}"`,
+      `its Vault policies need a token: run "serai job revert -namespace=${args.Namespace} ${args.ID} ${target.job.Version}"`,
     );
   const started = withoutStops(current);
   const counted = withCounts(withoutStops(target.job), (group) =>

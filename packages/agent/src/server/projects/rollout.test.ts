@@ -36,7 +36,7 @@ test('a stop is rejected during a migration, and names the command that interrup
   for (const purge of [false, true])
     await assert.rejects(
       cluster.stopJob(JobID, { purge }),
-      new RegExp(`serai operation cancel ${ID.slice(0, 8)}`),
+      new RegExp(`serai operation cancel -namespace default ${ID.slice(0, 8)}`),
     );
   await cluster.call(Operation_Cancel, { OperationID: ID });
   await project.ends(started, 'canceled');

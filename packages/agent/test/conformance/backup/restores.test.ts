@@ -105,7 +105,10 @@ test("a lost node's volume is restored elsewhere, and its old copy is reported a
   lost.node.goSilent();
   await cluster.until(() => cluster.state.node(lost.node.id)?.Status === 'down', 120_000);
   await assert.rejects(move(scene, id), /use "serai volume restore"/);
-  assert.match(await advice(scene), /is on node node-0, which is down.*serai volume restore [0-9a-f]{8}/);
+  assert.match(
+    await advice(scene),
+    /is on node node-0, which is down.*serai volume restore -namespace=\w+ [0-9a-f]{8}/,
+  );
   await scene.restore(id);
   await cluster.advance(10_000);
   const host = must(scene.hosts[0], 'new node');
@@ -206,7 +209,10 @@ test('a deleted volume comes back from its backup under its ID', async (t) => {
   await cluster.call(HostVolume_Delete, { VolumeID: id });
   machines[0].disk.clear();
   await cluster.run(database());
-  assert.match(await advice(scene), /volume data was deleted.*serai volume restore [0-9a-f]{8}/);
+  assert.match(
+    await advice(scene),
+    /volume data was deleted.*serai volume restore -namespace=\w+ [0-9a-f]{8}/,
+  );
   await scene.restore(id);
   const { Name, NodeID } = must(cluster.state.hostVolume(id), 'volume');
   assert.deepEqual([Name, machines.find(({ node }) => node.id === NodeID)?.disk.get(id)], ['data', 'rows']);

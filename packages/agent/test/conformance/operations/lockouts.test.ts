@@ -249,3 +249,14 @@ test("repeating a team's cascade while Vault is sealed replaces the signing key 
   }
   assert.equal(keys.size, 2);
 });
+
+test("a team's identities are withdrawn even if an allocation never ends", async (t) => {
+  const scene = await lockoutScene(t);
+  scene.node.sync = async () => false;
+  await assert.rejects(scene.call(api.Namespace_DeleteNamespaces, { Namespaces: ['acme'], Cascade: true }));
+  await scene.cluster.advance(590_000);
+  assert.equal(await scene.isOldKeyPublished(), true);
+  await scene.operation('namespace/acme');
+  assert.equal(await scene.isOldKeyPublished(), false);
+  assert.match(await findings(scene), /have not stopped.*namespace delete -cascade acme$/);
+});

@@ -250,13 +250,35 @@ async function testOtherDrivers(
     );
 }
 
+const own = { red: 'red,', blue: ',blue' };
+
+async function testIntention(
+  t: TestContext,
+  { near, callers }: Awaited<ReturnType<typeof startCluster>>,
+): Promise<void> {
+  await t.test('an intention admits one direction until it is deleted', async () => {
+    const lookUp = (group: string, namespace: string) =>
+      near.serai([
+        ...['network', 'explain', `-namespace=${group.split('-')[0]}`, '-job', `-group=${group}`],
+        ...['app', `db.service.${namespace}.ns.consul`],
+      ]);
+    await near.ok(['mesh', 'allow', 'red/*', 'blue/db']);
+    await expectPages(callers, { ...own, red: 'red,blue' });
+    for (const group of ['red-far-exec-default', 'red-far-docker-default', 'red-near-exec-bridge'])
+      assert.match((await lookUp(group, 'blue')).stdout, /:8080 succeeded/, group);
+    assert.match((await lookUp('blue-far', 'red')).stdout, /does not resolve/);
+    await near.ok(['consul', 'intention', 'delete', 'red/*', 'blue/db']);
+    await expectPages(callers, own);
+    assert.match((await lookUp('red-far-exec-default', 'blue')).stdout, /does not resolve/);
+  });
+}
+
 test('a confined task belongs to its namespace in every network mode', {
   skip,
   timeout: 900_000,
 }, async (t) => {
   const cluster = await startCluster(t);
   const { near, far, red, targets, callers, published } = cluster;
-  const own = { red: 'red,', blue: ',blue' };
   await expectPages(callers, own);
   await t.test('no task has reached the other namespace, not even as it started', () => {
     for (const { node, name, tenant } of callers)
@@ -270,19 +292,31 @@ test('a confined task belongs to its namespace in every network mode', {
     "with the tenants' account, an operator's task reaches everything and an unknown one nothing",
     () => checkSharedAccount(near, targets),
   );
+  await t.test('an exec task can write to the home of its account', async () => {
+    const script = 'mkdir -p ~nobody/.ssh && ls -a $HOME';
+    assert.match(
+      await red.ok(
+        'alloc',
+        'exec',
+        '-i=false',
+        '-job',
+        '-group=red-near-exec-default',
+        'app',
+        '/bin/sh',
+        '-c',
+        script,
+      ),
+      /\.ssh/,
+    );
+  });
   await t.test('explain agrees', async () => {
     const explain = ['network', 'explain', '-namespace=red', '-job', '-group=red-far-exec-default', 'app'];
     assert.match(await red.ok(...explain, 'db.service.consul'), /:8080 succeeded/);
     const { code, stdout } = await near.serai([...explain, targets[1]]);
-    assert.match(stdout, /BLOCKED .*intention create 'red\/\*' 'blue\/db'/);
+    assert.match(stdout, /BLOCKED .*serai mesh allow 'red\/\*' 'blue\/db'/);
     assert.equal(code, 2);
   });
-  await t.test('an intention admits one direction until it is deleted', async () => {
-    await near.ok(['consul', 'intention', 'create', 'red/*', 'blue/db']);
-    await expectPages(callers, { ...own, red: 'red,blue' });
-    await near.ok(['consul', 'intention', 'delete', 'red/*', 'blue/db']);
-    await expectPages(callers, own);
-  });
+  await testIntention(t, cluster);
   const remote = callers.filter(({ node }) => node === far);
   await t.test('the rules outlive the agent, and a flushed firewall fails closed', async () => {
     far.killAgent();

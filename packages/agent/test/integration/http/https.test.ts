@@ -186,7 +186,7 @@ test('TLS can be switched on and off by a reload', async (t) => {
   assert.match(await raw(stage.port, 'GET /v1/agent/health HTTP/1.0\r\n\r\n'), /^HTTP\/1\.1 200/);
 });
 
-test('a revoked certificate loses its keep-alive connection and cannot reconnect', async (t) => {
+test('a revoked certificate loses its keep-alive connection, and a new one only tells it so', async (t) => {
   const stage = await serve(t, await ca.setup());
   const from = await caller(t, ca, { role: 'cli', holder: 'mallory' });
   await get(stage, from);
@@ -194,7 +194,8 @@ test('a revoked certificate loses its keep-alive connection and cannot reconnect
     certified?.holder === 'mallory' ? 'revoked' : undefined,
   );
   assert.equal(closed, 1);
-  await assert.rejects(get(stage, from));
+  // The first attempt may use the closed connection.
+  assert.equal(await get(stage, from).catch(() => get(stage, from)), 401);
   assert.equal(stage.peers.length, 1);
   assert.equal(await get(stage, await caller(t, ca, { role: 'cli', holder: 'alice' })), 200);
 });

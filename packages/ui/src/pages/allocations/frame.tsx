@@ -12,6 +12,7 @@ import {
   to,
   useClusterActions,
   useTitle,
+  useUsableTabs,
 } from '../../app/index.ts';
 import { Badge, ConfirmDialog, CopyButton, Loading, PageHeader, Tabs } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
@@ -55,17 +56,30 @@ export function AllocationFrame({ id, view, children }: FrameProps): JSX.Element
         <code>{ID}</code> <CopyButton text={ID} />
       </PageHeader>
       {error !== undefined && <ProblemNotice error={error} retry={retry} />}
-      <Tabs
-        label={strings.title}
-        current={view}
-        tabs={Object.entries(strings.views).map(([key, text]) => ({
-          key,
-          text,
-          href: linkTo.allocation(ID, key === 'overview' ? '' : key),
-        }))}
-      />
+      <ViewTabs alloc={alloc} view={view} />
       {children(alloc)}
     </>
+  );
+}
+
+function ViewTabs({
+  alloc: { ID, Namespace },
+  view,
+}: {
+  readonly alloc: Allocation;
+  readonly view: View;
+}): JSX.Element {
+  const views = useUsableTabs(strings.views, Namespace);
+  return (
+    <Tabs
+      label={strings.title}
+      current={view}
+      tabs={views.map(([key, text]) => ({
+        key,
+        text,
+        href: linkTo.allocation(ID, key === 'overview' ? '' : key),
+      }))}
+    />
   );
 }
 

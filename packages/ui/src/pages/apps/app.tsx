@@ -3,7 +3,7 @@
 
 import { ApiError, isOperationOpen, type Operation, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { linkTo, type PageProps, ProblemNotice, to, useTitle } from '../../app/index.ts';
+import { linkTo, type PageProps, ProblemNotice, to, useTitle, useUsableTabs } from '../../app/index.ts';
 import { Badge, LinkButton, Notice, PageHeader, Section, Tabs } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { CancelOperation, Loaded, operationActivity, statusBadge } from '../../objects/index.ts';
@@ -35,7 +35,7 @@ export function Page({ params, query }: PageProps): JSX.Element {
   // An app exists only once its first release has stored the job.
   const isAwaited =
     result.error instanceof ApiError && result.error.status === 404 && (work.first || shown.length > 0);
-  const tabs = Object.entries(strings.tabs).map(([key, text]) => ({
+  const tabs = useUsableTabs(strings.tabs, Namespace).map(([key, text]) => ({
     key,
     text,
     href: linkTo.app(name, key === 'overview' ? '' : key),

@@ -3,7 +3,7 @@
 
 import { type ProjectStub, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { linkTo, type PageProps, to } from '../../app/index.ts';
+import { IfPermitted, linkTo, type PageProps, to } from '../../app/index.ts';
 import { Badge, type Column, EmptyState, LinkButton, PageHeader, Table } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { Loaded, NamespaceFilter, statusBadge } from '../../objects/index.ts';
@@ -32,9 +32,11 @@ export function Page({ query }: PageProps): JSX.Element {
       <PageHeader
         title={pageTitles.apps}
         actions={
-          <LinkButton icon="plus" href={to('jobs/run')}>
-            {strings.paste}
-          </LinkButton>
+          <IfPermitted anyOf={['job.register on any namespace']}>
+            <LinkButton icon="plus" href={to('jobs/run')}>
+              {strings.paste}
+            </LinkButton>
+          </IfPermitted>
         }
       />
       <div class="filters">

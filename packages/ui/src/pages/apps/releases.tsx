@@ -4,7 +4,7 @@
 import { type Operation, type ProjectRelease, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { client, GuardedButton, linkTo, useClusterActions } from '../../app/index.ts';
+import { client, GuardedButton, IfPermitted, linkTo, useClusterActions } from '../../app/index.ts';
 import { Badge, ConfirmDialog, LinkButton, nanosecondsToMs, Time } from '../../design/index.ts';
 import { statusBadge } from '../../objects/index.ts';
 import { appStrings, releaseStrings as strings } from '../../strings/apps.ts';
@@ -67,9 +67,13 @@ function ReleaseLine({
               {strings.steps}
             </LinkButton>
           )}
-          <LinkButton small kind="quiet" href={linkTo.app(app, 'logs', { release: String(number) })}>
-            {appStrings.logs}
-          </LinkButton>
+          <IfPermitted
+            anyOf={[`read-logs on namespace ${app.Namespace}`, `read-fs on namespace ${app.Namespace}`]}
+          >
+            <LinkButton small kind="quiet" href={linkTo.app(app, 'logs', { release: String(number) })}>
+              {appStrings.logs}
+            </LinkButton>
+          </IfPermitted>
           {CanRollBack && (
             <GuardedButton
               small

@@ -4,7 +4,7 @@
 import { ApiError, type Attention, type JobState, jobStates, type ResponseOf, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
-import { ProblemNotice, to, useTitle } from '../../app/index.ts';
+import { IfPermitted, ProblemNotice, to, useTitle } from '../../app/index.ts';
 import {
   EmptyState,
   LinkButton,
@@ -85,12 +85,12 @@ function Jobs({ value }: { readonly value: JobCounts }): JSX.Element {
       <EmptyState
         title={strings.noJobs}
         actions={
-          <>
+          <IfPermitted anyOf={['job.register on any namespace']}>
             <LinkButton kind="main" icon="play" href={to('deploy')}>
               {strings.deploy}
             </LinkButton>
             <LinkButton href={to('jobs/run')}>{strings.run}</LinkButton>
-          </>
+          </IfPermitted>
         }
       >
         {strings.noJobsHint}

@@ -4,7 +4,7 @@
 import { type AttentionItem, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { GuardedButton, linkTo, to, useClusterActions } from '../../app/index.ts';
+import { GuardedButton, IfPermitted, linkTo, to, useClusterActions } from '../../app/index.ts';
 import {
   CopyButton,
   capitalize,
@@ -151,9 +151,11 @@ interface JobName {
 
 function Logs({ job }: { readonly job: JobName }): JSX.Element {
   return (
-    <LinkButton small icon="logs" href={to('logs', { job: job.ID, namespace: job.Namespace })}>
-      {strings.logs}
-    </LinkButton>
+    <IfPermitted anyOf={[`read-logs on namespace ${job.Namespace}`, `read-fs on namespace ${job.Namespace}`]}>
+      <LinkButton small icon="logs" href={to('logs', { job: job.ID, namespace: job.Namespace })}>
+        {strings.logs}
+      </LinkButton>
+    </IfPermitted>
   );
 }
 

@@ -3,7 +3,15 @@
 
 import { type CSIPluginListStub, type CSIVolListStub, type HostVolumeStub, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { encodePathSegment, linkTo, type PageProps, setQuery, to, usePermissions } from '../../app/index.ts';
+import {
+  encodePathSegment,
+  IfPermitted,
+  linkTo,
+  type PageProps,
+  setQuery,
+  to,
+  usePermissions,
+} from '../../app/index.ts';
 import { type Column, Field, formatBytes, PageHeader, Section, Table } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { Loaded, shortId } from '../../objects/index.ts';
@@ -89,8 +97,12 @@ export function Page({ query }: PageProps): JSX.Element {
       </div>
       <Volumes type="host" columns={hostColumns} filter={filter} />
       <Volumes type="csi" columns={csiColumns} filter={filter} />
-      <Plugins filter={filter} />
-      <ConfiguredVolumes filter={filter} />
+      <IfPermitted anyOf={['list on plugin']}>
+        <Plugins filter={filter} />
+      </IfPermitted>
+      <IfPermitted anyOf={['read on node']}>
+        <ConfiguredVolumes filter={filter} />
+      </IfPermitted>
     </>
   );
 }

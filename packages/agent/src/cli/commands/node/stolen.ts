@@ -46,21 +46,25 @@ export async function revokeStolen(
     flags.bool('yes'),
   );
   const unprinted = [...(status.Pending ?? [])];
+  // The last step of a server drops the root of this context's certificate.
+  const renew = async (): Promise<void> => {
+    const { saved } = apiSettings(flags, context.env);
+    if (saved && status.Holder.startsWith('server/')) await renewContext(saved, context);
+  };
+  if (unprinted.length === 1) await renew();
   const announce = async (pending: readonly string[]): Promise<void> => {
     while (unprinted[0] !== undefined && pending.indexOf(unprinted[0]) < 1) {
       ui.output(`==> ${unprinted.shift()}`);
-      // The last step of a server drops the root of this context's certificate.
-      const { saved } = apiSettings(flags, context.env);
-      if (saved && unprinted.length === 0 && status.Holder.startsWith('server/'))
-        await renewContext(saved, context);
+      if (unprinted.length === 0) await renew();
     }
   };
   const onState = ({ Steps, Position }: Operation) =>
     announce((Steps ?? []).slice(Position).map(({ Description }) => Description));
   // One round is enough, except that a leader of 0.4.0 takes one step for each request.
   await poll(context, { everyMs: 1_000, forMs: stepTimeoutMs }, async () => {
-    await announce(status.Pending ?? []);
     status = await retry(context, outage, () => call(status.Holder, true));
+    // Only now is the lockout stored, so that whoever sees a step may close the terminal.
+    await announce(status.Pending ?? []);
     if (status.OperationID) {
       await followLockout(context, connect(context, flags), { id: status.OperationID, onState });
       status = await retry(context, outage, () => call(status.Holder, false));

@@ -24,7 +24,7 @@ export async function projectEditNotes(
   const all = await client.value(routes.operation.list, { query: { project: id }, options }).catch(() => []);
   const rollout = all?.find((each) => each.Kind === 'project-environment' && isOperationOpen(each));
   if (!rollout) return notes;
-  const scope = project.Namespace === 'default' ? '' : ` -namespace ${project.Namespace}`;
+  const scope = ` -namespace ${project.Namespace}`;
   return [
     ...notes,
     `The change is being rolled out, and is undone if a service fails: see "serai operation follow${scope} ${shortId(rollout.ID)}".`,

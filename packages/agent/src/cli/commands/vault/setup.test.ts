@@ -11,6 +11,7 @@ import { systemClock } from '#base';
 import { FakeTerminal, TestCluster, testHttp } from '#testing';
 import { vaultPublicKeys } from '#vault';
 import { dispatch } from '../../run.ts';
+import { connectionKeys } from './setup.ts';
 
 test("vault setup asks before it changes or deletes an auth method with another cluster's keys", async (t) => {
   const cluster = await TestCluster.start(t);
@@ -64,4 +65,9 @@ test("vault setup asks before it changes or deletes an auth method with another 
   assert.deepEqual([...new Set(requests)], ['GET /v1/auth/jwt-nomad/config']);
   for (const flags of [[], [`-jwks-url=${jwksUrl}`]])
     assert.doesNotMatch(await setUp(...flags), /fetches its keys|Canceled/);
+});
+
+test('the printed block names the certificate settings if the command has used a certificate', () => {
+  assert.match(connectionKeys({ VAULT_CLIENT_CERT: 'me.pem' }), /cert_file.*key_file/s);
+  assert.equal(connectionKeys({}), '');
 });

@@ -113,7 +113,9 @@ Exits with 1 if -check finds a problem, or if a problem remains that you have to
       context.ui.error(`${remaining} of these need to be fixed: ${fix}.`);
       return 1;
     }
-    context.ui.output(legacy ? tokenAdvice(address) : identityAdvice(address, flags, context.env));
+    context.ui.output(
+      legacy ? tokenAdvice(address, context.env) : identityAdvice(address, flags, context.env),
+    );
     return 0;
   },
 });
@@ -178,12 +180,19 @@ async function setupOf(context: CommandContext, flags: FlagsOf<typeof command>):
   };
 }
 
+/** Not the command's own files, which identify a person. */
+const certificateKeys = `
+  # If Vault requires client certificates, each server and each client needs this block with its own:
+  # cert_file = "…"
+  # key_file  = "…"`;
+
 /** Returns the lines of a `vault` block that correspond to the command's own connection settings. */
-function connectionKeys(env: CommandContext['env']): string {
+export function connectionKeys(env: CommandContext['env']): string {
   const keys = { CACERT: 'ca_file', TLS_SERVER_NAME: 'tls_server_name', NAMESPACE: 'namespace' };
   return Object.entries(keys)
     .map(([name, key]) => [key, env[`BAO_${name}`] || env[`VAULT_${name}`]] as const)
     .map(([key, value]) => (value ? `\n  ${key} = ${JSON.stringify(value)}` : ''))
+    .concat(env['BAO_CLIENT_CERT'] || env['VAULT_CLIENT_CERT'] ? certificateKeys : [])
     .join('');
 }
 
@@ -211,7 +220,7 @@ A job "web" reads its secrets below ${flags.text('kv-path')}/default/web:
 
   vault kv put ${flags.text('kv-path')}/default/web/database password=…`;
 
-const tokenAdvice = (address: string): string => `
+const tokenAdvice = (address: string, env: CommandContext['env']): string => `
 Token of the servers, for their environment as VAULT_TOKEN:
 
   vault token create -policy nomad-server -period 72h -orphan
@@ -221,7 +230,7 @@ Configuration of servers and clients:
 vault {
   enabled          = true
   address          = ${JSON.stringify(address)}
-  create_from_role = "nomad-cluster"
+  create_from_role = "nomad-cluster"${connectionKeys(env)}
 }`;
 
 /** The `serai setup vault` command, which is `vault setup` under Nomad's name. */

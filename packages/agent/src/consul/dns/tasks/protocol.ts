@@ -23,6 +23,8 @@ export interface DnsProxyTask {
   readonly isInternal?: boolean;
   /** Whether its queries for other names fail, so that it asks the next server of its resolv.conf itself. */
   readonly hasOwnServers?: boolean;
+  /** Outside cluster mode: pairs of a name in another namespace and its addresses, which spaces separate. */
+  readonly callees?: readonly (readonly string[])[];
 }
 
 /** The configuration of the DNS proxy for tasks. */

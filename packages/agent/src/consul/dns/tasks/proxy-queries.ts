@@ -117,13 +117,24 @@ export class ProxyQueries {
   }
 
   /** Returns the reply for a name of the cluster network. The catalog still answers other types, such as SRV. */
-  #clusterReply({ zones = [] }: DnsProxyTask, question: Question, isForeign: boolean): DnsReply | undefined {
+  #clusterReply(
+    { zones = [], callees = [] }: DnsProxyTask,
+    question: Question,
+    isForeign: boolean,
+  ): DnsReply | undefined {
     if (
-      zones.length === 0 ||
+      zones.length + callees.length === 0 ||
       !(isForeign || question.type === recordType.a || question.type === recordType.aaaa)
     )
       return undefined;
     const key = clusterNameKey(question.name.join('.').toLowerCase(), this.#config.domains);
+    const instances = isForeign ? undefined : callees.find(([name]) => name === key)?.[1]?.split(' ');
+    if (instances) {
+      // Most programs connect to the first address.
+      instances.push(...instances.splice(0, this.#deps.random.int(instances.length)));
+      const answers = instances.flatMap((each) => addressReply(question, each, 0).answers);
+      return { ...addressReply(question, '', 0), answers };
+    }
     const address = zones.flatMap((zone) => this.#zones.get(zone)?.get(key) ?? [])[0];
     return address === undefined ? undefined : addressReply(question, address, clusterTtlSeconds);
   }

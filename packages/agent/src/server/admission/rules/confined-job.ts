@@ -41,7 +41,7 @@ function networkWarnings(state: StateReader, job: Job): string[] {
   if (!wasUnconfined(state, job) || !job.TaskGroups?.some(isOnHost)) return [];
   if (!state.list('networkAddresses').some(({ Namespace }) => Namespace !== job.Namespace)) return [];
   return [
-    `this version is confined, so it no longer reaches the cluster addresses of other namespaces. An operator can allow one: serai consul intention create '${job.Namespace}/*' <namespace>/<service>`,
+    `this version is confined, so it no longer reaches the cluster addresses of other namespaces. An operator can allow one: serai mesh allow '${job.Namespace}/*' <namespace>/<service>`,
   ];
 }
 

@@ -75,7 +75,7 @@ describe('issues that need attention', () => {
     assert.deepEqual([item.Severity, item.Object, item.ID, item.Count], ['high', 'job', 'big', 3]);
     assert.match(item.Why, /^needs 8\.7 GiB memory, but no node has more than 8 GiB free$/);
     assert.equal(item.Next, 'request at most 8 GiB memory instead of 8.7 GiB');
-    assert.equal(item.Command, 'serai job placement big');
+    assert.equal(item.Command, 'serai job placement -namespace=default big');
     assert.equal(Date.parse(item.Since) > 0, true);
     await cluster.stopJob('big');
     assert.deepEqual(kinds(await attention(cluster)), []);
@@ -172,14 +172,14 @@ describe('issues that need attention', () => {
     await cluster.run(web(110));
     await cluster.advance(30_000);
     const item = one(await attention(cluster), 'deployment-promote');
-    assert.match(item.Command, /^serai deployment promote [0-9a-f]{8}$/);
+    assert.match(item.Command, /^serai deployment promote -namespace=default [0-9a-f]{8}$/);
   });
 
   test("issues are limited to the caller's namespace, and names in suggested commands are shell-quoted", async (t) => {
     const cluster = await start(t);
     await cluster.run(large("it's$(id)", 9000));
     const item = one(await attention(cluster, 'default'), 'job-unplaced');
-    assert.equal(item.Command, "serai job placement 'it'\\''s$(id)'");
+    assert.equal(item.Command, "serai job placement -namespace=default 'it'\\''s$(id)'");
     assert.deepEqual(kinds(await attention(cluster, 'prod')), []);
   });
 });

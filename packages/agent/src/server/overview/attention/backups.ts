@@ -87,7 +87,7 @@ const unloadedDump = ({ row }: Source): Issue => ({
   what: `The tasks of ${labelOf(row)} run without its data`,
   why: 'a restore has emptied it, and its dump has not been loaded. Until then, their services get no traffic',
   next: 'fix the cause and restore it again',
-  command: `serai volume restore ${shellQuote(row.ID.slice(0, 8))}`,
+  command: `serai volume restore -namespace=${row.Namespace} ${shellQuote(row.ID.slice(0, 8))}`,
   sinceMs: 0,
 });
 

@@ -137,7 +137,7 @@ function waiting(
     what: `Deployment of ${job.ID} version ${job.Version} ${isPromotion ? 'needs promotion' : 'is paused'}`,
     why: isPromotion ? 'its canaries are healthy' : 'a user paused it',
     next: isPromotion ? 'promote or fail the deployment' : 'resume or fail the deployment',
-    command: `serai deployment ${verb} ${shellQuote(ID.slice(0, 8))}`,
+    command: `serai deployment ${verb} -namespace=${job.Namespace} ${shellQuote(ID.slice(0, 8))}`,
     sinceMs: job.SubmitTime / 1e6,
   };
 }
@@ -161,7 +161,7 @@ function unhealthy(view: JobView, latest: Deployment, groups: readonly Deploymen
     what: `Deployment of ${job.ID} version ${job.Version} is unhealthy`,
     why: `${sum(groups, 'HealthyAllocs')} of ${sum(groups, 'DesiredTotal')} allocations are healthy; ${reason(view, latest)}`,
     next: 'check the task logs, or fail the deployment',
-    command: `serai deployment status ${shellQuote(latest.ID.slice(0, 8))}`,
+    command: `serai deployment status -namespace=${job.Namespace} ${shellQuote(latest.ID.slice(0, 8))}`,
     sinceMs: job.SubmitTime / 1e6,
     ...(due.length > 0 ? { untilMs: Math.min(...due) } : {}),
   };

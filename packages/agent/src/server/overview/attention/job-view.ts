@@ -26,7 +26,7 @@ export function jobView(state: StateReader, job: Job): JobView {
 
 /** Builds a CLI command for a job, such as `serai job status -namespace=prod web`. */
 export function jobCommand(words: string, { Namespace, ID }: Pick<Job, 'Namespace' | 'ID'>): string {
-  const namespace = Namespace === 'default' ? '' : ` -namespace=${shellQuote(Namespace)}`;
+  const namespace = ` -namespace=${shellQuote(Namespace)}`;
   return `serai ${words}${namespace} ${shellQuote(ID)}`;
 }
 

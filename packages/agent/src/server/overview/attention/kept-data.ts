@@ -17,9 +17,10 @@ export function keptDataIssues(
 ): Issue[] {
   const [label, id] = [labelOf(row), row.ID.slice(0, 8)];
   const common = { object: 'backup', namespace: row.Namespace, id: row.ID, name: row.Name } as const;
-  const dismiss = (item: string): string => `"serai backup dismiss -item=${item.slice(0, 8)} ${id}"`;
+  const dismiss = (item: string): string =>
+    `"serai backup dismiss -namespace=${row.Namespace} -item=${item.slice(0, 8)} ${id}"`;
   const inspect = (backup: string): string =>
-    `serai volume restore -backup=${backup.slice(0, 8)} -as=copy-${backup.slice(0, 8)} ${id}`;
+    `serai volume restore -namespace=${row.Namespace} -backup=${backup.slice(0, 8)} -as=copy-${backup.slice(0, 8)} ${id}`;
   const issues = row.Copies.filter(
     ({ Diverged, NodeID }) => Diverged && state.node(NodeID)?.Status === 'ready',
   ).map(
@@ -55,7 +56,7 @@ export function keptDataIssues(
       what: `The files of ${label} are half replaced, so ${row.ReplicaOf ? 'its instance stays' : 'its jobs stay'} stopped`,
       why: 'its node failed while it put restored or moved data in place',
       next: "restart that node's agent, and restore the volume",
-      command: `serai volume restore ${hasIntactSibling(state, row) ? '-backup=empty ' : ''}${id}`,
+      command: `serai volume restore -namespace=${row.Namespace} ${hasIntactSibling(state, row) ? '-backup=empty ' : ''}${id}`,
       sinceMs: 0,
     });
   if (isLost && row.Backups[0]) {
@@ -69,9 +70,11 @@ export function keptDataIssues(
       what: `${isSpare ? 'One copy' : 'The data'} of ${label} was lost with its node`,
       why: 'that node is no longer in the cluster, and a job that has started elsewhere runs without the data',
       next: hasSuccessor
-        ? `look at its last backup first, since "serai volume restore ${id}" replaces the volume that is in use now. Or give it up with ${dismiss('lost')}`
+        ? `look at its last backup first, since "serai volume restore -namespace=${row.Namespace} ${id}" replaces the volume that is in use now. Or give it up with ${dismiss('lost')}`
         : `restore its last backup, or give it up with ${dismiss('lost')}`,
-      command: hasSuccessor ? inspect(row.Backups[0].ID) : `serai volume restore ${id}`,
+      command: hasSuccessor
+        ? inspect(row.Backups[0].ID)
+        : `serai volume restore -namespace=${row.Namespace} ${id}`,
       sinceMs: Date.parse(row.Backups[0].Time),
     });
   }

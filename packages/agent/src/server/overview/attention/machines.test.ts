@@ -99,7 +99,7 @@ test('a group whose volume is on a drained node is told to move it', async (t) =
   await change({ SchedulingEligibility: 'ineligible' });
   assert.deepEqual(
     [explain(true)?.why, explain(true)?.command],
-    ['volume data is on node m3, which is ineligible', 'serai volume move ab120000'],
+    ['volume data is on node m3, which is ineligible', 'serai volume move -namespace=default ab120000'],
   );
   assert.doesNotMatch(explain(false)?.why ?? '', /m3/);
 });

@@ -20,7 +20,7 @@ function commandsFor(restart: Partial<AllocRestart>, ClientStatus = 'running'): 
 }
 
 test('a failed surge replacement for a template needs attention while the old allocation runs', () => {
-  assert.deepEqual(commandsFor({}), ['serai job restart web']);
+  assert.deepEqual(commandsFor({}), ['serai job restart -namespace=default web']);
   assert.deepEqual(commandsFor({}, 'complete'), []);
   assert.deepEqual(commandsFor({ Status: 'restarting' }), []);
   assert.deepEqual(commandsFor({ Automatic: false }), []);

@@ -49,7 +49,7 @@ export function unavailableVolume(
       return {
         why: `${labelOf(row)} is on ${showsNodes ? `node ${node.Name}, which is` : 'a node that is'} ${status}`,
         next: 'make that node eligible again, or move the volume',
-        command: `serai volume move ${row.ID.slice(0, 8)}`,
+        command: `serai volume move -namespace=${row.Namespace} ${row.ID.slice(0, 8)}`,
       };
     }
   }
@@ -76,7 +76,7 @@ function missingMember(
       };
     return {
       why: `${why}, but ${obstacle}`,
-      next: `that starts as soon as they are healthy, so check them: a lone survivor may have to be promoted by hand. If none can be repaired, take all back to a backup with "serai volume restore ${row.ID.slice(0, 8)}"`,
+      next: `that starts as soon as they are healthy, so check them: a lone survivor may have to be promoted by hand. If none can be repaired, take all back to a backup with "serai volume restore -namespace=${row.Namespace} ${row.ID.slice(0, 8)}"`,
       command: jobStatus,
     };
   }
@@ -99,7 +99,7 @@ function lostVolume(state: StateReader, { row, nodeId }: Source, showsNodes: boo
   const [last] = backupsOf(state, row);
   const why = `${labelOf(row)} ${where}${last ? '' : ', and has no backup'}`;
   const restore = last ? `restore its backup of ${last.Time.replace(/\.\d+/, '')}` : 'start without its data';
-  const command = `serai volume restore ${last ? '' : '-backup=empty '}${row.ID.slice(0, 8)}`;
+  const command = `serai volume restore -namespace=${row.Namespace} ${last ? '' : '-backup=empty '}${row.ID.slice(0, 8)}`;
   if (nodeId === '') return { why, next: restore, command };
   // The data is probably intact, so giving it up is never the first step.
   const lastResort = `only if its disk is gone, ${restore} with "${command}"`;

@@ -4,7 +4,7 @@
 import { type Job, type JobOverview, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { client, linkTo, to, useClusterActions, usePermissions } from '../../../app/index.ts';
+import { client, IfPermitted, linkTo, to, useClusterActions, usePermissions } from '../../../app/index.ts';
 import { Button, LinkButton } from '../../../design/index.ts';
 import { RestartJob, RevertJob, rescheduleJob, StartJobButton, StopJob } from '../../../objects/index.ts';
 import { jobStrings as strings } from '../../../strings/jobs.ts';
@@ -63,13 +63,19 @@ export function JobActions({
         </Button>
       )}
       {runs || isUnhealthy ? (
-        <LinkButton icon="logs" href={to('logs', { job: job.ID, namespace: job.Namespace })}>
-          {strings.logs}
-        </LinkButton>
+        <IfPermitted
+          anyOf={[`read-logs on namespace ${job.Namespace}`, `read-fs on namespace ${job.Namespace}`]}
+        >
+          <LinkButton icon="logs" href={to('logs', { job: job.ID, namespace: job.Namespace })}>
+            {strings.logs}
+          </LinkButton>
+        </IfPermitted>
       ) : null}
-      <LinkButton icon="edit" href={linkTo.job(job, 'edit')}>
-        {strings.edit}
-      </LinkButton>
+      <IfPermitted anyOf={[`job.register on namespace ${job.Namespace}`]}>
+        <LinkButton icon="edit" href={linkTo.job(job, 'edit')}>
+          {strings.edit}
+        </LinkButton>
+      </IfPermitted>
       {job.Stop ? (
         <StartJobButton job={job} disabledReason={submit} />
       ) : (
@@ -91,9 +97,11 @@ function Launch({ job }: { readonly job: Job }): JSX.Element | null {
   if (job.Stop) return null;
   if (job.ParameterizedJob && !job.Dispatched)
     return (
-      <LinkButton kind="main" icon="play" href={linkTo.job(job, 'dispatch')}>
-        {strings.dispatch}
-      </LinkButton>
+      <IfPermitted anyOf={[`dispatch-job on namespace ${job.Namespace}`]}>
+        <LinkButton kind="main" icon="play" href={linkTo.job(job, 'dispatch')}>
+          {strings.dispatch}
+        </LinkButton>
+      </IfPermitted>
     );
   if (!job.Periodic) return null;
   return (

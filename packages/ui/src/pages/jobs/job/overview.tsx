@@ -3,7 +3,7 @@
 
 import { type AllocListStub, rootCauseEvent, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { linkTo } from '../../../app/index.ts';
+import { IfPermitted, linkTo } from '../../../app/index.ts';
 import { LinkButton, Notice, Section, StackedBar } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import {
@@ -110,9 +110,11 @@ function Newest(props: {
       actions={
         <>
           {running && (
-            <LinkButton small kind="quiet" icon="terminal" href={linkTo.allocation(running.ID, 'terminal')}>
-              {strings.terminal}
-            </LinkButton>
+            <IfPermitted anyOf={[`alloc-exec on namespace ${job.Namespace}`]}>
+              <LinkButton small kind="quiet" icon="terminal" href={linkTo.allocation(running.ID, 'terminal')}>
+                {strings.terminal}
+              </LinkButton>
+            </IfPermitted>
           )}
           <LinkButton small kind="quiet" href={linkTo.job(job, 'allocations')}>
             {strings.all}

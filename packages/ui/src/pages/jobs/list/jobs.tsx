@@ -3,7 +3,7 @@
 
 import { type JobOverview, type JobOverviewPage, jobStates, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { linkTo, type PageProps, ProblemNotice, setQuery, to } from '../../../app/index.ts';
+import { IfPermitted, linkTo, type PageProps, ProblemNotice, setQuery, to } from '../../../app/index.ts';
 import {
   Badge,
   Button,
@@ -111,10 +111,12 @@ export function Page({ query }: PageProps): JSX.Element {
             <LinkButton icon="calendar" href={to('jobs/calendar')}>
               {strings.calendar}
             </LinkButton>
-            <LinkButton href={to('deploy')}>{pageTitles.newApp}</LinkButton>
-            <LinkButton kind="main" icon="play" href={to('jobs/run')}>
-              {strings.run}
-            </LinkButton>
+            <IfPermitted anyOf={['job.register on any namespace']}>
+              <LinkButton href={to('deploy')}>{pageTitles.newApp}</LinkButton>
+              <LinkButton kind="main" icon="play" href={to('jobs/run')}>
+                {strings.run}
+              </LinkButton>
+            </IfPermitted>
           </>
         }
       />
@@ -239,9 +241,11 @@ function NoJobs({ isFiltered }: { readonly isFiltered: boolean }): JSX.Element {
     <EmptyState
       title={strings.none}
       actions={
-        <LinkButton kind="main" href={to('jobs/run')}>
-          {strings.run}
-        </LinkButton>
+        <IfPermitted anyOf={['job.register on any namespace']}>
+          <LinkButton kind="main" href={to('jobs/run')}>
+            {strings.run}
+          </LinkButton>
+        </IfPermitted>
       }
     >
       {strings.noneHint}

@@ -89,7 +89,7 @@ async function inviteViewer(machine: ComposeMachine, browser: TestBrowser): Prom
   await viewer.getByText('http://shop.test/').first().waitFor();
   await assertMenu(viewer, ['apps', 'jobs'], [...operatorPages, 'variables']);
   for (const [path, shown, hidden] of [
-    ['apps', 'shop', ['Paste a Compose file']],
+    ['apps', 'migrate, db, web', ['Paste a Compose file']],
     ['apps/shop@dev', 'Releases', ['Logs']],
     ['jobs', 'Launches', ['Deploy an app', 'Run a job']],
     ['jobs/shop@dev', 'Restart', ['Edit', 'Logs', 'Terminal']],

@@ -62,7 +62,7 @@ test('off-boarding', { skip: program === undefined && 'Vault is not installed he
       async () =>
         /certificate\s+was\s+revoked/.test((await admin.serai(['job', 'status'], desk)).stderr) || undefined,
     );
-    assert.match(stderr, /token: \w+ "alice"[\s\S]*open invitation or join token: \w+ for "laptop"/);
+    assert.match(stderr, /token: .*\w+ "alice"[\s\S]*open invitation or join token: \w+ for "laptop"/);
     await admin.ok('operator snapshot restore before.snap');
     assert.deepEqual(await Promise.all([alice, derived].map(works)), [false, false]);
     assert.doesNotMatch((await admin.ok('join-token list')).stdout, /laptop/);

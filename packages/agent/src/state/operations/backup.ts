@@ -88,6 +88,6 @@ export function requireSettledVolume(
   if (other)
     throw new AppError(
       'conflict',
-      `volume ${Name} is being ${other.Kind === 'volume-move' ? 'moved' : 'restored'}: wait until "serai backup list" shows that this has ended, or run "serai operation cancel ${other.ID.slice(0, 8)}"`,
+      `volume ${Name} is being ${other.Kind === 'volume-move' ? 'moved' : 'restored'}: wait until "serai backup list" shows that this has ended, or run "serai operation cancel -namespace=${other.Namespace} ${other.ID.slice(0, 8)}"`,
     );
 }

@@ -50,7 +50,10 @@ test('the report of a hung dump names its operation, which gives way to a move',
   await scene.setUp({ Interval: 60 * api.second });
   await scene.pass(200_000);
   const { ID } = must(openOperations(cluster.state, volumeLock(VolumeID))[0], 'backup');
-  assert.match(await advice(), new RegExp(`dump_command.*operation cancel ${ID.slice(0, 8)}`));
+  assert.match(
+    await advice(),
+    new RegExp(`dump_command.*operation cancel -namespace=\\w+ ${ID.slice(0, 8)}`),
+  );
   const move = cluster.call(api.Backup_MoveVolume, { Move: { VolumeID, Node: '', Drain: false } });
   await move;
   assert.ok(cluster.state.get('operations', ID)?.IsCanceled);

@@ -116,7 +116,7 @@ function whileBusy(state: StateReader, { row, mode }: Source): Partial<Issue> {
       : '';
   return {
     why: `the ${busy.Description} (operation ${id}) has not finished${hint}`,
-    next: `if it makes no progress, fix the cause, or end it with "serai operation cancel ${id}"`,
+    next: `if it makes no progress, fix the cause, or end it with "serai operation cancel -namespace=${busy.Namespace || 'default'} ${id}"`,
     command: `serai operation follow ${id}`,
   };
 }

@@ -32,7 +32,7 @@ export function Page({ query }: PageProps): JSX.Element {
       <PageHeader
         title={pageTitles.apps}
         actions={
-          <IfPermitted anyOf={['job.register on any namespace']}>
+          <IfPermitted anyOf={['submit-job on any namespace', 'register-job on any namespace']}>
             <LinkButton icon="plus" href={to('jobs/run')}>
               {strings.paste}
             </LinkButton>

@@ -85,7 +85,7 @@ function Jobs({ value }: { readonly value: JobCounts }): JSX.Element {
       <EmptyState
         title={strings.noJobs}
         actions={
-          <IfPermitted anyOf={['job.register on any namespace']}>
+          <IfPermitted anyOf={['submit-job on any namespace', 'register-job on any namespace']}>
             <LinkButton kind="main" icon="play" href={to('deploy')}>
               {strings.deploy}
             </LinkButton>

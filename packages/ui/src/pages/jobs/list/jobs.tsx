@@ -111,7 +111,7 @@ export function Page({ query }: PageProps): JSX.Element {
             <LinkButton icon="calendar" href={to('jobs/calendar')}>
               {strings.calendar}
             </LinkButton>
-            <IfPermitted anyOf={['job.register on any namespace']}>
+            <IfPermitted anyOf={['submit-job on any namespace', 'register-job on any namespace']}>
               <LinkButton href={to('deploy')}>{pageTitles.newApp}</LinkButton>
               <LinkButton kind="main" icon="play" href={to('jobs/run')}>
                 {strings.run}
@@ -241,7 +241,7 @@ function NoJobs({ isFiltered }: { readonly isFiltered: boolean }): JSX.Element {
     <EmptyState
       title={strings.none}
       actions={
-        <IfPermitted anyOf={['job.register on any namespace']}>
+        <IfPermitted anyOf={['submit-job on any namespace', 'register-job on any namespace']}>
           <LinkButton kind="main" href={to('jobs/run')}>
             {strings.run}
           </LinkButton>

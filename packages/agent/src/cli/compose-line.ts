@@ -36,10 +36,6 @@ const background = 'use "serai compose run -d"';
 
 /** The same for flags, by command and flag. */
 const otherFlags: ReadonlyMap<string, string> = new Map([
-  [
-    'build build-arg',
-    `"serai compose up" builds again, so ${inFile('build.args')}, where they can be variables`,
-  ],
   ['build ssh', inFile('build.ssh')],
   ['down rmi', '-purge deletes the images, together with the volumes and secrets'],
   ['exec d', background],

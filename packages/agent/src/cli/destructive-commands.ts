@@ -33,6 +33,8 @@ export const destructiveCommands: Readonly<Record<string, Loss | 'computed'>> = 
   'ca rotate': wide('locks out the machines and CLIs that still have a certificate of the old root', 'force'),
   'cert revoke': named('revokes the certificate for good'),
   'compose down': 'computed',
+  'compose restart': wide('replaces the containers, and deletes the files that they have outside their volumes'),
+  'compose stop': wide('removes the containers, and deletes the files that they have outside their volumes'),
   'consul acl auth-method delete': named('deletes the auth method with its binding rules and tokens'),
   'consul acl binding-rule delete': named('deletes the binding rule'),
   'consul acl policy delete': named('deletes the policy'),

@@ -25,7 +25,7 @@ export type { UpRequest } from './release/existing-project.ts';
 export { hostSettingNotes } from './release/host-settings.ts';
 export { composeBuild, composePull } from './release/new-images.ts';
 export { previewRelease } from './release/preview.ts';
-export { runDependencies, whyRunFromFiles } from './release/run-plan.ts';
+export { runDependencies, unreleasedImage, whyRunFromFiles } from './release/run-plan.ts';
 export { selectServices } from './release/selection.ts';
 export {
   type ComposeSession,

@@ -232,6 +232,8 @@ export interface PulledImage {
   readonly references: readonly string[];
   /** The paths that it declares with `VOLUME`. */
   readonly volumes: readonly string[];
+  /** Its `CMD`, or its `ENTRYPOINT` if that has only options. */
+  readonly command?: readonly string[];
 }
 
 /** An image's `HEALTHCHECK`. */

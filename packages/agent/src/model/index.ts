@@ -119,6 +119,7 @@ export {
   hasReleaseStep,
   hasRunOnce,
   imageConfigOf,
+  isHeldGroup,
   isOfSameRun,
   isRecreated,
   isSinceStart,

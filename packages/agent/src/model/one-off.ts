@@ -59,7 +59,8 @@ export function oneOffJob(
   } = withoutImageVolumes(own);
   const { mode, isRunning = own.Count > 0 && !runsOnce(own) } = request;
   // The group's own allocation is their writer.
-  const readOnly = isRunning && mode?.SharesVolumes !== 'all' ? singleWriterNames(plain) : [];
+  const inUse = isRunning ? singleWriterNames(plain) : [];
+  const readOnly = mode?.SharesVolumes === 'all' ? [] : inUse;
   const Tasks = (plain.Tasks ?? [])
     // A task with a `Kind` is the mesh proxy of a service.
     .filter(
@@ -104,8 +105,10 @@ export function oneOffJob(
     Update: { ...parent.Update, Stagger: 0, MaxParallel: 0 },
     ...(Images && { Release: { StartVersion: 0, Groups: { [own.Name]: { Images } } } }),
   };
-  const warnings = readOnly.map(
-    (name) => `volume ${JSON.stringify(name)} allows one writer, so it is read-only in this run`,
+  const warnings = inUse.map((name) =>
+    readOnly.includes(name)
+      ? `volume ${JSON.stringify(name)} allows one writer, so it is read-only in this run`
+      : `this run can write to volume ${JSON.stringify(name)} while ${own.Name} is using it`,
   );
   return { job, task: task.Name, warnings };
 }

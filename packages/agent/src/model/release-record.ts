@@ -64,18 +64,24 @@ export function withRevertedRelease(target: Job, current: Job): Job {
     : reverted;
 }
 
-/** Makes the version after `current` replace the `recreated` groups in any case, and run none of the `kept` ones again. */
+/** Makes the version after `current` replace the `recreated` groups, run no `kept` one again, and deploy no `held` one. */
 export function withSelection(
   job: Job,
   current: Job | undefined,
   {
     recreated = [],
     kept = [],
-  }: { readonly recreated?: readonly string[]; readonly kept?: readonly string[] },
+    held = [],
+  }: {
+    readonly recreated?: readonly string[];
+    readonly held?: readonly string[];
+    readonly kept?: readonly string[];
+  },
 ): Job {
   if (!job.Release || !current || current.Stop) return job;
   return withGroups(job, current, (group) => {
     const own = groupRelease(job, group.Name) ?? {};
+    if (held.includes(group.Name)) return { ...own, HeldVersion: current.Version + 1 };
     if (recreated.includes(group.Name)) {
       const { HasRun: _, ...rest } = own;
       return { ...rest, ...(runsOnce(group) && newRun(current)), RecreateVersion: current.Version + 1 };

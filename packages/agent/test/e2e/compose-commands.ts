@@ -51,7 +51,10 @@ function deploy(name: string, env: Record<string, string>): Promise<Result> {
   const cwd = join(machine.directory, name);
   mkdirSync(join(cwd, 'db'), { recursive: true });
   machine.file(`${name}/stack.yaml`, stack);
-  machine.file(`${name}/Dockerfile`, `FROM serai/test:1\nLABEL by=${name}\nCOPY index.html /app/\n`);
+  machine.file(
+    `${name}/Dockerfile`,
+    `FROM serai/test:1\nLABEL by=${name}\nCOPY index.html /app/\nARG MARK\nENV MARK=$MARK\n`,
+  );
   machine.file(
     `${name}/db/Dockerfile`,
     `FROM serai/test:1\nLABEL by=${name}\nRUN busybox ln -s busybox /bin/tar\n`,
@@ -74,7 +77,7 @@ services:
     command: sh -c 'echo start-$$VERSION >>/data/log; trap "echo stop-$$VERSION >>/data/log; exit" TERM; sleep 999 & wait'
     healthcheck: { test: grep -q $$VERSION /data/log, interval: 2s, retries: 100 }
     ports: ["\${PORT}:80"]
-    volumes: [data:/data]
+    volumes: [data:/data, ./uploads:/uploads]
     deploy: { update_config: { order: start-first, monitor: 100ms } }
 volumes: { data: }
 `,
@@ -108,6 +111,8 @@ describe('projects of one name in two namespaces', { concurrency: true }, () => 
       `${ours.stderr}\nSerai:\n${ours.stdout}\nDocker Compose:\n${expected}`,
     );
     assert.match(ours.stderr, /db: would be replaced\n/);
+    assert.deepEqual(ours.stderr.match(/\S+(?= is in no volume)/g), ['/etc']);
+    assert.match(ours.stderr, /can write to volume .*deletes the files that they have outside/s);
   });
 
   test('a published port moves to a new instance only if that is healthy', () => checkPortSwitch(machine, b));
@@ -116,9 +121,16 @@ describe('projects of one name in two namespaces', { concurrency: true }, () => 
     const compose = (line: string, VERSION = 'two'): Promise<string> =>
       machine.ok(`compose -f ${media} -p media ${line}`, { env: { ...b, VERSION, PORT: '7005' } });
     await compose('up', 'one');
+    await compose('up -d');
+    assert.match(await compose('exec web busybox env'), /VERSION=two/);
     await compose('up');
     await compose('run --rm web busybox cp /data/log /data/copy');
     assert.equal(await compose('exec web cat /data/copy'), 'start-one\nstart-two\nstop-one\n');
+    const down = await compose('down -v');
+    assert.deepEqual(down.match(/\w+ host volume [^\s.]+/g)?.sort(), [
+      'Deleted host volume b/media--data',
+      'Kept host volume b/media--path',
+    ]);
   });
 
   test('a project of 0.4.0 keeps its container in an unchanged release', {

@@ -34,6 +34,7 @@ echo input | show exec -T -u 1000:7 -e TOKEN=mine -w /app web sh -c 'cat; id -u;
 mkdir -p seed/deep && cp /bin/busybox seed/deep/blob && chmod 640 seed/deep/blob && ln -s deep/blob seed/link
 step cp seed db:/data/copy
 step cp ./index.html db:/data/copy
+step cp index.html db:/etc
 step cp db:/data/copy back
 step cp db:/data/rows back/renamed
 step cp db:/missing back
@@ -47,8 +48,8 @@ show logs --since 2100-01-01T00:00:00Z
 export TOKEN=second
 echo two >index.html
 step pull -q --ignore-buildable web
-step build web
-show run --rm --no-deps web sh -c 'cat /app/index.html; echo $TOKEN'
+step build --build-arg MARK=a=b web
+show run --rm --no-deps web sh -c 'cat /app/index.html; echo $TOKEN $MARK'
 step --dry-run up -d
 page
 step up web -d --no-deps --build --wait
@@ -63,5 +64,9 @@ step restart web
 step up -d --wait --force-recreate --no-deps web
 starts
 step stop nothing
+show exec -T web sh -c 'echo $MARK'
 step down --remove-orphans
 show ls -q
+step down -v
+show run --rm web sh -c 'ls /data'
+step down

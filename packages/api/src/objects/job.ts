@@ -749,6 +749,8 @@ export const PinnedImage = struct('PinnedImage', {
   Reference: str,
   /** The paths that the image declares with `VOLUME`. */
   Volumes: opt(list(str)),
+  /** The first words of the image's command. Serai 0.4.0 did not record them. */
+  Command: opt(list(str)),
 });
 export interface PinnedImage extends Static<typeof PinnedImage> {}
 
@@ -768,6 +770,8 @@ export const GroupRelease = struct('GroupRelease', {
   HasRun: opt(bool),
   /** The allocations of job versions before this one are replaced, even if their tasks are the same. */
   RecreateVersion: opt(uint),
+  /** The job version that only starts or restarts other Compose services, and leaves this one out of its deployment. */
+  HeldVersion: opt(uint),
   /** For a Compose service with published ports: the node that it last ran on, which the scheduler prefers. */
   NodeID: opt(str),
 });

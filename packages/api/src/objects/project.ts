@@ -130,8 +130,10 @@ export const Project = struct('Project', {
   Profiles: list(str),
   /** The interpolated variables that have a value. */
   Variables: list(str),
-  /** The services with a newer image than their release has, each with the command that said so: `pull` or `build`. */
-  NewImages: opt(map(str)),
+  /** The `pull` and `build` commands since the last release of their services, and the checkouts that ran them. */
+  NewImages: opt(list(struct('NewImage', { Service: str, Source: str, Checkout: str }))),
+  /** The operation of the caller's latest release with `IsDetached`, until that has ended. */
+  DetachedRelease: opt(str),
   /** What a conversion of the project's files depends on. Pass it on with the release. */
   Basis: map(str),
 });
@@ -157,6 +159,11 @@ export const ReleaseOptions = struct('ReleaseOptions', {
   KeptImages: opt(list(str)),
   /** The groups that stay as the project has them when the release has its turn. */
   KeptGroups: opt(list(str)),
+  /** Whether the project's groups that the job lacks stay too, except the `RemovedGroups`. */
+  KeepsOtherGroups: opt(bool),
+  RemovedGroups: opt(list(str)),
+  /** Whether its starter goes on without waiting for the result. */
+  IsDetached: opt(bool),
   /** The groups whose instances are replaced even if they are unchanged. */
   RecreatedGroups: opt(list(str)),
   /** The project's `Basis` when the files were converted. The release fails instead of undoing a later change to it. */

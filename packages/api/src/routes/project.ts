@@ -73,10 +73,15 @@ export const projectRoutes = routeGroup('project', {
   markImages: forward({
     by: Project_MarkImages,
     path: '/v1/project/:id/images',
-    request: body(struct('', { Source: str, Services: list(str) })),
+    request: body(struct('', { Source: str, Checkout: str, Services: list(str) })),
     response: json(Project_MarkImages.reply),
     security: { bodyLimitBytes: smallBodyBytes },
-    args: ({ params, body }) => ({ JobID: params.id, Source: body.Source, Services: body.Services }),
+    args: ({ params, body }) => ({
+      JobID: params.id,
+      Source: body.Source,
+      Checkout: body.Checkout,
+      Services: body.Services,
+    }),
     result: (reply) => reply,
   }),
   run: route({
@@ -89,10 +94,10 @@ export const projectRoutes = routeGroup('project', {
   down: forward({
     by: Project_Down,
     path: '/v1/project/:id/down',
-    request: body(struct('', { Purge: bool })),
+    request: body(struct('', { Purge: bool, Volumes: bool })),
     response: json(Operation),
     security: { bodyLimitBytes: smallBodyBytes },
-    args: ({ params, body }) => ({ JobID: params.id, Purge: body.Purge }),
+    args: ({ params, body }) => ({ JobID: params.id, Purge: body.Purge, Volumes: body.Volumes }),
     result: (reply) => reply.Operation,
   }),
 });

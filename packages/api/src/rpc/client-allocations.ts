@@ -103,7 +103,12 @@ export const ClientAllocations_PullImage = method(
       ...queryOptions,
     }),
     /** `Error` says why the node can't get the image. Any of the `References` can be pinned. */
-    reply: struct('PullImageResponse', { References: list(str), Volumes: list(str), Error: str }),
+    reply: struct('PullImageResponse', {
+      References: list(str),
+      Volumes: list(str),
+      Command: opt(list(str)),
+      Error: str,
+    }),
   },
 );
 

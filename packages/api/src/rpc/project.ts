@@ -49,6 +49,8 @@ export const Project_MarkImages = method('Project.MarkImages', writes('submit-jo
   request: struct('ProjectMarkImagesRequest', {
     JobID: str,
     Source: str,
+    /** Identifies the machine and directory of the project's files. */
+    Checkout: str,
     Services: list(str),
     ...writeRequest,
   }),
@@ -65,6 +67,8 @@ export const ServiceRun = struct('ServiceRun', {
   /** Whether the caller will attach to the container's standard streams, and whether those are a terminal. */
   Attach: bool,
   Tty: bool,
+  /** Whether nothing runs if the caller can't attach. The reply then has no `JobID`. */
+  MustAttach: bool,
   /** Whether the image's tag is pulled again. */
   Pull: bool,
 });
@@ -86,7 +90,7 @@ export const Project_Run = method('Project.Run', writes(allOf('submit-job', 'rea
     ...writeMeta,
   }),
 });
-/** RPC that stops a project. `Purge` also deletes all that it owns. */
+/** RPC that stops a project. `Purge` also deletes all that it owns, and `Volumes` only its named and anonymous volumes. */
 export const Project_Down = method(
   'Project.Down',
   writes(anyOf('submit-job', 'deregister-job', 'purge-job')),
@@ -94,7 +98,7 @@ export const Project_Down = method(
     request: struct('ProjectDownRequest', {
       JobID: str,
       Purge: bool,
-
+      Volumes: bool,
       ...writeRequest,
     }),
     reply: OperationResponse,

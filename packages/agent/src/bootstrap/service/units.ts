@@ -11,6 +11,9 @@ export const secretEnvironmentFile = '/run/serai-service.env';
 /** The other variables of that shell. systemd reads the file as root, so it is not where the agent's user can write. */
 export const storedEnvironmentFile = '/etc/systemd/system/serai.service.d/10-serai-up.env';
 
+/** The time that tasks have to stop at shutdown. It exceeds the longest `stop_grace_period`. */
+const stopTimeout = '65min';
+
 /** Returns the arguments with which the service runs the agent of a data directory. */
 export const serviceArgs = (dataDir: string): string => `up -foreground -data-dir=${dataDir}`;
 
@@ -28,7 +31,7 @@ ExecReload=/bin/kill -HUP $MAINPID
 # Tasks outlive the agent: only the agent is stopped, and it reattaches to them when it starts again.
 KillMode=process
 KillSignal=SIGTERM
-TimeoutStopSec=10min
+TimeoutStopSec=${stopTimeout}
 Restart=on-failure
 RestartSec=2
 LimitNOFILE=1048576
@@ -54,7 +57,7 @@ ExecStart=/bin/sleep infinity
 Slice=serai.slice
 Delegate=yes
 TasksMax=infinity
-TimeoutStopSec=10min
+TimeoutStopSec=${stopTimeout}
 `;
 
 const sliceText = `[Unit]

@@ -8,6 +8,9 @@ import { type AttachOutcome, NotStartedError } from '../monitor/one-off-run.ts';
 import type { LocalTerminal } from '../terminal.ts';
 import { type ExecOptions, runExec } from './exec-session.ts';
 
+/** A run has not started, because the cluster or a proxy allows no session with it. */
+export class NoSessionError extends NotStartedError {}
+
 /** Runs the session of a one-off run until its output ends or the connection breaks. */
 export async function attachToRun(
   context: CommandContext,
@@ -30,9 +33,12 @@ export async function attachToRun(
   const options = { target, tty, interactive: true, escapeKey: 'none', output };
   const code = await runExec({ ...context, terminal: { ...terminal, input } }, options).catch(
     (error: unknown) => {
-      throw new NotStartedError(
-        `${AppError.from(error).message}\nWith -interactive=false, a run needs no WebSocket.`,
-      );
+      terminal.input.unpipe(input);
+      const { message, context: details } = AppError.from(error);
+      // After any other failure, the session may have reached the node.
+      if (Number(details?.['status']) < 500)
+        throw new NoSessionError(`its WebSocket was rejected: ${message}`);
+      throw new NotStartedError(`${message}\nWith -interactive=false, a run needs no WebSocket.`);
     },
   );
   // Docker's log keeps only text intact.

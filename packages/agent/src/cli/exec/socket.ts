@@ -56,7 +56,11 @@ export function waitUntilOpen(socket: WebSocket, address: string): Promise<void>
         if (text.length < maxMessageBytes) text += chunk.toString();
       });
       response.on('end', () =>
-        reject(new AppError('invalid', `Unexpected response code: ${response.statusCode} (${text.trim()})`)),
+        reject(
+          new AppError('invalid', `Unexpected response code: ${response.statusCode} (${text.trim()})`, {
+            context: { status: response.statusCode ?? 0 },
+          }),
+        ),
       );
       response.on('error', reject);
     });

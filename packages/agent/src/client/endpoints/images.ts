@@ -15,7 +15,7 @@ export function registerImages(
     try {
       const driver = deps.driver(args.Driver);
       if (!driver.pullImage) throw new AppError('unsupported', `driver "${driver.name}" has no images`);
-      const { references, volumes } = await driver.pullImage({
+      const { references, volumes, command } = await driver.pullImage({
         namespace: args.JobNamespace,
         jobId: args.JobID,
         config: driver.parseConfig(args.Config ?? {}),
@@ -23,7 +23,7 @@ export function registerImages(
         refreshes: args.Always,
         signal,
       });
-      return { References: references, Volumes: volumes, Error: '' };
+      return { References: references, Volumes: volumes, ...(command && { Command: command }), Error: '' };
     } catch (error) {
       signal.throwIfAborted();
       // An error of the call itself would mean that the node is unreachable, and be retried.

@@ -11,9 +11,9 @@ import {
   type ServiceRegistration,
 } from '@serai/api';
 import { KeyedSemaphore, nullLogger, systemClock } from '#base';
-import { fakeAlloc, fakeTask, mockNode, mockService } from '#testing';
+import { fakeAlloc, fakeTask, mockCheck, mockNode, mockService } from '#testing';
 import type { Stage, TaskView } from '../task/task-view.ts';
-import { AllocServices } from './alloc-services.ts';
+import { AllocServices, type ServedAlloc } from './alloc-services.ts';
 
 const view = (name: string, state: TaskView['state'] = 'running'): TaskView => ({
   name,
@@ -29,7 +29,12 @@ const view = (name: string, state: TaskView['state'] = 'running'): TaskView => (
 
 const failing = (name: string): TaskView => ({ ...view(name), restart: { failure: true } });
 
-function serve(base: Allocation, tasks: readonly TaskView[], env?: Record<string, string>) {
+function serve(
+  base: Allocation,
+  tasks: readonly TaskView[],
+  env?: Record<string, string>,
+  more: Partial<ServedAlloc> = {},
+) {
   const Ports = [
     { Label: 'http', Value: 9999, To: 0, HostIP: '10.0.0.7' },
     { Label: 'connect-proxy-api', Value: 21000, To: 21000, HostIP: '10.0.0.7' },
@@ -63,6 +68,7 @@ function serve(base: Allocation, tasks: readonly TaskView[], env?: Record<string
       networkOf: unused,
       emitEvent: unused,
       onCheck: unused,
+      ...more,
     },
     {
       clock,
@@ -195,4 +201,21 @@ test('a service gets the value of a variable that the task sets from a secret bl
   const { services, tags } = serve(fakeAlloc([task]), [view('web')], { K: 'sesame' });
   assert.deepEqual(tags(), ['auth=sesame']);
   await services.stop();
+});
+
+test("health is judged again when a container's check is registered after a failed address lookup", async (t) => {
+  const Checks = [mockCheck({ Name: 'healthcheck', Type: 'script', Command: 'true', TaskName: 'web' })];
+  const base = fakeAlloc([fakeTask('web', { Driver: 'docker', Services: [mockService({ Checks })] })]);
+  const Job = base.Job && { ...base.Job, Meta: { compose_project: 'shop' } };
+  const [onCheck, networkOf] = [t.mock.fn(), t.mock.fn(async () => 'none')];
+  networkOf.mock.mockImplementationOnce(() => Promise.reject(new Error('not attached yet')));
+  const { services, registered } = serve({ ...base, Job }, [view('web')], undefined, {
+    onCheck,
+    networkOf,
+    neverHasNetwork: () => undefined,
+  });
+  t.after(() => services.stop());
+  assert.deepEqual(registered(), []);
+  for (let turn = 0; turn < 3; turn++) await new Promise(setImmediate);
+  assert.deepEqual([registered(), onCheck.mock.callCount()], [['api'], 1]);
 });

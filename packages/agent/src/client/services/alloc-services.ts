@@ -406,6 +406,7 @@ export class AllocServices {
       runner.stop();
       this.#checks.delete(id);
       this.#reported.delete(id);
+      this.#onCheckResult();
     }
     for (const [id, { check, service }] of wanted) {
       if (this.#checks.has(id)) continue;
@@ -425,6 +426,8 @@ export class AllocServices {
           });
       this.#checks.set(id, runner);
       this.#work.run(`check ${check.check.Name}`, (signal) => runner.run(signal));
+      // Its container may have a result already, and reports only changes.
+      if (check.isOfContainer) this.#onCheckResult();
     }
   }
 

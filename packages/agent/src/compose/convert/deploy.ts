@@ -103,7 +103,7 @@ export function groupUpdate(
   const startsFirst =
     overlap !== 'never' && (isAsked || (order === undefined && !isSpread && overlap !== 'data'));
   const surges = startsFirst && overlap === 'nothing';
-  const handover = isAsked ? handoverModes.withVolumes : handoverModes.ports;
+  const handover = overlap === 'data' ? handoverModes.withVolumes : handoverModes.ports;
   if (isAsked && !startsFirst && !runsOnce)
     remark('"order: start-first" is left out: it is global, has devices, or has no network of its own');
   if (isAsked && overlap === 'data')

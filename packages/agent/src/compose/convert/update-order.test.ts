@@ -17,6 +17,7 @@ const [ports, data] = ['ports: ["80:80"]', 'volumes: ["data:/data"]'];
 test('a service with ports hands them over, and one with data only if its file says so', () => {
   for (const [keys, expected] of [
     [ports, 'ports'],
+    [`${ports}, ${order('start-first')}`, 'ports'],
     [`${ports}, volumes: ["data:/data:ro"]`, 'ports'],
     [`${ports}, ${order('stop-first')}`, undefined],
     [`${ports}, ${data}`, undefined],

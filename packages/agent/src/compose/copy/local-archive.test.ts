@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -34,4 +34,28 @@ test("a container's archive writes nothing outside the destination", async (t) =
     'copy/up/x',
     'copy/y',
   ]);
+});
+
+test('a copy that breaks off leaves the previous file', async (t) => {
+  const parent = mkdtempSync(join(tmpdir(), 'serai-cp-'));
+  t.after(() => rmSync(parent, { recursive: true }));
+  const path = join(parent, 'dump');
+  writeFileSync(path, 'old');
+  const header = tarHeader({
+    kind: 'file',
+    path: 'dump',
+    target: '',
+    sizeBytes: 900,
+    mode: 0o644,
+    uid: 0,
+    gid: 0,
+    modifiedMs: 0,
+  });
+  await assert.rejects(
+    unpackLocally(Readable.from([header, Buffer.from('new')]), {
+      rootFor: async () => path,
+      keepsOwners: false,
+    }),
+  );
+  assert.deepEqual([readdirSync(parent), readFileSync(path, 'utf8')], [['dump'], 'old']);
 });

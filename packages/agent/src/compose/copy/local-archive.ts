@@ -1,21 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // The side of `compose cp` on this machine: packs and unpacks the tar archive that a container reads or writes.
 
-import {
-  chmod,
-  lchown,
-  link,
-  lstat,
-  mkdir,
-  readdir,
-  readlink,
-  rm,
-  symlink,
-  utimes,
-  writeFile,
-} from 'node:fs/promises';
+import { chmod, lchown, link, lstat, mkdir, readdir, readlink, rm, symlink, utimes } from 'node:fs/promises';
 import { join, posix, sep } from 'node:path';
-import { AppError, type ForeignTarItem, readForeignTar } from '#base';
+import { AppError, type ForeignTarItem, readForeignTar, writeFileAtomic } from '#base';
 import { type PackedEntry, packFiles } from '#images';
 
 /** Maximum number of files, directories and links in one `compose cp`. With more, it fails. */
@@ -92,7 +80,7 @@ export async function unpackLocally(
     written.set(key, { path, kind });
     if (isKept) continue;
     // This removes a link instead of following it, and fails for a directory.
-    await rm(path, { force: true });
+    if (kind !== 'file') await rm(path, { force: true });
     if (kind === 'directory') await mkdir(path, { mode: (mode & 0o777) | 0o700 });
     else if (kind === 'symlink') await symlink(target, path);
     else if (kind === 'hardlink') await link(pathOf(keyOf(target), 'file'), path);
@@ -101,8 +89,9 @@ export async function unpackLocally(
   }
 }
 
+/** Replaces a file only once all of it has arrived. */
 async function writeEntry(path: string, { content, mode, modifiedMs }: ForeignTarItem): Promise<void> {
-  await writeFile(path, content, { flag: 'wx', mode: 0o600 });
+  await writeFileAtomic(path, content, { durable: false });
   await chmod(path, mode & 0o777);
   await utimes(path, modifiedMs / 1000, modifiedMs / 1000);
 }

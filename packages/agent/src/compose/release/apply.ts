@@ -11,7 +11,7 @@ import {
   unlessStatus,
 } from '@serai/api';
 import { AppError, counted } from '#base';
-import { noIngressNodeWarning, tasksOf } from '#model';
+import { findTaskGroup, noIngressNodeWarning, tasksOf } from '#model';
 import { releaseOptionsOf } from '../convert/stack.ts';
 import type { LocalComposeProject } from '../docker/local-docker.ts';
 import { dockerVolumesOf } from './data-mounts.ts';
@@ -107,13 +107,16 @@ async function dryRun(
 
 function submit(
   { client }: ComposeSession,
-  { request, record, imageSources }: Parameters<typeof planRelease>[0],
+  { request, record, imageSources, job: previous }: Parameters<typeof planRelease>[0],
   { spec, job, hcl, stack, items, pulled, optionallyPulled, kept = [] }: ReleasePlan,
 ): Promise<Operation> {
   const Options = {
     // The job file has all services as the files define them.
     Source: request.selection ? '' : hcl,
     KeptGroups: kept,
+    KeepsOtherGroups: request.selection !== undefined,
+    RemovedGroups: (previous?.TaskGroups ?? []).flatMap(({ Name }) => (findTaskGroup(job, Name) ? [] : Name)),
+    IsDetached: request.isDetached === true,
     RecreatedGroups: recreatedGroups(job, request),
     Commit: request.commit,
     ...releaseOptionsOf(stack),

@@ -3,12 +3,13 @@
 
 import { type HostVolumeStub, type Job, routes } from '@serai/api';
 import { AppError } from '#base';
-import { projectVariablePath, tasksOf } from '#model';
+import { projectVariablePath, tasksOf, whyVolumeOutlastsDown } from '#model';
 import { type ComposeProject, convertCompose } from '../convert/convert.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
 import { LocalComposeProject } from '../docker/local-docker.ts';
 import { canonicalSource } from './container-checks.ts';
 import { composeJobOf } from './converted-job.ts';
+import { dockerVolumesOf } from './data-mounts.ts';
 import { otherJobContainers } from './other-jobs.ts';
 import { containersToRestart, rivalOfContainers } from './restart-containers.ts';
 import { type ComposeSession, checkComposeOwner, checkServersRelease, findComposeJob } from './session.ts';
@@ -21,9 +22,11 @@ interface DownRequest {
   readonly id: string;
   readonly isNamed: boolean;
   readonly purge: boolean;
+  /** Whether the named and anonymous volumes are deleted. */
+  readonly volumes: boolean;
   /** Whether the containers of Docker Compose are started again. */
   readonly rollback: boolean;
-  /** Shows what a purge deletes, and throws if the user declines. */
+  /** Shows what is deleted, and throws if the user declines. */
   readonly confirm: (lines: readonly string[]) => Promise<void>;
   /** Reads the project's files, if there are any. */
   readonly read: () => Promise<ComposeProject | undefined>;
@@ -43,15 +46,16 @@ export async function composeDown(session: ComposeSession, request: DownRequest)
   if (local) await checkRollback(session, { id, job, local });
   await checkServersRelease(session);
   const volumes = purge ? await confirmPurge(session, request, job) : [];
+  const Volumes = request.volumes && !purge && (await confirmVolumes(session, request, job));
   // The containers to start are chosen by the job's allocations, so a purge then comes last.
-  if (job || purge) await stopComposeJob(session, id, purge && !local);
+  if (job || purge) await stopComposeJob(session, id, { Purge: purge && !local, Volumes });
   if (job && local) await checkNoTaskRuns(session, local, id);
   session.step(
     job ? `Job "${id}" is stopped` : `There is no job "${id}" in namespace "${session.namespace}"`,
   );
   if (local) await startContainers(session, request, { job, local });
   if (!purge) return;
-  if (local) await stopComposeJob(session, id, purge);
+  if (local) await stopComposeJob(session, id, { Purge: true });
   // The servers delete only those of a project that they know.
   for (const { ID, Name } of job ? [] : volumes) {
     await session.client.value(routes.volumes.deleteHost, { params: { id: ID } });
@@ -63,6 +67,30 @@ export async function composeDown(session: ComposeSession, request: DownRequest)
     session.note(
       `if the project had secrets, delete them with "serai var purge -namespace=${session.namespace} ${path}"`,
     );
+}
+
+/** Guards `-volumes`, and returns whether the project has any host volumes. */
+async function confirmVolumes(
+  session: ComposeSession,
+  { id, confirm }: DownRequest,
+  job: Job | undefined,
+): Promise<boolean> {
+  const own = await purgedHostVolumes(session, id, async () => undefined);
+  if (!own) throw new AppError('denied', '-volumes needs a token that may list host volumes');
+  if (!job && own.length > 0)
+    throw new AppError('not-found', `there is no job "${id}": delete its volumes with -purge`);
+  const inDocker = [...new Set(dockerVolumesOf(tasksOf(job)).map(({ name }) => name))].join(' ');
+  if (inDocker)
+    session.warn(
+      `Docker volumes keep their data. To delete them, run "docker volume rm ${inDocker}" on their node.`,
+    );
+  const lines = own.flatMap(({ Name }) => (whyVolumeOutlastsDown(Name) ? [] : `  host volume ${Name}`));
+  if (lines.length > 0)
+    await confirm([
+      `This permanently deletes the data of these volumes of project "${id}" in namespace "${session.namespace}".`,
+      ...lines,
+    ]);
+  return own.length > 0;
 }
 
 async function confirmPurge(

@@ -43,6 +43,10 @@ export type ImageSources = ReadonlyMap<string, ImageSource>;
 
 type Seen = Pick<Inspection, 'job' | 'request' | 'node' | 'allocs'>;
 
+/** Whether `compose pull` has run for a service since its last release. */
+export const isPullRequested = (record: Inspection['record'], service: string): boolean =>
+  record?.NewImages?.some(({ Service, Source }) => Service === service && Source === 'pull') === true;
+
 /** Whether an image's name has the tag `latest`, or none. */
 export const isLatestTag = (image: string): boolean => /(^|\/)[^/:@]+(:latest)?$/.test(image);
 

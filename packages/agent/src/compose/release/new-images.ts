@@ -3,6 +3,7 @@
 
 import { routes } from '@serai/api';
 import { type ComposeProject, composeNames, convertCompose } from '../convert/convert.ts';
+import { checkoutOf, saveBuildArgs } from './checkout.ts';
 import { type PushSession, pushProject } from './push.ts';
 import { selectServices } from './selection.ts';
 import { type ComposeSession, checkComposeOwner, checkServersRelease, findComposeJob } from './session.ts';
@@ -28,7 +29,10 @@ async function inspect(session: ComposeSession, source: ComposeProject, named: r
   );
   const mark = async (Source: string, Services: readonly string[]): Promise<void> => {
     if (job)
-      await session.client.value(routes.project.markImages, { params: { id }, body: { Source, Services } });
+      await session.client.value(routes.project.markImages, {
+        params: { id },
+        body: { Source, Services, Checkout: checkoutOf(source) },
+      });
   };
   return { job, stack, services, mark };
 }
@@ -39,13 +43,22 @@ export async function composeBuild(
   source: ComposeProject,
   {
     named,
+    args,
     ...options
-  }: { readonly named: readonly string[]; readonly pull: boolean; readonly noCache: boolean },
+  }: {
+    readonly named: readonly string[];
+    readonly args: Readonly<Record<string, string>>;
+    readonly pull: boolean;
+    readonly noCache: boolean;
+  },
 ): Promise<string[]> {
   const { job, stack, services, mark } = await inspect(session, source, named);
   const wanted = [...stack.builds].filter(([name]) => services.includes(name));
-  const builds = new Map(wanted.map(([name, build]) => [name, { ...build, ...options }]));
+  const builds = new Map(
+    wanted.map(([name, build]) => [name, { ...build, ...options, args: { ...build.args, ...args } }]),
+  );
   await pushProject(session, { ...stack, builds, uploads: new Map() }, { job });
+  await saveBuildArgs(session, builds, args);
   await mark('build', [...builds.keys()]);
   return [...builds.keys()];
 }

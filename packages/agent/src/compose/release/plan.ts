@@ -23,7 +23,7 @@ import type { EarlierService, PushedContent } from '../convert/service-context.t
 import type { ConvertedStack } from '../convert/stack.ts';
 import { type ComposeJob, composeJobOf } from './converted-job.ts';
 import { dockerVolumesOf, forgottenVolumeNotes } from './data-mounts.ts';
-import { hasData, type ImageSources, isLatestTag } from './image-sources.ts';
+import { hasData, type ImageSources, isLatestTag, isPullRequested } from './image-sources.ts';
 import type { Inspection } from './inspect.ts';
 import {
   privilegesLostByMigration,
@@ -152,7 +152,7 @@ function planPulls(
       const policy = stack.pullPolicies.get(task.Name);
       const before = findTaskGroup(previous, group);
       if (isPushedImage(image) || source === 'push' || source === 'stored') continue;
-      const isRequested = request.pull || record?.NewImages?.[task.Name] === 'pull';
+      const isRequested = request.pull || isPullRequested(record, task.Name);
       if (isRequested || policy === 'always' || source === 'pull') asked.add(group);
       else if (!before || !isLatestTag(image) || policy === 'never') continue;
       else if (hasData(before)) held.push(task);

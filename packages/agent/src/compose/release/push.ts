@@ -23,6 +23,8 @@ import { listUpload, uploadReference } from './uploads.ts';
 
 /** A session that can show builds and uploads. */
 export interface PushSession extends ComposeSession {
+  /** The CLI's own directory, if it has one. */
+  readonly configDirectory?: string | undefined;
   readonly buildOutput: (chunk: Buffer) => void;
   readonly pushing: <T>(
     name: string,

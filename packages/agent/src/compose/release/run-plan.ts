@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // Decides whether `compose run` takes a service from the current release or from the files, and what it starts first. Pure.
 
-import type { Job, Project } from '@serai/api';
-import { findTaskGroup, isStoppedGroup, tasksOf, withDependencies } from '#model';
+import type { Job, Project, TaskGroup } from '@serai/api';
+import { isStoppedGroup, tasksOf, withDependencies, withStop } from '#model';
 import { type ComposeProject, resolveCompose } from '../convert/convert.ts';
 import { scalarString } from '../read/values.ts';
+import { checkoutOf } from './checkout.ts';
 import { standsFor } from './image-sources.ts';
 import { selectServices } from './selection.ts';
 
@@ -16,19 +17,27 @@ interface RunBasis {
   readonly source: ComposeProject | undefined;
 }
 
-/** Returns why a run has to come from the files, or undefined if the release has what they ask for. */
+/** Returns why a run has to come from the files, or undefined if it comes from the release. */
 export function whyRunFromFiles({ service, job, record, source }: RunBasis): string | undefined {
   const task = tasksOf(job).find(({ Name }) => Name === service);
   if (!source) return undefined;
   if (!task || record?.Release === 0) return 'it is in no release';
-  const command = record?.NewImages?.[service];
-  if (command) return `"compose ${command}" came after its release`;
+  const own = record?.NewImages?.find(
+    ({ Service, Checkout }) => Service === service && Checkout === checkoutOf(source),
+  );
+  return own && `"compose ${own.Source}" came after its release`;
+}
+
+/** Returns the image that the files name for a service, if its release has another. */
+export function unreleasedImage({ service, job, record, source }: RunBasis): string | undefined {
+  const task = tasksOf(job).find(({ Name }) => Name === service);
+  if (!source || !task) return undefined;
   const [tag, released] = [
     chosenImage(source, service, record?.Variables ?? []),
     String(task.Config?.['image']),
   ];
   if (tag === undefined || tag === released || standsFor(released, tag)) return undefined;
-  return `they name the image ${tag}`;
+  return tag;
 }
 
 /** Returns the `image` of a service, unless this machine lacks variables, and so is not the one that releases. */
@@ -48,7 +57,12 @@ function chosenImage(source: ComposeProject, service: string, needed: readonly s
 
 /** Returns the services that a run depends on: all, those that are stopped, and those that only a release can start. */
 export function runDependencies({ service, job, source }: RunBasis, isFromFiles: boolean) {
-  const running = job?.Stop ? undefined : job;
+  const groupOf = (name: string): TaskGroup | undefined => {
+    const group = job?.TaskGroups?.find(({ Tasks }) => Tasks?.some(({ Name }) => Name === name));
+    if (!group || !job?.Stop) return group;
+    // A run before the first release leaves a group that was never released.
+    return [withStop(group, true)].find(isStoppedGroup);
+  };
   const names =
     source && isFromFiles
       ? selectServices(source, [service], { withDependencies: true })
@@ -58,7 +72,7 @@ export function runDependencies({ service, job, source }: RunBasis, isFromFiles:
   const all = names.filter((name) => name !== service);
   return {
     all,
-    stopped: all.filter((name) => isStoppedGroup(findTaskGroup(running, name))),
-    missing: all.filter((name) => !tasksOf(running).some(({ Name }) => Name === name)),
+    stopped: all.filter((name) => isStoppedGroup(groupOf(name))),
+    missing: all.filter((name) => isFromFiles && !groupOf(name)),
   };
 }

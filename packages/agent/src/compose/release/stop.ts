@@ -10,9 +10,9 @@ import type { ComposeSession } from './session.ts';
 export async function stopComposeJob(
   { client, follow, signal }: ComposeSession,
   id: string,
-  Purge = false,
+  { Purge = false, Volumes = false } = {},
 ): Promise<void> {
-  const body = { Purge };
+  const body = { Purge, Volumes };
   const ended = await follow(
     await client.value(routes.project.down, { params: { id }, body, signal }),
     signal,

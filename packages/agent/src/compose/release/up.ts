@@ -8,10 +8,11 @@ import { type Finding, findingsOf, rankedFindings } from '../convert/findings.ts
 import { readLocalDockerSettings } from '../docker/local-settings.ts';
 import { applyRelease, checkAdmission, type ReleaseOutcome } from './apply.ts';
 import { findingsForIngress } from './certificates.ts';
+import { saveBuildArgs, withSavedBuildArgs } from './checkout.ts';
 import { checkJobType, checkProjectData } from './data-checks.ts';
 import { checkSameProject, type UpRequest } from './existing-project.ts';
 import { checkDockerFirewall, hostSettingNotes } from './host-settings.ts';
-import { chooseImageSources, type ImageSources } from './image-sources.ts';
+import { chooseImageSources, type ImageSources, isPullRequested } from './image-sources.ts';
 import { type Inspection, inspectProject } from './inspect.ts';
 import { localImages } from './local-images.ts';
 import { filesOmittedByMigration } from './migration-changes.ts';
@@ -43,7 +44,7 @@ async function imageSourcesOf(
   const byPull = Map.groupBy(
     job.TaskGroups ?? [],
     ({ Tasks }) =>
-      found.request.pull || (Tasks ?? []).some(({ Name }) => found.record?.NewImages?.[Name] === 'pull'),
+      found.request.pull || (Tasks ?? []).some(({ Name }) => isPullRequested(found.record, Name)),
   );
   const sources = [];
   for (const [pull, TaskGroups] of byPull) {
@@ -71,7 +72,9 @@ export async function draftRelease(session: UpSession, source: ComposeProject, r
 /** Like `draftRelease`, and then builds and pushes what the plan needs. */
 export async function prepareRelease(session: UpSession, source: ComposeProject, request: UpRequest) {
   const { seen, draft } = await draftRelease(session, source, request);
-  const pushed = await pushProject(session, draft.stack, seen);
+  if (request.build) await saveBuildArgs(session, draft.stack.builds, {});
+  const builds = await withSavedBuildArgs(session, draft.stack.builds);
+  const pushed = await pushProject(session, { ...draft.stack, builds }, seen);
   return { seen, pushed, plan: planSelected(seen, pushed) };
 }
 

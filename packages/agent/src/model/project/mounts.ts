@@ -153,6 +153,14 @@ export const isAnonymousVolume = (name: string): boolean => /^[0-9a-f]{64}$/.tes
 export const isPurgedVolume = (name: string, own: readonly string[]): boolean =>
   own.includes(withoutReplicaIndex(name));
 
+/** Returns why `compose down -volumes` keeps one of a project's own host volumes, if it does. */
+export function whyVolumeOutlastsDown(name: string): string | undefined {
+  if (/--(path|files)\.[\w-]*-[0-9a-f]{8}$/.test(name)) return 'stands for a directory of the project';
+  return name.includes(`/${sharedVolumePrefix}`)
+    ? 'belongs to the namespace, and may be external'
+    : undefined;
+}
+
 type DataMount = Omit<ProjectVolume, 'VolumeIDs'>;
 
 /** Lists the host volumes that a job mounts, and the Docker volumes and paths that it writes to. */

@@ -3,7 +3,7 @@
 // asks for. A function of its input; no node is chosen here.
 
 import type { Allocation } from '@serai/api';
-import { findTaskGroup, runsOnce } from '#model';
+import { findTaskGroup, isHeldGroup, runsOnce } from '#model';
 import { ReconcileCollector, type ReconcileInput } from './collector.ts';
 import { DeploymentProgress } from './deployment-progress.ts';
 import { reconcileGroup } from './group.ts';
@@ -25,7 +25,7 @@ export function reconcile(input: ReconcileInput): ReconcileResult {
   const { job } = input;
   if (job.Release?.OnlyStops) {
     for (const [name, allocs] of groups)
-      if (findTaskGroup(job, name)?.Count) holdGroup(name, { input, job, allocs, collected });
+      if (isHeldGroup(job, name)) holdGroup(name, { input, job, allocs, collected });
       else collected.stopGroup(name, allocs);
     return collected.result();
   }
@@ -34,7 +34,8 @@ export function reconcile(input: ReconcileInput): ReconcileResult {
   let complete = true;
   for (const [name, allocs] of groups) {
     const group = findTaskGroup(job, name);
-    if (group) {
+    if (isHeldGroup(job, name)) holdGroup(name, { input, job, allocs, collected });
+    else if (group) {
       const outcome = reconcileInOrder({ input, job, group, allocs, collected }, gates);
       if (typeof outcome === 'string') waiting[name] = outcome;
       complete &&= outcome === true;

@@ -134,7 +134,12 @@ function streamToAlloc(context: AllocContext, method: StreamMethod): StreamEndpo
       const { Task: taskName, Container } = args as RequestOf<typeof Allocations_Exec>;
       if (Container && !node.Attributes?.[handoverAttribute])
         throw new AppError('unsupported', 'upgrade the node to choose the user or directory of a command');
-      if (Container?.User) requireUserPermissions(rpc.guard, { alloc, node, taskName, user: Container.User });
+      if (Container?.User)
+        requireUserPermissions(
+          rpc.guard,
+          { alloc, node, taskName, user: Container.User },
+          { state: context.store.snapshot(), nowMs: context.clock.nowMs() },
+        );
       // A heartbeat that tells the caller's agent, for its audit log, that the session is authorized.
       await stream.send({ Error: null, Payload: Buffer.from('{}') });
     }

@@ -138,12 +138,13 @@ export class ImagePulls {
     if (known) return known;
     const problems: string[] = [];
     for (const node of await this.#candidates(wanted)) {
-      const { References, Volumes, Error: problem } = await this.#pull(node, wanted, '');
+      const { References, Volumes, Command, Error: problem } = await this.#pull(node, wanted, '');
       const references = (References ?? []).filter((reference) => referencePattern.test(reference));
       // An image can have several digests. Another one than the running one would restart the task for nothing.
       const running = this.#allocs().map((alloc) => pinnedReference(alloc.Job, alloc.TaskGroup, task.Name));
       const Reference = references.find((each) => running.includes(each)) ?? references[0];
-      if (problem === '' && Reference) return { Reference, ...volumesOf(task, Volumes ?? []) };
+      if (problem === '' && Reference)
+        return { Reference, ...volumesOf(task, Volumes ?? []), ...commandOf(Command ?? []) };
       problems.push(`on node ${node.Name}: ${problem || 'it reported no digest'}`);
       // Waiting for a registry on further nodes would only delay a release that can do without it.
       if (this.#fallback(wanted)) break;
@@ -231,6 +232,16 @@ function shared<T>(started: Map<string, Promise<T>>, key: unknown, start: () => 
   const promise = started.get(text) ?? start();
   started.set(text, promise);
   return promise;
+}
+
+/** How much of an image's command its pin records: the number of words, and of characters in each. */
+const keptCommand = { words: 4, length: 100 };
+
+function commandOf(words: readonly string[]): Pick<PinnedImage, 'Command'> {
+  const Command = words
+    .slice(0, keptCommand.words)
+    .map((word) => word.slice(0, keptCommand.length).toWellFormed());
+  return Command.length > 0 ? { Command } : {};
 }
 
 function volumesOf(task: Task, declared: readonly string[]): Pick<PinnedImage, 'Volumes'> {

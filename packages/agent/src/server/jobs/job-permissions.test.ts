@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { DriverInfo, isolationAttribute, make } from '@serai/api';
+import { DriverInfo, isolationAttribute, make, SentinelPolicy, VolumeRequest } from '@serai/api';
 import type { Action } from '#acl';
 import { confinesAttribute } from '#model';
-import { mockAlloc, mockJob, mockNode, mockTask, mockTaskGroup } from '#testing';
-import { requireExecPermissions } from './job-permissions.ts';
+import { mockAlloc, mockJob, mockNode, mockTask, mockTaskGroup, TestCluster } from '#testing';
+import { requireExecPermissions, requireUserPermissions } from './job-permissions.ts';
 
 /**
  * Returns the additional permissions that exec into a task requires, given the attributes that the node reports for its
@@ -64,4 +64,33 @@ test('exec into a raw_exec task needs no alloc-node-exec only if its job is conf
     [isDemanded('raw_exec', 0, 'true'), isDemanded('raw_exec', 7, ''), isDemanded('qemu', 7, 'true')],
     [true, true, true],
   );
+});
+
+test('choosing a user takes the permissions for the volumes, and passes the Sentinel policies', async (t) => {
+  const cluster = await TestCluster.start(t);
+  const Policy = 'main = rule { job.task_groups[0].tasks[0].user != "0" }';
+  await cluster.server.context.writes.write('add policy', (tx) =>
+    tx.put(
+      'sentinelPolicies',
+      make(SentinelPolicy, { Name: 'no-root', EnforcementLevel: 'soft-mandatory', Policy }),
+    ),
+  );
+  const Volumes = { keys: make(VolumeRequest, { Type: 'host', Source: 'keys' }) };
+  const group = mockTaskGroup({
+    Name: 'g',
+    Volumes,
+    Tasks: [mockTask({ Name: 't', Driver: 'docker', User: '1000' })],
+  });
+  const alloc = mockAlloc({ TaskGroup: 'g', Job: mockJob({ TaskGroups: [group] }) });
+  const actions: Action[] = [];
+  const guard = { caller: { id: 'someone' } as never, demand: (action: Action) => actions.push(action) };
+  const choose = (user: string): void =>
+    requireUserPermissions(
+      guard,
+      { alloc, node: mockNode(), taskName: 't', user },
+      { state: cluster.state, nowMs: 0 },
+    );
+  choose('7');
+  assert.deepEqual(actions.at(-1), { on: 'host-volume', name: 'keys', capability: 'mount-readwrite' });
+  assert.throws(() => choose('0'), /no-root/);
 });

@@ -10,9 +10,11 @@ import {
   type TaskGroup,
 } from '@serai/api';
 import type { Action } from '#acl';
-import { AppError } from '#base';
+import { AppError, must, runToCompletion } from '#base';
 import { confinesTasks, findTaskGroup, isNomadNode, optionDenyingUser, publishedUserPolicy } from '#model';
+import type { StateReader } from '#state';
 import type { Submitter } from '../admission/rule.ts';
+import { evaluateSentinelPolicies } from '../admission/sentinel-policies.ts';
 import type { AccessGuard } from '../authz/guard.ts';
 import { anonymousId } from '../authz/principal.ts';
 import { namespaceOf } from '../core/query.ts';
@@ -102,16 +104,26 @@ export function requireExecPermissions(
 
 /** Lets a command choose its user only if the caller could submit the task with that user. @throws AppError `denied` */
 export function requireUserPermissions(
-  guard: Pick<AccessGuard, 'demand'>,
+  guard: Pick<AccessGuard, 'demand' | 'caller'>,
   { alloc, node, taskName, user }: Parameters<typeof requireExecPermissions>[1] & { readonly user: string },
+  { state, nowMs }: { readonly state: StateReader; readonly nowMs: number },
 ): void {
   guard.demand({ on: 'namespace', namespace: alloc.Namespace, capability: 'submit-job' });
-  const task = findTaskGroup(alloc.Job, alloc.TaskGroup)?.Tasks?.find(({ Name }) => Name === taskName);
+  const group = must(findTaskGroup(alloc.Job, alloc.TaskGroup), 'group of the allocation');
+  const task = group.Tasks?.find(({ Name }) => Name === taskName);
   const policy = publishedUserPolicy(task?.Driver ?? '', node.Attributes ?? {});
   // Docker reads an empty name, and any spelling of the number 0, as root.
   const [name = ''] = user.split(':');
   const option = optionDenyingUser(policy, Number.isInteger(Number(name)) ? String(Number(name)) : name);
   if (option) throw new AppError('denied', `the node's option "${option}" does not allow that user`);
+  const Tasks = (group.Tasks ?? []).map((each) => (each === task ? { ...each, User: user } : each));
+  const job = { ...must(alloc.Job, 'job of the allocation'), TaskGroups: [{ ...group, Tasks }] };
+  requireJobPermissions(guard, { job, override: false });
+  const { errors } = runToCompletion(
+    evaluateSentinelPolicies({ job, state, submitter: submitterOf(guard), nowMs }),
+  );
+  if (errors?.length)
+    throw new AppError('denied', `a Sentinel policy does not allow the task with that user: ${errors[0]}`);
 }
 
 /** Nomad's clients don't report isolation. These drivers always have it on Linux. */

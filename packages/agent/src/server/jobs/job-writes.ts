@@ -18,6 +18,7 @@ import {
   groupRelease,
   groupsToPull,
   isComposeJob,
+  isHeldGroup,
   isParameterized,
   isPeriodic,
   isProjectJob,
@@ -203,8 +204,9 @@ export function registerJob(
   const evalId = evals[0]?.ID ?? '';
   const indexMatches = of.enforceIndex === undefined || of.enforceIndex === existing?.JobModifyIndex;
   const isPulled = groupsToPull(job).some(({ Name }) => of.pulled.includes(Name));
-  // A version that only stops services starts none that is missing.
-  const isForced = isPulled || Boolean(of.recreated?.length || existing?.Release?.OnlyStops);
+  // A version that only stops or starts some services starts no other that is missing.
+  const isPartial = existing?.TaskGroups?.some(({ Name }) => isHeldGroup(existing, Name));
+  const isForced = isPulled || Boolean(of.recreated?.length || isPartial);
   const isUnchanged = existing !== undefined && indexMatches && !isForced && !jobSpecChanged(existing, job);
   // A pull or a migration may have failed for a reason outside the job.
   const retries = of.retryFailed || Boolean(existing?.Release && hasFailedDeployment(tx, existing));

@@ -9,6 +9,7 @@ import {
   groupsToPull,
   hasFinished,
   isClientTerminal,
+  isHeldGroup,
   isOfSameRun,
   isParameterized,
   isProjectJob,
@@ -312,7 +313,8 @@ function isDiskAwaited(state: StateReader, alloc: AllocOutline, job: Job): boole
 function isOpenFailure(state: StateReader, alloc: AllocOutline, job: Job): boolean {
   if (alloc.ClientStatus !== 'failed' || alloc.NextAllocation !== '') return false;
   return (
-    alloc.Job?.Version === job.Version && (job.Type === 'service' || state.node(alloc.NodeID) !== undefined)
+    (alloc.Job?.Version === job.Version || isHeldGroup(job, alloc.TaskGroup)) &&
+    (job.Type === 'service' || state.node(alloc.NodeID) !== undefined)
   );
 }
 

@@ -16,8 +16,9 @@ import {
   System_GarbageCollect,
 } from '@serai/api';
 import { must } from '#base';
-import { attachAttribute, bindingsOf, handoverAttribute, sharesVolumesWith } from '#model';
+import { attachAttribute, bindingsOf, handoverAttribute, sharesVolumesWith, tasksOf } from '#model';
 import { mockProjectJob, TestCluster, TestProject } from '#testing';
+import { projectStopTimeoutMs } from './job-steps.ts';
 
 const JobID = 'shop';
 
@@ -81,6 +82,8 @@ test('a stopped service keeps its count through garbage collection, edits, rollb
   assert.deepEqual([ids('db').length, ids('web').length], [2, 1]);
   await project.ends(cluster.call(Project_Down, { JobID }));
   assert.match(await control('start', [], 'failed'), /it is down/);
+  await control('start', ['db']);
+  assert.deepEqual([ids('db').length, ids('web')], [2, []]);
 });
 
 test('a stop does not turn a failed release into a good one', async (t) => {
@@ -116,7 +119,13 @@ test('a pull is remembered until a release of its service', async (t) => {
   await release('one');
   await cluster.call(Project_MarkImages, { JobID, Source: 'pull', Services: ['web', 'db', 'unknown'] });
   await release('one', { KeptGroups: ['db'] });
-  assert.deepEqual({ ...(await project.get()).NewImages }, { db: 'pull' });
+  assert.deepEqual(
+    (await project.get()).NewImages?.map(({ Service }) => Service),
+    ['db'],
+  );
+  await release('two', { KeptGroups: ['db'] });
+  await project.ends(cluster.call(Project_Rollback, { JobID }));
+  assert.deepEqual((await project.get()).NewImages ?? [], []);
 });
 
 test("a run from the files has their values, and leaves the release's and the user's own", async (t) => {
@@ -144,13 +153,70 @@ test("a run shares its service's volumes only for another command, and on upgrad
   const live = must(cluster.live(JobID)[0], 'allocation');
   const shares = async (Command: string[], other = live) =>
     sharesVolumesWith({ Job: await run({ Command }), TaskGroup: 'web', Name: 'run' }, other);
+  assert.equal(await shares(['psql']), false, 'its own command is unknown');
+  const Tasks = tasksOf(cluster.job(JobID)).map((task) => ({ ...task, Config: { command: 'postgres' } }));
+  await cluster.server.context.writes.write('set command', (tx) => {
+    const job = cluster.job(JobID);
+    tx.put('jobs', { ...job, TaskGroups: (job.TaskGroups ?? []).map((group) => ({ ...group, Tasks })) });
+  });
   assert.deepEqual(
-    [await shares(['psql']), await shares([]), await shares(['-c', 'x'])],
-    [true, false, false],
+    [
+      await shares(['psql']),
+      await shares([]),
+      await shares(['-c', 'x']),
+      await shares(['postgres', '-c', 'x']),
+    ],
+    [true, false, false, false],
   );
   for (const change of [{ ID: 'other' }, { Namespace: 'other' }])
     assert.equal(await shares(['psql'], { ...live, Job: { ...must(live.Job, 'job'), ...change } }), false);
   const earlier = await start(t);
   await earlier.project.release('one');
   assert.equal((await earlier.run({ Command: ['psql'], Attach: true })).OneOffMode, undefined);
+  const Run = make(ServiceRun, { Service: 'web', Attach: true, MustAttach: true });
+  assert.equal((await earlier.cluster.call(Project_Run, { JobID, Run })).JobID, '');
+});
+
+test('an unhealthy service does not undo the start of another', async (t) => {
+  const { cluster, release, control, ids, migrations } = await start(t);
+  await release('one');
+  await control('stop', ['db']);
+  const web = must(
+    cluster.live(JobID).find(({ TaskGroup }) => TaskGroup === 'web'),
+    'web',
+  );
+  cluster.nodeOf(web).force(web.ID, { status: 'running', healthy: false });
+  await control('start', ['db']);
+  await cluster.evaluate(JobID);
+  assert.deepEqual([ids('db').length, ids('web'), migrations()], [1, [web.ID], 1]);
+});
+
+test('a release of some services keeps one that it does not know, unless it removes that', async (t) => {
+  const { project, release, ids } = await start(t);
+  await release('one');
+  const db = ids('db');
+  await project.release('two', 'a', { KeepsOtherGroups: true });
+  assert.deepEqual(ids('db'), db);
+  await project.release('two', 'a', { KeepsOtherGroups: true, RemovedGroups: ['db'] });
+  assert.deepEqual(ids('db'), []);
+});
+
+test('a stop warns about a lost node', async (t) => {
+  const { cluster, release, control } = await start(t);
+  await release('one');
+  cluster.nodeOf(must(cluster.live(JobID)[0], 'allocation')).goSilent();
+  assert.match(await control('stop', ['db']), /went down while it ran/);
+});
+
+test('a stop that hangs fails, frees the queue, and is not undone', async (t) => {
+  const { cluster, project, release, control, ids } = await start(t);
+  await release('one');
+  const node = cluster.nodeOf(must(cluster.live(JobID)[0], 'allocation'));
+  node.ignoresStops = true;
+  const stopping = cluster.call(Project_Control, { JobID, Action: 'stop', Services: ['db'] });
+  await stopping;
+  await cluster.advance(projectStopTimeoutMs);
+  assert.match(await project.ends(stopping, 'failed'), /have not exited/);
+  await control('restart', ['web']);
+  assert.deepEqual(ids('db'), []);
 });

@@ -5,6 +5,7 @@ import { type Job, Project_Control, type TaskGroup } from '@serai/api';
 import { AppError, must } from '#base';
 import {
   hasSharedGroups,
+  isServerTerminal,
   isStoppedGroup,
   isTerminal,
   runsOnce,
@@ -13,7 +14,7 @@ import {
   withSelection,
   withStops,
 } from '#model';
-import type { StateReader } from '#state';
+import { currentRelease, findProject, type StateReader } from '#state';
 import { admitDerivedJob } from '../admission/admission.ts';
 import { submitterOf } from '../jobs/job-permissions.ts';
 import type { ProjectName } from './context.ts';
@@ -40,18 +41,22 @@ function plan(state: StateReader, run: Rollout<ControlArgs>): Change | undefined
   const { context, args } = run;
   const { Origin: _, ...current } = projectJob(state, args);
   const stops = args.Action === 'stop';
-  const groups = affectedGroups(state, current, args);
-  if (current.Stop && !stops) throw new AppError('conflict', 'it is down: start it with "serai compose up"');
-  if (current.Stop || groups.length === 0) return undefined;
+  // A run's dependencies start from the stored job, also after "down".
+  const resumes = current.Stop && args.Action === 'start' && args.Services.length > 0;
+  const base = resumes ? withStops({ ...current, Stop: false }, () => true) : current;
+  const groups = affectedGroups(state, base, args);
+  if (base.Stop && !stops) throw new AppError('conflict', 'it is down: start it with "serai compose up"');
+  if (base.Stop || groups.length === 0) return undefined;
   if (!current.Release && args.Action === 'restart')
     throw new AppError(
       'unsupported',
       `restart its services with "serai job restart -namespace=${args.Namespace} ${args.ID}"`,
     );
   checkNotPaused(state, current);
-  const changed = withStops(current, (group) => (groups.includes(group) ? stops : isStoppedGroup(group)));
+  const changed = withStops(base, (group) => (groups.includes(group) ? stops : isStoppedGroup(group)));
   const recreated = stops ? [] : groups.filter((group) => runsAgain(group, args)).map(({ Name }) => Name);
-  const job = withSelection(withRelease(changed, current), current, { recreated });
+  const held = stops ? [] : heldGroups(state, base, groups);
+  const job = withSelection(withRelease(changed, current), current, { recreated, held });
   const caller = context.authorizer.byReference(must(run.stored().Starter, 'starter'));
   // What the cluster no longer admits can still be stopped.
   if (!stops) admitDerivedJob(context, state, { job, submitter: submitterOf({ caller }) });
@@ -60,6 +65,23 @@ function plan(state: StateReader, run: Rollout<ControlArgs>): Change | undefined
     notes: stops ? groups.filter((group) => !runsOnce(group)).map(({ Name }) => `${Name}: stopping`) : [],
     store: (tx, stamp) => storeVersion(tx, run, { job, stamp }),
   };
+}
+
+/** Returns the groups that stay out of the deployment, so that their health can't undo the start of others. */
+function heldGroups(state: StateReader, job: Job, affected: readonly TaskGroup[]): string[] {
+  // The success of a part must not make a good release of one that has failed.
+  if (currentRelease(findProject(state, job.Namespace, job.ID))?.Status !== 'successful') return [];
+  const wanted = state.allocsByJob(job.Namespace, job.ID).filter((alloc) => !isServerTerminal(alloc));
+  const groups = (job.TaskGroups ?? []).filter(({ Count }) => Count > 0);
+  const unplaced = groups.filter(
+    (group) =>
+      !runsOnce(group) && wanted.filter((alloc) => alloc.TaskGroup === group.Name).length < group.Count,
+  );
+  const deployed = withDependencies(
+    job,
+    [...affected, ...unplaced].map(({ Name }) => Name),
+  );
+  return groups.map(({ Name }) => Name).filter((name) => !deployed.has(name));
 }
 
 /** A migration that has succeeded runs again only if it is named. */

@@ -19,6 +19,7 @@ import {
   projectVariablePath,
   pushedNameOf,
   tasksOf,
+  whyVolumeOutlastsDown,
 } from '#model';
 import {
   deleteJob,
@@ -35,10 +36,15 @@ import type { ProjectContext, ProjectName } from './context.ts';
 import { awaitMigration, awaitStopped, checkNotOvertaken, projectStopTimeoutMs } from './job-steps.ts';
 import { otherUser } from './shared-volumes.ts';
 
-type Run = OperationRun<ProjectContext, ProjectName, unknown>;
+interface DownArgs extends ProjectName {
+  /** Whether the data that Docker Compose would keep outside the project's volumes remains. */
+  readonly OnlyVolumes?: boolean;
+}
 
-/** The operation behind `compose down`. Only a purge takes the last two steps. */
-export const downKind: OperationKind<ProjectContext, ProjectName> = {
+type Run = OperationRun<ProjectContext, DownArgs, unknown>;
+
+/** The operation behind `compose down`. The last two steps are taken only on request. */
+export const downKind: OperationKind<ProjectContext, DownArgs> = {
   name: 'project-down',
   permissions: () => ({ read: 'read-job', write: Project_Down.access.capability }),
   steps: {
@@ -89,8 +95,9 @@ async function deleteVolumes(run: Run): Promise<void> {
       continue;
     }
     const user = otherUser(context.store.snapshot(), args, Name);
-    if (user) {
-      await log(`Kept host volume ${Name}, which the job ${user.ID} uses too`);
+    const why = user ? `the job ${user.ID} uses too` : args.OnlyVolumes && whyVolumeOutlastsDown(Name);
+    if (why) {
+      await log(`Kept host volume ${Name}, which ${why}`);
       continue;
     }
     stoppedJob(context.store.snapshot(), args);

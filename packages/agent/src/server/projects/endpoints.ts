@@ -46,6 +46,8 @@ const maxReleaseNoteBytes = 16 * 1024;
 const maxReleaseOptionBytes = 128 * 1024;
 /** Maximum number of characters in the name of a project that is stopped. A longer one is rejected. */
 const maxProjectNameLength = 512;
+/** Number of pulls and builds of single services that a project remembers. The oldest are forgotten. */
+const keptNewImages = 400;
 
 type Started = Promise<Reply<typeof Project_Release>>;
 
@@ -183,17 +185,20 @@ async function markImages(
   context: ProjectContext,
   request: Args<typeof Project_MarkImages>,
 ): Promise<Reply<typeof Project_MarkImages>> {
-  const { Source, Services } = request;
+  const { Source, Services, Checkout } = request;
+  if (!/^\w{0,64}$/.test(Checkout))
+    throw new AppError('invalid', 'Checkout must be up to 64 letters and digits');
   if (Source !== 'pull' && Source !== 'build') throw new AppError('invalid', 'Source must be pull or build');
   const { index } = await context.writes.write('mark project images', (tx) => {
     const job = projectJob(tx, nameOf(request));
     updateProject(tx, job, (project) => {
-      const NewImages = knownServices(project, job).flatMap(({ Service }) =>
-        Services?.includes(Service)
-          ? { Service, Source, Index: tx.index }
-          : (project.NewImages?.find((each) => each.Service === Service) ?? []),
+      const others = (project.NewImages ?? []).filter(
+        (each) => each.Checkout !== Checkout || !Services?.includes(each.Service),
       );
-      return { ...project, NewImages };
+      const added = knownServices(project, job).flatMap(({ Service }) =>
+        Services?.includes(Service) ? { Service, Source, Checkout, Index: tx.index } : [],
+      );
+      return { ...project, NewImages: [...others, ...added].slice(-keptNewImages) };
     });
   });
   return { Index: index };
@@ -211,9 +216,22 @@ function down(context: ProjectContext, request: Args<typeof Project_Down>, guard
     if (state.job(args.Namespace, args.ID) && findVariable(state, variable))
       guard.demand({ on: 'variable', ...variable, capability: 'destroy' });
     steps.push(...(guard.has('host-volume-read') ? ['volumes'] : []), 'purge');
+  } else if (request.Volumes) {
+    guard.require('host-volume-read');
+    steps.push('volumes');
   }
   const what = request.Purge ? 'purge' : 'shutdown';
   return start(context, args, (tx, stamp) =>
-    startOperation(tx, { ...onProject(args, what), kind: downKind, args, steps, by: guard.caller }, stamp),
+    startOperation(
+      tx,
+      {
+        ...onProject(args, what),
+        kind: downKind,
+        args: { ...args, OnlyVolumes: !request.Purge },
+        steps,
+        by: guard.caller,
+      },
+      stamp,
+    ),
   );
 }

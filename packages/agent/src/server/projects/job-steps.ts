@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // What the operations on a project do with its job: store a version, and wait for its effect.
 
-import type { Job } from '@serai/api';
+import type { Allocation, Job } from '@serai/api';
 import { AppError } from '#base';
 import {
   findTaskGroup,
@@ -126,18 +126,33 @@ export async function awaitStopped(run: Run): Promise<void> {
   await run.warn(...(await stopped));
 }
 
-/** Waits until the instances of stopped services, and those that have handed their ports over, have exited. */
-export async function awaitOldInstances(run: Run): Promise<void> {
+/**
+ * Waits until the instances of stopped services, and those that have handed their ports over since `sinceIndex`, have
+ * exited. Returns false if that takes too long.
+ */
+export async function awaitOldInstances(run: Run, sinceIndex: number): Promise<boolean> {
   const { Namespace, ID } = run.args;
+  const isRecent = ({ AllocModifyIndex }: Allocation): boolean => AllocModifyIndex >= sinceIndex;
   const exited = untilJob(run, (state) => {
     const job = state.job(Namespace, ID);
     const old = state.allocsByJob(Namespace, ID).filter((alloc) => {
       const group = findTaskGroup(job, alloc.TaskGroup);
-      return isServerTerminal(alloc) && (handsOver(group) || isStoppedGroup(group));
+      return isServerTerminal(alloc) && (isStoppedGroup(group) || (handsOver(group) && isRecent(alloc)));
     });
-    return !old.some(isActive);
+    return !old.filter(isRecent).some(isActive) && lostTaskWarnings(old);
   });
-  await run.waitFor('the old instances to exit', exited);
+  const late = Promise.withResolvers<undefined>();
+  const timer = run.context.clock.after(projectStopTimeoutMs, () => late.resolve(undefined));
+  const warnings = await run.waitFor(
+    'the old instances to exit',
+    Promise.race([exited, late.promise]).finally(() => timer.cancel()),
+  );
+  await run.warn(
+    ...(warnings ?? [
+      'Old instances are still running: see "serai compose ps -all", and check Docker on their nodes.',
+    ]),
+  );
+  return warnings !== undefined;
 }
 
 /** Logs the steps of a job version's services until it has a result. The deployment's deadlines limit the wait. */

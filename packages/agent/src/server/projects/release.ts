@@ -35,7 +35,7 @@ import { registerJob } from '../jobs/job-writes.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { releaseDraftPurpose } from '../keyring/sealed-fields.ts';
 import type { ProjectName } from './context.ts';
-import { withKeptGroups, withoutGroups } from './kept-groups.ts';
+import { keptGroupsOf, withKeptGroups, withoutGroups } from './kept-groups.ts';
 import { withKeptImages } from './kept-images.ts';
 import { mergeValues } from './merge-values.ts';
 import { type Change, type Rollout, type RolloutKind, rolloutKind } from './rollout.ts';
@@ -96,7 +96,7 @@ function plan(state: StateReader, { id, context }: Rollout<ProjectName>): Change
   const files = new Map(
     Object.entries<string>(JSON.parse(context.keyring.open(Sealed, releaseDraftPurpose))),
   );
-  const kept = Options.KeptGroups ?? [];
+  const kept = keptGroupsOf(given, current, Options);
   const { keys, Files, notes } = mergeValues(state, withoutGroups(given, kept), { files, values });
   const counted = withKeptCounts(withKeptImages(given, current, Options.KeptImages ?? []), {
     current: current && withoutStops(current),

@@ -44,7 +44,7 @@ interface RolloutData {
   /** The version to roll out, and the index at which that began. */
   readonly Target: { readonly version: number; readonly sinceIndex: number };
   readonly Notes: readonly string[];
-  readonly Outcome: RolloutStatus['kind'];
+  readonly Outcome: RolloutStatus['kind'] | 'still-running';
   readonly Cause: 'unplaced';
   readonly Back: 'begun' | 'stored';
 }
@@ -194,13 +194,16 @@ async function deploy(run: Rollout<ProjectName>): Promise<void> {
   const { Target } = run.stored().Data;
   if (!Target) return;
   const status = await followVersion(run, Target);
-  if (status.kind === 'done') await awaitOldInstances(run);
+  const isLate = status.kind === 'done' && !(await awaitOldInstances(run, Target.sinceIndex));
   await run.save((tx) => {
     const job = tx.jobVersion(run.args.Namespace, run.args.ID, Target.version);
     // A change without a deployment has nothing else that marks it.
     if (status.kind === 'done' && job && isProven(tx, job)) markStable(tx, job, true);
+    if (isLate && job?.Release?.OnlyStops) return { Outcome: 'still-running' };
     return status.kind === 'blocked' ? { Outcome: status.kind, Cause: 'unplaced' } : { Outcome: status.kind };
   });
+  if (run.stored().Data.Outcome === 'still-running')
+    throw new AppError('unavailable', 'its containers have not exited. Their nodes keep trying to stop them');
   if (status.kind === 'blocked' && !hasStoppedFirst(run.stored().Data))
     throw new AppError('unavailable', `${status.reason}. The change takes effect when one can`);
   if ('reason' in status) throw new AppError('unavailable', status.reason);
@@ -220,6 +223,7 @@ function markStable(tx: Tx, job: Job, isStable: boolean): void {
 async function goBack(run: Rollout<ProjectName>): Promise<void> {
   const { Data, IsCanceled } = run.stored();
   if (Data.Written === undefined || isOvertaken(run.context.store.snapshot(), run)) return;
+  if (Data.Outcome === 'still-running' && !IsCanceled) return;
   if (Data.Outcome === 'blocked' && !IsCanceled && !hasStoppedFirst(Data)) return;
   if (!IsCanceled && !Data.Back) await awaitMigration(run);
   if (!Data.Back) await run.save((tx, stamp) => beginWayBack(tx, run, stamp));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Project.Run: runs a Compose service once, as its release or the caller's files define it.
 
-import { allocAddressKeyword, type Job, type Project_Run } from '@serai/api';
+import { allocAddressKeyword, type Job, make, Project_Run } from '@serai/api';
 import { AppError } from '#base';
 import {
   attachAttribute,
@@ -27,6 +27,7 @@ import { ProjectValues } from '../jobs/project-values.ts';
 import type { ProjectContext } from './context.ts';
 import { admitConvertedFiles } from './converted-files.ts';
 import { mergeValues } from './merge-values.ts';
+import { isOwnCommand } from './own-command.ts';
 import { projectJob } from './rollout.ts';
 
 type Request = Args<typeof Project_Run>;
@@ -45,17 +46,22 @@ export async function runService(
   const source = given ?? projectJob(state, { Namespace, ID });
   const pulled = Run.Pull ? [Run.Service] : [];
   const parent = given || Run.Pull ? withRelease(source, state.job(Namespace, ID), pulled) : source;
-  const mode = modeOf(state, parent, { ...Run, Attach: Run.Attach && guard.has('alloc-exec') });
+  const isRunning = state
+    .allocsByJob(Namespace, ID)
+    .some((alloc) => alloc.TaskGroup === Run.Service && !isTerminal(alloc));
+  const mode = modeOf(state, parent, {
+    SharesVolumes: (isOwnCommand(parent, Run) ?? isRunning) ? 'others' : 'all',
+    IsAttached: Run.Attach && guard.has('alloc-exec'),
+  });
   const IsAttached = mode?.IsAttached === true;
+  if (Run.MustAttach && !IsAttached) return make(Project_Run.reply, { Index: state.index });
   const run = oneOffJob(parent, oneOffId(parent, stampNow(context)), {
     ...Run,
     Group: '',
     Task: Run.Service,
     mode,
     config: configOf(parent, Run, IsAttached),
-    isRunning: state
-      .allocsByJob(Namespace, ID)
-      .some((alloc) => alloc.TaskGroup === Run.Service && !isTerminal(alloc)),
+    isRunning,
   });
   const files = new Map(Object.entries(request.Items ?? {}));
   const reply = await startOneOff(context, guard, {
@@ -69,19 +75,18 @@ export async function runService(
 }
 
 /** Returns undefined while the project's nodes are from Serai 0.4.0, where a second writer would wait forever. */
-function modeOf(state: StateReader, { Namespace, ID }: Job, run: Request['Run']): Job['OneOffMode'] {
+function modeOf(
+  state: StateReader,
+  { Namespace, ID }: Job,
+  wanted: NonNullable<Job['OneOffMode']>,
+): Job['OneOffMode'] {
   const ready = [...state.nodes()].filter(({ Status }) => Status === 'ready');
   const used = new Set(state.allocsByJob(Namespace, ID).map(({ NodeID }) => NodeID));
   const isSupported = (attribute: string): boolean =>
     ready.some(({ Attributes }) => Attributes?.[attribute]) &&
     ready.every((node) => !used.has(node.ID) || node.Attributes?.[attribute]);
   if (!isSupported(handoverAttribute)) return undefined;
-  // A database's own command, or only options for it, would start a second server on the data of the first.
-  const isOwnCommand = !run.Entrypoint?.length && (run.Command?.[0]?.startsWith('-') ?? true);
-  return {
-    SharesVolumes: isOwnCommand ? 'others' : 'all',
-    IsAttached: run.Attach && isSupported(attachAttribute),
-  };
+  return { ...wanted, IsAttached: wanted.IsAttached && isSupported(attachAttribute) };
 }
 
 function configOf(

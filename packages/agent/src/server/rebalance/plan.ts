@@ -4,7 +4,7 @@
 
 import type { Allocation, Job, Node, TaskGroup } from '@serai/api';
 import { type SlicedWork, seededRandom } from '#base';
-import { availabilityOf, isFailing, isTerminal, privilegeRequests } from '#model';
+import { availabilityOf, isFailing, isHeldGroup, isTerminal, privilegeRequests } from '#model';
 import { hostRequests, jobTargetsNode, planEvenSpread, type SpreadMove, type UnevenGroup } from '#scheduler';
 import { isTerminalDeployment, type StateReader } from '#state';
 import { isHealthyForMigration } from '../nodes/drain/drain-plan.ts';
@@ -174,6 +174,6 @@ function whyUpdating(state: StateReader, { job, live }: GroupView): string | und
   const deployment = state.latestDeployment(job.Namespace, job.ID);
   const isUnfinished =
     (deployment !== undefined && !isTerminalDeployment(deployment)) ||
-    live.some(({ Job }) => Job?.Version !== job.Version);
+    live.some(({ Job, TaskGroup }) => Job?.Version !== job.Version && !isHeldGroup(job, TaskGroup));
   return isUnfinished ? 'its latest update is not complete' : undefined;
 }

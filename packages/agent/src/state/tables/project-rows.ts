@@ -72,6 +72,7 @@ export interface ProjectRow {
   readonly NewImages?: readonly {
     readonly Service: string;
     readonly Source: string;
+    readonly Checkout: string;
     readonly Index: number;
   }[];
   /** The index of the newest job version that a leader of Serai 0.4.0 has stored. */

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { isAbsolute } from 'node:path';
+import { basename, isAbsolute, posix } from 'node:path';
 import { Readable } from 'node:stream';
+import type { Job } from '@serai/api';
 import { UsageError } from '#base';
 import { copyFromContainer, copyIntoContainer } from '#compose';
+import { projectMounts } from '#model';
 import { defineCommand } from '../../command.ts';
 import { runExec } from '../../exec/exec-session.ts';
 import { processTerminal } from '../../exec/local-terminal.ts';
@@ -15,6 +17,11 @@ function parsePlace(text: string): { readonly service: string; readonly path: st
   const [, service = '', path = text] = (!isAbsolute(text) && /^([^.:][^:]*):(.*)$/s.exec(text)) || [];
   return { service, path };
 }
+
+const isInMount = (job: Job, service: string, path: string): boolean =>
+  projectMounts(job).some(
+    ({ Service, Target }) => Service === service && `${path}/`.startsWith(`${Target}/`),
+  );
 
 /** The `serai compose cp` command. */
 export const command = defineCommand({
@@ -67,6 +74,8 @@ What is not copied into a volume is lost when the service restarts.`,
       if (from.service) await copyFromContainer(copy, to.path === '-' ? ui.write.bind(ui) : undefined);
       else await copyIntoContainer(copy, from.path === '-' ? terminal.input : undefined);
     }
+    if (to.service && !isInMount(job, service, posix.resolve('/', to.path, basename(from.path))))
+      ui.warn(`${to.path} is in no volume of ${service}, so a restart, stop or release deletes the copy`);
     return 0;
   },
 });

@@ -38,13 +38,6 @@ test('--tail prints the last lines of each log, and those that follow', async ()
   assert.deepEqual(printed, ['b1', 'a2', 'a3', 'a4', 'c1']);
 });
 
-test('down -v leads to -purge, and changes nothing', async () => {
-  for (const flag of ['-v', '--volumes']) {
-    const { flags } = parseFlags(down.flags, [flag]);
-    await assert.rejects(async () => await down.run({} as never, flags as never, []), /pass -purge/);
-  }
-});
-
 test('global flags come first, letters combine, and what is missing names its equivalent', () => {
   const found = resolveCommand('compose -f a.yaml --compatibility -p=x logs -tf -n5 web'.split(' '));
   assert.ok(found.kind === 'command');

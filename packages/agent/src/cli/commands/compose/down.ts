@@ -22,7 +22,7 @@ export const command = defineCommand({
   usage: 'compose down [options]',
   help: `
 Stops the job of a Compose project and waits until its tasks have stopped. Its volumes and secrets remain for the next
-"compose up", unless -purge deletes them. Docker volumes are never deleted.
+"compose up", unless -volumes or -purge deletes them. Docker volumes are never deleted.
 
 -purge deletes the host volumes that the project has created or adopted, also those for its directories and for
 services that the files or profiles leave out.`,
@@ -36,7 +36,11 @@ services that the files or profiles leave out.`,
       kind: 'bool',
       help: 'Also delete the job, its releases, images and variable, and its host volumes with their data.',
     },
-    volumes: { kind: 'bool', alias: 'v', hidden: true, help: 'A flag of Docker Compose: see -purge.' },
+    volumes: {
+      kind: 'bool',
+      alias: 'v',
+      help: 'Also delete its named and anonymous volumes with their data, and nothing else.',
+    },
     rollback: {
       kind: 'bool',
       help: 'Undo "compose up -migrate": start the containers of Docker Compose again.',
@@ -49,17 +53,13 @@ services that the files or profiles leave out.`,
         'this command takes no arguments: to stop single services, use "serai compose stop"',
       );
     warnAboutTimeouts(context, flags);
-    // It is no alias, because -purge deletes more than Docker Compose would.
-    if (flags.bool('volumes'))
-      throw new UsageError(
-        'to delete the volumes, pass -purge instead of -v or -volumes: it also deletes the job and its secrets',
-      );
     const { project, job: id } = await selectedComposeNames(context, flags);
     await composeDown(composeSession(connect(context, flags), context), {
       project,
       id,
       isNamed: flags.has('project-name'),
       purge: flags.bool('purge'),
+      volumes: flags.bool('volumes'),
       rollback: flags.bool('rollback'),
       confirm: (lines) => confirmNewLoss(context, lines, flags.bool('yes')),
       read: async () =>

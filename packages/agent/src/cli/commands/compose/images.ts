@@ -5,6 +5,7 @@ import { composeBuild, composeNames, composePull } from '#compose';
 import { defineCommand } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import {
+  composeEnvPairs,
   composeGlobalFlags,
   composeProfileFlag,
   composeSession,
@@ -25,10 +26,16 @@ export const build = defineCommand({
   usage: 'compose build [options] [<service>...]',
   help: `
 Builds the images of services, or all of a project, and pushes them to the servers. Nothing that runs changes. Until the
-next release, "compose run" takes these services from the files. It and "compose up" build again, from the cache.`,
+next release, "compose run" in this directory takes these services from the files. It and "compose up" build again,
+from the cache.`,
   flags: {
     ...imageFlags,
     pull: { kind: 'bool', help: 'Pull newer base images.' },
+    'build-arg': {
+      kind: 'list',
+      hint: 'key=value',
+      help: 'Build argument. This machine keeps it until the next "build" or "up -build".',
+    },
     'no-cache': { kind: 'bool', help: 'Do not use the build cache.' },
   },
   usesApi: true,
@@ -46,6 +53,9 @@ next release, "compose run" takes these services from the files. It and "compose
     });
     const built = await composeBuild(session, source, {
       named,
+      args: Object.fromEntries(
+        composeEnvPairs(flags.list('build-arg'), context.env).map((pair) => pair.split(/=(.*)/s, 2)),
+      ),
       pull: flags.bool('pull'),
       noCache: flags.bool('no-cache'),
     });
@@ -58,7 +68,7 @@ next release, "compose run" takes these services from the files. It and "compose
 export const pull = defineCommand({
   usage: 'compose pull [options] [<service>...]',
   help: `
-Has the next "compose up", and any "compose run" before it, pull the images of services again, or all of a project. The
+Has the next "compose up", and a "compose run" in this directory, pull the images of services again, or all of a project. The
 nodes pull before anything stops, so an image that is missing fails that command, and not this one.`,
   flags: { ...imageFlags, 'ignore-buildable': ignoredSwitch },
   usesApi: true,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Prepares `compose run`: starts what the service depends on, and converts it from the files if the release won't do.
 
-import { type Job, routes, unlessStatus } from '@serai/api';
+import { type AllocListStub, routes, unlessStatus } from '@serai/api';
 import { AppError, UsageError } from '#base';
 import {
   type ComposeProject,
@@ -11,13 +11,14 @@ import {
   requireComposeJob,
   runDependencies,
   type UpSession,
+  unreleasedImage,
   whyRunFromFiles,
 } from '#compose';
 import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
 import type { Flags } from '../../flags.ts';
 import { controlServices } from './control.ts';
-import { awaitInstances } from './instances.ts';
+import { awaitInstances, awaitOwnRelease } from './instances.ts';
 import { hasComposeFile, readComposeProject } from './project.ts';
 import { release, upRequest, upSession } from './up.ts';
 
@@ -43,15 +44,24 @@ export async function prepareRun(context: CommandContext, flags: RunFlags, targe
     asked || (await hasComposeFile(context, flags).catch(() => false))
       ? await readComposeProject(context, flags, flags.list('file'))
       : undefined;
+  await awaitOwnRelease(context, api, {
+    id,
+    enough: (allocs, job) =>
+      flags.bool('no-deps') ||
+      areHealthy(allocs, runDependencies({ service, job, record: undefined, source }, false).all),
+  });
   const job = await (source ? findComposeJob : requireComposeJob)(session, id);
   const record = await unlessStatus([404], api.client.value(routes.project.get, { params: { id } }));
   const basis = { service, job, record, source };
   const why = asked ? `${asked} is set` : whyRunFromFiles(basis);
   if (job && why === undefined) groupOfService(job, service);
+  const other = why === undefined && unreleasedImage(basis);
+  if (other)
+    session.warn(`${service} runs with its released image. For ${other}, which the files name, pass -build`);
   const mounted = source && withVolumes(source, service, flags.list('volume'));
   const { all, stopped, missing } = runDependencies(basis, why !== undefined);
   if (!flags.bool('no-deps') && all.length > 0) {
-    if (job) await awaitDependencies(context, api, { job, all });
+    if (job) await awaitInstances(context, api, { job, enough: (allocs) => areHealthy(allocs, all) });
     if (stopped.length > 0)
       check(await controlServices(context, api, { id, verb: 'start', services: stopped }));
     if (missing.length > 0 && source) {
@@ -60,8 +70,7 @@ export async function prepareRun(context: CommandContext, flags: RunFlags, targe
         selection: { services: missing, keeps: 'all' },
       } as const;
       check(await release(context, api, { session, source, request, isDetached: false }));
-    } else if (missing.length > 0)
-      session.warn(`Without the project's files, ${missing.join(', ')} cannot be started`);
+    }
   }
   if (!mounted || why === undefined) return { files: undefined, pulls: flags.bool('pull') };
   session.step(`Running ${service} from the files, because ${why}`);
@@ -84,18 +93,10 @@ function check(code: number): void {
     );
 }
 
-const awaitDependencies = (
-  context: CommandContext,
-  api: Api,
-  { job, all }: { readonly job: Job; readonly all: readonly string[] },
-): Promise<unknown> =>
-  awaitInstances(context, api, {
-    job,
-    enough: (allocs) =>
-      all.every((name) =>
-        allocs.some(({ TaskStates, DeploymentStatus }) => TaskStates?.[name] && DeploymentStatus?.Healthy),
-      ),
-  });
+const areHealthy = (allocs: readonly AllocListStub[], services: readonly string[]): boolean =>
+  services.every((name) =>
+    allocs.some(({ TaskStates, DeploymentStatus }) => TaskStates?.[name] && DeploymentStatus?.Healthy),
+  );
 
 /** Adds the mounts of `-volume` as an override file would. */
 function withVolumes(source: ComposeProject, service: string, volumes: readonly string[]): ComposeProject {

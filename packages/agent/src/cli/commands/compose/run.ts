@@ -5,7 +5,7 @@ import { AppError, UsageError } from '#base';
 import { checkServersRelease, commandWords } from '#compose';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
-import { attachToRun } from '../../exec/attach.ts';
+import { attachToRun, NoSessionError } from '../../exec/attach.ts';
 import { processTerminal } from '../../exec/local-terminal.ts';
 import { sessionTarget } from '../alloc/exec.ts';
 import { parseEnv, runOneOff, command as runTask } from '../job/run-task.ts';
@@ -19,6 +19,7 @@ import {
   selectedComposeNames,
   withOutputOnStderr,
 } from './project.ts';
+import { runWithInput } from './run-input.ts';
 import { prepareRun } from './run-source.ts';
 
 const { env, entrypoint, detach } = runTask.flags;
@@ -29,7 +30,7 @@ export const command = defineCommand({
   help: `
 Runs a command once in a new container of a service, connected to this terminal. Services that it depends on are started
 first. It has the image, environment, networks and volumes of the current release. It is taken from the files instead if
-it is in no release, if they name another image, or after "compose build" or "compose pull".
+it is in no release, or if "compose build" or "compose pull" has run in this directory since its release.
 
 Exits with the command's exit code, or with 125 if it could not be run or followed.`,
   flags: {
@@ -70,27 +71,35 @@ Exits with the command's exit code, or with 125 if it could not be run or follow
       const path = routes.client.allocContainer.path.replace(':id', allocId);
       const query = { task: service, attach: 'true' };
       const target = await sessionTarget(context, flags, { api, path, query, namespace: api.namespace });
-      return await attachToRun(context, { terminal, target, tty: Run.Tty });
+      return await attachToRun(context, {
+        terminal: { ...terminal, release: () => {} },
+        target,
+        tty: Run.Tty,
+      });
     };
-    const request = isUpgraded
-      ? api.client.value(routes.project.run, { params: { id }, body: { ...files, Run } })
-      : runOnEarlierServers(api, id, Run);
-    const started = request.then((reply) => {
-      if (Run.Attach && !reply.IsAttached && (context.stdinIsPiped || Run.Tty))
-        context.ui.warn(
-          'The command gets no input. That needs "alloc-exec", and servers and nodes newer than 0.4.0 that allow exec.',
-        );
-      return reply.IsAttached ? { ...reply, attach } : reply;
-    });
-    return await runOneOff(api, context, {
-      job: { ID: id, Namespace: api.namespace },
-      started,
-      detaches: flags.bool('detach'),
-    });
+    const run = async (Attach: boolean): Promise<number> => {
+      if (Attach && !isUpgraded) throw new NoSessionError(sessionNeeds);
+      const body = { ...files, Run: { ...Run, Attach, MustAttach: Attach } };
+      const request = isUpgraded
+        ? api.client.value(routes.project.run, { params: { id }, body })
+        : runOnEarlierServers(api, id, Run);
+      // `runOneOff` explains a request that fails.
+      if ((await request.catch(() => undefined))?.JobID === '') throw new NoSessionError(sessionNeeds);
+      return await runOneOff(api, context, {
+        job: { ID: id, Namespace: api.namespace },
+        started: request.then((reply) => (reply.IsAttached ? { ...reply, attach } : reply)),
+        detaches: flags.bool('detach'),
+      });
+    };
+    return await (Run.Attach
+      ? runWithInput(context, terminal, run).finally(() => terminal.release())
+      : run(false));
   },
 });
 
-type Request = Static<typeof ServiceRun>;
+const sessionNeeds = 'that needs "alloc-exec", and servers and nodes newer than 0.4.0 that allow exec';
+
+type Request = Omit<Static<typeof ServiceRun>, 'MustAttach'>;
 
 function requestOf(
   context: CommandContext,

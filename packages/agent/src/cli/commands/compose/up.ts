@@ -17,6 +17,7 @@ import {
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
 import { verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
+import { contextDirectory } from '../../context/saved-context.ts';
 import type { Flags } from '../../flags.ts';
 import { withHangupAsInterrupt } from '../../hangup.ts';
 import { monitorExit } from '../../monitor/evaluation-monitor.ts';
@@ -186,7 +187,7 @@ export async function release(
   { session, source, request, isDetached }: Release,
 ): Promise<number> {
   const { ui } = context;
-  const { plan, outcome } = await composeUp(session, source, request);
+  const { plan, outcome } = await composeUp(session, source, { ...request, isDetached });
   const { ID: id } = plan.job;
   if ('unplaced' in outcome) {
     for (const { title, reasons } of failedGroups(outcome.unplaced, plan.spec))
@@ -234,6 +235,7 @@ export function upSession(
   const session = composeSession(api, context);
   return {
     ...session,
+    configDirectory: contextDirectory(context.env),
     report: (findings: readonly Finding[]) => {
       for (const { text } of shownFindings(findings, { verbose })) session.note(text);
     },

@@ -43,8 +43,17 @@ function nodeWith(images: readonly ImageInspect[], image = 'app:1') {
 
 test("an image is pinned by its digest in the task's repository, or by its ID if it has none", async () => {
   const RepoDigests = [`mirror.test/app@${sha(5)}`, `app@${sha(6)}`];
-  const pulled = { Id: sha(1), RepoTags: ['app:1'], RepoDigests, Config: { Volumes: { '/data': {} } } };
-  assert.deepEqual(await nodeWith([pulled]).pull(), { references: [`app@${sha(6)}`], volumes: ['/data'] });
+  const pulled = {
+    Id: sha(1),
+    RepoTags: ['app:1'],
+    RepoDigests,
+    Config: { Cmd: ['postgres'], Volumes: { '/data': {} } },
+  };
+  assert.deepEqual(await nodeWith([pulled]).pull(), {
+    references: [`app@${sha(6)}`],
+    volumes: ['/data'],
+    command: ['postgres'],
+  });
   const built = nodeWith([{ Id: sha(2), RepoTags: ['app:1'] }]);
   assert.deepEqual((await built.pull(true)).references, [sha(2)]);
   await assert.rejects(nodeWith([]).pull(), /no route to the registry/);

@@ -129,8 +129,9 @@ export class ImageProvider {
     this.#clock.after(pulledAheadMs, () => this.store.release(image, task.id), { unref: true });
     const { RepoDigests, Config } = (await this.store.find(image.id)) ?? {};
     const own = parseImage(config.image);
-    const volumes = Object.keys(Config?.Volumes ?? {});
-    if (isPushedImage(config.image)) return { references: [`${own.repository}@${own.digest}`], volumes };
+    const command = Config?.Cmd?.[0]?.startsWith('-') === false ? Config.Cmd : Config?.Entrypoint;
+    const declared = { volumes: Object.keys(Config?.Volumes ?? {}), ...(command && { command }) };
+    if (isPushedImage(config.image)) return { references: [`${own.repository}@${own.digest}`], ...declared };
     const references: string[] = [];
     for (const { digest, repository } of (RepoDigests ?? []).flatMap(
       (each) => splitDockerImage(each) ?? [],
@@ -139,7 +140,7 @@ export class ImageProvider {
       const isOwn = shortImageName({ ...own, repository }) === shortImageName(own);
       if (isOwn && (await this.store.find(reference))?.Id === image.id) references.push(reference);
     }
-    return { references: references.length > 0 ? references : [image.id], volumes };
+    return { references: references.length > 0 ? references : [image.id], ...declared };
   }
 
   /** Only the digest is taken from a pin, so that the node that reported it can't choose another repository. */

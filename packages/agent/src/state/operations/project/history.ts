@@ -122,7 +122,12 @@ function withVersion(state: StateReader, project: ProjectRow, job: Job): Project
     Edited: editedIn(project, job),
     Files: assumedFileValues(project, jobOfRelease(state, project, good.at(-1)), job),
   };
-  return trimmed({ ...ended, Releases: [...ended.Releases, release], Current: release.Number });
+  return trimmed({
+    ...ended,
+    ...(restored && ended.NewImages && { NewImages: [] }),
+    Releases: [...ended.Releases, release],
+    Current: release.Number,
+  });
 }
 
 /** Returns what can be known about the files of a job that was registered directly. */

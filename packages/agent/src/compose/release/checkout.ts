@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: MPL-2.0
+// What belongs to one copy of a project's files: its identity, and the arguments of its last `compose build`.
+
+import { createHash } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { readFile, rm } from 'node:fs/promises';
+import { hostname } from 'node:os';
+import { join } from 'node:path';
+import { decode, map, str } from '@serai/api';
+import { AppError, writeFileAtomic } from '#base';
+import type { ComposeProject } from '../convert/convert.ts';
+import type { ComposeBuild } from '../convert/service-context.ts';
+import type { PushSession } from './push.ts';
+
+const hashOf = (...parts: readonly string[]): string =>
+  createHash('sha256').update(JSON.stringify(parts)).digest('hex').slice(0, 32);
+
+/** Identifies the machine and directory of a project's files. */
+export const checkoutOf = ({ files }: ComposeProject): string =>
+  hashOf(hostname(), files?.absolute('.') ?? '');
+
+type Builds = ReadonlyMap<string, ComposeBuild>;
+type Session = Pick<PushSession, 'configDirectory' | 'address' | 'namespace' | 'note'>;
+
+/** The arguments may be secret, so they stay on this machine. */
+const argsFile = (
+  { configDirectory, address, namespace }: Session,
+  { name, context }: ComposeBuild,
+): string | undefined =>
+  configDirectory && join(configDirectory, 'build-args', hashOf(address, namespace, name, context));
+
+/** Replaces the arguments that later builds get. Docker Compose would keep the image, but a release builds again. */
+export async function saveBuildArgs(
+  session: Session,
+  builds: Builds,
+  args: Readonly<Record<string, string>>,
+): Promise<void> {
+  for (const build of builds.values()) {
+    const path = argsFile(session, build);
+    if (Object.keys(args).length === 0) {
+      if (path && existsSync(path)) await rm(path);
+    } else if (path) await writeFileAtomic(path, JSON.stringify(args), { directoryMode: 0o700 });
+    else
+      throw new AppError(
+        'invalid',
+        'without a home directory, -build-arg cannot be kept for "compose up": set "build.args" in the Compose file',
+      );
+  }
+}
+
+/** Adds the saved arguments to builds. */
+export async function withSavedBuildArgs(session: Session, builds: Builds): Promise<Builds> {
+  const result = new Map(builds);
+  for (const [service, build] of builds) {
+    const path = argsFile(session, build);
+    if (!path || !existsSync(path)) continue;
+    const saved = decode(map(str), JSON.parse(await readFile(path, 'utf8'))) ?? {};
+    session.note(`${service}: is built with ${Object.keys(saved).join(', ')} from the last "compose build"`);
+    result.set(service, { ...build, args: { ...build.args, ...saved } });
+  }
+  return result;
+}

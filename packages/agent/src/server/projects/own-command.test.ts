@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { mockJob, mockTask, mockTaskGroup } from '#testing';
+import { isOwnCommand } from './own-command.ts';
+
+test("a service's own command is recognized with other options, from its task or its image", () => {
+  for (const [Config, ofImage, line, expected] of [
+    [{}, ['postgres'], '/usr/bin/postgres -c x=1', true],
+    [{ command: '-c', args: ['x=1'] }, ['postgres'], 'postgres', true],
+    [{}, ['postgres'], 'psql', false],
+    [{}, [], 'psql', undefined],
+    [
+      { command: 'sh', args: ['-c', 'prepare && exec redis-server /conf'] },
+      [],
+      'redis-server --save 1',
+      true,
+    ],
+    [{ command: 'sh', args: ['-c', 'serve'] }, [], 'sh -c ls', false],
+    [{ command: 'node', args: ['server.js'] }, ['node'], 'node migrate.js', false],
+  ] as const) {
+    const TaskGroups = [mockTaskGroup({ Name: 'db', Tasks: [mockTask({ Name: 'db', Config })] })];
+    const Release = {
+      StartVersion: 0,
+      Groups: { db: { Images: { db: { Reference: '', Command: ofImage } } } },
+    };
+    assert.equal(
+      isOwnCommand(
+        { ...mockJob({ TaskGroups }), Release },
+        { Service: 'db', Entrypoint: null, Command: line.split(' ') },
+      ),
+      expected,
+      line,
+    );
+  }
+});

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: MPL-2.0
+// Recognizes a one-off run that would start a service's server a second time, on the data of the first. Pure.
+
+import { posix } from 'node:path';
+import type { Job } from '@serai/api';
+import { groupRelease } from '#model';
+
+type Words = readonly string[];
+
+const hasProgram = (words: Words): boolean => words[0]?.startsWith('-') === false;
+const startsWith = (words: Words, start: Words): boolean => start.every((word, at) => word === words[at]);
+
+/** Returns a command without the directory of its program, and for "sh -c" the last command of the script. */
+function normalized([path = '', ...args]: Words): Words {
+  const program = posix.basename(path);
+  if (!/^(ba|da|a)?sh$/.test(program) || args[0] !== '-c') return [program, ...args];
+  const [last = '', ...rest] = (
+    args[1]
+      ?.trim()
+      .split(/;|&&|\n/)
+      .at(-1) ?? ''
+  )
+    .trim()
+    .replace(/^exec\s+/, '')
+    .split(/\s+/);
+  return [posix.basename(last), ...rest];
+}
+
+/** Whether a run has its service's own command, apart from options. Undefined if that command is unknown. */
+export function isOwnCommand(
+  job: Job,
+  run: { readonly Service: string; readonly Entrypoint: Words | null; readonly Command: Words | null },
+): boolean | undefined {
+  const words = [...(run.Entrypoint ?? []), ...(run.Command ?? [])].filter(Boolean);
+  if (!hasProgram(words)) return true;
+  const group = job.TaskGroups?.find(({ Tasks }) => Tasks?.some(({ Name }) => Name === run.Service));
+  const { command, args, entrypoint } = group?.Tasks?.find(({ Name }) => Name === run.Service)?.Config ?? {};
+  const ofImage = groupRelease(job, group?.Name ?? '')?.Images?.[run.Service]?.Command;
+  const found = [[command, args], [entrypoint, command, args], [ofImage]]
+    .map((parts) => parts.flat().filter(Boolean).map(String))
+    .find(hasProgram);
+  if (!found) return undefined;
+  const [own, given] = [normalized(found), normalized(words)];
+  const option = given.findIndex((word) => word.startsWith('-'));
+  return startsWith(given, own) || startsWith(own, option < 0 ? given : given.slice(0, option));
+}

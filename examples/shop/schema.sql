@@ -1,3 +1,3 @@
 -- Runs in every release, so each statement must be safe to repeat.
 CREATE TABLE IF NOT EXISTS orders (id serial PRIMARY KEY, placed timestamptz NOT NULL DEFAULT now());
-ALTER TABLE orders ADD COLUMN IF NOT EXISTS confirmed boolean NOT NULL DEFAULT false;
+CREATE TABLE IF NOT EXISTS confirmations (id integer PRIMARY KEY);

@@ -4,6 +4,7 @@ import signal
 import subprocess
 import sys
 import threading
+from contextlib import suppress
 from http.server import BaseHTTPRequestHandler
 from socketserver import ThreadingTCPServer
 
@@ -35,7 +36,9 @@ class Shop(BaseHTTPRequestHandler):
     def do_POST(self):
         self.rfile.read(min(int(self.headers.get("Content-Length", 0)), 1024))
         sql("INSERT INTO orders DEFAULT VALUES")
-        redis("RPUSH", "orders", "1")
+        # The order is stored even if Redis is away. The worker then confirms it with the next one.
+        with suppress(subprocess.SubprocessError):
+            redis("RPUSH", "orders", "1")
         self.do_GET()
 
 
@@ -62,7 +65,7 @@ def worker():
         try:
             order = order or redis("BLPOP", "orders", "2")
             if order:
-                sql("UPDATE orders SET confirmed = true WHERE NOT confirmed")
+                sql("INSERT INTO confirmations SELECT id FROM orders ON CONFLICT DO NOTHING")
                 order = None
         except subprocess.SubprocessError as error:
             # Keep the order and wait out an outage. Crash on any other error, such as a wrong password.

@@ -12,7 +12,7 @@ const python = '/usr/bin/python3';
 const skip = !existsSync(python) && 'needs python3';
 const shop = join(import.meta.dirname, '../../../../examples/shop/shop.py');
 
-/** Runs the worker until it stores an order or crashes. Each of the `failing` calls fails the first time. */
+/** Runs the worker until it confirms an order or crashes. Each of the `failing` calls fails the first time. */
 function runWorker(t: TestContext, failing: readonly string[]): SpawnSyncReturns<string> & { calls: string } {
   const cwd = mkdtempSync(join(tmpdir(), 'serai-shop-'));
   t.after(() => rmSync(cwd, { recursive: true, force: true }));
@@ -34,7 +34,9 @@ function runWorker(t: TestContext, failing: readonly string[]): SpawnSyncReturns
   return { ...result, calls: readFileSync(join(cwd, 'calls'), 'utf8').trim() };
 }
 
-test("the shop's worker waits for PostgreSQL, and then stores the order that it has taken", { skip }, (t) => {
+test("the shop's worker waits for PostgreSQL, and then confirms the order that it has taken", {
+  skip,
+}, (t) => {
   const { status, stderr, calls } = runWorker(t, ['INSERT', 'READY']);
   assert.equal(status, 0, stderr);
   assert.equal(calls, 'BLPOP INSERT READY READY PING INSERT');

@@ -96,7 +96,7 @@ async function loseDatabase(machines: TutorialMachines): Promise<Newcomer> {
   const [db] = await machines.running('db');
   const lost = machines.nodes.find(({ name }) => name === db?.NodeName) ?? assert.fail('db does not run');
   const survivor = machines.nodes.find((node) => node !== lost) ?? assert.fail();
-  const orders = Number(await sql(machines, 'SELECT count(*) FROM orders WHERE confirmed'));
+  const orders = Number(await sql(machines, 'SELECT count(*) FROM confirmations'));
   assert.ok(orders > 0, 'the worker confirmed no order');
   for (const step of steps.slice(losesAt, replacesAt)) {
     if (step.command !== 'poweroff') {

@@ -43,4 +43,6 @@ export const allowPathsSetting = (entries: readonly string[]): string =>
 
 /** Whether an entry amounts to all paths: a container engine's socket, or a directory above it, even if read-only. */
 export const opensHost = (entry: string): boolean =>
-  /:(\/|\/var|(\/var)?\/run|.*\/(docker|podman|containerd)\.sock)(:ro)?$/.test(entry);
+  /:(\/|\/var|(\/var)?\/run(\/user(\/\d+)?)?(\/(docker|podman|containerd))?|.*\/(docker|podman|containerd)\.sock)(:ro)?$/.test(
+    entry,
+  );

@@ -4,10 +4,8 @@ import { test } from 'node:test';
 import { opensHost } from './allowed-paths.ts';
 
 test("an allowed path counts as all paths if it leads to an engine's socket", () => {
-  assert.deepEqual(['a:/var/run/docker.sock:ro', '*:/:ro', 'a:/run', 'a:/srv/run'].map(opensHost), [
-    true,
-    true,
-    true,
-    false,
-  ]);
+  assert.deepEqual(
+    ['a:/var/run/docker.sock:ro', '*:/:ro', 'a:/run/user/1000/podman', 'a:/srv/run'].map(opensHost),
+    [true, true, true, false],
+  );
 });

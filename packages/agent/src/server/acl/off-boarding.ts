@@ -54,7 +54,8 @@ export const personCascadeKind: OperationKind<AclContext, PersonArgs> = {
   // From now on, a repetition only lists the secrets.
   onEnd: (tx, { Status, Args: { Name: name } }) => {
     const row = deletionOf(tx, 'user', name);
-    if (row && Status === 'succeeded') tx.put('deletions', { ...row, Exposed: [], ModifyIndex: tx.index });
+    if (row && Status === 'succeeded' && openOperations(tx, `user/${name}`).length === 0)
+      tx.put('deletions', { ...row, Exposed: [], ModifyIndex: tx.index });
   },
 };
 

@@ -86,9 +86,9 @@ export function findPublicKey(
   state: StateReader,
   id: string,
 ): ReturnType<Parameters<typeof verifyToken>[1]['key']> {
-  for (const { PublicKeys } of rootKeys(state)) {
+  for (const { PublicKeys, Rejected } of rootKeys(state)) {
     const found = PublicKeys.find((each) => each.id === id);
-    if (found) return found;
+    if (found && !Rejected) return found;
   }
   return undefined;
 }

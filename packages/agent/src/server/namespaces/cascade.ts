@@ -128,7 +128,7 @@ function isCovered(
     : !withdraws || isWithdrawnSinceDeletion(state, 'namespace', name);
 }
 
-/** Whether the latest cascade got past the replacement of the signing key, and the namespace has had no job since. */
+/** Whether the latest cascade got past the replacement of the signing key, and no job has changed since. */
 function isStillWithdrawn(state: StateReader, namespace: string): boolean {
   const last = latestOperation(state, lockOf(namespace));
   if (!last || last.IsRewound || isReplaced(state, last.Args as TeamArgs)) return false;
@@ -136,7 +136,7 @@ function isStillWithdrawn(state: StateReader, namespace: string): boolean {
   return (
     hasReachedVault === true &&
     state.namespace(namespace) !== undefined &&
-    [...state.jobs({ namespace })].length === 0
+    state.tableIndex('jobs') <= last.ModifyIndex
   );
 }
 

@@ -245,10 +245,15 @@ async function take(name: string, run: Run): Promise<void> {
 /** The steps that need Vault, to which the servers log in with an old key. */
 const vaultSteps = ['vault', 'oldKeys'];
 
-/** A Vault that is sealed or unreachable must not keep a stolen root CA trusted, so its steps then come after that. */
+/** A Vault that is sealed or unreachable must not keep stolen keys trusted here, so its steps then come after that. */
 async function takeInTurn(name: string, run: Run): Promise<void> {
   const pending = run.context.store.snapshot().get('pkiHolders', run.args.Holder)?.Theft?.Steps ?? [];
-  if (name === 'oldKeys' && pending.includes('vault')) return;
+  if (name === 'oldKeys' && pending.includes('vault'))
+    return await run.save((tx) => {
+      for (const key of rootKeys(tx))
+        if (key.Withdrawn) tx.put('rootKeys', { ...key, Rejected: true, ModifyIndex: tx.index });
+      return undefined;
+    });
   try {
     await take(name, run);
   } catch (error) {

@@ -62,7 +62,14 @@ export function isExposureComplete(state: StateReader, id: string): boolean {
 /** Marks a restored state as not knowing what ran on its clients, and who logged in, after it was saved. */
 export function markExposureGap(tx: Tx): void {
   for (const row of [...tx.list('exposures', { prefix: 'client/' })]) put(tx, { ...row, IsComplete: false });
-  tx.delete('exposures', allUsersExposure);
+  put(tx, { ID: allUsersExposure, Held: {}, IsComplete: false });
+}
+
+/** Returns the index before which people may have had tokens that no record has, or 0. */
+export function userHistoryStart(state: StateReader): number {
+  if (isExposureComplete(state, allUsersExposure)) return 0;
+  const upgraded = lastLeader(state)?.ExposureIndex ?? 0;
+  return Math.max(upgraded, state.get('exposures', allUsersExposure)?.ModifyIndex ?? 0) || Infinity;
 }
 
 /** Returns what a node gets with an allocation of a task group. */

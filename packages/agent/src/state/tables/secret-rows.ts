@@ -18,6 +18,8 @@ export interface RootKeyRow extends RootKeyMeta {
   readonly PublicKeys: readonly PublicKeyRow[];
   /** Set if identities that it signed were stolen. Its public keys are then no longer published. */
   readonly Withdrawn?: true;
+  /** Set if the key itself was stolen. It verifies nothing, and stays only so that the servers can log in to Vault. */
+  readonly Rejected?: true;
   /** The index at which it replaced withdrawn keys, which makes running tasks get new identities. */
   readonly ReissueIndex?: number;
   /** The index at which an operator last revoked Vault tokens of running tasks, which makes tasks check theirs. */

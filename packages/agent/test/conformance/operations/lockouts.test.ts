@@ -14,6 +14,8 @@ import {
   resetExposure,
   trustedRoots,
 } from '#state';
+import { mockJob } from '#testing';
+import { verifyWorkload } from '../../../src/server/keyring/workload-identities.ts';
 import { preserveTrust } from '../../../src/server/operator/preserve-trust.ts';
 import { type LockoutScene, lockoutScene, machineId } from './lockout-scene.ts';
 
@@ -72,6 +74,7 @@ test('after a leader of 0.4.0, the worst is assumed, and the plan says why', asy
   assert.deepEqual((await ofPerson(scene, 'alice', true)).ExposedNamespaces, ['acme', 'default']);
   await scene.call(api.ACL_DeleteTokens, { User: 'alice', Cascade: true, FullAccess: true });
   assert.equal(await scene.isOldKeyPublished(), false);
+  assert.deepEqual((await ofPerson(scene, 'bob')).ExposedNamespaces, ['acme'], 'the old key is gone');
   for (const { MissingHistory = '' } of [machine, person]) assert.match(MissingHistory, /no complete record/);
 });
 
@@ -173,11 +176,22 @@ test("a sealed Vault doesn't keep a stolen root CA trusted, and the rest can't b
   const id = '22222222-2222-4222-8222-222222222222';
   await scene.enroll('server', id, 'two');
   scene.node.stop();
+  const Identities = [
+    { AllocID: scene.node.allocs[0]?.ID, WorkloadIdentifier: 'web', IdentityName: 'default' },
+  ];
+  const signed = await scene.call(api.Alloc_SignIdentities, {
+    Identities,
+    AuthToken: scene.node.node.SecretID,
+  } as never);
+  const verdict = () =>
+    JSON.stringify(verifyWorkload(scene.cluster.server.context, signed.SignedIdentities?.[0]?.JWT ?? ''));
+  assert.match(verdict(), /"kind":"valid"/);
   const [old] = trustedRoots(scene.cluster.state);
   scene.vault.failure = new AppError('unavailable', 'sealed');
   await scene.call(api.Pki_RevokeStolen, { Machine: 'two', Advance: true });
   const { ID: OperationID, Error: error } = await scene.operation(`server/${id}`);
   assert.match(error, /may still accept/);
+  assert.match(verdict(), /"refused".*key/);
   assert.deepEqual(
     trustedRoots(scene.cluster.state).map(({ ID }) => ID === old?.ID),
     [false],
@@ -248,6 +262,15 @@ test("repeating a team's cascade while Vault is sealed replaces the signing key 
     keys.add(activeRootKey(scene.cluster.state)?.KeyID);
   }
   assert.equal(keys.size, 2);
+  await scene.cluster.register(mockJob({ ID: 'late', Namespace: 'old', Stop: true }), {
+    AuthToken: scene.AuthToken,
+  });
+  await scene.call(api.Job_Deregister, { JobID: 'late', Namespace: 'old', Purge: true });
+  await assert.rejects(
+    scene.call(api.Namespace_DeleteNamespaces, { Namespaces: ['old'], Cascade: true }),
+    /sealed/,
+  );
+  assert.ok(!keys.has(activeRootKey(scene.cluster.state)?.KeyID), 'a job may have run since');
 });
 
 test("a team's identities are withdrawn even if an allocation never ends", async (t) => {

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
+
 import { realpathSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { type ApplyChange, type ApplyRequest, type ApplyResult, routes } from '@serai/api';
-import { systemRandom, UsageError } from '#base';
+import { counted, systemRandom, UsageError } from '#base';
 import { localFiles, readDeclaredObjects } from '#jobspec';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { exactArgs, verboseFlag } from '../../common-flags.ts';
@@ -90,7 +91,12 @@ has failed.`,
       await api.client.value(routes.apply.run, { body, signal });
       return await awaitUnchanged();
     }
-    if (ask && !flags.bool('yes') && !/^y(es)?$/i.test((await ask('Apply these changes? [y/N] ')).trim()))
+    const summary = `The plan in this command's output changes ${counted(plan.Changes.length, 'object')}.`;
+    if (
+      ask &&
+      !flags.bool('yes') &&
+      !/^y(es)?$/i.test((await ask('Apply these changes? [y/N] ', summary)).trim())
+    )
       return 1;
     const result = await api.client.value(routes.apply.run, { body, signal });
     for (const warning of result.Warnings ?? [])

@@ -99,11 +99,11 @@ async function confirmDuplicate(
   })) as readonly HostVolumeStub[] | null;
   const existing = volumes?.find((each) => each.Name === Name);
   if (!existing) return true;
-  ui.warn(
+  const warning =
     `Host volume ${JSON.stringify(Name)} already exists on node ${shortId(existing.NodeID)}. ` +
-      `This creates an empty one with the same name on another node; use -id=${shortId(existing.ID)} to update it instead.`,
-  );
-  return !ask || /^y(es)?$/i.test((await ask('Create another volume? [y/N] ')).trim());
+    `This creates an empty one with the same name on another node; use -id=${shortId(existing.ID)} to update it instead.`;
+  ui.warn(warning);
+  return !ask || /^y(es)?$/i.test((await ask('Create another volume? [y/N] ', warning)).trim());
 }
 
 function isSettled({ State }: HostVolume): boolean {

@@ -36,7 +36,10 @@ export function backupIssues(state: StateReader): readonly Issue[] {
   const settings = backupSettings(state);
   const all = volumeSources(state);
   const volumes = all.filter(isBackedUp);
-  const kept = all.flatMap((source) => [...keptDataIssues(state, source, all), ...replicaIssues(source)]);
+  const kept = all.flatMap((source) => [
+    ...keptDataIssues(state, source, all),
+    ...replicaIssues(state, source),
+  ]);
   if (!settings) return [...kept, ...withoutTarget(state, volumes)];
   const unloaded = all
     .filter(({ row, nodeId }) => row.AwaitsDump && nodeId !== '')

@@ -10,6 +10,21 @@ import type { KeyringContext } from './context.ts';
 export const hasRelyingParties = ({ vaults, keyring }: Pick<KeyringContext, 'vaults' | 'keyring'>): boolean =>
   keyring.options.issuer !== '' || vaults.all.some(({ auth }) => auth.kind === 'identity');
 
+/** Whether identities of these namespaces may be accepted elsewhere. A recipient needs only the published keys for that. */
+export function needsWithdrawal(
+  context: Pick<KeyringContext, 'vaults' | 'keyring' | 'store'>,
+  namespaces: readonly string[],
+): boolean {
+  const state = context.store.snapshot();
+  const hasIdentity = ({ Namespace, Job, TaskGroup }: Allocation): boolean =>
+    namespaces.includes(Namespace) &&
+    (findTaskGroup(Job, TaskGroup)?.Tasks ?? []).some(({ Identities }) => Identities?.length);
+  return (
+    namespaces.some((name) => hasRelyingParties(context) || state.get('exposures', `namespace/${name}`)) ||
+    state.list('allocs').some(hasIdentity)
+  );
+}
+
 /**
  * Replaces the key that signs workload identities, and stops publishing the earlier ones. Running tasks get new identities
  * at once. With `isKeyStolen`, stored secrets are also encrypted again.

@@ -25,7 +25,7 @@ import type { CoreContext } from '../core/context.ts';
 import { stampFor } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import type { KeyringContext } from '../keyring/context.ts';
-import { hasRelyingParties, isWithdrawnSinceDeletion, withdrawIdentities } from '../keyring/withdrawal.ts';
+import { isWithdrawnSinceDeletion, needsWithdrawal, withdrawIdentities } from '../keyring/withdrawal.ts';
 import { awaitLockout } from '../operations/await-lockout.ts';
 import type { OperationKind, OperationRun } from '../operations/kind.ts';
 import { startOperation } from '../operations/start.ts';
@@ -76,22 +76,23 @@ export async function offBoardTeams(
   names: readonly string[],
   { cascade, by, signal }: CascadeCall,
 ): Promise<void> {
-  const allSteps = [
-    'empty',
-    'stop',
-    ...(hasRelyingParties(context) ? ['identity', 'vault'] : []),
-    'delete',
-    ...(jwtMounts(context.vaults.all).length > 0 ? ['vaultTokens'] : []),
-  ];
   const stamp = stampFor(context);
   await context.writes.write('empty namespace', (tx) => {
     const at = stamp();
     for (const Name of names) {
       // A cascade also removes what an earlier deletion left.
       if (tx.namespace(Name) || !wasDeleted(tx, 'namespace', Name)) requireDeletableNamespace(tx, Name);
-      if (isCovered(tx, Name, { cascade, withdraws: hasRelyingParties(context) })) continue;
+      const withdraws = needsWithdrawal(context, [Name]);
+      if (isCovered(tx, Name, { cascade, withdraws })) continue;
       const args = { Name, Spared: cascade.spared, Index: tx.index };
-      const steps = allSteps.filter((step) => step !== 'identity' || !isStillWithdrawn(tx, Name));
+      const steps = [
+        'empty',
+        'stop',
+        ...(withdraws && !isStillWithdrawn(tx, Name) ? ['identity'] : []),
+        ...(withdraws ? ['vault'] : []),
+        'delete',
+        ...(jwtMounts(context.vaults.all).length > 0 ? ['vaultTokens'] : []),
+      ];
       const description = `off-boarding of namespace ${Name}`;
       startOperation(
         tx,
@@ -139,6 +140,9 @@ function isStillWithdrawn(state: StateReader, namespace: string): boolean {
     state.tableIndex('jobs') <= last.ModifyIndex
   );
 }
+
+const isWithdrawing = ({ stored }: Run): boolean =>
+  (stored().Steps ?? []).some(({ Name }) => Name === 'vault');
 
 const isReplaced = (state: StateReader, { Name, Index }: TeamArgs): boolean =>
   (state.namespace(Name)?.CreateIndex ?? 0) > Index;
@@ -196,7 +200,7 @@ async function awaitStop(run: Run): Promise<void> {
 
 /** The step still fails, so that a repetition also withdraws what the remaining tasks have got since. */
 async function giveUpWaiting(run: Run): Promise<never> {
-  const withdraws = hasRelyingParties(run.context);
+  const withdraws = isWithdrawing(run);
   if (withdraws) {
     await withdrawIdentities(run.context, { isKeyStolen: false });
     await vaultKeysStep.run(run);
@@ -215,7 +219,7 @@ async function deleteUnlessKept(run: Run): Promise<void> {
   await run.save((tx) => {
     if (!tx.namespace(name) || (isInUse(tx, name) && !isRunning(tx, name))) return undefined;
     deleteNamespaces(tx, [name], context.options.region);
-    if (hasRelyingParties(context)) recordCascade(tx, { kind: 'namespace', name }, { Withdrawn: true });
+    if (isWithdrawing(run)) recordCascade(tx, { kind: 'namespace', name }, { Withdrawn: true });
     return undefined;
   });
   if (context.store.snapshot().namespace(name))

@@ -102,7 +102,11 @@ async function finishCaRotation(context: StolenContext, { run, signal }: StepInp
   if (late) throw new AppError('conflict', `${late} has not renewed its certificate: start it, or remove it`);
   await requirePki(context).rotation.finish(true);
   return {
-    remaining: behind.map((id) => `${id} missed the new CA: if you need it, join or invite it again`),
+    remaining: behind.map((id) =>
+      id.startsWith('cli/')
+        ? `${id} missed the new CA, and would give its token to the stolen server: renew it with "serai up" on a server, or else delete its token and invite it again`
+        : `${id} missed the new CA: if you need it, join it again`,
+    ),
   };
 }
 

@@ -26,7 +26,11 @@ const server = { address: 'http://vault.test', namespace: '', tls: { serverName:
 const identity = { audience: ['vault.io'], ttlMs: 0, env: false, file: false, extraClaims: {} };
 export const machineId = '11111111-1111-4111-8111-111111111111';
 
-async function startCluster(t: TestContext, dependencies: TestClusterOptions['dependencies'], rsa: boolean) {
+async function startCluster(
+  t: TestContext,
+  dependencies: TestClusterOptions['dependencies'],
+  { rsa = false, hasVault = true },
+) {
   const directory = await mkdtemp(join(tmpdir(), 'serai-lockout-'));
   const clock = new VirtualClock();
   const vault = new FakeVault(clock);
@@ -37,7 +41,9 @@ async function startCluster(t: TestContext, dependencies: TestClusterOptions['de
       acl: { ...noAcls, enabled: true },
       pki: { directory, leafLifetimeMs: 86_400_000, rules: autoTls, dnsNames: [], ipAddresses: [] },
       keyring: { ...testKeyring, rsa, wrapping: { kind: 'file', path: join(directory, 'sealing.key') } },
-      vaults: [{ name: 'default', server, jwtMount: 'jwt-nomad', auth: { kind: 'identity', identity } }],
+      vaults: !hasVault
+        ? []
+        : [{ name: 'default', server, jwtMount: 'jwt-nomad', auth: { kind: 'identity', identity } }],
     },
     dependencies: {
       ...dependencies,
@@ -53,9 +59,9 @@ async function startCluster(t: TestContext, dependencies: TestClusterOptions['de
 export async function lockoutScene(
   t: TestContext,
   dependencies: TestClusterOptions['dependencies'] = {},
-  { rsa = false } = {},
+  options: Parameters<typeof startCluster>[2] = {},
 ) {
-  const { cluster, vault } = await startCluster(t, dependencies, rsa);
+  const { cluster, vault } = await startCluster(t, dependencies, options);
   const AuthToken = (await cluster.call(api.ACL_Bootstrap, {})).Tokens?.[0]?.SecretID ?? '';
   const call: TestCluster['call'] = (method, args) => cluster.call(method, { AuthToken, ...args });
   const write = (change: (tx: Tx) => void) => cluster.server.context.writes.write('test', change);

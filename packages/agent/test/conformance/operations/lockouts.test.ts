@@ -283,3 +283,18 @@ test("a team's identities are withdrawn even if an allocation never ends", async
   assert.equal(await scene.isOldKeyPublished(), false);
   assert.match(await findings(scene), /have not stopped.*namespace delete -cascade acme$/);
 });
+
+for (const who of ['user/bob', 'namespace/acme'])
+  test(`without Vault or an issuer, off-boarding ${who} still withdraws a task's named identity`, async (t) => {
+    const scene = await lockoutScene(t, {}, { hasVault: false });
+    if (who === 'user/bob') await scene.call(api.ACL_DeleteTokens, { User: 'bob', Cascade: true });
+    // It reports the allocations that still have to stop.
+    else
+      await scene
+        .call(api.Namespace_DeleteNamespaces, { Namespaces: ['acme'], Cascade: true })
+        .catch(() => {});
+    assert.deepEqual(
+      [(await scene.operation(who)).Status, await scene.isOldKeyPublished()],
+      ['succeeded', false],
+    );
+  });

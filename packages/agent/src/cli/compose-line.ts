@@ -14,16 +14,13 @@ const otherCommands: ReadonlyMap<string, string> = new Map([
   ],
   ['export', '"serai compose cp SERVICE:PATH -" writes a tar archive.'],
   ['images', 'use "serai compose config -images", or "serai image list" for those that the servers store.'],
-  ['kill', 'use "serai compose stop", or "serai alloc signal" with an ID from "serai compose ps -q".'],
   ['pause', 'use "serai compose stop".'],
   ['port', '"serai compose ps" lists the published ports.'],
   ['publish', 'use "docker compose publish", which needs no cluster.'],
   ['push', '"serai compose build" pushes images to the servers. For a registry, use "docker compose push".'],
-  ['rm', '"serai compose stop" already removes the containers.'],
   ['stats', 'use "serai alloc status -stats" with an ID from "serai compose ps -q".'],
   ['top', 'use "serai compose exec SERVICE ps".'],
   ['unpause', 'use "serai compose start".'],
-  ['version', 'use "serai version".'],
   ['volumes', 'use "serai volume status".'],
   ['wait', '"serai compose run SERVICE" waits for a service, and exits with its code.'],
   ['watch', 'run "serai compose up" after a change.'],
@@ -55,7 +52,6 @@ const otherFlags: ReadonlyMap<string, string> = new Map([
   ['up exit-code-from', runInstead],
   ['up no-recreate', 'use "serai compose start"'],
   ['up no-start', 'use "serai compose build"'],
-  ['up scale', 'use "serai compose scale"'],
 ]);
 
 /** Returns what to use instead of a command of Docker Compose, given the words after `serai`. */

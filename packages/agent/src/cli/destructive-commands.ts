@@ -34,6 +34,7 @@ export const destructiveCommands: Readonly<Record<string, Loss | 'computed'>> = 
   'cert revoke': named('revokes the certificate for good'),
   'compose down': 'computed',
   'compose restart': wide('replaces the containers, and deletes the files that they have outside their volumes'),
+  'compose rm': named('removes the containers, and deletes the files that they have outside their volumes', 'stop'),
   'compose stop': wide('removes the containers, and deletes the files that they have outside their volumes'),
   'consul acl auth-method delete': named('deletes the auth method with its binding rules and tokens'),
   'consul acl binding-rule delete': named('deletes the binding rule'),

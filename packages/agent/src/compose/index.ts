@@ -18,6 +18,7 @@ export {
   readProjectEnv,
 } from './read/project.ts';
 export { commandWords } from './read/values.ts';
+export { changedMountWarnings, remotePathWarnings } from './release/changed-mounts.ts';
 export { composeConfig } from './release/config.ts';
 export { composeJobOf, groupOfService } from './release/converted-job.ts';
 export { composeDown } from './release/down.ts';

@@ -36,6 +36,8 @@ export interface PackedEntry extends TarEntry {
   readonly source: string;
   /** Its owner and mode on this machine. Undefined for a directory that only leads to a pushed path. */
   readonly local?: Pick<TarEntry, 'uid' | 'gid' | 'mode'>;
+  /** Its modification time on this machine, which is not packed. */
+  readonly editedMs?: number;
 }
 
 /** Receives why an entry can't be pushed. If it returns, the entry is left out. */
@@ -80,7 +82,7 @@ async function* walk(
 ): AsyncGenerator<PackedEntry> {
   const stats = await (depth === 0 ? stat : lstat)(source);
   const local = { uid: stats.uid, gid: stats.gid, mode: stats.mode & 0o777 };
-  const entry = { ...blank, source, path, local, mode: packedMode(stats) };
+  const entry = { ...blank, source, path, local, editedMs: stats.mtimeMs, mode: packedMode(stats) };
   if (stats.isDirectory()) {
     if (path !== '') yield { ...entry, kind: 'directory' };
     for (const name of (await readdir(source)).sort())
@@ -122,6 +124,16 @@ export async function listFiles(
   return [...entries.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
 }
 
+const changedError = ({ source }: PackedEntry): AppError =>
+  new AppError('conflict', `${source} changed during the push: stop the program that writes to it`);
+
+/** @throws AppError `conflict` if a file has been written to or deleted since it was listed */
+export async function checkUnchanged(entries: readonly PackedEntry[]): Promise<void> {
+  for (const entry of entries.filter(({ kind }) => kind === 'file'))
+    if ((await stat(entry.source).catch(() => undefined))?.mtimeMs !== entry.editedMs)
+      throw changedError(entry);
+}
+
 /** Yields the tar archive of listed files. */
 export async function* packFiles(entries: readonly PackedEntry[]): AsyncGenerator<Buffer> {
   for (const entry of entries) {
@@ -132,7 +144,7 @@ export async function* packFiles(entries: readonly PackedEntry[]): AsyncGenerato
       bytes += piece.length;
       yield piece;
     }
-    if (bytes !== entry.sizeBytes) throw new AppError('conflict', `${entry.source} changed during the push`);
+    if (bytes !== entry.sizeBytes) throw changedError(entry);
     yield tarPadding(bytes);
   }
   yield tarEnd;

@@ -67,9 +67,9 @@ export async function checkImageIdentity(machine: ComposeMachine): Promise<void>
   await machine.ok('compose up', tenant);
   const asked = await machine.serai('compose up -pull', tenant);
   assert.deepEqual([asked.code, /Failed to pull/.test(asked.stdout + asked.stderr)], [1, true]);
-  await machine.ok('compose pull remote', tenant);
-  const marked = await machine.serai('compose up', tenant);
-  assert.deepEqual([marked.code, /Failed to pull/.test(marked.stdout + marked.stderr)], [1, true]);
+  const pulled = await machine.serai('compose pull remote', tenant);
+  assert.deepEqual([pulled.code, /Failed to pull/.test(pulled.stderr)], [1, true]);
+  await machine.ok('compose up', tenant);
   assert.deepEqual(containers(), second);
   assert.equal(docker('images', '-q', 'serai-build'), '');
   await machine.ok('compose down -purge', tenant);

@@ -93,13 +93,15 @@ export async function checkPortSwitch(machine: ComposeMachine, env: Env): Promis
 
 export async function checkSwitchAcrossRestart(machine: ComposeMachine, env: Env): Promise<void> {
   using traffic = clients(machine);
-  exitsWith(await up(machine, env, 'slow', ' -d'), 0);
-  assert.match(await machine.ok('compose -p shop exec web env', { env }), /VERSION=slow/);
+  exitsWith(await up(machine, env, 'slow', ' -wait=false'), 0);
+  const starting = /^web +(\w+) .*running \(starting\)/m;
+  const id = starting.exec(await machine.until('compose -namespace b -p shop ps', starting))?.[1];
+  const inNew = `alloc exec -namespace b -task web ${id}`;
   await machine.ok('down');
   await machine.ok('up');
-  await machine.until('compose -namespace b -p shop exec web env', /VERSION=slow/);
+  await machine.until(`${inNew} env`, /VERSION=slow/);
   assert.deepEqual([...traffic.pages], ['second']);
-  await machine.ok('compose -p shop exec web touch /tmp/ready', { env });
+  await machine.ok(`${inNew} touch /tmp/ready`, { env });
   await traffic.reach('slow');
   // It waits for the release.
   await machine.ok('compose -p shop start', { env });

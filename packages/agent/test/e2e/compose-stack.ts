@@ -193,7 +193,7 @@ test("an image's HEALTHCHECK, merged with the file's, turns unhealthy at the sam
 
 test("the servers roll back a detached release that fails its image's check, and keep the output", async () => {
   machine.file('shop/app/check', 'echo no such table; exit 1');
-  await machine.ok('compose up -d', tenant);
+  await machine.ok('compose up -wait=false', tenant);
   await machine.until(
     'job deployments -namespace=a shop',
     /site fails its image's HEALTHCHECK, .* turns off: "no such table"\) - rolling back/,

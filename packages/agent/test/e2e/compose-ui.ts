@@ -206,7 +206,7 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
 
   await t.test('a migration outlasts a stop, and its operation is followed and canceled', async () => {
     machine.file('shop/compose.yaml', compose('sleep 999'));
-    await machine.ok('compose up -d', tenant);
+    await machine.ok('compose up -wait=false', tenant);
     await visit(page, 'apps/shop@dev');
     await sees('Running: release of project shop by dev');
     await follow('Follow');

@@ -132,8 +132,6 @@ export const Project = struct('Project', {
   Variables: list(str),
   /** The `pull` and `build` commands since the last release of their services, and the checkouts that ran them. */
   NewImages: opt(list(struct('NewImage', { Service: str, Source: str, Checkout: str }))),
-  /** The operation of the caller's latest release with `IsDetached`, until that has ended. */
-  DetachedRelease: opt(str),
   /** What a conversion of the project's files depends on. Pass it on with the release. */
   Basis: map(str),
 });
@@ -162,8 +160,6 @@ export const ReleaseOptions = struct('ReleaseOptions', {
   /** Whether the project's groups that the job lacks stay too, except the `RemovedGroups`. */
   KeepsOtherGroups: opt(bool),
   RemovedGroups: opt(list(str)),
-  /** Whether its starter goes on without waiting for the result. */
-  IsDetached: opt(bool),
   /** The groups whose instances are replaced even if they are unchanged. */
   RecreatedGroups: opt(list(str)),
   /** The project's `Basis` when the files were converted. The release fails instead of undoing a later change to it. */

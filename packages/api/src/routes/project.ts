@@ -70,19 +70,12 @@ export const projectRoutes = routeGroup('project', {
     args: ({ params, body }) => ({ JobID: params.id, Action: body.Action, Services: body.Services }),
     result: (reply) => reply.Operation,
   }),
-  markImages: forward({
+  markImages: route({
     by: Project_MarkImages,
     path: '/v1/project/:id/images',
-    request: body(struct('', { Source: str, Checkout: str, Services: list(str) })),
+    request: sparseBody(struct('', { Source: str, Checkout: str, Services: list(str), Job: ptr(JobSpec) })),
     response: json(Project_MarkImages.reply),
-    security: { bodyLimitBytes: smallBodyBytes },
-    args: ({ params, body }) => ({
-      JobID: params.id,
-      Source: body.Source,
-      Checkout: body.Checkout,
-      Services: body.Services,
-    }),
-    result: (reply) => reply,
+    security: { bodyLimitBytes: smallBodyBytes, rate: 'expensive' },
   }),
   run: route({
     by: Project_Run,

@@ -51,6 +51,8 @@ export const Project_MarkImages = method('Project.MarkImages', writes('submit-jo
     Source: str,
     /** Identifies the machine and directory of the project's files. */
     Checkout: str,
+    /** Nodes first pull the images that this job pins. If one fails, nothing is recorded. The job is not stored. */
+    Job: ptr(Job),
     Services: list(str),
     ...writeRequest,
   }),

@@ -19,6 +19,8 @@ interface Following {
   readonly isWatching?: boolean;
   /** Receives each state that is read, after its lines have been printed. */
   readonly onState?: (operation: Operation) => Promise<void>;
+  /** The monotonic time after which the operation is returned although it is open. */
+  readonly untilMs?: number;
   /** Precedes each line of the log. An indent by default. */
   readonly prefix?: string;
   /** Whether it is a lockout that this command has started. That prints no log, and returns once a person is needed. */
@@ -43,6 +45,7 @@ export async function followOperation(
           await display.print(IsWarning ? 'error' : 'output', `${following.prefix ?? '    '}${Text}`);
       await following.onState?.(now);
       if (!isOperationOpen(now) || (following.isLockout && now.Needs)) return now;
+      if (following.untilMs && terminal.clock.monotonicMs() >= following.untilMs) return now;
       if (
         (now.Status === 'queued' || now.Needs || following.isLockout) &&
         now.WaitingFor !== '' &&

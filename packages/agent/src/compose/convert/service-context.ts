@@ -54,6 +54,8 @@ export interface Upload {
   readonly isSeed: boolean;
   /** Whether the volume gets only their directory's owner and mode. */
   readonly isOwnerOnly: boolean;
+  /** Whether the service is replaced even if they are unchanged. */
+  readonly isRecreated: boolean;
   /** The service's `user`, or ''. */
   readonly user: string;
   /** What the service has there so far. */

@@ -34,6 +34,7 @@ export function artifactsOf({ uploads, user, context }: Mounts): HclNode[] {
     user,
     isSeed: destination.startsWith(seedsDirectory),
     isOwnerOnly: destination.startsWith(`${seedsDirectory}/path.`),
+    isRecreated: context.isRecreated?.(serviceName) === true,
     earlier: before?.find(({ RelativeDest }) => RelativeDest === destination)?.GetterSource,
   }));
   const present = all.filter(({ paths }) => paths.length > 0);

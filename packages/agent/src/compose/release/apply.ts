@@ -116,7 +116,6 @@ function submit(
     KeptGroups: kept,
     KeepsOtherGroups: request.selection !== undefined,
     RemovedGroups: (previous?.TaskGroups ?? []).flatMap(({ Name }) => (findTaskGroup(job, Name) ? [] : Name)),
-    IsDetached: request.isDetached === true,
     RecreatedGroups: recreatedGroups(job, request),
     Commit: request.commit,
     ...releaseOptionsOf(stack),

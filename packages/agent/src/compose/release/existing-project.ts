@@ -36,7 +36,6 @@ export interface UpRequest {
   readonly withoutSeeds?: boolean;
   /** Whether the user has chosen the project's name. */
   readonly isNamed: boolean;
-  readonly isDetached?: boolean;
   /** Set for a release of only some services. */
   readonly selection?: ServiceSelection | undefined;
   /** The services that are replaced even if they are unchanged. Empty for all. */

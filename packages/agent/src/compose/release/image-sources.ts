@@ -41,7 +41,7 @@ type ImageSource =
 /** By service. The others are built, keep their pins, or are resolved by a node. */
 export type ImageSources = ReadonlyMap<string, ImageSource>;
 
-type Seen = Pick<Inspection, 'job' | 'request' | 'node' | 'allocs'>;
+type Seen = Pick<Inspection, 'job' | 'node' | 'allocs'> & { readonly request: { readonly pull: boolean } };
 
 /** Whether `compose pull` has run for a service since its last release. */
 export const isPullRequested = (record: Inspection['record'], service: string): boolean =>

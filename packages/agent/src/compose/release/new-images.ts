@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // `compose build` and `compose pull`, which prepare images for the next release or run, and change nothing that runs.
 
-import { routes } from '@serai/api';
+import { type Job, routes } from '@serai/api';
+import { canonicalizeJob, imageConfigOf } from '#model';
 import { type ComposeProject, composeNames, convertCompose } from '../convert/convert.ts';
 import { checkoutOf, saveBuildArgs } from './checkout.ts';
+import { composeJobOf } from './converted-job.ts';
+import { chooseImageSources } from './image-sources.ts';
+import { localImages } from './local-images.ts';
+import { findTargetNode } from './nodes.ts';
 import { type PushSession, pushProject } from './push.ts';
 import { selectServices } from './selection.ts';
 import { type ComposeSession, checkComposeOwner, checkServersRelease, findComposeJob } from './session.ts';
@@ -22,16 +27,21 @@ async function inspect(session: ComposeSession, source: ComposeProject, named: r
     earlierProfiles: record?.Profiles ?? [],
     ingress: job?.Meta?.['compose_ingress'] !== 'false',
     prefersBuild: !job || job.Meta?.['compose_build'] === 'true',
+    createsVolumes: true,
     pushed: { images: new Map(), files: new Map() },
   });
   const services = [...stack.pullPolicies.keys()].filter(
     (name) => named.length === 0 || named.includes(name),
   );
-  const mark = async (Source: string, Services: readonly string[]): Promise<void> => {
-    if (job)
+  const mark = async (
+    Source: string,
+    Services: readonly string[],
+    pulled?: ReturnType<typeof imagesJob>,
+  ): Promise<void> => {
+    if (job || pulled)
       await session.client.value(routes.project.markImages, {
         params: { id },
-        body: { Source, Services, Checkout: checkoutOf(source) },
+        body: { Source, Services, Checkout: checkoutOf(source), Job: pulled ?? null },
       });
   };
   return { job, stack, services, mark };
@@ -63,16 +73,49 @@ export async function composeBuild(
   return [...builds.keys()];
 }
 
-/** Has the next release or run pull the tags of services again. Returns the services that have one. */
+/** Returns a job with only what decides whether, and on which nodes, the images of some services may be pulled. */
+function imagesJob({ ID, Name, Namespace, Meta, TaskGroups }: Job, services: readonly string[]) {
+  const groups = (TaskGroups ?? []).map((group) => ({
+    Name: group.Name,
+    Constraints: group.Constraints,
+    Update: { PinImages: true },
+    Tasks: (group.Tasks ?? [])
+      .filter((task) => services.includes(task.Name))
+      .map((task) => ({
+        Name: task.Name,
+        Driver: task.Driver,
+        User: task.User,
+        Config: imageConfigOf(task),
+      })),
+  }));
+  return { ID, Name, Namespace, Meta, TaskGroups: groups.filter(({ Tasks }) => Tasks.length > 0) };
+}
+
+/** Pulls the tags of services, and has the next release or run use the newest. Returns the services that have one. */
 export async function composePull(
-  session: ComposeSession,
+  session: PushSession,
   source: ComposeProject,
   named: readonly string[],
 ): Promise<string[]> {
-  const { stack, services, mark } = await inspect(session, source, named);
+  const { job, stack, services, mark } = await inspect(session, source, named);
   const pulled = services.filter(
     (name) => !stack.builds.has(name) && stack.pullPolicies.get(name) !== 'never',
   );
-  await mark('pull', pulled);
+  if (pulled.length === 0) return [];
+  const converted = composeJobOf(stack, '.', session.namespace).job;
+  const node = await findTargetNode(session, '');
+  const sources = await chooseImageSources(
+    { job, node, allocs: [], request: { pull: true } },
+    { job: canonicalizeJob(imagesJob(converted, pulled)), stack },
+    localImages(session),
+  );
+  const { images } = await pushProject(
+    session,
+    { ...stack, builds: new Map(), uploads: new Map() },
+    { job, node, imageSources: sources },
+  );
+  const byNodes = pulled.filter((name) => !images.has(name));
+  if (byNodes.length > 0) session.step(`Pulling the images of ${byNodes.join(', ')}`);
+  await mark('pull', pulled, byNodes.length > 0 ? imagesJob(converted, byNodes) : undefined);
   return pulled;
 }

@@ -238,13 +238,17 @@ function withRecordedPlaces(
   return all;
 }
 
-function earlierServices({
+/** Returns the task, node and bind mounts that each service has in a job. */
+export function earlierServices({
   job,
   allocs,
   request,
   node: target,
   isMigration,
-}: Inspection): Map<string, EarlierService> {
+}: Pick<Inspection, 'job' | 'allocs' | 'isMigration'> & {
+  readonly request: { readonly hostname: string };
+  readonly node: { readonly isThisMachine: boolean };
+}): Map<string, EarlierService> {
   const entries = (job?.TaskGroups ?? []).flatMap((group) => {
     const hostname = request.hostname !== '' || isMigration ? undefined : pinnedHostOf(group);
     const latest = allocs

@@ -1,12 +1,41 @@
 // SPDX-License-Identifier: MPL-2.0
 // `compose up -dry-run`: says what a release would do, without building or storing anything.
 
-import { type AllocMetric, routes } from '@serai/api';
-import { findTaskGroup, isStoppedGroup, itemUses, runsOnce } from '#model';
+import { type AllocMetric, type Job, routes } from '@serai/api';
+import { findTaskGroup, isStoppedGroup, itemUses, pushedImageOf, runsOnce, tasksOf } from '#model';
 import type { ComposeProject } from '../convert/convert.ts';
+import type { ConvertedStack } from '../convert/stack.ts';
 import type { UpRequest } from './existing-project.ts';
+import { type ImageSources, standsFor } from './image-sources.ts';
 import { narrowedPlan, recreatedGroups, releasedPart } from './selection.ts';
-import { draftRelease, type UpSession } from './up.ts';
+import { draftRelease, planSelected, type UpSession } from './up.ts';
+import { listUpload } from './uploads.ts';
+
+/** Returns the pushed content that services may keep, those that get `changed` content, and what an image depends on. */
+export async function comparePushed(
+  { builds, uploads }: Pick<ConvertedStack, 'builds' | 'uploads'>,
+  { job, imageSources }: { readonly job: Job | undefined; readonly imageSources: ImageSources },
+) {
+  const pushed = { images: new Map<string, string>(), files: new Map<string, string>() };
+  const [changed, conditions] = [new Set<string>(), new Map<string, string>()];
+  for (const [service, own] of uploads)
+    for (const upload of own) {
+      const kept = upload.earlier && (await listUpload(upload)).kept;
+      if (kept) pushed.files.set(`${service}/${upload.destination}`, kept);
+      else changed.add(service);
+    }
+  for (const service of [...builds.keys(), ...imageSources.keys()]) {
+    const source = imageSources.get(service);
+    if (source?.kind === 'pull') continue;
+    const task = tasksOf(job).find(({ Name }) => Name === service);
+    const image = task && pushedImageOf(task);
+    if (image && (!source || standsFor(image, source.tag))) pushed.images.set(service, image);
+    else changed.add(service);
+    if (source?.kind !== 'stored')
+      conditions.set(service, source ? 'there is a newer image' : 'its build gives another image');
+  }
+  return { pushed, changed, conditions };
+}
 
 /** Returns a line for each service of a release, and the groups that no node could run. */
 export async function previewRelease(
@@ -14,13 +43,14 @@ export async function previewRelease(
   source: ComposeProject,
   request: UpRequest,
 ): Promise<{ readonly lines: readonly string[]; readonly unplaced: Readonly<Record<string, AllocMetric>> }> {
-  const { seen, draft } = await draftRelease(session, source, request);
+  const { seen, draft: first } = await draftRelease(session, source, request);
+  const { pushed, changed, conditions } = await comparePushed(first.stack, seen);
+  const draft = planSelected(seen, pushed);
   const running = seen.job?.Stop ? undefined : seen.job;
   const groups = releasedPart(draft).TaskGroups ?? [];
-  const unpushed = [draft.stack.builds, draft.stack.uploads, seen.imageSources];
   // The servers can plan only what they have the content of.
   const services = groups.flatMap(({ Name, Tasks }) =>
-    Tasks?.some((task) => unpushed.some((each) => each.has(task.Name))) ? [] : Name,
+    Tasks?.some((task) => changed.has(task.Name)) ? [] : Name,
   );
   const { spec } = narrowedPlan(draft, seen, { services, keeps: 'none' });
   const input = { params: { id: draft.job.ID }, body: { Job: spec, Diff: false } };
@@ -39,11 +69,13 @@ export async function previewRelease(
     if (!before || isStoppedGroup(before)) return 'would start';
     if (
       DestructiveUpdate ||
+      !services.includes(Name) ||
       recreated.includes(Name) ||
       edited.some(({ service }) => Tasks?.some((task) => task.Name === service))
     )
       return 'would be replaced';
-    if (!services.includes(Name)) return 'would be replaced if its image, files or settings have changed';
+    const condition = Tasks?.map((task) => conditions.get(task.Name)).find(Boolean);
+    if (condition) return `would be replaced only if ${condition}`;
     if (draft.pulled.includes(Name)) return 'would be replaced if there is a newer image';
     return Place ? 'would start its missing replicas' : 'would keep its containers';
   };

@@ -31,7 +31,8 @@ export interface UpSession extends PushSession {
   readonly report: (findings: readonly Finding[]) => void;
 }
 
-const planSelected: typeof planRelease = (seen, pushed) =>
+/** Plans a release of the services that its request selects. */
+export const planSelected: typeof planRelease = (seen, pushed) =>
   narrowedPlan(planRelease(seen, pushed), seen, seen.request.selection);
 
 /** After `compose pull`, a service's image is chosen as with `-pull`. */

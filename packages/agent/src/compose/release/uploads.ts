@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Pushes the files that a Compose project mounts, with their owners and modes.
 
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
 import { AppError, localPlatform } from '#base';
 import { filesId, listFiles, type PackedEntry, type PushResult } from '#images';
 import { olderFilesDirectory, parsePushedReference, pushedReference, shortDigest } from '#model';
@@ -35,12 +37,44 @@ interface ListedUpload {
   readonly kept: string | undefined;
 }
 
+/** The files that mark the data directories of PostgreSQL, MySQL or MariaDB, MongoDB and Redis. */
+const databaseMarkers = ['PG_VERSION', 'ibdata1', 'WiredTiger', 'appendonlydir'];
+
+/** Whether a directory is a database server's, or only leads to one. */
+async function isDatabase(path: string): Promise<boolean> {
+  const all = await readdir(path, { withFileTypes: true }).catch(() => []);
+  if (all.some(({ name }) => databaseMarkers.includes(name))) return true;
+  const [only, other] = all.filter(({ name }) => !name.startsWith('.'));
+  return only?.isDirectory() === true && !other && (await isDatabase(join(path, only.name)));
+}
+
+/** A database server writes to its volume when it starts. From then on, a node applies no other version of its data. */
+const isSpentSeed = async ({ isSeed, earlier, isRecreated, paths: [path] }: Upload): Promise<boolean> =>
+  isSeed && !isRecreated && earlier !== undefined && path !== undefined && (await isDatabase(path.source));
+
+/** Maximum size in bytes of an upload that `compose exec` and `restart` compare with the release. A larger one gets no warning. */
+const maxComparedUploadBytes = 16 * 1024 * 1024;
+
+/** Returns the path that was edited last, if an upload differs from what its service has. */
+export async function lastEditOf(upload: Upload): Promise<string | undefined> {
+  if (!upload.earlier || (await isSpentSeed(upload))) return undefined;
+  const entries = await listFiles(upload.paths, () => {});
+  const bytes = entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  if (bytes > maxComparedUploadBytes || (await listUpload(upload)).kept) return undefined;
+  const files = entries.filter(({ kind }) => kind === 'file');
+  return (files.sort((a, b) => (b.editedMs ?? 0) - (a.editedMs ?? 0))[0] ?? upload.paths[0])?.source;
+}
+
 /** Reads the files of an upload. @throws AppError `invalid` if they can't be pushed */
 export async function listUpload(
   upload: Upload,
   warn: (text: string) => void = () => {},
 ): Promise<ListedUpload> {
   const { paths, earlier, isSeed } = upload;
+  if (await isSpentSeed(upload)) {
+    warn(`${paths[0]?.source} is a database, so it is not uploaded again: its volume has its own data`);
+    return { entries: [], suffix: '', kept: earlier };
+  }
   try {
     // A service that has run on this machine leaves sockets and links behind.
     const plain = await listFiles(paths, isSeed ? (problem) => warn(`Not uploaded: ${problem}`) : undefined);

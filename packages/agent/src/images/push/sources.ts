@@ -8,7 +8,7 @@ import { AppError, localPlatform } from '#base';
 import { imagePlatformError, isImageDigest, pushedImageName, shortDigest } from '#model';
 import { type ArchivedImage, ImageArchive, unreadableArchive } from '../archive/image-archive.ts';
 import { filesConfig, parseImageConfig } from '../archive/image-config.ts';
-import { listFiles, type PackedEntry, type PushedPath, packFiles } from '../files.ts';
+import { checkUnchanged, listFiles, type PackedEntry, type PushedPath, packFiles } from '../files.ts';
 import { type EngineOptions, inspectImage, saveImage } from './engine.ts';
 import {
   commitImage,
@@ -148,7 +148,13 @@ export async function filesId(entries: readonly PackedEntry[]): Promise<string> 
 /** Pushes listed files, with the owners and modes of their entries. */
 export async function pushEntries(entries: readonly PackedEntry[], given: PushOptions): Promise<PushResult> {
   const options = await prepare(given);
-  const { digest, sizeBytes } = await layerOf(entries);
-  const read = (): SourceLayer[] => [{ digest, sizeBytes, content: packFiles(entries) }];
-  return await push({ config: filesConfig(digest), layers: [digest], read }, options);
+  try {
+    const { digest, sizeBytes } = await layerOf(entries);
+    const read = (): SourceLayer[] => [{ digest, sizeBytes, content: packFiles(entries) }];
+    return await push({ config: filesConfig(digest), layers: [digest], read }, options);
+  } catch (error) {
+    // The servers see only that the content does not have its digest.
+    if (!given.signal.aborted) await checkUnchanged(entries);
+    throw error;
+  }
 }

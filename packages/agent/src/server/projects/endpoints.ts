@@ -33,6 +33,7 @@ import { onProject, type ProjectContext, type ProjectName } from './context.ts';
 import { controlActions, controlKind } from './control.ts';
 import { admitConvertedFiles } from './converted-files.ts';
 import { downKind } from './down.ts';
+import { pullImages } from './pull.ts';
 import { releaseKind } from './release.ts';
 import { rollbackKind } from './rollback.ts';
 import { projectJob } from './rollout.ts';
@@ -103,7 +104,10 @@ export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
       );
     }),
     endpoint(Project_Control, (args, { guard }) => control(context, args, guard)),
-    endpoint(Project_MarkImages, (args) => markImages(context, args)),
+    endpoint(Project_MarkImages, async (args, call) => {
+      if (args.Job) await pullImages(context, args, call);
+      return await markImages(context, args);
+    }),
     endpoint(Project_Run, (args, { guard }) => runService(context, args, guard)),
     endpoint(Project_Down, (args, { guard }) => down(context, args, guard)),
   ];
@@ -190,6 +194,8 @@ async function markImages(
     throw new AppError('invalid', 'Checkout must be up to 64 letters and digits');
   if (Source !== 'pull' && Source !== 'build') throw new AppError('invalid', 'Source must be pull or build');
   const { index } = await context.writes.write('mark project images', (tx) => {
+    // A pull may come before the first release.
+    if (request.Job && !tx.job(namespaceOf(request), request.JobID)) return;
     const job = projectJob(tx, nameOf(request));
     updateProject(tx, job, (project) => {
       const others = (project.NewImages ?? []).filter(

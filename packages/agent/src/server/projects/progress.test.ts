@@ -38,3 +38,19 @@ test('without a deployment, a service that may exit and has failed is a line, an
     'seed: exited with code 3: see "serai compose logs seed"',
   ]);
 });
+
+test('a service that stops first for its volume names the setting that avoids that', () => {
+  const linesWith = (ReadOnly: boolean): string => {
+    const job = {
+      JobModifyIndex: 1,
+      TaskGroups: [{ Name: 'web', Count: 1, Volumes: { media: { ReadOnly } } }],
+    };
+    const allocs = [{ Job: job, TaskGroup: 'web', CreateIndex: 2, PreviousAllocation: 'old' }];
+    return rolloutLines(
+      { deploymentsByJob: () => [], allocsByJob: () => allocs } as never,
+      job as never,
+    ).join();
+  };
+  assert.match(linesWith(false), /writes to a volume.*start-first/);
+  assert.doesNotMatch(linesWith(true), /start-first/);
+});

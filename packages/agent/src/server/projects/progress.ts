@@ -95,6 +95,9 @@ export function rolloutLines(state: StateReader, job: Job): string[] {
   ];
 }
 
+const writesToVolume = ({ Count, Volumes }: TaskGroup): boolean =>
+  Count === 1 && Object.values(Volumes ?? {}).some(({ ReadOnly }) => !ReadOnly);
+
 function* stepsOf(
   group: TaskGroup,
   {
@@ -117,6 +120,8 @@ function* stepsOf(
     !group.Update?.Surge && started.some(({ PreviousAllocation }) => PreviousAllocation !== '');
   if (runsOnce(group)) yield 'running';
   else yield stopsFirst ? 'restarting, with the old instance stopped first' : 'starting';
+  if (stopsFirst && !runsOnce(group) && !group.Update?.Handover && writesToVolume(group))
+    yield 'is down meanwhile, since it writes to a volume. If two instances can share that (a database cannot), set "deploy.update_config.order: start-first"';
   for (const [name, task] of started.flatMap(({ TaskStates }) => Object.entries(TaskStates ?? {}))) {
     for (const { Type, Message } of task.Events ?? []) if (Type === unseededEventType) yield Message;
     const code = errorExitCode(task);

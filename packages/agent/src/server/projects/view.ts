@@ -31,7 +31,6 @@ import {
   deploymentOfVersion,
   isTerminalDeployment,
   knownServices,
-  openOperations,
   ownVolumes,
   type ProjectRow,
   type StateReader,
@@ -155,18 +154,8 @@ export function projectView(state: StateReader, project: ProjectRow, reading: Re
     Profiles: inputs?.Profiles ?? null,
     Variables: inputs?.Variables ?? [],
     NewImages: project.NewImages?.map(({ Index: _, ...image }) => image) ?? [],
-    DetachedRelease: detachedRelease(state, job, reading.guard),
     Basis: Object.fromEntries(basisOf(job, inputs?.Profiles)),
   };
-}
-
-function detachedRelease(state: StateReader, job: Job, { caller }: AccessGuard): string {
-  const own = openOperations(state).filter(({ ID, Namespace, Starter }) => {
-    const draft = state.get('releaseDrafts', ID);
-    const isCallers = Starter?.Kind !== 'token' || Starter.ID === caller.id;
-    return isCallers && Namespace === job.Namespace && draft?.Job.ID === job.ID && draft.Options.IsDetached;
-  });
-  return own.sort((a, b) => b.Sequence - a.Sequence)[0]?.ID ?? '';
 }
 
 /** The job shows the names that it reads. Any others need the permission to read the variable. */

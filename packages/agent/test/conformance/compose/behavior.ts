@@ -113,7 +113,7 @@ async function compare(machine: ComposeMachine, name: string, stack: Stack, t: T
   t.diagnostic(`Docker Compose: ${expected}`);
   assert.equal(expected === 'seen .', unreachable.includes(name), 'a broken probe sees nothing under both');
   await peer('down -v');
-  await machine.ok('compose up -d', { cwd });
+  await machine.ok('compose up -wait=false', { cwd });
   t.after(() => machine.ok('compose down -purge', { cwd }));
   assert.equal(await seen(() => machine.ok('compose logs probe', { cwd })), expected);
 }

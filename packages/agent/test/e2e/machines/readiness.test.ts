@@ -124,7 +124,7 @@ async function badStopFirstRelease(t: TestContext, blue: Deployer): Promise<void
     blue('for at in 1 2; do curl -s --max-time 5 http://10.0.0.$at:8000 || true; done');
   await blue('RELEASE=blue serai compose up -f published.yaml');
   assert.equal(await page(), 'blue');
-  await blue('RELEASE=bad START_PERIOD=1s serai compose up -d -f published.yaml');
+  await blue('RELEASE=bad START_PERIOD=1s serai compose up -wait=false -f published.yaml');
   await holds('the old release stops', async () => (await page()) !== 'blue');
   const downMs = performance.now();
   await holds('the old release is back', async () => (await page()) === 'blue');

@@ -1,17 +1,22 @@
 // SPDX-License-Identifier: MPL-2.0
-// `serai compose stop`, `start` and `restart`.
+// `serai compose stop`, `start`, `restart`, `rm` and `kill`.
 
 import { routes } from '@serai/api';
-import { checkServersRelease, findComposeJob } from '#compose';
+import { AppError, UsageError } from '#base';
+import { checkServersRelease, findComposeJob, groupOfService } from '#compose';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { awaitProject } from './follow.ts';
+import { wantedAllocs } from './instances.ts';
 import {
   composeGlobalFlags,
   composeSession,
   ignoredSwitch,
+  selectedComposeJob,
   selectedComposeNames,
   timeoutFlags,
+  waitTimeoutFlag,
+  warnAboutChangedMounts,
   warnAboutTimeouts,
 } from './project.ts';
 
@@ -25,11 +30,17 @@ export async function controlServices(
     id,
     verb,
     services,
-  }: { readonly id: string; readonly verb: keyof typeof results; readonly services: readonly string[] },
+    waitSeconds,
+  }: {
+    readonly id: string;
+    readonly verb: keyof typeof results;
+    readonly services: readonly string[];
+    readonly waitSeconds?: number;
+  },
 ): Promise<number> {
   const body = { Action: verb, Services: services };
   const operation = await api.client.value(routes.project.control, { params: { id }, body });
-  const code = await awaitProject(context, api, { id, operation, verb });
+  const code = await awaitProject(context, api, { id, operation, verb, waitSeconds });
   if (code === 0) context.ui.output(`==> ${results[verb]} ${services.join(', ') || `"${id}"`}`);
   return code;
 }
@@ -38,7 +49,13 @@ const controlCommand = (verb: keyof typeof results, help: string) =>
   defineCommand({
     usage: `compose ${verb} [options] [<service>...]`,
     help,
-    flags: { ...composeGlobalFlags, ...timeoutFlags, wait: ignoredSwitch, 'no-deps': ignoredSwitch },
+    flags: {
+      ...composeGlobalFlags,
+      ...timeoutFlags,
+      ...waitTimeoutFlag,
+      wait: ignoredSwitch,
+      'no-deps': ignoredSwitch,
+    },
     usesApi: true,
     flagsAnywhere: true,
     finishesWithoutReader: true,
@@ -48,9 +65,16 @@ const controlCommand = (verb: keyof typeof results, help: string) =>
       const api = connect(context, flags);
       const session = composeSession(api, context);
       await checkServersRelease(session);
+      const job = await findComposeJob(session, id);
+      if (job && verb !== 'stop') await warnAboutChangedMounts(context, flags, { job, services });
       // A deploy script may begin with a stop, also the first time.
-      if (verb !== 'stop' || (await findComposeJob(session, id)))
-        return await controlServices(context, api, { id, verb, services });
+      if (verb !== 'stop' || job)
+        return await controlServices(context, api, {
+          id,
+          verb,
+          services,
+          waitSeconds: flags.int('wait-timeout'),
+        });
       session.step(`There is no project "${id}" in namespace "${session.namespace}"`);
       return 0;
     },
@@ -79,3 +103,63 @@ export const restart = controlCommand(
 Replaces the containers of services, or all of a project, as a release would, and waits until they are healthy. Changes
 to the files are not applied. A migration runs again only if it is named.`,
 );
+
+/** The `serai compose rm` command. */
+export const rm = defineCommand({
+  usage: 'compose rm [options] [<service>...]',
+  help: 'Does nothing without -stop, since the containers of stopped services are already removed.',
+  flags: {
+    ...composeGlobalFlags,
+    file: { kind: 'list', hint: 'path', help: composeGlobalFlags.file.help },
+    force: { ...ignoredSwitch, alias: 'f' },
+    volumes: { ...ignoredSwitch, alias: 'v' },
+    stop: { kind: 'bool', alias: 's', help: 'Stop the services, as "compose stop" does.' },
+  },
+  usesApi: true,
+  flagsAnywhere: true,
+  finishesWithoutReader: true,
+  run: async (context, flags, services) => {
+    const { job: id } = await selectedComposeNames(context, flags);
+    const api = connect(context, flags);
+    if (flags.bool('volumes'))
+      context.ui.warn('-volumes has no effect: anonymous volumes stay with their service');
+    if (flags.bool('stop') && (await findComposeJob(composeSession(api, context), id)))
+      return await controlServices(context, api, { id, verb: 'stop', services });
+    context.ui.output('No stopped containers');
+    return 0;
+  },
+});
+
+/** The `serai compose kill` command. */
+export const kill = defineCommand({
+  usage: 'compose kill [options] [<service>...]',
+  help: 'Sends a signal to the containers of services, or all of a project. If one exits, its "restart" applies.',
+  flags: {
+    ...composeGlobalFlags,
+    signal: { kind: 'text', alias: 's', hint: 'name', help: 'Signal to send, such as HUP. Required.' },
+  },
+  usesApi: true,
+  flagsAnywhere: true,
+  run: async (context, flags, services) => {
+    const Signal = flags
+      .text('signal')
+      .toUpperCase()
+      .replace(/^(SIG)?/, 'SIG');
+    if (Signal === 'SIGKILL' || !/^SIG[A-Z]/.test(Signal))
+      throw new UsageError('-signal takes a name other than KILL: to end services, use "serai compose stop"');
+    const { api, job } = await selectedComposeJob(context, flags);
+    for (const service of services) groupOfService(job, service);
+    const targets = (await wantedAllocs(api, job.ID)).flatMap(({ ID: id, TaskStates }) =>
+      Object.entries(TaskStates ?? {})
+        .filter(
+          ([name, { State }]) => State === 'running' && (services.length === 0 || services.includes(name)),
+        )
+        .map(([Task]) => ({ params: { id }, body: { Task, Signal } })),
+    );
+    if (targets.length === 0)
+      throw new AppError('not-found', 'no container is running: see "serai compose ps"');
+    await warnAboutChangedMounts(context, flags, { job, services });
+    for (const target of targets) await api.client.value(routes.client.allocSignal, target);
+    return 0;
+  },
+});

@@ -47,7 +47,7 @@ What is not copied into a volume is lost when the service restarts.`,
     const { api, job } = await selectedComposeJob(context, flags);
     const service = from.service || to.service;
     const index = flags.int('index') || (from.service ? 1 : 0);
-    const allocs = await runningReplicas(context, api, { job, service, index });
+    const allocs = await runningReplicas(api, { job, service, index });
     if (from.path === '-' && allocs.length > 1)
       throw new UsageError('standard input can go to only one replica: pass -index');
     const toStderr = ui.writeError.bind(ui);

@@ -47,9 +47,9 @@ test('global flags come first, letters combine, and what is missing names its eq
     [['a.yaml'], 'x', true, '5', ['web']],
   );
   assert.throws(() => parseFlags(down.flags, ['-purg'], { combinesLetters: true }), /did you mean -purge/);
-  assert.match(JSON.stringify(resolveCommand(['compose', '-p', 'x', 'kill'])), /absent.*serai compose stop/);
+  assert.match(JSON.stringify(resolveCommand(['compose', '-p', 'x', 'pause'])), /absent.*serai compose stop/);
   const equivalentOf = (flag: string): string | undefined => composeFlagEquivalent('compose up', flag);
-  assert.throws(() => parseFlags(up.flags, ['--scale', 'web=2'], { equivalentOf }), /serai compose scale/);
+  assert.throws(() => parseFlags(up.flags, ['--no-start'], { equivalentOf }), /serai compose build/);
   for (const [line, pulls] of [
     ['-pull web', true],
     ['--pull always web', true],

@@ -1,10 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { UsageError } from '#base';
+import { remotePathWarnings } from '#compose';
 import { defineCommand } from '../../command.ts';
 import { execSessionFlags, openExecSession } from '../alloc/exec.ts';
 import { commandRequest, containerFlags, runningReplicas } from './instances.ts';
-import { composeEnvPairs, composeGlobalFlags, selectedComposeJob } from './project.ts';
+import {
+  composeEnvPairs,
+  composeGlobalFlags,
+  selectedComposeJob,
+  warnAboutChangedMounts,
+} from './project.ts';
 
 /** The `serai compose exec` command. */
 export const command = defineCommand({
@@ -30,7 +36,9 @@ export const command = defineCommand({
       throw new UsageError('this command takes at least two arguments: the service and the command');
     const { api, job } = await selectedComposeJob(context, flags);
     if (flags.int('index') < 1) throw new UsageError('-index counts from 1');
-    const [alloc] = await runningReplicas(context, api, { job, service, index: flags.int('index') });
+    const [alloc] = await runningReplicas(api, { job, service, index: flags.int('index') });
+    await warnAboutChangedMounts(context, flags, { job, services: [service] });
+    for (const text of remotePathWarnings(job, service, words)) context.ui.warn(text);
     const pairs = composeEnvPairs(flags.list('env'), context.env);
     const request = {
       ...commandRequest(api, alloc, {

@@ -20,7 +20,13 @@ interface ProjectChange {
   /** The project's job. */
   readonly id: string;
   readonly operation: Operation;
+  /** Seconds after which the command stops waiting, or 0. */
+  readonly waitSeconds?: number | undefined;
+  /** Whether a stored change that only waits for capacity counts as a success. */
+  readonly mayLackCapacity?: boolean | undefined;
 }
+
+const hasStoredJob = ({ Position, Steps }: Operation): boolean => Position >= (Steps?.length ?? 0) - 1;
 
 /** Prints the problems and the output of the tasks that an operation has started, each once. */
 class TaskReporter {
@@ -71,7 +77,7 @@ class TaskReporter {
 export async function followProject(
   context: CommandContext,
   api: Api,
-  { id, operation }: ProjectChange,
+  { id, operation, waitSeconds }: ProjectChange,
 ): Promise<Operation> {
   const display = new ProgressDisplay(context);
   const tasks = new TaskReporter(api, display, context.signal);
@@ -89,31 +95,44 @@ export async function followProject(
     // The operation's result doesn't depend on these details.
     await tasks.report(id, { sinceIndex, hasFailed }).catch(() => undefined);
   };
-  return await followOperation(context, api, { operation, display, onState });
+  const untilMs = waitSeconds ? context.clock.monotonicMs() + waitSeconds * 1000 : Infinity;
+  return await followOperation(context, api, { operation, display, onState, untilMs });
 }
 
 /** Follows an operation unless it has ended, reports a failure, and returns the exit code. */
 export async function awaitProject(
   context: CommandContext,
   api: Api,
-  change: ProjectChange & { readonly verb: string },
+  change: ProjectChange & { readonly verb: string; readonly onSuccess?: () => Promise<void> },
 ): Promise<number> {
   const { id, operation, verb } = change;
   const ended = isOperationOpen(operation) ? await followProject(context, api, change) : operation;
-  if (ended.Status === 'succeeded') return monitorExit.ok;
+  if (ended.Status === 'succeeded') {
+    await change.onSuccess?.();
+    return monitorExit.ok;
+  }
+  if (isOperationOpen(ended)) {
+    context.ui.error(
+      `==> The ${ended.Description} has not ended after ${change.waitSeconds}s, and continues: see "serai operation follow -namespace=${ended.Namespace} ${shortId(ended.ID)}"`,
+    );
+    return monitorExit.error;
+  }
   const isPlain = ended.Status === 'failed' && ended.UndoError === '';
-  context.ui.error(`==> ${isPlain ? `Failed to ${verb} "${id}": ${ended.Error}` : outcomeOf(ended)}`);
-  if (ended.Cause !== 'unplaced') return monitorExit.error;
-  const evals = await api.client.value(routes.jobs.evaluations, { params: { id } });
+  const isUnplaced = ended.Cause === 'unplaced';
+  const evals = isUnplaced ? await api.client.value(routes.jobs.evaluations, { params: { id } }) : [];
   const blocked = evals?.find(({ Status, FailedTGAllocs }) => Status === 'blocked' && FailedTGAllocs);
+  const isPending = change.mayLackCapacity && isPlain && blocked && hasStoredJob(ended);
+  if (isPending) context.ui.warn(`==> Registered job "${id}", but ${ended.Error}`);
+  else context.ui.error(`==> ${isPlain ? `Failed to ${verb} "${id}": ${ended.Error}` : outcomeOf(ended)}`);
+  if (!isUnplaced) return monitorExit.error;
   if (!blocked) return monitorExit.placementFailure;
   const { groups, advice } = await explainEvaluation(api, context, blocked);
   for (const { title, reasons } of groups) context.ui.error([title, ...reasons].join('\n  '));
   for (const text of advice) context.ui.error(text);
-  return monitorExit.placementFailure;
+  return isPending ? monitorExit.ok : monitorExit.placementFailure;
 }
 
-/** For `-detach`: waits until an operation has stored the job, unless it must wait for another, and returns the exit code. */
+/** Waits only until an operation has stored the job, unless it must wait for another, and returns the exit code. */
 export async function detachFromProject(
   context: CommandContext,
   api: Api,
@@ -121,12 +140,12 @@ export async function detachFromProject(
 ): Promise<number> {
   const { id, operation } = change;
   let now = operation;
-  const isStored = (): boolean => now.Position >= (now.Steps?.length ?? 0) - 1;
+  const isStored = (): boolean => hasStoredJob(now);
   await poll(context, { everyMs: 100, forMs: Infinity }, async () => {
     now = await api.client.value(routes.operation.get, { params: { id: operation.ID } });
     return isStored() || now.WaitingFor !== '' || now.Error !== '';
   });
-  if (now.Error !== '' && !isStored()) return await awaitProject(context, api, change);
+  if (now.Error !== '') return await awaitProject(context, api, change);
   for (const { Text, IsWarning } of now.Log ?? []) context.ui[IsWarning ? 'warn' : 'output'](`    ${Text}`);
   if (isStored()) {
     const evals = await api.client.value(routes.jobs.evaluations, { params: { id } });

@@ -8,7 +8,6 @@ import {
   composeEnvPairs,
   composeGlobalFlags,
   composeProfileFlag,
-  composeSession,
   ignoredSwitch,
   readComposeProject,
   withOutputOnStderr,
@@ -68,22 +67,26 @@ from the cache.`,
 export const pull = defineCommand({
   usage: 'compose pull [options] [<service>...]',
   help: `
-Has the next "compose up", and a "compose run" in this directory, pull the images of services again, or all of a project. The
-nodes pull before anything stops, so an image that is missing fails that command, and not this one.`,
+Pulls the images of services, or all of a project, and exits with 1 if one cannot be had. Nothing that runs changes. The
+next "compose up", and a "compose run" in this directory, use the newest images of these tags.`,
   flags: { ...imageFlags, 'ignore-buildable': ignoredSwitch },
   usesApi: true,
   flagsAnywhere: true,
-  run: async (context, flags, named) => {
+  run: async (outer, flags, named) => {
+    const context = flags.bool('quiet') ? withOutputOnStderr(outer) : outer;
     const source = {
       ...(await readComposeProject(context, flags, flags.list('file'))),
       profiles: flags.list('profile'),
     };
-    const session = composeSession(connect(context, flags), context);
+    const session = upSession(connect(context, flags), context, {
+      id: composeNames(source).job,
+      verbose: false,
+    });
     const pulled = await composePull(session, source, named);
     if (!flags.bool('quiet'))
       session.step(
         pulled.length > 0
-          ? `The next release pulls the images of ${pulled.join(', ')}`
+          ? `The next release uses the newest images of ${pulled.join(', ')}`
           : 'There is nothing to pull',
       );
     return 0;

@@ -8,6 +8,7 @@ import { AppError } from '#base';
 import {
   type ComposeProject,
   type ComposeSession,
+  changedMountWarnings,
   composeEnvFiles,
   composeNames,
   defaultEnvPaths,
@@ -79,14 +80,21 @@ export const pullFlag = {
   ]),
 } as const;
 
-/** The timeouts of Docker Compose's commands. The servers take them from the files instead. */
-export const timeoutFlags = { timeout: { ...ignoredText, alias: 't' }, 'wait-timeout': ignoredText } as const;
+/** The flag that limits how long a command waits for healthy services. */
+export const waitTimeoutFlag = {
+  'wait-timeout': {
+    kind: 'int',
+    default: 0,
+    help: 'Seconds after which to stop waiting and exit with 1. The change continues.',
+  },
+} as const;
 
-/** Says what applies instead of those timeouts, if one is set. */
+/** The stop timeout of Docker Compose's commands. The servers take it from the files instead. */
+export const timeoutFlags = { timeout: { ...ignoredText, alias: 't' } } as const;
+
+/** Says what applies instead of that timeout, if it is set. */
 export function warnAboutTimeouts({ ui }: CommandContext, flags: Flags<keyof typeof timeoutFlags>): void {
   if (flags.has('timeout')) ui.warn('-timeout has no effect: each service has its "stop_grace_period"');
-  if (flags.has('wait-timeout'))
-    ui.warn('-wait-timeout has no effect: each service has the time that its "healthcheck" allows');
 }
 
 /** A flag of Docker Compose that asks for what always happens. */
@@ -238,4 +246,16 @@ export function withOutputOnStderr(context: CommandContext): CommandContext {
       interactive: false,
     },
   };
+}
+
+/** In a project's directory, warns if the files that these services, or all, mount differ from the released ones. */
+export async function warnAboutChangedMounts(
+  context: CommandContext,
+  flags: Flags<'file' | 'env-file'>,
+  { job, services }: { readonly job: Job; readonly services: readonly string[] },
+): Promise<void> {
+  if (flags.list('file').includes('-')) return;
+  const read = (): Promise<ComposeProject> => readComposeProject(context, flags, flags.list('file'));
+  // The command itself needs no files, nor valid ones.
+  for (const text of await changedMountWarnings(job, services, read).catch(() => [])) context.ui.warn(text);
 }

@@ -16,7 +16,6 @@ import { dataFlags, printData } from '../../output/data.ts';
 import { shortId } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 import { placementFailures } from '../../sections/placement-failures.ts';
-import { awaitInstances, awaitOwnRelease } from './instances.ts';
 import { composeGlobalFlags, composeSession, ignoredSwitch, selectedComposeNames } from './project.ts';
 import {
   dockerPsFlags,
@@ -43,11 +42,9 @@ export const command = defineCommand({
     const [isWanted, isForScript] = [stateFilter(flags), hasDockerFormat(flags)];
     const { job: id, project } = await selectedComposeNames(context, flags);
     const api = connect(context, flags);
-    if (flags.bool('quiet') && !context.ask) await awaitOwnRelease(context, api, { id, enough: () => false });
     const job = await (isForScript ? findComposeJob : requireComposeJob)(composeSession(api, context), id);
     if (!job) return 0;
     for (const service of args) groupOfService(job, service);
-    if (isForScript && !context.ask) await awaitInstances(context, api, { job, enough: () => false });
     const all = (await api.client.value(routes.jobs.allocations, { params: { id } })) ?? [];
     // To Docker Compose, a container that was replaced no longer exists.
     const current = currentAllocs(all).filter(({ DesiredStatus }) => !isForScript || DesiredStatus === 'run');

@@ -2,7 +2,7 @@
 // Prepares `compose run`: starts what the service depends on, and converts it from the files if the release won't do.
 
 import { type AllocListStub, routes, unlessStatus } from '@serai/api';
-import { AppError, UsageError } from '#base';
+import { AppError, poll, UsageError } from '#base';
 import {
   type ComposeProject,
   findComposeJob,
@@ -18,7 +18,7 @@ import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
 import type { Flags } from '../../flags.ts';
 import { controlServices } from './control.ts';
-import { awaitInstances, awaitOwnRelease } from './instances.ts';
+import { wantedAllocs } from './instances.ts';
 import { hasComposeFile, readComposeProject } from './project.ts';
 import { release, upRequest, upSession } from './up.ts';
 
@@ -44,12 +44,6 @@ export async function prepareRun(context: CommandContext, flags: RunFlags, targe
     asked || (await hasComposeFile(context, flags).catch(() => false))
       ? await readComposeProject(context, flags, flags.list('file'))
       : undefined;
-  await awaitOwnRelease(context, api, {
-    id,
-    enough: (allocs, job) =>
-      flags.bool('no-deps') ||
-      areHealthy(allocs, runDependencies({ service, job, record: undefined, source }, false).all),
-  });
   const job = await (source ? findComposeJob : requireComposeJob)(session, id);
   const record = await unlessStatus([404], api.client.value(routes.project.get, { params: { id } }));
   const basis = { service, job, record, source };
@@ -61,7 +55,7 @@ export async function prepareRun(context: CommandContext, flags: RunFlags, targe
   const mounted = source && withVolumes(source, service, flags.list('volume'));
   const { all, stopped, missing } = runDependencies(basis, why !== undefined);
   if (!flags.bool('no-deps') && all.length > 0) {
-    if (job) await awaitInstances(context, api, { job, enough: (allocs) => areHealthy(allocs, all) });
+    if (job && !job.Stable) await awaitDependencies(context, target, all);
     if (stopped.length > 0)
       check(await controlServices(context, api, { id, verb: 'start', services: stopped }));
     if (missing.length > 0 && source) {
@@ -69,7 +63,7 @@ export async function prepareRun(context: CommandContext, flags: RunFlags, targe
         ...(await upRequest(context, flags, source)),
         selection: { services: missing, keeps: 'all' },
       } as const;
-      check(await release(context, api, { session, source, request, isDetached: false }));
+      check(await release(context, api, { session, source, request }));
     }
   }
   if (!mounted || why === undefined) return { files: undefined, pulls: flags.bool('pull') };
@@ -91,6 +85,26 @@ function check(code: number): void {
       'unavailable',
       'the command was not run, because a service that it depends on did not start',
     );
+}
+
+/** Waits until services are healthy, or no deployment makes progress. Its deadlines limit that. */
+async function awaitDependencies(
+  context: CommandContext,
+  { api, id }: RunTarget,
+  services: readonly string[],
+): Promise<void> {
+  const ofJob = { params: { id } };
+  const onWait = (waits: number): void => {
+    if (waits === 0) context.ui.warn('Waiting for the release that is in progress');
+  };
+  await poll(
+    context,
+    { everyMs: 300, forMs: Infinity, onWait },
+    async () =>
+      areHealthy(await wantedAllocs(api, id), services) ||
+      (await api.client.value(routes.jobs.deployment, ofJob))?.Status !== 'running' ||
+      (await api.client.value(routes.jobs.evaluations, ofJob))?.some(({ Status }) => Status === 'blocked'),
+  );
 }
 
 const areHealthy = (allocs: readonly AllocListStub[], services: readonly string[]): boolean =>

@@ -2,11 +2,35 @@
 
 import { routes } from '@serai/api';
 import { UsageError } from '#base';
-import { checkServersRelease, groupOfService } from '#compose';
+import { type ComposeProject, checkServersRelease, groupOfService, selectServices } from '#compose';
 import { defineCommand } from '../../command.ts';
 import { verboseFlag } from '../../common-flags.ts';
 import { awaitProject } from './follow.ts';
 import { composeGlobalFlags, selectedComposeJob } from './project.ts';
+
+const countsOf = (args: readonly string[], taker: string): (readonly [string, number])[] =>
+  args.map((arg) => {
+    const [, service, count] = /^(.+)=(\d{1,9})$/.exec(arg) ?? [];
+    if (service === undefined) throw new UsageError(`${taker} takes arguments such as web=3`);
+    return [service, Number(count)];
+  });
+
+/** Adds the counts of `up -scale` as an override file would. */
+export function withReplicas(source: ComposeProject, args: readonly string[]): ComposeProject {
+  if (args.length === 0) return source;
+  const counts = countsOf(args, '-scale');
+  selectServices(
+    source,
+    counts.map(([service]) => service),
+  );
+  const services = Object.fromEntries(
+    counts.map(([service, replicas]) => [service, { deploy: { replicas } }]),
+  );
+  return {
+    ...source,
+    overrides: [...(source.overrides ?? []), { text: JSON.stringify({ services }), filename: '-scale' }],
+  };
+}
 
 /** The `serai compose scale` command. */
 export const command = defineCommand({
@@ -19,10 +43,8 @@ export const command = defineCommand({
   flagsAnywhere: true,
   finishesWithoutReader: true,
   run: async (context, flags, args) => {
-    const wanted = args.map((arg) => /^(.+)=(\d{1,9})$/.exec(arg));
-    if (args.length === 0 || wanted.includes(null))
-      throw new UsageError('this command takes arguments such as web=3');
-    const counts = wanted.map((match) => [match?.[1] ?? '', Number(match?.[2])] as const);
+    if (args.length === 0) throw new UsageError('this command takes arguments such as web=3');
+    const counts = countsOf(args, 'this command');
     const { api, session, job } = await selectedComposeJob(context, flags);
     for (const [service] of counts) groupOfService(job, service);
     await checkServersRelease(session);

@@ -33,8 +33,10 @@ import {
   readComposeProject,
   removeOrphansFlag,
   timeoutFlags,
+  waitTimeoutFlag,
   warnAboutTimeouts,
 } from './project.ts';
+import { withReplicas } from './scale.ts';
 
 /** The `serai compose up` command. */
 export const command = defineCommand({
@@ -90,9 +92,14 @@ an option that no node allows.`,
     detach: {
       kind: 'bool',
       alias: 'd',
-      help: 'Return once the job is registered, or the release is queued.',
+      help: 'Exit with 0 if the job is registered and only waits for capacity, unless -wait is set.',
     },
-    wait: { kind: 'bool', help: 'Wait until the services are healthy, also with -detach.' },
+    wait: {
+      kind: 'bool',
+      help: 'With -wait=false, return once the job is registered, or the release is queued.',
+    },
+    ...waitTimeoutFlag,
+    scale: { kind: 'list', hint: 'service=replicas', help: 'Override the "deploy.replicas" of a service.' },
     'no-deps': { kind: 'bool', help: 'Leave out the services that the named ones depend on.' },
     'force-recreate': { kind: 'bool', help: 'Replace the services even if they are unchanged.' },
     'dry-run': {
@@ -121,14 +128,18 @@ an option that no node allows.`,
   },
 });
 
-const detaches = (flags: Flags<'detach' | 'wait'>): boolean => flags.bool('detach') && !flags.bool('wait');
+const detaches = (flags: Flags<'detach' | 'wait'>): boolean =>
+  flags.has('wait') ? !flags.bool('wait') : flags.bool('detach');
 
 async function up(
   context: CommandContext,
   flags: FlagsOf<typeof command>,
   named: readonly string[],
 ): Promise<number> {
-  const source = await readComposeProject(context, flags, flags.list('file'));
+  const source = withReplicas(
+    await readComposeProject(context, flags, flags.list('file')),
+    flags.list('scale'),
+  );
   const api = connect(context, flags);
   const { job: id } = composeNames(source);
   const session = upSession(api, context, { id, verbose: flags.bool('verbose') });
@@ -140,7 +151,14 @@ async function up(
     recreated: flags.bool('force-recreate') ? named : undefined,
   };
   if (!flags.bool('dry-run'))
-    return await release(context, api, { session, source, request, isDetached: detaches(flags) });
+    return await release(context, api, {
+      session,
+      source,
+      request,
+      returnsAtOnce: flags.has('wait') && !flags.bool('wait'),
+      mayLackCapacity: detaches(flags),
+      waitSeconds: flags.int('wait-timeout'),
+    });
   const { lines, unplaced } = await previewRelease(session, source, request);
   session.step([`Dry run of "${id}": nothing was changed`, ...lines].join('\n    '));
   for (const { title, reasons } of failedGroups(unplaced)) context.ui.error([title, ...reasons].join('\n  '));
@@ -177,17 +195,19 @@ interface Release {
   readonly session: UpSession;
   readonly source: ComposeProject;
   readonly request: UpRequest;
-  readonly isDetached: boolean;
+  readonly returnsAtOnce?: boolean;
+  readonly mayLackCapacity?: boolean;
+  readonly waitSeconds?: number;
 }
 
 /** Releases a project, reports the result, and returns the exit code. */
 export async function release(
   context: CommandContext,
   api: Api,
-  { session, source, request, isDetached }: Release,
+  { session, source, request, returnsAtOnce, mayLackCapacity, waitSeconds }: Release,
 ): Promise<number> {
   const { ui } = context;
-  const { plan, outcome } = await composeUp(session, source, { ...request, isDetached });
+  const { plan, outcome } = await composeUp(session, source, request);
   const { ID: id } = plan.job;
   if ('unplaced' in outcome) {
     for (const { title, reasons } of failedGroups(outcome.unplaced, plan.spec))
@@ -200,13 +220,12 @@ export async function release(
       ui.error(plan.requirements);
     return monitorExit.placementFailure;
   }
-  const change = { id, operation: outcome.operation, verb: 'release' };
-  if (isDetached) return await detachFromProject(context, api, change);
+  const change = { id, operation: outcome.operation, verb: 'release', mayLackCapacity, waitSeconds };
+  if (returnsAtOnce) return await detachFromProject(context, api, change);
   if (isOperationOpen(change.operation)) session.step(`Releasing "${id}"`);
-  const code = await awaitProject(context, api, change);
-  if (code === monitorExit.ok)
+  const onSuccess = async (): Promise<void> =>
     ui.output([`==> Released "${id}"`, ...(await composeAddresses(session, id))].join('\n    '));
-  return code;
+  return await awaitProject(context, api, { ...change, onSuccess });
 }
 
 /** Milliseconds that Git has to name the project's commit. Then the release records none. */

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: MPL-2.0
+// Tells the user of a running service where its bind mounts don't behave like the files on this machine.
+
+import type { Job } from '@serai/api';
+import { projectMounts, tasksOf } from '#model';
+import { type ComposeProject, convertCompose } from '../convert/convert.ts';
+import { earlierServices } from './plan.ts';
+import { lastEditOf } from './uploads.ts';
+
+/** Returns a warning for each upload of these services, or of all, that differs from the release. It makes no request. */
+export async function changedMountWarnings(
+  job: Job,
+  services: readonly string[],
+  read: () => Promise<ComposeProject>,
+): Promise<string[]> {
+  const named = tasksOf(job)
+    .filter(({ Name, Artifacts }) => Artifacts?.length && (services.length === 0 || services.includes(Name)))
+    .map(({ Name }) => Name);
+  if (named.length === 0) return [];
+  const earlier = earlierServices({
+    job,
+    allocs: [],
+    request: { hostname: '' },
+    node: { isThisMachine: false },
+    isMigration: false,
+  });
+  const { uploads } = convertCompose({
+    ...(await read()),
+    earlier,
+    earlierProfiles: { services: [...earlier.keys()] },
+    namespace: job.Namespace,
+    volumes: job.Meta?.['compose_volumes'] === 'host' ? 'host' : 'docker',
+    ingress: job.Meta?.['compose_ingress'] !== 'false',
+    allowEgress: true,
+    createsVolumes: true,
+    existingVolumes: new Set(projectMounts(job).map(({ Source }) => Source)),
+    binarySecretBytes: 64 * 1024,
+    pushed: { images: new Map(), files: new Map() },
+  });
+  const warnings = [];
+  for (const service of named)
+    for (const upload of uploads.get(service) ?? []) {
+      const file = await lastEditOf(upload);
+      if (file)
+        warnings.push(
+          `${service} has the files of its release, which differ from yours (last edited: ${file}). Apply yours with "serai compose up ${service}"`,
+        );
+    }
+  return warnings;
+}
+
+/** Returns a warning for each directory that a command names, and that is the project's in Compose but a volume here. */
+export function remotePathWarnings(job: Job, service: string, words: readonly string[]): string[] {
+  const paths = words.flatMap((word) => word.split(/[\s=>'"]/));
+  return projectMounts(job)
+    .filter(({ Service, Source }) => Service === service && /--(path|files)\./.test(Source))
+    .filter(({ Target }) => paths.some((path) => path.startsWith(`${Target}/`)))
+    .map(
+      ({ Target }) =>
+        `What is written to ${Target} stays in the cluster: fetch it with "serai compose cp ${service}:${Target}/FILE ."`,
+    );
+}

@@ -129,7 +129,7 @@ export {
   runsOnce,
   withDependencies,
 } from './release/release.ts';
-export { noSeedsReason, seedsAttribute, unseededEventType } from './release/volume-seed.ts';
+export { noSeedsReason, seedSourcesOf, seedsAttribute, unseededEventType } from './release/volume-seed.ts';
 export {
   contestedVolume,
   singleWriterMode,

@@ -13,6 +13,7 @@ import {
 import { AppError } from '#base';
 import { defaultReschedulePolicy } from './canonicalize/policies.ts';
 import { records } from './drivers/request-values.ts';
+import { sharedVolumePrefix } from './project/mounts.ts';
 import { withoutImageVolumes } from './release/created-volumes.ts';
 import { groupRelease, isContainerTask, runsOnce } from './release/release.ts';
 import { singleWriterMode } from './release/volume-writers.ts';
@@ -59,7 +60,7 @@ export function oneOffJob(
   } = withoutImageVolumes(own);
   const { mode, isRunning = own.Count > 0 && !runsOnce(own) } = request;
   // The group's own allocation is their writer.
-  const inUse = isRunning ? singleWriterNames(plain) : [];
+  const inUse = isRunning ? singleWriterNames(plain, parent) : [];
   const readOnly = mode?.SharesVolumes === 'all' ? [] : inUse;
   const Tasks = (plain.Tasks ?? [])
     // A task with a `Kind` is the mesh proxy of a service.
@@ -138,10 +139,17 @@ function findTask(job: Job, { Group, Task: name }: OneOffRequest): { group: Task
   );
 }
 
-const singleWriterNames = (group: TaskGroup): string[] =>
-  writtenVolumes(group)
-    .filter(({ mode }) => mode === singleWriterMode)
+/** A volume that projects may share allows several writers, even if its own project has only one. */
+function singleWriterNames(group: TaskGroup, { TaskGroups }: Job): string[] {
+  const others = (TaskGroups ?? [])
+    .filter(({ Name }) => Name !== group.Name)
+    .flatMap((each) => writtenVolumes(each));
+  const isSoleWriter = (name: string): boolean =>
+    name.includes(`/${sharedVolumePrefix}`) && group.Count <= 1 && !others.some((each) => each.name === name);
+  return writtenVolumes(group)
+    .filter(({ name, mode }) => mode === singleWriterMode || isSoleWriter(name))
     .map(({ name }) => name);
+}
 
 function withChanges(task: Task, { Command, Entrypoint, Env, User, config }: OneOffRequest): Task {
   const [command, ...args] = Command ?? [];

@@ -14,6 +14,7 @@ import {
   runsOnce,
   withDependencies,
 } from './release/release.ts';
+import { seedSourcesOf } from './release/volume-seed.ts';
 import { tasksUpdated } from './tasks-updated.ts';
 
 /**
@@ -54,6 +55,7 @@ export function withRevertedRelease(target: Job, current: Job): Job {
     const hasRun = (!current.Stop || isComposeJob(target)) && (target.Stable || HasRun === true);
     return {
       ...(Images && { Images }),
+      ...(mustSeedAgain(group, current) && { RecreateVersion: current.Version + 1 }),
       // The nodes may have removed the images since.
       ...(needsPull(group, Images, groupRelease(current, group.Name)) && { Pull: 'missing' }),
       ...(runsOnce(group) && (hasRun && RunID ? { RunID, HasRun: true } : newRun(current))),
@@ -62,6 +64,14 @@ export function withRevertedRelease(target: Job, current: Job): Job {
   return target.Stable && reverted.Release
     ? { ...reverted, Release: { ...reverted.Release, IsRollback: true } }
     : reverted;
+}
+
+/** Whether an instance of `current` may have changed the files of one that kept running. Only a start restores them. */
+function mustSeedAgain(group: TaskGroup, current: Job): boolean {
+  const newer = findTaskGroup(current, group.Name);
+  const overlaps = Boolean(newer?.Update?.Surge || newer?.Update?.Handover);
+  const seeds = seedSourcesOf(group);
+  return overlaps && groupsToPull(current).length === 0 && seeds !== '' && seeds !== seedSourcesOf(newer);
 }
 
 /** Makes the version after `current` replace the `recreated` groups, run no `kept` one again, and deploy no `held` one. */

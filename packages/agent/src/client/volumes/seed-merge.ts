@@ -33,6 +33,8 @@ const isBinary = (content: string | undefined): boolean => content?.startsWith('
 /** SQLite would replay these over another version of its file. */
 const journalFile = /-(wal|shm|journal)$/;
 
+const stemOf = (path: string): string => path.replace(/\.[^/]*$/, '');
+
 /** Decides which changes of a seed are applied. */
 export function mergeSeed({ own, seed, volume, wasWritten, isInUse }: Versions): SeedChanges {
   const isForeign = (path: string): boolean =>
@@ -46,8 +48,13 @@ export function mergeSeed({ own, seed, volume, wasWritten, isInUse }: Versions):
   const incoming = changed.filter((path) => seed.has(path));
   const replacesBinary = incoming.some((path) => isBinary(volume.get(path)));
   const bringsBinary = replacesBinary || incoming.some((path) => isBinary(seed.get(path)));
+  // Logs, caches and uploads beside the seeded files are no sign of a database.
+  const stems = new Set(incoming.filter((path) => isBinary(volume.get(path))).map(stemOf));
+  const mayBeDatabase = foreign
+    .filter((path) => !path.includes('__pycache__'))
+    .some((path) => own.has(path) || seed.has(path) || journalFile.test(path) || stems.has(stemOf(path)));
   // A database is corrupted by any file of another, even by its text files.
-  if (isWritten ? isInUse || bringsBinary : isInUse && replacesBinary)
+  if (isWritten ? isInUse || (bringsBinary && mayBeDatabase) : isInUse && replacesBinary)
     return { applied: [], held: changed, isWritten };
   // Another checkout lacks the data that Git ignores.
   const kept = changed.filter(

@@ -169,3 +169,13 @@ test('a volume beyond maxComparedBytes starts without the changes', async (t) =>
   truncateSync(join(volume, 'log'), 2 ** 29 + 1);
   assert.deepEqual(await release({ conf: '2', log: '1' }), ['conf']);
 });
+
+test('a log does not keep a new image and code out, and a run changes nothing', async (t) => {
+  const { write, release, content } = scene(t);
+  await release({ code: '1' });
+  write({ log: 'live' });
+  await release({ code: '2', logo: '\0' });
+  const job = { CreateIndex: 2, Version: 0, OneOff: true };
+  await release({ code: 'branch', logo: '\0' }, { job });
+  assert.deepEqual(content(), { code: '2', logo: '\0', log: 'live' });
+});

@@ -151,7 +151,11 @@ async function apply(
 
 /** The start of a task that has a seed. */
 interface SeedingStart {
-  readonly job: { readonly CreateIndex: number; readonly Version: number };
+  readonly job: {
+    readonly CreateIndex: number;
+    readonly Version: number;
+    readonly OneOff?: boolean | undefined;
+  };
   readonly isRestart: boolean;
   /** Whether another task that can write to the volume is running. */
   readonly isInUse: boolean;
@@ -215,7 +219,9 @@ async function update(
   const before = await readRecord(volume);
   const isOutdated =
     isRestart && before.JobCreateIndex === job.CreateIndex && before.JobVersion > job.Version;
-  if (before.Seed === hash || isOutdated) return unchanged;
+  // A run must not change the files that a release serves.
+  const isGuest = job.OneOff && before.JobCreateIndex !== 0 && Object.keys(before.Pending ?? {}).length === 0;
+  if (before.Seed === hash || isOutdated || isGuest) return unchanged;
 
   const known = new Set([...Object.keys({ ...before.Files, ...before.Pending }), ...seed.keys()]);
   const found = await readVolume(volume, known, signal).catch((error: unknown) => {

@@ -7,6 +7,7 @@ import { formatHcl, localFiles, parseJob } from '#jobspec';
 import {
   allowPathsSetting,
   canonicalizeJob,
+  opensHost,
   privilegeRequests,
   rootCapabilities,
   safeLogDrivers,
@@ -58,12 +59,10 @@ const strictNode = {
   'driver.docker.log_drivers': safeLogDrivers.join(),
 };
 
-function riskOf(setting: string): string {
+function riskOf(setting: string, pathEntries: readonly string[]): string {
   if (/^(allow_privileged|volumes \{ enabled) /.test(setting))
     return '. That gives every job root access to the node';
-  return /((docker|podman|containerd)\.sock|:\/((var\/)?run)?)(:ro)?"/.test(setting)
-    ? '. That gives the jobs of this namespace root access to the node'
-    : '';
+  return opensHost(pathEntries) ? '. That gives the jobs of this namespace root access to the node' : '';
 }
 
 /** Returns the client settings that the job depends on, each with the tasks that need it. */
@@ -93,7 +92,10 @@ function nodeRequirements(job: Job, hostNetworks: ReadonlyMap<string, string>, n
   return [
     ...[...lines].map(
       ([line, users]) =>
-        `${line}, for ${[...new Set(users.map(({ task }) => task))].join(', ')}${riskOf(line)}`,
+        `${line}, for ${[...new Set(users.map(({ task }) => task))].join(', ')}${riskOf(
+          line,
+          users.flatMap(({ pathEntry }) => pathEntry ?? []),
+        )}`,
     ),
     ...[...hostNetworks].map(
       ([name, cidr]) =>

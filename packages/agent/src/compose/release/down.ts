@@ -84,7 +84,7 @@ async function confirmVolumes(
     session.warn(
       `Docker volumes keep their data. To delete them, run "docker volume rm ${inDocker}" on their node.`,
     );
-  const lines = own.flatMap(({ Name }) => (whyVolumeOutlastsDown(Name) ? [] : `  host volume ${Name}`));
+  const lines = own.flatMap(({ Name }) => (whyVolumeOutlastsDown(Name, job) ? [] : `  host volume ${Name}`));
   if (lines.length > 0)
     await confirm([
       `This permanently deletes the data of these volumes of project "${id}" in namespace "${session.namespace}".`,

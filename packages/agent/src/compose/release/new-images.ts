@@ -21,15 +21,17 @@ async function inspect(session: ComposeSession, source: ComposeProject, named: r
   const job = await findComposeJob(session, id);
   checkComposeOwner(job, project);
   const record = job && (await session.client.value(routes.project.get, { params: { id } }));
-  const stack = convertCompose({
-    ...source,
-    named,
-    earlierProfiles: record?.Profiles ?? [],
-    ingress: job?.Meta?.['compose_ingress'] !== 'false',
-    prefersBuild: !job || job.Meta?.['compose_build'] === 'true',
-    createsVolumes: true,
-    pushed: { images: new Map(), files: new Map() },
-  });
+  const convert = (prefersBuild: boolean) =>
+    convertCompose({
+      ...source,
+      named,
+      earlierProfiles: record?.Profiles ?? [],
+      ingress: job?.Meta?.['compose_ingress'] !== 'false',
+      prefersBuild,
+      createsVolumes: true,
+      pushed: { images: new Map(), files: new Map() },
+    });
+  const stack = convert(!job || job.Meta?.['compose_build'] === 'true');
   const services = [...stack.pullPolicies.keys()].filter(
     (name) => named.length === 0 || named.includes(name),
   );
@@ -44,7 +46,7 @@ async function inspect(session: ComposeSession, source: ComposeProject, named: r
         body: { Source, Services, Checkout: checkoutOf(source), Job: pulled ?? null },
       });
   };
-  return { job, stack, services, mark };
+  return { job, stack, services, mark, convert };
 }
 
 /** Builds the images of services, and pushes them to the servers. Returns the services that have one. */
@@ -62,8 +64,10 @@ export async function composeBuild(
     readonly noCache: boolean;
   },
 ): Promise<string[]> {
-  const { job, stack, services, mark } = await inspect(session, source, named);
-  const wanted = [...stack.builds].filter(([name]) => services.includes(name));
+  const { job, stack, services, mark, convert } = await inspect(session, source, named);
+  const wanted = [...convert(true).builds].filter(([name]) => services.includes(name));
+  for (const [name] of wanted.filter(([each]) => !stack.builds.has(each)))
+    session.warn(`${name} keeps running its "image", and not this build, until "serai compose up -build"`);
   const builds = new Map(
     wanted.map(([name, build]) => [name, { ...build, ...options, args: { ...build.args, ...args } }]),
   );

@@ -41,8 +41,19 @@ export const isAllowedPath = (entries: readonly string[], use: PathUse): boolean
 export const allowPathsSetting = (entries: readonly string[]): string =>
   `volumes { allow_paths = [${entries.map((each) => JSON.stringify(each)).join(', ')}] }`;
 
-/** Whether an entry amounts to all paths: a container engine's socket, or a directory above it, even if read-only. */
-export const opensHost = (entry: string): boolean =>
-  /:(\/|\/var|(\/var)?\/run(\/user(\/\d+)?)?(\/(docker|podman|containerd))?|.*\/(docker|podman|containerd)\.sock)(:ro)?$/.test(
-    entry,
+/** A container engine's socket, or a directory above it. */
+const enginePath =
+  /^(\/|\/var|(\/var)?\/run(\/user(\/\d+)?)?(\/(docker|podman|containerd))?|.*\/(docker|podman|containerd)\.sock)$/;
+/** Where root's programs, settings and credentials are. */
+const rootPath =
+  /^\/(etc|root|home|var\/lib|(usr|s?bin|lib|boot|dev|proc|sys|root\/\.ssh|etc\/(cron[^/]*|systemd|sudoers[^/]*|serai[^/]*)|var\/lib\/(docker|containers|serai))(\/.*)?)$/;
+
+/** Whether entries amount to all paths. A task can replace an allowed path below a writable one with a link. */
+export function opensHost(entries: readonly string[]): boolean {
+  const all = entries.map((entry) => entry.split(':'));
+  return all.some(
+    ([, path = '', mode]) =>
+      enginePath.test(path) ||
+      (mode !== 'ro' && (rootPath.test(path) || all.some(([, other]) => other?.startsWith(`${path}/`)))),
   );
+}

@@ -5,7 +5,14 @@ import { opensHost } from './allowed-paths.ts';
 
 test("an allowed path counts as all paths if it leads to an engine's socket", () => {
   assert.deepEqual(
-    ['a:/var/run/docker.sock:ro', '*:/:ro', 'a:/run/user/1000/podman', 'a:/srv/run'].map(opensHost),
+    ['a:/var/run/docker.sock:ro', '*:/:ro', 'a:/run/user/1000/podman', 'a:/srv/run'].map((entry) =>
+      opensHost([entry]),
+    ),
     [true, true, true, false],
   );
+});
+
+test('so do a writable system directory, and a path below a writable one', () => {
+  const lists = [['a:/etc'], ['a:/m', 'b:/m/tv:ro'], ['a:/m:ro', 'a:/m/tv'], ['a:/m', 'a:/more']];
+  assert.deepEqual(lists.map(opensHost), [true, true, false, false]);
 });

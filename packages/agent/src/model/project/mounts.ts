@@ -154,11 +154,13 @@ export const isPurgedVolume = (name: string, own: readonly string[]): boolean =>
   own.includes(withoutReplicaIndex(name));
 
 /** Returns why `compose down -volumes` keeps one of a project's own host volumes, if it does. */
-export function whyVolumeOutlastsDown(name: string): string | undefined {
+export function whyVolumeOutlastsDown(name: string, job: Job | undefined): string | undefined {
   if (/--(path|files)\.[\w-]*-[0-9a-f]{8}$/.test(name)) return 'stands for a directory of the project';
-  return name.includes(`/${sharedVolumePrefix}`)
-    ? 'belongs to the namespace, and may be external'
-    : undefined;
+  const labels = (job?.TaskGroups ?? [])
+    .flatMap(({ Volumes }) => Object.entries(Volumes ?? {}))
+    .flatMap(([label, { Source }]) => (Source === withoutReplicaIndex(name) ? label : []));
+  if (labels.length === 0) return 'the current release does not mount';
+  return labels.some((label) => label.startsWith('external.')) ? 'is external' : undefined;
 }
 
 type DataMount = Omit<ProjectVolume, 'VolumeIDs'>;

@@ -27,7 +27,7 @@ export function holdGroup(name: string, from: Omit<GroupContext, 'group' | 'stat
   collected.include(held.result(), version);
 }
 
-/** Returns the allocations that should run, including those that were lost or drained and have no replacement yet. */
+/** Returns the allocations that should run, including those that were lost, drained or preempted and have no replacement yet. */
 function wantedInstances(allocs: readonly Allocation[], job: Job): Allocation[] {
   const own = allocs
     .filter((alloc) => isSinceStart(alloc, job) && !alloc.DeploymentStatus?.Canary)
@@ -36,7 +36,9 @@ function wantedInstances(allocs: readonly Allocation[], job: Job): Allocation[] 
   const newest = new Map(own.map((alloc) => [alloc.Name, alloc]));
   const isUnreplaced = (alloc: Allocation): boolean =>
     newest.get(alloc.Name) === alloc &&
-    (alloc.DesiredDescription === stopReason.lost || alloc.DesiredDescription === stopReason.migrating);
+    (alloc.DesiredDescription === stopReason.lost ||
+      alloc.DesiredDescription === stopReason.migrating ||
+      alloc.DesiredStatus === 'evict');
   return own.filter(
     (alloc) => alloc.NextAllocation === '' && (!isServerTerminal(alloc) || isUnreplaced(alloc)),
   );

@@ -3,8 +3,10 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import {
+  DrainStrategy,
   type Job,
   make,
+  Node_UpdateDrain,
   Project_Control,
   Project_Down,
   Project_MarkImages,
@@ -219,4 +221,19 @@ test('a stop that hangs fails, frees the queue, and is not undone', async (t) =>
   assert.match(await project.ends(stopping, 'failed'), /have not exited/);
   await control('restart', ['web']);
   assert.deepEqual(ids('db'), []);
+});
+
+test('a drained service returns after a restart of another and a garbage collection', async (t) => {
+  const { cluster, project, release, control, ids } = await start(t);
+  await release('one');
+  await control('restart', ['web']);
+  const { NodeID } = must(cluster.live(JobID)[0], 'allocation');
+  await cluster.call(Node_UpdateDrain, { NodeID, DrainStrategy: make(DrainStrategy, { Deadline: -1 }) });
+  await project.idle();
+  assert.deepEqual(ids('db'), []);
+  await cluster.call(System_GarbageCollect, {});
+  await project.idle();
+  await project.addNode();
+  await project.idle();
+  assert.equal(ids('db').length, 1);
 });

@@ -8,6 +8,7 @@ import {
   isServerTerminal,
   isStoppedGroup,
   isTerminal,
+  projectMounts,
   runsOnce,
   withDependencies,
   withRelease,
@@ -41,8 +42,13 @@ function plan(state: StateReader, run: Rollout<ControlArgs>): Change | undefined
   const { context, args } = run;
   const { Origin: _, ...current } = projectJob(state, args);
   const stops = args.Action === 'stop';
-  // A run's dependencies start from the stored job, also after "down".
-  const resumes = current.Stop && args.Action === 'start' && args.Services.length > 0;
+  // A run's dependencies start from the stored job, also after "down". Only a release checks who has used its
+  // Docker volumes and paths since.
+  const resumes =
+    current.Stop &&
+    args.Action === 'start' &&
+    args.Services.length > 0 &&
+    projectMounts(current).every(({ Kind }) => Kind === 'host');
   const base = resumes ? withStops({ ...current, Stop: false }, () => true) : current;
   const groups = affectedGroups(state, base, args);
   if (base.Stop && !stops) throw new AppError('conflict', 'it is down: start it with "serai compose up"');

@@ -95,7 +95,7 @@ async function deleteVolumes(run: Run): Promise<void> {
       continue;
     }
     const user = otherUser(context.store.snapshot(), args, Name);
-    const why = user ? `the job ${user.ID} uses too` : args.OnlyVolumes && whyVolumeOutlastsDown(Name);
+    const why = user ? `the job ${user.ID} uses too` : args.OnlyVolumes && whyVolumeOutlastsDown(Name, job);
     if (why) {
       await log(`Kept host volume ${Name}, which ${why}`);
       continue;

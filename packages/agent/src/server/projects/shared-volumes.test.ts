@@ -2,8 +2,16 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { type Job, Job_Register, Project_Rollback, Project_Scale } from '@serai/api';
-import { seedsAttribute, tasksOf } from '#model';
+import {
+  type Job,
+  Job_Register,
+  make,
+  Project_Rollback,
+  Project_Run,
+  Project_Scale,
+  ServiceRun,
+} from '@serai/api';
+import { seedsAttribute, tasksOf, whyVolumeOutlastsDown, withRevertedRelease } from '#model';
 import { mockProjectJob, TestCluster, TestProject } from '#testing';
 
 async function start(t: TestContext) {
@@ -58,4 +66,30 @@ test('a service on a seeded volume can be scaled, an older CLI cannot take it of
     await project.ends(cluster.call(Project_Rollback, { JobID: 'shop', Release: 1 })),
     /web has its data for \/data/,
   );
+});
+
+test('a volume with a name is read-only in a run, and "down -v" deletes it only while it is mounted', async (t) => {
+  const { cluster, release } = await start(t);
+  await release(mounting('name.pg', 'shared.pg'));
+  const { Warnings } = await cluster.call(Project_Run, {
+    JobID: 'shop',
+    Run: make(ServiceRun, { Service: 'web' }),
+  });
+  assert.match(Warnings, /read-only in this run/);
+  assert.equal(whyVolumeOutlastsDown('default/shared.pg', cluster.job('shop')), undefined);
+  assert.match(whyVolumeOutlastsDown('default/shop--old', cluster.job('shop')) ?? '', /does not mount/);
+});
+
+test('a rollback replaces an instance whose files its successor has changed', () => {
+  const jobOf = (GetterSource: string): Job => {
+    const task = {
+      ...tasksOf(mounting('a', 'a', 'seeds/a/seed'))[0],
+      Artifacts: [{ GetterSource, RelativeDest: 'seeds/a' }],
+    };
+    return mockProjectJob('one', { web: { Update: { Surge: 1 }, Tasks: [task] } });
+  };
+  const recreated = (seed: string) =>
+    withRevertedRelease({ ...jobOf('old'), Release: { StartVersion: 0, Groups: {} } }, jobOf(seed)).Release
+      ?.Groups?.['web']?.RecreateVersion;
+  assert.deepEqual(['old', 'new'].map(recreated), [undefined, 1]);
 });

@@ -14,6 +14,7 @@ import {
   unreleasedImage,
   whyRunFromFiles,
 } from '#compose';
+import { findTaskGroup, seedSourcesOf } from '#model';
 import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
 import type { Flags } from '../../flags.ts';
@@ -73,6 +74,11 @@ export async function prepareRun(context: CommandContext, flags: RunFlags, targe
     ...(await upRequest(context, flags, mounted)),
     selection,
   });
+  const released = seedSourcesOf(findTaskGroup(job, service));
+  if (released !== '' && released !== seedSourcesOf(findTaskGroup(plan.job, service)))
+    session.warn(
+      `The writable mounts of ${service} keep their released files, which differ from yours: apply those with "serai compose up ${service}"`,
+    );
   return {
     files: { Job: plan.spec, Items: Object.fromEntries(plan.items) },
     pulls: plan.pulled.some((name) => !plan.optionallyPulled.includes(name)),

@@ -87,7 +87,7 @@ an option that no node allows.`,
       kind: 'bool',
       help: 'Build the services that have both "build" and "image". Default: as before; true for a new project.',
     },
-    'no-build': { kind: 'bool', hidden: true, help: 'As -build=false.' },
+    'no-build': ignoredSwitch,
     pull: { ...pullFlag, help: 'Pull every image again, and replace the services whose image has changed.' },
     detach: {
       kind: 'bool',
@@ -118,6 +118,10 @@ an option that no node allows.`,
   finishesWithoutReader: true,
   run: async (context, flags, args): Promise<number> => {
     warnAboutTimeouts(context, flags);
+    if (flags.bool('no-build'))
+      context.ui.warn(
+        '-no-build has no effect: images are built again, from the cache. To run the "image" of a service instead, pass -build=false',
+      );
     if (args.length > 0 && flags.bool('migrate'))
       throw new UsageError('-migrate takes over all services, so none can be named');
     if (flags.bool('migrate') && detaches(flags))
@@ -182,7 +186,7 @@ export async function upRequest(
     volumes: flags.text('volumes'),
     ingress: chosen('ingress'),
     swarm: chosen('swarm'),
-    build: flags.bool('no-build') ? false : chosen('build'),
+    build: chosen('build'),
     migrate: flags.bool('migrate'),
     pull: flags.bool('pull'),
     commit: await commitOf(source.files?.absolute('.') ?? context.cwd, context),

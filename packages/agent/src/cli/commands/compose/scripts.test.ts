@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { ClientAllocations_PullImage, ClientAllocations_Signal, make, Node_UpdateStatus } from '@serai/api';
+import { releasesAttribute } from '#model';
+import { FakeRpc, FakeTerminal, healthyOutcome, mockNode, TestCluster, testHttp } from '#testing';
+import { apiFlags } from '../../api-flags.ts';
+import { parseFlags } from '../../flags.ts';
+import { kill, rm, start } from './control.ts';
+import { command as down } from './down.ts';
+import { pull } from './images.ts';
+import { command as up } from './up.ts';
+import { command as version } from './version.ts';
+
+const commands = { up, pull, kill, rm, start, down, version };
+
+async function scene(t: TestContext, keys = '') {
+  const cluster = await TestCluster.start(t);
+  const own = { 'driver.docker': '1', 'driver.docker.volumes.enabled': 'true', [releasesAttribute]: 'true' };
+  const node = await cluster.addNode({
+    Attributes: { ...mockNode().Attributes, ...own, 'unique.hostname': 'm1' },
+  });
+  node.outcome = () => healthyOutcome;
+  const signals: string[] = [];
+  const reverse = new FakeRpc()
+    .on(ClientAllocations_PullImage, ({ Config }) => ({
+      References: [`sha256:${'1'.repeat(64)}`],
+      Error: Config?.['image'] === 'app:nope' ? 'manifest unknown' : '',
+    }))
+    .on(ClientAllocations_Signal, ({ Signal }) => {
+      signals.push(Signal);
+      return {};
+    });
+  const caller = cluster.server.localCaller({ reverse });
+  t.after(() => caller.stop());
+  await caller.call(
+    Node_UpdateStatus,
+    make(Node_UpdateStatus.request, { Region: 'global', NodeID: node.id, Status: 'ready' }),
+  );
+  const { port } = await testHttp(t, { dependencies: { rpc: cluster.rpc } });
+  const compose = async (line: string, tag = '1'): Promise<string> => {
+    const [verb, ...words] = line.split(' ');
+    const command = commands[verb as keyof typeof commands];
+    const { flags, args } = parseFlags({ ...apiFlags, ...command.flags }, ['-file=-', ...words]);
+    const ui = new FakeTerminal();
+    // The cluster's time passes as fast as it can, which must not time requests out.
+    const clock = {
+      monotonicMs: () => cluster.clock.monotonicMs(),
+      sleep: async () => {},
+      after: () => ({ cancel: () => {} }),
+    };
+    const readInput = async () =>
+      `{ name: shop, services: { web: { image: "app:${tag}", network_mode: none, ${keys} } } }`;
+    const env = {
+      NOMAD_ADDR: `http://127.0.0.1:${port}`,
+      PATH: '/nonexistent',
+      DOCKER_HOST: 'unix:///nonexistent',
+    };
+    let result: string | undefined;
+    void command
+      .run(
+        { ui, cwd: import.meta.dirname, clock, signal: t.signal, env, readInput } as never,
+        flags as never,
+        args,
+      )
+      .catch((error: Error) => `1 ${error.message}`)
+      .then((code) => {
+        result = `${code} ${ui.all}`;
+      });
+    while (result === undefined) {
+      await cluster.advance(50);
+      await new Promise(setImmediate);
+    }
+    return result;
+  };
+  return { cluster, node, signals, compose };
+}
+
+test('a deploy script stops at a missing image, and otherwise goes on with the new instances', async (t) => {
+  const { cluster, node, signals, compose } = await scene(t);
+  assert.match(await compose('version --short'), /^0 \d/);
+  assert.match(await compose('pull'), /^0 /);
+  assert.match(await compose('up -d --scale web=2'), /^0 .*Released/s);
+  assert.match(await compose('kill -s HUP web'), /^0 /);
+  assert.deepEqual(signals, ['SIGHUP', 'SIGHUP']);
+  assert.match(await compose('pull', 'nope'), /^1 .*manifest unknown/);
+  assert.match(await compose('up -d --no-build'), /^0 .*Nothing has changed/s);
+  assert.match(await compose('up -d', 'nope'), /^1 .*manifest unknown/s);
+  assert.match(await compose('rm -f -s'), /^0 /);
+  assert.deepEqual(cluster.live('shop'), []);
+  node.outcome = () => ({ status: 'running' });
+  assert.match(await compose('up --wait-timeout 2'), /^1 .*has not ended after 2s/s);
+  assert.match(await compose('up --wait=false'), /^0 .*not known yet/s);
+});
+
+test('only a release starts a project that is down and writes to a host path', async (t) => {
+  const { compose } = await scene(t, 'volumes: ["/srv/data:/data"]');
+  assert.match(await compose('up -hostname=m1'), /^0 /);
+  assert.match(await compose('down'), /^0 /);
+  assert.match(await compose('start web'), /^1 .*it is down/s);
+});

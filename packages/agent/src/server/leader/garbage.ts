@@ -288,7 +288,8 @@ function isPartOfRelease(state: StateReader, outline: AllocOutline, job: Job): b
   if (hasFinished(alloc) && runsOnce(group)) return isOfSameRun(alloc, job) || groupsToPull(job).length > 0;
   if (hasFinished(alloc)) return mayFinish(group) || !job.Stable;
   const reason = alloc.DesiredDescription;
-  const isDisplaced = reason === stopReason.lost || reason === stopReason.migrating || alloc.DesiredStatus === 'evict';
+  const isDisplaced =
+    reason === stopReason.lost || reason === stopReason.migrating || alloc.DesiredStatus === 'evict';
   return isDisplaced && (!job.Stable || isHeldGroup(job, alloc.TaskGroup));
 }
 

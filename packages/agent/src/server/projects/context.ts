@@ -2,12 +2,13 @@
 
 import type { Job } from '@serai/api';
 import { projectLock } from '#model';
+import type { PullContext } from '../deployments/image-pulls.ts';
 import type { IngressContext } from '../ingress/context.ts';
 import type { JobContext } from '../jobs/context.ts';
 import type { OperationContext } from '../operations/context.ts';
 
 /** The server's services that Compose projects use. */
-export interface ProjectContext extends JobContext, IngressContext, OperationContext {}
+export interface ProjectContext extends JobContext, IngressContext, OperationContext, PullContext {}
 
 /** Identifies a project and its job. */
 export type ProjectName = Pick<Job, 'Namespace' | 'ID'>;

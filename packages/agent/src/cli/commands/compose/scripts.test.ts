@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { ClientAllocations_PullImage, ClientAllocations_Signal, make, Node_UpdateStatus } from '@serai/api';
+import { Allocations_Signal, ClientAllocations_PullImage, make, Node_UpdateStatus } from '@serai/api';
 import { releasesAttribute } from '#model';
 import { FakeRpc, FakeTerminal, healthyOutcome, mockNode, TestCluster, testHttp } from '#testing';
 import { apiFlags } from '../../api-flags.ts';
@@ -26,11 +26,12 @@ async function scene(t: TestContext, keys = '') {
   const reverse = new FakeRpc()
     .on(ClientAllocations_PullImage, ({ Config }) => ({
       References: [`sha256:${'1'.repeat(64)}`],
+      Volumes: null,
       Error: Config?.['image'] === 'app:nope' ? 'manifest unknown' : '',
     }))
-    .on(ClientAllocations_Signal, ({ Signal }) => {
+    .on(Allocations_Signal, ({ Signal }) => {
       signals.push(Signal);
-      return {};
+      return { Index: 0 };
     });
   const caller = cluster.server.localCaller({ reverse });
   t.after(() => caller.stop());

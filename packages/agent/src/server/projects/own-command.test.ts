@@ -10,6 +10,8 @@ test("a service's own command is recognized with other options, from its task or
     [{}, ['postgres'], '/usr/bin/postgres -c x=1', true],
     [{ command: '-c', args: ['x=1'] }, ['postgres'], 'postgres', true],
     [{}, ['postgres'], 'psql', false],
+    [{}, ['python', 'app.py'], 'python -m alembic upgrade head', false],
+    [{}, ['python', 'app.py'], 'python -u app.py', true],
     [{}, [], 'psql', undefined],
     [
       { command: 'sh', args: ['-c', 'prepare && exec redis-server /conf'] },

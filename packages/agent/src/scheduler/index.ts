@@ -48,7 +48,12 @@ export {
   writesDockerVolume,
 } from './feasible/host-volumes.ts';
 export { targetReader } from './feasible/target.ts';
-export { isVolumeHeld, volumeLocationRule, wantsVolumePerNode } from './feasible/volume-location.ts';
+export {
+  isReplicaWaiting,
+  isVolumeHeld,
+  volumeLocationRule,
+  wantsVolumePerNode,
+} from './feasible/volume-location.ts';
 export { type Fleet, newFleet } from './fleet/fleet.ts';
 export type { StateView } from './fleet/state-view.ts';
 export { allocsFit, evaluateNodePlan, type NodePlanVerdict } from './node-plan.ts';

@@ -77,6 +77,8 @@ export const KeptCopy = struct('KeptCopy', {
   Pending: bool,
   /** Whether its node was away during a restore, so that it may have writes that exist nowhere else. It does not expire. */
   Diverged: opt(bool),
+  /** Of a replicated volume, what its member was when it stopped: `primary`, `healthy` or `unhealthy`. */
+  Member: opt(str),
   /** When a diverged copy was given up. Its days count from then. */
   Dismissed: opt(str),
   /** Whether it is a static volume's directory, which is only reported, and never moved or deleted. */

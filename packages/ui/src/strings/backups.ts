@@ -62,7 +62,8 @@ export const backupStrings = {
   waitingFor: (what: string): string => `Waiting for ${what}`,
   restoreFrom: 'Restore from',
   backupOf: (time: string): string => `Backup of ${time}`,
-  copyOf: (time: string): string => `Data that was replaced at ${time}`,
+  copyOf: (time: string, member?: string): string =>
+    `Data that was replaced at ${time}${member ? ` (${member} member)` : ''}`,
   nodeHint: 'Empty keeps the volume on its node, or chooses another if that one is not ready.',
   restoring: (name: string): string => `The restore of ${name} has started`,
   operations: 'Recent operations',

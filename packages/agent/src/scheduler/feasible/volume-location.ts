@@ -22,6 +22,11 @@ const held = 'is being moved or restored';
 /** Whether a node was refused because a move or restore holds a volume. */
 export const isVolumeHeld = (reason: string): boolean => reason.endsWith(held);
 
+const waits = 'waits for the data of another member';
+
+/** Whether a node was refused because a member of a replicated volume must not start before the others. */
+export const isReplicaWaiting = (reason: string): boolean => reason.endsWith(waits);
+
 /**
  * Whether a group expects a volume of its own on every node that it runs on. The scheduler doesn't place by static and
  * Docker volumes, so only other groups can follow one of those to another node.
@@ -34,8 +39,8 @@ export function volumeLocationRule(
   state: LocationState,
   user: VolumeUser,
 ): ((node: Node) => string | undefined) | undefined {
-  const waits = replicaWait(state, user);
-  if (waits !== undefined) return () => waits;
+  const wait = replicaWait(state, user);
+  if (wait !== undefined) return () => wait;
   const checks = volumeUses(user.job, user.group, user.name).flatMap(
     (use) => locationCheck(state, user, use) ?? [],
   );
@@ -63,9 +68,7 @@ function replicaWait(state: LocationState, { job, group, name }: VolumeUser): st
           isHealthyReplica(state, alloc),
       );
   const isFirst = !own?.HasData && members.some((member) => member?.HasData) && !hasOrigin();
-  return isFirst || own?.IsOutdated
-    ? `volume ${source}[${allocIndex(name)}] waits for the data of another member`
-    : undefined;
+  return isFirst || own?.IsOutdated ? `volume ${source}[${allocIndex(name)}] ${waits}` : undefined;
 }
 
 function locationCheck(

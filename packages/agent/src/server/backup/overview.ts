@@ -16,7 +16,7 @@ import { operationView } from '../operations/start.ts';
 import type { BackupContext } from './context.ts';
 import { asBackupOperation, isListed } from './operation.ts';
 import { shrinksOf } from './records.ts';
-import { awaitsRebuild, backupsOf, hasIntactSibling, keeperOf } from './replica-set.ts';
+import { awaitsRebuild, backupsOf, hasIntactSibling, keeperOf, siblingsOf } from './replica-set.ts';
 import { lateness } from './schedule.ts';
 import {
   isBackedUp,
@@ -74,6 +74,10 @@ function viewOf(state: StateReader, source: Source, nowMs: number): BackupSource
   const keeper = source.isCovered ? sourceOf(state, keeperOf(state, source.row)) : source;
   const isWanted = source.row.Kind === 'state' || isBackedUp(keeper);
   const { ID, Kind, Namespace, Name, Copies, ReplicaOf } = source.row;
+  // Any member's copy can be restored, but a decision about one is asked only for its own member.
+  const ofSiblings = siblingsOf(state, source.row).flatMap((row) =>
+    row.Copies.map((copy) => ({ ...copy, Diverged: false })),
+  );
   const { Repository, RepositoryError, VerifiedMs } = keeper.row;
   return {
     ID,
@@ -84,7 +88,7 @@ function viewOf(state: StateReader, source: Source, nowMs: number): BackupSource
     Backups: backupsOf(state, source.row),
     RepositoryError,
     // The others are remembered only in case their machine returns.
-    Copies: Copies.filter(({ NodeID }) => state.node(NodeID)),
+    Copies: [...Copies, ...ofSiblings].filter(({ NodeID }) => state.node(NodeID)),
     NodeID: source.nodeId,
     NodeName: state.node(source.nodeId)?.Name ?? '',
     Mode: source.mode,

@@ -21,7 +21,7 @@ import { arrivalOn, chooseDestination } from './destination.ts';
 import { requireComplete } from './holds.ts';
 import { isConnectionLost } from './node-order.ts';
 import { attend, awaitWork, type BackupKind, coverageOf, replacePermissions } from './operation.ts';
-import { requireSpareMember } from './replica-health.ts';
+import { requireProvenVersion, requireSpareMember } from './replica-health.ts';
 import { hasIntactSibling, siblingsOf } from './replica-set.ts';
 import { repositoryCheck } from './repositories.ts';
 import { isCutOff, type Source, sourceOf, volumeSources } from './sources.ts';
@@ -89,7 +89,8 @@ export function startRelocation(
   const rows = sources.map(({ row }) => row);
   const seeds =
     !isMove && rows.some((row) => row.ReplicaOf && (backup !== 'empty' || !hasIntactSibling(tx, row)));
-  if (!seeds) for (const source of sources) requireSpareMember(tx, source);
+  if (seeds) for (const row of rows) requireProvenVersion(tx, row);
+  else for (const source of sources) requireSpareMember(tx, source);
   const node = chooseDestination(tx, { sources, wanted, isMove, seeds, context });
   const all = volumeSources(tx);
   const locked = [...rows, ...sources.flatMap((source) => arrivalOn(node, source, all).replaces ?? [])];

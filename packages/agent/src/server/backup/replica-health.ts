@@ -3,9 +3,9 @@
 
 import type { Allocation } from '@serai/api';
 import { AppError } from '#base';
-import { findTaskGroup, isClientTerminal, isHealthyReplica, spareReplicas } from '#model';
+import { claimsPrimary, findTaskGroup, isClientTerminal, isHealthyReplica, spareReplicas } from '#model';
 import { failingFirst } from '#scheduler';
-import type { BackupSourceRow, StateReader } from '#state';
+import { type BackupSourceRow, type StateReader, type Tx, updateBackupSource } from '#state';
 import { awaitsRebuild, isIntact, membersOf, siblingsOf } from './replica-set.ts';
 import { groupsUsing, isCutOff, labelOf, type Source, sourceOf } from './sources.ts';
 
@@ -82,4 +82,28 @@ export function dataStatusOf(
     isWantedMember(state, other) && healthyUser(state, sourceOf(state, other)) !== undefined;
   if (!siblingsOf(state, row).some(isAhead)) return { HasData, BehindSinceMs };
   return { HasData: HasData && isWantedMember(state, row), BehindSinceMs: BehindSinceMs || nowMs };
+}
+
+/** Records what a member is now, unless an earlier restore has stopped it already. */
+export function recordMemberStop(tx: Tx, source: Source): void {
+  if (!source.row.ReplicaOf || source.row.IsOutdated) return;
+  const alloc = healthyUser(tx, source);
+  const isPrimary = alloc !== undefined && tx.reportedChecks(alloc).byService.some(claimsPrimary);
+  const isSound = alloc !== undefined || (source.row.HasData && !source.row.BehindSinceMs);
+  updateBackupSource(tx, source.row, () => ({
+    StoppedAs: isPrimary ? 'primary' : isSound ? 'healthy' : 'unhealthy',
+  }));
+}
+
+/** A restore starts the job's newest version, so it must not stop members for one that may not work. @throws AppError */
+export function requireProvenVersion(state: StateReader, row: BackupSourceRow): void {
+  const job = state.job(row.Namespace, row.ReplicaOf?.JobID ?? '');
+  const versions = membersOf(state, row).flatMap(
+    (each) => healthyUser(state, sourceOf(state, each))?.Job?.Version ?? [],
+  );
+  if (job && versions.length > 0 && !versions.includes(job.Version))
+    throw new AppError(
+      'conflict',
+      `the restore would start version ${job.Version} of job ${job.ID}, which no healthy member runs: first finish that update, or run "serai job revert -namespace=${job.Namespace} ${job.ID} ${Math.max(...versions)}"`,
+    );
 }

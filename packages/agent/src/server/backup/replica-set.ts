@@ -36,10 +36,14 @@ export function backupsOf(state: StateReader, row: BackupSourceRow): readonly Re
     .sort((a, b) => Date.parse(b.Time) - Date.parse(a.Time));
 }
 
-/** Returns the member that has the backup with this ID prefix, or with '' the newest. By default, it is `row`. */
+/** Returns the member that has the backup or kept copy with this ID prefix, or with '' the newest backup. By default, it is `row`. */
 export function holderOf(state: StateReader, row: BackupSourceRow, wanted: string): BackupSourceRow {
   const backup = backupsOf(state, row).find(({ ID }) => ID.startsWith(wanted));
-  return siblingsOf(state, row).find(({ Backups }) => Backups.some(({ ID }) => ID === backup?.ID)) ?? row;
+  const holds = ({ Backups, Copies }: BackupSourceRow): boolean =>
+    backup
+      ? Backups.some(({ ID }) => ID === backup.ID)
+      : wanted !== '' && Copies.some(({ ID }) => ID.startsWith(wanted));
+  return siblingsOf(state, row).find(holds) ?? row;
 }
 
 /** Whether a member must start again without data, because a restore has outdated it or its machine was removed. */

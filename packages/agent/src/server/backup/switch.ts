@@ -16,7 +16,7 @@ import {
 import { chooseDestination } from './destination.ts';
 import { holdVolumes, liveUsers, needsStopping, releaseVolumes } from './holds.ts';
 import { attend, requireAttended } from './operation.ts';
-import { requireSpareMember } from './replica-health.ts';
+import { recordMemberStop, requireSpareMember } from './replica-health.ts';
 import { hasIntactSibling, siblingsOf } from './replica-set.ts';
 import { isCutOff, labelOf, sourceOf, storedSources } from './sources.ts';
 import {
@@ -151,6 +151,7 @@ async function hold(run: RelocationRun, rows: readonly BackupSourceRow[]): Promi
         throw new AppError('conflict', `${labelOf(row)} was moved, restored or deleted in the meantime`);
     }
     if (!args.Seeds) for (const row of rows) requireSpareMember(tx, sourceOf(tx, row));
+    for (const row of rows) recordMemberStop(tx, sourceOf(tx, row));
     const StoppedMs = liveUsers(tx, rows).length > 0 ? stamp.nowMs : 0;
     holdVolumes(tx, rows, run.id, stamp);
     return { Phase: 'held', StoppedMs };

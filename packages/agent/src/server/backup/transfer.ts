@@ -117,7 +117,13 @@ export function planTransfer(
 
 /** Records a copy of a volume on a node, unless one with that ID is known. */
 export function addCopy(tx: Tx, id: string, copy: Omit<KeptCopy, 'NodeName' | 'Path'>): void {
-  const added = { ...copy, NodeName: tx.node(copy.NodeID)?.Name ?? '', Path: '' };
+  const { ReplicaOf, StoppedAs: Member } = volumeRow(tx, id);
+  const added = {
+    ...copy,
+    ...(ReplicaOf && Member ? { Member } : {}),
+    NodeName: tx.node(copy.NodeID)?.Name ?? '',
+    Path: '',
+  };
   updateBackupSource(tx, volumeRow(tx, id), ({ Copies }) =>
     Copies.some(({ ID }) => ID === copy.ID) ? {} : { Copies: [added, ...Copies] },
   );

@@ -99,6 +99,8 @@ export interface BackupSourceRow {
   readonly HasData?: boolean;
   /** Since when this member has not been healthy although another was, in Unix milliseconds, or 0. */
   readonly BehindSinceMs?: number;
+  /** What this member was when a restore or move stopped it. Its kept copy gets that as `Member`. */
+  readonly StoppedAs?: string;
   /** Whether another member was restored. This one stays held until it is emptied. */
   readonly IsOutdated?: boolean;
   /** Its newest allocation as of its last backup. It outlives that allocation. */

@@ -56,11 +56,14 @@ for (const [Backup, rows] of [
     await cluster.server.context.writes.write('test', (tx) =>
       keys.map((Key) => setKey(tx, { Key, Value: '', Flags: 0 })),
     );
+    db.failing.add(2);
+    await db.pass(10);
     db.failing.add(0);
     assert.equal(await scene.errorsOf(db.startRestore(2)), '');
     await scene.restart(t);
     await db.pass(30);
     assert.deepEqual(db.served(), [rows, undefined, undefined]);
+    assert.doesNotMatch(JSON.stringify(await cluster.call(api.Overview_Attention, {})), /job-unplaced/);
     assert.match(await advice(scene), /is to be rebuilt .* volume data\[0\] is not healthy/);
     assert.deepEqual(
       [...cluster.state.list('kvPairs')].map(({ Key }) => Key),
@@ -69,8 +72,12 @@ for (const [Backup, rows] of [
     db.failing.clear();
     await db.pass(60);
     assert.deepEqual([db.served(), await scene.attention()], [all(rows), []]);
-    const [kept] = (await scene.source(db.volume(1).ID)).Copies ?? [];
-    assert.equal(await scene.errorsOf(db.startRestore(1, must(kept, 'copy').ID)), '');
+    const copies = (await scene.source(db.volume(0).ID)).Copies ?? [];
+    assert.deepEqual(
+      copies.map(({ Member }) => Member),
+      ['primary', 'healthy', 'unhealthy'],
+    );
+    assert.equal(await scene.errorsOf(db.startRestore(0, must(copies[1], 'copy').ID)), '');
     await db.pass(60);
     assert.deepEqual(db.served(), all('much later rows'));
   });
@@ -276,7 +283,9 @@ test('an update repairs a member while another is missing, and a restore works a
   await cluster.call(api.Deployment_Fail, {
     DeploymentID: cluster.state.latestDeployment('default', 'db')?.ID ?? '',
   });
+  await assert.rejects(db.startRestore(0), /which no healthy member runs.*job revert/);
   db.failing.clear();
+  await db.pass(5);
   assert.equal(await scene.errorsOf(db.startRestore(0)), '');
   await db.pass(60);
   assert.deepEqual(db.served(), ['rows', 'rows', undefined]);

@@ -65,8 +65,8 @@ function Restore({
   const timeOf = (text: string): string => formatDateTime(Date.parse(text), zone);
   const options = [
     ...(Backups ?? []).map(({ ID, Time: time }) => ({ value: ID, text: strings.backupOf(timeOf(time)) })),
-    ...(Copies ?? []).flatMap(({ ID, Time: time, Pending }) =>
-      Pending ? [] : [{ value: ID, text: strings.copyOf(timeOf(time)) }],
+    ...(Copies ?? []).flatMap(({ ID, Time: time, Pending, Member }) =>
+      Pending ? [] : [{ value: ID, text: strings.copyOf(timeOf(time), Member) }],
     ),
   ];
   const full = inNamespace(Name, namespace);

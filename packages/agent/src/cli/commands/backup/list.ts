@@ -119,10 +119,12 @@ function sourceSections(source: BackupSource, nowMs: number): string[] {
     ...[ID, formatTime(Date.parse(Time)), formatBytes(Bytes), Mode || '-'],
     Pause > 0 ? formatDuration(Pause / 1e6) : '-',
   ]);
-  const copies = (source.Copies ?? []).map(({ ID, Time, NodeName, NodeID, Path, Pending, Diverged }) => [
-    ...[shortId(ID), formatTime(Date.parse(Time)), NodeName || shortId(NodeID)],
-    `${Pending ? 'not set aside yet' : Path || '-'}${Diverged ? ' (diverged)' : ''}`,
-  ]);
+  const copies = (source.Copies ?? []).map(
+    ({ ID, Time, NodeName, NodeID, Path, Pending, Diverged, Member }) => [
+      ...[shortId(ID), formatTime(Date.parse(Time)), NodeName || shortId(NodeID)],
+      `${Pending ? 'not set aside yet' : Path || '-'}${Diverged ? ' (diverged)' : ''}${Member ? ` (${Member} member)` : ''}`,
+    ],
+  );
   return [
     formatKeyValue([
       ['ID', source.ID],

@@ -94,11 +94,17 @@ function lossLines(source: BackupSource, contents: string | undefined): string[]
   ];
 }
 
-function replicaLines({ Replicated }: BackupSource, wanted: string): string[] {
+function replicaLines({ Replicated, Copies }: BackupSource, wanted: string): string[] {
   if (!Replicated) return [];
   if (wanted === 'empty')
     return ['It is replicated, so its task can copy the data again if another member has it.'];
+  const member = wanted && Copies?.find(({ ID }) => ID.startsWith(wanted))?.Member;
   return [
+    ...(member === 'unhealthy'
+      ? [
+          'This copy is of a member that was not healthy, and may lack data. "serai backup list" with the volume shows the others.',
+        ]
+      : []),
     "It is replicated, so all members stop and go back together, and their group's catalog keys are deleted.",
   ];
 }

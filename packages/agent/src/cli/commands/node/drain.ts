@@ -120,7 +120,10 @@ function stranded(impact: Impact | undefined, followingVolumes: readonly string[
 /** Names the groups that have no healthy instance to spare. */
 function weakened(impact: Impact | undefined, flags: Flags<'force' | 'no-deadline'>): string[] {
   const groups = failingGroups(impact).map((line) => `  ${line}`);
-  const until = flags.bool('no-deadline') ? 'they recover' : 'they recover or its deadline passes';
+  const hasNoDeadline =
+    flags.bool('no-deadline') ||
+    impact?.Allocations?.every((each) => each.Replicated || !each.WaitsForFailing);
+  const until = hasNoDeadline ? 'they recover' : 'they recover or its deadline passes';
   const effect = flags.bool('force')
     ? 'but the drain stops them at once'
     : `so the drain waits until ${until}`;

@@ -4,7 +4,13 @@
 import { type Allocation, crashRestarts, isRequestedRestart, type Job } from '@serai/api';
 import { shellQuote } from '#base';
 import { isAllocRestartPending, isAllocRestartRetried, isOneOffJob, isSystemLike } from '#model';
-import { dependencyWaitMessage, isOrdinaryWait, isVolumeHeld, stopReason } from '#scheduler';
+import {
+  dependencyWaitMessage,
+  isOrdinaryWait,
+  isReplicaWaiting,
+  isVolumeHeld,
+  stopReason,
+} from '#scheduler';
 import type { StateReader } from '#state';
 import { mayOutliveAgent } from '../../services/backends.ts';
 import { failingCheckIssue } from './checks.ts';
@@ -84,6 +90,11 @@ function unplacedIssue(view: JobView): Issue | undefined {
   const group = down ?? names[0] ?? '';
   if (count === 0) return undefined;
   const { Namespace, ID } = job;
+  const sinceMs = Math.min(...blocked.map(({ CreateTime }) => CreateTime)) / 1e6;
+  // After a restore, the members of a replicated volume start in turn.
+  const isRebuilding =
+    down === undefined &&
+    failed.every(([, metric]) => Object.keys(metric.ConstraintFiltered ?? {}).some(isReplicaWaiting));
   // Its task may have outlived its agent.
   const mayServe = view.allocs.some((alloc) => alloc.TaskGroup === down && mayOutliveAgent(state, alloc));
   return {
@@ -94,7 +105,8 @@ function unplacedIssue(view: JobView): Issue | undefined {
     why: '',
     next: '',
     command: jobCommand('job placement', job),
-    sinceMs: Math.min(...blocked.map(({ CreateTime }) => CreateTime)) / 1e6,
+    sinceMs,
+    ...(isRebuilding && { fromMs: sinceMs + slowStartMs }),
     count,
     detail: (source) => source.placement(Namespace, ID, group),
   };

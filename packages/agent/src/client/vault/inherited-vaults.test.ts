@@ -35,10 +35,10 @@ test("a client without a vault block uses those of its servers' that are safe to
   const [first, restarted] = [new ClientVaultConfig([]), new ClientVaultConfig([])];
   const inherited = new InheritedVaults(directory.path, first);
   await inherited.accept({ Vaults, LeaderRPCAddr: '127.0.0.1:4647' });
-  assert.deepEqual(names(first), ['default', 'local']);
+  assert.deepEqual(names(first), ['default', 'local', 'mutual']);
   await inherited.accept({ Vaults, LeaderRPCAddr: '203.0.113.9:4647' });
   await new InheritedVaults(directory.path, restarted).load();
-  assert.deepEqual(names(restarted), ['default']);
+  assert.deepEqual(names(restarted), ['default', 'mutual']);
   restarted.configure([cluster('own', 'https://own.example.com')]);
   assert.deepEqual(names(restarted), ['own']);
 });

@@ -13,7 +13,7 @@ import { jwtMounts } from '#vault';
 import type { CascadeCall } from '../core/cascade.ts';
 import { stampFor } from '../core/stamp.ts';
 import { offBoardCommand } from '../keyring/unfinished-lockouts.ts';
-import { isWithdrawnSinceDeletion, needsWithdrawal, withdrawIdentities } from '../keyring/withdrawal.ts';
+import { isWithdrawnSinceDeletion, withdrawIdentities } from '../keyring/withdrawal.ts';
 import { awaitLockout } from '../operations/await-lockout.ts';
 import type { OperationKind } from '../operations/kind.ts';
 import { startOperation } from '../operations/start.ts';
@@ -72,7 +72,7 @@ export async function offBoardPerson(
   const { name } = person;
   const user = { kind: 'user', name } as const;
   const lock = `user/${name}`;
-  const withdraws = needsWithdrawal(context, namespaces);
+  const withdraws = namespaces.length > 0;
   const Notes = [missingHistory, ...secrets]
     .filter(Boolean)
     .map((line) =>

@@ -12,11 +12,10 @@ import {
   deletionOf,
   isExposureComplete,
   revealedNamespaces,
-  rootKeys,
   type StateReader,
-  userHistoryStart,
 } from '#state';
 import { describeAffected } from '../core/dependents.ts';
+import { publishesUnrecordedKey } from '../keyring/withdrawal.ts';
 import type { AclContext } from './context.ts';
 
 /** Maximum number of secrets of one kind that an off-boarding names. It counts the rest. */
@@ -110,12 +109,9 @@ export function exposureOfPerson(
   const hasFormerTokens = Object.keys(record?.Held ?? {}).length > 0;
   const hasTrace = hasFormerTokens || live.length > 0;
   const { Policies = [], Namespaces = [], Access = [] } = record?.Held ?? {};
-  // Identities that were copied before the records began are valid only while their key is published.
-  const hasOlderKey = rootKeys(state).some(
-    (key) => !key.Withdrawn && key.CreateIndex < userHistoryStart(state),
-  );
   // A name without any trace may be misspelled, so only the operator can say that it had access.
-  const isKnown = !hadFullAccess && record?.IsComplete !== false && !(hasTrace && hasOlderKey);
+  const isKnown =
+    !hadFullAccess && record?.IsComplete !== false && !(hasTrace && publishesUnrecordedKey(state));
   const everything = [{ allows: () => true }];
   const hadAll = !isKnown || Access.includes('management');
   const open = new Set([...Namespaces, ...revealedNamespaces(state, hadAll ? everything : live)]);

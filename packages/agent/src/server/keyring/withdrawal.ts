@@ -3,24 +3,37 @@
 
 import type { Allocation } from '@serai/api';
 import { findTaskGroup, isTerminal, restartsOnWithdrawal } from '#model';
-import { credentialNotices, deletionOf, type StateReader, withdrawRootKeys } from '#state';
+import {
+  credentialNotices,
+  deletionOf,
+  rootKeys,
+  type StateReader,
+  userHistoryStart,
+  withdrawRootKeys,
+} from '#state';
 import type { KeyringContext } from './context.ts';
 
 /** Whether Vault or another system may accept this region's workload identities. */
 export const hasRelyingParties = ({ vaults, keyring }: Pick<KeyringContext, 'vaults' | 'keyring'>): boolean =>
   keyring.options.issuer !== '' || vaults.all.some(({ auth }) => auth.kind === 'identity');
 
-/** Whether identities of these namespaces may be accepted elsewhere. A recipient needs only the published keys for that. */
+/** Whether identities that were copied before the records of exposure began are still valid. */
+export const publishesUnrecordedKey = (state: StateReader): boolean =>
+  rootKeys(state).some((key) => !key.Withdrawn && key.CreateIndex < userHistoryStart(state));
+
+/** Whether a namespace's identities may be accepted elsewhere. A recipient needs only the published keys for that. */
 export function needsWithdrawal(
   context: Pick<KeyringContext, 'vaults' | 'keyring' | 'store'>,
-  namespaces: readonly string[],
+  name: string,
 ): boolean {
   const state = context.store.snapshot();
   const hasIdentity = ({ Namespace, Job, TaskGroup }: Allocation): boolean =>
-    namespaces.includes(Namespace) &&
+    Namespace === name &&
     (findTaskGroup(Job, TaskGroup)?.Tasks ?? []).some(({ Identities }) => Identities?.length);
   return (
-    namespaces.some((name) => hasRelyingParties(context) || state.get('exposures', `namespace/${name}`)) ||
+    hasRelyingParties(context) ||
+    (state.count('aclBootstrap') > 0 && publishesUnrecordedKey(state)) ||
+    state.get('exposures', `namespace/${name}`) !== undefined ||
     state.list('allocs').some(hasIdentity)
   );
 }

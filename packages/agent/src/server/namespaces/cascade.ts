@@ -82,7 +82,7 @@ export async function offBoardTeams(
     for (const Name of names) {
       // A cascade also removes what an earlier deletion left.
       if (tx.namespace(Name) || !wasDeleted(tx, 'namespace', Name)) requireDeletableNamespace(tx, Name);
-      const withdraws = needsWithdrawal(context, [Name]);
+      const withdraws = needsWithdrawal(context, Name);
       if (isCovered(tx, Name, { cascade, withdraws })) continue;
       const args = { Name, Spared: cascade.spared, Index: tx.index };
       const steps = [

@@ -117,7 +117,7 @@ function ofPersonCascade(
     ...(secrets.length > 0 && { Exposed: secrets }),
     ...(missingHistory && { MissingHistory: missingHistory }),
   };
-  if (!needsWithdrawal(context, namespaces)) return impact;
+  if (namespaces.length === 0) return impact;
   const isWithdrawn = !isCurrent && isWithdrawnSinceDeletion(context.store.snapshot(), 'user', name);
   const all = withVault(context, isWithdrawn ? impact : withWithdrawal(context, impact));
   const logins = all.VaultMounts ? [`Vault tokens of the tasks in namespace: ${namespaces.join(', ')}`] : [];
@@ -134,8 +134,7 @@ function ofNamespaceDeletion(
   const exists = Boolean(state.namespace(Name));
   if (Name === defaultNamespace.Name || (!exists && !wasDeleted(state, 'namespace', Name)))
     return { Removed: null, Kept: null, InUse: null, Weakened: null };
-  const hasIdentities =
-    needsWithdrawal(context, [Name]) && !isWithdrawnSinceDeletion(state, 'namespace', Name);
+  const hasIdentities = needsWithdrawal(context, Name) && !isWithdrawnSinceDeletion(state, 'namespace', Name);
   const impact = withVault(
     context,
     isCascade && hasIdentities ? withWithdrawal(context, ofState, Name) : ofState,

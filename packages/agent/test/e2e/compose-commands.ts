@@ -112,7 +112,7 @@ describe('projects of one name in two namespaces', { concurrency: true }, () => 
     );
     assert.match(ours.stderr, /db: would be replaced\n/);
     assert.deepEqual(ours.stderr.match(/\S+(?= is in no volume)/g), ['/etc']);
-    assert.match(ours.stderr, /can write to volume .*deletes the files that they have outside/s);
+    assert.match(ours.stderr, /deletes the files that they have outside/);
   });
 
   test('a published port moves to a new instance only if that is healthy', () => checkPortSwitch(machine, b));

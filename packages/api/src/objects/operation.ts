@@ -38,7 +38,7 @@ export const Operation = struct('Operation', {
   Cancelable: bool,
   /** Why it failed, or who canceled it. */
   Error: str,
-  /** The reason for a failure, for programs: `unplaced` if no node can run a service. */
+  /** The reason for a failure, for programs: `unplaced` if no node can run a service, or `unplaced-undone` if it then went back. */
   Cause: opt(str),
   /** Why its effects could not be undone. */
   UndoError: str,

@@ -179,3 +179,13 @@ test('a log does not keep a new image and code out, and a run changes nothing', 
   await release({ code: 'branch', logo: '\0' }, { job });
   assert.deepEqual(content(), { code: '2', logo: '\0', log: 'live' });
 });
+
+test('a volume that only runs use gets their changes, until a release has it', async (t) => {
+  const { release, content } = scene(t);
+  const job = { CreateIndex: 2, Version: 0, OneOff: true };
+  for (const code of ['1', '2']) await release({ code }, { job });
+  assert.deepEqual(content(), { code: '2' });
+  await release({ code: '2' });
+  await release({ code: '3' }, { job });
+  assert.deepEqual(content(), { code: '2' });
+});

@@ -30,6 +30,8 @@ const SeedRecord = struct('SeedRecord', {
   /** The hash of the seed that has nothing left to write. */
   Seed: str,
   IsWritten: bool,
+  /** Whether only one-off runs have used the volume. */
+  IsOfRuns: bool,
   JobCreateIndex: uint,
   JobVersion: uint,
 });
@@ -220,8 +222,9 @@ async function update(
   const isOutdated =
     isRestart && before.JobCreateIndex === job.CreateIndex && before.JobVersion > job.Version;
   // A run must not change the files that a release serves.
-  const isGuest = job.OneOff && before.JobCreateIndex !== 0 && Object.keys(before.Pending ?? {}).length === 0;
-  if (before.Seed === hash || isOutdated || isGuest) return unchanged;
+  const IsOfRuns = job.OneOff === true && (before.JobCreateIndex === 0 || before.IsOfRuns);
+  const isGuest = job.OneOff && !IsOfRuns && Object.keys(before.Pending ?? {}).length === 0;
+  if ((before.Seed === hash && before.IsOfRuns === IsOfRuns) || isOutdated || isGuest) return unchanged;
 
   const known = new Set([...Object.keys({ ...before.Files, ...before.Pending }), ...seed.keys()]);
   const found = await readVolume(volume, known, signal).catch((error: unknown) => {
@@ -242,6 +245,7 @@ async function update(
     Pending: Object.fromEntries(applied.map((path) => [path, seed.get(path) ?? ''])),
     Seed: '',
     IsWritten: isWritten,
+    IsOfRuns,
     JobCreateIndex: job.CreateIndex,
     JobVersion: job.Version,
   };

@@ -29,6 +29,8 @@ async function inspect(session: ComposeSession, source: ComposeProject, named: r
       ingress: job?.Meta?.['compose_ingress'] !== 'false',
       prefersBuild,
       createsVolumes: true,
+      namespace: session.namespace,
+      volumes: !job || job.Meta?.['compose_volumes'] === 'host' ? 'host' : 'docker',
       pushed: { images: new Map(), files: new Map() },
     });
   const stack = convert(!job || job.Meta?.['compose_build'] === 'true');

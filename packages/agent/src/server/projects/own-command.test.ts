@@ -12,6 +12,7 @@ test("a service's own command is recognized with other options, from its task or
     [{}, ['postgres'], 'psql', false],
     [{}, ['python', 'app.py'], 'python -m alembic upgrade head', false],
     [{}, ['python', 'app.py'], 'python -u app.py', true],
+    [{}, ['python', 'manage.py', 'runserver'], 'python manage.py migrate', false],
     [{}, [], 'psql', undefined],
     [
       { command: 'sh', args: ['-c', 'prepare && exec redis-server /conf'] },

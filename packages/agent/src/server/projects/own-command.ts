@@ -42,7 +42,7 @@ export function isOwnCommand(
   if (!found) return undefined;
   const [own, given] = [normalized(found), normalized(words)];
   // An interpreter without the service's script runs another program.
-  if (own[1] && /\.(py|[cm]?js|ts|rb|php|pl)$/.test(own[1])) return given.includes(own[1]);
+  if (own[1] && /\.(py|[cm]?js|ts|rb|php|pl)$/.test(own[1]) && !given.includes(own[1])) return false;
   const option = given.findIndex((word) => word.startsWith('-'));
   return startsWith(given, own) || startsWith(own, option < 0 ? given : given.slice(0, option));
 }

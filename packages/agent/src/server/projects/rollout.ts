@@ -45,7 +45,7 @@ interface RolloutData {
   readonly Target: { readonly version: number; readonly sinceIndex: number };
   readonly Notes: readonly string[];
   readonly Outcome: RolloutStatus['kind'] | 'still-running';
-  readonly Cause: 'unplaced';
+  readonly Cause: 'unplaced' | 'unplaced-undone';
   readonly Back: 'begun' | 'stored';
 }
 
@@ -200,7 +200,8 @@ async function deploy(run: Rollout<ProjectName>): Promise<void> {
     // A change without a deployment has nothing else that marks it.
     if (status.kind === 'done' && job && isProven(tx, job)) markStable(tx, job, true);
     if (isLate && job?.Release?.OnlyStops) return { Outcome: 'still-running' };
-    return status.kind === 'blocked' ? { Outcome: status.kind, Cause: 'unplaced' } : { Outcome: status.kind };
+    const Cause = hasStoppedFirst(run.stored().Data) ? 'unplaced-undone' : 'unplaced';
+    return status.kind === 'blocked' ? { Outcome: status.kind, Cause } : { Outcome: status.kind };
   });
   if (run.stored().Data.Outcome === 'still-running')
     throw new AppError('unavailable', 'its containers have not exited. Their nodes keep trying to stop them');

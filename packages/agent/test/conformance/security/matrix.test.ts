@@ -119,7 +119,11 @@ async function portRows(t: TestContext, { address, server }: Stage): Promise<str
     const own =
       kind.options === undefined ? {} : { cert: material.certificatePem, key: material.keyPem.reveal() };
     const https = await get({ port, path: '/v1/agent/health', ...own }).then(String, () => 'refused');
-    rows.push([kind.name, rpcPort === 'yes' ? 'in' : 'refused', ['refused', '401'].includes(https) ? 'refused' : 'in']);
+    rows.push([
+      kind.name,
+      rpcPort === 'yes' ? 'in' : 'refused',
+      ['refused', '401'].includes(https) ? 'refused' : 'in',
+    ]);
   }
   return rows;
 }

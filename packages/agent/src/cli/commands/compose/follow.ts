@@ -118,10 +118,11 @@ export async function awaitProject(
     return monitorExit.error;
   }
   const isPlain = ended.Status === 'failed' && ended.UndoError === '';
-  const isUnplaced = ended.Cause === 'unplaced';
+  const isUnplaced = ended.Cause === 'unplaced' || ended.Cause === 'unplaced-undone';
   const evals = isUnplaced ? await api.client.value(routes.jobs.evaluations, { params: { id } }) : [];
   const blocked = evals?.find(({ Status, FailedTGAllocs }) => Status === 'blocked' && FailedTGAllocs);
-  const isPending = change.mayLackCapacity && isPlain && blocked && hasStoredJob(ended);
+  const isPending =
+    change.mayLackCapacity && isPlain && blocked && hasStoredJob(ended) && ended.Cause === 'unplaced';
   if (isPending) context.ui.warn(`==> Registered job "${id}", but ${ended.Error}`);
   else context.ui.error(`==> ${isPlain ? `Failed to ${verb} "${id}": ${ended.Error}` : outcomeOf(ended)}`);
   if (!isUnplaced) return monitorExit.error;

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { routes } from '@serai/api';
+import { type Job, routes } from '@serai/api';
 import { UsageError } from '#base';
 import { type ComposeProject, checkServersRelease, groupOfService, selectServices } from '#compose';
+import { findTaskGroup } from '#model';
 import { defineCommand } from '../../command.ts';
 import { verboseFlag } from '../../common-flags.ts';
 import { awaitProject } from './follow.ts';
@@ -31,6 +32,14 @@ export function withReplicas(source: ComposeProject, args: readonly string[]): C
     overrides: [...(source.overrides ?? []), { text: JSON.stringify({ services }), filename: '-scale' }],
   };
 }
+
+/** Names the services to which `up -scale` would give a second writer of their volume. */
+export const secondWriterLines = (job: Job | undefined, args: readonly string[]): string[] =>
+  countsOf(args, '-scale')
+    .filter(([service, count]) => count > (findTaskGroup(job, service)?.Scaling?.Max ?? Infinity))
+    .map(
+      ([service]) => `The instances of ${service} will write to the same volume, which corrupts a database.`,
+    );
 
 /** The `serai compose scale` command. */
 export const command = defineCommand({

@@ -8,6 +8,7 @@ import {
   composeNames,
   composeUp,
   type Finding,
+  findComposeJob,
   previewRelease,
   selectServices,
   shownFindings,
@@ -19,6 +20,7 @@ import { verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { contextDirectory } from '../../context/saved-context.ts';
 import type { Flags } from '../../flags.ts';
+import { confirmNewLoss } from '../../guard.ts';
 import { withHangupAsInterrupt } from '../../hangup.ts';
 import { monitorExit } from '../../monitor/evaluation-monitor.ts';
 import { withPushProgress } from '../../output/push-progress.ts';
@@ -36,7 +38,7 @@ import {
   waitTimeoutFlag,
   warnAboutTimeouts,
 } from './project.ts';
-import { withReplicas } from './scale.ts';
+import { secondWriterLines, withReplicas } from './scale.ts';
 
 /** The `serai compose up` command. */
 export const command = defineCommand({
@@ -147,6 +149,12 @@ async function up(
   const api = connect(context, flags);
   const { job: id } = composeNames(source);
   const session = upSession(api, context, { id, verbose: flags.bool('verbose') });
+  if (flags.has('scale'))
+    await confirmNewLoss(
+      context,
+      secondWriterLines(await findComposeJob(session, id), flags.list('scale')),
+      flags.bool('share-data') || flags.bool('dry-run'),
+    );
   const services =
     named.length > 0 && selectServices(source, named, { withDependencies: !flags.bool('no-deps') });
   const request: UpRequest = {

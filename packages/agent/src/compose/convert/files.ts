@@ -8,7 +8,7 @@ import { attribute, type HclNode } from './hcl.ts';
 import { addConfig, addSecret, references } from './secret-files.ts';
 import type { ComposeService, ServiceContext } from './service-context.ts';
 import { artifactsOf, type Mounts } from './task-mounts.ts';
-import { carriedTmpfsOptions, declaredMounts, hostVolumeMount, mountBlock } from './volumes.ts';
+import { carriedTmpfsOptions, declaredMounts, hostVolumeMount, mountBlock, withOwnTmpfs } from './volumes.ts';
 
 /** The HCL that mounts a Compose service's files. */
 interface MountedFiles {
@@ -66,5 +66,5 @@ function mountsOf({ name, section }: ComposeService, context: ServiceContext): C
     if (service === name && declared.type === 'volume' && declared.source === '')
       byTarget.set(target, { ...declared, source });
   }
-  return [...byTarget.values()];
+  return [...byTarget.values()].map((mount) => withOwnTmpfs(mount, context));
 }

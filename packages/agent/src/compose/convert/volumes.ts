@@ -4,7 +4,7 @@
 import { createHash } from 'node:crypto';
 import { posix } from 'node:path';
 import { AppError } from '#base';
-import { externalLabelPrefix, hostVolumePrefixes, singleWriterMode } from '#model';
+import { externalLabelPrefix, hostVolumePrefixes, mountSources, singleWriterMode } from '#model';
 import type { ComposeFile } from '../read/document.ts';
 import {
   type ComposeMount,
@@ -16,6 +16,7 @@ import {
   scalarString,
   stringList,
   stringMap,
+  tmpfsMounts,
   volumeMounts,
   type YamlMapping,
 } from '../read/values.ts';
@@ -245,11 +246,48 @@ function subpathLabel(
   return labelOfPath(label, subpath);
 }
 
+/** Whether a volume's `driver_opts` make it a tmpfs, and the project does not run it as a Docker volume. */
+function isTmpfs(key: string, context: ServiceContext): boolean {
+  const declared = mappingOf(context.file.volumes[key]);
+  return (
+    context.volumes === 'host' &&
+    !isExternal(declared) &&
+    (declared['driver'] ?? 'local') === 'local' &&
+    mappingOf(declared['driver_opts'])['type'] === 'tmpfs' &&
+    ![...(context.earlier?.values() ?? [])].some(
+      ({ task }) => task && mountSources(task).includes(dockerNameOf(key, context)),
+    )
+  );
+}
+
+/** Turns the only mount of a tmpfs volume into a tmpfs of the container, which needs no permission. */
+export function withOwnTmpfs(mount: ComposeMount, context: ServiceContext): ComposeMount {
+  const { type, source, target, readOnly } = mount;
+  if (type !== 'volume' || !isTmpfs(source, context)) return mount;
+  const declared = mappingOf(context.file.volumes[source]);
+  const counts = context.services.flatMap(({ section, count }) =>
+    declaredMounts(section, context.file.services)
+      .filter((each) => each.source === source)
+      .map(() => count),
+  );
+  if (declared['name'] || counts.length > 1 || counts.some((count) => count > 1)) {
+    context.remark(
+      `the tmpfs volume ${source} is shared, so it is on disk and keeps its files, and its "driver_opts" are left out`,
+      'risk',
+    );
+    return mount;
+  }
+  // A volume has the kernel's defaults.
+  const [tmpfs] = tmpfsMounts(`/:exec,mode=1777,${stringMap(declared['driver_opts'])['o'] ?? ''}`);
+  return tmpfs ? { ...tmpfs, target, readOnly: readOnly || tmpfs.readOnly } : mount;
+}
+
 /** Returns the label of the `volume` block for a named volume, or undefined if it stays in Docker. */
 function hostLabelOf(key: string, context: ServiceContext): string | undefined {
   if (context.volumes !== 'host' || !Object.hasOwn(context.file.volumes, key)) return undefined;
   const declared = mappingOf(context.file.volumes[key]);
-  if ((declared['driver'] ?? 'local') !== 'local' || declared['driver_opts']) return undefined;
+  if ((declared['driver'] ?? 'local') !== 'local' || (declared['driver_opts'] && !isTmpfs(key, context)))
+    return undefined;
   const name = dockerNameOf(key, context);
   if (isExternal(declared)) return externalLabelOf(name, context);
   if (!/^[\w.-]+$/.test(name))

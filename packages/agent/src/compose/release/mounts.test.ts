@@ -26,7 +26,12 @@ function plan(web: object, seen: object = {}, others: object = {}): ReleasePlan 
   const text = JSON.stringify({
     name: 'shop',
     services: { web: { image: 'a:1', restart: 'always', ...web }, ...others },
-    volumes: { data: {}, media: { name: 'media' }, theirs: { name: 'media', external: true } },
+    volumes: {
+      ram: { driver_opts: { type: 'tmpfs', device: 'tmpfs', o: 'size=1m' } },
+      data: {},
+      media: { name: 'media' },
+      theirs: { name: 'media', external: true },
+    },
     secrets: { small: { file: './small' }, large: { file: './large' }, gone: { file: './gone' } },
   });
   return planRelease({
@@ -244,4 +249,19 @@ test('the warning about an uploaded secret lasts as long as its release', async 
     uploadedSecretNotes({ client: { value: async () => ({ Versions }) } } as never, job);
   assert.match(String(await notesWith(job, older.job)), /unencrypted \/run\/secrets\/small/);
   assert.deepEqual(await notesWith(job), []);
+});
+
+test('a tmpfs volume needs no Docker volume, unless the project has one', () => {
+  const web = { volumes: ['ram:/run/a'] };
+  const configOf = ({ job }: ReleasePlan): string => JSON.stringify(tasksOf(job)[0]?.Config);
+  for (const part of [/"type":"tmpfs"/, /"size":1048576/, /"mode":1023/, /"exec":true/])
+    assert.match(configOf(plan(web)), part);
+  assert.match(notes(plan(web, {}, { other: { image: 'b:1', ...web } })), /ram is shared, so it is on disk/);
+  const old = plan(web, { volumes: 'docker', node: { pin: { hostname: 'm1' } } });
+  assert.match(configOf(old), /shop_ram/);
+  assert.equal(configOf(plan(web, { job: old.job })), configOf(old));
+});
+
+test('the request for -hostname names the host paths and their setting', () => {
+  assert.throws(() => plan({ volumes: ['/srv/a:/a'] }), /-hostname.*allow_paths = \["a:\/srv\/a"\]/s);
 });

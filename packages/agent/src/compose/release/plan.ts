@@ -5,14 +5,17 @@ import { posix } from 'node:path';
 import type { Task } from '@serai/api';
 import { AppError } from '#base';
 import {
+  allowPathsSetting,
   environmentSizeError,
   findTaskGroup,
   hasSharedGroups,
   isAnonymousVolume,
   isPushedImage,
   mountsOf,
+  opensHost,
   pinnedHostOf,
   pinnedNodeOf,
+  privilegeRequests,
   projectMounts,
   restartsAllServices,
   tasksOf,
@@ -71,7 +74,7 @@ export function planRelease(
   if (stack.unpinned.length > 0)
     throw new AppError(
       'invalid',
-      `${stack.unpinned.join(', ')} must stay on one node, for its Docker volumes or host paths: name that node with -hostname`,
+      `${stack.unpinned.join(', ')} must stay on one node, for its Docker volumes or host paths: name that node with -hostname${pathAdvice(tasksOf(converted.job), seen.namespace)}`,
     );
   const { job } = converted;
   const { pulled, optionallyPulled, held } = planPulls(seen, { job, stack });
@@ -115,6 +118,15 @@ export function planRelease(
     pulled,
     optionallyPulled,
   };
+}
+
+/** Returns a line with the setting that the host paths of tasks need, or ''. */
+function pathAdvice(tasks: readonly Task[], namespace: string): string {
+  const requests = tasks.flatMap((task) => privilegeRequests(task, {}, namespace));
+  const entries = [...new Set(requests.flatMap(({ pathEntry }) => pathEntry ?? []))];
+  if (entries.length === 0) return '';
+  const risk = opensHost(entries) ? '. That gives the jobs of this namespace root access to the node' : '';
+  return `\nThe node must allow the paths, with ${allowPathsSetting(entries)} in the config of plugin "docker"${risk}`;
 }
 
 /** A release without profiles was registered directly, as by Serai 0.4.0, which ignored most keys of `build`. */

@@ -72,10 +72,12 @@ export const volumeMountsHook = ({
 
 /** An empty volume with `create = true` goes to the first task that can write to it: to its user, or to its image. */
 async function initialized(context: TaskContext, mount: Mount, env: TaskSetup['env']): Promise<Mount> {
-  if (mount.readOnly || !(await isEmptyDirectory(mount.source))) return mount;
+  if (mount.readOnly) return mount;
+  const jobVersion = `${context.alloc.Job?.CreateIndex} ${context.alloc.Job?.Version}`;
+  if (!(await isEmptyDirectory(mount.source))) return { ...mount, jobVersion };
   const user = (await resolveTaskUser(context, env)) ?? (await numericOwner(context, mount));
   if (user) await chown(mount.source, user.uid, user.gid);
-  return { ...mount, isNew: true };
+  return { ...mount, jobVersion, isNew: true };
 }
 
 /** Returns a Docker task's numeric user, for a volume that is still root's. The image may lack the directory. */

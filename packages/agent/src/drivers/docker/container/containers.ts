@@ -17,6 +17,7 @@ import { withExtraHosts } from './hosts-file.ts';
 import { containerLabels, containerName, stateDirLabel, taskIdLabel } from './labels.ts';
 import { checkMountSources, withoutMissingTimeZones } from './mount-sources.ts';
 import { containerMounts } from './mounts.ts';
+import { NewVolumes } from './new-volumes.ts';
 import { withSeccompProfiles } from './seccomp.ts';
 
 /**
@@ -43,6 +44,7 @@ export class Containers {
   readonly #options: { readonly plugin: DockerPluginConfig; readonly coreMhz: number };
   readonly #engine: EngineClient;
   readonly #log: Logger;
+  readonly #newVolumes = new NewVolumes();
 
   constructor(
     options: { readonly plugin: DockerPluginConfig; readonly coreMhz: number },
@@ -77,7 +79,8 @@ export class Containers {
     await checkMountSources(binds, task.paths);
     for (const { type, source, volume_options } of [...config.mount, ...config.mounts])
       if (type === 'volume' && volume_options.external) await this.#checkVolumeExists(source);
-    if (!isPodman) await this.#fillNewVolumes(task, image);
+    for (const mount of isPodman ? [] : task.mounts)
+      await this.#newVolumes.fill(mount, (path) => this.#copyFromImage(task, image, mount.target, path));
     const attempts = config.container_exists_attempts || maxConflicts;
     const id = await this.#createFrom(image, {
       name: containerName(task.taskName, task.allocId),
@@ -96,20 +99,12 @@ export class Containers {
   }
 
   /**
-   * Gives new volumes the image's files and owner. The daemon does that only for its own volumes, when it creates a
-   * container. So a container that never starts gets each directory as such a volume, whose removal leaves the files.
+   * Gives a directory the image's files and owner. The daemon does that only for its own volumes, when it creates a
+   * container. So a container that never starts gets the directory as such a volume, whose removal leaves the files.
    */
-  async #fillNewVolumes(task: TaskStart, image: UsedImage): Promise<void> {
-    const Mounts = task.mounts
-      .filter(({ isNew }) => isNew)
-      .map(({ source, target }) => ({
-        Type: 'volume',
-        Target: target,
-        VolumeOptions: {
-          DriverConfig: { Name: 'local', Options: { type: 'none', o: 'bind', device: source } },
-        },
-      }));
-    if (Mounts.length === 0) return;
+  async #copyFromImage(task: TaskStart, image: UsedImage, Target: string, device: string): Promise<void> {
+    const DriverConfig = { Name: 'local', Options: { type: 'none', o: 'bind', device } };
+    const Mounts = [{ Type: 'volume', Target, VolumeOptions: { DriverConfig } }];
     const id = await this.createAs(`${containerName(task.taskName, task.allocId)}-volumes`, {
       Image: image.id,
       Entrypoint: ['/never-started'],

@@ -106,7 +106,7 @@ test('a release that finds no node after it has stopped the project goes back', 
   );
   assert.equal(
     (await cluster.call(Operation_Get, { OperationID: (await started).Operation.ID })).Operation?.Cause,
-    'unplaced',
+    'unplaced-undone',
   );
 });
 

@@ -20,7 +20,7 @@ test('a new volume goes to the first image with its directory, even after a writ
   };
   const volumes = new NewVolumes();
   await fs.mkdir(source);
-  await volumes.fill({ ...mount, isNew: true }, async () => undefined);
+  await volumes.fill({ ...mount, isNew: true }, async (path) => assert.notEqual(path, source));
   await fs.mkdir(`${source}/sub`);
   await fs.writeFile(`${source}/sub/a`, 'task');
   await fs.symlink(root, `${source}/link`);

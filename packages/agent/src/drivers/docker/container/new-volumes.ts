@@ -3,7 +3,7 @@
 // before it starts one. Here, a task whose image lacks the directory may have written to the volume by then.
 
 import { constants } from 'node:fs';
-import { chmod, link, lstat, mkdtemp, open, readdir, rename, rm } from 'node:fs/promises';
+import { chmod, chown, link, lstat, mkdtemp, open, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Mount } from '../../contract.ts';
 
@@ -48,6 +48,25 @@ async function isFilledBy(copy: CopyImage, path: string): Promise<boolean> {
   return before !== (await stateOf(path)) || (await readdir(path)).length > 0;
 }
 
+/** The daemon follows links as root, so it copies to a directory that no task can reach. Returns whether it had anything. */
+async function fillFromStage(volume: string, copy: CopyImage): Promise<boolean> {
+  const staged = await mkdtemp(join(dirname(volume), '.image-'));
+  try {
+    const { uid, gid, mode } = await lstat(volume);
+    await chown(staged, uid, gid);
+    await chmod(staged, mode);
+    if (!(await isFilledBy(copy, staged))) return false;
+    await merge(staged, volume);
+    return true;
+  } catch (error) {
+    // An operator has mounted another file system on the volume.
+    if ((error as NodeJS.ErrnoException).code === 'EXDEV') return await isFilledBy(copy, volume);
+    throw error;
+  } finally {
+    await rm(staged, { recursive: true, force: true });
+  }
+}
+
 /** Fills new volumes from images. A volume is new only for the job version that found it empty. */
 export class NewVolumes {
   readonly #waiting = new Map<string, { readonly jobVersion: string; readonly state: string }>();
@@ -69,26 +88,16 @@ export class NewVolumes {
     // Only root can pass on an image's owners.
     if (!jobVersion || process.getuid?.() !== 0) return isNew && (await copy(source));
     const waiting = this.#waiting.get(source);
-    if (waiting?.jobVersion === jobVersion && waiting.state === (await stateOf(source)))
-      return await this.#fillUsed(source, copy);
+    if (waiting?.jobVersion === jobVersion && waiting.state === (await stateOf(source))) {
+      if (await fillFromStage(source, copy)) this.#waiting.delete(source);
+      return;
+    }
     if (!isNew) return;
     this.#waiting.delete(source);
-    if (await isFilledBy(copy, source)) return;
+    if ((await readdir(source)).length > 0 || (await fillFromStage(source, copy))) return;
     if ((await lstat(source)).uid !== 0) return;
     this.#waiting.set(source, { jobVersion, state: await stateOf(source) });
     const [oldest = ''] = this.#waiting.keys();
     if (this.#waiting.size > maxWaitingVolumes) this.#waiting.delete(oldest);
-  }
-
-  async #fillUsed(volume: string, copy: CopyImage): Promise<void> {
-    const staged = await mkdtemp(join(dirname(volume), '.image-'));
-    try {
-      await chmod(staged, (await lstat(volume)).mode);
-      if (!(await isFilledBy(copy, staged))) return;
-      await merge(staged, volume);
-      this.#waiting.delete(volume);
-    } finally {
-      await rm(staged, { recursive: true, force: true });
-    }
   }
 }

@@ -27,7 +27,7 @@ export { hostSettingNotes } from './release/host-settings.ts';
 export { composeBuild, composePull } from './release/new-images.ts';
 export { previewRelease } from './release/preview.ts';
 export { runDependencies, unreleasedImage, whyRunFromFiles } from './release/run-plan.ts';
-export { selectServices } from './release/selection.ts';
+export { selectServices, writesSharedData } from './release/selection.ts';
 export {
   type ComposeSession,
   checkComposeOwner,

@@ -7,6 +7,7 @@ import { bindingsOf, findTaskGroup, tasksOf, withStop } from '#model';
 import { type ComposeProject, resolveCompose } from '../convert/convert.ts';
 import { networkOwnerOf } from '../convert/network.ts';
 import { dependenciesOf } from '../convert/restart.ts';
+import { declaredMounts } from '../convert/volumes.ts';
 import type { ComposeFile } from '../read/document.ts';
 import { mappingOf } from '../read/values.ts';
 import type { ServiceSelection, UpRequest } from './existing-project.ts';
@@ -16,6 +17,14 @@ import type { ReleasePlan } from './plan.ts';
 /** Returns the services of a project's files, whatever their profiles. */
 const declaredServices = (source: ComposeProject): ComposeFile['services'] =>
   resolveCompose({ ...source, profiles: ['*'] }).file.services;
+
+/** Whether a service can write to a named volume or a path, which all its instances would share. */
+export function writesSharedData(source: ComposeProject, name: string): boolean {
+  const all = declaredServices(source);
+  return declaredMounts(mappingOf(all[name]), all).some(
+    (mount) => mount.type !== 'tmpfs' && mount.source !== '' && !mount.readOnly,
+  );
+}
 
 /** Returns these services, and on request all that they depend on. @throws UsageError if the files lack one */
 export function selectServices(

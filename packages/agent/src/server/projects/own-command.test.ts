@@ -11,7 +11,7 @@ test("a service's own command is recognized with other options, from its task or
     [{ command: '-c', args: ['x=1'] }, ['postgres'], 'postgres', true],
     [{}, ['postgres'], 'psql', false],
     [{}, ['python', 'app.py'], 'python -m alembic upgrade head', false],
-    [{}, ['python', 'app.py'], 'python -u app.py', true],
+    [{}, ['python', 'app.py'], 'python3 -u app.py', true],
     [{}, ['python', 'manage.py', 'runserver'], 'python manage.py migrate', false],
     [{}, [], 'psql', undefined],
     [

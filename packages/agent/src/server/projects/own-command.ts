@@ -40,9 +40,12 @@ export function isOwnCommand(
     .map((parts) => parts.flat().filter(Boolean).map(String))
     .find(hasProgram);
   if (!found) return undefined;
-  const [own, given] = [normalized(found), normalized(words)];
-  // An interpreter without the service's script runs another program.
-  if (own[1] && /\.(py|[cm]?js|ts|rb|php|pl)$/.test(own[1]) && !given.includes(own[1])) return false;
+  let [own, given] = [normalized(found), normalized(words)];
+  // The script is the program, whatever interprets it.
+  if (own[1] && /\.(py|[cm]?js|ts|rb|php|pl)$/.test(own[1])) {
+    if (!given.includes(own[1])) return false;
+    [own, given] = [own.slice(1), given.slice(given.indexOf(own[1]))];
+  }
   const option = given.findIndex((word) => word.startsWith('-'));
   return startsWith(given, own) || startsWith(own, option < 0 ? given : given.slice(0, option));
 }

@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type Job, routes } from '@serai/api';
+import { routes } from '@serai/api';
 import { UsageError } from '#base';
-import { type ComposeProject, checkServersRelease, groupOfService, selectServices } from '#compose';
-import { findTaskGroup } from '#model';
+import {
+  type ComposeProject,
+  checkServersRelease,
+  groupOfService,
+  selectServices,
+  writesSharedData,
+} from '#compose';
 import { defineCommand } from '../../command.ts';
 import { verboseFlag } from '../../common-flags.ts';
 import { awaitProject } from './follow.ts';
@@ -34,11 +39,12 @@ export function withReplicas(source: ComposeProject, args: readonly string[]): C
 }
 
 /** Names the services to which `up -scale` would give a second writer of their volume. */
-export const secondWriterLines = (job: Job | undefined, args: readonly string[]): string[] =>
+export const secondWriterLines = (source: ComposeProject, args: readonly string[]): string[] =>
   countsOf(args, '-scale')
-    .filter(([service, count]) => count > (findTaskGroup(job, service)?.Scaling?.Max ?? Infinity))
+    .filter(([service, count]) => count > 1 && writesSharedData(source, service))
     .map(
-      ([service]) => `The instances of ${service} will write to the same volume, which corrupts a database.`,
+      ([service]) =>
+        `The instances of ${service} will write to the same volume, which would corrupt a database.`,
     );
 
 /** The `serai compose scale` command. */

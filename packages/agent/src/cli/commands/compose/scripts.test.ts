@@ -101,3 +101,9 @@ test('only a release starts a project that is down and writes to a host path', a
   assert.match(await compose('down'), /^0 /);
   assert.match(await compose('start web'), /^1 .*it is down/s);
 });
+
+test('up --scale names a second writer of a volume, also before the first release', async (t) => {
+  const { compose } = await scene(t, 'volumes: ["./data:/data"]');
+  assert.match(await compose('up --dry-run --scale web=2'), /will write to the same volume/);
+  assert.doesNotMatch(await compose('up --dry-run --scale web=1'), /same volume/);
+});

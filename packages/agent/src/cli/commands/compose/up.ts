@@ -8,7 +8,6 @@ import {
   composeNames,
   composeUp,
   type Finding,
-  findComposeJob,
   previewRelease,
   selectServices,
   shownFindings,
@@ -149,12 +148,11 @@ async function up(
   const api = connect(context, flags);
   const { job: id } = composeNames(source);
   const session = upSession(api, context, { id, verbose: flags.bool('verbose') });
-  if (flags.has('scale'))
-    await confirmNewLoss(
-      context,
-      secondWriterLines(await findComposeJob(session, id), flags.list('scale')),
-      flags.bool('share-data') || flags.bool('dry-run'),
-    );
+  await confirmNewLoss(
+    context,
+    secondWriterLines(source, flags.list('scale')),
+    flags.bool('share-data') || flags.bool('dry-run'),
+  );
   const services =
     named.length > 0 && selectServices(source, named, { withDependencies: !flags.bool('no-deps') });
   const request: UpRequest = {

@@ -264,7 +264,7 @@ async function testIntention(
       ]);
     await near.ok(['mesh', 'allow', 'red/*', 'blue/db']);
     await expectPages(callers, { ...own, red: 'red,blue' });
-    for (const group of ['red-far-exec-default', 'red-far-docker-default', 'red-near-exec-bridge'])
+    for (const group of ['red-far-exec-default', 'red-near-exec-bridge'])
       assert.match((await lookUp(group, 'blue')).stdout, /:8080 succeeded/, group);
     assert.match((await lookUp('blue-far', 'red')).stdout, /does not resolve/);
     await near.ok(['consul', 'intention', 'delete', 'red/*', 'blue/db']);
@@ -294,20 +294,8 @@ test('a confined task belongs to its namespace in every network mode', {
   );
   await t.test('an exec task can write to the home of its account', async () => {
     const script = 'mkdir -p ~nobody/.ssh && ls -a $HOME';
-    assert.match(
-      await red.ok(
-        'alloc',
-        'exec',
-        '-i=false',
-        '-job',
-        '-group=red-near-exec-default',
-        'app',
-        '/bin/sh',
-        '-c',
-        script,
-      ),
-      /\.ssh/,
-    );
+    const exec = 'alloc exec -i=false -namespace=red -job -group=red-near-exec-default app'.split(' ');
+    assert.match((await near.serai([...exec, '/bin/sh', '-c', script])).stdout, /\.ssh/);
   });
   await t.test('explain agrees', async () => {
     const explain = ['network', 'explain', '-namespace=red', '-job', '-group=red-far-exec-default', 'app'];

@@ -257,19 +257,27 @@ async function testIntention(
   { near, callers }: Awaited<ReturnType<typeof startCluster>>,
 ): Promise<void> {
   await t.test('an intention admits one direction until it is deleted', async () => {
-    const lookUp = (group: string, namespace: string) =>
-      near.serai([
-        ...['network', 'explain', `-namespace=${group.split('-')[0]}`, '-job', `-group=${group}`],
-        ...['app', `db.service.${namespace}.ns.consul`],
-      ]);
+    const pageOf = async (group: string, namespace: string): Promise<string> => {
+      const exec = `alloc exec -i=false -namespace=${group.split('-')[0]} -job -group=${group} app`;
+      const get = `/bin/busybox timeout 10 /bin/busybox wget -qO- http://db.service.${namespace}.ns.consul:8080/`;
+      const { stdout, stderr } = await near.serai(`${exec} ${get}`.split(' '));
+      return `${stdout}${stderr}`.trim();
+    };
     await near.ok(['mesh', 'allow', 'red/*', 'blue/db']);
-    await expectPages(callers, { ...own, red: 'red,blue' });
-    for (const group of ['red-far-exec-default', 'red-near-exec-bridge'])
-      assert.match((await lookUp(group, 'blue')).stdout, /:8080 succeeded/, group);
-    assert.match((await lookUp('blue-far', 'red')).stdout, /does not resolve/);
-    await near.ok(['consul', 'intention', 'delete', 'red/*', 'blue/db']);
+    try {
+      await expectPages(callers, { ...own, red: 'red,blue' });
+      for (const group of ['red-far-exec-default', 'red-far-docker-default', 'red-near-exec-bridge'])
+        await holds(`${group} connects by name`, async () =>
+          assert.equal(await pageOf(group, 'blue'), 'blue'),
+        );
+      assert.match(await pageOf('blue-far', 'red'), /bad address/);
+    } finally {
+      await near.ok(['consul', 'intention', 'delete', 'red/*', 'blue/db']);
+    }
     await expectPages(callers, own);
-    assert.match((await lookUp('red-far-exec-default', 'blue')).stdout, /does not resolve/);
+    await holds('the name is gone', async () =>
+      assert.match(await pageOf('red-far-exec-default', 'blue'), /bad address/),
+    );
   });
 }
 

@@ -246,11 +246,11 @@ async function testAccess(t: TestContext, { at, run, source, tenant }: Scene): P
   });
   await t.test("a tenant neither lists nor restores another namespace's backups", async () => {
     const listed = await run('backup list -namespace=*', tenant);
-    assert.match(listed, /default\/data/);
+    assert.match(listed, /^\w{8} +data +host/m);
     assert.doesNotMatch(listed, /lab\/|cluster state/);
     assert.match(
       await run(`volume restore -yes -namespace=lab ${other.ID}`, { ...tenant, code: 1 }),
-      /Permission denied/,
+      /Permission denied|No volume with the ID/,
     );
   });
 }

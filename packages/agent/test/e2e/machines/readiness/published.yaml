@@ -1,4 +1,4 @@
-# A published port makes each release stop the old instance first.
+# Each release stops the old instance first.
 services:
   web:
     build: .
@@ -6,3 +6,4 @@ services:
     environment: [RELEASE]
     ports: ["8000:8000"]
     healthcheck: { start_period: "${START_PERIOD:-2m}" }
+    deploy: { update_config: { order: stop-first } }

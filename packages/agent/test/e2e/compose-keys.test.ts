@@ -24,8 +24,6 @@ if (isInDockerBox(import.meta.filename)) {
     test("a private image and build secrets work with the deployer's login alone", { skip }, () =>
       checkPrivateInputs(machine),
     );
-    test('a service stops first if its node has no capacity for a second instance', () =>
-      checkFullNode(machine));
     test('an unchanged project of 0.4.0 keeps its container', () => checkOlderProject(machine));
   });
   describe('beside Docker Compose', { skip }, () => {
@@ -33,4 +31,7 @@ if (isInDockerBox(import.meta.filename)) {
     test('a build has the same definition', () => compareBuilds(machine));
     test('containers have the same settings, and observe the same', () => compareContainers(machine));
   });
+  // Alone, since it takes the node's memory.
+  test('a service stops first if its node has no capacity for a second instance', () =>
+    checkFullNode(machine));
 }

@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
 // `npm run conformance NAME` and `npm run scenario NAME`. Without a name, both list what they can run.
 
-import { spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { dirname } from 'node:path';
 import { suites } from './test/suites.ts';
 
 process.chdir(dirname(import.meta.dirname));
 
-function runNode(args: readonly string[], env: Readonly<Record<string, string>> = {}): void {
-  const { status } = spawnSync(process.execPath, args, { stdio: 'inherit', env: { ...process.env, ...env } });
+async function runNode(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<void> {
+  const child = spawn(process.execPath, args, { stdio: 'inherit', env: { ...process.env, ...env } });
+  process.on('SIGTERM', () => child.kill());
+  const [status] = await once(child, 'exit');
   if (status !== 0) process.exit(status ?? 1);
 }
 
@@ -27,6 +30,6 @@ if (!suite) {
 
 // Ctrl-C also reaches the suite. Wait until it has cleaned up.
 process.on('SIGINT', () => undefined);
-runNode([suite.preparation ?? 'scripts/bundle.mjs']);
+await runNode([suite.preparation ?? 'scripts/bundle.mjs']);
 const file = `packages/agent/test/${suite.file}`;
-runNode(suite.usesTestRunner ? ['--test', ...options, file] : [file, ...options], suite.env);
+await runNode(suite.usesTestRunner ? ['--test', ...options, file] : [file, ...options], suite.env);

@@ -99,27 +99,21 @@ export const suites: readonly Suite[] = [
   },
   {
     kind: 'scenario',
-    name: 'faults',
-    summary: 'fault injection with a linearizability check',
-    file: 'e2e/machines/faults.ts',
-  },
-  {
-    kind: 'scenario',
     name: 'ha',
     summary: 'leader failure, key rotation and a restore on six machines',
     file: 'e2e/machines/show-ha.ts',
   },
   {
     kind: 'scenario',
-    name: 'pictures',
-    summary: "takes the web UI guide's screenshots",
-    file: 'e2e/ui/pictures.ts',
+    name: 'month',
+    summary: 'generated actions and faults on real machines, checked from outside',
+    file: 'e2e/machines/month/main.ts',
   },
   {
     kind: 'scenario',
-    name: 'soak',
-    summary: 'random faults, then thousands of short jobs',
-    file: 'e2e/machines/soak.ts',
+    name: 'pictures',
+    summary: "takes the web UI guide's screenshots",
+    file: 'e2e/ui/pictures.ts',
   },
   { kind: 'scenario', name: 'tls', summary: '60-second certificates under load', file: 'e2e/soak-tls.ts' },
   {
@@ -151,11 +145,5 @@ export const suites: readonly Suite[] = [
     file: 'hosts/vm-scenarios.ts',
     usesTestRunner: true,
     preparation: 'scripts/test-programs.ts',
-  },
-  {
-    kind: 'scenario',
-    name: 'year',
-    summary: "the guides' maintenance procedures",
-    file: 'e2e/machines/year.ts',
   },
 ];

@@ -27,7 +27,10 @@ test('invalid arguments and settings fail before anything runs', async () => {
       args: ['packages/agent/test/sim/run.ts', '--seeds', 'abc'],
       stderr: /--seeds abc: expected an integer/,
     },
-    { args: ['packages/agent/test/e2e/machines/soak.ts', '--only', 'fault'], stderr: /faults or week/ },
+    {
+      args: ['packages/agent/test/e2e/machines/month/main.ts', 'store', '--only', 'fault'],
+      stderr: /store has no "fault"/,
+    },
   ];
   for (const { args, env, stderr } of cases) {
     const options = { cwd: root, env: { ...process.env, INIT_CWD: root, ...env } };

@@ -7,7 +7,7 @@ import { basename, join } from 'node:path';
 import { nomadProgram } from '../../conformance/nomad/nomad-program.ts';
 import { ok, untilSays } from '../../e2e/machines/healing/three-machines.ts';
 import { onNode } from '../../e2e/machines/stage/mesh.ts';
-import type { Place } from '../../e2e/machines/year/place.ts';
+import type { Place } from '../../e2e/machines/stage/place.ts';
 import { peerProgram } from '../../e2e/stage/peers.ts';
 import { programVersion } from '../figures.ts';
 import { daemon, fetchPage, type Members, type Stack } from './stack.ts';

@@ -2,7 +2,7 @@
 // What the benchmark of clusters at rest needs from each product.
 
 import type { ThreeMachines } from '../../e2e/machines/healing/three-machines.ts';
-import type { Place } from '../../e2e/machines/year/place.ts';
+import type { Place } from '../../e2e/machines/stage/place.ts';
 
 /** The machines of a cluster. Each is a server and runs tasks. */
 export type Members = readonly [Place, ...Place[]];

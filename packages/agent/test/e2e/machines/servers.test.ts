@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Three servers on separate machines, whose leader is killed, frozen and partitioned. Requests keep working, no
-// acknowledged write is lost, and tasks are unaffected. `npm run scenario faults` runs the long version.
+// acknowledged write is lost, and tasks are unaffected. `npm run scenario month -- store` runs the long version.
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';

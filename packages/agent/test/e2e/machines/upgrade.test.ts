@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { repetitions } from '#testing';
 import { oldProgram, releasedVersions } from '../../released/old-program.ts';
 import { eventually, waitTimeoutMs } from '../stage/program.ts';
-import { lead } from './faults/fault.ts';
+import { lead } from './month/store/fault.ts';
 import { Cluster } from './stage/cluster.ts';
 import type { Host } from './stage/host.ts';
 import { jobText } from './stage/job-text.ts';

@@ -9,7 +9,7 @@ import { endProcessesOf } from '../../stage/processes.ts';
 import { eventually, root } from '../../stage/program.ts';
 import { jobText } from '../stage/job-text.ts';
 import { makeCgroup, Switch } from '../stage/machine.ts';
-import { Place } from '../year/place.ts';
+import { Place } from '../stage/place.ts';
 
 /** Timeout in milliseconds for what has to happen by itself, on a busy machine. */
 const soonMs = 240_000;

@@ -42,6 +42,7 @@ class StageRun {
   readonly #start: number;
   readonly #directory = mkdtempSync(join(tmpdir(), 'serai-month-logs-'));
   readonly #cleanups: (() => unknown)[] = [];
+  #keepsLogs = false;
 
   constructor(plan: Plan, start: number) {
     this.#plan = plan;
@@ -63,13 +64,13 @@ class StageRun {
       }
       await stage.finish?.();
     });
-    if (this.failures.length > 0)
+    if (this.#keepsLogs)
       await this.#attempt(async () => {
         for (const [name, text] of Object.entries((await stage?.logs()) ?? {}))
           writeFileSync(join(this.#directory, `${name}.log`), text);
       });
     for (const cleanup of this.#cleanups) await this.#attempt(cleanup);
-    if (this.failures.length > 0) this.#say(`The logs are in ${this.#directory}`);
+    if (this.#keepsLogs) this.#say(`The logs are in ${this.#directory}`);
     else rmSync(this.#directory, { recursive: true });
   }
 
@@ -83,6 +84,9 @@ class StageRun {
       say: (line) => this.#say(line),
       log: (line) => this.#log(line),
       find: (finding) => this.#find(finding),
+      keepLogs: () => {
+        this.#keepsLogs = true;
+      },
       record: (row, tookMs) => results.record(row, tookMs),
       count: (total, amount) => results.count(total, amount),
     };
@@ -98,6 +102,7 @@ class StageRun {
   }
 
   #find({ promise, text }: Finding): void {
+    this.#keepsLogs = true;
     this.failures.push({ promise, text, steps: this.#plan.steps.slice(this.#start, this.end) });
     this.#say(`  BROKEN ${promise}: ${text}`);
   }

@@ -25,6 +25,8 @@ export interface StageSetup {
   readonly log: (line: string) => void;
   /** Reports a broken promise after which the run can go on. */
   readonly find: (finding: Finding) => void;
+  /** Keeps the stage's logs even if nothing fails. */
+  readonly keepLogs: () => void;
   /** Counts an event in the table of results, with its duration if it has one. */
   readonly record: (row: string, tookMs?: number) => void;
   /** Adds to a total below the table, such as that of requests. */
@@ -54,6 +56,8 @@ export interface Track {
   readonly size?: { readonly unit: string; readonly usual: number };
   /** Whether it can test `StageSetup.release`. */
   readonly testsReleases?: true;
+  /** Whether each step is only the name of a kind, without parts or arguments. */
+  readonly hasPlainSteps?: true;
   /** The description of each kind of step or part, by its name. */
   readonly kinds: Readonly<Record<string, string>>;
   /** Returns the name of a part's kind. The default is the text before any `=`. @throws if it is malformed */

@@ -2,7 +2,7 @@
 // Disk faults: full disks, failing flushes and lost disks.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { eventually } from '../../stage/program.ts';
+import { eventually } from '../../../stage/program.ts';
 import { type Fault, lead, writableMs } from './fault.ts';
 
 export const diskFaults: readonly Fault[] = [

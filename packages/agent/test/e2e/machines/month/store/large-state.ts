@@ -2,7 +2,7 @@
 // Restarts the servers of a region with a large state, all of which they must load.
 
 import { randomBytes } from 'node:crypto';
-import type { Cluster } from '../stage/cluster.ts';
+import type { Cluster } from '../../stage/cluster.ts';
 import type { Fault } from './fault.ts';
 
 /** 100 MB in total. A variable holds at most 64 KiB. */

@@ -5,10 +5,10 @@ import assert from 'node:assert/strict';
 import { appendFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { eventually } from '../../stage/program.ts';
-import { Cluster } from '../stage/cluster.ts';
-import { allRegisters, readRegister, writeRegister } from '../stage/registers.ts';
-import { Truth } from '../stage/truth.ts';
+import { eventually } from '../../../stage/program.ts';
+import { Cluster } from '../../stage/cluster.ts';
+import { allRegisters, readRegister, writeRegister } from '../../stage/registers.ts';
+import { Truth } from '../../stage/truth.ts';
 
 /** Timeout for replacing the allocations of lost clients, in milliseconds. */
 const replacedMs = 90_000;

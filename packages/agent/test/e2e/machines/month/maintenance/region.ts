@@ -6,11 +6,11 @@ import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { endProcessesOf } from '../../stage/processes.ts';
-import { eventually, root } from '../../stage/program.ts';
-import { jobText } from '../stage/job-text.ts';
-import { makeCgroup, Switch } from '../stage/machine.ts';
-import { Place, type Said } from './place.ts';
+import { endProcessesOf } from '../../../stage/processes.ts';
+import { eventually, root } from '../../../stage/program.ts';
+import { jobText } from '../../stage/job-text.ts';
+import { makeCgroup, Switch } from '../../stage/machine.ts';
+import { Place, type Said } from '../../stage/place.ts';
 import { membersDiffer, nodesDiffer, tasksDiffer } from './questions.ts';
 
 /** Timeout in milliseconds for what has to happen by itself, on a busy machine. */

@@ -2,10 +2,10 @@
 // Planned operations under load: restarts and key rotations.
 
 import assert from 'node:assert/strict';
-import { eventually } from '../../stage/program.ts';
-import type { Cluster } from '../stage/cluster.ts';
-import type { Host } from '../stage/host.ts';
-import { jobText } from '../stage/job-text.ts';
+import { eventually } from '../../../stage/program.ts';
+import type { Cluster } from '../../stage/cluster.ts';
+import type { Host } from '../../stage/host.ts';
+import { jobText } from '../../stage/job-text.ts';
 import { allServe, type Fault, writableMs } from './fault.ts';
 
 interface Keys {

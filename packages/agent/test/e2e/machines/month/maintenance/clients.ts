@@ -2,7 +2,7 @@
 // A year's maintenance and failures of clients. The commands are from docs/guides/clients.md.
 
 import assert from 'node:assert/strict';
-import { root } from '../../stage/program.ts';
+import { root } from '../../../stage/program.ts';
 import type { Region } from './region.ts';
 import { idOf, type Step } from './step.ts';
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Compares command output with the actual state. Each function returns all differences.
 
-import type { AllocRow } from '../stage/truth.ts';
-import type { Place } from './place.ts';
+import type { Place } from '../../stage/place.ts';
+import type { AllocRow } from '../../stage/truth.ts';
 
 /** Returns the names in the table rows that match a pattern. */
 function named(table: string, row: RegExp): readonly string[] {

@@ -4,11 +4,11 @@
 
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { eventually } from '../../stage/program.ts';
-import type { Api } from '../stage/api.ts';
-import type { Cluster } from '../stage/cluster.ts';
-import type { Host } from '../stage/host.ts';
-import { jobText } from '../stage/job-text.ts';
+import { eventually } from '../../../stage/program.ts';
+import type { Api } from '../../stage/api.ts';
+import type { Cluster } from '../../stage/cluster.ts';
+import type { Host } from '../../stage/host.ts';
+import { jobText } from '../../stage/job-text.ts';
 import { type Fault, lead, newWork, type Scene, writableMs } from './fault.ts';
 import { serverOf } from './restarts.ts';
 

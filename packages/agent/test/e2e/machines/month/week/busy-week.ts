@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 // Simulates a busy week in minutes: one agent with ACLs and an audit log handles thousands of short jobs, dispatches,
 // updates and watchers. Prints the agent's resource usage and latency as it runs. At the end, restarts the agent and
-// compares the fresh figures with those after the week. `soak.ts` runs this script in its own machine's network.
+// compares the fresh figures with those after the week. `track.ts` runs this script in its own machine's network.
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { endProcessesOf } from '../../stage/processes.ts';
-import { eventually, Running, waitTimeoutMs } from '../../stage/program.ts';
-import { childrenOf } from '../stage/machine.ts';
+import { endProcessesOf } from '../../../stage/processes.ts';
+import { eventually, Running, waitTimeoutMs } from '../../../stage/program.ts';
+import { childrenOf } from '../../stage/machine.ts';
 
 /** Interval between two rows of the table, in milliseconds. */
 const sampleMs = 15_000;

@@ -6,9 +6,9 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { waitTimeoutMs } from '../../stage/program.ts';
-import { Machine, type Switch } from '../stage/machine.ts';
-import { SmallDisk } from '../stage/small-disk.ts';
-import { type TaskProcess, taskProcesses } from '../stage/truth.ts';
+import { Machine, type Switch } from './machine.ts';
+import { SmallDisk } from './small-disk.ts';
+import { type TaskProcess, taskProcesses } from './truth.ts';
 
 /** What the machines share. */
 export interface Room {

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // A job that has not served for a minute appears in `attention`. The processes decide whether it serves, not the state.
 
-import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Attention } from '@serai/api';
-import type { Api } from '../stage/api.ts';
-import type { Cluster } from '../stage/cluster.ts';
-import { type AllocRow, taskProcesses } from '../stage/truth.ts';
+import type { Api } from '../../stage/api.ts';
+import type { Cluster } from '../../stage/cluster.ts';
+import { type AllocRow, taskProcesses } from '../../stage/truth.ts';
 
 const noticeWithinMs = 60_000;
 const sampleMs = 2_000;
@@ -29,18 +28,18 @@ export class ServingWatch {
     this.#directory = cluster.directory;
   }
 
-  /** Checks until the signal aborts. @throws if an outage stays unlisted */
-  async run(signal: AbortSignal): Promise<void> {
+  /** Checks until the signal aborts, and reports each outage that stays unlisted. */
+  async run(signal: AbortSignal, report: (text: string) => void): Promise<void> {
     while (!signal.aborted) {
       // The minute starts again while the server is down.
       const unlisted = await this.unlisted().catch((): string[] => []);
       const nowMs = performance.now();
       this.#sinceMs = new Map(unlisted.map((id) => [id, this.#sinceMs.get(id) ?? nowMs]));
       for (const [id, sinceMs] of this.#sinceMs)
-        assert.ok(
-          nowMs - sinceMs <= noticeWithinMs,
-          `${id} has not served for a minute, and is not in attention`,
-        );
+        if (nowMs - sinceMs > noticeWithinMs) {
+          report(`${id} has not served for a minute, and is not in attention`);
+          this.#sinceMs.delete(id);
+        }
       await sleep(sampleMs);
     }
   }

@@ -2,11 +2,11 @@
 // Defines a fault and the environment that it is injected into.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { eventually } from '../../stage/program.ts';
-import type { Cluster } from '../stage/cluster.ts';
-import type { Host } from '../stage/host.ts';
-import type { RegisterUsers } from '../stage/registers.ts';
-import type { Truth } from '../stage/truth.ts';
+import { eventually } from '../../../stage/program.ts';
+import type { Cluster } from '../../stage/cluster.ts';
+import type { Host } from '../../stage/host.ts';
+import type { RegisterUsers } from '../../stage/registers.ts';
+import type { Truth } from '../../stage/truth.ts';
 
 /** The maximum time for a region to accept writes again, in milliseconds. */
 export const writableMs = 90_000;
@@ -24,7 +24,7 @@ export interface Scene {
   readonly took: (ms: number) => void;
 }
 
-/** Headings of the timing columns. */
+/** What a fault's time in the table measures. */
 export const silence = 'no write answered for';
 export const newWork = 'new task runs after';
 
@@ -32,7 +32,7 @@ export interface Fault {
   /** The name that selects the fault with `--only`. */
   readonly name: string;
   readonly what: string;
-  /** The fraction of `--rounds` to run. */
+  /** The fraction of `--size` to run. */
   readonly part: number;
   /** Establishes the fault's preconditions. This is not part of the measured time. */
   readonly prepare?: (on: Pick<Scene, 'cluster'>) => Promise<void>;

@@ -2,7 +2,7 @@
 // Time faults: clock jumps, and certificates that expire while their server is down.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Host } from '../stage/host.ts';
+import type { Host } from '../../stage/host.ts';
 import type { Fault, Scene } from './fault.ts';
 
 /** The certificate lifetime in the region under test, in seconds. */

@@ -3,8 +3,9 @@
 
 import { type Allocation, allocRestartStatus, type Job, type TaskGroup } from '@serai/api';
 import { isTerminal } from './alloc.ts';
+import { isComposeJob } from './healthcheck.ts';
 import { hasImageVolume } from './release/created-volumes.ts';
-import { handsOver } from './release/handover.ts';
+import { handsOver, handsOverVolumes } from './release/handover.ts';
 import { runsOnce } from './release/release.ts';
 
 /**
@@ -28,6 +29,13 @@ export const updateSurge = (group: TaskGroup | undefined): number =>
 /** Returns the `surge` that applies when a task group leaves a draining node, or 0. */
 export const migrateSurge = (group: TaskGroup | undefined): number =>
   usableSurge(group, group?.Migrate?.Surge);
+
+/**
+ * Whether a group starts first in a drain because it does in an update. That holds for Compose services, whose files
+ * have no `migrate` block. Unlike with `migrate.surge`, one whose replacement fits nowhere doesn't hold the drain up.
+ */
+export const drainsLikeUpdate = (job: Job | null, group: TaskGroup | undefined): boolean =>
+  isComposeJob(job) && migrateSurge(group) === 0 && updateSurge(group) > 0 && !handsOverVolumes(group);
 
 /** A group that runs once has nothing to keep serving, and an image's volume has only one writer. */
 function usableSurge(group: TaskGroup | undefined, surge = 0): number {

@@ -205,7 +205,7 @@ class GenericAttempt {
     this.#queued.set(group.Name, (this.#queued.get(group.Name) ?? 0) + 1);
     const hasFailed = this.#failures.has(group);
     // Each member of a replicated volume has its own node, so one's failure says nothing about the next.
-    if (hasFailed && !replicatedVolume(group)) {
+    if (hasFailed && !replicatedVolume(group) && !wanted.mayStopFirst) {
       this.#failures.coalesce(group);
       return 0;
     }
@@ -235,7 +235,10 @@ class GenericAttempt {
     return outcome.evicted.length;
   }
 
-  /** A handover that the old allocation's node can't do, or has no capacity for, stops that allocation first. */
+  /**
+   * A handover that the old allocation's node can't do, or has no capacity for, stops that allocation first. So does a
+   * placement with `mayStopFirst` that fits nowhere.
+   */
   #findNode(
     job: Job,
     wanted: Placement,
@@ -247,6 +250,14 @@ class GenericAttempt {
       const request = this.#requestOf(job, placement, deploymentId);
       return { placement, outcome: this.#placing.place(limits ? { ...request, ...limits } : request) };
     };
+    const { surge, ...plain } = wanted;
+    if (surge && wanted.mayStopFirst) {
+      const elsewhere = attempt(wanted);
+      if (elsewhere.outcome.kind === 'placed') return elsewhere;
+      this.#builder.stop(stoppedAllocation(surge, { description: stopReason.migrating, nowNs: this.#nowNs }));
+      this.#placing.proposal.stop(surge);
+      return attempt({ ...plain, previous: surge });
+    }
     if (!handsOver(wanted.group)) return attempt(wanted);
     const next = { Job: job, TaskGroup: wanted.group.Name, Name: wanted.name };
     const beside = this.#allocs.filter(
@@ -255,7 +266,6 @@ class GenericAttempt {
     const serving = beside.find((old) => !isServerTerminal(old) && old.ID !== wanted.previous?.ID);
     const handover = serving && attempt(wanted, { beside, only: ({ ID }) => ID === serving.NodeID });
     if (handover?.outcome.kind === 'placed') return handover;
-    const { surge, ...plain } = wanted;
     return attempt(surge ? { ...plain, previous: surge, stopPrevious: stopReason.updating } : wanted);
   }
 

@@ -20,6 +20,8 @@ export const ImpactAllocation = struct('ImpactAllocation', {
   WaitsForFailing: opt(int),
   /** Whether it has a member of a replicated volume, which stays on its node. */
   Replicated: opt(bool),
+  /** Whether it is a service's only instance, which a drain stops before its replacement starts. */
+  StopsFirst: opt(bool),
 });
 /** An allocation that a drain, stop or restart would affect, and what would happen to it. */
 export interface ImpactAllocation extends Static<typeof ImpactAllocation> {}

@@ -18,7 +18,8 @@ type Instance = Pick<Allocation, 'Job' | 'TaskGroup' | 'Name'>;
 
 const groupOf = ({ Job, TaskGroup: name }: Instance): TaskGroup | undefined => findTaskGroup(Job, name);
 
-const handsOverVolumes = (group: TaskGroup | undefined): boolean =>
+/** Whether a group's old and new allocations may both write to its volumes, which works only on one node. */
+export const handsOverVolumes = (group: TaskGroup | undefined): boolean =>
   group?.Update?.Handover === handoverModes.withVolumes;
 
 /** Whether a group's new allocations start beside the old ones on their nodes. An image's volume may be a database's. */

@@ -6,6 +6,7 @@ import type { Allocation, Job, TaskGroup } from '@serai/api';
 import {
   availabilityOf,
   contestedVolume,
+  drainsLikeUpdate,
   groupSurge,
   isFailing,
   isHealthyReplica,
@@ -233,7 +234,15 @@ function awaitsSharing(group: TaskGroup, outdated: readonly Allocation[]): boole
 
 /** Places a surge replacement. It has no `previous`, for whose exit its client would wait. */
 function placeBeside(context: GroupContext, alloc: Allocation, job: Job | undefined): void {
-  context.collected.place({ name: alloc.Name, surge: alloc, ...inVersion(context, job) });
+  const version = inVersion(context, job);
+  const isDrained = alloc.DesiredTransition.Migrate && context.input.tainted.get(alloc.NodeID)?.DrainStrategy;
+  const mayStopFirst = isDrained && drainsLikeUpdate(context.job, version.group);
+  context.collected.place({
+    name: alloc.Name,
+    surge: alloc,
+    ...version,
+    ...(mayStopFirst && { mayStopFirst }),
+  });
   context.counts.surge++;
 }
 

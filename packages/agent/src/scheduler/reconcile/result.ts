@@ -23,6 +23,8 @@ export interface Placement {
   readonly canary?: boolean;
   /** The allocation that it replaces, if that keeps running until this one is healthy. */
   readonly surge?: Allocation;
+  /** Whether `surge` leaves a draining node, and stops first if there is no capacity for both. */
+  readonly mayStopFirst?: boolean;
   /** stop the previous one when (and only when) a node was found, with this description */
   readonly stopPrevious?: string;
   /** place the job version that ran before: canaries of the new one are not promoted yet, or it waits for a dependency */

@@ -18,6 +18,7 @@ import { type StateReader, type Tx, updateNodeDrain, updateNodeEligibility, upse
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import type { NodeContext } from './context.ts';
+import { cancelPendingMoves } from './drain/start-first.ts';
 import { nodeEvaluations } from './node-evaluations.ts';
 import { clusterSubsystem } from './node-registration.ts';
 import { evalFields, nodeResponse } from './node-response.ts';
@@ -82,6 +83,7 @@ async function updateDrain(
 function changeDrain(tx: Tx, args: Args<typeof Node_UpdateDrain>, stamp: Stamp): Evaluation[] {
   const node = knownNode(tx, args.NodeID);
   const drain = args.DrainStrategy && dated(args.DrainStrategy, stamp);
+  if (node.DrainStrategy && !drain) cancelPendingMoves(tx, node.ID, stamp.nowNs);
   // Evaluations are only needed if the node becomes eligible again.
   const opens = !drain && args.MarkEligible;
   const evals = opens ? nodeEvaluations(tx, node, stamp) : [];

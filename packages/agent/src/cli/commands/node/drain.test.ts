@@ -26,6 +26,33 @@ test('node drain -monitor returns when the drain has ended and left allocations 
   assert.match(ui.out, /1 allocation\(s\) keep running/);
 });
 
+test('a drain names the lone instances that stop first, without a question', async (t) => {
+  const cluster = await TestCluster.start(t);
+  const node = await cluster.addNode();
+  for (const [ID, Count] of [
+    ['lone', 1],
+    ['pair', 2],
+  ] as const)
+    await cluster.run(mockJob({ ID, TaskGroups: [mockTaskGroup({ Count })] }));
+  await cluster.addNode();
+  const http = await testHttp(t, { dependencies: { rpc: cluster.rpc } });
+  const ui = new FakeTerminal();
+  const code = await dispatch(['node', 'drain', '-enable', '-detach', node.id], {
+    ui,
+    ask: () => assert.fail('asks nothing'),
+    cwd: '/',
+    signal: t.signal,
+    stdinIsPiped: false,
+    clock: systemClock,
+    env: { NOMAD_ADDR: `http://127.0.0.1:${http.port}` },
+    readInput: () => assert.fail('reads no file'),
+    readBytes: () => assert.fail('reads no file'),
+  });
+  assert.equal(code, 0, ui.err);
+  assert.match(ui.err, /stops before its replacement starts:\n {2}job lone /);
+  assert.doesNotMatch(ui.err, /pair/);
+});
+
 test('a drain without capacity elsewhere names the job, and is canceled on a terminal', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();

@@ -62,6 +62,7 @@ The command monitors the drain until it ends. Interrupting it does not cancel th
       const reading = api.client.value(routes.overview.impact, { query: { action: 'drain', node: node.ID } });
       const impact = await previewLoss(context, reading, flags.bool('yes'));
       const following = volumes.flatMap(({ AllocIDs }) => AllocIDs ?? []);
+      for (const line of interrupted(impact)) context.ui.warn(line);
       await confirmLoss(
         context,
         [...stranded(impact, following), ...weakened(impact, flags)],
@@ -115,6 +116,16 @@ function stranded(impact: Impact | undefined, followingVolumes: readonly string[
   return lines.length === 0
     ? []
     : ['No other node can run these, so the drain takes them down:', ...new Set(lines), ...hint];
+}
+
+/** Names the services that are down while they move. */
+function interrupted(impact: Impact | undefined): string[] {
+  const lines = (impact?.Allocations ?? []).flatMap(({ Namespace, JobID, Group, StopsFirst }) =>
+    StopsFirst ? `  job ${JobID} (${Namespace}), group ${Group}` : [],
+  );
+  return lines.length === 0
+    ? []
+    : ['These have one instance, which stops before its replacement starts:', ...new Set(lines)];
 }
 
 /** Names the groups that have no healthy instance to spare. */

@@ -3,6 +3,7 @@
 //
 //   service        as many at a time as the group's migrate block allows, counted over all nodes and with those
 //                  that are failing; with `surge`, each keeps running until its replacement is healthy
+//   Compose service   keeps running in the same way if its updates start first, for as long as it serves
 //   batch, sysbatch, groups that run once   left to end by themselves until the deadline
 //   system         when everything else is gone; IgnoreSystemJobs leaves these and sysbatch alone
 //   deadline passed (or forced)   everything that is left, at once
@@ -13,6 +14,7 @@ import {
   type Availability,
   availabilityOf,
   findTaskGroup,
+  hasFinished,
   isAllocBrokenByRestart,
   isAllocRestarting,
   isClientTerminal,
@@ -27,6 +29,7 @@ import {
   spareReplicas,
 } from '#model';
 import type { StateReader } from '#state';
+import { inheritsSurge, isSurging, replacementsOf } from './start-first.ts';
 
 /** A node whose drain has finished. */
 export interface DrainedNode {
@@ -134,6 +137,8 @@ class Planner {
     const group = first && findTaskGroup(job, first.TaskGroup);
     // The allocations of a stopped or removed job or group are stopped anyway.
     if (!job || job.Stop || !group) return;
+    for (const alloc of onNodes.filter(isSurging))
+      if (waitsInVain(this.#state, alloc, group)) this.#migrate.set(alloc.ID, alloc);
     const movable = onNodes.filter(isMovable);
     if (replicatedVolume(group)) this.#moveReplicas(movable, job, group);
     else this.#moveInstances(movable, job, group);
@@ -178,6 +183,8 @@ class Planner {
         spare((alloc) => availability(alloc) === 'available'),
       ),
     );
+    for (const alloc of [...weak, ...sound])
+      if (this.#isMoving(alloc) && inheritsSurge(this.#state, alloc)) this.#surge.add(alloc.ID);
   }
 
   /** Returns a group's allocations on all nodes that have become healthy, except those that are migrating. */
@@ -216,10 +223,6 @@ function isNeededReplica(
   return isHealthyReplica(state, alloc) ? spare < 1 : spare < 0 && availabilityOf(state, alloc) !== 'down';
 }
 
-function isSurging(alloc: Allocation): boolean {
-  return alloc.DesiredTransition.Surge === true && !isTerminal(alloc);
-}
-
 function isMovable(alloc: Allocation): boolean {
   return !isServerTerminal(alloc) && alloc.DesiredTransition.Migrate !== true;
 }
@@ -229,10 +232,19 @@ const isDown = (state: StateReader, alloc: Allocation, group: TaskGroup): boolea
   isBroken(alloc) ||
   (alloc.DeploymentStatus?.Healthy === true && availabilityOf(state, alloc, group.Migrate) === 'down');
 
+/** Whether a Compose service has stopped serving, such as without its drained database, or its replacement has finished. */
+const waitsInVain = (state: StateReader, alloc: Allocation, group: TaskGroup): boolean =>
+  inheritsSurge(state, alloc) &&
+  (isDown(state, alloc, group) || replacementsOf(state, alloc).some(hasFinished));
+
 /** Counts the failing instances on other nodes that keep a drain from stopping allocations of one node, by their ID. */
 export function drainObstacles(state: StateReader, onNode: readonly Allocation[]): Map<string, number> {
   const groups = Map.groupBy(onNode.filter(isMovable), groupKey);
-  return new Map([...groups.values()].flatMap((allocs) => obstaclesInGroup(state, allocs)));
+  const obstacles = new Map([...groups.values()].flatMap((allocs) => obstaclesInGroup(state, allocs)));
+  for (const alloc of onNode.filter(isSurging))
+    if (replacementsOf(state, alloc).some((each) => isBroken(each) || each.ClientStatus === 'failed'))
+      obstacles.set(alloc.ID, 1);
+  return obstacles;
 }
 
 function obstaclesInGroup(state: StateReader, onNode: readonly Allocation[]): [string, number][] {

@@ -18,6 +18,7 @@ import type { CoreContext } from '../../core/context.ts';
 import { type Args, type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { namespaceOf, queryMetaAt } from '../../core/query.ts';
 import { drainObstacles, hasReplica } from '../../nodes/drain/drain-plan.ts';
+import { isInterruptedByDrain } from '../../nodes/drain/start-first.ts';
 import { explainPlacementFailure } from '../placement/messages.ts';
 
 const actions = ['drain', 'stop', 'restart'] as const;
@@ -157,7 +158,11 @@ function allocationOf(
     const Why = question.isWhole ? '' : 'it runs on every node, so it is not rescheduled';
     return { ...base, Fate: 'ends', Why };
   }
-  if (move.to) return { ...base, Fate: 'moves', To: showsNodes ? move.to.Name : '' };
+  if (move.to) {
+    const row = { ...base, Fate: 'moves', To: showsNodes ? move.to.Name : '' };
+    const stopsFirst = question.action === 'drain' && isInterruptedByDrain(question.state, move.alloc);
+    return stopsFirst ? { ...row, StopsFirst: true } : row;
+  }
   return {
     ...base,
     Fate: 'waits',

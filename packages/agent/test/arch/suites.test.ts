@@ -27,5 +27,5 @@ test('an unknown name fails and lists the names of its kind', () => {
   const args = [join(root, 'scripts/run-suite.ts'), 'scenario', 'nomad'];
   const { status, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
   assert.equal(status, 1);
-  assert.match(stderr, /^Unknown name "nomad"\.\n.*\n {2}faults /s);
+  assert.match(stderr, /^Unknown name "nomad"\.\n.*\n {2}month /s);
 });

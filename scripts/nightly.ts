@@ -1,61 +1,61 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run nightly`: runs the tests that take too long for CI. Every step prints the seed that reproduces it.
+// `npm run nightly`: runs the tests that take too long for CI, and ends with a table of the results.
 
-import { spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
+import { appendFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
+import { resultsTable, type StepResult, selectSteps } from './nightly/results.ts';
+import { runSteps, storedResult } from './nightly/run.ts';
+import { allSteps } from './nightly/steps.ts';
 
-process.chdir(dirname(dirname(fileURLToPath(import.meta.url))));
+const directory = '.cache/nightly';
+const usage = `Usage: npm run nightly -- [options]
 
-interface Step {
-  readonly name: string;
-  readonly args: readonly string[];
-  readonly env?: Readonly<Record<string, string>>;
+  --list        run nothing, and show the steps with their results in ${directory}
+  --only ID,ID  run only these steps, in this order
+  --resume      leave out the steps that have passed, at whichever commit
+  --shard 2/4   run the second of four parts`;
+
+process.chdir(dirname(import.meta.dirname));
+const steps = allSteps();
+
+function readOptions(): { ids: string[]; list?: boolean; resume?: boolean; help?: boolean } {
+  const [flag, text] = [{ type: 'boolean' }, { type: 'string' }] as const;
+  try {
+    const { values } = parseArgs({
+      options: { list: flag, only: text, resume: flag, shard: text, help: flag },
+    });
+    const known = steps.map(({ id }) => id);
+    return { ...values, ids: selectSteps(known, values) };
+  } catch (error) {
+    console.error(`${(error as Error).message}\n\n${usage}`);
+    return process.exit(1);
+  }
 }
 
-const steps: readonly Step[] = [
-  { name: 'programs that the tests need', args: ['scripts/test-programs.ts'], env: { SERAI_TEST_FULL: '1' } },
-  {
-    name: 'quick tests, with full repetition counts',
-    args: ['scripts/test.ts'],
-    env: { SERAI_TEST_FULL: '1' },
-  },
-  {
-    name: 'system tests, with full repetition counts and the scenarios "tutorial" and "providers"',
-    args: ['scripts/test.ts', '--system'],
-    env: { SERAI_TEST_FULL: '1' },
-  },
-  { name: 'Debian 13 in a virtual machine', args: ['--test', 'packages/agent/test/hosts/vm-scenarios.ts'] },
-  { name: 'limits and authorization checks, each removed once', args: ['scripts/mutate.ts'] },
-  { name: 'fuzz tests', args: ['scripts/fuzz.ts', '--requests', '300000'] },
-  { name: 'regular expressions that backtrack', args: ['packages/agent/test/fuzz/regex-growth.ts'] },
-  {
-    name: 'packages on fresh machines',
-    args: ['scripts/test.ts', 'packages/agent/test/e2e/machines/packages.test.ts'],
-    env: { SERAI_ALL_PACKAGES: '1' },
-  },
-  { name: 'the CLI for Windows, under Wine', args: ['--test', 'packages/agent/test/portable/wine.ts'] },
-  {
-    name: 'the guide for Consul, on one machine and with several servers',
-    args: [
-      '--test',
-      'packages/agent/test/e2e/machines/consul-guide.ts',
-      'packages/agent/test/e2e/machines/consul-servers.ts',
-    ],
-  },
-  {
-    name: 'Nomad and Serai side by side',
-    args: ['--test', 'packages/agent/test/e2e/machines/mixed.ts'],
-  },
-  { name: 'replicated PostgreSQL', args: ['scripts/run-suite.ts', 'scenario', 'database', '--rounds', '5'] },
-  { name: 'upgrades under load', args: ['scripts/run-suite.ts', 'scenario', 'upgrade'] },
-  { name: 'simulated clusters', args: ['packages/agent/test/sim/run.ts', '--seeds', '1000'] },
-];
-
-let failed = 0;
-for (const { name, args, env } of steps) {
-  console.log(`\n# ${name}`);
-  const result = spawnSync(process.execPath, args, { stdio: 'inherit', env: { ...process.env, ...env } });
-  if (result.status !== 0) failed += 1;
+const { ids, list, resume = false, help } = readOptions();
+if (help) {
+  console.log(usage);
+  process.exit(0);
 }
-process.exit(failed > 0 ? 1 : 0);
+const resultOf = (id: string): StepResult | undefined => storedResult(directory, id);
+
+if (!list) {
+  for (const script of ['scripts/test-programs.ts', 'scripts/bundle.mjs'])
+    execFileSync(process.execPath, [script], {
+      stdio: 'inherit',
+      env: { ...process.env, SERAI_TEST_FULL: '1' },
+    });
+  const interrupted = new AbortController();
+  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(name, () => interrupted.abort());
+  const commit = execFileSync('git', ['describe', '--always', '--dirty', '--exclude=*']).toString().trim();
+  const selected = ids.flatMap((id) => steps.filter((step) => step.id === id));
+  await runSteps(selected, { directory, commit, resume, signal: interrupted.signal, print: console.log });
+  process.exitCode = ids.every((id) => resultOf(id)?.outcome === 'passed') ? 0 : 1;
+}
+
+const results = resultsTable(ids, resultOf);
+console.log(`\n${results}`);
+const summaryFile = process.env['GITHUB_STEP_SUMMARY'];
+if (summaryFile) appendFileSync(summaryFile, results);

@@ -6,11 +6,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { BackupOverview, BackupSource } from '@serai/api';
+import { skipUnlessNightly } from '#testing';
 import { s3Credentials } from '../stage/backup-targets.ts';
 import { curlOn, startLoad } from './stage/ingress.ts';
 import { holds } from './stage/mesh.ts';
 import type { Newcomer } from './stage/newcomer.ts';
-import { jobTutorial, skipLongTutorialTest, TutorialMachines } from './stage/tutorial.ts';
+import { jobTutorial, skipWithoutTutorialMachines, TutorialMachines } from './stage/tutorial.ts';
 
 const host = 'shop.example.com';
 
@@ -111,7 +112,7 @@ async function scenario(t: TestContext, machines: TutorialMachines): Promise<voi
 }
 
 test('a drain and the loss of all machines lose no row that was backed up', {
-  skip: skipLongTutorialTest(),
+  skip: skipUnlessNightly() || skipWithoutTutorialMachines(),
   timeout: 1_200_000,
 }, async (t) => {
   const machines = await TutorialMachines.boot(t);

@@ -6,14 +6,10 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { IngressStatus } from '@serai/api';
+import { skipUnlessNightly } from '#testing';
 import { curlOn, startLoad, startOn } from './stage/ingress.ts';
 import { holds } from './stage/mesh.ts';
-import {
-  jobTutorial,
-  skipLongTutorialTest,
-  skipWithoutTutorialMachines,
-  TutorialMachines,
-} from './stage/tutorial.ts';
+import { jobTutorial, skipWithoutTutorialMachines, TutorialMachines } from './stage/tutorial.ts';
 
 const skip = skipWithoutTutorialMachines();
 const host = 'shop.example.com';
@@ -30,7 +26,7 @@ test('the tutorial for a job file works as written', { skip, timeout: 1_800_000 
     await updateUnderLoad(machines);
     await rotateAndRestore(machines);
   });
-  await t.test('its app is operated under load', { skip: skipLongTutorialTest() }, (inner) =>
+  await t.test('its app is operated under load', { skip: skipUnlessNightly() }, (inner) =>
     operateUnderLoad(inner, machines),
   );
 });

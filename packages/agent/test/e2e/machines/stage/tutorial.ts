@@ -65,12 +65,6 @@ const receiver = `require('http').createServer(async (request, response) => {
 const hostsWith = (site: string): string =>
   `127.0.0.1 localhost\n${site} shop.example.com\n10.0.0.50 ca.test\n`;
 
-/** Returns the reason to skip a nightly test on a tutorial's machines, or false. */
-export function skipLongTutorialTest(): string | false {
-  if (process.env['SERAI_TEST_FULL'] !== '1') return 'takes several minutes, and runs with SERAI_TEST_FULL=1';
-  return skipWithoutTutorialMachines();
-}
-
 /** Returns the reason to skip a test that runs on a tutorial's machines and needs these `programs` too, or false. */
 export function skipWithoutTutorialMachines(...programs: readonly string[]): string | false {
   const missing = ['pebble', 'psql', 'etcd', 'socat', 'wg', 'wireguard-go', ...programs].filter((name) =>

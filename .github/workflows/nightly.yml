@@ -1,0 +1,66 @@
+name: Nightly
+
+on:
+  schedule:
+    # GitHub may delay or drop runs that are due at the start of an hour.
+    - cron: "23 1 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+
+jobs:
+  test:
+    # A job on GitHub's runners ends after six hours, so several share the steps.
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3, 4, 5]
+    runs-on: ubuntu-latest
+    timeout-minutes: 360
+    # The container and the first steps are those of ci.yml.
+    container:
+      image: node:20-bookworm
+      options: --privileged --init --cgroupns=host --volume /tmp
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: scripts/package/restic/go.mod
+          cache-dependency-path: scripts/package/**/go.sum
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: npm ci
+      - run: env -u GITHUB_STEP_SUMMARY npm run nightly -- --shard ${{ matrix.shard }}/${{ strategy.job-total }}
+        # Leaves time for the upload.
+        timeout-minutes: 340
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: nightly-${{ matrix.shard }}
+          path: .cache/nightly
+          include-hidden-files: true
+          overwrite: true
+
+  results:
+    needs: test
+    if: always()
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: npm ci
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: nightly-*
+          merge-multiple: true
+          path: .cache/nightly
+      - run: npm run nightly -- --list

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: MPL-2.0
+// The steps of `npm run nightly`. A step that uses randomness prints the seed that reproduces it.
+
+import { existsSync, readFileSync } from 'node:fs';
+import { basename, dirname } from 'node:path';
+import { filesByPhase } from '../test/phases.ts';
+import { hasFullVariant } from './full-tests.ts';
+
+export interface Step {
+  /** Its name in `--only`, in the table and in file names. */
+  readonly id: string;
+  /** The arguments of `node`. */
+  readonly args: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+}
+
+const tests = 'packages/agent/test';
+const machines = `${tests}/e2e/machines`;
+const full = { SERAI_TEST_FULL: '1' };
+
+const listed: readonly Step[] = [
+  { id: 'regex', args: [`${tests}/fuzz/regex-growth.ts`] },
+  { id: 'wine', args: ['--test', `${tests}/portable/wine.ts`] },
+  { id: 'consul', args: ['--test', `${machines}/consul-guide.ts`, `${machines}/consul-servers.ts`] },
+  { id: 'nomad', args: ['--test', `${machines}/mixed.ts`] },
+  { id: 'fuzz', args: ['scripts/fuzz.ts', '--requests', '300000'] },
+  {
+    id: 'packages',
+    args: ['scripts/test.ts', `${machines}/packages.test.ts`],
+    env: { ...full, SERAI_ALL_PACKAGES: '1' },
+  },
+  { id: 'upgrade', args: ['scripts/run-suite.ts', 'scenario', 'upgrade'] },
+  { id: 'database', args: ['scripts/run-suite.ts', 'scenario', 'database', '--rounds', '5'] },
+  { id: 'vm', args: ['--test', `${tests}/hosts/vm-scenarios.ts`] },
+  { id: 'mutate', args: ['scripts/mutate.ts'] },
+  { id: 'sim', args: [`${tests}/sim/run.ts`, '--seeds', '1000'] },
+];
+
+/** Returns a step for each test file with a process of its own, such as `e2e-compose`, and one for each other phase. */
+function fullTestSteps(): Step[] {
+  const texts = new Map<string, string>();
+  const textOf = (file: string): string => {
+    const text = texts.get(file) ?? (existsSync(file) ? readFileSync(file, 'utf8') : '');
+    texts.set(file, text);
+    return text;
+  };
+  const isListed = (file: string): boolean => listed.some(({ args }) => args.includes(file));
+  return filesByPhase()
+    .filter(({ phase }) => phase.name !== 'architecture')
+    .flatMap(({ phase, files }) => {
+      const idOf = (file: string): string =>
+        phase.filesPerProcess === 1
+          ? `${basename(dirname(file))}-${basename(file, '.test.ts')}`
+          : `${phase.name}-tests`;
+      const longer = files.filter((file) => !isListed(file) && hasFullVariant(file, textOf));
+      return [...Map.groupBy(longer, idOf)].map(([id, own]) => ({
+        id,
+        args: ['scripts/test.ts', ...own],
+        env: full,
+      }));
+    });
+}
+
+/** Returns all steps, roughly the shortest first. The working directory must be the repository's root. */
+export const allSteps = (): Step[] => [...fullTestSteps().reverse(), ...listed];

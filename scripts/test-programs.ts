@@ -6,6 +6,8 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
+import { bundleGoPrograms, goPins } from './package/go-programs.ts';
+import { run } from './package/release.ts';
 
 /** Programs that tests call, and the Debian package that has them. */
 const programs: Readonly<Record<string, string>> = {
@@ -55,6 +57,7 @@ const programs: Readonly<Record<string, string>> = {
   knotd: 'knot',
   '/usr/sbin/sshd': 'openssh-server',
   ssh: 'openssh-client',
+  '/usr/bin/restic': 'restic',
   rclone: 'rclone',
   sqlite3: 'sqlite3',
   'redis-server': 'redis-server',
@@ -82,7 +85,6 @@ const peers: Readonly<Record<string, string>> = {
   vault: 'vault=v1.1.3',
   consul: 'consul=1.7.3',
   nomad: 'nomad=1.6.3',
-  restic: 'restic=0.18.1',
   weed: 'seaweedfs=4.18',
   traefik: 'traefik=3.7.1',
   'docker-compose': 'docker-compose=5.5.1',
@@ -145,6 +147,34 @@ async function installPatroni(directory: string): Promise<void> {
   if (status !== 0) console.log('not installed: Patroni; the tests that need it are skipped');
 }
 
+/** Runs an installation whose failure only skips tests. */
+function attempt(what: string, install: () => void): void {
+  console.log(`\n# installing ${what}`);
+  try {
+    install();
+  } catch (error) {
+    console.log(`${(error as Error).message}\nnot installed: ${what}; the tests that need it are skipped`);
+  }
+}
+
+/** Builds the etcd and restic of the packages, which takes two minutes on two cores if Go has nothing cached. */
+async function buildShipped(directory: string): Promise<void> {
+  const stamp = join(directory, 'pins');
+  if ((existsSync(stamp) && readFileSync(stamp, 'utf8') === goPins()) || !found('go')) return;
+  if (!(await mayInstall(`etcd and restic, built with Go, in ${directory}`))) return;
+  rmSync(directory, { recursive: true, force: true });
+  attempt("the packages' etcd and restic", () => {
+    bundleGoPrograms(directory, process.arch === 'arm64' ? 'arm64' : 'x64');
+    writeFileSync(stamp, goPins());
+  });
+}
+
+async function fetchDocker(directory: string): Promise<void> {
+  if (existsSync(join(directory, 'bin')) || process.getuid?.() !== 0 || !found('apt-get')) return;
+  if (!(await mayInstall(`Debian 14's Docker, in ${directory}`))) return;
+  attempt("Debian 14's Docker", () => run('bash', ['scripts/test/fetch-docker.sh', directory]));
+}
+
 /**
  * Installs missing packages when run as root on Debian or Ubuntu. Elsewhere, the tests that need them are skipped with
  * a message.
@@ -175,6 +205,9 @@ async function installPackages(): Promise<void> {
     console.log(`not installed: ${without.join(' ')}; the tests that need it are skipped`);
 }
 
+const peersDirectory = join(import.meta.dirname, '../.cache/peers');
 await installPackages();
-await installPatroni(join(import.meta.dirname, '../.cache/peers/patroni'));
-await installPeers(join(import.meta.dirname, '../.cache/peers'));
+await installPatroni(join(peersDirectory, 'patroni'));
+await installPeers(peersDirectory);
+await buildShipped(join(peersDirectory, 'shipped'));
+await fetchDocker(join(peersDirectory, 'docker'));

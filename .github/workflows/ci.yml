@@ -29,6 +29,11 @@ jobs:
           persist-credentials: false
       # With micromamba on the PATH, the tests also run against real Nomad, Consul and Vault.
       - uses: mamba-org/setup-micromamba@v2
+      # Go builds the etcd and restic of the packages.
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: scripts/package/restic/go.mod
+          cache-dependency-path: scripts/package/**/go.sum
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: bash .ci/run
 

@@ -13,27 +13,55 @@ interface Program {
   readonly directory: string;
   /** Its build tags and main package. */
   readonly target: readonly string[];
+  /** The Go module whose version is the program's. */
+  readonly module: string;
+  /** The argument that makes it print its version. */
+  readonly versionArgument: string;
 }
 
-const programs: readonly Program[] = [
-  ...readdirSync(join(import.meta.dirname, 'etcd')).map((minor) => ({
-    name: 'etcd',
-    directory: `etcd/${minor}`,
-    target: ['.'],
-  })),
-  {
-    name: 'restic',
-    directory: 'restic',
-    // As in restic's own releases, but without "self-update".
-    target: ['-tags=disable_grpc_modules', 'github.com/restic/restic/cmd/restic'],
-  },
-];
+const etcdOf = (minor: string): Program => ({
+  name: 'etcd',
+  directory: `etcd/${minor}`,
+  target: ['.'],
+  module: 'go.etcd.io/etcd/server/v3',
+  versionArgument: '--version',
+});
+const restic: Program = {
+  name: 'restic',
+  directory: 'restic',
+  // As in restic's own releases, but without "self-update".
+  target: ['-tags=disable_grpc_modules', 'github.com/restic/restic/cmd/restic'],
+  module: 'github.com/restic/restic',
+  versionArgument: 'version',
+};
+const etcdMinors = readdirSync(join(import.meta.dirname, 'etcd')).sort((a, b) =>
+  a.localeCompare(b, 'en', { numeric: true }),
+);
+const programs: readonly Program[] = [...etcdMinors.map(etcdOf), restic];
+
+/** The programs that a new cluster runs. */
+export const newestPrograms = { etcd: etcdOf(etcdMinors.at(-1) ?? ''), restic } as const;
+
+const moduleFile = (directory: string): string =>
+  readFileSync(join(import.meta.dirname, directory, 'go.mod'), 'utf8');
+
+/** Returns the version of a program that the packages contain. */
+export function pinnedVersion({ directory, module }: Program): string {
+  const version = new RegExp(`${module} v(\\S+)`).exec(moduleFile(directory))?.[1];
+  if (version === undefined) throw new Error(`${directory}/go.mod does not require ${module}`);
+  return version;
+}
+
+/** Returns a text that changes with any program's version, dependencies, toolchain or build tags. */
+export const goPins = (): string =>
+  programs.map(({ directory, target }) => `${target}\n${moduleFile(directory)}`).join('');
+
 const licenses = { 'go.etcd.io/etcd/': 'Apache-2.0', 'github.com/restic/restic': 'BSD-2-Clause' };
 const goArch = { x64: 'amd64', arm64: 'arm64' } as const;
 
 function go({ directory }: Program, args: readonly string[], arch: Arch = 'x64'): string {
   const cwd = join(import.meta.dirname, directory);
-  const toolchain = /^go (\S+)$/m.exec(readFileSync(join(cwd, 'go.mod'), 'utf8'))?.[1];
+  const toolchain = /^go (\S+)$/m.exec(moduleFile(directory))?.[1];
   const env = { CGO_ENABLED: '0', GOOS: 'linux', GOARCH: goArch[arch], GOTOOLCHAIN: `go${toolchain}` };
   return run('go', args, { cwd, env });
 }

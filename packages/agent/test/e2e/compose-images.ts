@@ -72,5 +72,12 @@ export async function checkImageIdentity(machine: ComposeMachine): Promise<void>
   await machine.ok('compose up', tenant);
   assert.deepEqual(containers(), second);
   assert.equal(docker('images', '-q', 'serai-build'), '');
+
+  // The containerd store deletes an image when a build takes its last tag.
+  build('mine:1', 'three');
+  await machine.ok('compose up', tenant);
+  build('mine:1', 'unreleased');
+  docker('kill', containers()[2] ?? '');
+  assert.deepEqual(await eventually('the restart', waitTimeoutMs, versions), ['built', 'remote', 'three']);
   await machine.ok('compose down -purge', tenant);
 }

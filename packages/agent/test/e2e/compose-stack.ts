@@ -10,7 +10,6 @@ import { after, test } from 'node:test';
 import { skipUnlessNightly } from '#testing';
 import { oldProgram } from '../released/old-program.ts';
 import { checkDeployers } from './compose-deployers.ts';
-import { checkImageIdentity } from './compose-images.ts';
 import { ComposeMachine } from './stage/compose-machine.ts';
 import { eventually, waitTimeoutMs } from './stage/program.ts';
 
@@ -204,9 +203,6 @@ test("the servers roll back a detached release that fails its image's check, and
 
 test('three deployers whose commands are killed leave the app at its last successful release', () =>
   checkDeployers(machine));
-
-test('a release changes only the images whose content has changed, and outlasts their registry', () =>
-  checkImageIdentity(machine));
 
 test('a project of 0.3.0 converts with its rows and its secret', { skip: skipUnlessNightly() }, async () => {
   const db =

@@ -11,6 +11,7 @@ import { after, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import type { AllocListStub, PushedImage } from '@serai/api';
 import { buildImage } from '#images';
+import { checkImageIdentity } from './compose-images.ts';
 import { ComposeMachine } from './stage/compose-machine.ts';
 import { eventually, waitTimeoutMs } from './stage/program.ts';
 
@@ -134,6 +135,9 @@ test('an image is pushed, run, replaced and rolled back, and stays private to it
     throw error;
   });
 });
+
+test('a release changes only the images whose content has changed, and outlasts their registry', () =>
+  checkImageIdentity(machine));
 
 test('a layer is accepted only under its own digest', async () => {
   const { env } = await tenant('uploads');

@@ -1,32 +1,31 @@
 // SPDX-License-Identifier: MPL-2.0
-// The etcd versions that the packages contain, built from their pinned sources. That takes minutes and needs Go.
+// The etcd versions that the packages contain, and the upgrade to them from the distribution's.
 
 import assert from 'node:assert/strict';
 import { cpSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, type TestContext, test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
-import { bundleGoPrograms } from '../../../../../scripts/package/go-programs.ts';
 import { root, runProgram, waitTimeoutMs } from '../stage/program.ts';
+import { shippedDirectory, useDistributionEtcd, withoutShipped } from '../stage/shipped.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
 import { meshNetwork } from './stage/mesh.ts';
 import type { Newcomer } from './stage/newcomer.ts';
 
-describe('bundled etcd', { skip: skipUnlessNightly() || skipWithoutMachines() }, () => {
-  let built = '';
+describe('bundled etcd', { skip: withoutShipped || skipWithoutMachines() }, () => {
+  let copies = '';
   before(() => {
-    built = mkdtempSync(join(tmpdir(), 'serai-bundled-'));
-    bundleGoPrograms(built, process.arch === 'arm64' ? 'arm64' : 'x64');
+    copies = mkdtempSync(join(tmpdir(), 'serai-bundled-'));
   });
-  after(() => rmSync(built, { recursive: true }));
+  after(() => rmSync(copies, { recursive: true }));
 
   /** Forms three servers from a copy of this checkout's build. `install` adds the bundled etcd to that copy. */
   async function cluster(t: TestContext, isInstalled: boolean) {
-    const copy = mkdtempSync(join(built, 'copy-'));
+    useDistributionEtcd(t);
+    const copy = mkdtempSync(join(copies, 'copy-'));
     for (const name of ['serai', 'dist']) cpSync(join(root, name), join(copy, name), { recursive: true });
     symlinkSync(join(root, 'node_modules'), join(copy, 'node_modules'));
-    const install = (): void => symlinkSync(join(built, 'etcd'), join(copy, 'etcd'));
+    const install = (): void => symlinkSync(join(shippedDirectory, 'etcd'), join(copy, 'etcd'));
     if (isInstalled) install();
     const serai = ({ home, machine }: Newcomer, args: readonly string[]) =>
       runProgram(args, {

@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { newestPrograms, pinnedVersion } from '../../../../../scripts/package/go-programs.ts';
 import { root } from '../stage/program.ts';
 import { curlOn, startLoad } from './stage/ingress.ts';
 import { holds } from './stage/mesh.ts';
@@ -15,7 +16,7 @@ import {
   skipWithoutTutorialMachines,
   TutorialMachines,
 } from './stage/tutorial.ts';
-import { startDocker } from './stage/tutorial-docker.ts';
+import { images, startDocker } from './stage/tutorial-docker.ts';
 
 const skip = skipWithoutTutorialMachines('dockerd', 'redis-server', 'redis-cli', 'python3', 'openssl');
 const host = 'shop.example.com';
@@ -42,9 +43,10 @@ test('the main tutorial works as written', { skip, timeout: 1_800_000 }, async (
   const machines = await TutorialMachines.boot(t);
   cpSync(example, join(machines.visitor.home, 'shop'), { recursive: true });
   const spare = await machines.add();
-  await startDocker(t, machines);
+  await startDocker(t, machines, images(), { containerd: ['laptop', 'm2', 'm4'] });
   await machines.withLogs(t, async () => {
     for (const step of steps.slice(0, shipsAt)) await machines.follow(step);
+    await checkShippedVersions(machines);
     t.diagnostic(`${await shipUnderLoad(machines)} requests during the releases`);
     const survivor = await loseDatabase(machines);
     await replaceMachine(machines, survivor, spare);
@@ -56,6 +58,12 @@ const onLaptop = (machines: TutorialMachines, command: string): Promise<string> 
 
 const sql = (machines: TutorialMachines, query: string): Promise<string> =>
   onLaptop(machines, `serai compose exec -i=false db psql -Atc '${query}'`);
+
+async function checkShippedVersions(machines: TutorialMachines): Promise<void> {
+  const status = await machines.shell('serai operator etcd status');
+  assert.equal(status.split(` ${pinnedVersion(newestPrograms.etcd)} `).length - 1, 3, status);
+  assert.equal((await machines.shell('restic version')).split(' ')[1], pinnedVersion(newestPrograms.restic));
+}
 
 function untilServing({ visitor, pebble }: TutorialMachines, { name, address }: Newcomer): Promise<true> {
   const args = ['--cacert', pebble.root, '--connect-to', `::${address}:`, `https://${host}`];

@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { repetitions } from '#testing';
 import { oldProgram, releasedVersions } from '../../released/old-program.ts';
 import { eventually, waitTimeoutMs } from '../stage/program.ts';
+import { useDistributionEtcd } from '../stage/shipped.ts';
 import { lead } from './month/store/fault.ts';
 import { Cluster } from './stage/cluster.ts';
 import type { Host } from './stage/host.ts';
@@ -27,6 +28,7 @@ for (const version of versions)
   test(`a cluster supports a rolling upgrade from ${version} and a rollback`, {
     skip: skipWithoutMachines(),
   }, async (t) => {
+    if (releasedVersions.indexOf(version) < releasedVersions.indexOf('0.4.0')) useDistributionEtcd(t);
     const program = oldProgram(version);
     const cluster = await Cluster.start(2, 3, { program, ...patient });
     t.after(() => cluster.close());

@@ -29,7 +29,7 @@ export class ComposeMachine {
 
   private constructor(daemon: DockerDaemon) {
     this.daemon = daemon;
-    this.directory = daemon.directory('work');
+    this.directory = daemon.userHome;
   }
 
   /** With `isDefault`, the node has the settings of `serai up` and nothing else. */

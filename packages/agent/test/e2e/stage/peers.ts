@@ -2,7 +2,9 @@
 // Real Vault, Consul and Nomad binaries to run next to Serai, as installed by `scripts/test-programs.ts`.
 
 import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { shippedDirectory } from './shipped.ts';
 
 /** Returns the binary's path, or undefined if it can't be installed. Tests that need it are then skipped. */
 export function peerProgram(
@@ -18,6 +20,9 @@ export function peerProgram(
     | 'docker-compose'
     | 'docker-buildx',
 ): string | undefined {
-  const path = fileURLToPath(new URL(`../../../../../.cache/peers/${name}/bin/${name}`, import.meta.url));
+  const path =
+    name === 'restic'
+      ? join(shippedDirectory, 'restic/restic')
+      : fileURLToPath(new URL(`../../../../../.cache/peers/${name}/bin/${name}`, import.meta.url));
   return existsSync(path) ? path : undefined;
 }

@@ -4,6 +4,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import './shipped.ts';
 
 export const root = fileURLToPath(new URL('../../../../../', import.meta.url));
 

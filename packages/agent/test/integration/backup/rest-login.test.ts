@@ -15,6 +15,8 @@ import { eventually, waitTimeoutMs } from '../../e2e/stage/program.ts';
 const skip = !['/usr/bin/restic', '/usr/bin/rclone'].every(existsSync) && 'needs restic and rclone';
 
 test('restic logs in to a REST server, and its errors hide the password', { skip }, async (t) => {
+  const { PATH } = process.env;
+  t.after(() => Object.assign(process.env, { PATH }));
   process.env['PATH'] = '/usr/bin:/bin';
   const [directory, password] = [mkdtempSync(join(tmpdir(), 'serai-rest-')), "hunter2 @:/%$&'#"];
   const options = ['--append-only', '--addr=127.0.0.1:0', '--user=nodes', `--pass=${password}`];

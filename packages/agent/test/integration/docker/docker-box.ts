@@ -29,6 +29,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
 import { systemClock } from '#base';
+import { hasCurrentDocker, installCurrentDocker } from './current-docker.ts';
 
 const boxVariable = 'SERAI_DOCKER_BOX';
 /** Timeout in milliseconds. It is long enough that only a hang reaches it. */
@@ -37,6 +38,9 @@ const programs = ['busybox', 'unshare', 'setpriv', 'tar'];
 
 /** The directory for all data of this run's daemon. Undefined outside the sandbox. */
 const home = process.env[boxVariable];
+
+/** SERAI_DOCKER_STORE=containerd runs a test file with a current Docker instead of the host's. */
+const wantsContainerd = (): boolean => process.env['SERAI_DOCKER_STORE'] === 'containerd';
 
 /**
  * Mounts a private tmpfs and returns its path. It is in memory because a container engine waits for the disk at each
@@ -54,6 +58,7 @@ export function isInDockerBox(file: string, engine: readonly string[] = ['docker
   if (home !== undefined) return true;
   const missing =
     process.getuid?.() === 0 ? [...programs, ...engine].filter((name) => !isThere(name)) : ['root'];
+  if (wantsContainerd() && !hasCurrentDocker) missing.push('Docker with the containerd store');
   if (missing.length > 0) {
     if (process.env['CI'] === 'true')
       throw new Error(`tests with Docker can't run here: no ${missing.join(', ')}`);
@@ -95,6 +100,7 @@ function removeTree(path: string): void {
 
 export class DockerDaemon {
   readonly socket: string;
+  #storeFlags: readonly string[] = [];
   #stop: (() => Promise<void>) | undefined;
 
   private constructor(socket: string) {
@@ -108,13 +114,25 @@ export class DockerDaemon {
   /** Starts a daemon with the image `serai/test:1`, which has a shell and the usual utilities. */
   static async start(): Promise<DockerDaemon> {
     const daemon = new DockerDaemon(join(boxHome(), 'docker.sock'));
+    if (wantsContainerd()) {
+      const { bin, env, flags } = installCurrentDocker(daemon.userHome);
+      const DOCKER_CONFIG = join(daemon.userHome, '.docker');
+      Object.assign(process.env, env, { PATH: `${bin}:${process.env['PATH']}`, DOCKER_CONFIG });
+      daemon.#storeFlags = flags;
+    }
     await daemon.run();
+    if (wantsContainerd()) assert.match(daemon.docker('info', '--format={{.DriverStatus}}'), /containerd/);
     const root = daemon.imageRoot;
     if (!existsSync(root)) {
       makeRoot(root);
       daemon.import(root, 'serai/test:1');
     }
     return daemon;
+  }
+
+  /** The home directory for commands that use this daemon. */
+  get userHome(): string {
+    return this.directory('work');
   }
 
   /** The root directory of the image `serai/test:1`. */
@@ -145,7 +163,7 @@ export class DockerDaemon {
     };
     const child = spawn(
       'dockerd',
-      Object.entries(flags).map(([name, value]) => `--${name}=${value}`),
+      [...Object.entries(flags).map(([name, value]) => `--${name}=${value}`), ...this.#storeFlags],
       // containerd writes a file for each exec there, which stays if the box ends meanwhile.
       { stdio: ['ignore', log, log], env: { ...process.env, XDG_RUNTIME_DIR: home } },
     );

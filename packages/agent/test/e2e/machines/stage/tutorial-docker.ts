@@ -16,6 +16,7 @@ import {
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
+import { hasCurrentDocker, installCurrentDocker } from '../../../integration/docker/current-docker.ts';
 import { makeRoot, removeCgroups } from '../../../integration/docker/docker-box.ts';
 import { startOn } from './ingress.ts';
 import { holds } from './mesh.ts';
@@ -165,12 +166,14 @@ export function writePostgresRoot(root: string): void {
 
 /**
  * Starts Docker on every machine. The laptop gets the base image, and the nodes get the images that they would pull.
- * Returns a function that does the same for a node that boots later.
+ * Returns a function that does the same for a node that boots later. The machines that `containerd` names get a current
+ * Docker with that image store, if it is installed.
  */
 export async function startDocker(
   t: TestContext,
   machines: TutorialMachines,
   all: readonly Image[] = images(),
+  { containerd = [] }: { readonly containerd?: readonly string[] } = {},
 ): Promise<(node: Newcomer) => Promise<void>> {
   const { visitor: laptop, nodes } = machines;
   const cgroup = `serai-tutorial-${process.pid}`;
@@ -179,14 +182,23 @@ export async function startDocker(
   const start = async (each: Newcomer): Promise<void> => {
     await machines.shell('mkdir -p /var/lib/docker; mount -t tmpfs docker /var/lib/docker', each.name);
     const log = join(each.home, 'dockerd.log');
+    const current =
+      hasCurrentDocker && containerd.includes(each.name) ? installCurrentDocker(each.home) : undefined;
+    const env = current ? { ...current.env, PATH: `${current.bin}:${process.env['PATH']}` } : {};
+    const flags = [`--cgroup-parent=/${cgroup}`, ...off, ...(current?.flags ?? [])];
+    const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`);
     startOn(each, [
+      'env',
+      ...variables,
       'sh',
       '-c',
-      `XDG_RUNTIME_DIR=/run exec dockerd --cgroup-parent=/${cgroup} ${off.join(' ')} >${log} 2>&1`,
+      `XDG_RUNTIME_DIR=/run exec dockerd ${flags.join(' ')} >${log} 2>&1`,
     ]);
     await holds('Docker responds', () =>
       machines.shell(`docker version || { tail ${log}; false; }`, each.name),
     );
+    if (current)
+      assert.match(await machines.shell('docker info -f {{.DriverStatus}}', each.name), /containerd/);
   };
   await Promise.all([laptop, ...nodes].map(start));
   for (const [at, image] of all.entries()) {

@@ -5,11 +5,12 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { codeBlocks } from '../../../arch/pages.ts';
 import { restic, startS3, weed } from '../../stage/backup-targets.ts';
 import { root, waitTimeoutMs } from '../../stage/program.ts';
+import { withShipped } from '../../stage/shipped.ts';
 import { startOn, startPebble } from './ingress.ts';
 import { skipWithoutMachines } from './machine.ts';
 import { holds, meshNetwork } from './mesh.ts';
@@ -171,7 +172,7 @@ export class TutorialMachines {
     const { machine, home } = this.nodes.find((node) => node.name === name) ?? this.visitor;
     const [command = '', ...enter] = machine.enter();
     const args = [...enter, 'unshare', '--uts', 'sh', '-ec', `hostname ${name}; cd; ${script}`];
-    const PATH = `${root}:/usr/sbin:/usr/bin:/sbin:/bin:${dirname(restic)}`;
+    const PATH = `${home}/.local/bin:${root}:${withShipped('/usr/sbin:/usr/bin:/sbin:/bin')}`;
     const env = { PATH, HOME: home, CURL_CA_BUNDLE: this.pebble.root };
     return new Promise((resolve, reject) => {
       execFile(command, args, { env, timeout: 4 * waitTimeoutMs }, (error, stdout, stderr) =>

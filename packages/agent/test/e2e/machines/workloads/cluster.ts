@@ -7,6 +7,7 @@ import { dirname } from 'node:path';
 import type { TestContext } from 'node:test';
 import { oldProgram } from '../../../released/old-program.ts';
 import { root } from '../../stage/program.ts';
+import { useDistributionEtcd } from '../../stage/shipped.ts';
 import { holds } from '../stage/mesh.ts';
 import type { Newcomer } from '../stage/newcomer.ts';
 import { TutorialMachines } from '../stage/tutorial.ts';
@@ -42,6 +43,7 @@ export class ReleaseCluster {
   }
 
   static async start(t: TestContext, release: OldRelease, servers: number): Promise<ReleaseCluster> {
+    if (release === '0.3.0') useDistributionEtcd(t);
     const machines = await TutorialMachines.boot(t, { nodes: servers, hasBackupTarget: servers > 1 });
     await startDocker(t, machines, [
       ...images(),

@@ -16,6 +16,7 @@ import {
 import type { Stamp } from '../core/stamp.ts';
 import { operationView, startOperation } from '../operations/start.ts';
 import { startBackup } from './back-up.ts';
+import { deferredDump } from './deferred-dump.ts';
 import type { BackupKind, BackupRun } from './operation.ts';
 import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from './parts.ts';
 import { startRelocation } from './relocate.ts';
@@ -107,7 +108,7 @@ function differenceOf(
 /** Of a replicated volume, one member is restored, and only if none has survived. */
 const lacksData = (state: StateReader, { row, nodeId }: Source): boolean =>
   nodeId !== '' &&
-  (!state.node(nodeId) || row.AwaitsDump) &&
+  (!state.node(nodeId) || (row.AwaitsDump && !deferredDump(row))) &&
   !hasIntactSibling(state, row) &&
   holderOf(state, keeperOf(state, row), '').ID === row.ID;
 
@@ -192,7 +193,7 @@ async function restoreVolumes(run: Run): Promise<void> {
           'conflict',
           `several jobs had their own volume of this name. Constrain each to a node, and run "serai volume restore -namespace=${row.Namespace} -node=<name> ${row.ID.slice(0, 8)}" for job ${lastUserOf(source)?.JobID}`,
         );
-      const backup = chooseBackup(tx, source, row.Backups.length > 0 ? '' : 'empty');
+      const backup = chooseBackup(tx, source, row.Backups.length > 0 ? (deferredDump(row) ?? '') : 'empty');
       return startRelocation(tx, { context, sources: [source], wanted: '', backup, by: run.stored() }, stamp);
     },
   });

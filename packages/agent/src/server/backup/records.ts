@@ -19,14 +19,15 @@ export const isKnownTo = (ofState: RecordedBackup, backup: RecordedBackup): bool
     ? Date.parse(backup.Time) <= Date.parse(ofState.Time)
     : (backup.Index ?? 0) <= ofState.Index;
 
-/** Applies the retention. It also keeps the backup from before a shrink, and the one that each backup of the state restores. */
+/** Applies the retention. It also keeps a deferred dump, the backup from before a shrink, and the one that each backup of the state restores. */
 export function retained(
-  { Kind, Backups, Expired, Shrinks }: BackupSourceRow,
+  { Kind, Backups, Expired, Shrinks, AwaitsDump, DeferredDump }: BackupSourceRow,
   settings: BackupSettingsRow,
   ofState: readonly RecordedBackup[],
 ): Pick<BackupSourceRow, 'Backups' | 'Expired'> {
   const kept = new Set([
     Backups[0],
+    Backups.find(({ ID }) => AwaitsDump && ID === DeferredDump?.Backup),
     ...applyRetention(
       Backups.filter(({ IsInterim }) => !IsInterim),
       settings,

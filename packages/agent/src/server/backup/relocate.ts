@@ -17,6 +17,7 @@ import type { Stamp } from '../core/stamp.ts';
 import { startOperation } from '../operations/start.ts';
 import { sourceBackup } from './back-up.ts';
 import type { BackupContext } from './context.ts';
+import { deferredDump, dueDumpAction } from './deferred-dump.ts';
 import { arrivalOn, chooseDestination } from './destination.ts';
 import { requireComplete } from './holds.ts';
 import { isConnectionLost } from './node-order.ts';
@@ -114,6 +115,30 @@ export function startRelocation(
     by,
   };
   return startOperation(tx, request, stamp);
+}
+
+/** Ends a dump's wait for its job. If that can load it, this starts a restore of which only the load is left. */
+export function resumeDeferredDump(tx: Tx, id: string, stamp: Stamp): void {
+  const source = sourceOf(tx, volumeRow(tx, id));
+  const { row, nodeId } = source;
+  const action = dueDumpAction(tx, id);
+  const Backup = must(deferredDump(row), 'deferred dump');
+  updateBackupSource(tx, row, () => ({ DeferredDump: { Backup, EndedMs: stamp.nowMs } }));
+  if (action !== 'load') return;
+  const node = must(tx.node(nodeId), 'node');
+  const Listing = { ...coverageOf([row]), Kind: 'restore', Backup, NodeID: node.ID, NodeName: node.Name };
+  const args = { Listing, IsAnyNode: false, CloneOf: '' };
+  const request = {
+    kind: volumeRestore,
+    namespace: row.Namespace,
+    description: backupOperationText(Listing),
+    locks: [volumeLock(id)],
+    args,
+    by: null,
+    steps: ['switch'],
+  };
+  const Data = { Phase: 'switched', Transfers: [planTransfer(tx, { source, node, args }, stamp)] };
+  updateOperation(tx, startOperation(tx, request, stamp).ID, { Data });
 }
 
 async function stage(run: RelocationRun): Promise<void> {

@@ -8,6 +8,7 @@ import type { Principal } from '../authz/principal.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { mention, startOperation } from '../operations/start.ts';
 import { connectFor, startBackup } from './back-up.ts';
+import { awaitsJob } from './deferred-dump.ts';
 import { type BackupKind, type BackupRun, operationOn, runPermissions } from './operation.ts';
 import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from './parts.ts';
 import { retained } from './records.ts';
@@ -36,7 +37,9 @@ export const backupRun: BackupKind<Args, Parts> = {
       run: (run) =>
         runOwnParts(
           run,
-          backupSets(volumesOf(run)).map((set) => backupPart(run, set)),
+          backupSets(
+            volumesOf(run).filter((each) => isNamed(run) || !awaitsJob(run.context.store.snapshot(), each)),
+          ).map((set) => backupPart(run, set)),
         ),
     },
     state: {

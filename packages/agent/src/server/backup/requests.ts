@@ -3,11 +3,12 @@
 
 import { backupPermissions, HostVolume, make } from '@serai/api';
 import { AppError } from '#base';
-import { backupBlockOf, defaultMaxPause, unqualifiedVolumeName, validateHostVolume } from '#model';
+import { defaultMaxPause, unqualifiedVolumeName, validateHostVolume } from '#model';
 import { newBackupSource, type StateReader } from '#state';
 import { hostVolumeBytes, storageCheck } from '../admission/storage-quota.ts';
 import type { AccessGuard } from '../authz/guard.ts';
 import type { BackupContext } from './context.ts';
+import { lacksRestoreCommand } from './deferred-dump.ts';
 import { chooseDestination } from './destination.ts';
 import { operationOn } from './operation.ts';
 import { mayRead } from './overview.ts';
@@ -56,7 +57,7 @@ export function requireRoom(state: StateReader, { row }: Source, region: string)
   if (successor)
     throw new AppError(
       'conflict',
-      `a job has created ${labelOf(row)} again: stop that job, and delete the new volume ${successor.ID.slice(0, 8)} first`,
+      `a job has created ${labelOf(row)} again: stop that job, delete the new volume and its data with "serai volume delete -type=host -namespace=${namespace} ${successor.ID}", repeat this restore with the ID ${row.ID.slice(0, 8)}, and only then start the job`,
     );
 }
 
@@ -75,7 +76,7 @@ export function findBackup({ row }: Source, wanted: string): string {
   return found.ID;
 }
 
-/** Like `findBackup`, but a dump also needs a task that loads it. */
+/** Like `findBackup`, but refuses a dump that the volume's running job could not load. */
 export function chooseBackup(state: StateReader, source: Source, wanted: string): string {
   const { row } = source;
   const id = findBackup(source, wanted);
@@ -87,12 +88,10 @@ export function chooseBackup(state: StateReader, source: Source, wanted: string)
       'invalid',
       `the other members would wait for ${labelOf(row)}, which no instance uses: first scale group ${surplus.group.Name} to ${surplus.index + 1}`,
     );
-  const canLoad = (): boolean =>
-    groupsUsing(state, row).some(({ uses }) => uses.some((use) => backupBlockOf(use)?.Mode === 'dump'));
-  if (row.Backups.find(({ ID }) => ID === id)?.Mode === 'dump' && !canLoad())
+  if (row.Backups.find(({ ID }) => ID === id)?.Mode === 'dump' && lacksRestoreCommand(state, row))
     throw new AppError(
       'invalid',
-      `backup ${id} is a dump, which the volume's task loads: first run its job, with the restore_command`,
+      `backup ${id} is a dump, which the volume's job cannot load: first give its task the backup recipe or restore_command again`,
     );
   return id;
 }

@@ -75,6 +75,6 @@ export function lateness(
   const sinceMs = last
     ? Date.parse(last.Time)
     : FailingSinceMs || attemptedMs(source) || Date.parse(settings.NextRun);
-  const fromMs = Math.max(sinceMs, settings.QuietUntilMs ?? 0);
+  const fromMs = Math.max(sinceMs, settings.QuietUntilMs ?? 0, source.row.DeferredDump?.EndedMs ?? 0);
   return { sinceMs, overdueMs: fromMs + 2 * (intervalMsOf(source, settings) || Infinity) + 60_000 };
 }

@@ -17,8 +17,10 @@ import {
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { startBackup } from './back-up.ts';
 import type { BackupContext } from './context.ts';
+import { awaitsJob, deferredDump, dueDumpAction } from './deferred-dump.ts';
 import { copyCleanup, dueCopy, isObsolete, startCopyCleanup } from './kept-copies.ts';
 import { operationOn } from './operation.ts';
+import { resumeDeferredDump } from './relocate.ts';
 import { isCleanupDue, startRepositoryCheck } from './repositories.ts';
 import { attemptedMs, backupTurnMs, dueMs, hasRoom, interimDueMs } from './schedule.ts';
 import { backupSets, type Source, sourceOf, stateSourceRow, volumeSources } from './sources.ts';
@@ -45,6 +47,7 @@ export class BackupScheduler {
   /** Returns the milliseconds until something is next due. */
   async tick(): Promise<number> {
     const { store, clock } = this.#context;
+    await this.#resumeDumps();
     const cleanupMs = await this.#tidy();
     const index = store
       .snapshot()
@@ -66,6 +69,14 @@ export class BackupScheduler {
     await writes.write('schedule backup', (tx) => {
       if (holds(tx, nowMs)) write(tx, stamp());
     });
+  }
+
+  async #resumeDumps(): Promise<void> {
+    for (const { ID } of this.#context.store.snapshot().list('backupSources').filter(deferredDump))
+      await this.#writeIf(
+        (state) => dueDumpAction(state, ID) !== undefined,
+        (tx, stamp) => resumeDeferredDump(tx, ID, stamp),
+      );
   }
 
   async #tidy(): Promise<number> {
@@ -117,7 +128,7 @@ export class BackupScheduler {
     // First, or backups that outlast their interval would never leave a turn.
     await this.#scheduleChecks([...state.list('backupSources')]);
     // Those that have waited longest go first, in case a round takes longer than its interval.
-    const sets = backupSets(volumes).sort(
+    const sets = backupSets(volumes.filter((each) => !awaitsJob(state, each))).sort(
       (a, b) => Math.min(...a.map(attemptedMs)) - Math.min(...b.map(attemptedMs)),
     );
     for (const sources of sets)

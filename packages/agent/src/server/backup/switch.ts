@@ -13,6 +13,7 @@ import {
   updateOperation,
   volumeNodeId,
 } from '#state';
+import { deferredDump } from './deferred-dump.ts';
 import { chooseDestination } from './destination.ts';
 import { holdVolumes, liveUsers, needsStopping, releaseVolumes } from './holds.ts';
 import { attend, requireAttended } from './operation.ts';
@@ -57,6 +58,12 @@ export async function switchOver(run: RelocationRun): Promise<void> {
       const row = volumeRow(run.context.store.snapshot(), ID);
       run.report(labelOf(row), undefined);
       if (!LoadsDump || !row.AwaitsDump) continue;
+      if (deferredDump(row)) {
+        await run.log(
+          `No job runs on ${labelOf(row)}, so it is empty for now: the dump is loaded when its job next starts`,
+        );
+        continue;
+      }
       await orders.loadDump();
       await run.save((tx, { nowNs, nowMs }) => {
         endDumpWait(tx, ID, nowNs);

@@ -14,6 +14,7 @@ import {
   updateBackupSource,
 } from '#state';
 import type { Stamp } from '../core/stamp.ts';
+import { dumpLoader } from './deferred-dump.ts';
 import { arrivalOn } from './destination.ts';
 import type { BackupRun, Outcome } from './operation.ts';
 import { siblingsOf } from './replica-set.ts';
@@ -203,6 +204,7 @@ export function recordSwitch(
   if (kind === 'restore')
     updateBackupSource(tx, row, ({ Copies, Shrinks = [] }) => ({
       AwaitsDump: LoadsDump,
+      DeferredDump: LoadsDump && !dumpLoader(tx, row) ? { Backup, EndedMs: 0 } : null,
       HasData: args.Seeds === true,
       BehindSinceMs: 0,
       RestoredMs: nowMs,

@@ -119,6 +119,11 @@ export class Machine {
       await this.#offer(volume);
       return { HostPath: `/v/${volume.ID}`, CapacityBytes: 0 };
     });
+    rpc.on(api.ClientHostVolume_Delete, async ({ ID }) => {
+      for (const each of Object.values(this.#offered)) if (each.ID === ID) delete this.#offered[each.Name];
+      await this.register();
+      return {};
+    });
     return {
       call: (method, args, options) =>
         this.node.silent

@@ -170,7 +170,7 @@ async function runOn(
   const unloaded = volumes.filter(({ AwaitsDump }) => isImplied && AwaitsDump);
   for (const source of unloaded)
     context.ui.error(
-      `==> Skipped volume ${sourceName(source)}: its dump was not loaded after its restore. Restore it again, or back it up by name to accept its present contents`,
+      `==> Skipped volume ${sourceName(source)}: its dump was not loaded after its restore. If its job was stopped then, start it. Otherwise restore it again, or back it up by name to accept its present contents`,
     );
   const wanted = volumes.filter((source) => !unloaded.includes(source));
   const selections: BackupSource[][] = isAll

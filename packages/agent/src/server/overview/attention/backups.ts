@@ -12,6 +12,7 @@ import {
   type StateReader,
   volumeLock,
 } from '#state';
+import { awaitsJob, deferredDump, dumpLoader } from '../../backup/deferred-dump.ts';
 import { backoffOf } from '../../backup/records.ts';
 import { intervalMsOf, lateness } from '../../backup/schedule.ts';
 import {
@@ -44,7 +45,11 @@ export function backupIssues(state: StateReader): readonly Issue[] {
   if (!settings) return [...kept, ...withoutTarget(state, volumes)];
   const unloaded = all
     .filter(({ row, nodeId }) => row.AwaitsDump && nodeId !== '')
-    .map((source) => ({ ...unloadedDump(source), ...whileRestoring(state, source) }));
+    .map((source) => ({
+      ...unloadedDump(source),
+      ...whileDeferred(state, source),
+      ...whileRestoring(state, source),
+    }));
   if (isTrialCluster(state)) return [...kept, ...unloaded, isMutedCluster(state) ? trial : olderTrial];
   if (settings.SupersededMs) return [...kept, ...unloaded, superseded(settings.SupersededMs)];
   return [
@@ -96,9 +101,34 @@ const unloadedDump = ({ row }: Source): Issue => ({
   what: `The tasks of ${labelOf(row)} run without its data`,
   why: 'a restore has emptied it, and its dump has not been loaded. Until then, their services get no traffic',
   next: 'fix the cause and restore it again',
-  command: `serai volume restore -namespace=${row.Namespace} ${shellQuote(row.ID.slice(0, 8))}`,
+  command: `serai volume restore -namespace=${row.Namespace} ${row.DeferredDump ? `-backup=${shellQuote(row.DeferredDump.Backup)} ` : ''}${shellQuote(row.ID.slice(0, 8))}`,
   sinceMs: 0,
 });
+
+/** A job may be stopped on purpose. One that was started has some time to run its task. */
+function whileDeferred(state: StateReader, { row }: Source): Partial<Issue> {
+  if (!deferredDump(row)) return {};
+  const what = `The dump of ${labelOf(row)} is loaded when its job starts`;
+  const job = dumpLoader(state, row)?.job;
+  const sinceMs = Math.max(row.RestoredMs ?? 0, (job?.SubmitTime ?? 0) / 1e6);
+  if (!job)
+    return {
+      severity: 'low',
+      what,
+      why: 'it was restored while no job ran on it, and is empty until then',
+      next: 'start its job when you need it',
+      command: `serai backup list -namespace=${row.Namespace} ${shellQuote(row.ID.slice(0, 8))}`,
+      sinceMs,
+    };
+  return {
+    what,
+    why: `the task of job ${job.ID} that loads it does not run`,
+    next: 'find out why it does not start',
+    command: `serai job status -namespace=${row.Namespace} ${shellQuote(job.ID)}`,
+    sinceMs,
+    fromMs: sinceMs + slowLoadMs,
+  };
+}
 
 /** A restore that is under way is reported only if it is slow, and must not be repeated. */
 function whileRestoring(state: StateReader, { row }: Source): Partial<Issue> {
@@ -209,6 +239,7 @@ function issuesOf(state: StateReader, source: Source, settings: BackupSettingsRo
             sinceMs: Math.max(row.VerifiedMs, row.CleanedMs),
           },
         ];
+  if (awaitsJob(state, source)) return damaged;
   const last = row.Backups[0];
   const intervalMs = intervalMsOf(source, settings);
   const { sinceMs, overdueMs } = lateness(source, settings);

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: MPL-2.0
+// A dump that was restored while its job was stopped, and that is loaded when the job next starts. Pure.
+
+import { allocVolumeUses, backupBlockOf, isTerminal, isUseOf, type VolumeUse } from '#model';
+import { type BackupSourceRow, openOperations, type StateReader, volumeLock } from '#state';
+import { siblingsOf } from './replica-set.ts';
+import { groupsUsing, type Source, sourceOf, type UsingGroup } from './sources.ts';
+
+const loads = (use: VolumeUse): boolean => backupBlockOf(use)?.Mode === 'dump';
+const isWanted = ({ group }: UsingGroup): boolean => group.Count > 0;
+
+/** Returns the ID of the dump that a volume gets when its job next starts, if any. */
+export const deferredDump = ({ AwaitsDump, DeferredDump, Backups }: BackupSourceRow): string | undefined =>
+  AwaitsDump && DeferredDump?.EndedMs === 0
+    ? Backups.find(({ ID }) => ID === DeferredDump.Backup)?.ID
+    : undefined;
+
+/** Whether a volume has nothing to back up until its job starts. */
+export const awaitsJob = (state: StateReader, { row }: Source): boolean =>
+  [row, ...siblingsOf(state, row)].some(deferredDump);
+
+/** Returns a group that should be running, and that can load a dump into a volume. */
+export const dumpLoader = (state: StateReader, row: BackupSourceRow): UsingGroup | undefined =>
+  groupsUsing(state, row).find(({ group, index, uses }) => index < group.Count && uses.some(loads));
+
+/** Whether jobs would write to a volume although none of them can load a dump. */
+export function lacksRestoreCommand(state: StateReader, row: BackupSourceRow): boolean {
+  const groups = groupsUsing(state, row);
+  return (
+    groups.filter(isWanted).some(({ uses }) => uses.some(({ readOnly }) => !readOnly)) &&
+    !groups.some(({ uses }) => uses.some(loads))
+  );
+}
+
+/** Returns what is due for a deferred dump. It is given up once a job writes without it, since a later load would destroy that. */
+export function dueDumpAction(state: StateReader, id: string): 'load' | 'give-up' | undefined {
+  const row = state.get('backupSources', id);
+  if (!row || !deferredDump(row)) return undefined;
+  const { users, nodeId } = sourceOf(state, row);
+  const isRelocating = openOperations(state, volumeLock(id)).some(
+    ({ Kind }) => Kind === 'volume-move' || Kind === 'volume-restore',
+  );
+  if (isRelocating || state.node(nodeId)?.Status !== 'ready') return undefined;
+  const running = users
+    .filter((alloc) => !isTerminal(alloc))
+    .flatMap((alloc) =>
+      allocVolumeUses(alloc).filter(
+        (use) => isUseOf(use, row) && alloc.TaskStates?.[use.task.Name]?.State === 'running',
+      ),
+    );
+  if (running.some(loads) && dumpLoader(state, row)) return 'load';
+  return running.length > 0 && lacksRestoreCommand(state, row) ? 'give-up' : undefined;
+}

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: MPL-2.0
+// A dump that is restored while its job is stopped is loaded when the job next starts.
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import * as api from '@serai/api';
+import { must } from '#base';
+import { openOperations } from '#state';
+import { database, Scene } from './scene.ts';
+
+function job({ Count = 1, canLoad = true } = {}): api.Job {
+  const plain = database(
+    canLoad ? { Mode: 'dump', DumpCommand: ['dump'], RestoreCommand: ['load'] } : undefined,
+  );
+  const data = api.make(api.VolumeRequest, { Name: 'data', Type: 'host', Source: 'data', Create: true });
+  return {
+    ...plain,
+    TaskGroups: (plain.TaskGroups ?? []).map((group) => ({ ...group, Count, Volumes: { data } })),
+  };
+}
+
+async function dumped(t: TestContext) {
+  const scene = await Scene.start(t);
+  const { cluster } = scene;
+  const run = async (wanted = job()) => {
+    await cluster.run(wanted);
+    await scene.pass(20_000);
+  };
+  const stop = async (purge = false) => {
+    await cluster.stopJob('db', { purge });
+    await scene.pass(10_000);
+  };
+  await run();
+  const id = must([...cluster.state.list('hostVolumes')][0], 'volume').ID;
+  const disk = () => must(scene.hosts[0], 'host').disk;
+  disk().set(id, 'rows');
+  await scene.setUp();
+  await scene.backUp();
+  const gates = () => cluster.live('db').map(({ DesiredTransition }) => DesiredTransition.AwaitsDump);
+  return { scene, cluster, id, run, stop, disk, gates };
+}
+
+for (const how of ['stopped', 'scaled to zero', 'purged'])
+  test(`the dump of a job that is ${how} outlasts a move, a leader and the retention`, async (t) => {
+    const { scene, cluster, id, run, stop, disk, gates } = await dumped(t);
+    const older = must((await scene.source(id)).Backups?.[0], 'backup').ID;
+    disk().set(id, 'later rows');
+    await scene.backUp();
+    await (how === 'scaled to zero' ? run(job({ Count: 0 })) : stop(how === 'purged'));
+    if (how === 'purged') await cluster.call(api.HostVolume_Delete, { VolumeID: id });
+    await scene.restore(id);
+    await scene.restore(id, older);
+    assert.deepEqual(openOperations(cluster.state), []);
+    const Move = { VolumeID: id, Node: '', Drain: false };
+    assert.equal(await scene.errorsOf(cluster.call(api.Backup_MoveVolume, { Move })), '');
+    await scene.restart(t);
+    await scene.setUp({ KeepLast: 1 });
+    cluster.clock.set(3 * 86_400_000);
+    await scene.pass(70_000);
+    await scene.backUp();
+    assert.deepEqual(await scene.attention(), ['low backup-not-loaded default/data']);
+    await run();
+    assert.deepEqual([disk().get(id), gates(), await scene.attention()], ['loaded rows', [undefined], []]);
+  });
+
+for (const canLoad of [true, false])
+  test(`a job that ${canLoad ? 'rejects' : 'has no command for'} its deferred dump is reported`, async (t) => {
+    const { scene, id, run, stop, disk, gates } = await dumped(t);
+    await stop();
+    await scene.restore(id);
+    for (const machine of scene.machines) machine.rejectsDump = true;
+    await run(job({ canLoad }));
+    assert.deepEqual(await scene.attention(), ['high backup-not-loaded default/data']);
+    for (const machine of scene.machines) machine.rejectsDump = false;
+    await run();
+    assert.deepEqual([disk().get(id), gates()], ['', [['web']]]);
+    await scene.restore(id);
+    assert.equal(disk().get(id), 'loaded rows');
+  });
+
+test('the advice for a volume that its job has created again brings the data back', async (t) => {
+  const { scene, cluster, id, run, stop, disk } = await dumped(t);
+  await stop(true);
+  await cluster.call(api.HostVolume_Delete, { VolumeID: id });
+  await run();
+  const advice = String(await scene.restore(id).catch(String));
+  const VolumeID = must(/stop that job.*volume delete \S+ \S+ (\S+)", repeat/.exec(advice)?.[1], advice);
+  await stop();
+  await cluster.call(api.HostVolume_Delete, { VolumeID });
+  await scene.restore(id);
+  await run();
+  assert.equal(disk().get(id), 'loaded rows');
+});

@@ -68,8 +68,11 @@ export async function startS3(of: {
   return `${bucket}/cluster`;
 }
 
-/** Starts an SFTP server on loopback that ends with its PID namespace. Returns a target in it, with its flags. */
-export async function startSftp(directory: string): Promise<string> {
+/** Starts an SFTP server that ends with its PID namespace. Returns a target in it, with its flags. */
+export async function startSftp(
+  directory: string,
+  { address = '127.0.0.1', enter = [] as readonly string[] } = {},
+): Promise<string> {
   const [hostKey, key, knownHosts] = [
     join(directory, 'host'),
     join(directory, 'key'),
@@ -79,10 +82,10 @@ export async function startSftp(directory: string): Promise<string> {
   mkdirSync(directory, { recursive: true });
   for (const path of [hostKey, key])
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', path]);
-  writeFileSync(knownHosts, `[127.0.0.1]:2222 ${readFileSync(`${hostKey}.pub`, 'utf8')}`);
+  writeFileSync(knownHosts, `[${address}]:2222 ${readFileSync(`${hostKey}.pub`, 'utf8')}`);
   const settings = [
     ...[
-      'ListenAddress 127.0.0.1:2222',
+      `ListenAddress ${address}:2222`,
       `HostKey ${hostKey}`,
       `AuthorizedKeysFile ${key}.pub`,
       `PidFile ${pidFile}`,
@@ -96,7 +99,8 @@ export async function startSftp(directory: string): Promise<string> {
   ];
   writeFileSync(config, `${settings.join('\n')}\n`);
   const script = 'mount -t tmpfs run /run && mkdir /run/sshd && exec /usr/sbin/sshd -D -f "$0"';
-  spawn('unshare', ['--mount', 'sh', '-c', script, config], { stdio: 'ignore' }).unref();
+  const [program = '', ...words] = [...enter, 'unshare'];
+  spawn(program, [...words, '--mount', 'sh', '-c', script, config], { stdio: 'ignore' }).unref();
   await eventually('sshd listens', waitTimeoutMs, () => readFileSync(pidFile));
-  return `sftp://root@127.0.0.1:2222/${directory}/backups -ssh-key=${key} -known-hosts=${knownHosts}`;
+  return `sftp://root@${address}:2222/${directory}/backups -ssh-key=${key} -known-hosts=${knownHosts}`;
 }

@@ -5,6 +5,7 @@
 import { spawnSync } from 'node:child_process';
 import { availableParallelism, loadavg } from 'node:os';
 import { whyNoMachines } from '../stage/machine.ts';
+import { appsTrack } from './apps/track.ts';
 import { jobsTrack } from './jobs/track.ts';
 import { maintenanceTrack } from './maintenance/track.ts';
 import { helpOf, maxShortenAttempts, type Options, type Run, readOptions, replayCommand } from './options.ts';
@@ -16,7 +17,7 @@ import type { Track } from './track.ts';
 import { weekTrack } from './week/track.ts';
 
 /** The first is the default. */
-const tracks: readonly Track[] = [storeTrack, jobsTrack, weekTrack, maintenanceTrack];
+const tracks: readonly Track[] = [appsTrack, storeTrack, jobsTrack, weekTrack, maintenanceTrack];
 
 /** Signals within this many milliseconds count as one, since npm forwards the one that the terminal also sends. */
 const sameSignalMs = 500;

@@ -15,17 +15,21 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { TestContext } from 'node:test';
 import { promisify } from 'node:util';
 import { endProcessesOf } from '../../stage/processes.ts';
 import { eventually, waitTimeoutMs } from '../../stage/program.ts';
 import { Machine, Switch } from './machine.ts';
 import { Newcomer } from './newcomer.ts';
 
-/** Returns a function that boots a machine on a shared switch. A name that was used before keeps its data. */
+/** A test, or anything else that runs functions at its end. */
+export interface Lifetime {
+  after(cleanup: () => unknown): void;
+}
+
+/** Returns a function that boots a machine on a shared switch, `net`. A name that was used before keeps its data. */
 export async function meshNetwork(
-  t: TestContext,
-): Promise<(name: string, address: string) => Promise<Newcomer>> {
+  t: Lifetime,
+): Promise<((name: string, address: string) => Promise<Newcomer>) & { readonly net: Switch }> {
   const directory = mkdtempSync(join(tmpdir(), 'serai-mesh-'));
   // Confined tasks reach their directories by path.
   chmodSync(directory, 0o711);
@@ -36,12 +40,13 @@ export async function meshNetwork(
     await endProcessesOf(directory);
     rmSync(directory, { recursive: true, force: true, maxRetries: 10 });
   });
-  return async (name, address) => {
+  const boot = async (name: string, address: string): Promise<Newcomer> => {
     const machine = await Machine.boot(name);
     machines.push(machine);
     net.connect(machine, address);
     return new Newcomer({ name, address, machine, directory });
   };
+  return Object.assign(boot, { net });
 }
 
 /** Waits until a condition holds or an assertion passes. */

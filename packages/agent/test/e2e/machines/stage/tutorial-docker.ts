@@ -15,11 +15,10 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import type { TestContext } from 'node:test';
 import { hasCurrentDocker, installCurrentDocker } from '../../../integration/docker/current-docker.ts';
 import { makeRoot, removeCgroups } from '../../../integration/docker/docker-box.ts';
 import { startOn } from './ingress.ts';
-import { holds } from './mesh.ts';
+import { holds, type Lifetime } from './mesh.ts';
 import type { Newcomer } from './newcomer.ts';
 import type { TutorialMachines } from './tutorial.ts';
 
@@ -167,20 +166,21 @@ export function writePostgresRoot(root: string): void {
 /**
  * Starts Docker on every machine. The laptop gets the base image, and the nodes get the images that they would pull.
  * Returns a function that does the same for a node that boots later. The machines that `containerd` names get a current
- * Docker with that image store, if it is installed.
+ * Docker with that image store, if it is installed. Images and containers are in memory, unless `keepsData` is set.
  */
 export async function startDocker(
-  t: TestContext,
+  t: Lifetime,
   machines: TutorialMachines,
   all: readonly Image[] = images(),
-  { containerd = [] }: { readonly containerd?: readonly string[] } = {},
+  { containerd = [] as readonly string[], keepsData = false } = {},
 ): Promise<(node: Newcomer) => Promise<void>> {
   const { visitor: laptop, nodes } = machines;
   const cgroup = `serai-tutorial-${process.pid}`;
   t.after(() => removeCgroups(cgroup));
   const off = ['iptables', 'ip6tables', 'ip-masq', 'ip-forward'].map((name) => `--${name}=false`);
   const start = async (each: Newcomer): Promise<void> => {
-    await machines.shell('mkdir -p /var/lib/docker; mount -t tmpfs docker /var/lib/docker', each.name);
+    if (!keepsData)
+      await machines.shell('mkdir -p /var/lib/docker; mount -t tmpfs docker /var/lib/docker', each.name);
     const log = join(each.home, 'dockerd.log');
     const current =
       hasCurrentDocker && containerd.includes(each.name) ? installCurrentDocker(each.home) : undefined;

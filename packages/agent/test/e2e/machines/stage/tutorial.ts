@@ -12,8 +12,8 @@ import { restic, startS3, weed } from '../../stage/backup-targets.ts';
 import { root, waitTimeoutMs } from '../../stage/program.ts';
 import { withShipped } from '../../stage/shipped.ts';
 import { startOn, startPebble } from './ingress.ts';
-import { skipWithoutMachines } from './machine.ts';
-import { holds, meshNetwork } from './mesh.ts';
+import { type Switch, skipWithoutMachines } from './machine.ts';
+import { holds, type Lifetime, meshNetwork } from './mesh.ts';
 import type { Newcomer } from './newcomer.ts';
 
 type Allocation = Record<'ID' | 'NodeID' | 'NodeName' | 'TaskGroup' | 'ClientStatus', string>;
@@ -85,6 +85,7 @@ export class TutorialMachines {
   /** The recovery key that the tutorial's commands have printed. */
   recoveryKey = '';
   readonly #boot: Awaited<ReturnType<typeof meshNetwork>>;
+  readonly #outsiders: Newcomer[] = [];
   #token = '';
   /** The command that `context invite` has printed. */
   #invitation = '';
@@ -99,7 +100,7 @@ export class TutorialMachines {
     this.target = target;
   }
 
-  static async boot(t: TestContext, { nodes = 3, hasBackupTarget = true } = {}): Promise<TutorialMachines> {
+  static async boot(t: Lifetime, { nodes = 3, hasBackupTarget = true } = {}): Promise<TutorialMachines> {
     const boot = await meshNetwork(t);
     const visitor = await boot('laptop', '10.0.0.50');
     const [pebble, target] = await Promise.all([
@@ -128,6 +129,18 @@ export class TutorialMachines {
     writeFileSync(join(node.home, 'shop.nomad.hcl'), jobTutorial.file);
     await this.#prepare(node);
     return node;
+  }
+
+  /** Boots a machine that is not for the cluster, such as another laptop. */
+  async addOutsider(name: string, address: string): Promise<Newcomer> {
+    const outsider = await this.#boot(name, address);
+    this.#outsiders.push(outsider);
+    await this.#prepare(outsider);
+    return outsider;
+  }
+
+  get network(): Switch {
+    return this.#boot.net;
   }
 
   /** Boots a machine again that is off. It keeps its `/var/lib`. */
@@ -169,7 +182,8 @@ export class TutorialMachines {
 
   /** Runs shell commands on a machine and returns their output. Rejects if one fails. */
   shell(script: string, name = 'm1'): Promise<string> {
-    const { machine, home } = this.nodes.find((node) => node.name === name) ?? this.visitor;
+    const { machine, home } =
+      [...this.nodes, ...this.#outsiders].find((each) => each.name === name) ?? this.visitor;
     const [command = '', ...enter] = machine.enter();
     const args = [...enter, 'unshare', '--uts', 'sh', '-ec', `hostname ${name}; cd; ${script}`];
     const PATH = `${home}/.local/bin:${root}:${withShipped('/usr/sbin:/usr/bin:/sbin:/bin')}`;

@@ -1,0 +1,3 @@
+FROM nginx:1
+COPY nginx.conf /etc/
+CMD ["nginx", "-e", "stderr", "-c", "/etc/nginx.conf"]

@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: MPL-2.0
+// Compares what a team's app reports after a step with the model and the ledger.
+
+import assert from 'node:assert/strict';
+import { eventually, waitTimeoutMs } from '../../../stage/program.ts';
+import type { Visit } from './ledger.ts';
+import { type App, appText, type Change, possibleAfter, type Version, versionText } from './model.ts';
+import { overlaps, type Span, timesText, wrongRows } from './rows.ts';
+import type { Contents, Event, Scene, TeamRecord } from './scene.ts';
+import { changesOf, isUpset } from './verdicts.ts';
+
+/** Enough requests for three instances behind each of three machines. */
+const probes = 9;
+/** How long an app that serves the wrong thing gets to change, once the cluster has settled. In milliseconds. */
+const lateEffectMs = 15_000;
+
+/** An app as the outside sees it. */
+interface Seen extends Pick<App, 'isRunning' | 'replicas' | 'releases'> {
+  readonly contents?: Contents;
+  /** The writes that had been acknowledged when the contents were read. */
+  readonly writes: readonly Visit[];
+}
+
+export class TeamCheck {
+  readonly #scene: Scene;
+  readonly #team: TeamRecord;
+  /** When the backups were last listed. */
+  #listedAt = 0;
+  /** When the app was last seen stopped, or 0 if it runs. */
+  #stoppedAt = 0;
+  /** The rows and migrations that have been judged, and are not reported again. */
+  readonly #judged = new Set<number | string>();
+  /** The code of every release that was meant to serve. */
+  readonly #goodCodes = new Set<number>();
+
+  constructor(scene: Scene, team: TeamRecord) {
+    this.#scene = scene;
+    this.#team = team;
+  }
+
+  #find(promise: string, text: string): void {
+    this.#scene.setup.find({ promise, text: `${this.#team.name}: ${text}` });
+  }
+
+  /** Call it once the cluster has settled. @throws if the app neither serves nor has stopped */
+  async afterStep(step: readonly Event[]): Promise<void> {
+    const team = this.#team;
+    const changes = [...changesOf(team.name, step, Date.now()), ...(await this.#newBackups())];
+    const possible = possibleAfter(team.apps, changes);
+    assert.ok(possible.length > 0, `${team.name}: a command that had to be refused exited with 0`);
+    const seen = await this.#look(possible);
+    const own = step.filter(({ part, exit }) => part.team === team.name && exit);
+    this.#noteDowntime(step, seen);
+    team.apps = this.#matchRows(this.#matchVersion(possible, seen), seen);
+    team.contents = seen.contents;
+    for (const { effect, exit, mustFail } of own) {
+      if (effect?.kind === 'release') this.#goodCodes.add(effect.version.code);
+      if (exit?.code !== 0 && (mustFail || effect)) team.hasFailedRelease = true;
+      else if (own.length === 1 && own[0]?.part.kind === 'release') team.hasFailedRelease = false;
+    }
+    const [first] = team.apps;
+    if (seen.contents && first && team.apps.every(({ origin }) => origin === first.origin))
+      team.restored.add(first.origin);
+    if (seen.contents) this.#checkMigrations(step, seen.contents);
+    if (own.length === 1) this.#checkPromptness(own[0] as Event, step, seen.releases.at(-1));
+    this.checkVisits();
+  }
+
+  async #newBackups(): Promise<Change[]> {
+    const from = this.#listedAt;
+    this.#listedAt = Date.now();
+    const backups = (await this.#scene.observer.volumes(this.#team.name)).flatMap(
+      ({ Backups }) => Backups ?? [],
+    );
+    return backups
+      .filter(({ ID }) => !this.#team.apps[0]?.backups[ID])
+      .map(({ ID, Time }) => {
+        const span = { from: Math.min(from, Date.parse(Time)), to: Date.now() };
+        return { effect: { kind: 'backup', id: ID }, span, isCertain: true };
+      });
+  }
+
+  #look(possible: readonly App[]): Promise<Seen> {
+    let wrongSince: number | undefined;
+    return eventually(`${this.#team.name}'s app serves or has stopped`, waitTimeoutMs, async () => {
+      const seen = await this.#lookOnce();
+      if (possible.some((app) => appText(app) === appText(seen))) return seen;
+      wrongSince ??= Date.now();
+      return Date.now() - wrongSince > lateEffectMs ? seen : undefined;
+    });
+  }
+
+  async #lookOnce(): Promise<Seen> {
+    const { observer } = this.#scene;
+    const { name, ledger } = this.#team;
+    const services = (await observer.containers())
+      .filter(({ team }) => team === name)
+      .map(({ service }) => service);
+    if (services.length === 0) return { isRunning: false, replicas: 0, releases: [], writes: [] };
+    const others = services.filter((service) => service !== 'web').sort();
+    assert.ok(
+      others.join() === (name === 'red' ? 'db' : 'db,front'),
+      `its containers are ${services.join(', ')}`,
+    );
+    const releases: Version[] = [];
+    while (releases.length < probes) {
+      const { reply, error, machine } = await ledger.visit();
+      releases.push(reply ?? assert.fail(`${machine}: ${error}`));
+    }
+    const versions = new Set(releases.map(versionText));
+    assert.ok(versions.size === 1, `it serves ${[...versions].join(' and ')}`);
+    const writes = ledger.visits.filter(({ reply }) => reply);
+    const contents = await observer.app<Contents>(name, '/contents');
+    return { isRunning: true, replicas: services.length - others.length, releases, writes, contents };
+  }
+
+  #noteDowntime(step: readonly Event[], seen: Seen): void {
+    const { name, downtimes, contents } = this.#team;
+    const to = Date.now();
+    for (const { stops, from, effect } of step)
+      if (stops?.includes(name))
+        downtimes.push({ from, to, isWanted: effect?.kind === 'down' || effect?.kind === 'purge' });
+    if (!contents) downtimes.push({ from: this.#stoppedAt, to, isWanted: true });
+    this.#stoppedAt = seen.isRunning ? 0 : to;
+  }
+
+  /** Returns the states that agree with the app. If there is none, the model follows the app, so that the run can go on. */
+  #matchVersion(possible: readonly App[], seen: Seen): App[] {
+    const matching = possible.filter((app) => appText(app) === appText(seen));
+    if (matching.length > 0) return matching;
+    const expected = [...new Set(possible.map(appText))].join(' or ');
+    this.#find('effect', `the app is ${appText(seen)}, but must be ${expected}`);
+    return possible.map((app) => {
+      const [version] = seen.releases;
+      if (!version) return { ...app, isRunning: false };
+      const editedKey = version.key === app.editedKey ? app.editedKey : undefined;
+      return {
+        ...app,
+        isRunning: true,
+        replicas: seen.replicas,
+        releases: [...app.releases, version],
+        editedKey,
+      };
+    });
+  }
+
+  #matchRows(possible: readonly App[], { contents, writes }: Seen): App[] {
+    if (!contents) return [...possible];
+    const stored = new Set(contents.rows);
+    const open = writes.filter(({ row }) => !this.#judged.has(row));
+    const verdicts = possible.map((app) => {
+      const { lost, kept } = wrongRows(open, stored, app.gaps);
+      return { app, lost, kept, count: lost.length + kept.length };
+    });
+    const [{ lost, kept, count } = assert.fail()] = verdicts.sort((a, b) => a.count - b.count);
+    if (lost.length > 0)
+      this.#find('rows', `${lost.length} acknowledged rows are missing, ${timesText(lost)}`);
+    if (kept.length > 0)
+      this.#find('effect', `${kept.length} rows outlived a restore or purge, ${timesText(kept)}`);
+    for (const { row } of [...lost, ...kept]) this.#judged.add(row);
+    return verdicts.filter((each) => each.count === count).map(({ app }) => app);
+  }
+
+  /** A migration can't be judged if its database was stopped or replaced in the same step. */
+  #checkMigrations(step: readonly Event[], { migrations }: Contents): void {
+    const { name } = this.#team;
+    const fresh = migrations.filter(({ run }) => !this.#judged.has(run));
+    for (const { run } of fresh) this.#judged.add(run);
+    if (step.some(({ stops }) => stops?.includes(name))) return;
+    for (const { effect, exit, part } of step) {
+      if (part.team !== name || part.kind === 'up' || effect?.kind !== 'release') continue;
+      const runs = fresh.filter(({ code }) => code === effect.version.code);
+      if (runs.some(({ done }) => !done))
+        this.#find('effect', `the migration of ${part.text} was stopped halfway`);
+      else if (exit?.code === 0 && runs.length === 0) this.#find('effect', `${part.text} ran no migration`);
+    }
+  }
+
+  /** Once a release or rollback has exited with 0, every request gets its version. */
+  #checkPromptness(event: Event, step: readonly Event[], version: Version | undefined): void {
+    const { effect, exit, part } = event;
+    const { name, ledger } = this.#team;
+    if (!version || exit?.code !== 0 || (effect?.kind !== 'release' && effect?.kind !== 'rollback')) return;
+    if (isUpset(event, step) || step.some(({ stops }) => stops?.includes(name))) return;
+    const late = ledger.visits.filter(
+      ({ from, reply }) => from > exit.to && (!reply || versionText(reply) !== versionText(version)),
+    );
+    const [first] = late;
+    if (first)
+      this.#find(
+        'effect',
+        `after ${part.text} had exited, ${late.length} requests got ${first.error ?? 'another version'}, ${timesText(late)}`,
+      );
+  }
+
+  checkVisits(): void {
+    const { name, ledger, downtimes } = this.#team;
+    const visits = ledger.takeNew();
+    const isStopped = (visit: Span): boolean => this.#stoppedAt > 0 && visit.to >= this.#stoppedAt;
+    const failed = visits.filter(({ error }) => error !== undefined);
+    const unexplained = failed.filter(
+      (visit) => !isStopped(visit) && !downtimes.some((span) => overlaps(span, visit)),
+    );
+    this.#scene.setup.count('Acknowledged rows', visits.length - failed.length);
+    this.#scene.setup.count(
+      'Requests that failed in a disturbance or stop',
+      failed.length - unexplained.length,
+    );
+    for (const visit of failed)
+      this.#scene.setup.log(`  ${name} ${visit.machine} ${timesText([visit])}: ${visit.error}`);
+    const errors = [...new Set(unexplained.map(({ machine, error }) => `${machine}: ${error}`))].slice(0, 3);
+    if (unexplained.length > 0)
+      this.#find(
+        'requests',
+        `${unexplained.length} requests failed, ${timesText(unexplained)}: ${errors.join('; ')}`,
+      );
+    if (visits.some(({ reply }) => reply && reply.team !== name))
+      this.#find('isolation', "the other team's app responded");
+    const bad = visits.filter(({ reply }) => reply && !this.#goodCodes.has(reply.code));
+    if (bad.length > 0) this.#find('requests', `a bad release got ${bad.length} requests, ${timesText(bad)}`);
+  }
+}

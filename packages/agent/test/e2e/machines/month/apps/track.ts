@@ -1,0 +1,250 @@
+// SPDX-License-Identifier: MPL-2.0
+// A month of two teams' releases, backups and moves on three machines, with faults in between. After each step, the
+// promises of docs/reliability.md are checked from outside.
+
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { eventually } from '../../../stage/program.ts';
+import { holds } from '../../stage/mesh.ts';
+import { skipWithoutTutorialMachines } from '../../stage/tutorial.ts';
+import type { Stage, StageSetup, Track } from '../track.ts';
+import { hireContractors, prepareAction } from './actions.ts';
+import { AttentionCheck } from './attention-check.ts';
+import { prepareDisturbance } from './disturbances.ts';
+import { generate } from './generate.ts';
+import { Ledger } from './ledger.ts';
+import { noApp } from './model.ts';
+import { Observer } from './observer.ts';
+import { keystoreOf } from './project.ts';
+import type { Event, Prepared, Scene, TeamRecord } from './scene.ts';
+import { commandSeconds, operator, Site } from './site.ts';
+import {
+  isAction,
+  isDisturbance,
+  kinds,
+  otherTeam,
+  type Part,
+  parsePart,
+  parseStep,
+  type Team,
+  teams,
+} from './steps.ts';
+import { TeamCheck } from './team-check.ts';
+import { wrongExit, wronglyReplaced } from './verdicts.ts';
+
+/** The disks are searched after this many steps, and at the end. */
+const stepsPerSearch = 8;
+
+export const appsTrack: Track = {
+  name: 'apps',
+  summary: "two teams' releases, backups and moves, with faults in between",
+  size: { unit: 'actions', usual: 60 },
+  testsReleases: true,
+  kinds,
+  kindOf: (part) => parsePart(part).kind,
+  missing: () => skipWithoutTutorialMachines('dockerd', 'python3', 'nginx', 'sshd', 'nft') || undefined,
+  generate,
+  open: async (setup) => {
+    const upgrades = setup.steps.flatMap(parseStep).some(({ kind }) => kind === 'upgrade');
+    return new AppsStage(await Site.open(setup, upgrades ? '0.4.0' : (setup.release ?? 'current')), setup);
+  },
+};
+
+class AppsStage implements Stage {
+  readonly #scene: Scene;
+  readonly #checks: readonly TeamCheck[];
+  readonly #attention: AttentionCheck;
+  /** The secrets that are known to be on a disk. */
+  readonly #exposed = new Set<string>();
+  #steps = 0;
+  #hasHired = false;
+
+  constructor(site: Site, setup: StageSetup) {
+    const observer = new Observer(site);
+    let number = 0;
+    const record = (name: Team): TeamRecord => ({
+      name,
+      ledger: new Ledger(observer, name),
+      apps: [noApp],
+      files: { code: 0, flaw: '', secrets: 0 },
+      contents: undefined,
+      hasFailedRelease: false,
+      contractors: [],
+      restored: new Set(),
+      downtimes: [],
+    });
+    const records = { red: record('red'), blue: record('blue') };
+    this.#scene = { setup, site, observer, teams: records, nextNumber: () => ++number, containers: [] };
+    this.#checks = teams.map((name) => new TeamCheck(this.#scene, records[name]));
+    this.#attention = new AttentionCheck(this.#scene);
+    for (const name of teams) setup.after(() => records[name].ledger.stop());
+    // 0.4.0 stores a binary secret in plain text, and the upgrade doesn't erase it.
+    if (!this.#runsTestedRelease) this.#exposed.add(keystoreOf(0));
+  }
+
+  get #runsTestedRelease(): boolean {
+    return this.#scene.site.releaseOn('m1') === (this.#scene.setup.release ?? 'current');
+  }
+
+  async take(step: string): Promise<void> {
+    const { setup } = this.#scene;
+    if (this.#steps === 0) await this.#deploy();
+    if (this.#runsTestedRelease && !this.#hasHired) {
+      this.#hasHired = true;
+      await hireContractors(this.#scene, setup.steps.flatMap(parseStep));
+    }
+    await this.#check(await this.#play(step));
+    if (++this.#steps % stepsPerSearch === 0) await this.#searchDisks();
+  }
+
+  async #deploy(): Promise<void> {
+    const { site, observer } = this.#scene;
+    const events = await this.#play('red.up,blue.up');
+    for (const { exit } of events) assert.equal(exit?.code, 0, exit?.output);
+    observer.ingressCa = await site.must(operator, 'serai ingress ca');
+    await this.#check(events);
+    for (const { ledger } of Object.values(this.#scene.teams)) ledger.start();
+  }
+
+  async #play(step: string): Promise<Event[]> {
+    const { setup } = this.#scene;
+    const parts = parseStep(step);
+    const ready = new Map<Part, Prepared>();
+    for (const part of parts) {
+      const prepared = isDisturbance(part)
+        ? await prepareDisturbance(this.#scene, part)
+        : isAction(part) && (await prepareAction(this.#scene, part, parts));
+      if (prepared) ready.set(part, prepared);
+      else setup.count('Actions that had nothing to act on', 1);
+    }
+    const start = Date.now();
+    const play = async ([part, prepared]: [Part, Prepared]): Promise<Event> => {
+      await sleep(part.delayMs);
+      setup.log(`${part.text} begins`);
+      const exit = await prepared.run();
+      const [from, to] = [start + part.delayMs, Date.now()];
+      setup.count(exit ? 'Actions' : 'Disturbances', 1);
+      const outcome = exit?.code === 0 ? '' : prepared.mustFail ? ', rejected' : ', failed or interrupted';
+      setup.record(exit ? `Action: ${part.kind}${outcome}` : `Disturbance: ${part.kind}`, to - from);
+      setup.say(
+        `  ${part.text}: ${exit ? `exit code ${exit.code}` : 'over'} after ${Math.round((to - from) / 1_000)} s`,
+      );
+      return { ...prepared, part, exit, from, to };
+    };
+    const playing = [...ready].map(play);
+    // A machine must not boot after the stage has been closed.
+    await Promise.allSettled(playing);
+    return Promise.all(playing);
+  }
+
+  async #check(step: readonly Event[]): Promise<void> {
+    const scene = this.#scene;
+    const { setup, observer } = scene;
+    for (const event of step) {
+      const finding = wrongExit(event, step, event.part.team ? scene.teams[event.part.team].apps : []);
+      if (finding) setup.find(finding);
+    }
+    try {
+      await this.#settle();
+      await Promise.all(this.#checks.map((check) => check.afterStep(step)));
+    } finally {
+      await this.#attention.checkOutages();
+    }
+    let containers = await observer.containers();
+    for (const { team, service, machine, id } of wronglyReplaced(scene.containers, containers, step))
+      setup.find({
+        promise: 'restarts',
+        text: `${team}: the unchanged ${service} ${id} on ${machine} was stopped`,
+      });
+    for (const { part, exit, verify, cleanUp } of step) {
+      const wrong = exit?.code === 0 && (await verify?.(exit));
+      if (wrong) setup.find({ promise: 'effect', text: `${part.text} exited with 0, but ${wrong}` });
+      await cleanUp?.();
+    }
+    await Promise.all(teams.map((team) => this.#checkIsolation(team)));
+    if (await this.#attention.followAdvice(step)) {
+      await this.#settle();
+      containers = await observer.containers();
+    }
+    scene.containers = containers;
+    setup.log(`containers: ${containers.map((each) => Object.values(each).join(' ')).join(', ')}`);
+  }
+
+  async #settle(): Promise<void> {
+    await eventually('every operation ends', commandSeconds * 1_000, async () => {
+      await sleep(500);
+      const unfinished = await this.#scene.observer.unfinished();
+      assert.ok(unfinished.length === 0, unfinished.join(', '));
+      return true;
+    });
+  }
+
+  async #checkIsolation(team: Team): Promise<void> {
+    const { setup, observer, teams: records } = this.#scene;
+    const [own, other] = [records[team].contents, records[otherTeam(team)].contents];
+    if (!own || !other) return;
+    await holds(`${team} reaches its own database by its address`, async () => {
+      if (await observer.app(team, `/reach/${other.address}/0.3`))
+        setup.find({ promise: 'isolation', text: `${team} reaches the other team's database` });
+      return observer.app(team, `/reach/${own.address}/0.3`);
+    });
+  }
+
+  async #searchDisks(): Promise<void> {
+    for (const line of await this.#scene.observer.plainSecrets()) {
+      const secret = line.slice(line.lastIndexOf(':') + 1);
+      if (!this.#exposed.has(secret))
+        this.#scene.setup.find({ promise: 'secrets', text: `in plain text: ${line}` });
+      this.#exposed.add(secret);
+    }
+  }
+
+  async finish(): Promise<void> {
+    await this.#searchDisks();
+    await this.#restoreAllBackups();
+    for (const { ledger } of Object.values(this.#scene.teams)) {
+      ledger.stop();
+      await holds('the last requests end', () => ledger.isIdle);
+    }
+    for (const check of this.#checks) check.checkVisits();
+  }
+
+  /** Restores each listed backup that no step has, and checks its rows. That of a deleted volume needs a purge first. */
+  async #restoreAllBackups(): Promise<void> {
+    const { setup, observer, teams: records } = this.#scene;
+    const due = teams.flatMap((team) => Object.keys(records[team].apps[0]?.backups ?? {}));
+    const nextPart = async (team: Team): Promise<string[]> => {
+      const { restored, contents } = records[team];
+      const volumes = await observer.volumes(team);
+      const untried = volumes.filter(({ Backups }) =>
+        Backups?.some(({ ID }) => due.includes(ID) && !restored.has(ID)),
+      );
+      if (untried.length === 0) return [];
+      if (!contents) return [volumes.some(({ NodeID }) => NodeID) ? `${team}.up` : `${team}.restore`];
+      return [untried.some(({ NodeID }) => NodeID) ? `${team}.restore` : `${team}.purge`];
+    };
+    for (let left = 3 * due.length + 3; ; left--) {
+      const step = (await Promise.all(teams.map(nextPart))).flat().join(',');
+      if (step === '') break;
+      assert.ok(left > 0, 'some backups can not be restored');
+      setup.say(`untried backups: ${step}`);
+      await this.#check(await this.#play(step));
+    }
+    setup.count(
+      'Backups that were restored and compared',
+      due.filter((id) => teams.some((team) => records[team].restored.has(id))).length,
+    );
+  }
+
+  async logs(): Promise<Record<string, string>> {
+    const { site, observer } = this.#scene;
+    const logs: Record<string, string> = { alerts: site.machines.alerts };
+    for (const { name, home } of site.machines.nodes)
+      logs[name] = readFileSync(join(home, 'lib/serai/log/serai.log'), 'utf8');
+    for (const name of ['operations', 'deployments', 'allocations', 'evaluations', 'backups'])
+      logs[name] = JSON.stringify(await observer.api(`/v1/${name}?namespace=*`).catch(String), undefined, 1);
+    return logs;
+  }
+}

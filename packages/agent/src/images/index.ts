@@ -11,6 +11,7 @@ export {
 } from './archive/image-archive.ts';
 export { type ImageConfig, isSameContent, maxImageLayers } from './archive/image-config.ts';
 export { digested, hasLayers } from './archive/layer-digests.ts';
+export { hasSameFiles } from './archive/same-files.ts';
 export {
   listFiles,
   maxPushedFiles,

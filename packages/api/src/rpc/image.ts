@@ -58,7 +58,7 @@ export const Image_Upload = streamMethod(
 );
 /**
  * RPC that names the image whose configuration is the blob `ID`, once a majority of the servers has all its blobs. If the
- * image with the ID `Prefer` has the same layers and settings, that one gets the name and is returned.
+ * image with the ID `Prefer` has the same files and settings, that one gets the name and is returned.
  */
 export const Image_Commit = method('Image.Commit', pushes, {
   request: struct('ImageCommitRequest', { Name: str, ID: str, Prefer: opt(str), ...writeRequest }),

@@ -27,6 +27,8 @@ export interface ForeignTarItem extends Omit<TarItem, 'kind'> {
   readonly kind: TarEntry['kind'] | 'hardlink' | 'special';
   /** If set, `content` and `sizeBytes` cover only the data regions. */
   readonly sparse: SparseMap | undefined;
+  /** Its pax records, which include its extended attributes. */
+  readonly pax: ReadonlyMap<string, string>;
 }
 
 /**
@@ -35,7 +37,7 @@ export interface ForeignTarItem extends Omit<TarItem, 'kind'> {
  */
 export async function* readTar(source: TarSource): AsyncGenerator<TarItem> {
   await using bytes = new ByteReader(source, source.skip);
-  for await (const { kind, sparse, ...item } of untilEndMarker(bytes, { isRequired: true })) {
+  for await (const { kind, sparse, pax: _, ...item } of untilEndMarker(bytes, { isRequired: true })) {
     if (sparse) throw new AppError('invalid', 'an archive has an unexpected sparse file');
     if (kind !== 'hardlink' && kind !== 'special') yield { ...item, kind };
   }
@@ -93,7 +95,7 @@ async function* untilEndMarker(
           });
     if (sparse && sparse.regions.reduce((sum, { length }) => sum + length, 0) !== left.bytes)
       throw new AppError('invalid', 'an archive has a sparse file whose map does not match its data');
-    yield { ...entry, sizeBytes: left.bytes, sparse, content: bytes.part(left) };
+    yield { ...entry, sizeBytes: left.bytes, sparse, pax, content: bytes.part(left) };
     pax = new Map();
     await bytes.skip(left);
     await bytes.exactly(paddingOf(entry.sizeBytes));
@@ -118,7 +120,7 @@ async function readExtension(
 function entryOf(
   { type, entry }: TarBlock,
   pax: ReadonlyMap<string, string>,
-): Omit<ForeignTarItem, 'content' | 'sparse'> {
+): Omit<ForeignTarItem, 'content' | 'sparse' | 'pax'> {
   const number = (key: string, value: number): number => {
     const stated = Number(pax.get(key) ?? value);
     if (!Number.isSafeInteger(stated) || stated < 0)

@@ -12,7 +12,7 @@ import {
   type RequestOf,
 } from '@serai/api';
 import { AppError } from '#base';
-import { isSameContent, maxImageLayers } from '#images';
+import { hasSameFiles, type ImageConfig, maxImageLayers } from '#images';
 import {
   allowsPool,
   imagePlatformError,
@@ -121,20 +121,34 @@ export async function commitImage(
   };
   await requireUploaded([args.ID]);
   const config = await images.files.config({ namespace, digest: args.ID });
-  const { platform: Platform, layers } = config;
-  const preferred = store.snapshot().get('images', imageKey(namespace, args.Prefer ?? ''))?.ID;
-  // If its configuration is lost, the new image repairs the service.
-  const other =
-    preferred && (await images.files.config({ namespace, digest: preferred }).catch(() => undefined));
-  const ID = other && isSameContent(config, other) ? preferred : args.ID;
+  const Platform = config.platform;
+  const preferred = store.snapshot().get('images', imageKey(namespace, args.Prefer ?? ''));
+  const { ID, Blobs } =
+    preferred && (await isInterchangeable(context, preferred, config))
+      ? preferred
+      : { ID: args.ID, Blobs: [...new Set([args.ID, ...config.layers])] };
   const mismatch = imagePlatformError(Platform, namespacePlatforms(store.snapshot(), namespace));
   if (mismatch !== undefined) throw new AppError('invalid', mismatch);
-  const Blobs = [...new Set([ID, ...layers])];
   await requireUploaded(Blobs);
   await awaitMajority(context, { Namespace: namespace, Digests: Blobs }, signal);
   const row = { Namespace: namespace, ID, LastName: name, Platform, Blobs, ModifyTime: clock.nowNs() };
   const { index, result } = await writes.write('push image', (tx) => nameImage(tx, row));
   return { image: result, index };
+}
+
+async function isInterchangeable(
+  { images: { files } }: ImageContext,
+  stored: ImageRow,
+  pushed: ImageConfig,
+): Promise<boolean> {
+  const namespace = stored.Namespace;
+  try {
+    const config = await files.config({ namespace, digest: stored.ID });
+    return await hasSameFiles(config, pushed, (digest) => files.content({ namespace, digest }));
+  } catch {
+    // If a part of the stored image is lost, the new one repairs the service.
+    return false;
+  }
 }
 
 /** Waits until a majority of the servers, which includes this one, has the blobs. The others go on copying them. */

@@ -114,7 +114,7 @@ export class Observer {
   /** Returns a team's volumes. A deleted one has no node. */
   async volumes(team: Team): Promise<BackupSource[]> {
     const { Sources } = await this.api<BackupOverview>(`/v1/backups?namespace=${team}`);
-    return (Sources ?? []).filter(({ Namespace, Name }) => Namespace === team && Name === 'shop--data');
+    return (Sources ?? []).filter(({ Namespace }) => Namespace === team);
   }
 
   /** Lists what the cluster says that it is still doing. */

@@ -109,6 +109,10 @@ export class TeamCheck {
     }
     const versions = new Set(releases.map(versionText));
     assert.ok(versions.size === 1, `it serves ${[...versions].join(' and ')}`);
+    assert.ok(
+      (await observer.volumes(name)).some(({ NodeID }) => NodeID),
+      'its volume is not listed',
+    );
     const writes = ledger.visits.filter(({ reply }) => reply);
     const contents = await observer.app<Contents>(name, '/contents');
     return { isRunning: true, replicas: services.length - others.length, releases, writes, contents };

@@ -26,6 +26,7 @@ export const longFiles: readonly string[] = [
   'e2e/web-ui',
   'hosts/systemd',
   'e2e/machines/tutorial',
+  'e2e/machines/month',
   'e2e/machines/year',
   'e2e/machines/upgrade',
   'e2e/machines/tutorial-job',

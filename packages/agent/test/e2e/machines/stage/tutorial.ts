@@ -117,6 +117,7 @@ export class TutorialMachines {
     writeFileSync(join(visitor.home, 'alerts'), '');
     startOn(visitor, [process.execPath, '-e', receiver, join(visitor.home, 'alerts')]);
     await machines.#prepare(visitor);
+    await machines.shell('sysctl net.ipv4.icmp_ratelimit=0', visitor.name);
     for (let count = 0; count < nodes; count++) await machines.add();
     return machines;
   }
@@ -154,8 +155,10 @@ export class TutorialMachines {
   async #prepare({ name, home }: Newcomer): Promise<void> {
     mkdirSync(join(home, 'lib'), { recursive: true });
     writeFileSync(join(home, 'hosts'), hostsWith('10.0.0.3'));
+    // The laptop refuses DNS queries at once. Otherwise each attempt to reach a registry waits for a timeout.
+    writeFileSync(join(home, 'resolv.conf'), 'nameserver 10.0.0.50\n');
     await this.shell(
-      'mount --bind lib /var/lib; mount --bind hosts /etc/hosts; mount -t tmpfs run /run',
+      'mount --bind lib /var/lib; for f in hosts resolv.conf; do mount --bind $f /etc/$f; done; mount -t tmpfs run /run',
       name,
     );
   }

@@ -117,6 +117,11 @@ class TeamActions {
   #up(files: Files): Prepared | undefined {
     checkOut(this.#user.directory, this.#team.name, files);
     const run = this.#command('compose up');
+    const { site, setup, exposed } = this.#scene;
+    // The CLI of 0.4.0 uploads a binary secret like any file, and takes each build for a new image.
+    const isOldCli =
+      !setup.release && (this.#user.laptop === 'old' || site.releaseOn('laptop') !== 'current');
+    if (isOldCli) exposed.add(keystoreOf(files.secrets));
     // A failed first start has nothing to go back to, and leaves some services running.
     if (fatalFlaws.includes(files.flaw)) return this.#team.contents && { run, mustFail: true };
     this.#team.files = files;
@@ -125,7 +130,8 @@ class TeamActions {
     return {
       run,
       effect: { kind: 'release', version },
-      replaces: isUnchanged ? () => false : this.#own('web'),
+      replaces: (each) =>
+        (isOldCli ? ['web', 'front'] : isUnchanged ? [] : ['web']).some((name) => this.#own(name)(each)),
     };
   }
 
@@ -257,7 +263,14 @@ class TeamActions {
       ) && `the newer rows on ${machine} are not reported`;
     const fault = isCut ? ofCut(machine) : ofPowerCut([machine]);
     const replaces = (each: Container): boolean => this.#own('db')(each) || fault.replaces?.(each) === true;
-    return { ...fault, run, verify, replaces, effect: { kind: 'restore', id: Backups?.[0]?.ID ?? '' } };
+    return {
+      ...fault,
+      run,
+      verify,
+      replaces,
+      diverges: isCut ? machine : undefined,
+      effect: { kind: 'restore', id: Backups?.[0]?.ID ?? '' },
+    };
   }
 
   async 'off-board'(): Promise<Prepared | undefined> {

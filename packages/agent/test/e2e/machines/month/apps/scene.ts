@@ -42,6 +42,8 @@ export interface Scene {
   readonly site: Site;
   readonly observer: Observer;
   readonly teams: Readonly<Record<Team, TeamRecord>>;
+  /** The secrets that are known to be on a disk. */
+  readonly exposed: Set<string>;
   /** Returns a number that has not been used. */
   readonly nextNumber: () => number;
   /** As of the end of the last step. */
@@ -53,6 +55,8 @@ export interface Allowance {
   /** The teams whose requests may fail from its start until the cluster has settled. */
   readonly stops?: readonly Team[];
   readonly replaces?: (container: Container) => boolean;
+  /** A machine that was cut off while its database was restored. What it acknowledged is only in its diverged copy. */
+  readonly diverges?: string | undefined;
   /** Whether it may make another command fail. */
   readonly upsets?: (other: Part) => boolean;
 }

@@ -2,12 +2,12 @@
 // Three machines, two laptops and an SFTP server, set up with the tutorial's commands.
 
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { startSftp } from '../../../stage/backup-targets.ts';
 import { holds } from '../../stage/mesh.ts';
 import type { Newcomer } from '../../stage/newcomer.ts';
 import { TutorialMachines } from '../../stage/tutorial.ts';
-import { gunicornImages, startDocker } from '../../stage/tutorial-docker.ts';
+import { gunicornImages, images, startDocker } from '../../stage/tutorial-docker.ts';
 import { directoryOf, type Release } from '../../workloads/cluster.ts';
 import type { StageSetup } from '../track.ts';
 import { policyOf } from './project.ts';
@@ -61,12 +61,22 @@ export class Site {
   }
 
   async #installDocker(): Promise<void> {
+    const [python = assert.fail()] = images();
+    const files = [...python.files, `${dirname(python.files[0] ?? '')}/{ctypes,json}`];
     const second = await this.machines.addOutsider('second', '10.0.0.51');
-    this.#startDocker = await startDocker(this.#setup, this.machines, gunicornImages(), { keepsData: true });
+    this.#startDocker = await startDocker(
+      this.#setup,
+      this.machines,
+      [{ ...python, files }, ...gunicornImages().slice(1)],
+      { keepsData: true },
+    );
     await this.#startDocker(second);
     const base = join(second.home, 'base.tar');
     await this.on('laptop', `docker save -o ${base} python:3.13-alpine`);
     await this.on('second', `docker load -i ${base}; rm ${base}`);
+    // As with an image from a registry, only the nodes have it.
+    for (const name of ['laptop', 'second'])
+      await this.on(name, 'docker container prune -f; docker rmi postgres:17');
   }
 
   async #formCluster(): Promise<void> {

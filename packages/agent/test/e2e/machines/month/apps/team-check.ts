@@ -51,6 +51,9 @@ export class TeamCheck {
     const seen = await this.#look(possible);
     const own = step.filter(({ part, exit }) => part.team === team.name && exit);
     this.#noteDowntime(step, seen);
+    for (const { diverges, from } of own)
+      for (const write of seen.writes)
+        if (write.machine === diverges && write.to > from) this.#judged.add(write.row);
     team.apps = this.#matchRows(this.#matchVersion(possible, seen), seen);
     team.contents = seen.contents;
     for (const { effect, exit, mustFail } of own) {

@@ -17,7 +17,6 @@ import { generate } from './generate.ts';
 import { Ledger } from './ledger.ts';
 import { noApp } from './model.ts';
 import { Observer } from './observer.ts';
-import { keystoreOf } from './project.ts';
 import type { Event, Prepared, Scene, TeamRecord } from './scene.ts';
 import { commandSeconds, operator, Site } from './site.ts';
 import {
@@ -56,8 +55,6 @@ class AppsStage implements Stage {
   readonly #scene: Scene;
   readonly #checks: readonly TeamCheck[];
   readonly #attention: AttentionCheck;
-  /** The secrets that are known to be on a disk. */
-  readonly #exposed = new Set<string>();
   #steps = 0;
   #hasHired = false;
 
@@ -76,12 +73,18 @@ class AppsStage implements Stage {
       downtimes: [],
     });
     const records = { red: record('red'), blue: record('blue') };
-    this.#scene = { setup, site, observer, teams: records, nextNumber: () => ++number, containers: [] };
+    this.#scene = {
+      setup,
+      site,
+      observer,
+      teams: records,
+      nextNumber: () => ++number,
+      containers: [],
+      exposed: new Set(),
+    };
     this.#checks = teams.map((name) => new TeamCheck(this.#scene, records[name]));
     this.#attention = new AttentionCheck(this.#scene);
     for (const name of teams) setup.after(() => records[name].ledger.stop());
-    // 0.4.0 stores a binary secret in plain text, and the upgrade doesn't erase it.
-    if (!this.#runsTestedRelease) this.#exposed.add(keystoreOf(0));
   }
 
   get #runsTestedRelease(): boolean {
@@ -195,9 +198,9 @@ class AppsStage implements Stage {
   async #searchDisks(): Promise<void> {
     for (const line of await this.#scene.observer.plainSecrets()) {
       const secret = line.slice(line.lastIndexOf(':') + 1);
-      if (!this.#exposed.has(secret))
+      if (!this.#scene.exposed.has(secret))
         this.#scene.setup.find({ promise: 'secrets', text: `in plain text: ${line}` });
-      this.#exposed.add(secret);
+      this.#scene.exposed.add(secret);
     }
   }
 

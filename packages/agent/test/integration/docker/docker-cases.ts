@@ -242,6 +242,8 @@ test('an exec command in a terminal gets the terminal size and reports its exit 
   assert.equal((await session.wait()).exitCode, 7);
 });
 
+const isClassic = (): boolean => !daemon.docker('info', '--format={{.DriverStatus}}').includes('containerd');
+
 test('containers keep running during a daemon outage, and their exit is reported afterward', async (t) => {
   const docker = new DockerFixture(t, daemon);
   const { task } = await docker.begin({
@@ -251,8 +253,9 @@ test('containers keep running during a daemon outage, and their exit is reported
   });
   const short = { network_mode: 'none', command: 'sh', args: ['-c', `${until('end')}; exit 6`] };
   const endsBefore = await docker.begin(short, { taskName: 'short' });
-  const endedBefore = docker.driver.wait(endsBefore.task.id, never);
-  const ended = docker.driver.wait(task.id, never);
+  const endedBefore = docker.driver.wait(endsBefore.task.id, t.signal);
+  const ended = docker.driver.wait(task.id, t.signal);
+  const container = daemon.docker('ps', '-qf', 'name=^short-');
   assert.equal((await docker.driver.fingerprint(never)).health, 'healthy');
   await daemon.stop();
   const { health, description, attributes } = await docker.driver.fingerprint(never);
@@ -261,7 +264,10 @@ test('containers keep running during a daemon outage, and their exit is reported
   assert.deepEqual(attributes, {});
   writeFileSync(join(endsBefore.task.paths.localDir, 'end'), '');
   await daemon.run();
-  assert.equal((await endedBefore).exitCode, 6);
+  const { exitCode } = await endedBefore;
+  assert.equal(`${exitCode}`, daemon.docker('inspect', '--format={{.State.ExitCode}}', container));
+  // A current Docker itself reports 255 for a container that exited while its containerd was down.
+  if (isClassic() || exitCode !== 255) assert.equal(exitCode, 6);
   writeFileSync(join(task.paths.localDir, 'go'), '');
   assert.equal((await ended).exitCode, 5);
   assert.equal(docker.sandbox.output().toString(), 'before\nafter\n');
@@ -511,6 +517,5 @@ test('a container with secret variables runs the command line that Docker would 
 });
 
 test('the classic store loads only the changed layers of a pushed image, and gets all if it lacks others', async (t) => {
-  const isClassic = !daemon.docker('info', '--format={{.DriverStatus}}').includes('containerd');
-  assert.equal(await checkPartialLoads(t, daemon), isClassic);
+  assert.equal(await checkPartialLoads(t, daemon), isClassic());
 });

@@ -89,7 +89,7 @@ export async function readJobFile(
 }
 
 function withPositions(text: string, positions: ReadonlyMap<string, string>): string {
-  return text.replace(/^(\s*\* )?(.+)$/gm, (line, bullet: string | undefined, message: string) => {
+  return text.replace(/^([ \t]*\* )?(.+)$/gm, (line, bullet: string | undefined, message: string) => {
     const position = positions.get(message);
     return position === undefined ? line : `${bullet ?? ''}${position}: ${message}`;
   });

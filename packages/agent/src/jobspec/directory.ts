@@ -86,7 +86,7 @@ export function readDeclaredObjects(root: string, access: DirectoryAccess): Decl
 function isInGitmodules(directory: string, above = dirname(directory)): boolean {
   const file = join(above, '.gitmodules');
   const entries = (existsSync(file) ? readFileSync(file, 'utf8') : '').matchAll(
-    /^\s*path\s*=\s*"?(.+?)"?\s*$/gm,
+    /^[ \t]*path[ \t]*=[ \t]*"?([^\s"](?:.*[^\s"])?)/gm,
   );
   if (entries.some(([, path = '']) => resolve(above, path) === directory)) return true;
   return above !== dirname(above) && isInGitmodules(directory, dirname(above));

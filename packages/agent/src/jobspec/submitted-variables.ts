@@ -73,7 +73,7 @@ function assignmentsOf(file: string): [string, string][] {
 
 /** Rewrites a JSON value as a native expression on one line. Numbers keep their digits, and strings stay literal. */
 function nativeExpression(json: string): string {
-  return json.replace(/"(?:[^"\\]|\\.)*"|\s+/g, (token) =>
+  return json.replace(/"(?:[^"\\]|\\.)*"?|\s+/g, (token) =>
     token.startsWith('"') ? nativeString(JSON.parse(token) as string) : ' ',
   );
 }

@@ -43,10 +43,12 @@ export class HostNftTable {
   /** Whether a listing of this table shows what was last applied. */
   matches(listing: string): boolean {
     if (!this.#applied || !isTableListed(this.#applied, listing)) return false;
-    return [...listing.matchAll(/^\tchain (\S+).*?^\t\}/gms)].every(([listed, name = '']) => {
-      if (!this.#listedChains.has(name)) this.#listedChains.set(name, listed);
-      return this.#listedChains.get(name) === listed;
-    });
+    return [...listing.matchAll(/^\tchain (\S+)\s(?:(?!^\tchain ).)*?^\t\}/gms)].every(
+      ([listed, name = '']) => {
+        if (!this.#listedChains.has(name)) this.#listedChains.set(name, listed);
+        return this.#listedChains.get(name) === listed;
+      },
+    );
   }
 
   async remove(): Promise<void> {

@@ -121,7 +121,7 @@ async function configure(
     await writeFile(join(privateDir, name), text, { mode: 0o600 });
     return join(privateDir, name);
   };
-  const sshSigners = signers.replace(pgpKey, '').match(/(?:ssh|ecdsa|sk)-\S+ [A-Za-z0-9+/=]+/g) ?? [];
+  const sshSigners = signers.replace(pgpKey, '').match(/(?:ssh|ecdsa|sk)-\S{1,64} [A-Za-z0-9+/=]+/g) ?? [];
   const settings = [
     `gpg.ssh.allowedSignersFile=${await file('signers', sshSigners.map((key) => `signer ${key}\n`).join(''))}`,
     // X.509 signatures would be checked against the system's CAs.

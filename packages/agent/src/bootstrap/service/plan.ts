@@ -62,7 +62,7 @@ export function serviceEnvironment(shell: Environment, passedOn: readonly string
   const secret: Record<string, string> = {};
   for (const [name, value] of Object.entries(shell)) {
     if (value === undefined || name === 'SERAI_ARGS' || /[\n\r]/.test(value)) continue;
-    const hasPassword = /^(\w+:\/\/)?[^/@]*:[^/@]*@/.test(value);
+    const hasPassword = /^(\w+:\/\/)?[^/@:]*:[^/@]*@/.test(value);
     if (agentVariable.test(name)) (secretVariable.test(name) || hasPassword ? secret : stored)[name] = value;
     else if (passedOn.includes(name)) secret[name] = value;
   }

@@ -58,7 +58,7 @@ export function sharedVolumeOf(
   }
   if (!isNew) return sharedVolumePrefix + name;
   const namesake = namespaceVolumes.find(
-    (each) => each.endsWith(`--name.${name}`) || each.replace(/^.*\/(.*?)--/, '$1_') === name,
+    (each) => each.endsWith(`--name.${name}`) || each.replace(/^.*\/([^/]*?)--/, '$1_') === name,
   );
   if (exists(name, context))
     remark(

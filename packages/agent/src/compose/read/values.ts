@@ -292,5 +292,5 @@ export function extraHostEntries(value: unknown): string[] {
   const entries = isYamlMapping(value)
     ? Object.entries(value).flatMap(([name, to]) => stringList(to).map((each) => `${name}:${each}`))
     : stringList(value).map((each) => each.replace('=', ':'));
-  return entries.map((entry) => entry.replace(/:\[(.*)\]$/, ':$1'));
+  return entries.map((entry) => entry.replace(/^([^[]*):\[(.*)\]$/, '$1:$2'));
 }

@@ -61,7 +61,7 @@ function pasteHint(source: string): string {
   const lines = source.split('\n');
   const fence = lines.findIndex((line) => line.startsWith('```'));
   if (fence >= 0) return `; remove the Markdown fence in line ${fence + 1}`;
-  const space = lines.findIndex((line) => /^[ -]*([\w.-]+:)?\u00a0/.test(line));
+  const space = lines.findIndex((line) => /^[ -]*([\w.][\w.-]*:)?\u00a0/.test(line));
   return space >= 0 ? `; line ${space + 1} has a no-break space: replace it with a space` : '';
 }
 

@@ -41,5 +41,5 @@ function timestampText(source: string): string | undefined {
   const [date, time] = [padded([year, month, day]).join('-'), padded([hour, minute, second]).join(':')];
   if (new Date(`${date}T${time}Z`).toJSON() !== `${date}T${time}.000Z`) return undefined;
   const offset = zone === undefined || !/[1-9]/.test(zone) ? undefined : zone.replace(':', '');
-  return `${date} ${time}${fraction.replace(/\.?0*$/, '')} ${offset ?? '+0000'} ${offset ?? 'UTC'}`;
+  return `${date} ${time}${fraction.replace(/(\.|(?<=[1-9]))0*$/, '')} ${offset ?? '+0000'} ${offset ?? 'UTC'}`;
 }

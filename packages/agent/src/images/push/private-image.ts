@@ -27,7 +27,7 @@ const hostOf = (address: string): string =>
     .replace(/^index\.(?=docker\.io$)/, '');
 
 const registryOf = (image: string): string =>
-  /^([^/]*[.:][^/]*|localhost)\//.test(image) ? hostOf(image) : 'docker.io';
+  /^([^/.:]*[.:][^/]*|localhost)\//.test(image) ? hostOf(image) : 'docker.io';
 
 const succeeds = (engine: ImageEngine, words: readonly string[], options: EngineOptions): Promise<boolean> =>
   run(engine, words, { ...options, read: discard }).then(

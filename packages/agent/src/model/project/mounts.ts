@@ -161,7 +161,7 @@ export const selectedVolumes = (inFiles: readonly string[], job: Job | undefined
     name,
     // Serai 0.3.0 had "--" after the namespace.
     name.replace('/', '--'),
-    name.replace(/\/.*?--name\./, `/${sharedVolumePrefix}`),
+    name.replace(/^([^/]*)\/.*?--name\./, `$1/${sharedVolumePrefix}`),
   ]);
 
 /** Returns why `compose down -volumes` keeps one of a project's own host volumes, if it does. */

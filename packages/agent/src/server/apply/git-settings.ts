@@ -25,7 +25,7 @@ export const openGitSecrets = (keyring: Keyring, { Name, Sealed }: GitSourceRow)
 const httpUrl = /^https?:\/\/[^\s/@?#]+(\/[^\s/?#]+)+\/?$/;
 const sshUrl =
   /^(ssh:\/\/(\w[\w.-]*@)?[\w[][\w.:[\]-]*\/|\w[\w.-]*@\w[\w.-]*:\/?)[^\s/?#]+(\/[^\s/?#]+)*\/?$/;
-const publicKey = /(?:ssh|ecdsa|sk)-\S+ AAAA|-----BEGIN PGP PUBLIC KEY BLOCK-----/;
+const publicKey = /(?:ssh|ecdsa|sk)-\S{1,64} AAAA|-----BEGIN PGP PUBLIC KEY BLOCK-----/;
 
 /** Returns a Git source's settings with their defaults. @throws AppError `invalid` */
 export function checkGitSourceSpec(name: string, given: GitSourceSpec, hasAcls: boolean): GitSourceSpec {

@@ -16,7 +16,7 @@ export function readHostResolvers(): RecursorOptions {
   } catch {
     // A missing file lists no server.
   }
-  const addresses = [...text.matchAll(/^\s*nameserver\s+([^\s#;]+)/gm)]
+  const addresses = [...text.matchAll(/^[ \t]*nameserver\s+([^\s#;]+)/gm)]
     .map(([, address = '']) => address)
     .filter((address) => isIP(address) !== 0);
   return {

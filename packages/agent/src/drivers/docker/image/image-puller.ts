@@ -147,7 +147,7 @@ function pullRoute({ image, skipsTlsVerification }: PullRequest): {
   const { repository, tag, digest } = image;
   if (skipsTlsVerification) {
     // Podman's own route would look for a name without a registry in other registries than Docker Hub.
-    const isShort = image.registry === dockerHubHost && !/^[^/]*\.[^/]*\//.test(repository);
+    const isShort = image.registry === dockerHubHost && !/^[^/.]*\.[^/]*\//.test(repository);
     const reference = `${isShort ? `${dockerHubHost}/` : ''}${image.name}`;
     return { route: '/libpod/images/pull', query: { reference, tlsVerify: 'false' } };
   }

@@ -57,7 +57,7 @@ export function checkDnsProviderCode(code: string): void {
  * provider or lego's own options, which include commands. @param help the output of `lego dnshelp -c <code>`
  */
 export function checkDnsVariables({ code, variables }: DnsProvider, help: string): void {
-  const documented = [...help.matchAll(/^\s*- "(\w+)":/gm)].map(([, name = '']) => name);
+  const documented = [...help.matchAll(/^[ \t]*- "(\w+)":/gm)].map(([, name = '']) => name);
   const allowed = documented.filter((name) => !fileVariable.test(name));
   for (const { name, line } of variables) {
     // lego still reads the former names of these, but no longer lists them.

@@ -15,7 +15,7 @@ export async function adoptedWorkDir(
 ): Promise<string | undefined> {
   const configured = task?.Config?.['work_dir'];
   if (task?.Driver !== 'raw_exec' || typeof configured !== 'string' || configured === '') return undefined;
-  const resolved = configured.replace(/\$\{([^}]*)\}/g, (reference, name: string) =>
+  const resolved = configured.replace(/\$\{([^{}]*)\}/g, (reference, name: string) =>
     Object.hasOwn(env, name) ? (env[name] ?? '') : reference,
   );
   if (!resolved.includes('${')) return resolved || undefined;

@@ -246,7 +246,7 @@ function settingLines(needs: readonly Need[]): string[] {
       const limits = same.map((need) => Number(bare(need).split(' = ')[1]));
       return [reason, `pids_limit = ${limits.some((limit) => limit < 0) ? -1 : Math.max(...limits)}`];
     }
-    const given = same.map((need) => / = \[?"(.*)"\]?$/s.exec(bare(need))?.[1] ?? '');
+    const given = same.map((need) => /^(?:(?! = \[?").)* = \[?"(.*)"\]?$/s.exec(bare(need))?.[1] ?? '');
     const values = [...new Set([...(implied[key] ?? []), ...given])];
     const plain = values.filter((value) => plainValue.test(value));
     const skipped =

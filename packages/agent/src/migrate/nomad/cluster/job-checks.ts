@@ -54,11 +54,11 @@ const callsFunctionInConfig = (job: Json): boolean =>
 
 const usesMesh = (job: Json): boolean => servicesOf(job).some(({ Connect }) => Connect);
 const readsKeys = (job: Json): boolean =>
-  /\{\{[^}]*\b(key|keyExists|keyOrDefault|ls|safeLs|tree|safeTree|node|nodes)\s+["($]|\{\{[^}]*(?<![\w$./"-])nodes?\s*(-?\}\}|[|)])/.test(
+  /\{\{(?:(?!\{\{)[^}])*\b(key|keyExists|keyOrDefault|ls|safeLs|tree|safeTree|node|nodes)\s+["($]|\{\{(?:(?!\{\{)[^}])*(?<![\w$./"-])nodes?\s*(-?\}\}|[|)])/.test(
     templatesOf(job),
   );
 const readsServices = (job: Json): boolean =>
-  /\{\{[^}]*\b(service|services|connect)\b/.test(templatesOf(job));
+  /\{\{(?:(?!\{\{)[^}])*\b(service|services|connect)\b/.test(templatesOf(job));
 /** Whether a job registers services in Consul, or has templates that read from it. */
 export const usesConsul = (job: Json): boolean =>
   servicesOf(job).some(({ Provider }) => Provider !== 'nomad') || readsKeys(job) || readsServices(job);

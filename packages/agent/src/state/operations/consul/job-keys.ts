@@ -41,7 +41,10 @@ export function withinJobLimits<T>(tx: Tx, prefix: string | undefined, write: ()
   };
   // A lock's holder rewrites its keys all the time, so only a new key or each further 4 KiB has the namespace measured.
   const isGrowing = keys > before.keys || bytes >> 12 > before.bytes >> 12;
-  if (fits(prefix, 1) && (!isGrowing || fits(prefix.replace(/[^/]+\/$/, ''), maxJobSharesOfNamespace)))
+  if (
+    fits(prefix, 1) &&
+    (!isGrowing || fits(prefix.replace(/(?<![^/])[^/]+\/$/, ''), maxJobSharesOfNamespace))
+  )
     return result;
   throw new AppError(
     'limit',

@@ -15,6 +15,7 @@ import {
 } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { startOperation } from '../operations/start.ts';
+import { awaitsJob } from './deferred-dump.ts';
 import { requireComplete } from './holds.ts';
 import { NodeOrder, orderCall, orderedVolume } from './node-order.ts';
 import {
@@ -200,6 +201,11 @@ async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> 
   const [first] = readers;
   if (!first) return;
   for (const { row } of readers) requireComplete(row);
+  if (readers.some((reader) => awaitsJob(state, reader)))
+    throw new AppError(
+      'conflict',
+      'it is empty until its job starts and loads the restored dump: start the job first',
+    );
   if (readers.some(({ row }) => row.AwaitsDump) && run.args.Cause !== 'named')
     throw new AppError(
       'conflict',

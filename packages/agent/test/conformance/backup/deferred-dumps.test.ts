@@ -91,3 +91,12 @@ test('the advice for a volume that its job has created again brings the data bac
   await run();
   assert.equal(disk().get(id), 'loaded rows');
 });
+
+test('a backup by name does not accept a volume that waits for its job as empty', async (t) => {
+  const { scene, id, run, stop, disk } = await dumped(t);
+  await stop();
+  await scene.restore(id);
+  assert.match(await scene.errorsOf(scene.startBackup(id)), /start the job first/);
+  await run();
+  assert.equal(disk().get(id), 'loaded rows');
+});

@@ -182,7 +182,10 @@ class TeamActions {
   }
 
   async backup(): Promise<Prepared | undefined> {
-    if (!(await this.#volume())) return undefined;
+    const volume = await this.#volume();
+    if (!volume) return undefined;
+    if (volume.AwaitsDump && !this.#isBeside('up', 'release'))
+      return { run: this.#command('backup run shop--data'), mustFail: true };
     const known = this.#team.apps[0]?.backups ?? {};
     const verify = async (): Promise<string | false> => {
       const volumes = await this.#scene.observer.volumes(this.#team.name);

@@ -98,7 +98,9 @@ class Month {
     if (action === 'purge') this.#next[team] = whilePurged;
     if (action === 'up' || action === 'release') this.#next[team] = whileRunning;
     const laptop = byOldCli.test(action) && this.#chance(0.15) ? '@old' : this.pick(['', '', '@second']);
-    return `${team}.${action}${laptop}`;
+    // 0.4.0 doesn't know the key for red's dumps.
+    const needsNewCli = team === 'red' && /^(release|up)/.test(action);
+    return `${team}.${action}${needsNewCli && laptop === '@old' ? '' : laptop}`;
   }
 
   #disturbance(team: Team): string[] {

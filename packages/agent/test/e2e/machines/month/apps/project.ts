@@ -2,8 +2,10 @@
 // The Compose project that both teams release, under the same name. Red's is served by the ingress, and its database is
 // dumped. Blue's is called by name from nginx, and its database is frozen.
 
+import assert from 'node:assert/strict';
 import { cpSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
+import { gunicornImages, images } from '../../stage/tutorial-docker.ts';
 import type { Team } from './steps.ts';
 
 /** Every secret starts with this, so that one search finds them on a disk. */
@@ -18,6 +20,19 @@ export interface Files {
   readonly code: number;
   readonly flaw: string;
   readonly secrets: number;
+}
+
+/** The app's base image is pushed after each purge, so it has only what the app needs. `pg_isready` brings libpq. */
+export function projectImages(): ReturnType<typeof images> {
+  const [python = assert.fail()] = images();
+  const needed = [
+    '*.py',
+    '{__pycache__,collections,ctypes,email,encodings,html,http,importlib,json,re,urllib}',
+    'lib-dynload/_ctypes.*.so',
+  ];
+  const files = needed.map((name) => join(dirname(python.files[0] ?? ''), name));
+  const programs = python.programs.filter((path) => /python3|pg_isready/.test(path));
+  return [{ ...python, programs, files }, ...gunicornImages().slice(1)];
 }
 
 /** A cluster that `initdb` has not finished would never start, so it is renamed into place. */

@@ -2,15 +2,15 @@
 // Three machines, two laptops and an SFTP server, set up with the tutorial's commands.
 
 import assert from 'node:assert/strict';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { startSftp } from '../../../stage/backup-targets.ts';
 import { holds } from '../../stage/mesh.ts';
 import type { Newcomer } from '../../stage/newcomer.ts';
 import { TutorialMachines } from '../../stage/tutorial.ts';
-import { gunicornImages, images, startDocker } from '../../stage/tutorial-docker.ts';
+import { startDocker } from '../../stage/tutorial-docker.ts';
 import { directoryOf, type Release } from '../../workloads/cluster.ts';
 import type { StageSetup } from '../track.ts';
-import { policyOf } from './project.ts';
+import { policyOf, projectImages } from './project.ts';
 import type { Span } from './rows.ts';
 import { machineNames, type Part, teams } from './steps.ts';
 
@@ -61,15 +61,8 @@ export class Site {
   }
 
   async #installDocker(): Promise<void> {
-    const [python = assert.fail()] = images();
-    const files = [...python.files, `${dirname(python.files[0] ?? '')}/{ctypes,json}`];
     const second = await this.machines.addOutsider('second', '10.0.0.51');
-    this.#startDocker = await startDocker(
-      this.#setup,
-      this.machines,
-      [{ ...python, files }, ...gunicornImages().slice(1)],
-      { keepsData: true },
-    );
+    this.#startDocker = await startDocker(this.#setup, this.machines, projectImages(), { keepsData: true });
     await this.#startDocker(second);
     const base = join(second.home, 'base.tar');
     await this.on('laptop', `docker save -o ${base} python:3.13-alpine`);

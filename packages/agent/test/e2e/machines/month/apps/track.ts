@@ -104,7 +104,10 @@ class AppsStage implements Stage {
 
   async #deploy(): Promise<void> {
     const { site, observer } = this.#scene;
-    const events = await this.#play('red.up,blue.up');
+    let events = await this.#play('red.up,blue.up');
+    // On a busy host, the first uploads can cost 0.4.0 its leader.
+    if (site.releaseOn('m1') === '0.4.0' && events.some(({ exit }) => exit?.code !== 0))
+      events = [...(await this.#play('red.up')), ...(await this.#play('blue.up'))];
     for (const { exit } of events) assert.equal(exit?.code, 0, exit?.output);
     observer.ingressCa = await site.must(operator, 'serai ingress ca');
     await this.#check(events);

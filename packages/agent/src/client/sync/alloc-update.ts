@@ -66,6 +66,8 @@ export function allocUpdateOf(runner: AllocRunner): Allocation {
     NodeID: runner.alloc.NodeID,
     Namespace: runner.alloc.Namespace,
     JobID: runner.alloc.JobID,
+    // The servers reset the health for each deployment, so an otherwise equal report is no duplicate.
+    DeploymentID: runner.alloc.DeploymentID,
     ClientStatus: status,
     ClientDescription: description,
     TaskStates: fitTaskStates(runner.taskStates),

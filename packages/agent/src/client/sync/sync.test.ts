@@ -13,7 +13,7 @@ import {
 import { AppError, MsgpackError, nullLogger, seededRandom } from '#base';
 import { FakeNodeServer, mockAlloc, VirtualClock } from '#testing';
 import { AllocSync, maxUpdatesPerCall, syncTickMs } from './alloc-sync.ts';
-import { fitTaskStates } from './alloc-update.ts';
+import { allocUpdateOf, fitTaskStates } from './alloc-update.ts';
 import { type AllocChanges, AllocWatcher } from './alloc-watcher.ts';
 
 const update = (ID: string, ClientStatus: string): Allocation => make(AllocationSchema, { ID, ClientStatus });
@@ -60,6 +60,25 @@ test('a state that the servers already have is not sent again', async (t) => {
   await clock.advance(syncTickMs);
   assert.deepEqual(sent(), ['a running']);
   assert.equal(sync.pendingCount, 0);
+});
+
+test('health is reported again for a new deployment, even if a clock that was set back gives it the same time', async (t) => {
+  const { clock, sync, sent } = await startSync(t);
+  const deploymentStatus = { Healthy: true, Timestamp: clock.nowIso(), Canary: false, ModifyIndex: 0 };
+  const [alloc, status] = [mockAlloc(), { status: 'running', description: '' }];
+  for (const DeploymentID of ['first', 'second']) {
+    const runner = {
+      id: 'a',
+      alloc: { ...alloc, DeploymentID },
+      status,
+      taskStates: {},
+      deploymentStatus,
+      setup: { networkStatus: null },
+    };
+    sync.update(allocUpdateOf(runner as Parameters<typeof allocUpdateOf>[0]), true);
+    await clock.advance(5);
+  }
+  assert.deepEqual(sent(), ['a running', 'a running']);
 });
 
 test('updates are retried after an error, with only their latest state', async (t) => {

@@ -256,7 +256,16 @@ export async function removeHostVolume(
       error,
     });
   }
-  const { index } = await context.writes.write('delete host volume', (tx) => deleteHostVolume(tx, volume.ID));
+  const { index } = await context.writes.write('delete host volume', (tx) => {
+    // The node may have taken long to respond. Without its row, a copy on another node would stay there unnoticed.
+    requireSettledVolume(tx, volume);
+    if ((tx.hostVolume(volume.ID) ?? volume).NodeID !== volume.NodeID)
+      throw new AppError(
+        'conflict',
+        `volume ${volume.Name} was moved or restored to another node in the meantime: delete it again if that is still wanted`,
+      );
+    deleteHostVolume(tx, volume.ID);
+  });
   return { Index: index };
 }
 

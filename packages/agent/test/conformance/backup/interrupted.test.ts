@@ -218,3 +218,20 @@ test('a drain takes along a volume that is created meanwhile, and no move goes t
   );
   assert.notEqual((await scene.source(late)).NodeID, drained.node.id);
 });
+
+test('a deletion that a restore on another node has overtaken does not orphan the restored volume', async (t) => {
+  const scene = await Scene.start(t);
+  const { cluster, machines } = scene;
+  const VolumeID = await scene.addVolume();
+  await scene.setUp();
+  await scene.backUp();
+  const reply = Promise.withResolvers<void>();
+  machines[0].beforeDelete = reply.promise;
+  const deletion = cluster.call(api.HostVolume_Delete, { VolumeID });
+  await cluster.settle();
+  const Restore = { VolumeID, Node: 'node-1', Backup: '' };
+  assert.equal(await scene.errorsOf(cluster.call(api.Backup_RestoreVolume, { Restore })), '');
+  reply.resolve();
+  await assert.rejects(deletion, /moved or restored/);
+  assert.equal(cluster.state.hostVolume(VolumeID)?.NodeID, machines[1].node.id);
+});

@@ -102,6 +102,8 @@ export class Machine {
   rejectsDump = false;
   /** How many of the next orders do not reach it. */
   missedOrders = 0;
+  /** The deletion of a volume waits for this. */
+  beforeDelete = Promise.resolve();
   readonly node: FakeNode;
   readonly #offered: Record<string, NonNullable<api.Node['HostVolumes']>[string]> = {};
   readonly #cluster: TestCluster;
@@ -120,6 +122,7 @@ export class Machine {
       return { HostPath: `/v/${volume.ID}`, CapacityBytes: 0 };
     });
     rpc.on(api.ClientHostVolume_Delete, async ({ ID }) => {
+      await this.beforeDelete;
       for (const each of Object.values(this.#offered)) if (each.ID === ID) delete this.#offered[each.Name];
       await this.register();
       return {};

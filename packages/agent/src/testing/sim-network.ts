@@ -14,7 +14,7 @@ import {
 import type { SimTime } from './sim-time.ts';
 
 /** A connection whose other end is silent for this long is closed. Milliseconds. */
-const deadConnectionMs = 40_000;
+export const deadConnectionMs = 40_000;
 /** Timeout for dialing an unreachable address, in milliseconds. */
 const dialTimeoutMs = 10_000;
 
@@ -65,6 +65,8 @@ export interface SimNetworkDependencies {
   readonly onReply: (method: string, caller: string, reply: unknown) => void;
   /** Called when a handler throws something other than an AppError. */
   readonly onBug: (method: string, error: unknown) => void;
+  /** Called when the server accepts a caller's connection as that of this node. */
+  readonly onBind?: (nodeId: string) => void;
 }
 
 /** Carries encoded RPCs between simulated processes, with delay, loss, duplication, reordering and partitions. */
@@ -242,7 +244,7 @@ class Passage {
       origin: 'network',
       remoteAddress: '192.0.2.1',
       signal: this.#serverSide.signal,
-      bindNode: () => {},
+      bindNode: (nodeId: string) => deps.onBind?.(nodeId),
     };
     let answer: { bytes: Buffer } | { error: string };
     try {

@@ -33,11 +33,11 @@ export interface FaultDependencies {
 
 export class Faults {
   readonly #deps: FaultDependencies;
-  readonly #options: SimOptions;
+  readonly #options: Pick<SimOptions, 'seed' | 'faults'>;
   readonly #random: Random;
   #on = true;
 
-  constructor(options: SimOptions, dependencies: FaultDependencies) {
+  constructor(options: Pick<SimOptions, 'seed' | 'faults'>, dependencies: FaultDependencies) {
     this.#options = options;
     this.#deps = dependencies;
     this.#random = seededRandom(`${options.seed}/faults`);
@@ -63,12 +63,12 @@ export class Faults {
     const waitMs = pauseMs[kind] * (0.2 + 1.6 * this.#random.float());
     this.#deps.time.after(waitMs, () => {
       if (!this.#on) return;
-      this.#inject(kind);
+      this.inject(kind);
       this.#again(kind);
     });
   }
 
-  #inject(kind: FaultKind): void {
+  inject(kind: FaultKind): void {
     const inject: Readonly<Record<FaultKind, () => void>> = {
       network: () => this.#network(),
       partition: () => this.#partition(),
@@ -98,7 +98,7 @@ export class Faults {
 
   #partition(): void {
     const { network, machines } = this.#deps;
-    const all = this.#random.int(5) === 0;
+    const all = this.#random.int(5) === 0 || machines.length === 1;
     const share = this.#random.float();
     const cut = machines.filter(() => all || this.#random.float() < share * 0.5);
     for (const { name } of cut) network.cut(name);

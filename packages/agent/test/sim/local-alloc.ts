@@ -7,20 +7,25 @@ import {
   Allocation as AllocationSchema,
   type AllocDeploymentStatus,
   make,
+  TaskEvent,
   type TaskState,
 } from '@serai/api';
-import type { Timer } from '#base';
+import { AppError, type Timer } from '#base';
 import { healthPolicyOf, healthVerdict } from '#client';
-import { findTaskGroup, isServerTerminal } from '#model';
-import type { Agent, Process } from './machine.ts';
+import { findTaskGroup, isServerTerminal, runsOnce } from '#model';
+import type { Agent, Container, Process } from './machine.ts';
 import { short } from './trace.ts';
 
 const never = '0001-01-01T00:00:00Z';
+/** Number of events that a task keeps. */
+const maxEvents = 10;
 
 export interface SavedAlloc {
   readonly alloc: Allocation;
   readonly phase: 'waiting' | 'running' | 'over';
   readonly failed: boolean;
+  readonly restarts: number;
+  readonly events: TaskState['Events'];
   readonly startedAt: string;
   readonly finishedAt: string;
   readonly health: AllocDeploymentStatus | null;
@@ -32,6 +37,8 @@ export class LocalAlloc {
   #alloc: Allocation;
   #phase: SavedAlloc['phase'] = 'waiting';
   #failed = false;
+  #restarts = 0;
+  #events: TaskState['Events'] = null;
   #startedAt = never;
   #finishedAt = never;
   #health: AllocDeploymentStatus | null;
@@ -49,6 +56,8 @@ export class LocalAlloc {
     if (!saved) return;
     this.#phase = saved.phase;
     this.#failed = saved.failed;
+    this.#restarts = saved.restarts;
+    this.#events = saved.events;
     this.#startedAt = saved.startedAt;
     this.#finishedAt = saved.finishedAt;
   }
@@ -64,6 +73,8 @@ export class LocalAlloc {
       alloc: this.#alloc,
       phase: this.#phase,
       failed: this.#failed,
+      restarts: this.#restarts,
+      events: this.#events,
       startedAt: this.#startedAt,
       finishedAt: this.#finishedAt,
       health: this.#health,
@@ -96,17 +107,47 @@ export class LocalAlloc {
     }
     const before = [this.#alloc.PreviousAllocation, ...(this.#alloc.PreemptedAllocations ?? [])];
     if (before.some((id) => id !== '' && !this.#agent.isOver(id))) return;
-    const { clock, random } = this.#agent;
-    this.#start = clock.after(20 + random.int(2_000), () => {
-      this.#start = undefined;
-      if (this.#phase !== 'waiting') return;
-      this.#phase = 'running';
-      this.#startedAt = clock.nowIso();
-      this.#trace('started');
-      this.#agent.machine.run(this.#alloc);
-      this.#agent.report(this, true);
-      this.#watchHealth();
-    });
+    const { clock, random, machine } = this.#agent;
+    if (!machine.runtime) {
+      this.#start = clock.after(20 + random.int(2_000), () => this.#run(undefined));
+      return;
+    }
+    const canceled = new AbortController();
+    this.#start = { cancel: () => canceled.abort() };
+    machine.runtime.prepare(this.#agent, this.#alloc, canceled.signal).then(
+      (container) => this.#run(container),
+      (error: unknown) => {
+        if (canceled.signal.aborted) return;
+        if (!(error instanceof AppError)) throw error;
+        this.#over(true);
+      },
+    );
+  }
+
+  #run(container: Container | undefined): void {
+    this.#start = undefined;
+    if (this.#phase !== 'waiting') return;
+    this.#phase = 'running';
+    this.#startedAt = this.#agent.clock.nowIso();
+    this.#trace(container ? `started ${container.image} in ${this.#alloc.Namespace},` : 'started');
+    this.#addEvent({ Type: 'Started' });
+    this.#agent.machine.run(this.#alloc, container);
+    this.#agent.report(this, true);
+    if (this.#restarts > 0 && this.#watchedSinceMs > 0) this.#judgeHealth();
+    else this.#watchHealth();
+  }
+
+  /** Records a container's task event. The servers tell from those how it has ended. */
+  #addEvent(event: Partial<TaskEvent>): void {
+    const { machine, clock } = this.#agent;
+    if (machine.runtime)
+      this.#events = [...(this.#events ?? []), make(TaskEvent, { ...event, Time: clock.nowNs() })].slice(
+        -maxEvents,
+      );
+  }
+
+  get #task(): string {
+    return this.#agent.machine.runtime ? this.#alloc.TaskGroup : 'web';
   }
 
   /** Applies an update from the servers. */
@@ -135,20 +176,37 @@ export class LocalAlloc {
   }
 
   onExit(process: Process): void {
-    if (this.#phase === 'running') this.#over(process.exit === 'failed' && !this.#stop);
+    if (this.#phase !== 'running') return;
+    const failed = process.exit === 'failed' && !this.#stop;
+    this.#addEvent(this.#stop ? { Type: 'Killed' } : { Type: 'Terminated', ExitCode: Number(failed) });
+    const { Job: job, TaskGroup } = this.#alloc;
+    if (failed && process.container && !runsOnce(findTaskGroup(job, TaskGroup)))
+      this.#restart(process.container);
+    else this.#over(failed);
+  }
+
+  /** Restarts a container in place, as `restart: always` does. */
+  #restart(container: Container): void {
+    this.#phase = 'waiting';
+    this.#restarts += 1;
+    this.#addEvent({ Type: 'Restarting', RestartReason: 'Restart within policy' });
+    this.#start = this.#agent.clock.after(2_000 * this.#restarts, () => this.#run(container));
+    this.#agent.report(this, true);
+    this.#judgeHealth();
   }
 
   update(): Allocation {
-    const { ID, NodeID, Namespace, JobID } = this.#alloc;
+    const { ID, NodeID, Namespace, JobID, DeploymentID } = this.#alloc;
     const status = this.#clientStatus();
     return make(AllocationSchema, {
       ID,
       NodeID,
       Namespace,
       JobID,
+      DeploymentID,
       ClientStatus: status,
       ClientDescription: status,
-      TaskStates: { web: this.#taskState() },
+      TaskStates: { [this.#task]: this.#taskState() },
       DeploymentStatus: this.#health,
     });
   }
@@ -164,11 +222,11 @@ export class LocalAlloc {
     return {
       State: states[this.#phase],
       Failed: this.#failed,
-      Restarts: 0,
+      Restarts: this.#restarts,
       LastRestart: never,
       StartedAt: this.#startedAt,
       FinishedAt: this.#finishedAt,
-      Events: null,
+      Events: this.#events,
       TaskHandle: null,
     };
   }
@@ -210,11 +268,11 @@ export class LocalAlloc {
     const policy = healthPolicyOf({ ...this.#alloc, DeploymentStatus: this.#health }, job, group);
     if (!policy) return;
     const { clock } = this.#agent;
-    const tasks = [{ name: 'web', phase: 'main' as const, sidecar: false, state: this.#taskState() }];
+    const tasks = [{ name: this.#task, phase: 'main' as const, sidecar: false, state: this.#taskState() }];
     const verdict = healthVerdict({
       policy,
       tasks,
-      checks: [],
+      checks: this.#failingChecks(),
       nowMs: clock.nowMs(),
       beganMs: this.#watchedSinceMs,
     });
@@ -231,6 +289,19 @@ export class LocalAlloc {
       ModifyIndex: this.#health?.ModifyIndex ?? 0,
     };
     this.#agent.report(this, true);
+  }
+
+  #failingChecks() {
+    if (this.#agent.machine.processes.get(this.id)?.container?.isHealthy !== false) return [];
+    const container = {
+      task: this.#task,
+      isOfImage: true,
+      output: 'unhealthy',
+      failedSinceMs: Date.parse(this.#startedAt),
+      longestStartMs: 0,
+      allowedMs: 0,
+    };
+    return [{ healthySinceMs: undefined, container }];
   }
 
   #trace(what: string): void {

@@ -3,9 +3,9 @@
 // heartbeats, alloc watcher, alloc sync), and tasks are simulated. Tasks outlive the agent, but not the machine.
 
 import type { Allocation, Node } from '@serai/api';
-import { type Logger, nullMetrics, type Random, seededRandom, TaskSet } from '#base';
+import { type Logger, nullMetrics, type Random, seededRandom, TaskSet, unlessAborted } from '#base';
 import { AllocSync, AllocWatcher, Registration } from '#client';
-import { isClientTerminal } from '#model';
+import { allocIndex, isClientTerminal } from '#model';
 import type { RpcCaller } from '#rpc';
 import { mockNode, mockNodeResources, ProcessClock, type SimNetwork, type SimTime } from '#testing';
 import { isBatchLike, metaKeys } from './jobs.ts';
@@ -21,10 +21,34 @@ export interface MachineDependencies {
   readonly tasksMayFail: () => boolean;
 }
 
+/** What a container of a Compose project was started with, and how it behaves. */
+export interface Container {
+  readonly image: string;
+  readonly secret: string;
+  /** The directory of its volume. */
+  readonly rows: number[] | undefined;
+  readonly isHealthy: boolean;
+  /** How it exits soon after its start, if it does. */
+  readonly exit: Process['exit'];
+}
+
+/** The part of a machine that runs containers. */
+export interface ContainerRuntime {
+  /** Sets up an empty machine. */
+  install(): void;
+  prepare(agent: Agent, alloc: Allocation, signal: AbortSignal): Promise<Container>;
+  onStart(process: Process): void;
+}
+
 /** A process on the machine. */
 export interface Process {
   readonly allocId: string;
   readonly jobId: string;
+  readonly namespace: string;
+  readonly group: string;
+  readonly index: number;
+  readonly machine: Machine;
+  readonly container: Container | undefined;
   readonly startedMs: number;
   /** undefined while it runs */
   exit: 'complete' | 'failed' | undefined;
@@ -38,6 +62,7 @@ export class Machine {
   readonly saved = new Map<string, SavedAlloc>();
   node: Node;
   agent: Agent | undefined;
+  runtime: ContainerRuntime | undefined;
   offsetMs = 0;
   readonly #deps: MachineDependencies;
   readonly #seed: string;
@@ -86,14 +111,28 @@ export class Machine {
     this.powerLoss();
     this.saved.clear();
     this.node = this.#newNode();
+    this.runtime?.install();
   }
 
   /** Starts a process, which exits by itself if the job specifies that. */
-  run(alloc: Allocation): Process {
+  run(alloc: Allocation, container?: Container): Process {
     const startedMs = this.#deps.time.nowMs;
-    const process: Process = { allocId: alloc.ID, jobId: alloc.JobID, startedMs, exit: undefined };
+    const process: Process = {
+      allocId: alloc.ID,
+      jobId: alloc.JobID,
+      namespace: alloc.Namespace,
+      group: alloc.TaskGroup,
+      index: allocIndex(alloc.Name),
+      machine: this,
+      container,
+      startedMs,
+      exit: undefined,
+    };
     this.processes.set(alloc.ID, process);
-    const end = this.#endOf(alloc);
+    this.runtime?.onStart(process);
+    const end = container
+      ? container.exit && { afterMs: 1_500, exit: container.exit, always: true }
+      : this.#endOf(alloc);
     if (end) {
       this.#deps.time.after(end.afterMs, () => {
         const failsNow = end.exit === 'failed' && !end.always && !this.#deps.tasksMayFail();
@@ -144,6 +183,7 @@ export class Machine {
 /** One run of a client agent, from start to exit. */
 export class Agent {
   readonly clock: ProcessClock;
+  readonly rpc: RpcCaller;
   readonly #machine: Machine;
   readonly #random: Random;
   readonly #allocs = new Map<string, LocalAlloc>();
@@ -153,6 +193,7 @@ export class Agent {
   readonly #sync: AllocSync;
   readonly #watcher: AllocWatcher;
   readonly #work: TaskSet;
+  readonly #listed = Promise.withResolvers<void>();
 
   constructor(machine: Machine, random: Random) {
     this.#machine = machine;
@@ -160,7 +201,8 @@ export class Agent {
     const { time, network, log } = machine.deps;
     this.clock = new ProcessClock(time, machine.offsetMs);
     const { clock } = this;
-    const rpc: RpcCaller = network.caller(machine.name, clock);
+    const rpc = network.caller(machine.name, clock);
+    this.rpc = rpc;
     this.#work = new TaskSet(log);
     const { ID: nodeId, SecretID: secretId } = machine.node;
     const id = { region: 'global', nodeId, secretId, devMode: false };
@@ -215,6 +257,16 @@ export class Agent {
     });
   }
 
+  nodeChanged(): void {
+    this.#registration.nodeChanged({ isAwaited: true });
+  }
+
+  /** Resolves once the servers have confirmed which allocations belong here. */
+  async untilConfirmed(signal: AbortSignal): Promise<void> {
+    await this.#registration.untilRegistered(signal);
+    await unlessAborted(this.#listed.promise, signal);
+  }
+
   die(): void {
     this.clock.kill();
   }
@@ -253,6 +305,7 @@ export class Agent {
 
   #apply(changes: Parameters<ConstructorParameters<typeof AllocWatcher>[1]['apply']>[0]): void {
     const { diff, allocs } = changes;
+    this.#listed.resolve();
     for (const id of diff.removed) {
       this.#collected.delete(id);
       this.#allocs.get(id)?.destroy(() => this.#forget(id));

@@ -38,6 +38,8 @@ export interface SimOptions {
   readonly faults: ReadonlySet<FaultKind>;
   readonly workloads: ReadonlySet<Workload>;
   readonly jobs: number;
+  /** The numbers of the steps of a run with Compose projects, which replace the workloads and recurring faults. */
+  readonly steps?: readonly number[];
 }
 
 export interface SimOverrides {
@@ -49,6 +51,19 @@ export interface SimOverrides {
 }
 
 const minute = 60_000;
+
+/** Returns the options of a run with Compose projects. */
+export function projectOptionsFor(seed: number, steps: readonly number[] = [1, 2, 3, 4]): SimOptions {
+  return {
+    seed,
+    steps,
+    nodes: 3,
+    busyMs: (1 + steps.length) * 60 * minute,
+    jobs: 0,
+    faults: new Set(),
+    workloads: new Set(),
+  };
+}
 
 /**
  * Returns the options for a seed. Most runs are small, so that many can be done; every tenth has hundreds of clients.

@@ -7,11 +7,13 @@ import {
   type FaultKind,
   faultKinds,
   optionsFor,
+  projectOptionsFor,
   type SimOptions,
   type SimOverrides,
   type Workload,
   workloads,
 } from './options.ts';
+import { Counts } from './projects/counts.ts';
 import { report } from './report.ts';
 import { type SimResult, simulate } from './simulation.ts';
 
@@ -23,6 +25,8 @@ const { values } = parseArgs({
     from: { type: 'string', default: '1' },
     trace: { type: 'boolean', default: false },
     smaller: { type: 'boolean', default: false },
+    projects: { type: 'boolean', default: false },
+    steps: { type: 'string' },
     nodes: { type: 'string' },
     minutes: { type: 'string' },
     jobs: { type: 'string' },
@@ -38,7 +42,9 @@ if (values.help) {
   --seeds N         how many, 20 by default; --from N: the first one
   --nodes N, --jobs N, --minutes N     instead of what the seed says
   --faults a,b      of ${faultKinds.join(', ')}
-  --workloads a,b   of ${workloads.join(', ')}`);
+  --workloads a,b   of ${workloads.join(', ')}
+  --projects        Compose projects, volumes and backups instead of those jobs and faults
+  --steps 1,2,5     the steps of such a run, 1 to 4 by default`);
   process.exit(0);
 }
 
@@ -55,6 +61,12 @@ for (const name of ['seed', 'seeds', 'from'] as const) {
   const text = values[name];
   if (text === undefined || (/^\d+$/.test(text) && Number(text) >= minimum)) continue;
   console.error(`--${name} ${text}: expected an integer of at least ${minimum}`);
+  process.exit(1);
+}
+
+const steps = values.steps?.split(',').filter(Boolean).map(Number);
+if (steps && !(values.projects && steps.every(Number.isInteger))) {
+  console.error(`--steps ${values.steps}: expected --projects, and integers separated by commas`);
   process.exit(1);
 }
 
@@ -77,7 +89,9 @@ async function smaller(
 ): Promise<{ options: SimOptions; result: SimResult }> {
   let best = { options, result };
   const rule = result.violations[0]?.rule;
-  const attempts: ((of: SimOptions) => SimOptions)[] = [
+  const attempts: ((of: SimOptions) => SimOptions)[] = options.steps
+    ?.toReversed()
+    .map((step) => (of: SimOptions) => ({ ...of, steps: [...without(new Set(of.steps), step)] })) ?? [
     ...faultKinds.map((kind) => (of: SimOptions) => ({ ...of, faults: without(of.faults, kind) })),
     ...workloads.map((kind) => (of: SimOptions) => ({ ...of, workloads: without(of.workloads, kind) })),
     (of) => ({ ...of, nodes: Math.ceil(of.nodes / 2) }),
@@ -100,24 +114,31 @@ function without<T>(set: ReadonlySet<T>, item: T): Set<T> {
 const first = Number(values.seed ?? values.from);
 const count = values.seed === undefined ? Number(values.seeds) : 1;
 const failed: number[] = [];
+const counts = new Counts();
 for (let seed = first; seed < first + count; seed++) {
-  const options = optionsFor(seed, overrides);
+  const options = values.projects ? projectOptionsFor(seed, steps) : optionsFor(seed, overrides);
   const startMs = performance.now();
   const result = await simulate(options, values.trace ? print : undefined);
   const { figures, hash } = result;
+  counts.add(result.counts);
+  const plan = options.steps
+    ? `${options.steps.length} steps`
+    : `faults ${[...options.faults].join(' ') || 'none'}`;
   const took = ((performance.now() - startMs) / 1000).toFixed(1);
   const verdict = result.violations.length === 0 ? 'ok' : 'FAILED';
   print(
     `seed ${seed} ${verdict} ${hash} ${took} s: ${figures.nodes} nodes, ${Math.round(figures.simulatedMs / 60_000)} min, ` +
-      `${figures.calls} calls, ${figures.commits} commits, ${figures.restarts} restarts, faults ${[...options.faults].join(' ') || 'none'}`,
+      `${figures.calls} calls, ${figures.commits} commits, ${figures.restarts} restarts, ${plan}`,
   );
   if (result.violations.length === 0) continue;
   failed.push(seed);
   const shown = values.smaller ? await smaller(options, result) : { options, result };
   print(report(shown.options, shown.result));
 }
+for (const line of counts.lines) print(line);
+for (const action of counts.ineffective) print(`FAILED: ${action} rarely had its intended outcome`);
 if (count > 1)
   print(
     `${count - failed.length} of ${count} seeds hold${failed.length > 0 ? `; failed: ${failed.join(' ')}` : ''}`,
   );
-process.exitCode = failed.length > 0 ? 1 : 0;
+process.exitCode = failed.length + counts.ineffective.length > 0 ? 1 : 0;

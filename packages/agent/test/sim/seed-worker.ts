@@ -12,6 +12,7 @@ export interface SeedOutcome {
   /** The hash of the run's trace. */
   readonly hash: string;
   readonly violations: number;
+  readonly counts: ReadonlyMap<string, number>;
   /** The violations, with an excerpt of the trace and the command that repeats the run. */
   readonly report: string;
 }
@@ -20,6 +21,7 @@ parentPort?.on('message', (options: SimOptions) => {
   void simulate(options).then((result) => {
     const outcome: SeedOutcome = {
       hash: result.hash,
+      counts: result.counts,
       violations: result.violations.length,
       report: report(options, result),
     };

@@ -6,7 +6,8 @@ import { once } from 'node:events';
 import { after, test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 import { repetitions } from '#testing';
-import { optionsFor, type SimOverrides } from './options.ts';
+import { optionsFor, projectOptionsFor, type SimOptions, type SimOverrides } from './options.ts';
+import { Counts } from './projects/counts.ts';
 import type { SeedOutcome } from './seed-worker.ts';
 
 /** Short runs, which find their failures in a second or two. */
@@ -17,15 +18,20 @@ const worker = new Worker(new URL('seed-worker.ts', import.meta.url));
 worker.unref();
 after(() => worker.terminate());
 
-async function simulate(seed: number, overrides: SimOverrides): Promise<SeedOutcome> {
-  worker.postMessage(optionsFor(seed, overrides));
+async function simulate(options: SimOptions): Promise<SeedOutcome> {
+  worker.postMessage(options);
   const [outcome] = await once(worker, 'message');
   return outcome;
 }
 
 async function holds(seed: number, overrides: SimOverrides): Promise<void> {
-  const { violations, report } = await simulate(seed, overrides);
-  assert.equal(violations, 0, `seed ${seed}\n${report}`);
+  await holdsWith(optionsFor(seed, overrides));
+}
+
+async function holdsWith(options: SimOptions): Promise<SeedOutcome> {
+  const outcome = await simulate(options);
+  assert.equal(outcome.violations, 0, `seed ${options.seed}\n${outcome.report}`);
+  return outcome;
 }
 
 const lastSeed = 100 + repetitions({ quick: 2, full: 20 });
@@ -58,8 +64,22 @@ test('a cluster with hundreds of clients converges', () =>
 
 test('the same seed gives the same run, and a different seed gives a different one', async () => {
   const run = async (seed: number): Promise<string> =>
-    (await simulate(seed, { minutes: 2, faults: ['network', 'server', 'client', 'disk'] })).hash;
+    (await simulate(optionsFor(seed, { minutes: 2, faults: ['network', 'server', 'client', 'disk'] }))).hash;
   const first = await run(3);
   assert.equal(await run(3), first);
   assert.notEqual(await run(13), first);
+});
+
+const lastProjectSeed = repetitions({ quick: 3, full: 40 });
+test(`Compose projects keep every promise with seeds 1 to ${lastProjectSeed}`, async () => {
+  const counts = new Counts();
+  for (let seed = 1; seed <= lastProjectSeed; seed++)
+    counts.add((await holdsWith(projectOptionsFor(seed))).counts);
+  assert.deepEqual(counts.ineffective, []);
+  assert.ok(counts.lines.filter((line) => line.includes('succeeded')).length >= 5, counts.lines.join('\n'));
+});
+
+test('regression seed 231 with projects, which repeats exactly: a purge orphaned a volume that was restored meanwhile', async () => {
+  const { hash } = await holdsWith(projectOptionsFor(231, [1]));
+  assert.equal((await holdsWith(projectOptionsFor(231, [1]))).hash, hash);
 });

@@ -8,6 +8,7 @@ import { EmbeddedEngine } from '#engine';
 import { Server, type ServerOptions } from '#server';
 import { type CommitListener, type StateSnapshot, StateStore, type TableName, tableNames } from '#state';
 import { memoryServerOptions, ProcessClock, SimDisk, type SimNetwork, type SimTime } from '#testing';
+import type { BackupTools } from '../../src/server/backup/context.ts';
 import type { Trace } from './trace.ts';
 import { collectRows, Ledger, WitnessEngine } from './witness-engine.ts';
 
@@ -44,6 +45,8 @@ export interface ServerProcessDependencies {
   readonly violation: (rule: string, detail: string) => void;
   /** Called when the process dies from a disk failure or a power loss. */
   readonly onDeath: () => void;
+  readonly hasAcls: boolean;
+  readonly backupTools: (clock: ProcessClock) => BackupTools | undefined;
 }
 
 interface Life {
@@ -163,15 +166,23 @@ export class ServerProcess {
         if (value) trace.digest(value);
       }
     });
-    const server = new Server(serverOptions, {
-      engine: witness,
-      clock,
-      random,
-      log,
-      metrics: nullMetrics,
-      // Every other start packs nearly all allocations, as a large cluster does.
-      allocLimits: number % 2 === 1 ? { written: 4, decoded: 2 } : undefined,
-    });
+    const backupTools = this.#deps.backupTools(clock);
+    const acl = { ...serverOptions.acl, enabled: this.#deps.hasAcls };
+    const server = new Server(
+      { ...serverOptions, acl },
+      {
+        ...(backupTools && { backupTools }),
+        // No simulated address may be dialed.
+        probeHost: async () => true,
+        engine: witness,
+        clock,
+        random,
+        log,
+        metrics: nullMetrics,
+        // Every other start packs nearly all allocations, as a large cluster does.
+        allocLimits: number % 2 === 1 ? { written: 4, decoded: 2 } : undefined,
+      },
+    );
     return { server, engine };
   }
 

@@ -13,6 +13,7 @@ import { ServingCheck } from './invariants/serving.ts';
 import { Machine } from './machine.ts';
 import { Operator } from './operator.ts';
 import type { SimOptions } from './options.ts';
+import { ProjectScenario } from './projects/scenario.ts';
 import { ServerProcess } from './server-process.ts';
 import { Trace, type Violation } from './trace.ts';
 
@@ -34,6 +35,8 @@ export interface SimResult {
   readonly hash: string;
   readonly violations: readonly Violation[];
   readonly trace: Trace;
+  /** How often each action of a run with projects had each outcome. */
+  readonly counts: ReadonlyMap<string, number>;
   readonly figures: {
     readonly events: number;
     readonly calls: number;
@@ -59,6 +62,7 @@ class Simulation {
   readonly #machines: Machine[] = [];
   readonly #operator: Operator;
   readonly #faults: Faults;
+  readonly #projects: ProjectScenario | undefined;
   readonly #serving: ServingCheck;
   readonly #violations: Violation[] = [];
   readonly #clock: ProcessClock;
@@ -76,6 +80,8 @@ class Simulation {
       time: this.#time,
       random,
       onReply: (method, caller, reply) => this.#onReply(method, caller, reply),
+      onBind: (id) =>
+        this.#projects?.world.hosts.find(({ machine }) => machine.node.ID === id)?.connect(this.#server),
       onBug: (method, error) => this.#violation('bug', `${method}: ${describe(error)}`),
     });
     this.#clock = new ProcessClock(this.#time);
@@ -89,9 +95,12 @@ class Simulation {
       onCommit: (commit) => {
         this.#commits += 1;
         during.onCommit(commit);
+        this.#projects?.onCommit(commit);
       },
       violation: this.#violation,
       onDeath: () => this.#onServerDeath(),
+      hasAcls: options.steps !== undefined,
+      backupTools: (clock) => this.#projects?.world.target.tools(clock),
     });
     for (let i = 0; i < options.nodes; i++) {
       const tasksMayFail = (): boolean => this.#busy;
@@ -106,9 +115,18 @@ class Simulation {
       state: () => this.#server.server?.context.store.snapshot(),
       violation: this.#violation,
     });
-    const world = { time: this.#time, machines: this.#machines, server: this.#server };
-    this.#faults = new Faults(options, { ...world, trace, network: this.#network });
-    this.#serving = new ServingCheck({ ...world, violation: this.#violation });
+    const world = {
+      time: this.#time,
+      machines: this.#machines,
+      server: this.#server,
+      trace,
+      network: this.#network,
+      clock: this.#clock,
+      violation: this.#violation,
+    };
+    this.#faults = new Faults(options, world);
+    this.#projects = options.steps && new ProjectScenario(options.seed, world);
+    this.#serving = new ServingCheck({ ...world, token: () => this.#projects?.users.adminToken ?? '' });
   }
 
   async run(): Promise<SimResult> {
@@ -129,6 +147,7 @@ class Simulation {
       hash: this.trace.hash,
       violations: this.#violations,
       trace: this.trace,
+      counts: this.#projects?.world.counts ?? new Map(),
       figures: {
         events,
         calls: this.#network.calls,
@@ -141,20 +160,38 @@ class Simulation {
   }
 
   async #run(): Promise<void> {
-    const { busyMs, nodes } = this.#options;
+    const { nodes } = this.#options;
     await this.#time.runFor(this.#server.boot(), minute);
     const random = seededRandom(`${this.#options.seed}/boot`);
     for (const machine of this.#machines) this.#time.after(random.int(nodes * 100), () => machine.boot());
-    this.#startPollers();
-    this.#time.after(5 * second, () => this.#actAgain());
-    this.#faults.start();
-    await this.#advance(busyMs);
+    await (this.#projects ? this.#runProjects(this.#projects) : this.#runJobs());
     this.#busy = false;
     this.#faults.end();
     if (this.#failed) return;
     await this.#comeToRest();
     if (this.#failed) return;
     await this.#end();
+  }
+
+  async #runJobs(): Promise<void> {
+    this.#startPollers();
+    this.#time.after(5 * second, () => this.#actAgain());
+    this.#faults.start();
+    await this.#advance(this.#options.busyMs);
+  }
+
+  async #runProjects(scenario: ProjectScenario): Promise<void> {
+    const { steps = [], busyMs } = this.#options;
+    scenario.run(steps).then(
+      () => {
+        this.#busy = false;
+      },
+      (error: unknown) => this.#violation('simulation', describe(error)),
+    );
+    while (this.#busy && !this.#failed) {
+      await this.#advance(5 * second);
+      if (this.#time.nowMs > busyMs) this.#violation('rest', 'the steps did not end');
+    }
   }
 
   get #failed(): boolean {

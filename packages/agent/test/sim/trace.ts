@@ -44,6 +44,23 @@ export class Trace {
     return this.#hash.copy().digest('hex').slice(0, 16);
   }
 
+  /** Returns what users, faults, operations and machines did in the step of the first violation. */
+  story(maxShown = 80): string[] {
+    const lines = this.#lines.slice(
+      0,
+      this.#lines.findIndex((line) => line.includes('VIOLATION')),
+    );
+    const from = lines.findLastIndex((line) => / step \d+:/.test(line));
+    return lines
+      .slice(Math.max(0, from))
+      .filter((line) =>
+        /^\+ *[\d.]+ (step|user|fault|operation|server|node-\d+ (started|ended|failed|did (commit|retire|abandon)))/.test(
+          line,
+        ),
+      )
+      .slice(-maxShown);
+  }
+
   /** Returns the lines relevant to a violation: those that mention the same objects, and the faults around it. */
   excerpt(violation: Violation, maxShown = 80): string[] {
     const names = namesIn(violation.detail);

@@ -16,7 +16,7 @@ import {
 import { writeFileAtomic } from '#base';
 import { staticSealingKeys } from '#secrets';
 import { stateSourceId, writeArchive } from '#state';
-import type { BackupContext } from './context.ts';
+import type { BackupContext, StateFiles } from './context.ts';
 import type { OpenTarget } from './target.ts';
 
 /** Makes a snapshot of the state in the target, and returns its ID, its size and an index that it includes. */
@@ -25,16 +25,24 @@ export async function backUpState(
   open: OpenTarget,
   how: { readonly onProgress: ResticProgress; readonly signal: AbortSignal },
 ): Promise<{ readonly id: string; readonly bytes: number; readonly index: number }> {
+  const { index } = context.store;
+  await using files = await (context.backupTools?.prepareState?.() ?? writeStateFiles(context, open));
+  const input = { cwd: open.directory, paths: files.paths, exclude: ['*.tmp'] };
+  const options = { ...how, tags: lineageTags(open.settings) };
+  return { ...(await open.restic.backup(repositoryAt(open, stateSourceId), input, options)), index };
+}
+
+async function writeStateFiles(context: BackupContext, open: OpenTarget): Promise<StateFiles> {
   const { keyring, random, store } = context;
   const { directory: cwd } = open;
   const work = join(cwd, recoveryFiles.directory);
-  await rm(work, { recursive: true, force: true });
+  const remove = (): Promise<void> => rm(work, { recursive: true, force: true });
+  await remove();
   await mkdir(work, { recursive: true, mode: 0o700 });
   try {
     // The root keys travel under the recovery key, so no sealing key is needed later, and none can go out of date.
     const { active } = await staticSealingKeys(recoverySealingKey(open.key), random).open({ mayMake: false });
     const earlier = await keyring.exportRootKeys(active);
-    const { index } = store;
     const archive = await writeArchive(context, { directory: work });
     await writeFileAtomic(join(cwd, recoveryFiles.state), archive.body, { durable: false });
     const manifest: RecoveryManifest = {
@@ -54,15 +62,10 @@ export async function backUpState(
       durable: false,
     });
     const images = existsSync(join(cwd, imagesDirectory)) ? [imagesDirectory] : [];
-    const input = {
-      cwd,
-      paths: [recoveryFiles.state, recoveryFiles.manifest, ...images],
-      exclude: ['*.tmp'],
-    };
-    const options = { ...how, tags: lineageTags(open.settings) };
-    return { ...(await open.restic.backup(repositoryAt(open, stateSourceId), input, options)), index };
-  } finally {
-    await rm(work, { recursive: true, force: true });
+    return { paths: [recoveryFiles.state, recoveryFiles.manifest, ...images], [Symbol.asyncDispose]: remove };
+  } catch (error) {
+    await remove();
+    throw error;
   }
 }
 

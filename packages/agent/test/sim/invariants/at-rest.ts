@@ -107,7 +107,7 @@ function* counts({ state }: RestInput): Generator<string> {
   for (const job of state.jobs()) {
     if (job.Stop || job.Periodic || job.ParameterizedJob) continue;
     for (const group of job.TaskGroups ?? []) {
-      if (job.Type === 'service') yield* serviceCount(state, job, group);
+      if (job.Type === 'service' && group.Run !== 'once') yield* serviceCount(state, job, group);
       if (job.Type === 'system') yield* systemCount(state, job, group);
       if (job.Type === 'batch') yield* batchCount(state, job, group);
     }
@@ -229,7 +229,7 @@ function* evalsOpen({ state, context }: RestInput): Generator<string> {
     const job = state.job(evaluation.Namespace, JobID);
     if (!job || job.Stop)
       yield `eval ${short(ID)} ${JobID} is blocked, its job is ${job ? 'stopped' : 'gone'}`;
-    const same = `${JobID} ${job?.Type === 'system' || job?.Type === 'sysbatch' ? evaluation.NodeID : ''}`;
+    const same = `${evaluation.Namespace} ${JobID} ${job?.Type === 'system' || job?.Type === 'sysbatch' ? evaluation.NodeID : ''}`;
     const other = blocked.get(same);
     if (other) yield `eval ${short(ID)} and eval ${short(other)} of ${JobID} are blocked`;
     blocked.set(same, ID);

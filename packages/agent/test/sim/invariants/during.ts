@@ -2,6 +2,7 @@
 // Invariants that must hold at every commit, even during faults.
 
 import type { Allocation, Deployment, Evaluation, Node } from '@serai/api';
+import { findTaskGroup } from '#model';
 import type { CommitListener, RowChange, StateSnapshot } from '#state';
 import { short, type Trace } from '../trace.ts';
 import { hasEnded, overload } from './node-room.ts';
@@ -113,11 +114,18 @@ export class DuringChecks {
       // The evaluation that follows a promotion stops the older allocation with that name.
       const isUpdate = alloc.Job?.Version !== other.Job?.Version;
       if (isUpdate && [alloc, other].some((one) => wasCanary(state, one))) continue;
+      if (surgesBeside(alloc, other) || surgesBeside(other, alloc)) continue;
       const pair = [other, alloc].map(({ ID, Job }) => `alloc ${short(ID)} v${Job?.Version}`).join(', ');
       this.#deps.violation('name-twice', `${jobId} ${alloc.Name} at index ${state.index}: ${pair}`);
     }
   }
 }
+
+/** Returns whether an allocation starts before the one that it replaces stops. */
+const surgesBeside = (next: Allocation, old: Allocation): boolean =>
+  next.CreateIndex > old.CreateIndex &&
+  Boolean(findTaskGroup(next.Job, next.TaskGroup)?.Update?.Surge) &&
+  (next.Job?.Version !== old.Job?.Version || old.DesiredTransition.Migrate === true);
 
 /** Returns whether an allocation was a canary, which ran next to the one that it replaces. */
 function wasCanary(state: StateSnapshot, alloc: Allocation): boolean {

@@ -3,6 +3,7 @@
 // the state. The minute starts again while the server can't know: it is down, can't write, or its clock has jumped.
 
 import { type AttentionItem, type Job, make, Overview_Attention } from '@serai/api';
+import { isProjectJob, runsOnce } from '#model';
 import type { Server } from '#server';
 import type { SimTime } from '#testing';
 import type { Machine } from '../machine.ts';
@@ -16,11 +17,23 @@ interface ServingDependencies {
   readonly time: SimTime;
   readonly server: ServerProcess;
   readonly machines: readonly Machine[];
+  readonly token: () => string;
   readonly violation: (rule: string, detail: string) => void;
 }
 
 const shouldServe = ({ Type, Stop, TaskGroups }: Job): boolean =>
   !Stop && (Type === 'service' || Type === 'system') && (TaskGroups ?? []).some(({ Count }) => Count > 0);
+
+/** Each service of a project must serve. Of another job, any group will do. */
+const subjectsOf = (job: Job): string[] =>
+  isProjectJob(job)
+    ? (job.TaskGroups ?? [])
+        .filter((group) => !runsOnce(group))
+        .map(({ Name }) => `${job.Namespace}/${job.ID}/${Name}`)
+    : [job.ID];
+
+const isAbout = (item: AttentionItem, subject: string): boolean =>
+  item.Object === 'job' && (item.ID === subject || subject.startsWith(`${item.Namespace}/${item.ID}/`));
 
 export class ServingCheck {
   readonly #deps: ServingDependencies;
@@ -42,11 +55,11 @@ export class ServingCheck {
     this.#epoch = epoch;
     const before = isBlind ? new Map<string, number>() : this.#notedMs;
     const jobs = [...(server?.context.store.snapshot().jobs() ?? [])].filter(shouldServe);
-    const noted = new Map(jobs.map(({ ID }) => [ID, before.get(ID) ?? time.nowMs]));
+    const noted = new Map(jobs.flatMap(subjectsOf).map((id) => [id, before.get(id) ?? time.nowMs]));
     this.#notedMs = noted;
     for (const { processes } of machines)
-      for (const { jobId, exit, startedMs } of processes.values())
-        this.#note(jobId, exit ? startedMs : time.nowMs);
+      for (const { jobId, namespace, group, container, exit, startedMs } of processes.values())
+        this.#note(container ? `${namespace}/${jobId}/${group}` : jobId, exit ? startedMs : time.nowMs);
     if (server && [...noted.values()].some((ms) => time.nowMs - ms >= askAfterMs)) void this.#ask(server);
   }
 
@@ -58,7 +71,11 @@ export class ServingCheck {
   async #ask(server: Server): Promise<void> {
     const { time, server: process, violation } = this.#deps;
     const askedMs = time.nowMs;
-    const args = make(Overview_Attention.request, { Region: 'global', Namespace: '*' });
+    const args = make(Overview_Attention.request, {
+      Region: 'global',
+      Namespace: '*',
+      AuthToken: this.#deps.token(),
+    });
     const items = await server
       .localCaller()
       .call(Overview_Attention, args)
@@ -69,8 +86,7 @@ export class ServingCheck {
     if (process.server !== server) return;
     for (const [id, notedMs] of this.#notedMs) {
       // A server that can't write says so, and that stands for all jobs.
-      if (items.some((item) => item.Object === 'server' || (item.Object === 'job' && item.ID === id)))
-        this.#note(id, askedMs);
+      if (items.some((item) => item.Object === 'server' || isAbout(item, id))) this.#note(id, askedMs);
       else if (askedMs - notedMs > noticeWithinMs)
         violation('unnoticed', `${id} has not served for a minute, and attention does not list it`);
     }

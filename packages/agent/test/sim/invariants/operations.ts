@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: MPL-2.0
+// Every operation ends, and one that succeeds has had its effect on the machines at that moment. Only the request and the
+// outcome are taken from its record, which also covers operations whose caller got no response.
+
+import { type BackupOperation, isOperationOpen } from '@serai/api';
+import { must } from '#base';
+import type { OperationRow } from '#state';
+import { type Files, isGood, volumeName } from '../projects/files.ts';
+import type { Project, World } from '../projects/world.ts';
+import { short } from '../trace.ts';
+
+/** Maximum duration of an operation, including its time in the queue. No fault lasts longer than four minutes. */
+const endWithinMs = 20 * 60_000;
+
+interface Request {
+  readonly Release: number;
+  readonly Counts: readonly (readonly [string, number])[];
+  readonly OnlyVolumes: boolean;
+  readonly Listing: BackupOperation;
+}
+
+/** Takes an operation that has ended, and returns what it has failed to do. */
+type Verdict = (ended: OperationRow) => string | undefined | false;
+
+const succeeded = ({ Status }: OperationRow): boolean => Status === 'succeeded';
+
+export class OperationChecks {
+  readonly ended = new Map<string, OperationRow>();
+  readonly #open = new Map<string, { readonly sinceMs: number; readonly verdict: Verdict | undefined }>();
+  readonly #world: World;
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  get isIdle(): boolean {
+    return this.#open.size === 0;
+  }
+
+  /** Call it when operations have changed, and every few seconds. */
+  look(): void {
+    const { time, trace, violation } = this.#world.deps;
+    for (const row of this.#world.state.list('operations')) {
+      if (this.ended.has(row.ID)) continue;
+      const name = `operation ${short(row.ID)} (${row.Namespace} ${row.Description})`;
+      if (!this.#open.has(row.ID)) trace.add(`${name} is recorded`);
+      const open = this.#open.get(row.ID) ?? { sinceMs: time.nowMs, verdict: this.#begin(row) };
+      this.#open.set(row.ID, open);
+      if (time.nowMs - open.sinceMs > endWithinMs) violation('endless', `${name} is still ${row.Status}`);
+      if (isOperationOpen(row)) continue;
+      this.#open.delete(row.ID);
+      this.ended.set(row.ID, row);
+      trace.add(`${name} ${row.Status} ${row.Error} ${row.UndoError} [${row.Log?.at(-1)?.Text ?? ''}]`);
+      const missing = open.verdict?.(row);
+      if (missing) violation('effect', `${name} ${row.Status}: ${missing}`);
+    }
+  }
+
+  #begin(row: OperationRow): Verdict | undefined {
+    const args = row.Args as Request;
+    if (row.Namespace === '') return undefined;
+    const project = this.#world.project(row.Namespace);
+    const { model } = project;
+    switch (row.Kind) {
+      case 'project-release':
+        return this.#release(project, this.#world.state.get('releaseDrafts', row.ID)?.Options.Commit);
+      case 'project-rollback':
+        return this.#release(project, project.rollbacks.get(args.Release));
+      case 'project-scale':
+        return this.#scale(project, must(args.Counts[0], 'count')[1]);
+      case 'project-environment':
+        return (ended) =>
+          succeeded(ended)
+            ? model.onEdited() && this.#missing(project)
+            : void this.#isUndecided(project, ended);
+      case 'project-down':
+        return this.#down(project, row);
+      case 'volume-restore':
+        return this.#restore(project, row);
+      case 'volume-move':
+        return (ended) => succeeded(ended) && this.#misplaced(project, ended);
+      case 'backup-run':
+        return this.#backup(project, args.Listing);
+      default:
+        return undefined;
+    }
+  }
+
+  /** Returns whether a failed rollout has not promised the earlier state. */
+  #isUndecided(project: Project, { Error: error, Log, Status }: OperationRow): boolean {
+    if (error.includes('The change takes effect when one can')) return true;
+    if (Log?.some(({ Text }) => Text.startsWith('The previous release is not serving either')))
+      project.needsRelease = 'the way back failed too';
+    else if (!project.model.good && Status === 'failed') project.needsRelease = 'no earlier release';
+    return project.needsRelease !== undefined;
+  }
+
+  #release(project: Project, commit = ''): Verdict {
+    const { model, started } = project;
+    const files: Files = must(model.commits.get(commit), 'commit');
+    return (ended) => {
+      if (!succeeded(ended)) return this.#isUndecided(project, ended) && void model.onUndecided(files);
+      model.onReleased(files, ended.Kind === 'project-rollback');
+      project.needsRelease = undefined;
+      if (!isGood(files)) return 'its containers never work';
+      const hasMigrated = started.some(
+        ({ container, exit }) => container?.image === files.migrate && exit === 'complete',
+      );
+      return files.migrate && !hasMigrated ? 'its migration has not run' : this.#missing(project);
+    };
+  }
+
+  #scale(project: Project, count: number): Verdict {
+    const { model } = project;
+    return (ended) => {
+      if (!succeeded(ended)) return this.#isUndecided(project, ended) && void model.counts.add(count);
+      model.counts = new Set([count]);
+      return !model.isUp.has(false) && this.#missing(project);
+    };
+  }
+
+  /** The server can't know yet what has become of a container on a disturbed machine. */
+  #missing({ namespace, model, started }: Project): string | false {
+    const running = this.#world.running(namespace);
+    const counted = started.filter(
+      (each) => model.expects(each) && (running.includes(each) || this.#world.disturbed.has(each.machine)),
+    );
+    return (
+      counted.filter(({ group }) => group === 'web').length < Math.min(...model.counts) &&
+      model.describe(running)
+    );
+  }
+
+  #request({ ledger }: Project, id: string, rows: readonly number[]): void {
+    ledger.request(id, { rows, isEarly: () => this.#world.state.get('operations', id)?.Cancelable === true });
+  }
+
+  #down(project: Project, { ID, Args }: OperationRow): Verdict {
+    const { namespace, model, ledger } = project;
+    const isPurge = !(Args as Request).OnlyVolumes;
+    if (isPurge) this.#request(project, ID, []);
+    return (ended) => {
+      if (ended.Position === 0) return isPurge && void ledger.withdraw(ID);
+      // Its steps can't be undone, so a failure leaves those that it has taken.
+      if (!succeeded(ended)) return void model.isUp.add(false);
+      model.isUp = new Set([false]);
+      project.needsRelease = undefined;
+      if (isPurge) {
+        model.onPurged();
+        ledger.fulfill(ID);
+      }
+      const left = this.#world
+        .running(namespace)
+        .filter(
+          ({ machine }) => !ended.Log?.some(({ Text }) => Text.startsWith(`Node ${machine.name} went down`)),
+        );
+      return left.length > 0 && model.describe(left);
+    };
+  }
+
+  #restore(project: Project, { ID, Args }: OperationRow): Verdict {
+    const { Backup } = (Args as Request).Listing;
+    this.#request(
+      project,
+      ID,
+      Backup === 'empty' ? [] : must(this.#world.target.history.get(Backup), 'snapshot'),
+    );
+    return (ended) => {
+      // With an `UndoError`, it has reported that the data may have been replaced.
+      if (!succeeded(ended)) return ended.UndoError === '' && void project.ledger.withdraw(ID);
+      project.ledger.fulfill(ID);
+      return this.#misplaced(project, ended);
+    };
+  }
+
+  #misplaced({ namespace, ledger }: Project, { Data }: OperationRow): string | false {
+    const { NodeID } = (Data as { readonly Node: BackupOperation }).Node;
+    const host = this.#world.hosts.find(({ machine }) => machine.node.ID === NodeID);
+    const rows = host?.volumes.live.get(volumeName(namespace))?.rows;
+    return (
+      host !== undefined && !(rows && ledger.accepts(rows)) && `${host.machine.name} does not have the rows`
+    );
+  }
+
+  /** The newest backup has every row that was acknowledged before the request, and that no restore has dropped since. */
+  #backup({ ledger }: Project, { VolumeIDs }: BackupOperation): Verdict {
+    const before = [...ledger.acknowledged];
+    return (ended) => {
+      const { state, target } = this.#world;
+      const rows = target.history.get(state.get('backupSources', VolumeIDs?.[0] ?? '')?.Backups[0]?.ID ?? '');
+      const isComplete =
+        rows && before.every((row) => rows.includes(row) || !ledger.acknowledged.includes(row));
+      return succeeded(ended) && !isComplete && 'the newest backup lacks acknowledged rows';
+    };
+  }
+}

@@ -1,0 +1,265 @@
+// SPDX-License-Identifier: MPL-2.0
+// Takes the steps of a run with projects. Each starts its actions, disturbs them, ends its faults, and waits until the
+// machines run what the outcomes have promised.
+
+import * as api from '@serai/api';
+import { AppError, must, type Random, seededRandom } from '#base';
+import { connectionFailure } from '#rpc';
+import { type CommitListener, openOperations } from '#state';
+import { Faults } from '../faults.ts';
+import type { Finding } from '../invariants/at-rest.ts';
+import { OperationChecks } from '../invariants/operations.ts';
+import { differences, needlessStops, untrueAttention } from '../invariants/settled.ts';
+import { isOpen } from '../operator.ts';
+import type { FaultKind } from '../options.ts';
+import { type Actor, actionSpecs, backupsOf, rollbackTargets } from './actions.ts';
+import { type Action, type Disturbance, describeStep, namespaces, pick, type Step, stepOf } from './steps.ts';
+import { Users } from './users.ts';
+import { type Project, World, type WorldDependencies } from './world.ts';
+
+const second = 1_000;
+/** Maximum time for the machines to run what they should, once operations and faults have ended. */
+const settleWithinMs = 600 * second;
+/** Long enough for an outage to be due in `attention`. */
+const outageMs = 70 * second;
+
+export class ProjectScenario {
+  readonly world: World;
+  readonly users: Users;
+  readonly #seed: number;
+  readonly #operations: OperationChecks;
+  readonly #onCommit = new Set<() => void>();
+  #random: Random;
+
+  constructor(seed: number, dependencies: WorldDependencies) {
+    this.#seed = seed;
+    this.#random = seededRandom(`${seed}/setup`);
+    this.world = new World(dependencies);
+    this.users = new Users(this.world);
+    this.#operations = new OperationChecks(this.world);
+  }
+
+  readonly onCommit: CommitListener = ({ changes }) => {
+    if (changes.some(({ table }) => table === 'operations')) this.#operations.look();
+    for (const { ledger } of this.world.projects) ledger.write();
+    for (const listener of this.#onCommit) listener();
+  };
+
+  async run(steps: readonly number[]): Promise<void> {
+    const { world, users } = this;
+    world.deps.clock.every(3 * second, () => this.#tick());
+    await users.setUp(this.#random);
+    await this.#untilCalm();
+    await Promise.all(namespaces.map((namespace) => this.#prepare('up', namespace)));
+    for (const number of steps) await this.#take(stepOf(this.#seed, number));
+    const [own, other] = namespaces;
+    await users.requireDenied(
+      `the developer of ${own}`,
+      must(users.developers.get(own), 'developer').SecretID,
+      other,
+    );
+  }
+
+  #tick(): void {
+    const { hosts, projects, deps } = this.world;
+    for (const host of hosts) host.checkLink();
+    for (const { ledger } of projects) ledger.write();
+    this.#operations.look();
+    if (deps.server.server?.context.conditions.list.some(({ id }) => id === 'state-log'))
+      deps.server.crash('restarted by its operator');
+  }
+
+  async #take(step: Step): Promise<void> {
+    const { world, users } = this;
+    const { trace, machines, clock } = world.deps;
+    this.#random = seededRandom(`${this.#seed}/take/${step.number}`);
+    trace.add(describeStep(step));
+    for (const { model } of world.projects) model.beginStep();
+    for (const { action, namespace } of step.actions) await this.#provideFor(action, namespace);
+    const before = machines.flatMap(({ running }) => running);
+    const earlier = this.#operations.ended.size;
+    const isAlone = step.actions.length + step.disturbances.length === 1;
+    const disturbances = step.disturbances.map((kind) => this.#disturb(kind, step));
+    await Promise.all(
+      step.actions.map(async ({ action, namespace }, at) => {
+        if (at > 0) await this.#midway();
+        world.count(action, await this.#act(action, namespace, isAlone));
+      }),
+    );
+    const faults = await Promise.all(disturbances);
+    if (world.disturbed.size > 0 && this.#random.int(3) === 0) await clock.sleep(outageMs);
+    for (const each of faults) each?.end();
+    users.hangsUp = false;
+    world.target.condition = 'healthy';
+    // Delayed requests and writes are still under way.
+    await clock.sleep(world.disturbed.size > 0 ? 20 * second : second);
+    await this.#untilCalm();
+    await users.hire();
+    const operations = [...this.#operations.ended.values()].slice(earlier);
+    let isRepaired = false;
+    for (const project of world.projects) isRepaired = (await this.#repair(project)) || isRepaired;
+    await this.#settle(() => differences(world, operations));
+    if (!isRepaired) this.#report(needlessStops(world, { step, before, operations }));
+    this.#report(untrueAttention(world, await users.attention()));
+    for (const { ID: NodeID, SchedulingEligibility } of world.state.nodes())
+      if (SchedulingEligibility !== 'eligible')
+        await users.admin(api.Node_UpdateDrain, { NodeID, MarkEligible: true });
+    world.disturbed.clear();
+  }
+
+  #actor(namespace: string): Actor {
+    const { world, users } = this;
+    return {
+      world,
+      users,
+      project: world.project(namespace),
+      random: this.#random,
+      call: users.developer(namespace),
+    };
+  }
+
+  /** Takes an action, and returns its outcome. One that is alone in a healthy cluster has only one correct outcome. */
+  async #act(action: Action, namespace: string, isAlone: boolean): Promise<string> {
+    const { trace, violation } = this.world.deps;
+    const { start, isBad } = actionSpecs[action];
+    const { ended } = this.#operations;
+    let outcome: string;
+    trace.add(`user: ${action} in ${namespace}`);
+    try {
+      const id = (await start(this.#actor(namespace))).Operation?.ID ?? '';
+      await this.world.until(() => id === '' || ended.has(id));
+      outcome = ended.get(id)?.Status ?? 'no operation';
+    } catch (error) {
+      if (!(error instanceof AppError)) throw error;
+      trace.add(`user: ${action} in ${namespace}: ${error.message}`);
+      outcome =
+        connectionFailure(error) || ['canceled', 'timeout'].includes(error.code) ? 'no response' : 'rejected';
+    }
+    if (isAlone && outcome !== (isBad ? 'failed' : 'succeeded'))
+      violation('outcome', `${namespace}: ${action} without any disturbance: ${outcome}`);
+    return outcome;
+  }
+
+  async #prepare(action: Action, namespace: string): Promise<void> {
+    this.world.count('preparation', action);
+    await this.#act(action, namespace, true);
+    await this.#settle(() => differences(this.world, []));
+  }
+
+  async #provideFor(action: Action, namespace: string): Promise<void> {
+    const { needs } = actionSpecs[action];
+    const actor = this.#actor(namespace);
+    const exists = actor.project.model.good && this.world.holders(namespace).length > 0;
+    if (needs && !exists) await this.#prepare('up', namespace);
+    if (needs === 'backup' && backupsOf(actor).length === 0) await this.#prepare('backup', namespace);
+    if (needs === 'history' && (await rollbackTargets(actor)).length === 0)
+      await this.#prepare('release', namespace);
+    actor.project.model.beginStep();
+  }
+
+  /** Resolves soon after one of the next commits, since those are the points between which an operation can be interrupted. */
+  async #midway(): Promise<void> {
+    const { clock } = this.world.deps;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    let left = 1 + this.#random.int(pick(this.#random, [8, 24]));
+    const listener = (): void => void (--left === 0 && resolve());
+    this.#onCommit.add(listener);
+    clock.after(40 * second, resolve);
+    await promise;
+    this.#onCommit.delete(listener);
+    await clock.sleep(this.#random.int(pick(this.#random, [1, 10, 500])));
+  }
+
+  async #disturb(kind: Disturbance, step: Step): Promise<Faults | undefined> {
+    const { world, users } = this;
+    if (kind !== 'caller-gone') await this.#midway();
+    world.count(
+      `disturbance ${kind}`,
+      kind === 'caller-gone' || !this.#operations.isIdle ? 'during an operation' : 'after it',
+    );
+    world.deps.trace.add(`fault: ${kind}`);
+    // Another fault may fail these requests, and it may be too late to cancel.
+    if (kind === 'gc') await Promise.allSettled([users.admin(api.System_GarbageCollect, {})]);
+    else if (kind === 'cancel') {
+      const open = openOperations(world.state);
+      if (open.length > 0)
+        await Promise.allSettled([
+          users.admin(api.Operation_Cancel, { OperationID: pick(this.#random, open).ID }),
+        ]);
+    } else if (kind === 'caller-gone') users.hangsUp = true;
+    else if (kind === 'target-hangs') world.target.condition = 'hanging';
+    else if (kind === 'target-full') world.target.condition = 'full';
+    else return this.#inject(kind, step);
+    return undefined;
+  }
+
+  #inject(kind: FaultKind, step: Step): Faults {
+    const { world } = this;
+    const holders = step.actions.flatMap(({ namespace }) => world.holders(namespace));
+    const hitsOne = kind === 'client' || kind === 'partition';
+    const machines = hitsOne
+      ? [pick(this.#random, [...world.hosts, ...holders]).machine]
+      : world.deps.machines;
+    // These can cost a node its heartbeat. A server that restarts, or a clock that jumps, must not.
+    if (kind !== 'server' && kind !== 'clock') for (const machine of machines) world.disturbed.add(machine);
+    const faults = new Faults(
+      { seed: this.#random.int(1e9), faults: new Set() },
+      { ...world.deps, machines },
+    );
+    faults.inject(kind);
+    return faults;
+  }
+
+  /** Whether no operation is open, the server is up, and it knows which nodes are alive. */
+  get #isCalm(): boolean {
+    const { deps, state, hosts } = this.world;
+    const ready = [...state.nodes()].filter(({ Status }) => Status === 'ready').map(({ ID }) => ID);
+    const isConnected = hosts.every(
+      (host) => host.checkLink() && host.machine.agent?.unsent === 0 && ready.includes(host.machine.node.ID),
+    );
+    return deps.server.isUp && this.#operations.isIdle && isConnected && ready.length === hosts.length;
+  }
+
+  async #untilCalm(): Promise<void> {
+    await this.world.until(() => this.#isCalm);
+  }
+
+  /** Does what only a person can, once `attention` asks for it. Returns whether there was something to do. */
+  async #repair(project: Project): Promise<boolean> {
+    const { world } = this;
+    const { namespace, model } = project;
+    const isLost = world.state
+      .hostVolumesOf(namespace)
+      .some(({ NodeID }) => !world.hosts.some(({ machine }) => machine.node.ID === NodeID));
+    if (isLost) {
+      await this.#requireListed(project, 'its disk was destroyed');
+      await this.#act('restore', namespace, true);
+    }
+    const why = project.needsRelease;
+    project.needsRelease = undefined;
+    if (!why || (await world.until(() => model.matches(world.running(namespace)), outageMs))) return isLost;
+    await this.#requireListed(project, why);
+    await this.#act('release', namespace, true);
+    return true;
+  }
+
+  async #requireListed({ namespace }: Project, why: string): Promise<void> {
+    this.world.count('repair', why);
+    const [volume] = this.world.state.hostVolumesOf(namespace);
+    const items = await this.users.attention();
+    if (!items.some((item) => item.Namespace === namespace || item.ID === volume?.NodeID))
+      this.world.deps.violation('attention', `${namespace} needs a person (${why}), but nothing is listed`);
+  }
+
+  async #settle(findings: () => Iterable<Finding>): Promise<void> {
+    const { world } = this;
+    const isDeploying = (): boolean => world.state.list('deployments').some(({ Status }) => isOpen(Status));
+    await world.until(() => this.#isCalm && !isDeploying() && [...findings()].length === 0, settleWithinMs);
+    this.#report(findings());
+    for (const { namespace, model } of world.projects) model.narrow(world.running(namespace));
+  }
+
+  #report(findings: Iterable<Finding>): void {
+    for (const { rule, detail } of findings) this.world.deps.violation(rule, detail);
+  }
+}

@@ -38,6 +38,8 @@ export interface ContainerRuntime {
   install(): void;
   prepare(agent: Agent, alloc: Allocation, signal: AbortSignal): Promise<Container>;
   onStart(process: Process): void;
+  /** Ends the work that the servers have asked for. */
+  stop(): Promise<void>;
 }
 
 /** A process on the machine. */
@@ -274,6 +276,7 @@ export class Agent {
   /** Shuts the agent down gracefully. Nothing may be left behind. */
   async stop(): Promise<void> {
     for (const local of this.#allocs.values()) local.detach();
+    await this.#machine.runtime?.stop();
     await this.#watcher.stop();
     await this.#registration.stop();
     await this.#sync.stop();

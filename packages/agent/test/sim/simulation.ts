@@ -6,6 +6,7 @@ import { Eval_List, Job_List, make, Node_List, type QueryMeta } from '@serai/api
 import { type LogEntry, type Logger, LogHub, seededRandom } from '#base';
 import type { ServerContext } from '#server';
 import { ProcessClock, SimNetwork, SimTime } from '#testing';
+import { trackSignals } from './abandoned-signals.ts';
 import { Faults } from './faults.ts';
 import { type Finding, findingsAtRest } from './invariants/at-rest.ts';
 import { DuringChecks } from './invariants/during.ts';
@@ -48,9 +49,10 @@ export interface SimResult {
 }
 
 export async function simulate(options: SimOptions, live?: (line: string) => void): Promise<SimResult> {
+  using _signals = trackSignals();
   const simulation = new Simulation(options);
   if (live) simulation.trace.live = live;
-  return simulation.run();
+  return await simulation.run();
 }
 
 class Simulation {

@@ -13,7 +13,7 @@ import {
   releasesAttribute,
   writerOf,
 } from '#model';
-import { LocalCaller, Router, type RpcCaller } from '#rpc';
+import { LocalCaller, Router } from '#rpc';
 import { mockNodeResources } from '#testing';
 import { serveOrder } from '../../../src/client/backup/session.ts';
 import type { Agent, Container, ContainerRuntime, Machine, Process } from '../machine.ts';
@@ -36,6 +36,7 @@ export class DockerHost implements ContainerRuntime {
   volumes: Volumes;
   readonly #target: Target;
   #link: Link | undefined;
+  #handlers: LocalCaller | undefined;
   #hasJoined = false;
 
   constructor(machine: Machine, target: Target, onStart: (process: Process) => void) {
@@ -76,9 +77,14 @@ export class DockerHost implements ContainerRuntime {
   connect({ server, clock }: ServerProcess): void {
     const { agent, node } = this.machine;
     if (!agent || !server || !clock || this.checkLink()) return;
-    const link = new Link(agent, this.#endpoints(agent), clock);
+    this.#handlers = this.#endpoints(agent);
+    const link = new Link(agent, this.#handlers, clock);
     this.#link = link;
     server.context.nodes.bind(node.ID, link, () => link.check());
+  }
+
+  async stop(): Promise<void> {
+    await this.#handlers?.stop();
   }
 
   checkLink(): boolean {
@@ -147,7 +153,7 @@ export class DockerHost implements ContainerRuntime {
     }
   }
 
-  #endpoints(agent: Agent): RpcCaller {
+  #endpoints(agent: Agent): LocalCaller {
     const { clock } = agent;
     const { volumes } = this;
     const router = new Router()

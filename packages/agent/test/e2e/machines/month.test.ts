@@ -13,8 +13,9 @@ const steps = [
   'red.backup,blue.backup,blue.secret@second',
   'red.release=bad-migration,blue.rollback,blue.kill-cli=KILL+3,gc+1',
   'red.off-board,blue.neighbor',
+  'red.scale=2,blue.rotate,agent=leader+5/1',
   'drain=blue',
-  'red.purge,blue.restore,agent=leader+2/1',
+  'red.purge,blue.restore',
 ];
 
 test("two teams' apps keep every promise through concurrent and interrupted commands", {

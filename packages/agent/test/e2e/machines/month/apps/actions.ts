@@ -9,11 +9,12 @@ import type { BackupSource } from '@serai/api';
 import { eventually, waitTimeoutMs } from '../../../stage/program.ts';
 import { holds } from '../../stage/mesh.ts';
 import { ofCut, ofPowerCut } from './disturbances.ts';
+import { isSameBuild } from './model.ts';
 import type { Container } from './observer.ts';
 import { checkOut, type Files, fatalFlaws, keyOf, keystoreOf, neighborJob } from './project.ts';
 import { machineOf, type Prepared, type Scene, type TeamRecord } from './scene.ts';
 import { type Exit, operator, type User } from './site.ts';
-import { type ActionKind, machineNames, otherTeam, type Part, teams } from './steps.ts';
+import { type ActionKind, interrupts, machineNames, otherTeam, type Part, teams } from './steps.ts';
 
 /** The shortest lifetime that a token can have, in milliseconds. */
 const shortestTokenMs = 60_000;
@@ -24,16 +25,26 @@ export async function prepareAction(
   part: Part<ActionKind>,
   step: readonly Part[],
 ): Promise<Prepared | undefined> {
-  if (part.kind === 'drain') return drain(scene, await machineOf(scene, part.argument));
+  if (part.kind === 'drain')
+    return drain(scene, await machineOf(scene, part.argument), interruptionOf(part, step));
   if (part.kind === 'upgrade') return upgrade(scene);
   return new TeamActions(scene, part, step)[part.kind]();
 }
 
-async function drain({ site, observer }: Scene, name: string): Promise<Prepared> {
+function interruptionOf(part: Part, step: readonly Part[]): User['interruption'] {
+  const kill = step.find((each) => interrupts(each, part));
+  return kill && { signal: kill.argument, seconds: (kill.delayMs - part.delayMs) / 1_000 };
+}
+
+async function drain(
+  { site, observer }: Scene,
+  name: string,
+  interruption: User['interruption'],
+): Promise<Prepared> {
   const id = (await observer.nodes()).find(({ Name }) => Name === name)?.ID;
   const volumes = (await Promise.all(teams.map((team) => observer.volumes(team)))).flat();
   return {
-    run: () => site.run(operator, `serai node drain -enable -move-volumes -yes ${id}`),
+    run: () => site.run({ ...operator, interruption }, `serai node drain -enable -move-volumes -yes ${id}`),
     stops: teams.filter((team) => volumes.some((each) => each.Namespace === team && each.NodeName === name)),
     replaces: ({ machine }) => machine === name,
     verify: async () =>
@@ -82,8 +93,7 @@ class TeamActions {
     this.#team = scene.teams[team];
     this.#argument = argument;
     this.#others = step.filter((each) => each !== part && each.team !== otherTeam(team));
-    const kill = this.#others.find(({ kind, delayMs }) => kind === 'kill-cli' && delayMs > part.delayMs);
-    const interruption = kill && { signal: kill.argument, seconds: (kill.delayMs - part.delayMs) / 1_000 };
+    const interruption = interruptionOf(part, step);
     const directory = join(scene.site.machines.visitor.home, 'checkouts', String(scene.nextNumber()));
     this.#user = { context: team, namespace: team, laptop, directory, interruption };
     checkOut(directory, team, this.#team.files);
@@ -122,21 +132,31 @@ class TeamActions {
     const isOldCli =
       !setup.release && (this.#user.laptop === 'old' || site.releaseOn('laptop') !== 'current');
     if (isOldCli) exposed.add(keystoreOf(files.secrets));
+    const mustFail = fatalFlaws[files.flaw];
     // A failed first start has nothing to go back to, and leaves some services running.
-    if (fatalFlaws.includes(files.flaw)) return this.#team.contents && { run, mustFail: true };
+    if (mustFail)
+      return this.#team.contents && !this.#isBeside('down', 'purge') ? { run, mustFail } : undefined;
     this.#team.files = files;
-    const version = { code: files.code, key: keyOf(files.secrets), keystore: keystoreOf(files.secrets) };
-    const isUnchanged = this.#team.apps.every(({ releases }) => releases.at(-1)?.code === files.code);
+    const { code, secrets } = files;
+    const version = { code, key: keyOf(secrets), keystore: keystoreOf(secrets), isByOldCli: isOldCli };
+    const current = this.#team.apps.map(({ releases }) => releases.at(-1));
+    const isUnchanged = !isOldCli && current.every((each) => isSameBuild(version, each));
     return {
       run,
       effect: { kind: 'release', version },
-      replaces: (each) =>
-        (isOldCli ? ['web', 'front'] : isUnchanged ? [] : ['web']).some((name) => this.#own(name)(each)),
+      replaces: isUnchanged ? () => false : this.#built(isOldCli),
     };
   }
 
+  #built(includesFront: boolean): (container: Container) => boolean {
+    return (each) => this.#own('web')(each) || (includesFront && this.#own('front')(each));
+  }
+
   release(secrets = this.#team.files.secrets): Prepared | undefined {
-    return this.#up({ code: this.#scene.nextNumber(), flaw: this.#argument, secrets });
+    // A project from 0.4.0 keeps that release's rules for unhealthy instances.
+    const isAdopted = this.#team.apps.some(({ releases }) => releases[0]?.isByOldCli);
+    const flaw = isAdopted && this.#argument.startsWith('unhealthy') ? 'crash' : this.#argument;
+    return this.#up({ code: this.#scene.nextNumber(), flaw, secrets });
   }
 
   rotate(): Prepared | undefined {
@@ -146,7 +166,9 @@ class TeamActions {
   up(): Prepared | undefined {
     if (this.#argument !== 'no-env') return this.#up(this.#team.files);
     rmSync(join(this.#user.directory, '.env'));
-    return this.#exists ? { run: this.#command('compose up'), mustFail: true } : undefined;
+    return this.#exists && !this.#isBeside('purge')
+      ? { run: this.#command('compose up'), mustFail: /DB_PASSWORD/ }
+      : undefined;
   }
 
   secret(): Prepared {
@@ -163,10 +185,11 @@ class TeamActions {
   }
 
   rollback(): Prepared {
+    const hasOldBuild = this.#team.apps.some(({ releases }) => releases.some(({ isByOldCli }) => isByOldCli));
     return {
       run: this.#command('compose rollback'),
       effect: { kind: 'rollback' },
-      replaces: this.#own('web'),
+      replaces: this.#built(hasOldBuild),
     };
   }
 
@@ -185,12 +208,11 @@ class TeamActions {
     const volume = await this.#volume();
     if (!volume) return undefined;
     if (volume.AwaitsDump && !this.#isBeside('up', 'release'))
-      return { run: this.#command('backup run shop--data'), mustFail: true };
-    const known = this.#team.apps[0]?.backups ?? {};
-    const verify = async (): Promise<string | false> => {
+      return { run: this.#command('backup run shop--data'), mustFail: /start the job first/ };
+    const verify = async ({ from }: Exit): Promise<string | false> => {
       const volumes = await this.#scene.observer.volumes(this.#team.name);
       return (
-        volumes.flatMap(({ Backups }) => Backups ?? []).every(({ ID }) => ID in known) &&
+        volumes.flatMap(({ Backups }) => Backups ?? []).every(({ Time }) => Date.parse(Time) < from) &&
         'no new backup is listed'
       );
     };
@@ -319,6 +341,8 @@ class TeamActions {
         { context: this.#team.name, namespace: other },
         'serai var get nomad/jobs/shop',
       );
+      if (records[other].contents?.address === contents.address)
+        setup.count("Jobs that tried the other team's live database", 1);
       if (said === 'reached')
         setup.find({
           promise: 'isolation',

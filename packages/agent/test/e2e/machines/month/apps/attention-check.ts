@@ -8,7 +8,7 @@ import { concerns, deliveryMs, itemKey, longOutages, noticeMs, wasAlerted } from
 import { overlaps, timesText } from './rows.ts';
 import type { Event, Scene } from './scene.ts';
 import { operator } from './site.ts';
-import { type Team, teams } from './steps.ts';
+import { machineNames, parsePart, teams } from './steps.ts';
 
 const sampleMs = 5_000;
 /** How long a problem may stay listed after its advice was followed, in milliseconds. */
@@ -18,7 +18,7 @@ const staleMs = 180_000;
 
 /** Returns the command that repairs a problem, if its advice has one. The kept data was given up on purpose. */
 function repairOf({ Command, Next }: AttentionItem): string | undefined {
-  const repairs = /^serai (backup (run|verify)|operator rebalance|job (eval|restart)|volume restore)\b/;
+  const repairs = /^serai (backup (run|verify)|operator rebalance|job (eval|restart))\b/;
   return /"(serai backup dismiss [^"]+)"/.exec(Next)?.[1] ?? (repairs.test(Command) ? Command : undefined);
 }
 
@@ -52,15 +52,19 @@ export class AttentionCheck {
   /** Judges the outages that have not been judged yet. */
   async checkOutages(): Promise<void> {
     const { setup, observer } = this.#scene;
-    for (const { name, ledger, downtimes } of Object.values(this.#scene.teams)) {
+    const entrances = teams.flatMap((name) => machineNames.map((machine) => ({ name, machine })));
+    for (const { name, machine } of entrances) {
+      const { ledger, downtimes } = this.#scene.teams[name];
       const wanted = downtimes.filter(({ isWanted }) => isWanted);
-      const visits = ledger.visits.map((visit) => ({
-        ...visit,
-        isDown: !visit.reply && !wanted.some((span) => overlaps(span, visit)),
-      }));
+      const visits = ledger.visits
+        .filter((visit) => visit.machine === machine)
+        .map((visit) => ({
+          ...visit,
+          isDown: !visit.reply && !wanted.some((span) => overlaps(span, visit)),
+        }));
       for (const outage of longOutages(visits).filter(({ from }) => this.#isNew(`${name} ${from}`))) {
-        const text = `${name} was down ${timesText([outage])}`;
-        setup.record('Outages of over a minute', outage.to - outage.from);
+        const text = `${name} was down through ${machine} ${timesText([outage])}`;
+        setup.record('Outages of over a minute, by app and ingress', outage.to - outage.from);
         const isAlerted = (): boolean => wasAlerted(name, outage, observer.alerts());
         if (!isAlerted()) await sleep(Math.max(0, outage.from + noticeMs + deliveryMs - Date.now()));
         if (!isAlerted()) setup.find({ promise: 'alerts', text: `${text} without an alert` });
@@ -68,9 +72,7 @@ export class AttentionCheck {
         const during = this.#samples.filter(
           ({ at }) => at > outage.from + noticeMs && at < outage.to - 2 * sampleMs,
         );
-        if (
-          during.some(({ items }) => !items.some((item) => item.Namespace === name || concerns(name, item)))
-        )
+        if (during.some(({ items }) => !items.some((item) => concerns(name, item))))
           setup.find({ promise: 'alerts', text: `${text}, and attention did not list it` });
       }
     }
@@ -78,6 +80,30 @@ export class AttentionCheck {
 
   #isNew(key: string): boolean {
     return !this.#judged.has(key) && Boolean(this.#judged.add(key));
+  }
+
+  /** Repeats each restore that has left a volume without its data, as the advice says. */
+  async repeatRestores(): Promise<Event[]> {
+    const { site, setup, observer } = this.#scene;
+    const events: Event[] = [];
+    for (const { Kind, Severity, Namespace, ID, Command } of await this.#sample()) {
+      const team = teams.find((name) => name === Namespace);
+      const isBroken = Severity === 'high' && ['backup-not-loaded', 'volume-incomplete'].includes(Kind);
+      if (!team || !isBroken || !Command.startsWith('serai volume restore')) continue;
+      const newest = (await observer.volumes(team)).find((volume) => volume.ID === ID)?.Backups?.[0]?.ID;
+      const effect = { kind: 'restore', id: /-backup=(\w{8})/.exec(Command)?.[1] ?? newest ?? '' } as const;
+      const exit = await site.run({ context: team, namespace: team }, Command);
+      setup.record(`Advice for ${Kind}`);
+      events.push({
+        part: parsePart(`${team}.restore`),
+        effect,
+        stops: [team],
+        exit,
+        from: exit.from,
+        to: exit.to,
+      });
+    }
+    return events;
   }
 
   /** Follows the advice for what is still listed although the apps work. Returns whether there was any. */
@@ -103,7 +129,8 @@ export class AttentionCheck {
 
   async #repair(item: AttentionItem, command: string): Promise<void> {
     const { site, setup } = this.#scene;
-    const { output } = await site.run(operator, command);
+    const { code, output } = await site.run(operator, command);
+    if (code !== 0) setup.find({ promise: 'advice', text: `"${command}" exited with ${code}: ${output}` });
     setup.record(`Advice for ${item.Kind}`);
     const isSame = (other: AttentionItem): boolean =>
       itemKey(other) === itemKey(item) && repairOf(other) === command;
@@ -122,7 +149,7 @@ export class AttentionCheck {
     const count = (...kinds: string[]): number =>
       this.#happened.filter((kind) => kinds.includes(kind)).length;
     if (Kind === 'leader-flapping') return count('agent', 'power', 'cut', 'rescue', 'upgrade') > 1;
-    const team = teams.find((name: Team) => name === Namespace);
+    const team = teams.find((name) => name === Namespace);
     return (
       team !== undefined && Kind === 'deployment-rolled-back' && this.#scene.teams[team].hasFailedRelease
     );

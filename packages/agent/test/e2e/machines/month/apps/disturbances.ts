@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Container } from './observer.ts';
 import { type Allowance, machineOf, type Prepared, type Scene } from './scene.ts';
 import { operator } from './site.ts';
-import { type DisturbanceKind, machineNames, type Part, teams } from './steps.ts';
+import { type DisturbanceKind, interrupts, machineNames, type Part, teams } from './steps.ts';
 
 /** A hiccup has been probed and forgotten after two intervals of the check. In milliseconds. */
 const hiccupMs = 20_000;
@@ -52,7 +52,7 @@ export async function prepareDisturbance(scene: Scene, part: Part<DisturbanceKin
   switch (part.kind) {
     case 'kill-cli':
       // The team's actions arrange the signal themselves.
-      return { run: once(() => undefined), upsets: (other) => other.team === team };
+      return { run: once(() => undefined), upsets: (other) => interrupts(part, other) };
     case 'sick':
       return { run: lasting(mark('sick')), stops: teams.filter((each) => each === team) };
     case 'hiccup':

@@ -36,6 +36,7 @@ const whileStopped: Weights = { up: 6, release: 3, 'up=no-env': 2, backup: 1, re
 const whilePurged: Weights = { up: 3, release: 2, restore: 2 };
 /** What a colleague does at the same time. */
 const meanwhile: Weights = {
+  down: 1,
   release: 5,
   'scale=2': 3,
   secret: 2,
@@ -58,12 +59,15 @@ const disturbances: Weights = {
   hiccup: 2,
 };
 /** A pipeline with a pinned CLI runs these. */
-const byOldCli = /^(release(=slow-\w+)?|up|scale=\d|secret|down|backup|restore|move=\d)$/;
+const byOldCli = /^(release(=slow-\w+)?|scale=\d|secret|down|backup|restore|move=\d)$/;
 
 /** Returns steps with at least this many actions. One month in three starts with the upgrade. */
 export function generate(random: Random, actions: number): string[] {
   const month = new Month(random);
-  const steps = random.int(3) === 0 ? [`upgrade,${month.pick(teams)}.release@old+${random.int(20)}`] : [];
+  const steps =
+    random.int(3) === 0
+      ? ['red.backup,blue.backup', `upgrade,${month.pick(teams)}.release@old+${random.int(20)}`]
+      : [];
   while (steps.flatMap(parseStep).filter(isAction).length < actions) steps.push(month.step().join(','));
   return steps;
 }
@@ -86,26 +90,33 @@ class Month {
     const acting = teams.filter((each) => this.#chance(drains ? 0.3 : each === team ? 1 : 0.85));
     const parts = acting.map((each) => this.#action(each));
     if (drains) parts.push(`drain=${this.pick(machineNames)}`);
-    if (runs && this.#chance(0.3))
-      parts.push(`${team}.${this.#draw(meanwhile)}@second+${this.#random.int(7)}`);
+    if (this.#chance(0.3)) {
+      const second = this.#choose(team, runs ? meanwhile : whilePurged);
+      parts.push(`${team}.${second}@second+${this.#random.int(7)}`);
+    }
     if (this.#chance(0.45)) parts.push(...this.#disturbance(team));
     return parts;
   }
 
-  #action(team: Team): string {
-    const action = this.#draw(this.#next[team]);
+  #choose(team: Team, weights: Weights): string {
+    const action = this.#draw(weights);
     if (action === 'down') this.#next[team] = whileStopped;
     if (action === 'purge') this.#next[team] = whilePurged;
     if (action === 'up' || action === 'release') this.#next[team] = whileRunning;
+    return action;
+  }
+
+  #action(team: Team): string {
+    const action = this.#choose(team, this.#next[team]);
     const laptop = byOldCli.test(action) && this.#chance(0.15) ? '@old' : this.pick(['', '', '@second']);
     // 0.4.0 doesn't know the key for red's dumps.
-    const needsNewCli = team === 'red' && /^(release|up)/.test(action);
+    const needsNewCli = team === 'red' && action.startsWith('release');
     return `${team}.${action}${needsNewCli && laptop === '@old' ? '' : laptop}`;
   }
 
   #disturbance(team: Team): string[] {
     const kind = this.#draw(disturbances);
-    const delay = `+${1 + this.#random.int(8)}`;
+    const delay = `+${1 + this.#random.int(this.pick([5, 10, 20]))}`;
     const duration = `/${this.pick([1, 1, 5, 5, 20, 20, 45, 90])}`;
     if (kind === 'gc') return [kind + delay];
     if (/^(kill-cli|hiccup)/.test(kind)) return [`${team}.${kind}${delay}`];

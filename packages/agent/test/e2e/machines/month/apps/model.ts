@@ -9,6 +9,8 @@ export interface Version {
   readonly code: number;
   readonly key: string;
   readonly keystore: string;
+  /** The CLI of 0.4.0 makes another job of the same files. */
+  readonly isByOldCli?: boolean;
 }
 
 export interface App {
@@ -52,6 +54,9 @@ export interface Change {
   readonly isCertain: boolean;
 }
 
+export const isSameBuild = (one: Version, other: Version | undefined): boolean =>
+  one.code === other?.code && !one.isByOldCli === !other.isByOldCli;
+
 /** Returns the states that a command can lead to. There is none if it must be refused. */
 export function apply(app: App, effect: Effect, span: Span): App[] {
   const current = app.releases.at(-1);
@@ -66,9 +71,9 @@ export function apply(app: App, effect: Effect, span: Span): App[] {
     case 'secret':
       return current ? [{ ...released({ ...current, key: effect.key }), editedKey: effect.key }] : [];
     case 'scale':
-      return app.isRunning ? [{ ...app, replicas: effect.replicas }] : [];
+      return current ? [{ ...app, replicas: effect.replicas }] : [];
     case 'rollback': {
-      const earlier = app.releases.findLast(({ code }) => code !== current?.code);
+      const earlier = app.releases.findLast((each) => !isSameBuild(each, current));
       return earlier
         ? [{ ...released({ ...earlier, key: app.editedKey ?? earlier.key }), isRunning: true }]
         : [];

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Looks at the site without changing it: through the ingress, through the API, and at each machine's Docker and disk.
 
+import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -155,17 +156,20 @@ export class Observer {
   }
 
   /**
-   * Returns each secret that a machine's disk or the backup target has in plain text or gzipped, after its path. From
+   * Returns each secret that a machine's disk or the backup target has as text, Base64 or gzip, after its path. From
    * here, what a machine has mounted in memory is not visible.
    */
   async plainSecrets(): Promise<string[]> {
-    const pattern = `'${secretMark}(red|blue|key(store)?-[0-9]+)'`;
+    const encoded = [0, 1, 2].map((at) => btoa(secretMark.slice(at, at + 9)));
+    const pattern = `'${secretMark}(red|blue|canary|key(store)?-[0-9]+)|${encoded.join('|')}'`;
     // Files disappear during the search.
-    const search = `grep -raoEs ${pattern} "$@"
+    const search = `export LC_ALL=C; grep -raoEs ${pattern} "$@"
       find "$@" -type f -size -2048k -path '*/serai/*image*' -exec zgrep -HaoEs ${pattern} {} + ; true`;
     const disks = this.#site.machines.nodes.map(({ home }) => join(home, 'lib'));
+    await this.#site.on('m2', `echo ${secretMark}canary >/var/lib/canary`);
     const { stdout } = await promisify(execFile)('sh', ['-c', search, 'sh', ...disks]);
     const ofTarget = await this.#site.on('storage', `set +e; set -- backups; ${search}`);
-    return [...new Set(`${stdout}${ofTarget}`.match(/.+/g))];
+    assert.match(stdout, /canary$/m, 'the search does not work');
+    return [...new Set(`${stdout}${ofTarget}`.match(/.+/g))].filter((line) => !line.endsWith('canary'));
   }
 }

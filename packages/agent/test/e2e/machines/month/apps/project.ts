@@ -13,7 +13,13 @@ export const secretMark = 'month-secret-';
 export const keyOf = (number: number): string => `${secretMark}key-${number}`;
 export const keystoreOf = (number: number): string => `${secretMark}keystore-${number}`;
 
-export const fatalFlaws = ['crash', 'unhealthy', 'unhealthy-image', 'bad-migration'];
+/** The flaws that must fail a release, and what its output must say. */
+export const fatalFlaws: Readonly<Record<string, RegExp>> = {
+  crash: /crashed/,
+  unhealthy: /unhealthy|not healthy/,
+  'unhealthy-image': /unhealthy|not healthy/,
+  'bad-migration': /"missing" does not exist/,
+};
 
 /** A commit of the project, and the version of its secrets. */
 export interface Files {
@@ -118,7 +124,7 @@ export const policyOf = (team: Team): string => `namespace "${team}" {
   }
 }`;
 
-/** A job without a `network` block that says whether it reaches a database. */
+/** A job without a `network` block that reaches the laptop, and then says whether it reaches a database. */
 export const neighborJob = (name: string, address: string): string => `job "${name}" {
   type = "batch"
   group "probe" {
@@ -126,7 +132,7 @@ export const neighborJob = (name: string, address: string): string => `job "${na
       driver = "exec"
       config {
         command = "/bin/busybox"
-        args    = ["sh", "-c", "busybox nc -w 2 ${address} 5432 -e busybox true && echo reached || echo denied"]
+        args    = ["sh", "-c", "busybox nc -w 60 10.0.0.50 8099 -e busybox true || exit; busybox nc -w 2 ${address} 5432 -e busybox true && echo reached || echo denied"]
       }
     }
   }

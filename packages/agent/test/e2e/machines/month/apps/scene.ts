@@ -52,7 +52,7 @@ export interface Scene {
 
 /** What an action or disturbance may do to the apps. Everything else breaks a promise. */
 export interface Allowance {
-  /** The teams whose requests may fail from its start until the cluster has settled. */
+  /** The teams whose requests may fail from its start until the cluster has settled, or `recoveryMs` after its end. */
   readonly stops?: readonly Team[];
   readonly replaces?: (container: Container) => boolean;
   /** A machine that was cut off while its database was restored. What it acknowledged is only in its diverged copy. */
@@ -66,14 +66,15 @@ export interface Prepared extends Allowance {
   /** A disturbance has no exit code. */
   readonly run: () => Promise<Exit | undefined>;
   readonly effect?: Effect;
-  readonly mustFail?: boolean;
+  /** If the command must fail, what it must say. */
+  readonly mustFail?: RegExp;
   /** Checks an effect that the model doesn't know, after the exit code 0. Returns what is wrong. */
   readonly verify?: (exit: Exit) => Promise<string | false>;
   readonly cleanUp?: () => Promise<unknown>;
 }
 
 /** A part of a step that has ended. */
-export interface Event extends Prepared, Span {
+export interface Event extends Omit<Prepared, 'run'>, Span {
   readonly part: Part;
   readonly exit: Exit | undefined;
 }

@@ -105,7 +105,10 @@ export class Site {
     const { home, address, machine } = await this.machines.addOutsider('storage', '10.0.0.60');
     await this.on('storage', `mkdir backups; mount -t tmpfs -o size=${targetSize} backups backups`);
     const target = await startSftp(home, { address, enter: machine.enter() });
-    await this.must(operator, `serai backup setup -interval=15m -first-backup=false ${target}`);
+    await this.must(
+      operator,
+      `serai backup setup -interval=15m -keep-last=200 -first-backup=false ${target}`,
+    );
   }
 
   /** Runs the command that an invitation has printed. */

@@ -28,7 +28,7 @@ const clusterActions = {
   upgrade: 'replaces the agents one at a time. A run with this step starts with 0.4.0',
 };
 const teamDisturbances = {
-  'kill-cli': "sends =KILL or =INT to the team's commands",
+  'kill-cli': "sends =KILL or =INT to the team's commands, and to a drain's",
   sick: 'makes all instances fail their requests and checks',
   hiccup: 'fails one probe of each instance',
 };
@@ -75,3 +75,7 @@ export const isAction = (part: Part): part is Part<ActionKind> =>
 export const isDisturbance = (part: Part): part is Part<DisturbanceKind> => !isAction(part);
 
 export const otherTeam = (team: Team): Team => (team === 'red' ? 'blue' : 'red');
+
+/** Whether a part signals the command of another. */
+export const interrupts = (kill: Part, { team, delayMs }: Part): boolean =>
+  kill.kind === 'kill-cli' && kill.team === (team ?? kill.team) && kill.delayMs > delayMs;

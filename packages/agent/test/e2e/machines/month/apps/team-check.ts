@@ -7,7 +7,7 @@ import type { Visit } from './ledger.ts';
 import { type App, appText, type Change, possibleAfter, type Version, versionText } from './model.ts';
 import { overlaps, type Span, timesText, wrongRows } from './rows.ts';
 import type { Contents, Event, Scene, TeamRecord } from './scene.ts';
-import { changesOf, isUpset } from './verdicts.ts';
+import { changesOf, isUpset, recoveryMs } from './verdicts.ts';
 
 /** Enough requests for three instances behind each of three machines. */
 const probes = 9;
@@ -24,8 +24,6 @@ interface Seen extends Pick<App, 'isRunning' | 'replicas' | 'releases'> {
 export class TeamCheck {
   readonly #scene: Scene;
   readonly #team: TeamRecord;
-  /** When the backups were last listed. */
-  #listedAt = 0;
   /** When the app was last seen stopped, or 0 if it runs. */
   #stoppedAt = 0;
   /** The rows and migrations that have been judged, and are not reported again. */
@@ -70,15 +68,13 @@ export class TeamCheck {
   }
 
   async #newBackups(): Promise<Change[]> {
-    const from = this.#listedAt;
-    this.#listedAt = Date.now();
     const backups = (await this.#scene.observer.volumes(this.#team.name)).flatMap(
       ({ Backups }) => Backups ?? [],
     );
     return backups
       .filter(({ ID }) => !this.#team.apps[0]?.backups[ID])
       .map(({ ID, Time }) => {
-        const span = { from: Math.min(from, Date.parse(Time)), to: Date.now() };
+        const span = { from: Date.parse(Time), to: Date.now() };
         return { effect: { kind: 'backup', id: ID }, span, isCertain: true };
       });
   }
@@ -124,9 +120,18 @@ export class TeamCheck {
   #noteDowntime(step: readonly Event[], seen: Seen): void {
     const { name, downtimes, contents } = this.#team;
     const to = Date.now();
-    for (const { stops, from, effect } of step)
-      if (stops?.includes(name))
-        downtimes.push({ from, to, isWanted: effect?.kind === 'down' || effect?.kind === 'purge' });
+    for (const event of step) {
+      const { stops, from, effect, exit } = event;
+      const hasFailed = exit !== undefined && exit.code !== 0;
+      if (!stops?.includes(name) || (hasFailed && !isUpset(event, step))) continue;
+      const isWanted = effect?.kind === 'down' || effect?.kind === 'purge';
+      // The servers go on without an interrupted command.
+      downtimes.push({
+        from,
+        to: isWanted || hasFailed ? to : Math.min(to, event.to + recoveryMs),
+        isWanted,
+      });
+    }
     if (!contents) downtimes.push({ from: this.#stoppedAt, to, isWanted: true });
     this.#stoppedAt = seen.isRunning ? 0 : to;
   }
@@ -168,18 +173,21 @@ export class TeamCheck {
     return verdicts.filter((each) => each.count === count).map(({ app }) => app);
   }
 
-  /** A migration can't be judged if its database was stopped or replaced in the same step. */
+  /** A restore or purge takes the record of a migration away, and a lost machine may end one. */
   #checkMigrations(step: readonly Event[], { migrations }: Contents): void {
     const { name } = this.#team;
     const fresh = migrations.filter(({ run }) => !this.#judged.has(run));
     for (const { run } of fresh) this.#judged.add(run);
-    if (step.some(({ stops }) => stops?.includes(name))) return;
+    const stops = step.filter((each) => each.stops?.includes(name));
+    if (stops.some(({ effect }) => effect?.kind === 'restore' || effect?.kind === 'purge')) return;
+    const mayEnd = stops.some(({ exit, part }) => !exit || (part.kind === 'down' && part.laptop === 'old'));
     for (const { effect, exit, part } of step) {
       if (part.team !== name || part.kind === 'up' || effect?.kind !== 'release') continue;
       const runs = fresh.filter(({ code }) => code === effect.version.code);
-      if (runs.some(({ done }) => !done))
+      if (!mayEnd && runs.some(({ done }) => !done))
         this.#find('effect', `the migration of ${part.text} was stopped halfway`);
-      else if (exit?.code === 0 && runs.length === 0) this.#find('effect', `${part.text} ran no migration`);
+      else if (exit?.code === 0 && !runs.some(({ done }) => done))
+        this.#find('effect', `${part.text} completed no migration`);
     }
   }
 

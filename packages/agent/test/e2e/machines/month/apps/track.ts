@@ -17,7 +17,7 @@ import { generate } from './generate.ts';
 import { Ledger } from './ledger.ts';
 import { noApp } from './model.ts';
 import { Observer } from './observer.ts';
-import type { Event, Prepared, Scene, TeamRecord } from './scene.ts';
+import type { Allowance, Event, Prepared, Scene, TeamRecord } from './scene.ts';
 import { commandSeconds, operator, Site } from './site.ts';
 import {
   isAction,
@@ -31,7 +31,7 @@ import {
   teams,
 } from './steps.ts';
 import { TeamCheck } from './team-check.ts';
-import { wrongExit, wronglyReplaced } from './verdicts.ts';
+import { isUpset, wrongExit, wronglyReplaced } from './verdicts.ts';
 
 /** The disks are searched after this many steps, and at the end. */
 const stepsPerSearch = 8;
@@ -145,25 +145,21 @@ class AppsStage implements Stage {
     return Promise.all(playing);
   }
 
-  async #check(step: readonly Event[]): Promise<void> {
+  async #check(step: Event[]): Promise<void> {
     const scene = this.#scene;
-    const { setup, observer } = scene;
+    const { setup } = scene;
     for (const event of step) {
       const finding = wrongExit(event, step, event.part.team ? scene.teams[event.part.team].apps : []);
       if (finding) setup.find(finding);
     }
     try {
       await this.#settle();
+      if (step.some((event) => isUpset(event, step))) step.push(...(await this.#attention.repeatRestores()));
       await Promise.all(this.#checks.map((check) => check.afterStep(step)));
     } finally {
       await this.#attention.checkOutages();
     }
-    let containers = await observer.containers();
-    for (const { team, service, machine, id } of wronglyReplaced(scene.containers, containers, step))
-      setup.find({
-        promise: 'restarts',
-        text: `${team}: the unchanged ${service} ${id} on ${machine} was stopped`,
-      });
+    await this.#checkRestarts(step);
     for (const { part, exit, verify, cleanUp } of step) {
       const wrong = exit?.code === 0 && (await verify?.(exit));
       if (wrong) setup.find({ promise: 'effect', text: `${part.text} exited with 0, but ${wrong}` });
@@ -172,9 +168,20 @@ class AppsStage implements Stage {
     await Promise.all(teams.map((team) => this.#checkIsolation(team)));
     if (await this.#attention.followAdvice(step)) {
       await this.#settle();
-      containers = await observer.containers();
+      // A rebalance moves instances.
+      await this.#checkRestarts([{ replaces: ({ service }) => service === 'web' }]);
     }
-    scene.containers = containers;
+  }
+
+  async #checkRestarts(allowed: readonly Allowance[]): Promise<void> {
+    const { setup, observer, containers: before } = this.#scene;
+    const containers = await observer.containers();
+    for (const { team, service, machine, id } of wronglyReplaced(before, containers, allowed))
+      setup.find({
+        promise: 'restarts',
+        text: `${team}: the unchanged ${service} ${id} on ${machine} was stopped`,
+      });
+    this.#scene.containers = containers;
     setup.log(`containers: ${containers.map((each) => Object.values(each).join(' ')).join(', ')}`);
   }
 
@@ -227,21 +234,20 @@ class AppsStage implements Stage {
       const untried = volumes.filter(({ Backups }) =>
         Backups?.some(({ ID }) => due.includes(ID) && !restored.has(ID)),
       );
-      if (untried.length === 0) return [];
+      if (untried.length === 0) return contents ? [] : [`${team}.up`];
       if (!contents) return [volumes.some(({ NodeID }) => NodeID) ? `${team}.up` : `${team}.restore`];
       return [untried.some(({ NodeID }) => NodeID) ? `${team}.restore` : `${team}.purge`];
     };
     for (let left = 3 * due.length + 3; ; left--) {
       const step = (await Promise.all(teams.map(nextPart))).flat().join(',');
       if (step === '') break;
-      assert.ok(left > 0, 'some backups can not be restored');
-      setup.say(`untried backups: ${step}`);
+      assert.ok(left > 0, "some backups can't be restored");
+      setup.say(`at the end: ${step}`);
       await this.#check(await this.#play(step));
     }
-    setup.count(
-      'Backups that were restored and compared',
-      due.filter((id) => teams.some((team) => records[team].restored.has(id))).length,
-    );
+    const gone = due.filter((id) => teams.every((team) => !records[team].restored.has(id)));
+    if (gone.length > 0) setup.find({ promise: 'backups', text: `no longer listed: ${gone.join(', ')}` });
+    setup.count('Backups that were restored and compared', due.length - gone.length);
   }
 
   async logs(): Promise<Record<string, string>> {

@@ -4,23 +4,87 @@
 import type { Finding } from '../track.ts';
 import { type App, apply, type Change } from './model.ts';
 import type { Container } from './observer.ts';
-import type { Event } from './scene.ts';
+import { overlaps } from './rows.ts';
+import type { Allowance, Event } from './scene.ts';
 import { commandSeconds } from './site.ts';
+import type { Part } from './steps.ts';
 
-/** Whether another part of the step may have interrupted a command. */
-export const isUpset = (event: Event, step: readonly Event[]): boolean =>
-  step.some((other) => other !== event && other.from <= event.to && other.upsets?.(event.part));
+/** How long after the end of a fault or an announced stop requests and commands may still fail. In milliseconds. */
+export const recoveryMs = 90_000;
 
-/** The refusals that a concurrent action of these kinds explains. */
-const conflicts: readonly { readonly beside: readonly string[]; readonly output: RegExp }[] = [];
+/** Returns the other parts of a step that may have interrupted a command. */
+const upsetsOf = (event: Event, step: readonly Event[]): Event[] =>
+  step.filter(
+    (other) =>
+      other !== event &&
+      overlaps({ from: other.from, to: other.to + recoveryMs }, event) &&
+      other.upsets?.(event.part),
+  );
+
+export const isUpset = (event: Event, step: readonly Event[]): boolean => upsetsOf(event, step).length > 0;
+
+/** The failures that a concurrent action explains: the failed part, the other part, and the output. */
+const conflicts: readonly (readonly [string, string, RegExp])[] = [
+  ['move restore', 'move restore drain', /is being (moved|restored): wait until/],
+  [
+    'move',
+    'move drain',
+    /cannot take .*: (the volume is already there|it is about to be drained|it is not eligible)/,
+  ],
+  ['backup', 'down purge up release', /task db (had to stop|started)|the dump_command of task db exited/],
+  ['scale rollback down purge', 'purge', /there is no project "shop"/],
+  [
+    'backup move restore',
+    'purge',
+    /no longer exists|No volume with the ID or name|is not on a node that is ready|deleted in the meantime/,
+  ],
+  ['restore', 'up release', /a job has created volume \S+ again/],
+  ['secret', 'purge', /Error reading variable/],
+  ['secret', 'secret release rotate rollback up', /Check-and-Set conflict/],
+  ['release rotate up', 'purge', /a layer of the image was deleted during the push/],
+  // The CLI of 0.4.0 changes the job directly, so it can't wait for its turn.
+  [
+    '@old',
+    'any',
+    /is running the migration|scaling blocked due to active deployment|due to newer version of job|job is stopped/,
+  ],
+  ['any', '@old', /its job was (changed|stopped) by another command/],
+];
+
+function isConflict(event: Event, step: readonly Event[]): boolean {
+  const { part, exit } = event;
+  const others = step.filter(
+    (other) => other !== event && other.exit && (other.part.team ?? part.team) === part.team,
+  );
+  const names = (list: string, { kind, laptop }: Part): boolean =>
+    list.split(' ').some((name) => ['any', kind, `@${laptop}`].includes(name));
+  return conflicts.some(
+    ([failed, beside, output]) =>
+      names(failed, part) &&
+      others.some((other) => names(beside, other.part)) &&
+      output.test(exit?.output ?? ''),
+  );
+}
 
 /** Returns what the commands of a step did to a team's app. One that failed without a disturbance did nothing. */
 export function changesOf(team: string, step: readonly Event[], settledAt: number): Change[] {
-  return step.flatMap((event) => {
-    const { effect, exit, part } = event;
-    if (!effect || !exit || part.team !== team) return [];
+  const own = step.filter(({ part }) => part.team === team);
+  const hasOldCli = own.some(({ part }) => part.laptop === 'old');
+  return own.flatMap((event) => {
+    const { effect, exit } = event;
+    if (!effect || !exit) return [];
     if (exit.code === 0) return { effect, span: { from: exit.from, to: exit.to }, isCertain: true };
-    return isUpset(event, step) ? { effect, span: { from: exit.from, to: settledAt }, isCertain: false } : [];
+    const upsets = upsetsOf(event, step);
+    if (upsets.length === 0 && !(hasOldCli && isConflict(event, step))) return [];
+    // Once the servers have begun, they don't need the command.
+    const hasBegun = /^ +(web|migrate): (starting|running)|^==> Started the/m.test(exit.output);
+    const isCertain =
+      hasBegun &&
+      !hasOldCli &&
+      upsets.every(({ part }) => part.kind === 'kill-cli' && part.argument === 'KILL');
+    const change: Change = { effect, span: { from: exit.from, to: settledAt }, isCertain };
+    // A purge that can't reach the volume's machine has stopped the project.
+    return effect.kind === 'purge' ? [change, { ...change, effect: { kind: 'down' } }] : change;
   });
 }
 
@@ -33,17 +97,11 @@ export function wrongExit(event: Event, step: readonly Event[], before: readonly
     return { promise: 'ends', text: `${part.text} did not end: ${said}` };
   if (exit.code === 0)
     return mustFail ? { promise: 'effect', text: `${part.text} exited with 0` } : undefined;
-  const others = step.filter(
-    (other) => other !== event && (other.part.team ?? part.team) === (part.team ?? other.part.team),
-  );
   const isExplained =
-    mustFail ||
+    mustFail?.test(exit.output) ||
     isUpset(event, step) ||
     (effect && before.some((app) => apply(app, effect, exit).length === 0)) ||
-    conflicts.some(
-      ({ beside, output }) =>
-        others.some((other) => beside.includes(other.part.kind)) && output.test(exit.output),
-    );
+    isConflict(event, step);
   return isExplained
     ? undefined
     : { promise: 'works', text: `${part.text} exited with ${exit.code}: ${said}` };
@@ -53,7 +111,7 @@ export function wrongExit(event: Event, step: readonly Event[], before: readonly
 export function wronglyReplaced(
   before: readonly Container[],
   after: readonly Container[],
-  step: readonly Event[],
+  step: readonly Allowance[],
 ): Container[] {
   return before.filter(
     (old) => !after.some(({ id }) => id === old.id) && !step.some(({ replaces }) => replaces?.(old)),

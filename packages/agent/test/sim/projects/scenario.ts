@@ -235,12 +235,22 @@ export class ProjectScenario {
       await this.#requireListed(project, 'its disk was destroyed');
       await this.#act('restore', namespace, true);
     }
+    await this.#finishPurge(project);
     const why = project.needsRelease;
     project.needsRelease = undefined;
     if (!why || (await world.until(() => model.matches(world.running(namespace)), outageMs))) return isLost;
     await this.#requireListed(project, why);
     await this.#act('release', namespace, true);
     return true;
+  }
+
+  /** A purge that has failed after the node deleted the volume leaves its record, which blocks releases until it is repeated. */
+  async #finishPurge({ namespace, ledger }: Project): Promise<void> {
+    const { world } = this;
+    const isGone = world.holders(namespace).length === 0 && world.state.hostVolumesOf(namespace).length > 0;
+    if (!isGone || ledger.acknowledged.length === 0 || !ledger.accepts([])) return;
+    world.count('repair', 'a purge failed halfway');
+    await this.#act('purge', namespace, true);
   }
 
   async #requireListed({ namespace }: Project, why: string): Promise<void> {

@@ -132,3 +132,9 @@ export const volumeGeneration = (record: {
   readonly Generation?: number;
   readonly Pinned: boolean;
 }): number => (record.Pinned ? record.Generation || 1 : 0);
+
+/** Ends the reason for which the scheduler refuses a node while a move or restore holds a volume. */
+export const volumeHeldReason = 'is being moved or restored';
+
+/** Whether a node was refused because a move or restore holds a volume. */
+export const isVolumeHeld = (reason: string): boolean => reason.endsWith(volumeHeldReason);

@@ -50,7 +50,6 @@ export {
 export { targetReader } from './feasible/target.ts';
 export {
   isReplicaWaiting,
-  isVolumeHeld,
   volumeLocationRule,
   wantsVolumePerNode,
 } from './feasible/volume-location.ts';

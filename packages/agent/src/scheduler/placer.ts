@@ -3,7 +3,7 @@
 
 import { type Allocation, AllocMetric, type Job, make, type Node, type TaskGroup } from '@serai/api';
 import { hash32, type Random, seededRandom } from '#base';
-import { allocResourcesTotal, declaredVolumes, isSystemLike } from '#model';
+import { allocResourcesTotal, declaredVolumes, isSystemLike, isVolumeHeld } from '#model';
 import { newAllocation } from './alloc-rows.ts';
 import type { SchedulerDeps } from './contract.ts';
 import { unmetDependency } from './dependencies.ts';
@@ -17,7 +17,7 @@ import {
   stickyVolumeError,
   writesDockerVolume,
 } from './feasible/host-volumes.ts';
-import { isVolumeHeld, volumeLocationRule } from './feasible/volume-location.ts';
+import { volumeLocationRule } from './feasible/volume-location.ts';
 import { Fleet } from './fleet/fleet.ts';
 import { portsWithheldFrom } from './fleet/port-use.ts';
 import type { StateView } from './fleet/state-view.ts';

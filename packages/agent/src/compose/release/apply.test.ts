@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ApiError, routes } from '@serai/api';
-import { checkAdmission } from './apply.ts';
+import { applyRelease, checkAdmission } from './apply.ts';
 import { readableNodes } from './nodes.ts';
 import { checkServersRelease } from './session.ts';
 
@@ -41,4 +41,15 @@ test('a release asks for an upgrade of an earlier agent or leader, but passes ot
   await assert.rejects(check(404, 'not found'), /upgrade the servers first/);
   await assert.rejects(check(500, "rpc: can't find service Operation.List"), /upgrade the servers first/);
   await assert.rejects(check(403, 'Permission denied'), /Permission denied/);
+});
+
+test('a release is submitted although a move holds its volume', async () => {
+  const stack = new Proxy({}, { get: () => assert.fail('submitted') });
+  const apply = (reason: string) => {
+    const planned = { FailedTGAllocs: { db: { ConstraintFiltered: { [reason]: 1 } } } };
+    const session = sessionWith([[routes.jobs.plan, planned]]);
+    return applyRelease(session, { request: {} } as never, { job: { ID: 'shop' }, stack } as never);
+  };
+  assert.ok('unplaced' in (await apply('volume data is on another node')));
+  await assert.rejects(apply('volume data is being moved or restored'), /submitted/);
 });

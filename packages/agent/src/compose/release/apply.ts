@@ -11,7 +11,7 @@ import {
   unlessStatus,
 } from '@serai/api';
 import { AppError, counted } from '#base';
-import { findTaskGroup, noIngressNodeWarning, tasksOf } from '#model';
+import { findTaskGroup, isVolumeHeld, noIngressNodeWarning, tasksOf } from '#model';
 import { releaseOptionsOf } from '../convert/stack.ts';
 import type { LocalComposeProject } from '../docker/local-docker.ts';
 import { dockerVolumesOf } from './data-mounts.ts';
@@ -41,7 +41,10 @@ export async function applyRelease(
     await session.client.value(routes.jobs.deregister, { params: { id }, query: { purge: true } });
   }
   const unplaced = await dryRun(session, seen, plan);
-  if (Object.keys(unplaced).length > 0) return { unplaced };
+  // The release waits for a move or restore, and the servers plan again then.
+  const waits = ({ ConstraintFiltered }: AllocMetric): boolean =>
+    !seen.isMigration && Object.keys(ConstraintFiltered ?? {}).some(isVolumeHeld);
+  if (!Object.values(unplaced).every(waits)) return { unplaced };
   if (seen.isMigration && local) return { operation: await migrate(session, { seen, plan, local }) };
   if (local && plan.stack.usesLocalData) await keepStopped(session, local);
   return { operation: await submit(session, seen, plan) };

@@ -10,17 +10,13 @@ import {
   replicatedVolume,
   type VolumeUse,
   volumeGeneration,
+  volumeHeldReason,
   volumeUses,
 } from '#model';
 import type { StateView } from '../fleet/state-view.ts';
 import type { VolumeUser } from './host-volumes.ts';
 
 type LocationState = Pick<StateView, 'allocsByJob' | 'reportedChecks' | 'hostVolume' | 'volumeRecords'>;
-
-const held = 'is being moved or restored';
-
-/** Whether a node was refused because a move or restore holds a volume. */
-export const isVolumeHeld = (reason: string): boolean => reason.endsWith(held);
 
 const waits = 'waits for the data of another member';
 
@@ -82,7 +78,8 @@ function locationCheck(
       isUseOf(use, { Kind, Name: name }) && (Kind !== 'host' || HeldBy !== '' || state.hostVolume?.(ID)),
   );
   if (!records.some((record) => volumeGeneration(record) > 0)) return undefined;
-  const elsewhere = `volume ${name} is on another node`;
+  const isReturning = records.some(({ ID, Kind }) => Kind === 'host' && !state.hostVolume?.(ID));
+  const elsewhere = `volume ${name} ${isReturning ? volumeHeldReason : 'is on another node'}`;
   const mustFollow = !wantsVolumePerNode(job, group) || records.some(({ HeldBy }) => HeldBy !== '');
   const [own] = records
     .filter(
@@ -97,7 +94,7 @@ function locationCheck(
     const here = records.find((record) =>
       id === '' ? record.Kind !== 'host' && record.NodeID === node.ID : record.ID === id,
     );
-    if (here?.HeldBy) return `volume ${name} ${held}`;
+    if (here?.HeldBy) return `volume ${name} ${volumeHeldReason}`;
     if (id !== '') return here && state.hostVolume?.(id)?.NodeID !== node.ID ? elsewhere : undefined;
     if (here && needsOwn && volumeGeneration(here) === 0) return elsewhere;
     return !here && mustFollow ? elsewhere : undefined;

@@ -46,7 +46,7 @@ import { type OpenTarget, openTarget, requireOwnTarget, targetForNodes } from '.
 /** Maximum number of a volume's expired snapshots to which a node may add. Further ones stay as long as the retention. */
 const maxExpiredSnapshots = 4_096;
 
-/** `interim`: the state lacks volumes' backups. `named`: a request that names the volume, and so accepts its contents. */
+/** `interim`: the state lacks volumes' backups. `named`: a request that accepts a volume without its dump. */
 type Cause = 'schedule' | 'interim' | 'request' | 'named';
 
 interface Args extends Listed, Placed {
@@ -204,7 +204,9 @@ async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> 
   if (readers.some((reader) => awaitsJob(state, reader)))
     throw new AppError(
       'conflict',
-      'it is empty until its job starts and loads the restored dump: start the job first',
+      first.row.DeferredDump?.Failure
+        ? 'it is empty until the restored dump is loaded: see "serai attention"'
+        : 'it is empty until its job starts and loads the restored dump: start the job first',
     );
   if (readers.some(({ row }) => row.AwaitsDump) && run.args.Cause !== 'named')
     throw new AppError(

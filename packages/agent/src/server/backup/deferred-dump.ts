@@ -2,7 +2,7 @@
 // A dump that was restored while its job was stopped, and that is loaded when the job next starts. Pure.
 
 import { allocVolumeUses, backupBlockOf, isTerminal, isUseOf, type VolumeUse } from '#model';
-import { type BackupSourceRow, openOperations, type StateReader, volumeLock } from '#state';
+import { activeRelocation, type BackupSourceRow, type StateReader } from '#state';
 import { siblingsOf } from './replica-set.ts';
 import { groupsUsing, type Source, sourceOf, type UsingGroup } from './sources.ts';
 
@@ -32,22 +32,27 @@ export function lacksRestoreCommand(state: StateReader, row: BackupSourceRow): b
   );
 }
 
-/** Returns what is due for a deferred dump. It is given up once a job writes without it, since a later load would destroy that. */
-export function dueDumpAction(state: StateReader, id: string): 'load' | 'give-up' | undefined {
-  const row = state.get('backupSources', id);
-  if (!row || !deferredDump(row)) return undefined;
-  const { users, nodeId } = sourceOf(state, row);
-  const isRelocating = openOperations(state, volumeLock(id)).some(
-    ({ Kind }) => Kind === 'volume-move' || Kind === 'volume-restore',
-  );
-  if (isRelocating || state.node(nodeId)?.Status !== 'ready') return undefined;
-  const running = users
-    .filter((alloc) => !isTerminal(alloc))
+const runningUses = (state: StateReader, row: BackupSourceRow): VolumeUse[] =>
+  sourceOf(state, row)
+    .users.filter((alloc) => !isTerminal(alloc))
     .flatMap((alloc) =>
       allocVolumeUses(alloc).filter(
         (use) => isUseOf(use, row) && alloc.TaskStates?.[use.task.Name]?.State === 'running',
       ),
     );
-  if (running.some(loads) && dumpLoader(state, row)) return 'load';
+
+/** Whether a task runs that can load a dump into a volume. */
+export const isLoaderRunning = (state: StateReader, row: BackupSourceRow): boolean =>
+  runningUses(state, row).some(loads);
+
+/** Returns what is due for a deferred dump. It is given up once a job writes without it, since a later load would destroy that. */
+export function dueDumpAction(state: StateReader, id: string, nowMs: number): 'load' | 'give-up' | undefined {
+  const row = state.get('backupSources', id);
+  if (!row || !deferredDump(row)) return undefined;
+  if (activeRelocation(state, id) || state.node(sourceOf(state, row).nodeId)?.Status !== 'ready')
+    return undefined;
+  const running = runningUses(state, row);
+  if (running.some(loads) && dumpLoader(state, row))
+    return nowMs < (row.DeferredDump?.Failure?.RetryMs ?? 0) ? undefined : 'load';
   return running.length > 0 && lacksRestoreCommand(state, row) ? 'give-up' : undefined;
 }

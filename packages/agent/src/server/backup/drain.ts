@@ -3,8 +3,10 @@
 
 import { Node_UpdateDrain, type VolumeDrain, zeroTime } from '@serai/api';
 import { AppError } from '#base';
-import { type OperationRow, openOperations, type StateReader } from '#state';
-import { attend, type BackupKind, type BackupRun, coverageOf } from './operation.ts';
+import { withoutReplicaIndex } from '#model';
+import { type OperationRow, openOperations, relocationsOf, type StateReader } from '#state';
+import { mention } from '../operations/start.ts';
+import { attend, type BackupKind, type BackupRun, coverageOf, type Listed } from './operation.ts';
 import { mayRead } from './overview.ts';
 import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from './parts.ts';
 import { startRelocation } from './relocate.ts';
@@ -58,20 +60,7 @@ async function moveVolumes(run: BackupRun<Args, Parts>): Promise<void> {
   for (let parts: Part[] = []; ; ) {
     await runParts(run, parts);
     requireNoErrors(run);
-    const isArriving = ({ Data }: OperationRow): boolean =>
-      (Data as Partial<Parts>).Node?.NodeID === args.Drain.NodeID;
-    await run.waitFor(
-      '',
-      run.until((state, watch) => {
-        watch.table('operations');
-        return !openOperations(state).some(isArriving);
-      }),
-    );
-    const [sources] = linkedSets(
-      leavingVolumes(context.store.snapshot(), args.Drain.NodeID).filter(
-        ({ row }) => !args.Ignored.includes(row.ID),
-      ),
-    );
+    const sources = await awaitNextSet(run);
     if (!sources) return;
     const isAllowed = ({ row, volume }: Source): boolean =>
       args.VolumeIDs.includes(row.ID) || (args.Namespaces.includes(row.Namespace) && volume?.PluginID !== '');
@@ -82,8 +71,51 @@ async function moveVolumes(run: BackupRun<Args, Parts>): Promise<void> {
         key: String(run.stored().Data.Started?.length ?? 0),
         label: `${coverageOf(sources.map(({ row }) => row)).Subject} is still on the node`,
         obstacle: () => undefined,
-        start: (tx, stamp) => startRelocation(tx, { context, sources, wanted: '', by: run.stored() }, stamp),
+        start: (tx, stamp) =>
+          obstacleOf(tx, args, sources)
+            ? undefined
+            : startRelocation(tx, { context, sources, wanted: '', by: run.stored() }, stamp),
       },
     ];
+  }
+}
+
+/** Returns an operation that may bring a volume to the node, or move, change or delete one of these. */
+const obstacleOf = (
+  state: StateReader,
+  { Drain }: Args,
+  sources: readonly Source[],
+): OperationRow | undefined =>
+  sources.flatMap(({ row }) => relocationsOf(state, row.ID))[0] ??
+  openOperations(state).find(
+    ({ Args, Data, Namespace, UsesVolumes }) =>
+      ((Data as Partial<Parts>).Node ?? (Args as Listed | null)?.Listing)?.NodeID === Drain.NodeID ||
+      sources.some(
+        ({ row }) => row.Namespace === Namespace && UsesVolumes?.includes(withoutReplicaIndex(row.Name)),
+      ),
+  );
+
+/** Returns the volumes that move next, once no other operation is in their way. */
+async function awaitNextSet({
+  context,
+  args,
+  waitFor,
+  until,
+}: BackupRun<Args, Parts>): Promise<Source[] | undefined> {
+  for (;;) {
+    const state = context.store.snapshot();
+    const [sources] = linkedSets(
+      leavingVolumes(state, args.Drain.NodeID).filter(({ row }) => !args.Ignored.includes(row.ID)),
+    );
+    const other = obstacleOf(state, args, sources ?? []);
+    if (!other) return sources;
+    const ended = until((now, watch) => {
+      watch.row('operations', other.ID);
+      return !openOperations(now).some(({ ID }) => ID === other.ID);
+    });
+    await waitFor(
+      args.Namespaces.includes(other.Namespace) ? mention(other, '') : 'another operation',
+      ended,
+    );
   }
 }

@@ -23,14 +23,17 @@ export interface Part {
     state: StateReader,
     at: { readonly nowMs: number; readonly open: number },
   ) => string | undefined;
-  readonly start: (tx: Tx, stamp: Stamp) => Operation;
+  /** Whether it is started again after it has given way to another operation. */
+  readonly repeats?: true;
+  /** Returns undefined to skip it. */
+  readonly start: (tx: Tx, stamp: Stamp) => Operation | undefined;
 }
 
 /** The saved data of an operation with parts. */
 export interface Parts extends Outcome {
   readonly ErrorCount: number;
   readonly Started: readonly string[];
-  readonly Open: readonly { readonly ID: string; readonly Label: string }[];
+  readonly Open: readonly { readonly ID: string; readonly Label: string; readonly RepeatKey?: string }[];
 }
 
 type Run = BackupRun<unknown, Parts>;
@@ -88,16 +91,19 @@ function showProgress({ context, stored, report }: Run, shown: readonly string[]
   return all.map(({ Name }) => Name);
 }
 
-async function startPart(run: Run, { key, label = '', obstacle, start }: Part): Promise<void> {
+async function startPart(run: Run, { key, label = '', obstacle, start, repeats }: Part): Promise<void> {
   const { Data } = run.stored();
   const { Open = [] } = Data;
   const Started = [...(Data.Started ?? []), key];
   try {
-    await run.save((tx, stamp) =>
-      obstacle(tx, { nowMs: stamp.nowMs, open: Open.length }) === undefined
-        ? { Started, Open: [...Open, { ID: start(tx, stamp).ID, Label: label }] }
-        : undefined,
-    );
+    await run.save((tx, stamp) => {
+      if (obstacle(tx, { nowMs: stamp.nowMs, open: Open.length }) !== undefined) return undefined;
+      const ID = start(tx, stamp)?.ID;
+      return {
+        Started,
+        Open: ID ? [...Open, { ID, Label: label, ...(repeats && { RepeatKey: key }) }] : Open,
+      };
+    });
   } catch (error) {
     const { code, message } = AppError.from(error);
     if (!['invalid', 'not-found', 'conflict', 'limit'].includes(code)) throw error;
@@ -106,10 +112,18 @@ async function startPart(run: Run, { key, label = '', obstacle, start }: Part): 
 }
 
 async function collectEnded(run: Run, state: StateReader): Promise<void> {
-  for (const { ID, Label } of run.stored().Data.Open ?? []) {
+  for (const { ID, Label, RepeatKey } of run.stored().Data.Open ?? []) {
     const row = state.get('operations', ID);
     if (row && isListed(row)) await run.log(...linesOf(row));
     if (row && isOperationOpen(row)) continue;
+    if (row?.IsPreempted && RepeatKey !== undefined) {
+      const { Open = [], Started = [] } = run.stored().Data;
+      await run.save(() => ({
+        Open: Open.filter((each) => each.ID !== ID),
+        Started: Started.filter((key) => key !== RepeatKey),
+      }));
+      continue;
+    }
     const { Errors, Pause } = row
       ? asBackupOperation(row)
       : { Errors: ['the record of a part is gone'], Pause: 0 };

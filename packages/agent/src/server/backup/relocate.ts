@@ -3,9 +3,11 @@
 // any failure before the switch leaves the volume as it was.
 
 import { backupOperationText, type Operation } from '@serai/api';
-import { AppError, must, retry } from '#base';
+import { AppError, backoffMs, must, retry } from '#base';
+import { withoutReplicaIndex } from '#model';
 import {
   type OperationRow,
+  relocationsOf,
   requireSettledVolume,
   type Tx,
   updateBackupSource,
@@ -25,7 +27,8 @@ import { attend, awaitWork, type BackupKind, coverageOf, replacePermissions } fr
 import { requireProvenVersion, requireSpareMember } from './replica-health.ts';
 import { hasIntactSibling, siblingsOf } from './replica-set.ts';
 import { repositoryCheck } from './repositories.ts';
-import { isCutOff, type Source, sourceOf, volumeSources } from './sources.ts';
+import { chooseBackup, movedWith, requireMovable, requireRoom } from './requests.ts';
+import { isCutOff, isPerNode, type Source, sourceOf, storedSources, volumeSources } from './sources.ts';
 import { removeStages, switchOver, undoSwitch } from './switch.ts';
 import {
   planTransfer,
@@ -39,6 +42,7 @@ import { ordersOf } from './transfer-orders.ts';
 /** Maximum number of times that a step of a restore or move is repeated because the connection to a node broke. */
 const maxReconnections = 3;
 const reconnectMs = 1_000;
+const deferredLoadBackoff = { minMs: 5_000, maxMs: 300_000 };
 
 /** Returns a step that is repeated if the connection to a node breaks. */
 const onNodes =
@@ -67,6 +71,18 @@ export const volumeMove: BackupKind<RelocationArgs, Relocation> = {
 export const volumeRestore: typeof volumeMove = {
   ...volumeMove,
   name: 'volume-restore',
+  onEnd: (tx, { Args, Status, Error: error }, { nowMs }) => {
+    if (!Args.IsDeferred || Status === 'succeeded') return;
+    for (const { row } of storedSources(tx, Args.Listing.VolumeIDs ?? [])) {
+      const [Backup, count] = [deferredDump(row), row.DeferredDump?.Failure?.Count ?? 0];
+      const Failure = {
+        Error: error,
+        Count: count + 1,
+        RetryMs: nowMs + backoffMs(deferredLoadBackoff, count),
+      };
+      if (Backup) updateBackupSource(tx, row, () => ({ DeferredDump: { Backup, EndedMs: 0, Failure } }));
+    }
+  },
 };
 
 interface RelocationRequest {
@@ -96,7 +112,7 @@ export function startRelocation(
   const all = volumeSources(tx);
   const locked = [...rows, ...sources.flatMap((source) => arrivalOn(node, source, all).replaces ?? [])];
   if (seeds) locked.push(...rows.flatMap((row) => siblingsOf(tx, row)));
-  for (const row of locked) requireSettledVolume(tx, row);
+  for (const row of locked) requireSettledVolume(tx, row, relocationsOf(tx, row.ID)[0]);
   if (isMove) for (const row of rows) requireComplete(row);
   for (const row of rows) updateBackupSource(tx, row, () => ({}));
   const Listing = {
@@ -111,34 +127,40 @@ export function startRelocation(
     namespace: Listing.Namespace,
     description: backupOperationText(Listing),
     locks: locked.map(({ ID }) => volumeLock(ID)),
+    // A release may be waiting for a member that the servers rebuild.
+    volumes: { TakesVolumes: rows.map(({ Name }) => withoutReplicaIndex(Name)), Overtakes: by === null },
     args: { Listing, IsAnyNode: wanted === '', CloneOf: cloneOf, Seeds: seeds },
     by,
   };
   return startOperation(tx, request, stamp);
 }
 
-/** Ends a dump's wait for its job. If that can load it, this starts a restore of which only the load is left. */
+/** Starts a restore of which only the load is left, or gives a deferred dump up if its job can't load it. */
 export function resumeDeferredDump(tx: Tx, id: string, stamp: Stamp): void {
   const source = sourceOf(tx, volumeRow(tx, id));
   const { row, nodeId } = source;
-  const action = dueDumpAction(tx, id);
   const Backup = must(deferredDump(row), 'deferred dump');
-  updateBackupSource(tx, row, () => ({ DeferredDump: { Backup, EndedMs: stamp.nowMs } }));
-  if (action !== 'load') return;
+  if (dueDumpAction(tx, id, stamp.nowMs) === 'give-up') {
+    updateBackupSource(tx, row, () => ({ DeferredDump: { Backup, EndedMs: stamp.nowMs } }));
+    return;
+  }
   const node = must(tx.node(nodeId), 'node');
   const Listing = { ...coverageOf([row]), Kind: 'restore', Backup, NodeID: node.ID, NodeName: node.Name };
-  const args = { Listing, IsAnyNode: false, CloneOf: '' };
+  const args = { Listing, IsAnyNode: false, CloneOf: '', IsDeferred: true };
   const request = {
     kind: volumeRestore,
     namespace: row.Namespace,
     description: backupOperationText(Listing),
     locks: [volumeLock(id)],
+    volumes: { TakesVolumes: [withoutReplicaIndex(row.Name)], Overtakes: true },
     args,
     by: null,
     steps: ['switch'],
   };
   const Data = { Phase: 'switched', Transfers: [planTransfer(tx, { source, node, args }, stamp)] };
-  updateOperation(tx, startOperation(tx, request, stamp).ID, { Data });
+  // A queued move waits for the release, which waits for this load.
+  const goesFirst = relocationsOf(tx, id).length > 0;
+  updateOperation(tx, startOperation(tx, request, stamp).ID, goesFirst ? { Data, Sequence: 0 } : { Data });
 }
 
 async function stage(run: RelocationRun): Promise<void> {
@@ -161,6 +183,7 @@ async function stage(run: RelocationRun): Promise<void> {
 async function plan({ context, args, id, save }: RelocationRun, nodeId: string): Promise<void> {
   await save((tx, stamp) => {
     const sources = (args.Listing.VolumeIDs ?? []).map((each) => sourceOf(tx, volumeRow(tx, each)));
+    for (const source of sources) checkAgain(tx, source, { context, args });
     const node =
       tx.node(nodeId) ??
       chooseDestination(tx, {
@@ -174,6 +197,27 @@ async function plan({ context, args, id, save }: RelocationRun, nodeId: string):
     updateOperation(tx, id, { Description: backupOperationText({ ...args.Listing, ...Node }) });
     return { Node, Transfers: sources.map((source) => planTransfer(tx, { source, node, args }, stamp)) };
   });
+}
+
+/** A project may have changed or deleted the volume while the operation was queued. */
+function checkAgain(
+  tx: Tx,
+  source: Source,
+  { context, args }: Pick<RelocationRun, 'context' | 'args'>,
+): void {
+  const { Kind, Backup, VolumeIDs } = args.Listing;
+  if (Kind === 'restore') {
+    if (!source.volume) requireRoom(tx, source, context.options.region);
+    if (args.CloneOf === '') chooseBackup(tx, source, Backup);
+    return;
+  }
+  if (source.nodeId === '') throw new AppError('not-found', 'the volume no longer exists');
+  requireMovable(tx, source);
+  const others = volumeSources(tx).filter(
+    (each) => each.row.ID !== source.row.ID && !each.row.ReplicaOf && !isPerNode(each),
+  );
+  if (movedWith(source, [source, ...others]).some(({ row }) => !VolumeIDs?.includes(row.ID)))
+    throw new AppError('conflict', 'its tasks now use another volume too: run the command again');
 }
 
 async function stageAhead(run: RelocationRun): Promise<void> {

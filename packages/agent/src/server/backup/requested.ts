@@ -3,22 +3,34 @@
 
 import { type BackupOperation, backupOperationText, type Operation } from '@serai/api';
 import { AppError } from '#base';
-import type { BackupSourceRow, Tx } from '#state';
+import { activeRelocation, type BackupSourceRow, type StateReader, type Tx } from '#state';
 import type { Principal } from '../authz/principal.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { mention, startOperation } from '../operations/start.ts';
 import { connectFor, startBackup } from './back-up.ts';
-import { awaitsJob } from './deferred-dump.ts';
+import { awaitsJob, deferredDump } from './deferred-dump.ts';
 import { type BackupKind, type BackupRun, operationOn, runPermissions } from './operation.ts';
 import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from './parts.ts';
 import { retained } from './records.ts';
+import { siblingsOf } from './replica-set.ts';
 import { startRepositoryCheck } from './repositories.ts';
 import { hasRoom } from './schedule.ts';
-import { backupSets, isBackedUp, type Source, sourceOf, stateSourceRow, volumeSources } from './sources.ts';
+import {
+  backupSets,
+  isBackedUp,
+  labelOf,
+  type Source,
+  sourceOf,
+  stateSourceRow,
+  storedSources,
+  volumeSources,
+} from './sources.ts';
 import { openTarget, requireOwnTarget } from './target.ts';
 
 interface Args {
   readonly Listing: Pick<BackupOperation, 'Kind' | 'Namespace' | 'VolumeIDs' | 'Subject'>;
+  /** The loads that had failed before the request, which accepts what they have left. */
+  readonly Accepted?: readonly string[];
 }
 
 type Run = BackupRun<Args, Parts>;
@@ -34,13 +46,7 @@ export const backupRun: BackupKind<Args, Parts> = {
     },
     volumes: {
       description: 'Back up the volumes',
-      run: (run) =>
-        runOwnParts(
-          run,
-          backupSets(
-            volumesOf(run).filter((each) => isNamed(run) || !awaitsJob(run.context.store.snapshot(), each)),
-          ).map((set) => backupPart(run, set)),
-        ),
+      run: backUpVolumes,
     },
     state: {
       description: 'Back up the cluster state',
@@ -93,11 +99,36 @@ export function startRequested(
       namespace: Listing.Namespace,
       description: backupOperationText(Listing),
       locks: [],
-      args: { Listing },
+      args: { Listing, Accepted: failedLoads(tx, Listing.VolumeIDs ?? []) },
       by,
     },
     stamp,
   );
+}
+
+/** Identifies the restores of these volumes that have ended without loading their dumps. */
+const failedLoads = (state: StateReader, ids: readonly string[]): string[] =>
+  storedSources(state, ids)
+    .flatMap(({ row }) => [row, ...siblingsOf(state, row)])
+    .filter((row) => row.AwaitsDump && !deferredDump(row) && !activeRelocation(state, row.ID))
+    .map(({ ID, RestoredMs = 0 }) => `${ID}@${RestoredMs}`);
+
+async function backUpVolumes(run: Run): Promise<void> {
+  const { store } = run.context;
+  const wanted = volumesOf(run).filter((each) => isNamed(run) || !awaitsJob(store.snapshot(), each));
+  await runOwnParts(
+    run,
+    backupSets(wanted).map((set) => backupPart(run, set)),
+  );
+  const { CreateIndex, Data } = run.stored();
+  if (Data.Errors?.length) return;
+  const Errors = (run.args.Listing.VolumeIDs ?? []).flatMap((id) => {
+    const [source] = storedSources(store.snapshot(), [id]);
+    if ((source?.row.Backups[0]?.Index ?? 0) > CreateIndex) return [];
+    const why = source?.nodeId && !source.isLost ? 'its backup settings have changed' : 'it no longer exists';
+    return `${source ? labelOf(source.row) : `volume ${id.slice(0, 8)}`} was not backed up: ${why}`;
+  });
+  if (Errors.length > 0) await run.save(() => ({ Errors, ErrorCount: Errors.length }));
 }
 
 const isNamed = ({ args }: Run): boolean => Boolean(args.Listing.VolumeIDs?.length);
@@ -127,7 +158,15 @@ function backupPart(run: Run, sources: readonly Source[]): Part {
       .sort()
       .join(),
     obstacle: obstacleOf(run, rows, sources[0]?.nodeId || undefined),
-    start: (tx, stamp) => startBackup(tx, { sources, cause: isNamed(run) ? 'named' : 'request' }, stamp),
+    repeats: true,
+    start: (tx, stamp) => {
+      const failed = failedLoads(
+        tx,
+        rows.map(({ ID }) => ID),
+      );
+      const accepts = failed.length > 0 && failed.every((load) => run.args.Accepted?.includes(load));
+      return startBackup(tx, { sources, cause: accepts ? 'named' : 'request' }, stamp);
+    },
   };
 }
 

@@ -13,6 +13,8 @@ import {
   type Tx,
   updateBackupSettings,
   updateBackupSource,
+  updateOperation,
+  volumeBlockerOf,
 } from '#state';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { startBackup } from './back-up.ts';
@@ -24,6 +26,7 @@ import { resumeDeferredDump } from './relocate.ts';
 import { isCleanupDue, startRepositoryCheck } from './repositories.ts';
 import { attemptedMs, backupTurnMs, dueMs, hasRoom, interimDueMs } from './schedule.ts';
 import { backupSets, type Source, sourceOf, stateSourceRow, volumeSources } from './sources.ts';
+import { mayOvertake } from './turns.ts';
 
 /** Maximum number of replaced copies that are set aside or deleted at the same time. */
 const maxCopyCleanups = 8;
@@ -47,14 +50,15 @@ export class BackupScheduler {
   /** Returns the milliseconds until something is next due. */
   async tick(): Promise<number> {
     const { store, clock } = this.#context;
-    await this.#resumeDumps();
+    const retryMs = await this.#resumeDumps();
+    const turnMs = await this.#overtake();
     const cleanupMs = await this.#tidy();
     const index = store
       .snapshot()
       .tableIndex('backupSettings', 'backupSources', 'hostVolumes', 'allocs', 'operations');
     if (index !== this.#rest.index || clock.nowMs() >= this.#rest.untilMs)
       this.#rest = { index, untilMs: await this.#schedule() };
-    return Math.max(0, Math.min(cleanupMs, this.#rest.untilMs) - clock.nowMs());
+    return Math.max(0, Math.min(retryMs, turnMs, cleanupMs, this.#rest.untilMs) - clock.nowMs());
   }
 
   /** Writes only if a condition holds, both before and in the transaction. */
@@ -71,12 +75,29 @@ export class BackupScheduler {
     });
   }
 
-  async #resumeDumps(): Promise<void> {
-    for (const { ID } of this.#context.store.snapshot().list('backupSources').filter(deferredDump))
+  async #resumeDumps(): Promise<number> {
+    const { store, clock } = this.#context;
+    const rows = [...store.snapshot().list('backupSources').filter(deferredDump)];
+    const retries = rows
+      .map(({ DeferredDump }) => DeferredDump?.Failure?.RetryMs ?? 0)
+      .filter((ms) => ms > clock.nowMs());
+    for (const { ID } of rows)
       await this.#writeIf(
-        (state) => dueDumpAction(state, ID) !== undefined,
+        (state, nowMs) => dueDumpAction(state, ID, nowMs) !== undefined,
         (tx, stamp) => resumeDeferredDump(tx, ID, stamp),
       );
+    return Math.min(...retries);
+  }
+
+  async #overtake(): Promise<number> {
+    const state = this.#context.store.snapshot();
+    const waiting = openOperations(state).filter((row) => row.TakesVolumes && volumeBlockerOf(state, row));
+    for (const row of waiting)
+      await this.#writeIf(
+        (now, nowMs) => mayOvertake(now, row, nowMs),
+        (tx) => updateOperation(tx, row.ID, { Overtakes: true }),
+      );
+    return waiting.length > 0 ? 0 : Infinity;
   }
 
   async #tidy(): Promise<number> {

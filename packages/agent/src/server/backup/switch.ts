@@ -13,12 +13,13 @@ import {
   updateOperation,
   volumeNodeId,
 } from '#state';
-import { deferredDump } from './deferred-dump.ts';
 import { chooseDestination } from './destination.ts';
 import { holdVolumes, liveUsers, needsStopping, releaseVolumes } from './holds.ts';
+import { loadOrDefer } from './load-dump.ts';
 import { attend, requireAttended } from './operation.ts';
 import { recordMemberStop, requireSpareMember } from './replica-health.ts';
 import { hasIntactSibling, siblingsOf } from './replica-set.ts';
+import { requireRoom } from './requests.ts';
 import { isCutOff, labelOf, sourceOf, storedSources } from './sources.ts';
 import {
   addCopy,
@@ -58,17 +59,8 @@ export async function switchOver(run: RelocationRun): Promise<void> {
       const row = volumeRow(run.context.store.snapshot(), ID);
       run.report(labelOf(row), undefined);
       if (!LoadsDump || !row.AwaitsDump) continue;
-      if (deferredDump(row)) {
-        await run.log(
-          `No job runs on ${labelOf(row)}, so it is empty for now: the dump is loaded when its job next starts`,
-        );
-        continue;
-      }
-      await orders.loadDump();
-      await run.save((tx, { nowNs, nowMs }) => {
-        endDumpWait(tx, ID, nowNs);
-        return { PauseMs: pauseMs(run, nowMs) };
-      });
+      if (await loadOrDefer(run, orders))
+        await run.save((_tx, { nowMs }) => ({ PauseMs: pauseMs(run, nowMs) }));
     }
   } finally {
     for (const orders of all) orders[Symbol.dispose]();
@@ -102,6 +94,9 @@ async function prepareCommit(run: RelocationRun, all: readonly TransferOrders[])
   requireAttended(run);
   await run.save((tx, stamp) => {
     if (tx.get('operations', run.id)?.IsCanceled) throw new AppError('canceled', 'it was canceled');
+    // A job that is registered directly waits for no operation.
+    for (const source of storedSources(tx, run.args.Listing.VolumeIDs ?? []))
+      if (!source.volume) requireRoom(tx, source, run.context.options.region);
     updateOperation(tx, run.id, { Cancelable: false });
     for (const transfer of transfersOf(run)) recordIntent(tx, transfer, stamp);
     return { Phase: 'committing' };

@@ -29,6 +29,8 @@ export interface RelocationArgs {
   readonly CloneOf: string;
   /** Whether the other members of a replicated volume stop too, and are then rebuilt from this one. */
   readonly Seeds?: boolean;
+  /** Whether it only loads a deferred dump. */
+  readonly IsDeferred?: boolean;
 }
 
 /** A volume on its way to the destination. */

@@ -27,6 +27,7 @@ interface OperationRequest<Args> {
   readonly description: string;
   /** Such as `project/default/shop`. Operations that share one take turns. */
   readonly locks: readonly string[];
+  readonly volumes?: Pick<OperationRow, 'UsesVolumes' | 'TakesVolumes' | 'Overtakes'>;
   readonly args: Args;
   /** The caller, which the endpoint has authorized; the operation that this one is a part of; or null for the servers. */
   readonly by: Principal | OperationRow | null;
@@ -79,12 +80,15 @@ export function startOperation<Context, Args, Data>(
     Args: request.args,
     Data: {},
     Locks: request.locks,
+    ...request.volumes,
     Resumptions: 0,
     IsCanceled: false,
   });
-  for (const other of openOperations(tx))
-    if (other.ID !== row.ID && kind.preempts?.includes(other.Kind) && sharesLock(row, other))
-      cancelOperation(tx, other.ID, `it gave way to ${mention(row, other.Namespace)}`);
+  for (const other of openOperations(tx)) {
+    if (other.ID === row.ID || !kind.preempts?.includes(other.Kind) || !sharesLock(row, other)) continue;
+    if (cancelOperation(tx, other.ID, `it gave way to ${mention(row, other.Namespace)}`))
+      updateOperation(tx, other.ID, { IsPreempted: true });
+  }
   if (FinishWith) replaceEarlierLockouts(tx, row);
   return operationView(tx, row);
 }
@@ -114,6 +118,10 @@ export function operationView(state: StateReader, row: OperationRow, activity?: 
     Data: { Cause },
     CreateIndex: _index,
     Locks: _locks,
+    UsesVolumes: _uses,
+    TakesVolumes: _takes,
+    Overtakes: _overtakes,
+    IsPreempted: _preempted,
     Starter: _starter,
     Sequence: _sequence,
     Resumptions: _resumptions,

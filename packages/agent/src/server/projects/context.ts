@@ -2,10 +2,12 @@
 
 import type { Job } from '@serai/api';
 import { projectLock } from '#model';
+import type { StateReader } from '#state';
 import type { PullContext } from '../deployments/image-pulls.ts';
 import type { IngressContext } from '../ingress/context.ts';
 import type { JobContext } from '../jobs/context.ts';
 import type { OperationContext } from '../operations/context.ts';
+import { usedVolumes } from './volume-turns.ts';
 
 /** The server's services that Compose projects use. */
 export interface ProjectContext extends JobContext, IngressContext, OperationContext, PullContext {}
@@ -14,8 +16,9 @@ export interface ProjectContext extends JobContext, IngressContext, OperationCon
 export type ProjectName = Pick<Job, 'Namespace' | 'ID'>;
 
 /** Returns what an operation on a project is started with. `what` is a noun, such as `release`. */
-export const onProject = ({ Namespace, ID }: ProjectName, what: string) => ({
+export const onProject = (state: StateReader, { Namespace, ID }: ProjectName, what: string, next?: Job) => ({
   namespace: Namespace,
   description: `${what} of project ${ID}`,
   locks: [projectLock({ Namespace, ID })],
+  volumes: { UsesVolumes: usedVolumes(state, { Namespace, ID }, next) },
 });

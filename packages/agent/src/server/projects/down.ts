@@ -22,6 +22,7 @@ import {
   whyVolumeOutlastsDown,
 } from '#model';
 import {
+  activeRelocation,
   deleteJob,
   findProject,
   findVariable,
@@ -33,7 +34,13 @@ import {
 } from '#state';
 import type { OperationKind, OperationRun } from '../operations/kind.ts';
 import type { ProjectContext, ProjectName } from './context.ts';
-import { awaitMigration, awaitStopped, checkNotOvertaken, projectStopTimeoutMs } from './job-steps.ts';
+import {
+  awaitMigration,
+  awaitStopped,
+  checkNotOvertaken,
+  projectStopTimeoutMs,
+  untilJob,
+} from './job-steps.ts';
 import { otherUser } from './shared-volumes.ts';
 
 interface DownArgs extends ProjectName {
@@ -102,6 +109,8 @@ async function deleteVolumes(run: Run): Promise<void> {
       await log(`Kept host volume ${Name}, which ${why}`);
       continue;
     }
+    // The load of a dump ends once it notices the stop.
+    await untilJob(run, (now) => !activeRelocation(now, ID));
     stoppedJob(context.store.snapshot(), args);
     await call(HostVolume_Delete, { VolumeID: ID });
     await log(`Deleted host volume ${Name}`);

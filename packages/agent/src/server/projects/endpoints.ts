@@ -86,7 +86,7 @@ export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
       return start(context, args, (tx, stamp) =>
         startOperation(
           tx,
-          { ...onProject(projectJob(tx, args), 'rollback'), kind: rollbackKind, args, by: guard.caller },
+          { ...onProject(tx, projectJob(tx, args), 'rollback'), kind: rollbackKind, args, by: guard.caller },
           stamp,
         ),
       );
@@ -98,7 +98,7 @@ export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
       return start(context, args, (tx, stamp) =>
         startOperation(
           tx,
-          { ...onProject(projectJob(tx, args), 'scaling'), kind: scaleKind, args, by: guard.caller },
+          { ...onProject(tx, projectJob(tx, args), 'scaling'), kind: scaleKind, args, by: guard.caller },
           stamp,
         ),
       );
@@ -151,7 +151,7 @@ async function release(
   return await start(context, args, (tx, stamp) => {
     const operation = startOperation(
       tx,
-      { ...onProject(args, 'release'), kind: releaseKind, args, by: guard.caller },
+      { ...onProject(tx, args, 'release', Job), kind: releaseKind, args, by: guard.caller },
       stamp,
     );
     const Sealed = context.keyring.seal(JSON.stringify(request.Items ?? {}), releaseDraftPurpose);
@@ -179,7 +179,7 @@ function control(
   return start(context, args, (tx, stamp) =>
     startOperation(
       tx,
-      { ...onProject(projectJob(tx, args), Action), kind: controlKind, args, by: guard.caller },
+      { ...onProject(tx, projectJob(tx, args), Action), kind: controlKind, args, by: guard.caller },
       stamp,
     ),
   );
@@ -233,7 +233,7 @@ function down(context: ProjectContext, request: Args<typeof Project_Down>, guard
     startOperation(
       tx,
       {
-        ...onProject(args, what),
+        ...onProject(tx, args, what),
         kind: downKind,
         args: { ...args, OnlyVolumes: !request.Purge, KeptVolumes },
         steps,

@@ -66,7 +66,7 @@ export function startEdits(
 ): void {
   startOperation(
     tx,
-    { ...onProject(args, 'environment change'), kind: environmentKind, args, by: null, causedBy: By },
+    { ...onProject(tx, args, 'environment change'), kind: environmentKind, args, by: null, causedBy: By },
     stamp,
   );
 }

@@ -45,7 +45,7 @@ function followUpOf(state: StateReader, project: ProjectRow, nowMs: number): Sta
   if (hasFailedAlone && deployment && rollbackTarget(state, { job, deployment, nowMs }).mustStop) {
     const args = { Namespace, ID, Release: 0 };
     return (tx, stamp) =>
-      startOperation(tx, { ...onProject(job, 'rollback'), kind: rollbackKind, args, by: null }, stamp);
+      startOperation(tx, { ...onProject(tx, job, 'rollback'), kind: rollbackKind, args, by: null }, stamp);
   }
   const Edits = pendingEdits(project, job);
   return Edits.length > 0

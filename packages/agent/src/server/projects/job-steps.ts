@@ -24,7 +24,7 @@ const blockedForMs = 3_000;
 
 type Run = Omit<OperationRun<ProjectContext, ProjectName, unknown>, 'save'>;
 
-/** Resolves with the first result of `look`, which runs whenever something changes about the project's job. */
+/** Resolves with the first result of `look`, which runs whenever something changes about the project's job or an operation. */
 export function untilJob<T>(
   { until, args }: Run,
   look: (state: StateReader) => T | false | undefined,
@@ -32,6 +32,7 @@ export function untilJob<T>(
   const key = jobKey(args.Namespace, args.ID);
   return until((state, watch) => {
     watch
+      .table('operations')
       .row('jobs', key)
       .index('allocs', 'job', key)
       .index('evals', 'job', key)

@@ -21,6 +21,7 @@ import {
   withReleaseNumber,
 } from '#state';
 import { withFailureCause } from '../deployments/failure-cause.ts';
+import { awaitsVolume } from './volume-turns.ts';
 
 /** A `blocked` rollout goes on when a node has capacity. */
 export type RolloutStatus =
@@ -55,7 +56,9 @@ export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): Rol
   const waiting = evals.flatMap(({ Status, FailedTGAllocs }) =>
     Status === 'blocked' ? Object.entries(FailedTGAllocs ?? {}) : [],
   );
-  const unplaced = waiting.flatMap(([name, { WaitingFor }]) => (WaitingFor ? [] : name));
+  const unplaced = waiting.flatMap(([name, { WaitingFor }]) =>
+    WaitingFor || awaitsVolume(state, job, name) ? [] : name,
+  );
   if (unplaced.length > 0 && !allocs.some(isStopping))
     return {
       kind: 'blocked',

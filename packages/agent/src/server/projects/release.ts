@@ -40,6 +40,7 @@ import { withKeptImages } from './kept-images.ts';
 import { mergeValues } from './merge-values.ts';
 import { type Change, type Rollout, type RolloutKind, rolloutKind } from './rollout.ts';
 import { checkSharedWriters } from './shared-volumes.ts';
+import { awaitsVolume } from './volume-turns.ts';
 
 /** The operation behind `compose up`. Its job and values wait in a row of their own, so that its record has no secret. */
 export const releaseKind: RolloutKind<ProjectName> = {
@@ -75,8 +76,11 @@ async function check(run: Rollout<ProjectName>): Promise<void> {
   if ((draft?.Options.JobModifyIndex ?? index) !== index)
     throw new AppError('conflict', 'the project has changed since the plan: plan it again');
   await run.warn(...(draft?.Warnings ?? []));
-  const { FailedTGAllocs } = await run.call(Job_Plan, { Job: plan(run.context.store.snapshot(), run).job });
-  const unplaced = Object.keys(FailedTGAllocs ?? {});
+  const { job } = plan(run.context.store.snapshot(), run);
+  const { FailedTGAllocs } = await run.call(Job_Plan, { Job: job });
+  const unplaced = Object.keys(FailedTGAllocs ?? {}).filter(
+    (name) => !awaitsVolume(run.context.store.snapshot(), job, name),
+  );
   if (unplaced.length === 0) return;
   await run.save(() => ({ Cause: 'unplaced' }));
   throw new AppError('unavailable', `no node can run ${unplaced.join(', ')}, so nothing was changed`);

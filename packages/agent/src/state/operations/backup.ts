@@ -6,9 +6,10 @@ import { AppError } from '#base';
 import { allocVolumeUses, backupBlockOf, isUseOf, type VolumeUse, volumeGeneration } from '#model';
 import type { StateReader } from '../reader.ts';
 import { type BackupSettingsRow, type BackupSourceRow, backupSettingsKey } from '../tables/backup-rows.ts';
+import type { OperationRow } from '../tables/operation-rows.ts';
 import type { Tx } from '../tx.ts';
 import { AllocWriter } from './alloc/alloc-writer.ts';
-import { openOperations } from './operation-queue.ts';
+import { openOperations, volumeBlockerOf } from './operation-queue.ts';
 import { updateBackupSource } from './volumes/volume-record.ts';
 
 /** Returns the backup settings, or undefined if the cluster has no backup target. */
@@ -81,14 +82,22 @@ export function disownBackupSource(tx: Tx, source: BackupSourceRow): void {
 /** Returns the lock of the operations on a volume and its repository, or on the state's repository. */
 export const volumeLock = (id: string): string => `volume/${id}`;
 
+/** Returns the unfinished moves and restores of a volume. */
+export const relocationsOf = (state: StateReader, id: string): OperationRow[] =>
+  openOperations(state, volumeLock(id)).filter(
+    ({ Kind }) => Kind === 'volume-move' || Kind === 'volume-restore',
+  );
+
+/** Returns the move or restore of a volume, unless it still waits for a project and so has planned nothing. */
+export const activeRelocation = (state: StateReader, id: string): OperationRow | undefined =>
+  relocationsOf(state, id).find((row) => !volumeBlockerOf(state, row));
+
 /** Throws if a volume is being moved or restored. @throws AppError `conflict` */
 export function requireSettledVolume(
   state: StateReader,
   { ID, Name }: { readonly ID: string; readonly Name: string },
+  other = activeRelocation(state, ID),
 ): void {
-  const other = openOperations(state, volumeLock(ID)).find(
-    ({ Kind }) => Kind === 'volume-move' || Kind === 'volume-restore',
-  );
   if (other)
     throw new AppError(
       'conflict',

@@ -44,10 +44,28 @@ export const isUnfinishedLockout = ({ FinishWith, Status }: OperationRow): boole
 export const sharesLock = (a: OperationRow, b: OperationRow): boolean =>
   a.Locks.some((lock) => b.Locks.includes(lock));
 
+const takesFrom = (taker: OperationRow, user: OperationRow): boolean =>
+  (taker.TakesVolumes ?? []).some((name) => user.UsesVolumes?.includes(name));
+
+/** Whether one of two operations moves or restores a volume that the other uses. */
+export const meetOnVolume = (a: OperationRow, b: OperationRow): boolean =>
+  a.Namespace === b.Namespace && (takesFrom(a, b) || takesFrom(b, a));
+
+/** Returns the operation with which a queued one takes turns on a volume, if that goes first. */
+export const volumeBlockerOf = (state: StateReader, row: OperationRow): OperationRow | undefined =>
+  row.Status !== 'queued' || row.Overtakes
+    ? undefined
+    : openOperations(state).find(
+        (other) => (other.Sequence < row.Sequence || other.Overtakes) && meetOnVolume(row, other),
+      );
+
 /** Returns the operation that a queued one must wait for. */
 export function blockerOf(state: StateReader, row: OperationRow): OperationRow | undefined {
   if (row.Status !== 'queued') return undefined;
-  return openOperations(state).find((other) => other.Sequence < row.Sequence && sharesLock(row, other));
+  return (
+    openOperations(state).find((other) => other.Sequence < row.Sequence && sharesLock(row, other)) ??
+    volumeBlockerOf(state, row)
+  );
 }
 
 /** Queues an operation, and drops the oldest finished ones. */

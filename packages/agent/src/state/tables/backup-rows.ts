@@ -75,7 +75,12 @@ export interface BackupSourceRow {
   /** Whether the volume was emptied for a dump that has not been loaded. A backup of it would hide the good ones. */
   readonly AwaitsDump: boolean;
   /** The dump that its last restore left for the job's next start, and when that wait ended, in Unix milliseconds, or 0. */
-  readonly DeferredDump?: { readonly Backup: string; readonly EndedMs: number } | null;
+  readonly DeferredDump?: {
+    readonly Backup: string;
+    readonly EndedMs: number;
+    /** Set while attempts fail before the load begins. */
+    readonly Failure?: { readonly Error: string; readonly Count: number; readonly RetryMs: number };
+  } | null;
   /** What its writers last declared. It outlives their allocations. */
   readonly Policy?: BackupPolicy;
   /** When its last backup and its last cleanup were started, in Unix milliseconds. */

@@ -19,6 +19,14 @@ export interface OperationRow<Args = unknown, Data = unknown>
   readonly Data: Partial<Data> & Pick<Operation, 'Cause'>;
   /** The objects on which it takes turns with others. */
   readonly Locks: readonly string[];
+  /** The names of the volumes that a project's operation needs in place. It takes turns with those that take one. */
+  readonly UsesVolumes?: readonly string[];
+  /** The names of the volumes that it moves or restores. */
+  readonly TakesVolumes?: readonly string[];
+  /** Whether it takes them without waiting, because the operations that use them may be waiting for it. */
+  readonly Overtakes?: boolean;
+  /** Whether it was canceled to give way to another. */
+  readonly IsPreempted?: true;
   /** Null if the servers started it. */
   readonly Starter: CallerReference | null;
   /** The order of arrival among the operations that are open. */

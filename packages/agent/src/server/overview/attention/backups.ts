@@ -120,6 +120,13 @@ function whileDeferred(state: StateReader, { row }: Source): Partial<Issue> {
       command: `serai backup list -namespace=${row.Namespace} ${shellQuote(row.ID.slice(0, 8))}`,
       sinceMs,
     };
+  if (row.DeferredDump?.Failure)
+    return {
+      why: `its dump could not be fetched, so their services get no traffic: ${row.DeferredDump.Failure.Error}`,
+      next: 'fix the cause. The servers keep trying',
+      command: `serai backup list -namespace=${row.Namespace} ${shellQuote(row.ID.slice(0, 8))}`,
+      sinceMs,
+    };
   return {
     what,
     why: `the task of job ${job.ID} that loads it does not run`,
@@ -133,7 +140,7 @@ function whileDeferred(state: StateReader, { row }: Source): Partial<Issue> {
 /** A restore that is under way is reported only if it is slow, and must not be repeated. */
 function whileRestoring(state: StateReader, { row }: Source): Partial<Issue> {
   const restore = openOperations(state, volumeLock(row.ID)).find(({ Kind }) => Kind === 'volume-restore');
-  if (!restore) return {};
+  if (!restore || row.DeferredDump?.Failure) return {};
   const sinceMs = Math.max(Date.parse(restore.Created), row.RestoredMs ?? 0);
   return {
     why: 'its restore is still loading the dump. Until then, their services get no traffic',

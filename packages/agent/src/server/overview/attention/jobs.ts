@@ -3,14 +3,14 @@
 
 import { type Allocation, crashRestarts, isRequestedRestart, type Job } from '@serai/api';
 import { shellQuote } from '#base';
-import { isAllocRestartPending, isAllocRestartRetried, isOneOffJob, isSystemLike } from '#model';
 import {
-  dependencyWaitMessage,
-  isOrdinaryWait,
-  isReplicaWaiting,
+  isAllocRestartPending,
+  isAllocRestartRetried,
+  isOneOffJob,
+  isSystemLike,
   isVolumeHeld,
-  stopReason,
-} from '#scheduler';
+} from '#model';
+import { dependencyWaitMessage, isOrdinaryWait, isReplicaWaiting, stopReason } from '#scheduler';
 import type { StateReader } from '#state';
 import { mayOutliveAgent } from '../../services/backends.ts';
 import { failingCheckIssue } from './checks.ts';

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: MPL-2.0
+// The end of a dump's restore: the task loads the dump, or it is deferred because the job does not run.
+
+import { endDumpWait, type StateReader, updateBackupSource, updateOperation } from '#state';
+import { deferredDump, dumpLoader, isLoaderRunning } from './deferred-dump.ts';
+import { labelOf } from './sources.ts';
+import { type RelocationRun, volumeRow } from './transfer.ts';
+import type { TransferOrders } from './transfer-orders.ts';
+import { stuckTurnMs } from './turns.ts';
+
+/** Loads the dump into the emptied volume, and returns false if it was deferred instead. */
+export async function loadOrDefer(run: RelocationRun, orders: TransferOrders): Promise<boolean> {
+  const { store, clock } = run.context;
+  const [{ ID }, { Backup }] = [orders.transfer, run.args.Listing];
+  const rowIn = (state: StateReader = store.snapshot()) => volumeRow(state, ID);
+  const isStopped = (state: StateReader = store.snapshot()): boolean => !dumpLoader(state, rowIn(state));
+  const stopped = run.until((state, watch) => {
+    watch.table('jobs');
+    return isStopped(state);
+  });
+  const unlessStopped = (work: Promise<unknown>): Promise<boolean> =>
+    Promise.race([work.then(() => true), stopped.then(() => false)]).catch((error: unknown) => {
+      if (isStopped()) return false;
+      throw error;
+    });
+  stopped.catch(() => undefined);
+  // A task that does not start may need the release that waits for this restore.
+  const timer = clock.every(stuckTurnMs, () => {
+    if (run.stored().TakesVolumes?.length && !isLoaderRunning(store.snapshot(), rowIn()))
+      run.save((tx) => void updateOperation(tx, run.id, { TakesVolumes: [] })).catch(() => undefined);
+  });
+  using _timer = { [Symbol.dispose]: () => timer.cancel() };
+  if (!isStopped() && (await unlessStopped(orders.fetchDump()))) {
+    if (deferredDump(rowIn()))
+      await run.save(
+        (tx, { nowMs }) =>
+          void updateBackupSource(tx, rowIn(tx), () => ({ DeferredDump: { Backup, EndedMs: nowMs } })),
+      );
+    if (await unlessStopped(orders.loadDump())) {
+      await run.save((tx, { nowNs }) => void endDumpWait(tx, ID, nowNs));
+      return true;
+    }
+  }
+  await run.save(
+    (tx) => void updateBackupSource(tx, rowIn(tx), () => ({ DeferredDump: { Backup, EndedMs: 0 } })),
+  );
+  await run.log(
+    `No job runs on ${labelOf(rowIn())}, so it is empty for now: the dump is loaded when its job next starts`,
+  );
+  return false;
+}

@@ -1,0 +1,225 @@
+// SPDX-License-Identifier: MPL-2.0
+// Moves and restores meet the operations of a project, drains and requested backups.
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import * as api from '@serai/api';
+import { must } from '#base';
+import { tasksOf } from '#model';
+import { mockProjectJob, TestProject } from '#testing';
+import { Scene } from './scene.ts';
+
+type Started = Promise<{ readonly Operation: { readonly ID: string } }>;
+
+function job(code: string): api.Job {
+  const Volumes = { data: { Name: 'data', Type: 'host', Source: 'shop--data', Create: true } };
+  const Backup = { Mode: 'dump', DumpCommand: ['dump'], RestoreCommand: ['load'] };
+  const VolumeMounts = [{ Volume: 'data', Destination: '/data' }];
+  const Tasks = [{ ...tasksOf(mockProjectJob(code))[0], VolumeMounts, Backup }];
+  return mockProjectJob(code, { web: { Volumes, Tasks } });
+}
+
+async function shop(t: TestContext) {
+  const scene = await Scene.start(t);
+  const { cluster, machines } = scene;
+  const project = new TestProject(cluster);
+  await project.ends(project.submit(job('one')));
+  const volumes = () => cluster.state.hostVolumesOf('default');
+  const VolumeID = must(volumes()[0], 'volume').ID;
+  const host = () =>
+    must(
+      machines.find(({ node }) => node.id === volumes()[0]?.NodeID),
+      'host',
+    );
+  host().disk.set(VolumeID, 'rows');
+  await scene.setUp();
+  await scene.backUp();
+  const read = async (started: Started) =>
+    must(
+      (await cluster.call(api.Operation_Get, { OperationID: (await started).Operation.ID })).Operation,
+      'operation',
+    );
+  return {
+    scene,
+    cluster,
+    VolumeID,
+    host,
+    read,
+    contents: () => volumes().map(({ ID }) => host().disk.get(ID)),
+    up: (code: string) => project.submit(job(code)),
+    down: (Purge = false) => cluster.call(api.Project_Down, { JobID: 'shop', Purge }),
+    move: () => cluster.call(api.Backup_MoveVolume, { Move: { VolumeID, Node: '', Drain: false } }),
+    restore: () => cluster.call(api.Backup_RestoreVolume, { Restore: { VolumeID, Backup: '', Node: '' } }),
+    /** Returns the operation's error. */
+    ends: async (started: Started, status = 'succeeded') => {
+      for (let round = 0; round < 24 && api.isOperationOpen(await read(started)); round++)
+        await scene.pass(5_000);
+      const { Status, Error: error } = await read(started);
+      assert.equal(Status, status, error);
+      return error;
+    },
+    /** Starts operations a few seconds apart. */
+    inOrder: async (one: () => Started, other: () => Started) => {
+      const first = one();
+      await first;
+      await scene.pass(5_000);
+      const second = other();
+      await second;
+      await scene.pass(5_000);
+      return [first, second] as const;
+    },
+    /** Holds up the orders of one kind until the result is called. */
+    holdUp: (action: string, when: 'before' | 'after' = 'before') => {
+      const { promise, resolve } = Promise.withResolvers<void>();
+      for (const machine of machines)
+        machine[when] = async ({ Action }) => (Action === action ? promise : undefined);
+      return () => resolve();
+    },
+    /** Keeps new allocations from becoming healthy until the result is called. */
+    stall: (status: 'running' | 'pending' = 'running') => {
+      const { outcome } = machines[0].node;
+      for (const { node } of machines) node.outcome = () => ({ status });
+      return () => {
+        for (const { node } of machines) node.outcome = outcome;
+      };
+    },
+  };
+}
+
+test('a release waits for the restore of a deleted volume', async (t) => {
+  const { ends, down, holdUp, inOrder, restore, up, read, contents, scene } = await shop(t);
+  await ends(down(true));
+  const resume = holdUp('stage');
+  const [restoring, release] = await inOrder(restore, () => up('two'));
+  assert.match((await read(release)).WaitingFor, /the restore of/);
+  resume();
+  await ends(restoring);
+  await ends(release);
+  await scene.pass(10_000);
+  assert.deepEqual(contents(), ['loaded rows']);
+});
+
+test('a restore fails if a job creates its deleted volume meanwhile', async (t) => {
+  const { ends, down, holdUp, restore, contents, scene, cluster } = await shop(t);
+  await ends(down(true));
+  const resume = holdUp('stage');
+  const restoring = restore();
+  await scene.pass(5_000);
+  await cluster.run(job('two'));
+  resume();
+  assert.match(await ends(restoring, 'failed'), /a job has created/);
+  assert.equal(contents().length, 1);
+});
+
+for (const what of ['purge', 'release', 'drain'] as const)
+  test(`a ${what} waits for a move`, async (t) => {
+    const { ends, down, holdUp, inOrder, move, up, read, contents, cluster, host } = await shop(t);
+    const Drain = api.make(api.VolumeDrain, { NodeID: host().node.id });
+    const start = {
+      purge: () => down(true),
+      release: () => up('two'),
+      drain: () => cluster.call(api.Backup_Drain, { Drain }),
+    };
+    const resume = holdUp('commit');
+    const [moving, other] = await inOrder(move, start[what]);
+    assert.match((await read(other)).WaitingFor, /the move of/);
+    resume();
+    await ends(moving);
+    await ends(other);
+    assert.deepEqual(contents(), what === 'purge' ? [] : ['rows']);
+  });
+
+test('a move that waits for a purge does not fail it', async (t) => {
+  const { ends, down, move, contents } = await shop(t);
+  const [purge, moving] = [down(true), move()];
+  await ends(purge);
+  await ends(moving, 'failed');
+  assert.deepEqual(contents(), []);
+});
+
+test('a move waits for a release, whose deferred dump goes before both', async (t) => {
+  const { ends, down, restore, stall, up, move, read, contents, scene } = await shop(t);
+  await ends(down());
+  await ends(restore());
+  stall();
+  await up('two');
+  const moving = move();
+  await scene.pass(20_000);
+  assert.match((await read(moving)).WaitingFor, /the release of/);
+  assert.deepEqual(contents(), ['loaded rows']);
+});
+
+test('a restore waits only briefly for a release that is stuck on its volume', async (t) => {
+  const { ends, restore, stall, up, read, inOrder, holdUp, scene } = await shop(t);
+  const [heal, resume] = [stall(), holdUp('commit')];
+  const [release, restoring] = await inOrder(() => up('two'), restore);
+  assert.match((await read(restoring)).WaitingFor, /the release of/);
+  await scene.pass(60_000);
+  assert.equal(scene.orders('commit').length, 1);
+  heal();
+  resume();
+  await ends(restoring);
+  await ends(release);
+});
+
+for (const how of ['job stop', 'down'])
+  test(`a dump whose task has not started is deferred after a ${how}`, async (t) => {
+    const { ends, restore, holdUp, stall, down, up, scene, cluster, host, VolumeID, contents } =
+      await shop(t);
+    const [heal, resume] = [stall('pending'), holdUp('load', 'after')];
+    const restoring = restore();
+    await scene.pass(10_000);
+    await (how === 'down' ? ends(down()) : cluster.stopJob('shop'));
+    await ends(restoring);
+    host().disk.set(VolumeID, '');
+    heal();
+    resume();
+    await ends(up('one'));
+    await scene.pass(10_000);
+    assert.deepEqual(contents(), ['loaded rows']);
+  });
+
+test('a deferred dump outlasts a fault of the target, which is reported', async (t) => {
+  const { ends, down, restore, up, scene, contents } = await shop(t);
+  await ends(down());
+  await ends(restore());
+  scene.restic.isReachable = false;
+  await up('one');
+  await scene.pass(60_000);
+  assert.deepEqual(await scene.attention(), ['high backup-not-loaded default/shop--data']);
+  const restores = scene.cluster.state.list('operations').filter(({ Kind }) => Kind === 'volume-restore');
+  assert.ok([...restores].length <= 5, 'the attempts back off');
+  scene.restic.isReachable = true;
+  await scene.pass(60_000);
+  assert.deepEqual([contents(), await scene.attention()], [['loaded rows'], []]);
+});
+
+test('a backup by name accepts only a load that had failed before', async (t) => {
+  const { ends, restore, scene, holdUp, inOrder, host, VolumeID } = await shop(t);
+  host().rejectsDump = true;
+  const resume = holdUp('load');
+  const [, backup] = await inOrder(restore, () => scene.startBackup(VolumeID));
+  resume();
+  assert.match(await ends(backup, 'failed'), /dump was not loaded/);
+  await ends(scene.startBackup(VolumeID));
+});
+
+test('a backup by name fails if its volume is deleted meanwhile', async (t) => {
+  const { ends, down, scene, VolumeID } = await shop(t);
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const list = scene.restic.snapshots.bind(scene.restic);
+  scene.restic.snapshots = (...of) => promise.then(() => list(...of));
+  const backup = scene.startBackup(VolumeID);
+  await ends(down(true));
+  resolve();
+  assert.match(await ends(backup, 'failed'), /no longer exists/);
+});
+
+test('a requested backup that gives way to a move is repeated', async (t) => {
+  const { ends, move, scene, holdUp, inOrder, VolumeID } = await shop(t);
+  const resume = holdUp('backup');
+  const [backup, moving] = await inOrder(() => scene.startBackup(VolumeID), move);
+  resume();
+  await ends(moving);
+  await ends(backup);
+});

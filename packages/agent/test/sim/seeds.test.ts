@@ -83,3 +83,7 @@ test('regression seed 231 with projects, which repeats exactly: a purge orphaned
   const { hash } = await holdsWith(projectOptionsFor(231, [1]));
   assert.equal((await holdsWith(projectOptionsFor(231, [1]))).hash, hash);
 });
+
+test('regression seed 40203 with projects: a release right after a purge found no node', async () => {
+  await holdsWith(projectOptionsFor(40203, [1, 2]));
+});

@@ -10,7 +10,7 @@ import {
   Variable,
   Variables_Apply,
 } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, poll } from '#base';
 import {
   isOneOffJob,
   isProjectJob,
@@ -42,6 +42,9 @@ import {
   untilJob,
 } from './job-steps.ts';
 import { otherUser } from './shared-volumes.ts';
+
+/** A node gets 15 seconds to report that a deleted volume is gone. After that, the operation goes on. */
+const withdrawalWait = { everyMs: 100, retries: 150 };
 
 interface DownArgs extends ProjectName {
   /** Whether the data that Docker Compose would keep outside the project's volumes remains. */
@@ -96,7 +99,7 @@ async function deleteVolumes(run: Run): Promise<void> {
   const [project, job] = [findProject(state, args.Namespace, args.ID), state.job(args.Namespace, args.ID)];
   if (!project) return;
   const own = ownVolumes(project, job);
-  for (const { ID, Name } of state.hostVolumesOf(args.Namespace)) {
+  for (const { ID, Name, NodeID } of state.hostVolumesOf(args.Namespace)) {
     if (args.KeptVolumes?.includes(Name)) continue;
     if (!isPurgedVolume(Name, own)) {
       if (isProjectVolume(Name, args, job))
@@ -114,6 +117,12 @@ async function deleteVolumes(run: Run): Promise<void> {
     stoppedJob(context.store.snapshot(), args);
     await call(HostVolume_Delete, { VolumeID: ID });
     await log(`Deleted host volume ${Name}`);
+    // While its node still offers it, a release can't create a volume of that name.
+    await poll(
+      { clock: context.clock, signal: run.signal },
+      withdrawalWait,
+      async () => context.store.snapshot().node(NodeID)?.HostVolumes?.[Name]?.ID !== ID,
+    );
   }
 }
 

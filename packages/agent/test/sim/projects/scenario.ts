@@ -263,8 +263,12 @@ export class ProjectScenario {
 
   async #settle(findings: () => Iterable<Finding>): Promise<void> {
     const { world } = this;
-    const isDeploying = (): boolean => world.state.list('deployments').some(({ Status }) => isOpen(Status));
-    await world.until(() => this.#isCalm && !isDeploying() && [...findings()].length === 0, settleWithinMs);
+    const isChanging = (): boolean =>
+      world.state.list('deployments').some(({ Status }) => isOpen(Status)) ||
+      world.state
+        .list('allocs')
+        .some((each) => each.DesiredStatus !== 'run' && each.ClientStatus === 'running');
+    await world.until(() => this.#isCalm && !isChanging() && [...findings()].length === 0, settleWithinMs);
     this.#report(findings());
     for (const { namespace, model } of world.projects) model.narrow(world.running(namespace));
   }

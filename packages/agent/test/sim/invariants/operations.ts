@@ -88,11 +88,10 @@ export class OperationChecks {
 
   /** Returns whether a failed rollout has not promised the earlier state. */
   #isUndecided(project: Project, { Error: error, Log, Status }: OperationRow): boolean {
-    if (error.includes('The change takes effect when one can')) return true;
     if (Log?.some(({ Text }) => Text.startsWith('The previous release is not serving either')))
       project.needsRelease = 'the way back failed too';
     else if (!project.model.good && Status === 'failed') project.needsRelease = 'no earlier release';
-    return project.needsRelease !== undefined;
+    return project.needsRelease !== undefined || error.includes('The change takes effect when one can');
   }
 
   #release(project: Project, commit = ''): Verdict {

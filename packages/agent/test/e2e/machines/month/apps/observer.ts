@@ -145,7 +145,10 @@ export class Observer {
   async containers(): Promise<Container[]> {
     const found: Container[] = [];
     for (const { name, machine } of this.#site.machines.nodes.filter((node) => node.machine.alive)) {
-      const options = { socketPath: `/proc/${machine.pid}/root/run/docker.sock`, path: '/containers/json' };
+      const options = {
+        socketPath: join(`/proc/${machine.pid}`, 'root', 'run/docker.sock'),
+        path: '/containers/json',
+      };
       const listed = await send<{ Id: string; Labels: Record<string, string> }[]>(options, responseMs);
       for (const { Id, Labels } of listed) {
         const { team, service } = Labels;

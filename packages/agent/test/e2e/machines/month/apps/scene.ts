@@ -34,7 +34,7 @@ export interface TeamRecord {
   /** The backups whose rows have been seen after a restore. */
   readonly restored: Set<string>;
   /** The times in which its requests may fail. `isWanted` marks a stop that needs no alert. */
-  readonly downtimes: (Span & { readonly isWanted: boolean })[];
+  readonly downtimes: { readonly from: number; to: number; readonly isWanted: boolean }[];
 }
 
 export interface Scene {

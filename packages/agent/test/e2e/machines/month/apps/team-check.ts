@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { eventually, waitTimeoutMs } from '../../../stage/program.ts';
 import type { Visit } from './ledger.ts';
 import { type App, appText, type Change, possibleAfter, type Version, versionText } from './model.ts';
-import { overlaps, type Span, timesText, wrongRows } from './rows.ts';
+import { overlaps, timesText, wrongRows } from './rows.ts';
 import type { Contents, Event, Scene, TeamRecord } from './scene.ts';
 import { changesOf, isUpset, recoveryMs } from './verdicts.ts';
 
@@ -24,8 +24,6 @@ interface Seen extends Pick<App, 'isRunning' | 'replicas' | 'releases'> {
 export class TeamCheck {
   readonly #scene: Scene;
   readonly #team: TeamRecord;
-  /** When the app was last seen stopped, or 0 if it runs. */
-  #stoppedAt = 0;
   /** The rows and migrations that have been judged, and are not reported again. */
   readonly #judged = new Set<number | string>();
   /** The code of every release that was meant to serve. */
@@ -118,8 +116,10 @@ export class TeamCheck {
   }
 
   #noteDowntime(step: readonly Event[], seen: Seen): void {
-    const { name, downtimes, contents } = this.#team;
+    const { name, downtimes } = this.#team;
     const to = Date.now();
+    const stop = downtimes.find((each) => each.to > to);
+    if (stop) stop.to = to;
     for (const event of step) {
       const { stops, from, effect, exit } = event;
       const hasFailed = exit !== undefined && exit.code !== 0;
@@ -132,8 +132,7 @@ export class TeamCheck {
         isWanted,
       });
     }
-    if (!contents) downtimes.push({ from: this.#stoppedAt, to, isWanted: true });
-    this.#stoppedAt = seen.isRunning ? 0 : to;
+    if (!seen.isRunning) downtimes.push({ from: to, to: Number.POSITIVE_INFINITY, isWanted: true });
   }
 
   /** Returns the states that agree with the app. If there is none, the model follows the app, so that the run can go on. */
@@ -211,11 +210,8 @@ export class TeamCheck {
   checkVisits(): void {
     const { name, ledger, downtimes } = this.#team;
     const visits = ledger.takeNew();
-    const isStopped = (visit: Span): boolean => this.#stoppedAt > 0 && visit.to >= this.#stoppedAt;
     const failed = visits.filter(({ error }) => error !== undefined);
-    const unexplained = failed.filter(
-      (visit) => !isStopped(visit) && !downtimes.some((span) => overlaps(span, visit)),
-    );
+    const unexplained = failed.filter((visit) => !downtimes.some((span) => overlaps(span, visit)));
     this.#scene.setup.count('Acknowledged rows', visits.length - failed.length);
     this.#scene.setup.count(
       'Requests that failed in a disturbance or stop',

@@ -70,7 +70,7 @@ class AppsStage implements Stage {
       hasFailedRelease: false,
       contractors: [],
       restored: new Set(),
-      downtimes: [],
+      downtimes: [{ from: 0, to: Number.POSITIVE_INFINITY, isWanted: true }],
     });
     const records = { red: record('red'), blue: record('blue') };
     this.#scene = {

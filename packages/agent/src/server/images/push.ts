@@ -124,7 +124,7 @@ export async function commitImage(
   const Platform = config.platform;
   const preferred = store.snapshot().get('images', imageKey(namespace, args.Prefer ?? ''));
   const { ID, Blobs } =
-    preferred && (await isInterchangeable(context, preferred, config))
+    preferred && (await isInterchangeable(context, { stored: preferred, pushed: config }, signal))
       ? preferred
       : { ID: args.ID, Blobs: [...new Set([args.ID, ...config.layers])] };
   const mismatch = imagePlatformError(Platform, namespacePlatforms(store.snapshot(), namespace));
@@ -137,15 +137,22 @@ export async function commitImage(
 }
 
 async function isInterchangeable(
-  { images: { files } }: ImageContext,
-  stored: ImageRow,
-  pushed: ImageConfig,
+  { images: { files, comparisons } }: ImageContext,
+  { stored, pushed }: { readonly stored: ImageRow; readonly pushed: ImageConfig },
+  signal: AbortSignal,
 ): Promise<boolean> {
   const namespace = stored.Namespace;
+  const read = async function* (digest: string): AsyncGenerator<Buffer> {
+    for await (const piece of files.content({ namespace, digest })) {
+      signal.throwIfAborted();
+      yield piece;
+    }
+  };
   try {
     const config = await files.config({ namespace, digest: stored.ID });
-    return await hasSameFiles(config, pushed, (digest) => files.content({ namespace, digest }));
+    return await comparisons.for(namespace).run(signal, () => hasSameFiles(config, pushed, read));
   } catch {
+    signal.throwIfAborted();
     // If a part of the stored image is lost, the new one repairs the service.
     return false;
   }

@@ -60,6 +60,8 @@ const keyText = ({ namespace, digest }: BlobKey): string => imageKey(namespace, 
 
 /** One server's copy of the blobs of all pushed images. */
 export class ImageReplica {
+  /** Lets each namespace compare the files of one pair of images at a time. */
+  readonly comparisons = new KeyedSemaphore({ total: Number.POSITIVE_INFINITY, perKey: 1 });
   readonly #deps: ReplicaDependencies;
   readonly #tasks: TaskSet;
   readonly #changed = new Notifier();

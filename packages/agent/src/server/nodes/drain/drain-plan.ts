@@ -232,10 +232,33 @@ const isDown = (state: StateReader, alloc: Allocation, group: TaskGroup): boolea
   isBroken(alloc) ||
   (alloc.DeploymentStatus?.Healthy === true && availabilityOf(state, alloc, group.Migrate) === 'down');
 
-/** Whether a Compose service has stopped serving, such as without its drained database, or its replacement has finished. */
+/** Whether a Compose service has stopped serving, the drain has taken a part of its project down, or its replacement has finished. */
 const waitsInVain = (state: StateReader, alloc: Allocation, group: TaskGroup): boolean =>
   inheritsSurge(state, alloc) &&
-  (isDown(state, alloc, group) || replacementsOf(state, alloc).some(hasFinished));
+  (isDown(state, alloc, group) ||
+    replacementsOf(state, alloc).some(hasFinished) ||
+    hasStrandedSibling(state, alloc));
+
+/** Whether another group of an allocation's job, such as its database, was drained from its node and fits nowhere else. */
+function hasStrandedSibling(
+  state: StateReader,
+  { Namespace, JobID, NodeID, TaskGroup: own }: Allocation,
+): boolean {
+  const unplaced = state
+    .evalsByJob(Namespace, JobID)
+    .flatMap(({ Status, FailedTGAllocs }) => (Status === 'blocked' ? Object.keys(FailedTGAllocs ?? {}) : []))
+    .filter((name) => name !== own);
+  return state
+    .allocsByJob(Namespace, JobID)
+    .some(
+      (each) =>
+        unplaced.includes(each.TaskGroup) &&
+        each.NodeID === NodeID &&
+        each.DesiredTransition.Migrate &&
+        isServerTerminal(each) &&
+        replacementsOf(state, each).length === 0,
+    );
+}
 
 /** Counts the failing instances on other nodes that keep a drain from stopping allocations of one node, by their ID. */
 export function drainObstacles(state: StateReader, onNode: readonly Allocation[]): Map<string, number> {

@@ -60,8 +60,7 @@ export class Drainer {
         if (isDraining) this.#draining.add(change.key);
         else this.#draining.delete(change.key);
         matters ||= isDraining;
-      } else if (change.table === 'allocs' || change.table === 'jobs' || change.table === 'serviceChecks')
-        matters = true;
+      } else if (['allocs', 'evals', 'jobs', 'serviceChecks'].includes(change.table)) matters = true;
     }
     if (matters) this.#kick();
   }

@@ -7,6 +7,7 @@ import {
   make,
   minute,
   Node_UpdateDrain,
+  Node_UpdateEligibility,
   Overview_Impact,
   type UpdateStrategy,
 } from '@serai/api';
@@ -165,3 +166,22 @@ test('job files, stop-first services and those that share volumes stop first, as
     assert.equal(await drain(), 'one@b');
   }
 });
+
+for (const isPinned of [true, false])
+  test(`the wait ${isPinned ? 'ends if the database stays down' : 'goes on if the database moves'}`, async (t) => {
+    const { cluster, after, drain, report, status } = await start(t, { Surge: 1 });
+    const job = jobOf('one', { Surge: 1 }, {});
+    const b = must(cluster.nodes[1], 'node').id;
+    const db = {
+      ...must(jobOf('one', {}, {}).TaskGroups?.[0], 'group'),
+      Name: 'db',
+      Constraints: isPinned ? [{ LTarget: `\${node.unique.name}`, Operand: '=', RTarget: 'a' }] : [],
+    };
+    await cluster.call(Node_UpdateEligibility, { NodeID: b, Eligibility: 'ineligible' });
+    await after(cluster.run({ ...job, TaskGroups: [...(job.TaskGroups ?? []), db] }));
+    await report(healthy, 'running');
+    assert.equal(await report(healthy), 'one@a one@a');
+    await cluster.call(Node_UpdateEligibility, { NodeID: b, Eligibility: 'eligible' });
+    await drain();
+    assert.equal(status(), isPinned ? 'complete' : 'draining');
+  });

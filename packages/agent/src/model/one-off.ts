@@ -203,7 +203,7 @@ function withEnvTemplate(
 }
 
 /** Returns a task that is never restarted, has no services, and mounts the `readOnly` Docker volumes read-only. */
-function asOneOff({ WaitForHealthy: _, ...task }: Task, readOnly: readonly string[]): Task {
+function asOneOff({ WaitForHealthy: _, Backup, ...task }: Task, readOnly: readonly string[]): Task {
   const mounts = ['mount', 'mounts']
     .filter((key) => task.Driver === 'docker' && readOnly.length > 0 && task.Config?.[key])
     .map((key) => [
@@ -214,6 +214,8 @@ function asOneOff({ WaitForHealthy: _, ...task }: Task, readOnly: readonly strin
     ]);
   return {
     ...task,
+    // The block is invalid for a read-only volume, and the running instance has it.
+    ...(Backup && readOnly.length === 0 && { Backup }),
     Services: null,
     ScalingPolicies: null,
     CSIPluginConfig: null,

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 // A dump that was restored while its job was stopped, and that is loaded when the job next starts. Pure.
 
-import { allocVolumeUses, backupBlockOf, isTerminal, isUseOf, type VolumeUse } from '#model';
+import { allocVolumeUses, backupBlockOf, isOneOffJob, isTerminal, isUseOf, type VolumeUse } from '#model';
 import { activeRelocation, type BackupSourceRow, type StateReader } from '#state';
 import { siblingsOf } from './replica-set.ts';
 import { groupsUsing, type Source, sourceOf, type UsingGroup } from './sources.ts';
 
 const loads = (use: VolumeUse): boolean => backupBlockOf(use)?.Mode === 'dump';
 const isWanted = ({ group }: UsingGroup): boolean => group.Count > 0;
+/** A one-off run keeps its task's `backup` block, but runs another command. */
+const lastingGroups = (state: StateReader, row: BackupSourceRow): UsingGroup[] =>
+  groupsUsing(state, row).filter(({ job }) => !isOneOffJob(job));
 
 /** Returns the ID of the dump that a volume gets when its job next starts, if any. */
 export const deferredDump = ({ AwaitsDump, DeferredDump, Backups }: BackupSourceRow): string | undefined =>
@@ -21,11 +24,11 @@ export const awaitsJob = (state: StateReader, { row }: Source): boolean =>
 
 /** Returns a group that should be running, and that can load a dump into a volume. */
 export const dumpLoader = (state: StateReader, row: BackupSourceRow): UsingGroup | undefined =>
-  groupsUsing(state, row).find(({ group, index, uses }) => index < group.Count && uses.some(loads));
+  lastingGroups(state, row).find(({ group, index, uses }) => index < group.Count && uses.some(loads));
 
 /** Whether jobs would write to a volume although none of them can load a dump. */
 export function lacksRestoreCommand(state: StateReader, row: BackupSourceRow): boolean {
-  const groups = groupsUsing(state, row);
+  const groups = lastingGroups(state, row);
   return (
     groups.filter(isWanted).some(({ uses }) => uses.some(({ readOnly }) => !readOnly)) &&
     !groups.some(({ uses }) => uses.some(loads))
@@ -34,7 +37,7 @@ export function lacksRestoreCommand(state: StateReader, row: BackupSourceRow): b
 
 const runningUses = (state: StateReader, row: BackupSourceRow): VolumeUse[] =>
   sourceOf(state, row)
-    .users.filter((alloc) => !isTerminal(alloc))
+    .users.filter((alloc) => !isTerminal(alloc) && alloc.Job && !isOneOffJob(alloc.Job))
     .flatMap((alloc) =>
       allocVolumeUses(alloc).filter(
         (use) => isUseOf(use, row) && alloc.TaskStates?.[use.task.Name]?.State === 'running',

@@ -80,42 +80,64 @@ async function moveVolumes(run: BackupRun<Args, Parts>): Promise<void> {
   }
 }
 
-/** Returns an operation that may bring a volume to the node, or move, change or delete one of these. */
-const obstacleOf = (
-  state: StateReader,
-  { Drain }: Args,
-  sources: readonly Source[],
-): OperationRow | undefined =>
+/** Returns an operation that may move, change or delete one of these volumes, or bring one of their namespace to the node. */
+const obstacleOf = (state: StateReader, args: Args, sources: readonly Source[]): OperationRow | undefined =>
   sources.flatMap(({ row }) => relocationsOf(state, row.ID))[0] ??
-  openOperations(state).find(
-    ({ Args, Data, Namespace, UsesVolumes }) =>
-      ((Data as Partial<Parts>).Node ?? (Args as Listed | null)?.Listing)?.NodeID === Drain.NodeID ||
-      sources.some(
-        ({ row }) => row.Namespace === Namespace && UsesVolumes?.includes(withoutReplicaIndex(row.Name)),
-      ),
+  openOperations(state).find((other) =>
+    sources.some(
+      ({ row }) =>
+        row.Namespace === other.Namespace &&
+        (mayBringVolume(other, args) || other.UsesVolumes?.includes(withoutReplicaIndex(row.Name))),
+    ),
   );
 
-/** Returns the volumes that move next, once no other operation is in their way. */
-async function awaitNextSet({
-  context,
-  args,
-  waitFor,
-  until,
-}: BackupRun<Args, Parts>): Promise<Source[] | undefined> {
+const mayBringVolume = ({ Args, Data }: OperationRow, { Drain }: Args): boolean =>
+  ((Data as Partial<Parts>).Node ?? (Args as Listed | null)?.Listing)?.NodeID === Drain.NodeID;
+
+/** Returns the volumes that move next, once there are some with no other operation in their way. */
+async function awaitNextSet(run: BackupRun<Args, Parts>): Promise<Source[] | undefined> {
+  const { context, args } = run;
   for (;;) {
     const state = context.store.snapshot();
-    const [sources] = linkedSets(
+    const sets = linkedSets(
       leavingVolumes(state, args.Drain.NodeID).filter(({ row }) => !args.Ignored.includes(row.ID)),
     );
-    const other = obstacleOf(state, args, sources ?? []);
-    if (!other) return sources;
-    const ended = until((now, watch) => {
-      watch.row('operations', other.ID);
-      return !openOperations(now).some(({ ID }) => ID === other.ID);
-    });
-    await waitFor(
-      args.Namespaces.includes(other.Namespace) ? mention(other, '') : 'another operation',
-      ended,
-    );
+    const free = sets.find((set) => !obstacleOf(state, args, set));
+    if (free) return free;
+    const others = [
+      ...sets.flatMap((set) => obstacleOf(state, args, set) ?? []),
+      ...openOperations(state).filter((other) => mayBringVolume(other, args)),
+    ];
+    if (others.length === 0) return undefined;
+    await awaitAnyEnd(run, others);
   }
+}
+
+/** Waits until one of some operations has ended. @throws AppError `timeout` at the drain's deadline */
+async function awaitAnyEnd(
+  { context: { clock }, args, stored, waitFor, until }: BackupRun<Args, Parts>,
+  others: readonly OperationRow[],
+): Promise<void> {
+  const visible = others.find(({ Namespace }) => args.Namespaces.includes(Namespace));
+  const what = visible ? mention(visible, '') : 'another operation';
+  const ended = until((state, watch) => {
+    for (const { ID } of others) watch.row('operations', ID);
+    const open = new Set(openOperations(state).map(({ ID }) => ID));
+    return others.some(({ ID }) => !open.has(ID));
+  });
+  const { Deadline } = args.Drain;
+  const leftMs = Math.max(0, Date.parse(stored().Created) + Deadline / 1e6 - clock.nowMs());
+  const late = Promise.withResolvers<false>();
+  const timer = Deadline === 0 ? undefined : clock.after(leftMs, () => late.resolve(false));
+  if (
+    await waitFor(
+      what,
+      Promise.race([ended, late.promise]).finally(() => timer?.cancel()),
+    )
+  )
+    return;
+  throw new AppError(
+    'timeout',
+    `its deadline passed while it waited for ${what}: let that end or cancel it, and run the command again`,
+  );
 }

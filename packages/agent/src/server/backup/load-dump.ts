@@ -45,7 +45,7 @@ export async function loadOrDefer(run: RelocationRun, orders: TransferOrders): P
     (tx) => void updateBackupSource(tx, rowIn(tx), () => ({ DeferredDump: { Backup, EndedMs: 0 } })),
   );
   await run.log(
-    `No job runs on ${labelOf(rowIn())}, so it is empty for now: the dump is loaded when its job next starts`,
+    `No job runs on ${labelOf(rowIn())}, so its restore is not complete: the dump is loaded when its job next starts`,
   );
   return false;
 }

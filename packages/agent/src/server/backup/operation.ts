@@ -15,7 +15,7 @@ import type { BackupContext } from './context.ts';
 import { labelOf } from './sources.ts';
 
 /** Milliseconds for which a restore, move or drain that has changed no data may be left unattended. After it, it fails. */
-const maxUnattendedMs = 3_600_000;
+export const maxUnattendedMs = 3_600_000;
 
 /** The arguments of an operation that `serai backup list` may show. */
 export interface Listed {

@@ -6,12 +6,14 @@ import { backupOperationText, type Operation } from '@serai/api';
 import { AppError, backoffMs, must, retry } from '#base';
 import { withoutReplicaIndex } from '#model';
 import {
+  cancelOperation,
   type OperationRow,
   relocationsOf,
   requireSettledVolume,
   type Tx,
   updateBackupSource,
   updateOperation,
+  volumeBlockerOf,
   volumeLock,
 } from '#state';
 import type { Principal } from '../authz/principal.ts';
@@ -112,7 +114,16 @@ export function startRelocation(
   const all = volumeSources(tx);
   const locked = [...rows, ...sources.flatMap((source) => arrivalOn(node, source, all).replaces ?? [])];
   if (seeds) locked.push(...rows.flatMap((row) => siblingsOf(tx, row)));
-  for (const row of locked) requireSettledVolume(tx, row, relocationsOf(tx, row.ID)[0]);
+  // A move may be queued behind the very release that needs this restore.
+  const givesWay = (other: OperationRow): boolean =>
+    !isMove && other.Kind === volumeMove.name && volumeBlockerOf(tx, other) !== undefined;
+  for (const row of locked)
+    requireSettledVolume(
+      tx,
+      row,
+      relocationsOf(tx, row.ID).find((other) => !givesWay(other)),
+    );
+  const displaced = locked.flatMap(({ ID }) => relocationsOf(tx, ID));
   if (isMove) for (const row of rows) requireComplete(row);
   for (const row of rows) updateBackupSource(tx, row, () => ({}));
   const Listing = {
@@ -132,6 +143,7 @@ export function startRelocation(
     args: { Listing, IsAnyNode: wanted === '', CloneOf: cloneOf, Seeds: seeds },
     by,
   };
+  for (const { ID } of displaced) cancelOperation(tx, ID, `it gave way to the ${request.description}`);
   return startOperation(tx, request, stamp);
 }
 

@@ -115,7 +115,14 @@ const failedLoads = (state: StateReader, ids: readonly string[]): string[] =>
 
 async function backUpVolumes(run: Run): Promise<void> {
   const { store } = run.context;
-  const wanted = volumesOf(run).filter((each) => isNamed(run) || !awaitsJob(store.snapshot(), each));
+  const { wanted = [], skipped = [] } = Object.groupBy(volumesOf(run), (each) =>
+    isNamed(run) || !awaitsJob(store.snapshot(), each) ? 'wanted' : 'skipped',
+  );
+  await run.warn(
+    ...skipped
+      .filter(isBackedUp)
+      .map(({ row }) => `Skipped ${labelOf(row)}: its restored dump is not loaded until its job runs`),
+  );
   await runOwnParts(
     run,
     backupSets(wanted).map((set) => backupPart(run, set)),

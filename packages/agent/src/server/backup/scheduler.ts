@@ -7,6 +7,7 @@ import {
   type BackupSettingsRow,
   type BackupSourceRow,
   backupSettings,
+  cancelOperation,
   isTrialCluster,
   openOperations,
   type StateReader,
@@ -17,11 +18,12 @@ import {
   volumeBlockerOf,
 } from '#state';
 import { type Stamp, stampFor } from '../core/stamp.ts';
+import { mention } from '../operations/start.ts';
 import { startBackup } from './back-up.ts';
 import type { BackupContext } from './context.ts';
 import { awaitsJob, deferredDump, dueDumpAction } from './deferred-dump.ts';
 import { copyCleanup, dueCopy, isObsolete, startCopyCleanup } from './kept-copies.ts';
-import { operationOn } from './operation.ts';
+import { maxUnattendedMs, operationOn } from './operation.ts';
 import { resumeDeferredDump } from './relocate.ts';
 import { isCleanupDue, startRepositoryCheck } from './repositories.ts';
 import { attemptedMs, backupTurnMs, dueMs, hasRoom, interimDueMs } from './schedule.ts';
@@ -51,7 +53,7 @@ export class BackupScheduler {
   async tick(): Promise<number> {
     const { store, clock } = this.#context;
     const retryMs = await this.#resumeDumps();
-    const turnMs = await this.#overtake();
+    const turnMs = await this.#limitWaits();
     const cleanupMs = await this.#tidy();
     const index = store
       .snapshot()
@@ -89,14 +91,28 @@ export class BackupScheduler {
     return Math.min(...retries);
   }
 
-  async #overtake(): Promise<number> {
+  async #limitWaits(): Promise<number> {
     const state = this.#context.store.snapshot();
     const waiting = openOperations(state).filter((row) => row.TakesVolumes && volumeBlockerOf(state, row));
-    for (const row of waiting)
+    for (const row of waiting) {
+      // It would fail at its turn, and its lock keeps backups from starting.
+      await this.#writeIf(
+        (_now, nowMs) => row.Cancelable && nowMs - Date.parse(row.Created) > maxUnattendedMs,
+        (tx) => {
+          const other = volumeBlockerOf(tx, row);
+          if (other)
+            cancelOperation(
+              tx,
+              row.ID,
+              `it waited over an hour for ${mention(other, row.Namespace)}: start it again if it is still wanted`,
+            );
+        },
+      );
       await this.#writeIf(
         (now, nowMs) => mayOvertake(now, row, nowMs),
         (tx) => updateOperation(tx, row.ID, { Overtakes: true }),
       );
+    }
     return waiting.length > 0 ? 0 : Infinity;
   }
 

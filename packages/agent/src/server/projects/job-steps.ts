@@ -12,6 +12,7 @@ import {
   runsOnce,
 } from '#model';
 import { findProject, jobKey, type StateReader, type Tx, upsertJob } from '#state';
+import { dumpRetryLines } from '../backup/dump-waits.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import { jobNeedsEvaluation } from '../jobs/job-writes.ts';
@@ -171,8 +172,8 @@ export async function followVersion(
   ): { readonly status: RolloutStatus; readonly lines: readonly string[] } => {
     const job = state.jobVersion(run.args.Namespace, run.args.ID, version);
     if (!job) return { status: { kind: 'superseded', reason: 'its job was purged' }, lines: [] };
-    const lines =
-      job.JobModifyIndex < sinceIndex ? [] : [...new Set(rolloutLines(state, job)).difference(logged)];
+    const steps = job.JobModifyIndex < sinceIndex ? [] : rolloutLines(state, job);
+    const lines = [...new Set([...steps, ...dumpRetryLines(state, job)]).difference(logged)];
     return { status: rolloutStatus(state, job, sinceIndex), lines };
   };
   for (;;) {

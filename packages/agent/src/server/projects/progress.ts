@@ -20,6 +20,7 @@ import {
   type StateReader,
   withReleaseNumber,
 } from '#state';
+import { dumpFailure } from '../backup/dump-waits.ts';
 import { withFailureCause } from '../deployments/failure-cause.ts';
 import { awaitsVolume } from './volume-turns.ts';
 
@@ -64,7 +65,11 @@ export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): Rol
       kind: 'blocked',
       reason: `no node can run ${unplaced.join(', ')} now`,
     };
-  if (waiting.length > 0 || (deployment && !isTerminalDeployment(deployment))) return { kind: 'running' };
+  if (waiting.length > 0 || (deployment && !isTerminalDeployment(deployment))) {
+    // No deadline runs for a task that awaits its dump.
+    const reason = dumpFailure(state, job, sinceIndex);
+    return reason === undefined ? { kind: 'running' } : { kind: 'failed', reason };
+  }
   return statusOfAllocs(
     allocs.filter(
       (each) => each.Job?.Version === job.Version && !isServerTerminal(each) && !each.NextAllocation,

@@ -5,14 +5,14 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import * as api from '@serai/api';
 import { must } from '#base';
-import { openOperations } from '#state';
+import { openOperations, upsertJob } from '#state';
 import { database, Scene } from './scene.ts';
 
-function job({ Count = 1, canLoad = true } = {}): api.Job {
+function job({ Count = 1, canLoad = true, Source = 'data' } = {}): api.Job {
   const plain = database(
     canLoad ? { Mode: 'dump', DumpCommand: ['dump'], RestoreCommand: ['load'] } : undefined,
   );
-  const data = api.make(api.VolumeRequest, { Name: 'data', Type: 'host', Source: 'data', Create: true });
+  const data = api.make(api.VolumeRequest, { Name: 'data', Type: 'host', Source, Create: true });
   return {
     ...plain,
     TaskGroups: (plain.TaskGroups ?? []).map((group) => ({ ...group, Count, Volumes: { data } })),
@@ -99,4 +99,33 @@ test('a backup by name does not accept a volume that waits for its job as empty'
   assert.match(await scene.errorsOf(scene.startBackup(id)), /start the job first/);
   await run();
   assert.equal(disk().get(id), 'loaded rows');
+});
+
+for (const canLoad of [true, false])
+  test(`a one-off run ${canLoad ? 'with' : 'without'} a restore command leaves a dump deferred`, async (t) => {
+    const { scene, cluster, id, run, stop, disk } = await dumped(t);
+    await stop();
+    await scene.restore(id);
+    // As a leader of 0.4.0 would admit it.
+    const ID = 'db/run-1-a';
+    await cluster.server.context.writes.write('test', (tx) =>
+      upsertJob(tx, { job: { ...job({ canLoad, Source: 'default/data' }), ID, OneOff: true } }),
+    );
+    await cluster.call(api.Job_Evaluate, { JobID: ID });
+    await scene.pass(20_000);
+    assert.equal(cluster.live(ID)[0]?.ClientStatus, 'running');
+    assert.deepEqual(await scene.attention(), ['low backup-not-loaded default/data']);
+    await cluster.stopJob(ID);
+    await run();
+    assert.equal(disk().get(id), 'loaded rows');
+  });
+
+test('a backup of the cluster warns of a volume that it skips', async (t) => {
+  const { scene, cluster, id, stop } = await dumped(t);
+  await stop();
+  await scene.restore(id);
+  const backup = scene.startBackup();
+  assert.equal(await scene.errorsOf(backup), '');
+  const row = cluster.state.get('operations', (await backup).Operation.ID);
+  assert.match(JSON.stringify(row?.Log), /Skipped volume data/);
 });

@@ -223,3 +223,76 @@ test('a requested backup that gives way to a move is repeated', async (t) => {
   await ends(moving);
   await ends(backup);
 });
+
+test('a release fails with the error of its deferred load, and its advice helps', async (t) => {
+  const { ends, down, restore, up, stall, host, contents, scene } = await shop(t);
+  await ends(down());
+  await ends(restore());
+  const heal = stall();
+  host().rejectsDump = true;
+  for (const code of ['one', 'two'])
+    assert.match(await ends(up(code), 'failed'), /restore_command failed.*serai volume restore .*-backup=/);
+  host().rejectsDump = false;
+  heal();
+  await ends(restore());
+  await ends(up('two'));
+  await scene.pass(10_000);
+  assert.deepEqual(contents(), ['loaded rows']);
+});
+
+test('a release reports a target that stays away and fails, but the next one tries again', async (t) => {
+  const { ends, down, restore, up, stall, read, contents, scene } = await shop(t);
+  await ends(down());
+  await ends(restore());
+  stall();
+  scene.restic.isReachable = false;
+  const release = up('two');
+  await scene.pass(30_000);
+  const { Status, Log } = await read(release);
+  assert.equal(Status, 'running');
+  assert.match(JSON.stringify(Log), /target is unreachable/);
+  assert.match(await ends(release, 'failed'), /target is unreachable/);
+  scene.restic.isReachable = true;
+  const next = up('two');
+  await scene.pass(120_000);
+  assert.deepEqual([contents(), (await read(next)).Error], [['loaded rows'], '']);
+});
+
+test('a run is rejected until the deferred dump of its volume is loaded', async (t) => {
+  const { ends, down, restore, up, cluster, scene } = await shop(t);
+  const run = () =>
+    cluster.call(api.Project_Run, { JobID: 'shop', Run: api.make(api.ServiceRun, { Service: 'web' }) });
+  await ends(down());
+  await ends(restore());
+  await assert.rejects(run(), /waits for its dump.*serai compose up/);
+  await ends(up('one'));
+  await scene.pass(10_000);
+  assert.match((await run()).JobID, /^shop\/run-/);
+});
+
+test('a drain moves the free volumes first, and waits for a release only until its deadline', async (t) => {
+  const { ends, up, stall, host, cluster, scene } = await shop(t);
+  const NodeID = host().node.id;
+  const free = await scene.addVolume('free', host());
+  stall();
+  await up('two');
+  const Drain = api.make(api.VolumeDrain, { NodeID, Deadline: api.minute });
+  assert.match(await ends(cluster.call(api.Backup_Drain, { Drain }), 'failed'), /deadline.*the release of/);
+  assert.notEqual(must(cluster.state.hostVolume(free), 'volume').NodeID, NodeID);
+});
+
+test('a queued move gives way to a restore', async (t) => {
+  const { ends, up, stall, inOrder, move, restore } = await shop(t);
+  stall();
+  const [, moving] = await inOrder(() => up('two'), move);
+  await ends(restore());
+  assert.match(await ends(moving, 'canceled'), /gave way to the restore/);
+});
+
+test('a queued move is canceled after an hour', async (t) => {
+  const { ends, up, stall, inOrder, move, cluster } = await shop(t);
+  stall();
+  const [, moving] = await inOrder(() => up('two'), move);
+  cluster.clock.set(3_600_000);
+  assert.match(await ends(moving, 'canceled'), /over an hour for the release of/);
+});

@@ -8,6 +8,7 @@ import { type Tx, upsertJob } from '#state';
 import { admitSpecification } from '../../admission/admission.ts';
 import { checkRegistrationAllowed } from '../../admission/requests.ts';
 import type { AccessGuard } from '../../authz/guard.ts';
+import { requireNoDeferredDump } from '../../backup/dump-waits.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
 import { namespaceOf } from '../../core/query.ts';
 import { stampFor, stampNow } from '../../core/stamp.ts';
@@ -55,6 +56,7 @@ export async function startOneOff(
   const admitted = await admitSpecification(context, submitted, { namespace, submitter });
   const stamp = stampFor(context);
   const { index, result } = await context.writes.write('run task', (tx) => {
+    requireNoDeferredDump(tx, admitted.job);
     const at = stamp();
     const job: Job = { ...admitted.job, SubmitTime: at.nowNs, NomadTokenID: tokenIdOf(submitter) };
     const evaluation = jobEvaluation(job, { triggeredBy: 'job-register' }, at);

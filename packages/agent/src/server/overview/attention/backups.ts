@@ -13,6 +13,7 @@ import {
   volumeLock,
 } from '#state';
 import { awaitsJob, deferredDump, dumpLoader } from '../../backup/deferred-dump.ts';
+import { restoreAgainCommand } from '../../backup/dump-waits.ts';
 import { backoffOf } from '../../backup/records.ts';
 import { intervalMsOf, lateness } from '../../backup/schedule.ts';
 import {
@@ -101,7 +102,7 @@ const unloadedDump = ({ row }: Source): Issue => ({
   what: `The tasks of ${labelOf(row)} run without its data`,
   why: 'a restore has emptied it, and its dump has not been loaded. Until then, their services get no traffic',
   next: 'fix the cause and restore it again',
-  command: `serai volume restore -namespace=${row.Namespace} ${row.DeferredDump ? `-backup=${shellQuote(row.DeferredDump.Backup)} ` : ''}${shellQuote(row.ID.slice(0, 8))}`,
+  command: restoreAgainCommand(row),
   sinceMs: 0,
 });
 

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: MPL-2.0
+// What a dump that is not loaded yet means for a release or a one-off run. Pure.
+
+import { isOperationOpen, type Job } from '@serai/api';
+import { AppError, shellQuote } from '#base';
+import { findTaskGroup, isTerminal, isUseOf, volumeUses } from '#model';
+import {
+  type BackupSourceRow,
+  dumpedVolumes,
+  operationsOf,
+  type StateReader,
+  volumeLock,
+  volumeNodeId,
+} from '#state';
+import { deferredDump } from './deferred-dump.ts';
+import { labelOf } from './sources.ts';
+
+/** Maximum number of failed attempts to fetch a deferred dump. Then a release that waits for it fails. */
+const maxAwaitedFetches = 5;
+
+/** Returns the command that repeats the restore of a dump. */
+export const restoreAgainCommand = ({ ID, Namespace, DeferredDump }: BackupSourceRow): string =>
+  `serai volume restore -namespace=${Namespace} ${DeferredDump ? `-backup=${shellQuote(DeferredDump.Backup)} ` : ''}${shellQuote(ID.slice(0, 8))}`;
+
+/** Returns the volumes whose dumps a job version needs, and its allocations wait for. */
+const awaitedVolumes = (state: StateReader, job: Job): BackupSourceRow[] =>
+  state
+    .allocsByJob(job.Namespace, job.ID)
+    .filter((alloc) => alloc.DesiredTransition.AwaitsDump && !isTerminal(alloc))
+    .flatMap(({ TaskGroup, Name, NodeID }) => {
+      const group = findTaskGroup(job, TaskGroup);
+      return (group?.Count ? volumeUses(job, group, Name) : [])
+        .flatMap((use) => dumpedVolumes(state, job.Namespace, use))
+        .filter((row) => row.AwaitsDump && volumeNodeId(state, row) === NodeID);
+    });
+
+/** Describes the dumps of a job that the servers have failed to fetch so far. */
+export const dumpRetryLines = (state: StateReader, job: Job): string[] =>
+  awaitedVolumes(state, job).flatMap((row) =>
+    row.DeferredDump?.Failure
+      ? `Waiting for another attempt to fetch the dump of ${labelOf(row)}: ${row.DeferredDump.Failure.Error}`
+      : [],
+  );
+
+/** Returns why a job waits for a dump in vain. A deferred one gets at least one attempt after `sinceIndex`. */
+export function dumpFailure(state: StateReader, job: Job, sinceIndex: number): string | undefined {
+  for (const row of awaitedVolumes(state, job)) {
+    const restores = operationsOf(state, row.Namespace)
+      .filter(({ Kind, Locks }) => Kind === 'volume-restore' && Locks.includes(volumeLock(row.ID)))
+      .sort((a, b) => b.ModifyIndex - a.ModifyIndex);
+    if (restores.some(isOperationOpen)) continue;
+    const [last] = restores;
+    const what = `the dump of ${labelOf(row)} was not loaded${last?.Error ? ` (${last.Error})` : ''}`;
+    if (!deferredDump(row))
+      return `${what}: fix the cause, run "${restoreAgainCommand(row)}", and repeat this command`;
+    if ((row.DeferredDump?.Failure?.Count ?? 0) >= maxAwaitedFetches && last && last.ModifyIndex > sinceIndex)
+      return `${what}: fix the cause, and repeat this command`;
+  }
+  return undefined;
+}
+
+/** @throws AppError `conflict` if a one-off run would use a volume before its deferred dump is loaded */
+export function requireNoDeferredDump(state: StateReader, run: Job): void {
+  const waiting = (run.TaskGroups ?? [])
+    .flatMap((group) => volumeUses(run, group, '[0]'))
+    .flatMap((use) => state.volumeRecords(run.Namespace, use.name).filter((row) => isUseOf(use, row)))
+    .find((row) => deferredDump(row) && volumeNodeId(state, row) !== '');
+  if (waiting)
+    throw new AppError(
+      'conflict',
+      `${labelOf(waiting)} waits for its dump, which a one-off run does not load: start its service with "serai compose up" or "serai job run", and try again when that is healthy`,
+    );
+}

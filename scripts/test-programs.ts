@@ -62,7 +62,8 @@ const programs: Readonly<Record<string, string>> = {
   sqlite3: 'sqlite3',
   'redis-server': 'redis-server',
   '/usr/bin/pip3': 'python3-pip',
-  // Only `npm run nightly` uses it.
+  // Only `npm run nightly` uses these.
+  ...(process.env['SERAI_TEST_FULL'] === '1' && { strace: 'strace', faketime: 'faketime' }),
   ...(process.arch === 'x64' && process.env['SERAI_TEST_FULL'] === '1' && { wine: 'wine' }),
 };
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The steps of `npm run nightly`. A step that uses randomness prints the seed that reproduces it.
 
+import { randomInt } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { filesByPhase } from '../test/phases.ts';
@@ -17,6 +18,8 @@ export interface Step {
 const tests = 'packages/agent/test';
 const machines = `${tests}/e2e/machines`;
 const full = { SERAI_TEST_FULL: '1' };
+const month = ['scripts/run-suite.ts', 'scenario', 'month'];
+const simulation = [`${tests}/sim/run.ts`, '--from', String(randomInt(1, 1e9))];
 
 const listed: readonly Step[] = [
   { id: 'regex', args: [`${tests}/fuzz/regex-growth.ts`] },
@@ -33,7 +36,11 @@ const listed: readonly Step[] = [
   { id: 'database', args: ['scripts/run-suite.ts', 'scenario', 'database', '--rounds', '5'] },
   { id: 'vm', args: ['--test', `${tests}/hosts/vm-scenarios.ts`] },
   { id: 'mutate', args: ['scripts/mutate.ts'] },
-  { id: 'sim', args: [`${tests}/sim/run.ts`, '--seeds', '1000'] },
+  { id: 'sim', args: [...simulation, '--seeds', '1000'] },
+  { id: 'sim-projects', args: [...simulation, '--seeds', '2000', '--projects'] },
+  { id: 'month-jobs', args: [...month, 'jobs'] },
+  { id: 'month-store', args: [...month, 'store', '--size', '10'] },
+  { id: 'month', args: [...month, '--runs', '8'] },
 ];
 
 /** Returns a step for each test file with a process of its own, such as `e2e-compose`, and one for each other phase. */

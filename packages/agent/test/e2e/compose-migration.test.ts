@@ -15,6 +15,7 @@ import { eventually, waitTimeoutMs } from './stage/program.ts';
 const program = peerProgram('docker-compose') ?? '';
 const [postgresBin = ''] = globSync('/usr/lib/postgresql/*/bin');
 const skip = (program === '' || postgresBin === '') && "needs docker-compose and Debian's PostgreSQL";
+assert.ok(!skip || process.env['CI'] !== 'true', String(skip));
 
 /** There is no registry, so the containers use the machine's PostgreSQL. */
 const composeFile = (bin: string): string => `name: shop

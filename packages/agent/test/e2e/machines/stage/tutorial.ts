@@ -72,6 +72,7 @@ export function skipWithoutTutorialMachines(...programs: readonly string[]): str
     ['/usr/bin', '/usr/sbin'].every((directory) => !existsSync(join(directory, name))),
   );
   if (restic === '' || weed === '') missing.push('restic and SeaweedFS');
+  assert.ok(process.env['CI'] !== 'true' || missing.length === 0, `CI lacks ${missing.join(', ')}`);
   return skipWithoutMachines() || (missing.length > 0 && `needs ${missing.join(', ')}`);
 }
 

@@ -162,5 +162,6 @@ export { isUnsupportedArtifact, unsupportedTemplateFunction } from './validate/w
 export { noOversubscriptionWarning } from './validate/warnings/warnings.ts';
 export { vaultIdentityName } from './vault-identity.ts';
 export * from './version.ts';
+export * from './volume-deletion.ts';
 export * from './volume-use.ts';
 export * from './withdrawn-identities.ts';

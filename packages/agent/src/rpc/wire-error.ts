@@ -35,6 +35,8 @@ const reasonTexts = {
   'no-path-to-region': /No path to region/,
   'no-path-to-datacenter': /No path to datacenter/,
   'no-path-to-node': /No path to node/,
+  // Of a call that another server has passed to a node. The node's own errors have at most one such prefix.
+  'node-connection-lost': new RegExp(`^${hopPrefix}${hopPrefix}`),
   'server-stopping': new RegExp(serverStoppingMessage),
   'server-silent': new RegExp(`${serverSilentMessage}$`),
   'dial-failed': /failed to get conn/,

@@ -269,6 +269,7 @@ export class Server {
       verifyNames: () => this.#deps.tls?.current?.rules.verifyServerHostname ?? false,
       isLeader,
       ...this.#agentServices(),
+      volumeDeleteRequests: new Set(),
       stopping: this.#stopping.signal,
       collectAll: () => this.#leader.collectAll(),
       self: () => this.localCaller(),

@@ -12,10 +12,12 @@ import {
 } from '@serai/api';
 import {
   allocIndex,
+  beingDeletedReason,
   contestedVolume,
   csiRequests,
   findTaskGroup,
   handoverAttribute,
+  isBeingDeleted,
   isClientTerminal,
   isTerminal,
   sharesVolumesWith,
@@ -97,6 +99,7 @@ export function hostVolumeError(
       return `volume ${name} belongs to another namespace`;
     // A machine that was reset offers its volumes before the servers have moved them, and a clone offers copies.
     if (volume?.NodeID && volume.NodeID !== node.ID) return `volume ${name} belongs to another node`;
+    if (volume && isBeingDeleted(volume)) return beingDeletedReason(volume, node.Name);
     const modes = (volume?.RequestedCapabilities ?? []).map(({ AccessMode }) => AccessMode);
     const asked = request.AccessMode;
     if (asked !== '' && modes.length > 0 && !modes.includes(asked)) return missingVolumes;
@@ -134,8 +137,11 @@ export function createdVolumeRule(
   const known = names.length > 0 ? (state.hostVolumesOf?.(job.Namespace) ?? []) : [];
   const rules = names.map((name) => {
     const copies = new Map(known.filter(({ Name }) => Name === name).map(({ NodeID, ID }) => [NodeID, ID]));
+    const deleted = known.filter((each) => each.Name === name && isBeingDeleted(each));
     const homes = copies.size > 0 ? [...copies.keys()] : unrecordedHomes(state, name, placed);
     return (node: Node): string | undefined => {
+      const here = deleted.find(({ NodeID }) => NodeID === node.ID);
+      if (here) return beingDeletedReason(here, node.Name);
       const offered = node.HostVolumes?.[name];
       if (offered && (!offered.ID || offered.ID !== copies.get(node.ID)))
         return `volume ${name} is not registered with the servers`;

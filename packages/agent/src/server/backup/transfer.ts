@@ -9,6 +9,7 @@ import {
   deleteTree,
   jobKeyPrefix,
   putHostVolume,
+  requireNoDeletion,
   type StateReader,
   type Tx,
   updateBackupSource,
@@ -88,6 +89,8 @@ export function planTransfer(
   { uuid }: Stamp,
 ): Transfer {
   const { row, nodeId } = source;
+  // The operation may have waited for a purge.
+  requireNoDeletion(tx, row.ID);
   const { Kind, Backup } = args.Listing;
   const { kind, spec, replaces } = arrivalOn(node, source, volumeSources(tx));
   if (replaces) updateBackupSource(tx, replaces, () => ({}));

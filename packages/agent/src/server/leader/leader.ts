@@ -46,7 +46,7 @@ import type { LostLock } from '../variables/variable-locks.ts';
 import { VaultKeyPublisher } from '../vault/key-publisher.ts';
 import { VaultRevoker } from '../vault/revoker.ts';
 import { CsiClaimWatcher } from '../volumes/csi/claim-watcher.ts';
-import { VolumeCreator } from '../volumes/volume-creator.ts';
+import { VolumeFinisher } from '../volumes/volume-finisher.ts';
 import { GarbageCollector } from './collector.ts';
 import type { LeaderContext } from './context.ts';
 import { Duties } from './duties.ts';
@@ -69,7 +69,7 @@ interface Term {
   readonly vaultKeys: VaultKeyPublisher;
   readonly catalog: CatalogMirror;
   readonly csiClaims: CsiClaimWatcher;
-  readonly volumes: VolumeCreator;
+  readonly volumes: VolumeFinisher;
   readonly machines: MachineReconciler;
   readonly operations: OperationDriver;
   readonly timers: Timer[];
@@ -127,7 +127,7 @@ export class Leader {
       vaultKeys: new VaultKeyPublisher(this.#context),
       catalog: new CatalogMirror(this.#context, tasks),
       csiClaims: new CsiClaimWatcher(this.#context, tasks),
-      volumes: new VolumeCreator(this.#context, tasks),
+      volumes: new VolumeFinisher(this.#context, tasks),
       machines: new MachineReconciler(this.#context, tasks),
       operations: new OperationDriver(this.#context, tasks),
       timers: [],

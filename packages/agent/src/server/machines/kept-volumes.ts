@@ -2,8 +2,15 @@
 // Gives a node the dynamic host volumes that its machine kept through "serai reset".
 
 import type { HostVolume, KeptHostVolume, Node, Static } from '@serai/api';
-import { allowsPool } from '#model';
-import { isHolderRevoked, putHostVolume, type StateReader, type Tx, updateBackupSource } from '#state';
+import { allowsPool, isBeingDeleted } from '#model';
+import {
+  isHolderRevoked,
+  markVolumeDeletion,
+  putHostVolume,
+  type StateReader,
+  type Tx,
+  updateBackupSource,
+} from '#state';
 
 type KeptVolume = Static<typeof KeptHostVolume>;
 
@@ -19,7 +26,8 @@ export function adoptVolumes(tx: Tx, node: Node, kept: readonly KeptVolume[], no
     const volume = tx.get('hostVolumes', Order.ID);
     if (volume?.NodeID !== Order.NodeID && claimOutdatedCopy(tx, node, each)) continue;
     if (volume?.Name !== Order.Name || !mayAdopt(tx, node, volume)) continue;
-    putHostVolume(tx, { ...volume, NodeID: node.ID, NodePool: node.NodePool, HostPath, ModifyTime: nowNs });
+    const put = isBeingDeleted(volume) ? markVolumeDeletion : putHostVolume;
+    put(tx, { ...volume, NodeID: node.ID, NodePool: node.NodePool, HostPath, ModifyTime: nowNs });
     own.set(volume.Name, volume.ID);
   }
   return [...own.values()];

@@ -3,7 +3,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { zeroTime } from '@serai/api';
-import { volumeGeneration } from '#model';
+import { isBeingDeleted, volumeGeneration } from '#model';
 import { rootKeyIdOf } from '#secrets';
 import {
   activeCa,
@@ -24,6 +24,7 @@ import {
   type StateReader,
   type Tx,
   trustedRoots,
+  unmarkVolumeDeletion,
   wasDeleted,
 } from '#state';
 import { dropIngressKeys } from '../ingress/certificates.ts';
@@ -39,6 +40,8 @@ export function preserveTrust(restored: Tx, current: StateReader): void {
   for (const { ID } of [...restored.list('operations')]) restored.delete('operations', ID);
   for (const { OperationID } of [...restored.list('releaseDrafts')])
     restored.delete('releaseDrafts', OperationID);
+  for (const volume of [...restored.list('hostVolumes')])
+    if (isBeingDeleted(volume)) unmarkVolumeDeletion(restored, volume);
   markExposureGap(restored);
   if (clusterId(current) === undefined || clusterId(current) !== clusterId(restored)) return;
   if (hasRotatedCa(restored, current)) {

@@ -10,4 +10,6 @@ export interface VolumeContext extends CoreContext {
   readonly servers: RegionServers;
   readonly calls: ServerCalls;
   readonly keyring: Keyring;
+  /** The `HostVolume.Delete` requests that this server is handling. */
+  readonly volumeDeleteRequests: Set<{ readonly VolumeID: string }>;
 }

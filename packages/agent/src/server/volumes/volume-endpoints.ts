@@ -20,7 +20,8 @@ import { withHostVolumeState } from '#volumes';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import type { VolumeContext } from './context.ts';
-import { removeHostVolume, upsertHostVolume } from './volume-writes.ts';
+import { removeHostVolume } from './volume-deletion.ts';
+import { upsertHostVolume } from './volume-writes.ts';
 
 /** Returns the `HostVolume.*` and `TaskGroupHostVolumeClaim.*` endpoints. */
 export function volumeEndpoints(context: VolumeContext): readonly Endpoint[] {

@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// Creates, registers and deletes dynamic host volumes. The row is written before the node is called, which reserves the
-// name.
+// Creates and registers dynamic host volumes. The row is written before the node is called, which reserves the name.
 
 import {
   ClientHostVolume_Create,
-  ClientHostVolume_Delete,
   type HostVolume,
   HostVolume_Create,
-  type HostVolume_Delete,
   HostVolume_Register,
   make,
   type Namespace,
@@ -15,14 +12,7 @@ import {
   type ReplyOf,
 } from '@serai/api';
 import { AppError } from '#base';
-import {
-  allowsPool,
-  formatErrors,
-  formatWarnings,
-  hostVolumeWarnings,
-  isTerminal,
-  validateHostVolume,
-} from '#model';
+import { allowsPool, formatErrors, formatWarnings, hostVolumeWarnings, validateHostVolume } from '#model';
 import { chooseVolumeNode } from '#scheduler';
 import { deleteHostVolume, putHostVolume, requireSettledVolume, type StateReader } from '#state';
 import { withHostVolumeState } from '#volumes';
@@ -211,75 +201,4 @@ export async function askNode(
 function isReadOnly({ RequestedCapabilities: capabilities }: HostVolume): boolean {
   const modes = capabilities ?? [];
   return modes.length > 0 && modes.every(({ AccessMode }) => AccessMode === 'single-node-reader-only');
-}
-
-/** Handles `HostVolume.Delete`. With `Force`, the volume is removed from the state even if its node fails to delete it. */
-export async function removeHostVolume(
-  context: VolumeContext,
-  args: Args<typeof HostVolume_Delete>,
-  rpc: ServerCall,
-): Promise<Reply<typeof HostVolume_Delete>> {
-  const state = context.store.snapshot();
-  const volume = rpc.guard.ifVisible(state.get('hostVolumes', args.VolumeID));
-  if (!volume) throw new AppError('not-found', 'volume not found');
-  requireSettledVolume(state, volume);
-  const user = usersOf(state, volume)[0];
-  if (user)
-    throw new AppError(
-      'conflict',
-      `volume ${volume.Name} is in use by allocation ${user}: stop its job first`,
-      {
-        status: 500,
-      },
-    );
-  try {
-    const call = make(ClientHostVolume_Delete.request, {
-      NodeID: volume.NodeID,
-      ID: volume.ID,
-      Region: context.options.region,
-    });
-    const method = ClientHostVolume_Delete;
-    if (state.node(volume.NodeID) || !args.Force)
-      await callNode(context, { nodeId: volume.NodeID, from: method, to: method, args: call, rpc });
-  } catch (error) {
-    const { code, message } = AppError.from(error);
-    if (!args.Force)
-      throw new AppError(
-        code,
-        `the node failed to delete the volume: ${message}. Use -force to remove it from the state anyway`,
-        {
-          cause: error,
-        },
-      );
-    context.log.warn('removed a volume from the state without deleting it on its node', {
-      volume_id: volume.ID,
-      error,
-    });
-  }
-  const { index } = await context.writes.write('delete host volume', (tx) => {
-    // The node may have taken long to respond. Without its row, a copy on another node would stay there unnoticed.
-    requireSettledVolume(tx, volume);
-    if ((tx.hostVolume(volume.ID) ?? volume).NodeID !== volume.NodeID)
-      throw new AppError(
-        'conflict',
-        `volume ${volume.Name} was moved or restored to another node in the meantime: delete it again if that is still wanted`,
-      );
-    deleteHostVolume(tx, volume.ID);
-  });
-  return { Index: index };
-}
-
-/** Returns the IDs of the allocations that may have the volume mounted. */
-function usersOf(state: StateReader, { NodeID, Name }: HostVolume): string[] {
-  return state
-    .allocsByNode(NodeID)
-    .filter((alloc) => !isTerminal(alloc))
-    .filter((alloc) => {
-      const group = alloc.Job?.TaskGroups?.find((each) => each.Name === alloc.TaskGroup);
-      const suffix = /\[\d+\]$/.exec(alloc.Name)?.[0] ?? '';
-      return Object.values(group?.Volumes ?? {}).some(
-        ({ Type, Source, PerAlloc }) => Type === 'host' && (PerAlloc ? Source + suffix : Source) === Name,
-      );
-    })
-    .map(({ ID }) => ID);
 }

@@ -32,6 +32,7 @@ import {
   TaskGroupHostVolumeClaim_List,
 } from '@serai/api';
 import { AppError } from '#base';
+import { connectionError, fromWireText, toWireText } from '#rpc';
 import { wasNotWritten } from '#state';
 import { type FakeNode, FakeRpc, mockJob, mockTaskGroup, TestCluster } from '#testing';
 
@@ -245,6 +246,64 @@ test('a volume in use cannot be deleted, and one that its node fails to delete r
   );
   await cluster.call(HostVolume_Delete, { VolumeID: ID, Force: true });
   assert.equal((await cluster.call(HostVolume_Get, { ID })).Volume, null);
+});
+
+const lost = connectionError('lost', 'EOF');
+const forwarded = (error: AppError): AppError => fromWireText(toWireText(error), { hop: true });
+const noPath = new AppError('not-found', 'No path to node');
+
+async function deletionScene(t: TestContext) {
+  const made = await scene(t, 1);
+  const { ID } = await made.create({});
+  await made.register();
+  const respond = (error?: AppError): void =>
+    void made.client.on(ClientHostVolume_Delete, () => (error ? Promise.reject(error) : {}));
+  return { ...made, ID, respond, remove: () => made.cluster.call(HostVolume_Delete, { VolumeID: ID }) };
+}
+
+test('a deletion with an unknown outcome keeps the volume from use until the leader has finished it', async (t) => {
+  for (const error of [lost, forwarded(lost)]) {
+    const { cluster, create, ID, respond, remove } = await deletionScene(t);
+    respond(error);
+    await assert.rejects(remove(), /is being deleted on node .*may be gone/);
+    respond(noPath);
+    await assert.rejects(remove(), /may be gone/);
+    await cluster.advance(2_000);
+    await assert.rejects(create({ ID }), /is being deleted on node/);
+    await cluster.run(user('web', {}));
+    assert.match(JSON.stringify(cluster.evals('web').map((each) => each.FailedTGAllocs)), /is being deleted/);
+    respond();
+    await cluster.advance(5_000);
+    assert.equal(cluster.state.hostVolume(ID), undefined);
+  }
+});
+
+test('a deletion that the node has refused or never got is not repeated, however long that took', async (t) => {
+  for (const error of [noPath, forwarded(new AppError('internal', 'EACCES'))]) {
+    const { cluster, client, ID, respond, remove } = await deletionScene(t);
+    client.on(ClientHostVolume_Delete, async () => {
+      respond();
+      await cluster.server.context.clock.sleep(2_000);
+      throw error;
+    });
+    const refused = assert.rejects(remove(), /the node failed to delete the volume/);
+    await cluster.settle();
+    await cluster.advance(8_000);
+    await refused;
+    await cluster.run(user('web', {}));
+    assert.ok(cluster.state.hostVolume(ID));
+    assert.equal(cluster.live('web').length, 1);
+  }
+});
+
+test('a deletion with an unknown outcome is given up when the node refuses it', async (t) => {
+  const { cluster, respond, remove } = await deletionScene(t);
+  respond(lost);
+  await assert.rejects(remove(), /may be gone/);
+  respond(new AppError('unavailable', 'rm failed'));
+  await cluster.run(user('web', {}));
+  await cluster.advance(5_000);
+  assert.equal(cluster.live('web').length, 1);
 });
 
 test('a single-writer volume admits one writer at a time', async (t) => {

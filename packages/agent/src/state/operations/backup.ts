@@ -10,6 +10,7 @@ import type { OperationRow } from '../tables/operation-rows.ts';
 import type { Tx } from '../tx.ts';
 import { AllocWriter } from './alloc/alloc-writer.ts';
 import { openOperations, volumeBlockerOf } from './operation-queue.ts';
+import { requireNoDeletion } from './volumes/host-volume.ts';
 import { updateBackupSource } from './volumes/volume-record.ts';
 
 /** Returns the backup settings, or undefined if the cluster has no backup target. */
@@ -93,7 +94,7 @@ export const activeRelocation = (state: StateReader, id: string): OperationRow |
   relocationsOf(state, id).find((row) => !volumeBlockerOf(state, row));
 
 /** Throws if a volume is being moved or restored. @throws AppError `conflict` */
-export function requireSettledVolume(
+export function requireNoRelocation(
   state: StateReader,
   { ID, Name }: { readonly ID: string; readonly Name: string },
   other = activeRelocation(state, ID),
@@ -103,4 +104,14 @@ export function requireSettledVolume(
       'conflict',
       `volume ${Name} is being ${other.Kind === 'volume-move' ? 'moved' : 'restored'}: wait until "serai backup list" shows that this has ended, or run "serai operation cancel -namespace=${other.Namespace} ${other.ID.slice(0, 8)}"`,
     );
+}
+
+/** Throws if a volume is being moved, restored or deleted. @throws AppError `conflict` */
+export function requireSettledVolume(
+  state: StateReader,
+  volume: { readonly ID: string; readonly Name: string },
+  other?: OperationRow,
+): void {
+  requireNoDeletion(state, volume.ID);
+  requireNoRelocation(state, volume, other);
 }

@@ -13,7 +13,6 @@ import type {
   CatalogSession,
   Deployment,
   Evaluation,
-  HostVolume,
   Job,
   JobSubmission,
   JobSummary,
@@ -33,7 +32,7 @@ import type {
   ServiceRegistration,
   TaskGroupHostVolumeClaim,
 } from '@serai/api';
-import type { CsiClaimRow, CsiVolumeRow, QuotaUsage } from '#model';
+import type { CsiClaimRow, CsiVolumeRow, HostVolumeRow, QuotaUsage } from '#model';
 import type { AclBootstrap, AclTokenRow, DeletionRow, OneTimeTokenRow, SessionRow } from './acl-rows.ts';
 import type { AppliedObjectRow, GitSourceRow } from './apply-rows.ts';
 import type { BackupSettingsRow, BackupSourceRow } from './backup-rows.ts';
@@ -202,7 +201,7 @@ export interface TableRows {
   silentNodes: SilentNodesRow;
   replicationSources: ReplicationSourceRow;
   sentinelPolicies: SentinelPolicy;
-  hostVolumes: HostVolume;
+  hostVolumes: HostVolumeRow;
   volumeClaims: TaskGroupHostVolumeClaim;
   csiVolumes: CsiVolumeRow;
   csiClaims: CsiClaimRow;

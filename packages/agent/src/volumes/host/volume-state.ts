@@ -2,11 +2,16 @@
 // Computes the state of a dynamic host volume from its node.
 
 import { type HostVolume, hostVolumeStates, type Node } from '@serai/api';
+import { type HostVolumeRow, isBeingDeleted } from '#model';
 import type { StateReader } from '#state';
 
 /** Returns a dynamic host volume with its `State` set to ready, pending or unavailable. */
-export function withHostVolumeState(state: StateReader, volume: HostVolume): HostVolume {
-  return { ...volume, State: stateOf(state.node(volume.NodeID), volume) };
+export function withHostVolumeState(state: StateReader, row: HostVolumeRow): HostVolume {
+  const { DeleteIndex: _mark, ...volume } = row;
+  return {
+    ...volume,
+    State: isBeingDeleted(row) ? hostVolumeStates.unavailable : stateOf(state.node(volume.NodeID), volume),
+  };
 }
 
 function stateOf(node: Node | undefined, { ID, Name }: HostVolume): string {

@@ -219,7 +219,7 @@ test('a drain takes along a volume that is created meanwhile, and no move goes t
   assert.notEqual((await scene.source(late)).NodeID, drained.node.id);
 });
 
-test('a deletion that a restore on another node has overtaken does not orphan the restored volume', async (t) => {
+test('a volume is not moved or restored during its deletion, and stays when it is restored afterwards', async (t) => {
   const scene = await Scene.start(t);
   const { cluster, machines } = scene;
   const VolumeID = await scene.addVolume();
@@ -230,8 +230,13 @@ test('a deletion that a restore on another node has overtaken does not orphan th
   const deletion = cluster.call(api.HostVolume_Delete, { VolumeID });
   await cluster.settle();
   const Restore = { VolumeID, Node: 'node-1', Backup: '' };
-  assert.equal(await scene.errorsOf(cluster.call(api.Backup_RestoreVolume, { Restore })), '');
+  const Move = { VolumeID, Node: 'node-1', Drain: false };
+  await assert.rejects(cluster.call(api.Backup_RestoreVolume, { Restore }), /being deleted on node node-0/);
+  await assert.rejects(cluster.call(api.Backup_MoveVolume, { Move }), /being deleted on node node-0/);
+  await scene.backUp();
   reply.resolve();
-  await assert.rejects(deletion, /moved or restored/);
+  await deletion;
+  assert.equal(await scene.errorsOf(cluster.call(api.Backup_RestoreVolume, { Restore })), '');
+  await cluster.advance(5_000);
   assert.equal(cluster.state.hostVolume(VolumeID)?.NodeID, machines[1].node.id);
 });

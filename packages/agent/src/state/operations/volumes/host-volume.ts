@@ -4,15 +4,24 @@
 import { createHash } from 'node:crypto';
 import { type Allocation, HostVolume, hostVolumeStates, make } from '@serai/api';
 import { AppError } from '#base';
-import { allocIndex, findTaskGroup, isTerminal } from '#model';
+import {
+  allocIndex,
+  beingDeletedReason,
+  findTaskGroup,
+  type HostVolumeRow,
+  isBeingDeleted,
+  isTerminal,
+} from '#model';
+import type { StateReader } from '../../reader.ts';
 import type { Tx } from '../../tx.ts';
 import { newBackupSource, updateBackupSource } from './volume-record.ts';
 
 /**
  * Creates or updates a dynamic host volume.
- * @throws AppError `conflict` if the node has another volume with that name
+ * @throws AppError `conflict` if it is being deleted, or the node has another volume with that name
  */
 export function putHostVolume(tx: Tx, volume: HostVolume): HostVolume {
+  requireNoDeletion(tx, volume.ID);
   const other = tx
     .byIndex('hostVolumes', 'node', volume.NodeID)
     .find(({ ID, Name }) => Name === volume.Name && ID !== volume.ID);
@@ -25,6 +34,28 @@ export function putHostVolume(tx: Tx, volume: HostVolume): HostVolume {
   const stored = { ...volume, CreateIndex, ModifyIndex: tx.index };
   tx.put('hostVolumes', stored);
   return stored;
+}
+
+/** Records that a volume's node is about to be told to delete it. */
+export function markVolumeDeletion(tx: Tx, volume: HostVolume): HostVolumeRow {
+  const marked = { ...volume, ModifyIndex: tx.index, DeleteIndex: tx.index };
+  tx.put('hostVolumes', marked);
+  return marked;
+}
+
+/** Records that a volume's deletion is given up. */
+export function unmarkVolumeDeletion(tx: Tx, { DeleteIndex: _mark, ...volume }: HostVolumeRow): void {
+  tx.put('hostVolumes', { ...volume, ModifyIndex: tx.index });
+}
+
+/** Throws if a volume is being deleted. @throws AppError `conflict` */
+export function requireNoDeletion(state: StateReader, id: string): void {
+  const volume = state.hostVolume(id);
+  if (volume && isBeingDeleted(volume))
+    throw new AppError(
+      'conflict',
+      `${beingDeletedReason(volume, state.node(volume.NodeID)?.Name)}: wait until that has ended, or if the node is lost, run "serai volume delete -force -namespace=${volume.Namespace} ${id}"`,
+    );
 }
 
 /** Deletes a dynamic host volume and its claims. */

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: MPL-2.0
+// The mark of a dynamic host volume whose node may have been told to delete it.
+
+import type { HostVolume } from '@serai/api';
+
+/** A dynamic host volume as the servers store it. */
+export interface HostVolumeRow extends HostVolume {
+  /** The index of the write that began its deletion. */
+  readonly DeleteIndex?: number;
+}
+
+/** Any later write voids the mark, so a row that is copied by a restore, or by Serai 0.4.0, does not inherit it. */
+export const isBeingDeleted = (volume: HostVolumeRow): boolean =>
+  volume.DeleteIndex !== undefined && volume.DeleteIndex === volume.ModifyIndex;
+
+/** Says why a marked volume can't be used. */
+export const beingDeletedReason = ({ Name, NodeID }: HostVolume, nodeName = NodeID): string =>
+  `volume ${Name} is being deleted on node ${nodeName}`;

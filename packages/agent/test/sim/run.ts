@@ -3,6 +3,7 @@
 // the failing run.
 
 import { parseArgs } from 'node:util';
+import { reduce } from '../e2e/machines/month/shorten.ts';
 import {
   type FaultKind,
   faultKinds,
@@ -89,26 +90,24 @@ async function smaller(
 ): Promise<{ options: SimOptions; result: SimResult }> {
   let best = { options, result };
   const rule = result.violations[0]?.rule;
-  const attempts: ((of: SimOptions) => SimOptions)[] = options.steps
-    ?.toReversed()
-    .map((step) => (of: SimOptions) => ({ ...of, steps: [...without(new Set(of.steps), step)] })) ?? [
-    ...faultKinds.map((kind) => (of: SimOptions) => ({ ...of, faults: without(of.faults, kind) })),
-    ...workloads.map((kind) => (of: SimOptions) => ({ ...of, workloads: without(of.workloads, kind) })),
-    (of) => ({ ...of, nodes: Math.ceil(of.nodes / 2) }),
-    (of) => ({ ...of, nodes: Math.ceil(of.nodes / 2) }),
-    (of) => ({ ...of, jobs: Math.ceil(of.jobs / 2) }),
-    (of) => ({ ...of, busyMs: Math.ceil(of.busyMs / 120_000) * 60_000 }),
-  ];
-  for (const attempt of attempts) {
-    const tried = attempt(best.options);
+  const failsWith = async (change: Partial<SimOptions>): Promise<boolean> => {
+    const tried = { ...best.options, ...change };
     const outcome = await simulate(tried);
-    if (outcome.violations[0]?.rule === rule) best = { options: tried, result: outcome };
+    const fails = outcome.violations[0]?.rule === rule;
+    if (fails) best = { options: tried, result: outcome };
+    return fails;
+  };
+  if (options.steps) {
+    await reduce(options.steps, (kept) => failsWith({ steps: kept }));
+    return best;
   }
+  if (!(await failsWith({ faults: new Set() })))
+    await reduce([...options.faults], (kept) => failsWith({ faults: new Set(kept) }));
+  await reduce([...options.workloads], (kept) => failsWith({ workloads: new Set(kept) }));
+  for (const size of ['nodes', 'nodes', 'jobs'] as const)
+    await failsWith({ [size]: Math.ceil(best.options[size] / 2) });
+  await failsWith({ busyMs: Math.ceil(options.busyMs / 120_000) * 60_000 });
   return best;
-}
-
-function without<T>(set: ReadonlySet<T>, item: T): Set<T> {
-  return new Set([...set].filter((each) => each !== item));
 }
 
 const first = Number(values.seed ?? values.from);

@@ -88,9 +88,14 @@ export class OperationChecks {
 
   /** Returns whether a failed rollout has not promised the earlier state. */
   #isUndecided(project: Project, { Error: error, Log, Status }: OperationRow): boolean {
-    if (Log?.some(({ Text }) => Text.startsWith('The previous release is not serving either')))
-      project.needsRelease = 'the way back failed too';
-    else if (!project.model.good && Status === 'failed') project.needsRelease = 'no earlier release';
+    if (Log?.some(({ Text }) => Text.startsWith('The previous release is not serving either'))) {
+      if (this.#world.disturbed.size > 0) project.needsRelease = 'the way back failed too';
+      else
+        this.#world.deps.violation(
+          'outcome',
+          `${project.namespace}: the way back failed on undisturbed machines`,
+        );
+    } else if (!project.model.good && Status === 'failed') project.needsRelease = 'no earlier release';
     return project.needsRelease !== undefined || error.includes('The change takes effect when one can');
   }
 
@@ -121,8 +126,11 @@ export class OperationChecks {
   /** The server can't know yet what has become of a container on a disturbed machine. */
   #missing({ namespace, model, started }: Project): string | false {
     const running = this.#world.running(namespace);
+    const { disturbed, exitedEarlier } = this.#world;
     const counted = started.filter(
-      (each) => model.expects(each) && (running.includes(each) || this.#world.disturbed.has(each.machine)),
+      (each) =>
+        model.expects(each) &&
+        (running.includes(each) || (disturbed.has(each.machine) && !exitedEarlier.has(each))),
     );
     return (
       counted.filter(({ group }) => group === 'web').length < Math.min(...model.counts) &&

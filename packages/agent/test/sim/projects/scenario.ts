@@ -4,6 +4,7 @@
 
 import * as api from '@serai/api';
 import { AppError, must, type Random, seededRandom } from '#base';
+import { isBeingDeleted } from '#model';
 import { connectionFailure } from '#rpc';
 import { type CommitListener, openOperations } from '#state';
 import { Faults } from '../faults.ts';
@@ -13,6 +14,7 @@ import { differences, needlessStops, untrueAttention } from '../invariants/settl
 import { isOpen } from '../operator.ts';
 import type { FaultKind } from '../options.ts';
 import { type Actor, actionSpecs, backupsOf, rollbackTargets } from './actions.ts';
+import { permittedOutcomes } from './outcomes.ts';
 import { type Action, type Disturbance, describeStep, namespaces, pick, type Step, stepOf } from './steps.ts';
 import { Users } from './users.ts';
 import { type Project, World, type WorldDependencies } from './world.ts';
@@ -22,6 +24,11 @@ const second = 1_000;
 const settleWithinMs = 600 * second;
 /** Long enough for an outage to be due in `attention`. */
 const outageMs = 70 * second;
+
+/** An item that names the cause replaces `job-down`, and has a high severity if a whole group is down. */
+const saysJobIsDown = ({ Kind, Severity }: api.AttentionItem): boolean =>
+  Kind === 'job-down' ||
+  (['job-unplaced', 'task-crashing', 'check-failing'].includes(Kind) && Severity === 'high');
 
 export class ProjectScenario {
   readonly world: World;
@@ -78,12 +85,14 @@ export class ProjectScenario {
     for (const { action, namespace } of step.actions) await this.#provideFor(action, namespace);
     const before = machines.flatMap(({ running }) => running);
     const earlier = this.#operations.ended.size;
-    const isAlone = step.actions.length + step.disturbances.length === 1;
+    world.exitedEarlier = new Set(
+      world.projects.flatMap(({ started }) => started.filter(({ exit }) => exit)),
+    );
     const disturbances = step.disturbances.map((kind) => this.#disturb(kind, step));
     await Promise.all(
       step.actions.map(async ({ action, namespace }, at) => {
         if (at > 0) await this.#midway();
-        world.count(action, await this.#act(action, namespace, isAlone));
+        world.count(action, await this.#act(action, namespace, permittedOutcomes(step, at)));
       }),
     );
     const faults = await Promise.all(disturbances);
@@ -96,10 +105,11 @@ export class ProjectScenario {
     await this.#untilCalm();
     await users.hire();
     const operations = [...this.#operations.ended.values()].slice(earlier);
-    let isRepaired = false;
-    for (const project of world.projects) isRepaired = (await this.#repair(project)) || isRepaired;
+    const repaired = new Set<string>();
+    for (const project of world.projects) if (await this.#repair(project)) repaired.add(project.namespace);
     await this.#settle(() => differences(world, operations));
-    if (!isRepaired) this.#report(needlessStops(world, { step, before, operations }));
+    const untouched = before.filter(({ namespace }) => !repaired.has(namespace));
+    this.#report(needlessStops(world, { step, before: untouched, operations }));
     this.#report(untrueAttention(world, await users.attention()));
     for (const { ID: NodeID, SchedulingEligibility } of world.state.nodes())
       if (SchedulingEligibility !== 'eligible')
@@ -118,8 +128,8 @@ export class ProjectScenario {
     };
   }
 
-  /** Takes an action, and returns its outcome. One that is alone in a healthy cluster has only one correct outcome. */
-  async #act(action: Action, namespace: string, isAlone: boolean): Promise<string> {
+  /** Takes an action, and returns its outcome. It must be the intended one, or among `permitted`. */
+  async #act(action: Action, namespace: string, permitted: readonly string[] = []): Promise<string> {
     const { trace, violation } = this.world.deps;
     const { start, isBad } = actionSpecs[action];
     const { ended } = this.#operations;
@@ -135,14 +145,14 @@ export class ProjectScenario {
       outcome =
         connectionFailure(error) || ['canceled', 'timeout'].includes(error.code) ? 'no response' : 'rejected';
     }
-    if (isAlone && outcome !== (isBad ? 'failed' : 'succeeded'))
-      violation('outcome', `${namespace}: ${action} without any disturbance: ${outcome}`);
+    if (!permitted.includes(outcome) && outcome !== (isBad ? 'failed' : 'succeeded'))
+      violation('outcome', `${namespace}: nothing explains the outcome of ${action}: ${outcome}`);
     return outcome;
   }
 
   async #prepare(action: Action, namespace: string): Promise<void> {
     this.world.count('preparation', action);
-    await this.#act(action, namespace, true);
+    await this.#act(action, namespace);
     await this.#settle(() => differences(this.world, []));
   }
 
@@ -232,44 +242,56 @@ export class ProjectScenario {
       .hostVolumesOf(namespace)
       .some(({ NodeID }) => !world.hosts.some(({ machine }) => machine.node.ID === NodeID));
     if (isLost) {
-      await this.#requireListed(project, 'its disk was destroyed');
-      await this.#act('restore', namespace, true);
+      const volume = must(world.state.hostVolumesOf(namespace)[0], 'volume');
+      await this.#requireListed(project, 'its disk was destroyed', ({ ID }) => ID === volume.NodeID);
+      // The refusal of a restore gives this advice.
+      if (isBeingDeleted(volume)) {
+        await this.users.admin(api.HostVolume_Delete, {
+          Namespace: namespace,
+          VolumeID: volume.ID,
+          Force: true,
+        });
+        return true;
+      }
+      await this.#act('restore', namespace);
     }
-    await this.#finishPurge(project);
     const why = project.needsRelease;
     project.needsRelease = undefined;
     if (!why || (await world.until(() => model.matches(world.running(namespace)), outageMs))) return isLost;
-    await this.#requireListed(project, why);
-    await this.#act('release', namespace, true);
+    await this.#requireListed(project, why, (item) => item.Namespace === namespace && saysJobIsDown(item));
+    await this.#act('release', namespace);
     return true;
   }
 
-  /** A purge that has failed after the node deleted the volume leaves its record, which blocks releases until it is repeated. */
-  async #finishPurge({ namespace, ledger }: Project): Promise<void> {
-    const { world } = this;
-    const isGone = world.holders(namespace).length === 0 && world.state.hostVolumesOf(namespace).length > 0;
-    if (!isGone || ledger.acknowledged.length === 0 || !ledger.accepts([])) return;
-    world.count('repair', 'a purge failed halfway');
-    await this.#act('purge', namespace, true);
-  }
-
-  async #requireListed({ namespace }: Project, why: string): Promise<void> {
+  async #requireListed(
+    { namespace }: Project,
+    why: string,
+    saysSo: (item: api.AttentionItem) => boolean,
+  ): Promise<void> {
     this.world.count('repair', why);
-    const [volume] = this.world.state.hostVolumesOf(namespace);
     const items = await this.users.attention();
-    if (!items.some((item) => item.Namespace === namespace || item.ID === volume?.NodeID))
-      this.world.deps.violation('attention', `${namespace} needs a person (${why}), but nothing is listed`);
+    if (!items.some(saysSo))
+      this.world.deps.violation(
+        'attention',
+        `${namespace} needs a person (${why}), but the list has only [${items.map(({ Kind, Severity }) => `${Kind} ${Severity}`)}]`,
+      );
   }
 
   async #settle(findings: () => Iterable<Finding>): Promise<void> {
     const { world } = this;
     const isChanging = (): boolean =>
+      world.state.list('hostVolumes').some(isBeingDeleted) ||
       world.state.list('deployments').some(({ Status }) => isOpen(Status)) ||
       world.state
         .list('allocs')
         .some((each) => each.DesiredStatus !== 'run' && each.ClientStatus === 'running');
-    await world.until(() => this.#isCalm && !isChanging() && [...findings()].length === 0, settleWithinMs);
+    const isSettled = await world.until(
+      () => this.#isCalm && !isChanging() && [...findings()].length === 0,
+      settleWithinMs,
+    );
     this.#report(findings());
+    if (!isSettled)
+      world.deps.violation('settled', `the cluster has not settled in ${settleWithinMs / second} s`);
     for (const { namespace, model } of world.projects) model.narrow(world.running(namespace));
   }
 

@@ -37,6 +37,8 @@ export class World {
   readonly projects: readonly Project[];
   /** The machines that a fault of this step may have kept from the server. */
   readonly disturbed = new Set<Machine>();
+  /** The containers that had exited before this step. */
+  exitedEarlier: ReadonlySet<Process> = new Set();
   /** How often each thing happened, such as `move: succeeded`. */
   readonly counts = new Map<string, number>();
   #state: StateSnapshot | undefined;

@@ -37,7 +37,7 @@ export async function shorten(
 }
 
 /** Drops ever smaller slices, until no single item can go. At least one item stays. */
-async function reduce<T>(
+export async function reduce<T>(
   items: readonly T[],
   fails: (items: readonly T[]) => Promise<boolean>,
 ): Promise<readonly T[]> {

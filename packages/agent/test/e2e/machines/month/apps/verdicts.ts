@@ -39,6 +39,8 @@ const conflicts: readonly (readonly [string, string, RegExp])[] = [
     /no longer exists|No volume with the ID or name|is not on a node that is ready|deleted in the meantime/,
   ],
   ['restore', 'up release', /a job has created volume \S+ again/],
+  ['move', 'restore', /gave way to the restore/],
+  ['move restore', 'purge', /is being deleted on node/],
   ['secret', 'purge', /Error reading variable/],
   ['secret', 'secret release rotate rollback up', /Check-and-Set conflict/],
   ['release rotate up', 'purge', /a layer of the image was deleted during the push/],

@@ -113,6 +113,9 @@ async function awaitNextSet(run: BackupRun<Args, Parts>): Promise<Source[] | und
   }
 }
 
+/** A short deadline or `-force` concerns the allocations, and leaves other operations this many milliseconds to end. */
+const minWaitMs = 15 * 60_000;
+
 /** Waits until one of some operations has ended. @throws AppError `timeout` at the drain's deadline */
 async function awaitAnyEnd(
   { context: { clock }, args, stored, waitFor, until }: BackupRun<Args, Parts>,
@@ -126,7 +129,10 @@ async function awaitAnyEnd(
     return others.some(({ ID }) => !open.has(ID));
   });
   const { Deadline } = args.Drain;
-  const leftMs = Math.max(0, Date.parse(stored().Created) + Deadline / 1e6 - clock.nowMs());
+  const leftMs = Math.max(
+    0,
+    Date.parse(stored().Created) + Math.max(Deadline / 1e6, minWaitMs) - clock.nowMs(),
+  );
   const late = Promise.withResolvers<false>();
   const timer = Deadline === 0 ? undefined : clock.after(leftMs, () => late.resolve(false));
   if (

@@ -74,8 +74,9 @@ function preserveBackups(restored: Tx, current: StateReader): void {
     if (!isNewer(row, restored.get('backupSources', row.ID))) continue;
     restored.put('backupSources', row);
     const volume = current.hostVolume(row.ID);
-    if (volume && volumeGeneration(row) > 0 && restored.hostVolume(row.ID))
-      restored.put('hostVolumes', volume);
+    if (!volume || volumeGeneration(row) === 0 || !restored.hostVolume(row.ID)) continue;
+    if (isBeingDeleted(volume)) unmarkVolumeDeletion(restored, volume);
+    else restored.put('hostVolumes', volume);
   }
   for (const row of [...restored.list('backupSources')])
     if (row.HeldBy !== '' && row.HeldBy !== current.get('backupSources', row.ID)?.HeldBy)

@@ -19,6 +19,9 @@ import type { VolumeContext } from './context.ts';
 
 type DeleteReply = Reply<typeof HostVolume_Delete>;
 
+/** Milliseconds after which an unconfirmed deletion is given up, since nobody expects it anymore. */
+const maxDeletionAgeMs = 3_600_000;
+
 /** Why a node has not confirmed a deletion. */
 interface Failure {
   readonly kind: 'unsent' | 'refused' | 'unknown';
@@ -45,7 +48,10 @@ export async function removeHostVolume(
         `volume ${stored.Name} is in use by allocation ${user}: stop its job first`,
         { status: 500 },
       );
-    return { volume: markVolumeDeletion(tx, stored), isRepeated: isBeingDeleted(stored) };
+    return {
+      volume: markVolumeDeletion(tx, { ...stored, ModifyTime: context.clock.nowNs() }),
+      isRepeated: isBeingDeleted(stored),
+    };
   });
   const { volume, isRepeated } = result;
   const failure = await deleteOnNode(context, volume, rpc.signal);
@@ -63,7 +69,7 @@ export async function removeHostVolume(
     const reason = beingDeletedReason(volume, store.snapshot().node(volume.NodeID)?.Name);
     throw new AppError(
       'unavailable',
-      `${reason}, and its data may be gone already (${AppError.from(cause).message}): the servers finish the deletion when they reach the node`,
+      `${reason}, and its data may be gone already (${AppError.from(cause).message}): the servers finish the deletion if they reach the node within an hour`,
       { cause },
     );
   }
@@ -83,11 +89,13 @@ export async function resumeDeletion(
   const state = context.store.snapshot();
   const isRequested = context.volumeDeleteRequests.values().some(({ VolumeID }) => VolumeID === volume.ID);
   if (isRequested || activeRelocation(state, volume.ID)) return;
-  // A leader with Serai 0.4.0 places allocations despite the mark.
-  const failure: Failure | undefined =
-    usersOf(state, volume).length > 0
-      ? { kind: 'refused', error: new AppError('conflict', 'the volume is in use again') }
-      : await deleteOnNode(context, volume, signal);
+  // A leader with Serai 0.4.0 places allocations despite the mark, and they may have ended or been collected since.
+  const isOutdated =
+    usersOf(state, volume, volume.ModifyIndex).length > 0 ||
+    context.clock.nowMs() - volume.ModifyTime / 1e6 > maxDeletionAgeMs;
+  const failure: Failure | undefined = isOutdated
+    ? { kind: 'refused', error: new AppError('conflict', 'the volume may have been used since the request') }
+    : await deleteOnNode(context, volume, signal);
   if (!failure) await deleteRow(context, volume);
   else if (failure.kind !== 'refused') throw failure.error;
   else if (await giveUp(context, volume))
@@ -135,11 +143,11 @@ async function giveUp({ writes }: VolumeContext, volume: HostVolume): Promise<bo
   return result;
 }
 
-/** Returns the IDs of the allocations that may have the volume mounted. */
-function usersOf(state: StateReader, { NodeID, Name }: HostVolume): string[] {
+/** Returns the IDs of the allocations that may have the volume mounted, or were placed on it after an index. */
+function usersOf(state: StateReader, { NodeID, Name }: HostVolume, afterIndex = Infinity): string[] {
   return state
     .allocsByNode(NodeID)
-    .filter((alloc) => !isTerminal(alloc))
+    .filter((alloc) => !isTerminal(alloc) || alloc.CreateIndex > afterIndex)
     .filter((alloc) => {
       const group = alloc.Job?.TaskGroups?.find((each) => each.Name === alloc.TaskGroup);
       const suffix = /\[\d+\]$/.exec(alloc.Name)?.[0] ?? '';

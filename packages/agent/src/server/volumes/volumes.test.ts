@@ -306,6 +306,17 @@ test('a deletion with an unknown outcome is given up when the node refuses it', 
   assert.equal(cluster.live('web').length, 1);
 });
 
+test('a deletion whose node returns only after an hour is given up', async (t) => {
+  const { cluster, ID, respond, remove } = await deletionScene(t);
+  respond(lost);
+  await assert.rejects(remove(), /within an hour/);
+  await cluster.settle();
+  cluster.clock.set(2 * 3_600_000);
+  respond();
+  await cluster.advance(5_000);
+  assert.ok(cluster.state.hostVolume(ID));
+});
+
 test('a single-writer volume admits one writer at a time', async (t) => {
   const { cluster, create, register } = await scene(t, 1);
   const mode = { AccessMode: 'single-node-single-writer', AttachmentMode: 'file-system' };

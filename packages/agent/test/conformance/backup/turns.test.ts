@@ -270,14 +270,19 @@ test('a run is rejected until the deferred dump of its volume is loaded', async 
   assert.match((await run()).JobID, /^shop\/run-/);
 });
 
-test('a drain moves the free volumes first, and waits for a release only until its deadline', async (t) => {
+test('a forced drain moves the free volumes first, and waits for a release only for a while', async (t) => {
   const { ends, up, stall, host, cluster, scene } = await shop(t);
   const NodeID = host().node.id;
   const free = await scene.addVolume('free', host());
   stall();
   await up('two');
-  const Drain = api.make(api.VolumeDrain, { NodeID, Deadline: api.minute });
-  assert.match(await ends(cluster.call(api.Backup_Drain, { Drain }), 'failed'), /deadline.*the release of/);
+  const Drain = api.make(api.VolumeDrain, { NodeID, Deadline: -api.second });
+  const draining = cluster.call(api.Backup_Drain, { Drain });
+  const { ID } = (await draining).Operation;
+  await scene.pass(60_000);
+  assert.equal(cluster.state.get('operations', ID)?.Status, 'running');
+  await scene.pass(14 * 60_000);
+  assert.match(await ends(draining, 'failed'), /deadline.*the release of/);
   assert.notEqual(must(cluster.state.hostVolume(free), 'volume').NodeID, NodeID);
 });
 

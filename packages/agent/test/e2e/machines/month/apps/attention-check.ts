@@ -106,7 +106,7 @@ export class AttentionCheck {
     return events;
   }
 
-  /** Follows the advice for what is still listed although the apps work. Returns whether there was any. */
+  /** Follows the advice for what is still listed although the apps work. Returns whether that was to rebalance. */
   async followAdvice(step: readonly Event[]): Promise<boolean> {
     const { setup } = this.#scene;
     this.#happened.push(...step.map(({ part }) => part.kind));
@@ -124,7 +124,7 @@ export class AttentionCheck {
           text: `everything works, but attention still says: ${item.What}; ${item.Why}`,
         });
     }
-    return items.some(repairOf);
+    return items.some(({ Kind }) => Kind === 'job-concentrated');
   }
 
   async #repair(item: AttentionItem, command: string): Promise<void> {

@@ -129,11 +129,15 @@ export class Observer {
     if (open.length > 0) return open.map(({ Kind, ID, Status }) => `${Kind} ${ID} is ${Status}`);
     const deployments = await all<Rows<'ID' | 'Status'>>('deployments');
     const allocs = await all<Rows<'ID' | 'Name' | 'ClientStatus' | 'DesiredStatus'>>('allocations');
+    const volumes = await this.api<Rows<'Name' | 'State'> | null>('/v1/volumes?type=host&namespace=*');
     const isChanging = /^(\w+ (pending|unknown)|(stop|evict) running)$/;
     return [
       ...(await this.nodes())
         .filter((node) => node.Status !== 'ready' || node.Drain)
         .map(({ Name }) => `node ${Name} is down or draining`),
+      ...(volumes ?? [])
+        .filter(({ State }) => State === 'unavailable')
+        .map(({ Name }) => `volume ${Name} is unavailable`),
       ...deployments.filter(({ Status }) => Status === 'running').map(({ ID }) => `deployment ${ID} runs`),
       ...allocs
         .filter((alloc) => isChanging.test(`${alloc.DesiredStatus} ${alloc.ClientStatus}`))

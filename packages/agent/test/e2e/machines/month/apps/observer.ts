@@ -25,7 +25,7 @@ import type { Site } from './site.ts';
 import { machineNames, type Team } from './steps.ts';
 
 /** A request that takes longer has failed. In milliseconds. */
-export const responseMs = 15_000;
+const responseMs = 15_000;
 const apiMs = 4_000;
 
 export interface Container {

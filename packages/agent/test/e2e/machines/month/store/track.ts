@@ -218,10 +218,10 @@ async function once(fault: Fault, on: Running): Promise<number> {
   const took = (ms: number): void => {
     tookMs = ms;
   };
-  const mend = await fault.run({ ...on, leader, took });
+  const revert = await fault.run({ ...on, leader, took });
   const doneMs = performance.now();
   await eventually('a write is answered', writableMs, () => users.firstBegunAfter(doneMs));
-  await mend();
+  await revert();
   await allServe(cluster);
   return Math.round(tookMs ?? users.longestSilence(sinceMs));
 }

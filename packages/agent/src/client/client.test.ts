@@ -196,6 +196,24 @@ test('after missed heartbeats all allocations are reported again, because the se
   assert.equal(bench.server.last(alloc.ID)?.ClientStatus, 'running');
 });
 
+test('a node that returns from a partition stops what was replaced, without waiting for its backoff', async (t) => {
+  const bench = await ClientHarness.create(t, { devMode: false });
+  const alloc = fakeAlloc([fakeTask('db')]);
+  bench.server.put(alloc);
+  await bench.untilStatus(alloc.ID, 'running');
+  // The last of these is followed by the longest backoff, of at least 30 s.
+  const failures = Array.from({ length: 8 }, () => new AppError('unavailable', 'no route'));
+  bench.server.failures.set('Node.GetClientAllocs', failures);
+  bench.server.put(alloc);
+  while (failures.length > 0) await bench.pass(1_000);
+  bench.server.stop(alloc.ID);
+  bench.server.put(fakeAlloc([fakeTask('web')]));
+  bench.server.heartbeatIndex = 9;
+  await bench.pass(12_000);
+  assert.equal(bench.client.allocationCount, 2, 'the list was read');
+  await bench.untilStatus(alloc.ID, 'complete');
+});
+
 test('an allocation that ended after the snapshot that the servers restored is reported again', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')]);

@@ -350,6 +350,7 @@ export class Client {
       introduction: () => introductionOf(this.node, options, this.#deps.introduce),
       onServers: this.#deps.onServers ?? (() => {}),
       onReturned: () => {
+        this.#running.watcher.refresh();
         this.#running.allocs.reportAll();
         this.#running.services.repeat();
       },

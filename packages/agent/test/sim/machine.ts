@@ -216,7 +216,10 @@ export class Agent {
       log,
       node: () => machine.node,
       onServers: () => {},
-      onReturned: () => this.#tellAll(),
+      onReturned: () => {
+        this.#watcher.refresh();
+        this.#tellAll();
+      },
     });
     const registered = (signal: AbortSignal): Promise<void> => this.#registration.untilRegistered(signal);
     const shared = { rpc, clock, random, log, registered };

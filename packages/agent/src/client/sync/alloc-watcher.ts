@@ -64,6 +64,7 @@ export class AllocWatcher {
   readonly #work: TaskSet;
   /** The index of the last response. 0 requests the current state from the leader. */
   #index = 0;
+  #attempt = new AbortController();
 
   constructor(options: AllocWatcherOptions, dependencies: AllocWatcherDependencies) {
     this.#options = options;
@@ -78,7 +79,24 @@ export class AllocWatcher {
     await this.#work.stop();
   }
 
-  async #loop(signal: AbortSignal): Promise<void> {
+  /**
+   * Repeats the query now. After a partition, a backoff or a query on a dead connection would otherwise let tasks run, and
+   * start, that the servers have replaced.
+   */
+  refresh(): void {
+    this.#attempt.abort();
+  }
+
+  async #loop(stopped: AbortSignal): Promise<void> {
+    while (!stopped.aborted) {
+      this.#attempt = new AbortController();
+      await this.#follow(AbortSignal.any([stopped, this.#attempt.signal])).catch((error: unknown) => {
+        if (!this.#attempt.signal.aborted) throw error;
+      });
+    }
+  }
+
+  async #follow(signal: AbortSignal): Promise<void> {
     const { clock, registered } = this.#deps;
     let failures = 0;
     while (!signal.aborted) {

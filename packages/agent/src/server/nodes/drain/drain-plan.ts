@@ -27,6 +27,7 @@ import {
   replicatedVolume,
   runsOnce,
   spareReplicas,
+  withDependencies,
 } from '#model';
 import type { StateReader } from '#state';
 import { inheritsSurge, isSurging, replacementsOf } from './start-first.ts';
@@ -232,22 +233,24 @@ const isDown = (state: StateReader, alloc: Allocation, group: TaskGroup): boolea
   isBroken(alloc) ||
   (alloc.DeploymentStatus?.Healthy === true && availabilityOf(state, alloc, group.Migrate) === 'down');
 
-/** Whether a Compose service has stopped serving, the drain has taken a part of its project down, or its replacement has finished. */
+/** Whether a Compose service has stopped serving, the drain has taken one of its dependencies down, or its replacement has finished. */
 const waitsInVain = (state: StateReader, alloc: Allocation, group: TaskGroup): boolean =>
   inheritsSurge(state, alloc) &&
   (isDown(state, alloc, group) ||
     replacementsOf(state, alloc).some(hasFinished) ||
-    hasStrandedSibling(state, alloc));
+    hasStrandedDependency(state, alloc));
 
-/** Whether another group of an allocation's job, such as its database, was drained from its node and fits nowhere else. */
-function hasStrandedSibling(
+/** Whether a group that an allocation depends on, such as its database, was drained from its node and fits nowhere else. */
+function hasStrandedDependency(
   state: StateReader,
   { Namespace, JobID, NodeID, TaskGroup: own }: Allocation,
 ): boolean {
+  const job = state.job(Namespace, JobID);
+  const needed = job && withDependencies(job, [own]);
   const unplaced = state
     .evalsByJob(Namespace, JobID)
     .flatMap(({ Status, FailedTGAllocs }) => (Status === 'blocked' ? Object.keys(FailedTGAllocs ?? {}) : []))
-    .filter((name) => name !== own);
+    .filter((name) => name !== own && needed?.has(name));
   return state
     .allocsByJob(Namespace, JobID)
     .some(

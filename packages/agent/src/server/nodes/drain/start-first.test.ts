@@ -167,21 +167,27 @@ test('job files, stop-first services and those that share volumes stop first, as
   }
 });
 
-for (const isPinned of [true, false])
-  test(`the wait ${isPinned ? 'ends if the database stays down' : 'goes on if the database moves'}`, async (t) => {
+for (const [outcome, isPinned, isNeeded] of [
+  ['ends if the database stays down', true, true],
+  ['goes on if the database moves', false, true],
+  ['goes on if an unrelated service stays down', true, false],
+] as const)
+  test(`the wait ${outcome}`, async (t) => {
     const { cluster, after, drain, report, status } = await start(t, { Surge: 1 });
     const job = jobOf('one', { Surge: 1 }, {});
     const b = must(cluster.nodes[1], 'node').id;
+    const DependsOn = isNeeded ? [{ Name: 'db', Condition: 'started' }] : [];
+    const web = { ...must(job.TaskGroups?.[0], 'group'), DependsOn };
     const db = {
       ...must(jobOf('one', {}, {}).TaskGroups?.[0], 'group'),
       Name: 'db',
       Constraints: isPinned ? [{ LTarget: `\${node.unique.name}`, Operand: '=', RTarget: 'a' }] : [],
     };
     await cluster.call(Node_UpdateEligibility, { NodeID: b, Eligibility: 'ineligible' });
-    await after(cluster.run({ ...job, TaskGroups: [...(job.TaskGroups ?? []), db] }));
+    await after(cluster.run({ ...job, TaskGroups: [web, db] }));
     await report(healthy, 'running');
     assert.equal(await report(healthy), 'one@a one@a');
     await cluster.call(Node_UpdateEligibility, { NodeID: b, Eligibility: 'eligible' });
     await drain();
-    assert.equal(status(), isPinned ? 'complete' : 'draining');
+    assert.equal(status(), isPinned && isNeeded ? 'complete' : 'draining');
   });

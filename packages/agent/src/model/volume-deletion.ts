@@ -13,6 +13,13 @@ export interface HostVolumeRow extends HostVolume {
 export const isBeingDeleted = (volume: HostVolumeRow): boolean =>
   volume.DeleteIndex !== undefined && volume.DeleteIndex === volume.ModifyIndex;
 
+/** Milliseconds for which the servers repeat an unconfirmed deletion. After that, nobody expects it anymore. */
+const maxDeletionAgeMs = 3_600_000;
+
+/** Whether a person must decide to delete a marked volume again, or to keep what is left of it. */
+export const isDeletionOverdue = (volume: HostVolume, nowMs: number): boolean =>
+  isBeingDeleted(volume) && nowMs - volume.ModifyTime / 1e6 > maxDeletionAgeMs;
+
 /** Says why a marked volume can't be used. */
 export const beingDeletedReason = ({ Name, NodeID }: HostVolume, nodeName = NodeID): string =>
   `volume ${Name} is being deleted on node ${nodeName}`;

@@ -26,8 +26,10 @@ export function adoptVolumes(tx: Tx, node: Node, kept: readonly KeptVolume[], no
     const volume = tx.get('hostVolumes', Order.ID);
     if (volume?.NodeID !== Order.NodeID && claimOutdatedCopy(tx, node, each)) continue;
     if (volume?.Name !== Order.Name || !mayAdopt(tx, node, volume)) continue;
-    const put = isBeingDeleted(volume) ? markVolumeDeletion : putHostVolume;
-    put(tx, { ...volume, NodeID: node.ID, NodePool: node.NodePool, HostPath, ModifyTime: nowNs });
+    const moved = { ...volume, NodeID: node.ID, NodePool: node.NodePool, HostPath };
+    // A deletion keeps its age, so that an overdue one is not repeated.
+    if (isBeingDeleted(volume)) markVolumeDeletion(tx, moved);
+    else putHostVolume(tx, { ...moved, ModifyTime: nowNs });
     own.set(volume.Name, volume.ID);
   }
   return [...own.values()];

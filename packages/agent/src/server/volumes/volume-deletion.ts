@@ -3,7 +3,7 @@
 
 import { ClientHostVolume_Delete, type HostVolume, type HostVolume_Delete, make } from '@serai/api';
 import { AppError } from '#base';
-import { beingDeletedReason, isBeingDeleted, isTerminal } from '#model';
+import { beingDeletedReason, isBeingDeleted, isDeletionOverdue, isTerminal } from '#model';
 import { connectionFailure, hasReason } from '#rpc';
 import {
   activeRelocation,
@@ -18,9 +18,6 @@ import type { Args, Reply, ServerCall } from '../core/endpoint.ts';
 import type { VolumeContext } from './context.ts';
 
 type DeleteReply = Reply<typeof HostVolume_Delete>;
-
-/** Milliseconds after which an unconfirmed deletion is given up, since nobody expects it anymore. */
-const maxDeletionAgeMs = 3_600_000;
 
 /** Why a node has not confirmed a deletion. */
 interface Failure {
@@ -62,14 +59,14 @@ export async function removeHostVolume(
     });
   try {
     if (!failure || args.Force) return await deleteRow(context, volume);
-    // A call that was not sent says nothing about an earlier one.
-    const isKept = failure.kind === 'refused' || (failure.kind === 'unsent' && !isRepeated);
+    // A call that was refused or not sent says nothing about an earlier one.
+    const isKept = failure.kind !== 'unknown' && !isRepeated;
     if (!isKept || !(await giveUp(context, volume))) throw failure.error;
   } catch (cause) {
     const reason = beingDeletedReason(volume, store.snapshot().node(volume.NodeID)?.Name);
     throw new AppError(
       'unavailable',
-      `${reason}, and its data may be gone already (${AppError.from(cause).message}): the servers finish the deletion if they reach the node within an hour`,
+      `${reason}, and its data may be gone already (${AppError.from(cause).message}): the servers finish the deletion if the node can do so within an hour`,
       { cause },
     );
   }
@@ -90,16 +87,15 @@ export async function resumeDeletion(
   const isRequested = context.volumeDeleteRequests.values().some(({ VolumeID }) => VolumeID === volume.ID);
   if (isRequested || activeRelocation(state, volume.ID)) return;
   // A leader with Serai 0.4.0 places allocations despite the mark, and they may have ended or been collected since.
-  const isOutdated =
-    usersOf(state, volume, volume.ModifyIndex).length > 0 ||
-    context.clock.nowMs() - volume.ModifyTime / 1e6 > maxDeletionAgeMs;
-  const failure: Failure | undefined = isOutdated
-    ? { kind: 'refused', error: new AppError('conflict', 'the volume may have been used since the request') }
-    : await deleteOnNode(context, volume, signal);
-  if (!failure) await deleteRow(context, volume);
-  else if (failure.kind !== 'refused') throw failure.error;
-  else if (await giveUp(context, volume))
-    context.log.warn('gave up the deletion of a volume', { volume_id: volume.ID, error: failure.error });
+  if (usersOf(state, volume, volume.ModifyIndex).length > 0) {
+    if (await giveUp(context, volume))
+      context.log.warn('gave up the deletion of a volume that was used again', { volume_id: volume.ID });
+    return;
+  }
+  if (isDeletionOverdue(volume, context.clock.nowMs())) return;
+  const failure = await deleteOnNode(context, volume, signal);
+  if (failure) throw failure.error;
+  await deleteRow(context, volume);
 }
 
 async function deleteOnNode(

@@ -12,9 +12,24 @@ import {
   type ReplyOf,
 } from '@serai/api';
 import { AppError } from '#base';
-import { allowsPool, formatErrors, formatWarnings, hostVolumeWarnings, validateHostVolume } from '#model';
+import {
+  allowsPool,
+  formatErrors,
+  formatWarnings,
+  hostVolumeWarnings,
+  isBeingDeleted,
+  isDeletionOverdue,
+  validateHostVolume,
+} from '#model';
 import { chooseVolumeNode } from '#scheduler';
-import { deleteHostVolume, putHostVolume, requireSettledVolume, type StateReader } from '#state';
+import {
+  deleteHostVolume,
+  markVolumeDeletion,
+  putHostVolume,
+  requireSettledVolume,
+  type StateReader,
+  unmarkVolumeDeletion,
+} from '#state';
 import { withHostVolumeState } from '#volumes';
 import { hostVolumeBytes, storageCheck } from '../admission/storage-quota.ts';
 import { callNode } from '../cluster/to-node.ts';
@@ -44,7 +59,9 @@ export async function upsertHostVolume(
   if (!rules) throw new AppError('invalid', `there is no namespace ${JSON.stringify(namespace)}`);
   const orphanNode = rpc.guard.allows({ on: 'management' }) ? nodeOfOrphan(state, given) : undefined;
   const before =
-    given.ID === '' || orphanNode ? undefined : existing(state, { ...given, Namespace: namespace });
+    given.ID === '' || orphanNode
+      ? undefined
+      : existing(state, { ...given, Namespace: namespace }, context.clock.nowMs());
   const wanted = { ...given, Namespace: namespace, ID: given.ID || context.random.uuid() };
   const node =
     orphanNode ?? (before ? nodeOf(state, before) : placeFor(context, state, { volume: wanted, rules }));
@@ -61,6 +78,8 @@ export async function upsertHostVolume(
   };
   await context.writes.write('register host volume', (tx) => {
     requireQuota(tx, volume, context.options.region);
+    const stored = tx.hostVolume(volume.ID);
+    if (stored && isDeletionOverdue(stored, context.clock.nowMs())) unmarkVolumeDeletion(tx, stored);
     putHostVolume(tx, volume);
   });
   try {
@@ -93,9 +112,11 @@ function requireQuota(state: StateReader, volume: HostVolume, region: string): v
 /** Removes the row of a volume that could not be provided, or restores the row that an update replaced. */
 async function undoWrite(context: VolumeContext, volume: HostVolume, before?: HostVolume): Promise<void> {
   try {
-    await context.writes.write('give up host volume', (tx) =>
-      before ? void putHostVolume(tx, before) : deleteHostVolume(tx, volume.ID),
-    );
+    await context.writes.write('give up host volume', (tx) => {
+      if (!before) deleteHostVolume(tx, volume.ID);
+      else if (isBeingDeleted(before)) markVolumeDeletion(tx, before);
+      else putHostVolume(tx, before);
+    });
   } catch (error) {
     if (before) throw error;
     // The write's own error says that nothing was written. The call would then be repeated on the next leader, which
@@ -114,14 +135,14 @@ function nodeOfOrphan(state: StateReader, { ID, Name }: HostVolume): Node | unde
 }
 
 /** Returns the volume that a request with an ID updates. */
-function existing(state: StateReader, given: HostVolume): HostVolume {
+function existing(state: StateReader, given: HostVolume, nowMs: number): HostVolume {
   const found = state.get('hostVolumes', given.ID);
   if (!found || found.Namespace !== given.Namespace)
     throw new AppError(
       'not-found',
       `there is no volume ${given.ID} to update: omit the ID to create a new one`,
     );
-  requireSettledVolume(state, found);
+  if (!isDeletionOverdue(found, nowMs)) requireSettledVolume(state, found);
   for (const field of ['Name', 'PluginID', 'NodeID'] as const)
     if (given[field] !== '' && given[field] !== found[field])
       throw new AppError(

@@ -27,6 +27,7 @@ import {
   Node_Register,
   Node_UpdateEligibility,
   Node_UpdateStatus,
+  Overview_Attention,
   TaskGroup,
   TaskGroupHostVolumeClaim_Delete,
   TaskGroupHostVolumeClaim_List,
@@ -35,6 +36,7 @@ import { AppError } from '#base';
 import { connectionError, fromWireText, toWireText } from '#rpc';
 import { wasNotWritten } from '#state';
 import { type FakeNode, FakeRpc, mockJob, mockTaskGroup, TestCluster } from '#testing';
+import { preserveTrust } from '../operator/preserve-trust.ts';
 
 /** Sets up nodes that create volumes and advertise the ones that they have created. */
 async function scene(t: TestContext, nodes = 2) {
@@ -296,25 +298,49 @@ test('a deletion that the node has refused or never got is not repeated, however
   }
 });
 
-test('a deletion with an unknown outcome is given up when the node refuses it', async (t) => {
-  const { cluster, respond, remove } = await deletionScene(t);
+test('an interrupted deletion stays pending when the node refuses to repeat it', async (t) => {
+  const { cluster, ID, respond, remove } = await deletionScene(t);
   respond(lost);
   await assert.rejects(remove(), /may be gone/);
   respond(new AppError('unavailable', 'rm failed'));
   await cluster.run(user('web', {}));
   await cluster.advance(5_000);
-  assert.equal(cluster.live('web').length, 1);
+  assert.equal(cluster.live('web').length, 0);
+  await assert.rejects(remove(), /may be gone.*rm failed/);
+  respond();
+  await remove();
+  assert.equal(cluster.state.hostVolume(ID), undefined);
 });
 
-test('a deletion whose node returns only after an hour is given up', async (t) => {
-  const { cluster, ID, respond, remove } = await deletionScene(t);
+test('a deletion whose node returns only after an hour is reported, and left to a person', async (t) => {
+  const { cluster, create, ID, respond, remove } = await deletionScene(t);
+  const reported = async () =>
+    (await cluster.call(Overview_Attention, { Namespace: '*' })).Attention?.Items?.find(
+      (item) => item.ID === ID,
+    )?.Kind;
   respond(lost);
   await assert.rejects(remove(), /within an hour/);
   await cluster.settle();
+  assert.equal(await reported(), undefined);
   cluster.clock.set(2 * 3_600_000);
   respond();
+  await cluster.run(user('web', {}));
   await cluster.advance(5_000);
-  assert.ok(cluster.state.hostVolume(ID));
+  assert.deepEqual([cluster.live('web').length, await reported()], [0, 'volume-incomplete']);
+  await create({ ID });
+  await cluster.advance(5_000);
+  assert.deepEqual([cluster.live('web').length, await reported()], [1, undefined]);
+});
+
+test('a deletion that is pending in a restored snapshot is not repeated', async (t) => {
+  const { cluster, ID, respond, remove, stateOf } = await deletionScene(t);
+  respond(lost);
+  await assert.rejects(remove(), /may be gone/);
+  assert.equal(await stateOf(ID), 'unavailable');
+  await cluster.server.context.writes.write('restore', (tx) => preserveTrust(tx, cluster.state));
+  respond();
+  await cluster.advance(5_000);
+  assert.equal(await stateOf(ID), 'ready');
 });
 
 test('a single-writer volume admits one writer at a time', async (t) => {

@@ -1,18 +1,22 @@
 // SPDX-License-Identifier: MPL-2.0
-// The data of a volume that is kept until someone decides: a diverged copy, the backup from before a shrink, and the
-// backups of a lost volume.
+// The data of a volume that is kept until someone decides: a diverged copy, the backup from before a shrink, the
+// remains of a deletion, and the backups of a lost volume.
 
-import { isSystemLike } from '#model';
-import type { StateReader } from '#state';
+import type { HostVolume } from '@serai/api';
+import { isBeingDeleted, isSystemLike } from '#model';
+import type { BackupSourceRow, StateReader } from '#state';
 import { shrinksOf } from '../../backup/records.ts';
 import { hasIntactSibling } from '../../backup/replica-set.ts';
 import { groupsUsing, isNamesake, labelOf, type Source } from '../../backup/sources.ts';
 import type { Issue } from './issue.ts';
 
+/** Milliseconds after which a volume's unconfirmed deletion is reported. */
+const slowDeletionMs = 120_000;
+
 /** Returns the decisions that a volume waits for. */
 export function keptDataIssues(
   state: StateReader,
-  { row, nodeId, isLost }: Source,
+  { row, nodeId, isLost, volume }: Source,
   all: readonly Source[],
 ): Issue[] {
   const [label, id] = [labelOf(row), row.ID.slice(0, 8)];
@@ -59,6 +63,7 @@ export function keptDataIssues(
       command: `serai volume restore -namespace=${row.Namespace} ${hasIntactSibling(state, row) ? '-backup=empty ' : ''}${id}`,
       sinceMs: 0,
     });
+  if (volume && isBeingDeleted(volume)) issues.push({ ...common, ...pendingDeletion(row, volume) });
   if (isLost && row.Backups[0]) {
     const hasSuccessor = all.some((other) => isNamesake(other.row, row) && state.node(other.nodeId));
     const isSpare =
@@ -79,4 +84,18 @@ export function keptDataIssues(
     });
   }
   return issues;
+}
+
+function pendingDeletion(row: BackupSourceRow, volume: HostVolume): Omit<Issue, 'object' | 'id' | 'name'> {
+  return {
+    kind: 'volume-incomplete',
+    severity: 'medium',
+    part: 'deletion',
+    what: `The deletion of ${labelOf(row)} is not finished, so no job can use it`,
+    why: 'its node has not confirmed it, and may have deleted some of the files',
+    next: 'delete it again, with -force if its node is lost. The servers stop trying after an hour: you can then keep what is left by updating the volume with its ID',
+    command: `serai volume delete -type host -namespace=${row.Namespace} ${row.ID}`,
+    sinceMs: volume.ModifyTime / 1e6,
+    fromMs: volume.ModifyTime / 1e6 + slowDeletionMs,
+  };
 }

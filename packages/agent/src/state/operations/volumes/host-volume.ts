@@ -54,7 +54,7 @@ export function requireNoDeletion(state: StateReader, id: string): void {
   if (volume && isBeingDeleted(volume))
     throw new AppError(
       'conflict',
-      `${beingDeletedReason(volume, state.node(volume.NodeID)?.Name)}: wait until that has ended, or if the node is lost, run "serai volume delete -force -namespace=${volume.Namespace} ${id}"`,
+      `${beingDeletedReason(volume, state.node(volume.NodeID)?.Name)}: delete it again to finish that, or if the node is lost, run "serai volume delete -force -namespace=${volume.Namespace} ${id}"`,
     );
 }
 

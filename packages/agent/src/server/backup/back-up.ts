@@ -42,6 +42,7 @@ import {
 } from './sources.ts';
 import { backUpState, countMissingLayers } from './state-backup.ts';
 import { type OpenTarget, openTarget, requireOwnTarget, targetForNodes } from './target.ts';
+import { passWaitingMoves } from './waiting-moves.ts';
 
 /** Maximum number of a volume's expired snapshots to which a node may add. Further ones stay as long as the retention. */
 const maxExpiredSnapshots = 4_096;
@@ -93,7 +94,7 @@ export function startBackup(
     by: null,
     steps: Scheduled ? ['connect', 'copy'] : ['copy'],
   };
-  return startOperation(tx, request, stamp);
+  return passWaitingMoves(tx, startOperation(tx, request, stamp));
 }
 
 /** Checks the target before any task is paused. A failure counts as that of each source's backup. */

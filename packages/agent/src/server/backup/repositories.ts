@@ -19,6 +19,7 @@ import { retained } from './records.ts';
 import type { Placed } from './schedule.ts';
 import { labelOf, stateSourceRow } from './sources.ts';
 import { openTarget, requireOwnTarget } from './target.ts';
+import { passWaitingMoves } from './waiting-moves.ts';
 
 /** Interval in milliseconds at which a repository is pruned and checked. It is under a day, so that daily backups skip none. */
 const cleanIntervalMs = 23 * 3_600_000;
@@ -93,7 +94,7 @@ export function startRepositoryCheck(
     by: null,
     steps,
   };
-  return startOperation(tx, request, stamp);
+  return passWaitingMoves(tx, startOperation(tx, request, stamp));
 }
 
 /** Whether a repository's daily cleanup is due. It follows a backup of the state, so never precedes a restored cluster's first. */

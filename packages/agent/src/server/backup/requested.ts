@@ -9,7 +9,7 @@ import type { Stamp } from '../core/stamp.ts';
 import { mention, startOperation } from '../operations/start.ts';
 import { connectFor, startBackup } from './back-up.ts';
 import { awaitsJob, deferredDump } from './deferred-dump.ts';
-import { type BackupKind, type BackupRun, operationOn, runPermissions } from './operation.ts';
+import { type BackupKind, type BackupRun, runPermissions } from './operation.ts';
 import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from './parts.ts';
 import { retained } from './records.ts';
 import { siblingsOf } from './replica-set.ts';
@@ -26,6 +26,7 @@ import {
   volumeSources,
 } from './sources.ts';
 import { openTarget, requireOwnTarget } from './target.ts';
+import { backupBlocker } from './waiting-moves.ts';
 
 interface Args {
   readonly Listing: Pick<BackupOperation, 'Kind' | 'Namespace' | 'VolumeIDs' | 'Subject'>;
@@ -152,7 +153,7 @@ const stateOf = ({ context: { store } }: Run): Source =>
 const obstacleOf =
   ({ args }: Run, rows: readonly BackupSourceRow[], runsOn: string | undefined): Part['obstacle'] =>
   (state, { nowMs }) => {
-    const other = operationOn(state, rows);
+    const other = backupBlocker(state, rows);
     if (other) return mention(other, args.Listing.Namespace);
     return runsOn === undefined || hasRoom(state, runsOn, nowMs) ? undefined : 'other backups';
   };

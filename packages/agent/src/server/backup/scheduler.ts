@@ -2,7 +2,7 @@
 // The leader's duty that starts the backups, repository checks and cleanups that are due. Each is an operation of its own.
 
 import { isDeepStrictEqual } from 'node:util';
-import { backoffMs } from '#base';
+import { backoffMs, must } from '#base';
 import {
   type BackupSettingsRow,
   type BackupSourceRow,
@@ -18,7 +18,7 @@ import {
   volumeBlockerOf,
 } from '#state';
 import { type Stamp, stampFor } from '../core/stamp.ts';
-import { mention } from '../operations/start.ts';
+import { mention, preemptOperation } from '../operations/start.ts';
 import { startBackup } from './back-up.ts';
 import type { BackupContext } from './context.ts';
 import { awaitsJob, deferredDump, dueDumpAction } from './deferred-dump.ts';
@@ -29,6 +29,7 @@ import { isCleanupDue, startRepositoryCheck } from './repositories.ts';
 import { attemptedMs, backupTurnMs, dueMs, hasRoom, interimDueMs } from './schedule.ts';
 import { backupSets, type Source, sourceOf, stateSourceRow, volumeSources } from './sources.ts';
 import { mayOvertake } from './turns.ts';
+import { backupBlocker, delayedMove } from './waiting-moves.ts';
 
 /** Maximum number of replaced copies that are set aside or deleted at the same time. */
 const maxCopyCleanups = 8;
@@ -95,7 +96,7 @@ export class BackupScheduler {
     const state = this.#context.store.snapshot();
     const waiting = openOperations(state).filter((row) => row.TakesVolumes && volumeBlockerOf(state, row));
     for (const row of waiting) {
-      // It would fail at its turn, and its lock keeps backups from starting.
+      // It would fail at its turn.
       await this.#writeIf(
         (_now, nowMs) => row.Cancelable && nowMs - Date.parse(row.Created) > maxUnattendedMs,
         (tx) => {
@@ -113,6 +114,11 @@ export class BackupScheduler {
         (tx) => updateOperation(tx, row.ID, { Overtakes: true }),
       );
     }
+    for (const row of openOperations(state))
+      await this.#writeIf(
+        (now) => row.Cancelable && delayedMove(now, row) !== undefined,
+        (tx) => preemptOperation(tx, row, must(delayedMove(tx, row), 'move')),
+      );
     return waiting.length > 0 ? 0 : Infinity;
   }
 
@@ -172,7 +178,7 @@ export class BackupScheduler {
       await this.#writeIf(
         (now, nowMs) =>
           dueMs(sources, settings) <= nowMs &&
-          !operationOn(
+          !backupBlocker(
             now,
             sources.map(({ row }) => row),
           ) &&

@@ -86,11 +86,16 @@ export function startOperation<Context, Args, Data>(
   });
   for (const other of openOperations(tx)) {
     if (other.ID === row.ID || !kind.preempts?.includes(other.Kind) || !sharesLock(row, other)) continue;
-    if (cancelOperation(tx, other.ID, `it gave way to ${mention(row, other.Namespace)}`))
-      updateOperation(tx, other.ID, { IsPreempted: true });
+    preemptOperation(tx, other, row);
   }
   if (FinishWith) replaceEarlierLockouts(tx, row);
   return operationView(tx, row);
+}
+
+/** Cancels an operation in favor of another, unless it is too late for that. */
+export function preemptOperation(tx: Tx, { ID, Namespace }: OperationRow, by: OperationRow): void {
+  if (cancelOperation(tx, ID, `it gave way to ${mention(by, Namespace)}`))
+    updateOperation(tx, ID, { IsPreempted: true });
 }
 
 function replaceEarlierLockouts(tx: Tx, row: OperationRow): void {

@@ -43,7 +43,7 @@ import {
 } from './job-steps.ts';
 import { otherUser } from './shared-volumes.ts';
 
-/** A node gets 15 seconds to report that a deleted volume is gone. After that, the operation goes on. */
+/** A node gets 15 seconds to report that a deleted volume is gone. After that, the operation warns and goes on. */
 const withdrawalWait = { everyMs: 100, retries: 150 };
 
 interface DownArgs extends ProjectName {
@@ -118,11 +118,15 @@ async function deleteVolumes(run: Run): Promise<void> {
     await call(HostVolume_Delete, { VolumeID: ID });
     await log(`Deleted host volume ${Name}`);
     // While its node still offers it, a release can't create a volume of that name.
-    await poll(
+    const isWithdrawn = await poll(
       { clock: context.clock, signal: run.signal },
       withdrawalWait,
       async () => context.store.snapshot().node(NodeID)?.HostVolumes?.[Name]?.ID !== ID,
     );
+    if (!isWithdrawn)
+      await run.warn(
+        `The node of host volume ${Name} has not reported its deletion yet. Until it does, the volume can't be created again`,
+      );
   }
 }
 

@@ -95,7 +95,7 @@ export function queueOperation(
   const open = openOperations(tx);
   const row = {
     ...given,
-    Sequence: (open.at(-1)?.Sequence ?? 0) + 1,
+    Sequence: Math.max(0, open.at(-1)?.Sequence ?? 0) + 1,
     CreateIndex: tx.index,
     ModifyIndex: tx.index,
   };

@@ -301,3 +301,32 @@ test('a queued move is canceled after an hour', async (t) => {
   cluster.clock.set(3_600_000);
   assert.match(await ends(moving, 'canceled'), /over an hour for the release of/);
 });
+
+test('backups go on while a move is queued, and give way at its turn', async (t) => {
+  const { ends, up, stall, inOrder, move, read, holdUp, scene, cluster, VolumeID } = await shop(t);
+  const heal = stall();
+  const [release, moving] = await inOrder(() => up('two'), move);
+  await ends(scene.startBackup(VolumeID));
+  const before = scene.orders('backup').length;
+  const resume = holdUp('backup');
+  await scene.setUp({ Interval: api.minute });
+  await scene.pass(70_000);
+  assert.equal(scene.orders('backup').length, before + 1);
+  assert.equal((await read(moving)).Status, 'queued');
+  heal();
+  for (const alloc of cluster.live('shop'))
+    cluster.nodeOf(alloc).force(alloc.ID, { status: 'running', healthy: true });
+  await ends(release);
+  await scene.pass(10_000);
+  assert.ok(cluster.state.list('operations').some((row) => row.Kind === 'backup' && row.IsPreempted));
+  resume();
+  await ends(moving);
+});
+
+test('a purge warns if the node still offers a deleted volume', async (t) => {
+  const { ends, down, read, host } = await shop(t);
+  t.mock.method(host(), 'register', async () => {});
+  const purge = down(true);
+  await ends(purge);
+  assert.match(JSON.stringify(await read(purge)), /has not reported/);
+});

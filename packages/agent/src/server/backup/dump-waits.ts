@@ -51,10 +51,9 @@ export function dumpFailure(state: StateReader, job: Job, sinceIndex: number): s
     if (restores.some(isOperationOpen)) continue;
     const [last] = restores;
     const what = `the dump of ${labelOf(row)} was not loaded${last?.Error ? ` (${last.Error})` : ''}`;
-    if (!deferredDump(row))
-      return `${what}: fix the cause, run "${restoreAgainCommand(row)}", and repeat this command`;
+    if (!deferredDump(row)) return `${what}: fix the cause, and run "${restoreAgainCommand(row)}"`;
     if ((row.DeferredDump?.Failure?.Count ?? 0) >= maxAwaitedFetches && last && last.ModifyIndex > sinceIndex)
-      return `${what}: fix the cause, and repeat this command`;
+      return `${what}: fix the cause`;
   }
   return undefined;
 }

@@ -15,6 +15,7 @@ import {
   rollbackSuffix,
   runningMigration,
   runsOnce,
+  withCounts,
   withRevertedRelease,
 } from '#model';
 import { hasRescheduleAttempts } from '#scheduler';
@@ -226,9 +227,7 @@ export function rollbackTarget(
     Object.values(deployment.TaskGroups ?? {}).some((group) => group.AutoRevert) ||
     Object.keys(deployment.Waiting ?? {}).some((name) => findTaskGroup(job, name)?.Update?.AutoRevert);
   if (!wanted || !job) return { text: '' };
-  const stable = state
-    .jobVersions(job.Namespace, job.ID)
-    .find((version) => version.Stable && !version.Stop && version.Version !== job.Version);
+  const stable = lastStable(state, job);
   if (!stable) return { text: ' - no stable job version to auto revert to' };
   // The same tag may be pinned to another image.
   if (!jobSpecChanged(stable, job) && isSameRelease(stable, job)) {
@@ -248,6 +247,20 @@ export function rollbackTarget(
     };
   }
   return { to: stable, text: rollbackSuffix(stable.Version) };
+}
+
+/** A stopped version never becomes stable, so the counts that a Compose project got while stopped are carried over. */
+function lastStable(state: StateReader, job: Job): Job | undefined {
+  const versions = state.jobVersions(job.Namespace, job.ID);
+  const stable = versions.find(({ Stable, Stop, Version }) => Stable && !Stop && Version !== job.Version);
+  if (!stable || !isComposeJob(job)) return stable;
+  const isScaled = (other: Job): boolean =>
+    isSameRelease(
+      withCounts(stable, ({ Name }) => findTaskGroup(other, Name)?.Count),
+      other,
+    );
+  const stopped = versions.find((each) => each.Stop && each.Version > stable.Version && isScaled(each));
+  return stopped ? { ...stable, TaskGroups: stopped.TaskGroups } : stable;
 }
 
 /** Whether an operation is starting a stopped project with this version. It stops the project again if that fails. */

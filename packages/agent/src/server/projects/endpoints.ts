@@ -35,7 +35,7 @@ import { admitConvertedFiles } from './converted-files.ts';
 import { downKind } from './down.ts';
 import { pullImages } from './pull.ts';
 import { releaseKind } from './release.ts';
-import { rollbackKind } from './rollback.ts';
+import { lastSettledRelease, rollbackKind } from './rollback.ts';
 import { projectJob } from './rollout.ts';
 import { runService } from './run.ts';
 import { scaleKind } from './scale.ts';
@@ -82,7 +82,8 @@ export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
     }),
     endpoint(Project_Release, (args, { guard }) => release(context, args, guard)),
     endpoint(Project_Rollback, (request, { guard }) => {
-      const args = { ...nameOf(request), Release: request.Release };
+      const LastSettled = lastSettledRelease(store.snapshot(), nameOf(request));
+      const args = { ...nameOf(request), Release: request.Release, LastSettled };
       return start(context, args, (tx, stamp) =>
         startOperation(
           tx,

@@ -24,10 +24,11 @@ import { dumpFailure } from '../backup/dump-waits.ts';
 import { withFailureCause } from '../deployments/failure-cause.ts';
 import { awaitsVolume } from './volume-turns.ts';
 
-/** A `blocked` rollout goes on when a node has capacity. */
+/** A `blocked` rollout goes on when a node has capacity, or when its dump is loaded. */
 export type RolloutStatus =
   | { readonly kind: 'running' | 'done' }
-  | { readonly kind: 'failed' | 'blocked' | 'superseded'; readonly reason: string };
+  | { readonly kind: 'blocked'; readonly reason: string; readonly awaits: 'node' | 'dump' }
+  | { readonly kind: 'failed' | 'superseded'; readonly reason: string };
 
 /** The triggers of the evaluations that may still start a deployment. */
 const startingTriggers: readonly string[] = ['job-register', 'job-scaling', 'deployment-watcher'];
@@ -63,12 +64,13 @@ export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): Rol
   if (unplaced.length > 0 && !allocs.some(isStopping))
     return {
       kind: 'blocked',
+      awaits: 'node',
       reason: `no node can run ${unplaced.join(', ')} now`,
     };
   if (waiting.length > 0 || (deployment && !isTerminalDeployment(deployment))) {
     // No deadline runs for a task that awaits its dump.
     const reason = dumpFailure(state, job, sinceIndex);
-    return reason === undefined ? { kind: 'running' } : { kind: 'failed', reason };
+    return reason === undefined ? { kind: 'running' } : { kind: 'blocked', awaits: 'dump', reason };
   }
   return statusOfAllocs(
     allocs.filter(

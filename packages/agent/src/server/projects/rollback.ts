@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // A rollback: runs an earlier successful release again, with the current counts.
 
-import { type Job, Project_Rollback } from '@serai/api';
+import { isOperationOpen, type Job, Project_Rollback } from '@serai/api';
 import { type Action, describeAction } from '#acl';
 import { AppError } from '#base';
 import {
@@ -19,6 +19,7 @@ import {
 } from '#model';
 import {
   type CallerReference,
+  currentRelease,
   findProject,
   isGoodRelease,
   type ReleaseRow,
@@ -33,6 +34,7 @@ import type { ProjectName } from './context.ts';
 import { storeVersion } from './job-steps.ts';
 import {
   type Change,
+  checkNotPaused,
   projectJob,
   type Rollout,
   type RolloutKind,
@@ -43,6 +45,8 @@ import {
 interface RollbackArgs extends ProjectName {
   /** 0 for the latest. */
   readonly Release: number;
+  /** The newest release whose result the user could know when asking. */
+  readonly LastSettled?: number;
 }
 
 const rollout = rolloutKind({ name: 'project-rollback', needs: Project_Rollback.access.capability, plan });
@@ -62,35 +66,76 @@ export const rollbackKind: RolloutKind<RollbackArgs> = {
   },
 };
 
-/** Returns the releases that a project can go back to, the oldest first. */
-export function rollbackTargets(
-  state: StateReader,
-  current: Job,
-  values: ProjectValues,
-): { readonly release: ReleaseRow; readonly job: Job }[] {
+/** Returns the number of the newest release that has succeeded, or has been undone completely. */
+export function lastSettledRelease(state: StateReader, { Namespace, ID }: ProjectName): number {
+  const project = findProject(state, Namespace, ID);
+  const settled = project?.Releases.findLast((release) => {
+    const operation = state.get('operations', release.OperationID);
+    const isUndone = release.Number !== project.Current && !(operation && isOperationOpen(operation));
+    return isGoodRelease(release) || isUndone;
+  });
+  return settled?.Number ?? 0;
+}
+
+interface KeptRelease {
+  readonly release: ReleaseRow;
+  readonly job: Job;
+  /** Whether it equals what the project has now. */
+  readonly isCurrent: boolean;
+}
+
+function keptReleases(state: StateReader, current: Job, values: ProjectValues): KeptRelease[] {
   const good = findProject(state, current.Namespace, current.ID)?.Releases.filter(isGoodRelease) ?? [];
   const live = withLiveSecrets(state, current);
   return good.flatMap((release) => {
     const stored = state.jobVersion(current.Namespace, current.ID, release.JobVersion);
     const job = stored && withLiveSecrets(state, stored);
-    return job && !isSameRelease(live, job) && values.hasAllOf(job) ? { release, job } : [];
+    return job && values.hasAllOf(job) ? { release, job, isCurrent: isSameRelease(live, job) } : [];
+  });
+}
+
+/** Returns the releases that a project can go back to, the oldest first. */
+export const rollbackTargets = (state: StateReader, current: Job, values: ProjectValues): KeptRelease[] =>
+  keptReleases(state, current, values).filter(({ isCurrent }) => !isCurrent);
+
+/** If the release that the user meant to undo has been undone since, returns the one that the project is back at. */
+function returnedTo(
+  state: StateReader,
+  { Namespace, ID, LastSettled = Infinity }: RollbackArgs,
+): number | undefined {
+  const project = findProject(state, Namespace, ID);
+  const [last, current] = [project?.Releases.at(-1), currentRelease(project)];
+  return last && last !== current && last.Number > LastSettled ? current?.Number : undefined;
+}
+
+function targetOf(
+  state: StateReader,
+  { context, args }: Rollout<RollbackArgs>,
+  current: Job,
+): KeptRelease | undefined {
+  const values = new ProjectValues(context, state, args);
+  const wanted = args.Release || returnedTo(state, args);
+  if (wanted) return keptReleases(state, current, values).find(({ release }) => release.Number === wanted);
+  return rollbackTargets(state, current, values).findLast(({ release, job }, at, targets) => {
+    const before = targets[at - 1];
+    return !(release.Kind === 'environment' && before && isSameRelease(before.job, job));
   });
 }
 
 function plan(state: StateReader, run: Rollout<RollbackArgs>): Change {
   const { context, args } = run;
   const current = projectJob(state, args);
-  const targets = rollbackTargets(state, current, new ProjectValues(context, state, args));
-  const target = targets.findLast(({ release, job: own }, at) => {
-    if (args.Release !== 0) return release.Number === args.Release;
-    const before = targets[at - 1];
-    return !(release.Kind === 'environment' && before && isSameRelease(before.job, own));
-  });
+  const target = targetOf(state, run, current);
   if (!target)
     throw new AppError(
       'not-found',
       `the project "${args.ID}" has no earlier release ${args.Release ? `${args.Release} ` : ''}that succeeded and differs from the current one: see "serai compose rollback -list"`,
     );
+  if (target.isCurrent && !current.Stop) {
+    checkNotPaused(state, current);
+    const notes = [`The project already runs release ${target.release.Number}`];
+    return { job: current, notes, store: () => current };
+  }
   if (tasksOf(target.job).some(({ Vault }) => Vault?.Policies?.length))
     throw new AppError(
       'invalid',
@@ -110,7 +155,7 @@ function plan(state: StateReader, run: Rollout<RollbackArgs>): Change {
   return {
     job,
     notes: [
-      ...undoneNotes(state, args),
+      ...(target.isCurrent ? [] : undoneNotes(state, args)),
       `Rolling back to release ${target.release.Number}`,
       ...movesOffNewerVolumes(current, job),
       ...keptValueNotes(state, current, target.release.JobVersion),

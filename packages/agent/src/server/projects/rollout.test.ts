@@ -272,3 +272,30 @@ test("a rollback to an external value does not keep the files' value out", async
   await project.release('three', 'b');
   assert.equal(await project.running(), 'three:b');
 });
+
+for (const Release of [2, 0])
+  test(`a rollback ${Release ? 'with' : 'without'} a number stays where a failed release has returned to`, async (t) => {
+    const { cluster, project } = await start(t);
+    for (const code of ['one', 'two']) await project.release(code);
+    project.holdsMigrations = true;
+    await project.submit(migrating('bad'));
+    await cluster.advance(2_000, 500);
+    const queued = cluster.call(Project_Rollback, { JobID, Release });
+    await queued;
+    project.holdsMigrations = false;
+    const log = await project.ends(queued);
+    assert.deepEqual([await project.running(), cluster.job(JobID).Version], ['two:a', 3]);
+    assert.match(log, /already runs release 2/);
+    await project.ends(cluster.call(Project_Rollback, { JobID }));
+    assert.equal(await project.running(), 'one:a');
+  });
+
+test('an automatic rollback keeps the count that the project got while it was stopped', async (t) => {
+  const { cluster, project } = await start(t);
+  await project.release('one');
+  await project.ends(cluster.call(Project_Down, { JobID }));
+  await project.ends(cluster.call(Project_Scale, { JobID, Counts: { web: 2 } }));
+  await cluster.run(mockProjectJob('bad', { web: { Count: 3 } }));
+  await project.idle();
+  assert.equal(await project.running(), 'one:a,one:a');
+});

@@ -201,12 +201,16 @@ async function deploy(run: Rollout<ProjectName>): Promise<void> {
     if (status.kind === 'done' && job && isProven(tx, job)) markStable(tx, job, true);
     if (isLate && job?.Release?.OnlyStops) return { Outcome: 'still-running' };
     const Cause = hasStoppedFirst(run.stored().Data) ? 'unplaced-undone' : 'unplaced';
-    return status.kind === 'blocked' ? { Outcome: status.kind, Cause } : { Outcome: status.kind };
+    const isUnplaced = status.kind === 'blocked' && status.awaits === 'node';
+    return isUnplaced ? { Outcome: status.kind, Cause } : { Outcome: status.kind };
   });
   if (run.stored().Data.Outcome === 'still-running')
     throw new AppError('unavailable', 'its containers have not exited. Their nodes keep trying to stop them');
   if (status.kind === 'blocked' && !hasStoppedFirst(run.stored().Data))
-    throw new AppError('unavailable', `${status.reason}. The change takes effect when one can`);
+    throw new AppError(
+      'unavailable',
+      `${status.reason}. The change takes effect when ${status.awaits === 'node' ? 'one can' : 'the dump is loaded'}`,
+    );
   if ('reason' in status) throw new AppError('unavailable', status.reason);
 }
 

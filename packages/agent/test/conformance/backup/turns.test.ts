@@ -194,6 +194,39 @@ test('a deferred dump outlasts a fault of the target, which is reported', async 
   assert.deepEqual([contents(), await scene.attention()], [['loaded rows'], []]);
 });
 
+test('a release that fails for its dump says that it takes effect later, and is then a good one', async (t) => {
+  const { ends, restore, up, scene, cluster, host, read } = await shop(t);
+  host().rejectsDump = true;
+  await ends(restore(), 'failed');
+  const { node } = host();
+  const { outcome } = node;
+  node.outcome = () => ({ status: 'running' });
+  const release = up('two');
+  const error = await ends(release, 'failed');
+  host().rejectsDump = false;
+  await ends(restore());
+  node.outcome = outcome;
+  await scene.pass(30_000);
+  const { Releases } = await new TestProject(cluster).get();
+  assert.deepEqual([cluster.job('shop').Stable, Releases?.[0]?.Status], [true, 'successful']);
+  assert.match(error, /The change takes effect when the dump is loaded$/);
+  assert.ok(!(await read(release)).Cause);
+});
+
+test("a stopped project's volume is reported once its node has left the cluster", async (t) => {
+  const { ends, down, restore, scene, cluster, host } = await shop(t);
+  await ends(down());
+  const { node } = host();
+  node.goSilent();
+  await cluster.until(() => cluster.state.node(node.id)?.Status === 'down', 120_000);
+  await cluster.call(api.System_GarbageCollect, {});
+  await scene.pass(5_000);
+  assert.equal(cluster.state.node(node.id), undefined);
+  assert.deepEqual(await scene.attention(), ['high volume-lost default/shop--data']);
+  await ends(restore());
+  assert.deepEqual(await scene.attention(), ['low backup-not-loaded default/shop--data']);
+});
+
 test('a backup by name accepts only a load that had failed before', async (t) => {
   const { ends, restore, scene, holdUp, inOrder, host, VolumeID } = await shop(t);
   host().rejectsDump = true;

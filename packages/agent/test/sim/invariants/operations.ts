@@ -5,6 +5,7 @@
 import { type BackupOperation, isOperationOpen } from '@serai/api';
 import { must } from '#base';
 import type { OperationRow } from '#state';
+import type { Parts } from '../../../src/server/backup/parts.ts';
 import { type Files, isGood, volumeName } from '../projects/files.ts';
 import type { Project, World } from '../projects/world.ts';
 import { short } from '../trace.ts';
@@ -27,6 +28,8 @@ const succeeded = ({ Status }: OperationRow): boolean => Status === 'succeeded';
 export class OperationChecks {
   readonly ended = new Map<string, OperationRow>();
   readonly #open = new Map<string, { readonly sinceMs: number; readonly verdict: Verdict | undefined }>();
+  /** The operation that has started each part, by the part's ID. */
+  readonly #parents = new Map<string, string>();
   readonly #world: World;
 
   constructor(world: World) {
@@ -42,6 +45,7 @@ export class OperationChecks {
     const { time, trace, violation } = this.#world.deps;
     for (const row of this.#world.state.list('operations')) {
       if (this.ended.has(row.ID)) continue;
+      for (const { ID } of (row.Data as Partial<Parts>).Open ?? []) this.#parents.set(ID, row.ID);
       const name = `operation ${short(row.ID)} (${row.Namespace} ${row.Description})`;
       if (!this.#open.has(row.ID)) trace.add(`${name} is recorded`);
       const open = this.#open.get(row.ID) ?? { sinceMs: time.nowMs, verdict: this.#begin(row) };
@@ -54,6 +58,17 @@ export class OperationChecks {
       const missing = open.verdict?.(row);
       if (missing) violation('effect', `${name} ${row.Status}: ${missing}`);
     }
+  }
+
+  /** Whether an operation has failed only because parts of its own, which are among `canceled`, were canceled. */
+  hasFailedByCancel(id: string, canceled: readonly string[]): boolean {
+    const row = this.ended.get(id);
+    if (row?.Status !== 'failed') return false;
+    const parts = canceled
+      .flatMap((each) => this.ended.get(each) ?? [])
+      .filter(({ ID, Status }) => Status === 'canceled' && this.#parents.get(ID) === id);
+    const { Errors = [] } = row.Data as Partial<Parts>;
+    return Errors.length > 0 && Errors.every((error) => parts.some((part) => error.includes(part.Error)));
   }
 
   #begin(row: OperationRow): Verdict | undefined {

@@ -48,8 +48,6 @@ const collisions: readonly Collision[] = [
     outcomes: failures,
   },
   { of: ['secret'], beside: ['purge'], outcomes: ['no operation'] },
-  // Its release has become the current one.
-  { of: ['rollback'], beside: ['rollback'], outcomes: failures },
   // A volume has one move or restore at a time.
   { of: relocations, beside: relocations, outcomes: ['rejected'] },
 ];

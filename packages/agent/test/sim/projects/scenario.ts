@@ -14,6 +14,7 @@ import { differences, needlessStops, untrueAttention } from '../invariants/settl
 import { isOpen } from '../operator.ts';
 import type { FaultKind } from '../options.ts';
 import { type Actor, actionSpecs, backupsOf, rollbackTargets } from './actions.ts';
+import { isUnhealthy } from './files.ts';
 import { permittedOutcomes } from './outcomes.ts';
 import { type Action, type Disturbance, describeStep, namespaces, pick, type Step, stepOf } from './steps.ts';
 import { Users } from './users.ts';
@@ -36,6 +37,8 @@ export class ProjectScenario {
   readonly #seed: number;
   readonly #operations: OperationChecks;
   readonly #onCommit = new Set<() => void>();
+  /** The operations that the administrator has asked to cancel. */
+  readonly #canceled: string[] = [];
   #random: Random;
 
   constructor(seed: number, dependencies: WorldDependencies) {
@@ -139,6 +142,7 @@ export class ProjectScenario {
       const id = (await start(this.#actor(namespace))).Operation?.ID ?? '';
       await this.world.until(() => id === '' || ended.has(id));
       outcome = ended.get(id)?.Status ?? 'no operation';
+      if (this.#operations.hasFailedByCancel(id, this.#canceled)) return outcome;
     } catch (error) {
       if (!(error instanceof AppError)) throw error;
       trace.add(`user: ${action} in ${namespace}: ${error.message}`);
@@ -192,10 +196,10 @@ export class ProjectScenario {
     if (kind === 'gc') await Promise.allSettled([users.admin(api.System_GarbageCollect, {})]);
     else if (kind === 'cancel') {
       const open = openOperations(world.state);
-      if (open.length > 0)
-        await Promise.allSettled([
-          users.admin(api.Operation_Cancel, { OperationID: pick(this.#random, open).ID }),
-        ]);
+      if (open.length === 0) return undefined;
+      const OperationID = pick(this.#random, open).ID;
+      this.#canceled.push(OperationID);
+      await Promise.allSettled([users.admin(api.Operation_Cancel, { OperationID })]);
     } else if (kind === 'caller-gone') users.hangsUp = true;
     else if (kind === 'target-hangs') world.target.condition = 'hanging';
     else if (kind === 'target-full') world.target.condition = 'full';
@@ -243,7 +247,11 @@ export class ProjectScenario {
       .some(({ NodeID }) => !world.hosts.some(({ machine }) => machine.node.ID === NodeID));
     if (isLost) {
       const volume = must(world.state.hostVolumesOf(namespace)[0], 'volume');
-      await this.#requireListed(project, 'its disk was destroyed', ({ ID }) => ID === volume.NodeID);
+      await this.#requireListed(
+        project,
+        'its disk was destroyed',
+        ({ ID, Kind }) => ID === volume.NodeID || (Kind === 'volume-lost' && ID === volume.ID),
+      );
       // The refusal of a restore gives this advice.
       if (isBeingDeleted(volume)) {
         await this.users.admin(api.HostVolume_Delete, {
@@ -258,7 +266,13 @@ export class ProjectScenario {
     const why = project.needsRelease;
     project.needsRelease = undefined;
     if (!why || (await world.until(() => model.matches(world.running(namespace)), outageMs))) return isLost;
-    await this.#requireListed(project, why, (item) => item.Namespace === namespace && saysJobIsDown(item));
+    // A real node reports the failing check of such a container, which gives `check-failing`. These machines report no checks.
+    const web = world.running(namespace).filter(({ group }) => group === 'web');
+    const onlyFailsChecks =
+      web.length > 0 && web.every(({ container }) => isUnhealthy(container?.image ?? ''));
+    const saysSo = (item: api.AttentionItem): boolean =>
+      saysJobIsDown(item) || (onlyFailsChecks && item.Kind === 'deployment-failed');
+    await this.#requireListed(project, why, (item) => item.Namespace === namespace && saysSo(item));
     await this.#act('release', namespace);
     return true;
   }

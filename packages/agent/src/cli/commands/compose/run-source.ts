@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Prepares `compose run`: starts what the service depends on, and converts it from the files if the release won't do.
 
-import { type AllocListStub, routes, unlessStatus } from '@serai/api';
+import { type AllocListStub, isOperationOpen, routes, unlessStatus } from '@serai/api';
 import { AppError, poll, UsageError } from '#base';
 import {
   type ComposeProject,
@@ -94,7 +94,7 @@ function check(code: number): void {
 }
 
 /** Waits until services are healthy, or no deployment makes progress. Its deadlines limit that. */
-async function awaitDependencies(
+export async function awaitDependencies(
   context: CommandContext,
   { api, id }: RunTarget,
   services: readonly string[],
@@ -109,8 +109,30 @@ async function awaitDependencies(
     async () =>
       areHealthy(await wantedAllocs(api, id), services) ||
       (await api.client.value(routes.jobs.deployment, ofJob))?.Status !== 'running' ||
-      (await api.client.value(routes.jobs.evaluations, ofJob))?.some(({ Status }) => Status === 'blocked'),
+      (await api.client.value(routes.jobs.evaluations, ofJob))?.some(({ Status }) => Status === 'blocked') ||
+      (await requireNoOverdueDump(api, id)),
   );
+}
+
+/** No deadline runs while a task awaits its dump, so that wait ends with the project's operation. */
+async function requireNoOverdueDump(api: Api, id: string): Promise<undefined> {
+  const findWaiting = async (): Promise<AllocListStub | undefined> =>
+    (await wantedAllocs(api, id)).find(
+      ({ DesiredTransition, ClientStatus }) =>
+        DesiredTransition.AwaitsDump && ['pending', 'running'].includes(ClientStatus),
+    );
+  if (!(await findWaiting())) return;
+  const operations = await unlessStatus(
+    [404],
+    api.client.value(routes.operation.list, { query: { project: id } }),
+  );
+  // The operation may have just succeeded.
+  const waiting = !operations?.some(isOperationOpen) && (await findWaiting());
+  if (waiting)
+    throw new AppError(
+      'unavailable',
+      `the command was not run, because ${waiting.TaskGroup} waits for its dump: see "serai attention"`,
+    );
 }
 
 const areHealthy = (allocs: readonly AllocListStub[], services: readonly string[]): boolean =>

@@ -26,7 +26,7 @@ import {
   volumeSources,
 } from '../../backup/sources.ts';
 import type { Issue } from './issue.ts';
-import { keptDataIssues } from './kept-data.ts';
+import { keptDataIssues, strandedVolumeIssues } from './kept-data.ts';
 import { replicaIssues } from './replicas.ts';
 
 const hourMs = 3_600_000;
@@ -41,6 +41,7 @@ export function backupIssues(state: StateReader): readonly Issue[] {
   const volumes = all.filter(isBackedUp);
   const kept = all.flatMap((source) => [
     ...keptDataIssues(state, source, all),
+    ...strandedVolumeIssues(state, source),
     ...replicaIssues(state, source),
   ]);
   if (!settings) return [...kept, ...withoutTarget(state, volumes)];

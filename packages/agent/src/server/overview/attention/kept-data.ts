@@ -4,7 +4,7 @@
 
 import type { HostVolume } from '@serai/api';
 import { isBeingDeleted, isSystemLike } from '#model';
-import type { BackupSourceRow, StateReader } from '#state';
+import { activeRelocation, type BackupSourceRow, type StateReader } from '#state';
 import { shrinksOf } from '../../backup/records.ts';
 import { hasIntactSibling } from '../../backup/replica-set.ts';
 import { groupsUsing, isNamesake, labelOf, type Source } from '../../backup/sources.ts';
@@ -98,4 +98,27 @@ function pendingDeletion(row: BackupSourceRow, volume: HostVolume): Omit<Issue, 
     sinceMs: volume.ModifyTime / 1e6,
     fromMs: volume.ModifyTime / 1e6 + slowDeletionMs,
   };
+}
+
+/** Reports a dynamic host volume whose node has left the cluster. If a job wants it, that job's issue says so instead. */
+export function strandedVolumeIssues(state: StateReader, { row, nodeId, volume }: Source): Issue[] {
+  if (!volume || state.node(nodeId) || row.ReplicaOf || isBeingDeleted(volume)) return [];
+  if (activeRelocation(state, row.ID) || groupsUsing(state, row).length > 0) return [];
+  const [last] = row.Backups;
+  const restore = `serai volume restore -namespace=${row.Namespace} ${last ? '' : '-backup=empty '}${row.ID.slice(0, 8)}`;
+  return [
+    {
+      object: 'backup',
+      namespace: row.Namespace,
+      id: row.ID,
+      name: row.Name,
+      kind: 'volume-lost',
+      severity: 'high',
+      what: `The node of ${labelOf(row)} is no longer in the cluster`,
+      why: `no job can start on that volume${last ? '' : ', and it has no backup'}`,
+      next: `bring that machine back. Only if its disk is gone, run "${restore}", or delete the volume with "serai volume delete -namespace=${row.Namespace} -type=host -force ${row.ID}"`,
+      command: `serai backup list -namespace=${row.Namespace} ${row.ID.slice(0, 8)}`,
+      sinceMs: 0,
+    },
+  ];
 }

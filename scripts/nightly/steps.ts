@@ -40,7 +40,7 @@ const listed: readonly Step[] = [
   { id: 'sim-projects', args: [...simulation, '--seeds', '2000', '--projects'] },
   { id: 'month-jobs', args: [...month, 'jobs'] },
   { id: 'month-store', args: [...month, 'store', '--size', '10'] },
-  { id: 'month', args: [...month, '--runs', '8'] },
+  ...[1, 2, 3, 4].map((part) => ({ id: `month-${part}`, args: [...month, '--runs', '2'] })),
 ];
 
 /** Returns a step for each test file with a process of its own, such as `e2e-compose`, and one for each other phase. */

@@ -20,6 +20,12 @@ const maxDeletionAgeMs = 3_600_000;
 export const isDeletionOverdue = (volume: HostVolume, nowMs: number): boolean =>
   isBeingDeleted(volume) && nowMs - volume.ModifyTime / 1e6 > maxDeletionAgeMs;
 
+/** Returns a marked volume whose deletion the servers no longer repeat. */
+export const withOverdueDeletion = (volume: HostVolume): HostVolume => ({
+  ...volume,
+  ModifyTime: volume.ModifyTime - (maxDeletionAgeMs + 1) * 1e6,
+});
+
 /** Says why a marked volume can't be used. */
 export const beingDeletedReason = ({ Name, NodeID }: HostVolume, nodeName = NodeID): string =>
   `volume ${Name} is being deleted on node ${nodeName}`;

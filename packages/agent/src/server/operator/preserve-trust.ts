@@ -3,7 +3,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { zeroTime } from '@serai/api';
-import { isBeingDeleted, volumeGeneration } from '#model';
+import { isBeingDeleted, volumeGeneration, withOverdueDeletion } from '#model';
 import { rootKeyIdOf } from '#secrets';
 import {
   activeCa,
@@ -16,6 +16,7 @@ import {
   isExposureComplete,
   listCas,
   markExposureGap,
+  markVolumeDeletion,
   meshAuthorityKey,
   recordAllocExposure,
   recordExposure,
@@ -40,8 +41,11 @@ export function preserveTrust(restored: Tx, current: StateReader): void {
   for (const { ID } of [...restored.list('operations')]) restored.delete('operations', ID);
   for (const { OperationID } of [...restored.list('releaseDrafts')])
     restored.delete('releaseDrafts', OperationID);
-  for (const volume of [...restored.list('hostVolumes')])
-    if (isBeingDeleted(volume)) unmarkVolumeDeletion(restored, volume);
+  for (const volume of [...restored.list('hostVolumes')]) {
+    const now = current.hostVolume(volume.ID);
+    if (now && isBeingDeleted(now)) markVolumeDeletion(restored, withOverdueDeletion(now));
+    else if (isBeingDeleted(volume)) unmarkVolumeDeletion(restored, volume);
+  }
   markExposureGap(restored);
   if (clusterId(current) === undefined || clusterId(current) !== clusterId(restored)) return;
   if (hasRotatedCa(restored, current)) {
@@ -75,8 +79,7 @@ function preserveBackups(restored: Tx, current: StateReader): void {
     restored.put('backupSources', row);
     const volume = current.hostVolume(row.ID);
     if (!volume || volumeGeneration(row) === 0 || !restored.hostVolume(row.ID)) continue;
-    if (isBeingDeleted(volume)) unmarkVolumeDeletion(restored, volume);
-    else restored.put('hostVolumes', volume);
+    if (!isBeingDeleted(volume)) restored.put('hostVolumes', volume);
   }
   for (const row of [...restored.list('backupSources')])
     if (row.HeldBy !== '' && row.HeldBy !== current.get('backupSources', row.ID)?.HeldBy)

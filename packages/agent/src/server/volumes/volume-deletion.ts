@@ -86,7 +86,7 @@ export async function resumeDeletion(
   const state = context.store.snapshot();
   const isRequested = context.volumeDeleteRequests.values().some(({ VolumeID }) => VolumeID === volume.ID);
   if (isRequested || activeRelocation(state, volume.ID)) return;
-  // A leader with Serai 0.4.0 places allocations despite the mark, and they may have ended or been collected since.
+  // A leader with Serai 0.4.0 places allocations despite the mark, and they may have ended since.
   if (usersOf(state, volume, volume.ModifyIndex).length > 0) {
     if (await giveUp(context, volume))
       context.log.warn('gave up the deletion of a volume that was used again', { volume_id: volume.ID });

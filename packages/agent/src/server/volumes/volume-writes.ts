@@ -134,6 +134,16 @@ function nodeOfOrphan(state: StateReader, { ID, Name }: HostVolume): Node | unde
   return [...state.nodes()].find(({ HostVolumes }) => HostVolumes?.[Name]?.ID === ID);
 }
 
+/** A node that has finished a deletion would make an empty directory for an update. */
+function requireRemains(state: StateReader, { ID, Name, NodeID }: HostVolume): void {
+  const node = state.node(NodeID);
+  if (node?.Status !== 'ready' || node.HostVolumes?.[Name]?.ID !== ID)
+    throw new AppError(
+      'conflict',
+      `no ready node has what is left of volume ${Name}: bring its node back, or delete the volume again and restore it from a backup`,
+    );
+}
+
 /** Returns the volume that a request with an ID updates. */
 function existing(state: StateReader, given: HostVolume, nowMs: number): HostVolume {
   const found = state.get('hostVolumes', given.ID);
@@ -142,7 +152,8 @@ function existing(state: StateReader, given: HostVolume, nowMs: number): HostVol
       'not-found',
       `there is no volume ${given.ID} to update: omit the ID to create a new one`,
     );
-  if (!isDeletionOverdue(found, nowMs)) requireSettledVolume(state, found);
+  if (isDeletionOverdue(found, nowMs)) requireRemains(state, found);
+  else requireSettledVolume(state, found);
   for (const field of ['Name', 'PluginID', 'NodeID'] as const)
     if (given[field] !== '' && given[field] !== found[field])
       throw new AppError(

@@ -332,7 +332,7 @@ test('a deletion whose node returns only after an hour is reported, and left to 
   assert.deepEqual([cluster.live('web').length, await reported()], [1, undefined]);
 });
 
-test('a deletion that is pending in a restored snapshot is not repeated', async (t) => {
+test('restoring a snapshot neither repeats a pending deletion nor makes the remains usable', async (t) => {
   const { cluster, ID, respond, remove, stateOf } = await deletionScene(t);
   respond(lost);
   await assert.rejects(remove(), /may be gone/);
@@ -340,7 +340,19 @@ test('a deletion that is pending in a restored snapshot is not repeated', async 
   await cluster.server.context.writes.write('restore', (tx) => preserveTrust(tx, cluster.state));
   respond();
   await cluster.advance(5_000);
-  assert.equal(await stateOf(ID), 'ready');
+  assert.equal(await stateOf(ID), 'unavailable');
+});
+
+test('an overdue deletion that the node has finished cannot be turned into an empty volume', async (t) => {
+  const { cluster, create, ID, respond, remove } = await deletionScene(t);
+  respond(lost);
+  await assert.rejects(remove(), /may be gone/);
+  await cluster.settle();
+  cluster.clock.set(2 * 3_600_000);
+  await cluster.server.context.writes.write('withdraw', (tx) => {
+    for (const node of [...tx.nodes()]) tx.put('nodes', { ...node, HostVolumes: {} });
+  });
+  await assert.rejects(create({ ID }), /no ready node has what is left/);
 });
 
 test('a single-writer volume admits one writer at a time', async (t) => {

@@ -182,6 +182,7 @@ async function check(run: Run, sources: readonly Source[], step: string): Promis
   const partOf = ({ row }: Source): Part => ({
     key: `${step} ${row.ID}`,
     obstacle: obstacleOf(run, [row], ''),
+    repeats: true,
     start: (tx, stamp) => startRepositoryCheck(tx, { row, steps: [step] }, stamp),
   });
   await runOwnParts(run, sources.map(partOf));

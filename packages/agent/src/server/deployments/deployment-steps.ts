@@ -15,7 +15,6 @@ import {
   rollbackSuffix,
   runningMigration,
   runsOnce,
-  withCounts,
   withRevertedRelease,
 } from '#model';
 import { hasRescheduleAttempts } from '#scheduler';
@@ -254,12 +253,9 @@ function lastStable(state: StateReader, job: Job): Job | undefined {
   const versions = state.jobVersions(job.Namespace, job.ID);
   const stable = versions.find(({ Stable, Stop, Version }) => Stable && !Stop && Version !== job.Version);
   if (!stable || !isComposeJob(job)) return stable;
-  const isScaled = (other: Job): boolean =>
-    isSameRelease(
-      withCounts(stable, ({ Name }) => findTaskGroup(other, Name)?.Count),
-      other,
-    );
-  const stopped = versions.find((each) => each.Stop && each.Version > stable.Version && isScaled(each));
+  const stopped = versions.find(
+    (each) => each.Stop && each.Version > stable.Version && isSameRelease(stable, each),
+  );
   return stopped ? { ...stable, TaskGroups: stopped.TaskGroups } : stable;
 }
 

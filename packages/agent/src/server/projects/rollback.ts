@@ -105,7 +105,8 @@ function returnedTo(
 ): number | undefined {
   const project = findProject(state, Namespace, ID);
   const [last, current] = [project?.Releases.at(-1), currentRelease(project)];
-  return last && last !== current && last.Number > LastSettled ? current?.Number : undefined;
+  if (!last || last === current || last.Kind === 'rollback') return undefined;
+  return last.Number > LastSettled ? current?.Number : undefined;
 }
 
 function targetOf(

@@ -290,6 +290,20 @@ for (const Release of [2, 0])
     assert.equal(await project.running(), 'one:a');
   });
 
+test('a rollback behind a canceled rollback still goes back', async (t) => {
+  const { cluster, project } = await start(t);
+  for (const code of ['one', 'two']) await project.release(code);
+  for (const node of cluster.nodes) t.mock.method(node, 'outcome', () => ({ status: 'running' }));
+  const { Operation } = await cluster.call(Project_Rollback, { JobID });
+  const queued = cluster.call(Project_Rollback, { JobID });
+  await queued;
+  await cluster.until(() => cluster.job(JobID).Version === 2, 10_000);
+  t.mock.restoreAll();
+  await cluster.call(Operation_Cancel, { OperationID: Operation.ID });
+  await project.ends(queued);
+  assert.equal(await project.running(), 'one:a');
+});
+
 test('an automatic rollback keeps the count that the project got while it was stopped', async (t) => {
   const { cluster, project } = await start(t);
   await project.release('one');

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Prepares `compose run`: starts what the service depends on, and converts it from the files if the release won't do.
 
-import { type AllocListStub, isOperationOpen, routes, unlessStatus } from '@serai/api';
+import { type AllocListStub, isOperationOpen, type Operation, routes, unlessStatus } from '@serai/api';
 import { AppError, poll, UsageError } from '#base';
 import {
   type ComposeProject,
@@ -110,24 +110,25 @@ export async function awaitDependencies(
       areHealthy(await wantedAllocs(api, id), services) ||
       (await api.client.value(routes.jobs.deployment, ofJob))?.Status !== 'running' ||
       (await api.client.value(routes.jobs.evaluations, ofJob))?.some(({ Status }) => Status === 'blocked') ||
-      (await requireNoOverdueDump(api, id)),
+      (await requireNoOverdueDump(api, id, services)),
   );
 }
 
-/** No deadline runs while a task awaits its dump, so that wait ends with the project's operation. */
-async function requireNoOverdueDump(api: Api, id: string): Promise<undefined> {
+/** No deadline runs while a task awaits its dump, so that wait ends with the last release or restore. */
+async function requireNoOverdueDump(api: Api, id: string, services: readonly string[]): Promise<undefined> {
   const findWaiting = async (): Promise<AllocListStub | undefined> =>
     (await wantedAllocs(api, id)).find(
       ({ DesiredTransition, ClientStatus }) =>
-        DesiredTransition.AwaitsDump && ['pending', 'running'].includes(ClientStatus),
+        DesiredTransition.AwaitsDump?.some((task) => services.includes(task)) &&
+        ['pending', 'running'].includes(ClientStatus),
     );
   if (!(await findWaiting())) return;
-  const operations = await unlessStatus(
-    [404],
-    api.client.value(routes.operation.list, { query: { project: id } }),
-  );
+  const list = async (query: { project?: string }): Promise<readonly Operation[]> =>
+    (await unlessStatus([404], api.client.value(routes.operation.list, { query }))) ?? [];
+  const restores = (await list({})).filter(({ Kind }) => Kind === 'volume-restore');
+  const operations = [...restores, ...(await list({ project: id }))];
   // The operation may have just succeeded.
-  const waiting = !operations?.some(isOperationOpen) && (await findWaiting());
+  const waiting = !operations.some(isOperationOpen) && (await findWaiting());
   if (waiting)
     throw new AppError(
       'unavailable',

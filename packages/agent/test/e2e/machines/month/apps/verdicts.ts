@@ -68,13 +68,19 @@ function isConflict(event: Event, step: readonly Event[]): boolean {
   );
 }
 
+/** Whether a rollback says that it had nothing left to do, and a release has in fact failed beside it. */
+const isPrecededRollback = ({ effect, exit }: Event, own: readonly Event[]): boolean =>
+  effect?.kind === 'rollback' &&
+  /already runs release/.test(exit?.output ?? '') &&
+  own.some((other) => ['release', 'rotate', 'up'].includes(other.part.kind) && other.exit?.code !== 0);
+
 /** Returns what the commands of a step did to a team's app. One that failed without a disturbance did nothing. */
 export function changesOf(team: string, step: readonly Event[], settledAt: number): Change[] {
   const own = step.filter(({ part }) => part.team === team);
   const hasOldCli = own.some(({ part }) => part.laptop === 'old');
   return own.flatMap((event) => {
     const { effect, exit } = event;
-    if (!effect || !exit) return [];
+    if (!effect || !exit || isPrecededRollback(event, own)) return [];
     if (exit.code === 0) return { effect, span: { from: exit.from, to: exit.to }, isCertain: true };
     const upsets = upsetsOf(event, step);
     if (upsets.length === 0 && !(hasOldCli && isConflict(event, step))) return [];

@@ -144,7 +144,9 @@ test("a job's own dump command may be quiet for a day", async () => {
   await new Promise(setImmediate);
   assert.equal(steps.length, 0);
   await clock.advance(3_600_000);
-  assert.deepEqual([await dumped, steps], ['dump-stalled', ['kill']]);
+  await new Promise(setImmediate);
+  assert.deepEqual(steps, ['kill']);
+  assert.equal(await dumped, 'dump-stalled');
 });
 
 // dumpStallTimeoutMs, loadStallTimeoutMs
@@ -161,6 +163,7 @@ test('a dump or a load may be quiet for a while, but one that hangs is killed', 
   const pass = async (minutes: number): Promise<void> => {
     await new Promise((resolve) => setImmediate(resolve));
     await clock.advance(minutes * 60_000);
+    await new Promise(setImmediate);
   };
   const dumped = backUp().catch(backupFaultOf);
   for (let round = 0; round < 3; round++) {
@@ -169,7 +172,8 @@ test('a dump or a load may be quiet for a while, but one that hangs is killed', 
   }
   assert.equal(steps.length, 0);
   await pass(15);
-  assert.deepEqual([await dumped, steps], ['dump-stalled', ['kill']]);
+  assert.deepEqual(steps, ['kill']);
+  assert.equal(await dumped, 'dump-stalled');
   const tasks = () => tasksUsing(runners(), [volume]);
   const read = () => Readable.from([Buffer.from('rows')]);
   const loaded = loadDump({ tasks, read, clock, signal, step: () => () => {}, sizeBytes: 4 }).catch(
@@ -178,7 +182,8 @@ test('a dump or a load may be quiet for a while, but one that hangs is killed', 
   await pass(119);
   assert.equal(steps.length, 1);
   await pass(1);
-  assert.deepEqual([await loaded, steps], ['load-stalled', ['kill', 'kill']]);
+  assert.deepEqual(steps, ['kill', 'kill']);
+  assert.equal(await loaded, 'load-stalled');
 });
 
 test('a backup that exceeds max_pause fails, and its tasks thaw', async () => {

@@ -26,6 +26,7 @@ test('env files are chosen and merged as Compose does', (t) => {
   assert.deepEqual(read([], { COMPOSE_DISABLE_ENV_FILE: '1' }), [undefined, undefined]);
 });
 
+// maxStopGraceMs
 test('a stop_grace_period that nodes shorten by default is reported', () => {
   const remarks = (period: string): string =>
     convertCompose({ text: `services: { db: { image: x, stop_grace_period: ${period} } }` })

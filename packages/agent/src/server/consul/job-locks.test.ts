@@ -122,6 +122,7 @@ test("an operator's rules protect a job's keys, and deny its sessions", async (t
   await assert.rejects(pg.create(), denied);
 });
 
+// maxJobKeys, maxJobKeyBytes, maxJobSessions, maxJobSessionBytes
 test("a job's keys and sessions are limited, unless an operator grants them", async (t) => {
   const { cluster, grant, pg } = await setUp(t);
   const large = { Value: 'A'.repeat(600_000) };

@@ -26,6 +26,7 @@ async function start(t: TestContext) {
   };
 }
 
+// maxProjectReleases
 test('ten good releases outlast failures, scalings and garbage collection, with their values', async (t) => {
   const { project, scale, collect, rollback } = await start(t);
   for (let n = 1; n <= 12; n++) await project.release(`v${n}`, `s${n}`, { Commit: `c${n}` });
@@ -146,6 +147,7 @@ test('an edit with which the service fails is rolled back, also in the variable'
   assert.deepEqual(await history(), ['release successful', 'environment failed']);
 });
 
+// maxProjectValueBytes
 test('values beyond the limit cost the oldest rollbacks, not the release', async (t) => {
   const { project } = await start(t);
   // JSON needs six bytes for each of these characters.

@@ -11,6 +11,7 @@ import {
   MeshIntention,
   make,
   NotifyTarget,
+  Operation,
   SentinelPolicy,
 } from '@serai/api';
 import { TestState } from '#testing';
@@ -21,6 +22,7 @@ import { upsertAclPolicies } from './acl/policy.ts';
 import { upsertAclTokens } from './acl/token.ts';
 import { putIntention } from './mesh/intention.ts';
 import { queuedNotifications, queueNotification } from './notify.ts';
+import { queueOperation } from './operation-queue.ts';
 import { rotateRootKey } from './secrets/root-key.ts';
 import { upsertSentinelPolicies } from './sentinel.ts';
 import { initializeState } from './setup.ts';
@@ -73,6 +75,27 @@ test('at most a million ACL tokens are stored, and they can still be updated', (
   put('last');
   assert.throws(() => put('more'), { code: 'limit' });
   put('last');
+});
+
+// maxStoredOperations
+test('at most 2,000 operations of a kind are stored in a namespace, even if they all need a person', () => {
+  const state = new TestState();
+  const waiting = (ID: string, Namespace = 'default') => ({
+    ...make(Operation, { ID, Namespace, Kind: 'test', Status: 'running', Needs: 'a decision' }),
+    Starter: null,
+    Args: {},
+    Data: {},
+    Locks: [],
+    Resumptions: 0,
+    IsCanceled: false,
+  });
+  state.write((tx) => {
+    for (let Sequence = 1; Sequence < 2_000; Sequence++)
+      tx.put('operations', { ...waiting(String(Sequence)), Sequence, CreateIndex: tx.index });
+  });
+  state.write((tx) => queueOperation(tx, waiting('last')));
+  assert.throws(() => state.write((tx) => queueOperation(tx, waiting('more'))), { code: 'limit' });
+  state.write((tx) => queueOperation(tx, waiting('more', 'other')));
 });
 
 // maxRootKeys

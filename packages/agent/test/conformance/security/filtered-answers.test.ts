@@ -6,16 +6,27 @@ import { test } from 'node:test';
 import * as api from '@serai/api';
 import type { LoggedCall } from '#audit';
 import { AppError, must } from '#base';
+import { parseIngressDefinitions } from '#ingress';
+import { attachAttribute, handoverAttribute } from '#model';
 import { frameError } from '#rpc';
 import {
   type AppliedObjectRow,
   type IngressCertificateRow,
   ingressNodeAttribute,
   putCsiVolume,
+  replaceIngressHosts,
   type Tx,
   updateIngressSettings,
 } from '#state';
-import { mockBatchJob, mockJob, mockNode, mockService, mockTask, mockTaskGroup } from '#testing';
+import {
+  mockBatchJob,
+  mockJob,
+  mockNode,
+  mockProjectJob,
+  mockService,
+  mockTask,
+  mockTaskGroup,
+} from '#testing';
 import { AccessGuard } from '../../../src/server/authz/guard.ts';
 import { managementPolicy, tokenById } from '../../../src/server/consul/acl/built-in.ts';
 import { canary, ids, nodeId, type Region, region } from './region.ts';
@@ -221,6 +232,40 @@ test('the ingress status contains only the routes, certificates and nodes that t
   ]);
 });
 
+test('the preview of a stop lists only the closed routes that the caller may read', async (t) => {
+  const all = await region(t);
+  const Definitions = parseIngressDefinitions(`http:
+  middlewares: { sso: { forwardAuth: { address: "https://own.test/" } } }
+  routers: { nas: { rule: "Host(\`nas.test\`)", service: nas, middlewares: [sso] } }
+  services: { nas: { loadBalancer: { servers: [{ url: "https://192.0.2.7" }] } } }`);
+  await write(all, (tx) => {
+    updateIngressSettings(tx, {
+      Settings: api.make(api.IngressSettings, {
+        TraefikTags: true,
+        Definitions,
+        Reservations: { 'own.test': 'own' },
+      }),
+    });
+    const publish = (Namespace: string, middlewares: string) => {
+      const [{ JobID, ServiceName }, Name] = [ids(Namespace), `${Namespace}.test`];
+      const Tags = [
+        'traefik.enable=true',
+        `traefik.http.routers.r.rule=Host(\`${Name}\`)`,
+        `traefik.http.routers.r.middlewares=${middlewares}`,
+      ];
+      const TaskGroups = [mockTaskGroup({ Services: [mockService({ Name: ServiceName, Tags })] })];
+      tx.put('jobs', mockJob({ Namespace, ID: JobID, TaskGroups }));
+      return [Name, { Name, Namespace, JobID }] as const;
+    };
+    replaceIngressHosts(tx, new Map([publish('own', ''), publish('other', 'sso@file')]));
+  });
+  const stop = { Action: 'stop', JobID: own.JobID };
+  await check(all, [
+    shows(api.Overview_Impact, stop, [canary, readers]),
+    shows(api.Overview_Impact, stop, ['nas.test', readerWith(readOperator)]),
+  ]);
+});
+
 const callInOther = (operation: string, object: string, time: string): LoggedCall => ({
   id: operation,
   time,
@@ -243,7 +288,7 @@ const callInOther = (operation: string, object: string, time: string): LoggedCal
   rights: [],
 });
 
-test('the overview names only the nodes, hosts and changes that the caller may read', async (t) => {
+test('the overview names only the nodes, volumes, hosts and changes that the caller may read', async (t) => {
   const calls: LoggedCall[] = [];
   const all = await region(t, { recentCalls: () => calls });
   const { cluster, token } = all;
@@ -252,6 +297,12 @@ test('the overview names only the nodes, hosts and changes that the caller may r
   await write(all, (tx) => {
     tx.put('nodes', mockNode({ Name: 'giraffe', Datacenter: 'dc2', SchedulingEligibility: 'ineligible' }));
     tx.put('nodes', mockNode({ Name: 'okapi', Datacenter: 'dc3' }));
+    const down = mockNode({ Datacenter: 'dc4', Status: 'down' });
+    tx.put('nodes', down);
+    tx.put(
+      'hostVolumes',
+      api.make(api.HostVolume, { Namespace: 'other', ID: other.ID, Name: canary, NodeID: down.ID }),
+    );
     // Without an ingress node, nothing is ordered from this directory.
     const Settings = api.make(api.IngressSettings, { UIHost, ACMEDirectory: 'https://ca.invalid/directory' });
     updateIngressSettings(tx, { Settings });
@@ -268,6 +319,7 @@ test('the overview names only the nodes, hosts and changes that the caller may r
   await check(all, [
     shows(api.Overview_Attention, {}, [UIHost, readerWith(readOperator)]),
     shows(api.Overview_Attention, {}, ['mark giraffe eligible', readerWith(readNodes)]),
+    shows(api.Overview_Attention, {}, [canary, [readNodes + readOwn, readNodes + readOther]]),
     shows(api.Job_Placement, { JobID: 'stuck' }, ['mark giraffe eligible', readerWith(readNodes)]),
     shows(api.Overview_Changes, everywhere, [other.Path, listsVariables]),
     shows(api.Overview_Changes, everywhere, [other.JobID, readers]),
@@ -390,6 +442,41 @@ test('volumes, their claims and their allocations need a permission in their own
     tx.put('volumeClaims', api.make(api.TaskGroupHostVolumeClaim, { Namespace, ID: 'claim', JobID }));
   });
   await check(all, volumeCases);
+});
+
+test("a project, its volumes and a run's streams each need their own permission", async (t) => {
+  const all = await region(t);
+  const job = { ...mockProjectJob('one'), Namespace: 'own' };
+  await write(all, (tx) => {
+    const Tasks = [mockTask({ VolumeMounts: [api.make(api.VolumeMount, { Volume: 'data' })] })];
+    const Volumes = { data: api.make(api.VolumeRequest, { Type: 'host', Source: 'data' }) };
+    tx.put('jobs', job);
+    tx.put('jobs', {
+      ...job,
+      Namespace: 'other',
+      ID: canary,
+      TaskGroups: [mockTaskGroup({ Tasks, Volumes })],
+    });
+    tx.put('hostVolumes', api.make(api.HostVolume, { Namespace: 'other', ID: other.ID, Name: 'data' }));
+    tx.put('nodes', mockNode({ Attributes: { [handoverAttribute]: 'true', [attachAttribute]: 'true' } }));
+  });
+  const submitterWith = (capability: string): Rules => [
+    may('own', 'read-job', 'submit-job') + may('other', capability),
+    may('own', 'read-job', 'submit-job', capability),
+  ];
+  const Run = api.make(api.ServiceRun, { Service: 'web', Attach: true });
+  await check(all, [
+    shows(api.Project_List, everywhere, [canary, readers]),
+    shows(api.Project_Get, { Namespace: 'other', JobID: canary }, [
+      other.ID,
+      [readOther + may('own', 'host-volume-read'), may('other', 'read-job', 'host-volume-read')],
+    ]),
+    shows(api.Project_Run, { JobID: job.ID, Run }, ['"IsAttached":true', submitterWith('alloc-exec')]),
+    shows(api.Project_Down, { JobID: job.ID, Purge: true }, [
+      'Delete the volumes',
+      submitterWith('host-volume-read'),
+    ]),
+  ]);
 });
 
 /** The intention that the namespace `own` already has. */
@@ -522,7 +609,7 @@ test('a response or a frame is withheld if its handler checked no permission', a
   await assert.rejects(openStream(), /did not check the permissions/);
 });
 
-test("the cluster network explains another namespace's names only to its readers", async (t) => {
+test("the cluster network explains another namespace's names only to its readers, and tries any port only with alloc-exec", async (t) => {
   const all = await region(t);
   await write(all, (tx) => {
     const Blocks = ['10.56.0.0/26'];
@@ -548,7 +635,14 @@ test("the cluster network explains another namespace's names only to its readers
       });
   });
   const question = { AllocID: ids('own').AllocID, Target: 'db-of-other' };
-  await check(all, [shows(api.Network_Explain, question, ['it is in namespace', readers])]);
+  await check(all, [
+    shows(api.Network_Explain, question, ['it is in namespace', readers]),
+    // The node is not connected, so a trial gets no response.
+    shows(api.Network_Explain, { ...question, Target: '10.56.0.5:22' }, [
+      'did not respond',
+      [readOwn + may('other', 'alloc-exec'), may('own', 'read-job', 'alloc-exec')],
+    ]),
+  ]);
 });
 
 test('only a management token turns the confinement of tenants off', async (t) => {

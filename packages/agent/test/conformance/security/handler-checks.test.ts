@@ -101,6 +101,7 @@ const cases: readonly Case[] = [
     readOther,
   ]),
   needs(api.Overview_Impact, { Action: 'stop', AllocID: other.AllocID }, [readOwn, readOther]),
+  needs(api.Project_Down, { JobID: 'none', Volumes: true }, submitsWith('host-volume-read')),
   needs(api.Quota_GetQuotaSpec, { Name: 'foreign' }, [readOwn, 'quota { policy = "read" }']),
   needs(api.CSIVolume_Register, { Volumes: [csiVolume('own'), csiVolume('other')] }, csiWriters),
   needs(api.CSIVolume_Register, { Namespace: 'other', Volumes: [] }, csiWriters),

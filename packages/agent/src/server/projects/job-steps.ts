@@ -128,6 +128,16 @@ export async function awaitStopped(run: Run): Promise<void> {
   await run.warn(...(await stopped));
 }
 
+/** Returns the result of a wait for old instances, or undefined if they take too long. */
+export async function awaitExit<T>(run: Run, exited: Promise<T>): Promise<T | undefined> {
+  const late = Promise.withResolvers<undefined>();
+  const timer = run.context.clock.after(projectStopTimeoutMs, () => late.resolve(undefined));
+  return await run.waitFor(
+    'the old instances to exit',
+    Promise.race([exited, late.promise]).finally(() => timer.cancel()),
+  );
+}
+
 /**
  * Waits until the instances of stopped services, and those that have handed their ports over since `sinceIndex`, have
  * exited. Returns false if that takes too long.
@@ -143,12 +153,7 @@ export async function awaitOldInstances(run: Run, sinceIndex: number): Promise<b
     });
     return !old.filter(isRecent).some(isActive) && lostTaskWarnings(old);
   });
-  const late = Promise.withResolvers<undefined>();
-  const timer = run.context.clock.after(projectStopTimeoutMs, () => late.resolve(undefined));
-  const warnings = await run.waitFor(
-    'the old instances to exit',
-    Promise.race([exited, late.promise]).finally(() => timer.cancel()),
-  );
+  const warnings = await awaitExit(run, exited);
   await run.warn(
     ...(warnings ?? [
       'Old instances are still running: see "serai compose ps -all", and check Docker on their nodes.',

@@ -33,7 +33,8 @@ export type RolloutStatus =
 /** The triggers of the evaluations that may still start a deployment. */
 const startingTriggers: readonly string[] = ['job-register', 'job-scaling', 'deployment-watcher'];
 
-const isStopping = (alloc: Allocation): boolean => isServerTerminal(alloc) && !isClientTerminal(alloc);
+/** Whether an allocation was told to stop, and still holds its volumes, ports and capacity. */
+export const isStopping = (alloc: Allocation): boolean => isServerTerminal(alloc) && !isClientTerminal(alloc);
 
 /** Returns the status of a job version. A deployment that succeeded before `sinceIndex` proves nothing about it now. */
 export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): RolloutStatus {

@@ -35,9 +35,11 @@ import { registerJob } from '../jobs/job-writes.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { releaseDraftPurpose } from '../keyring/sealed-fields.ts';
 import type { ProjectName } from './context.ts';
+import { awaitExit, untilJob } from './job-steps.ts';
 import { keptGroupsOf, withKeptGroups, withoutGroups } from './kept-groups.ts';
 import { withKeptImages } from './kept-images.ts';
 import { mergeValues } from './merge-values.ts';
+import { isStopping } from './progress.ts';
 import { type Change, type Rollout, type RolloutKind, rolloutKind } from './rollout.ts';
 import { checkSharedWriters } from './shared-volumes.ts';
 import { awaitsVolume } from './volume-turns.ts';
@@ -76,14 +78,30 @@ async function check(run: Rollout<ProjectName>): Promise<void> {
   if ((draft?.Options.JobModifyIndex ?? index) !== index)
     throw new AppError('conflict', 'the project has changed since the plan: plan it again');
   await run.warn(...(draft?.Warnings ?? []));
-  const { job } = plan(run.context.store.snapshot(), run);
-  const { FailedTGAllocs } = await run.call(Job_Plan, { Job: job });
-  const unplaced = Object.keys(FailedTGAllocs ?? {}).filter(
-    (name) => !awaitsVolume(run.context.store.snapshot(), job, name),
-  );
+  const hasStopping = (now: StateReader): boolean =>
+    now
+      .allocsByJob(run.args.Namespace, run.args.ID)
+      .some((alloc) => isStopping(alloc) && alloc.ClientStatus !== 'unknown');
+  const mayGetRoom = hasStopping(run.context.store.snapshot());
+  let unplaced = await unplacedServices(run);
+  if (unplaced.length > 0 && mayGetRoom) {
+    await awaitExit(
+      run,
+      untilJob(run, (now) => !hasStopping(now)),
+    );
+    unplaced = await unplacedServices(run);
+  }
   if (unplaced.length === 0) return;
   await run.save(() => ({ Cause: 'unplaced' }));
   throw new AppError('unavailable', `no node can run ${unplaced.join(', ')}, so nothing was changed`);
+}
+
+async function unplacedServices(run: Rollout<ProjectName>): Promise<string[]> {
+  const { job } = plan(run.context.store.snapshot(), run);
+  const { FailedTGAllocs } = await run.call(Job_Plan, { Job: job });
+  return Object.keys(FailedTGAllocs ?? {}).filter(
+    (name) => !awaitsVolume(run.context.store.snapshot(), job, name),
+  );
 }
 
 function plan(state: StateReader, { id, context }: Rollout<ProjectName>): Change {

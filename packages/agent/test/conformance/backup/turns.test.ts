@@ -356,6 +356,19 @@ test('backups go on while a move is queued, and give way at its turn', async (t)
   await ends(moving);
 });
 
+test('a release waits for its own stopping database instead of finding no node', async (t) => {
+  const { ends, up, host, read, scene, cluster } = await shop(t);
+  const { node } = host();
+  node.ignoresStops = true;
+  await cluster.stopJob('shop');
+  await scene.pass(2_000);
+  const release = up('two');
+  await scene.pass(5_000);
+  assert.equal((await read(release)).WaitingFor, 'the old instances to exit');
+  node.ignoresStops = false;
+  await ends(release);
+});
+
 test('a purge warns if the node still offers a deleted volume', async (t) => {
   const { ends, down, read, host } = await shop(t);
   t.mock.method(host(), 'register', async () => {});

@@ -123,7 +123,7 @@ export async function awaitStopped(run: Run): Promise<void> {
   const stopped = untilJob(run, (state) => {
     if (state.job(Namespace, ID)?.Stop === false) return [];
     const allocs = state.allocsByJob(Namespace, ID);
-    return !allocs.some(isActive) && lostTaskWarnings(allocs);
+    return !allocs.some(isActive) && lostTaskWarnings(state, allocs);
   });
   await run.warn(...(await stopped));
 }
@@ -151,7 +151,7 @@ export async function awaitOldInstances(run: Run, sinceIndex: number): Promise<b
       const group = findTaskGroup(job, alloc.TaskGroup);
       return isServerTerminal(alloc) && (isStoppedGroup(group) || (handsOver(group) && isRecent(alloc)));
     });
-    return !old.filter(isRecent).some(isActive) && lostTaskWarnings(old);
+    return !old.filter(isRecent).some(isActive) && lostTaskWarnings(state, old);
   });
   const warnings = await awaitExit(run, exited);
   await run.warn(

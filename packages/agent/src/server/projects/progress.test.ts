@@ -4,9 +4,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { lostTaskWarnings, rolloutLines, rolloutStatus } from './progress.ts';
 
-test('stopping warns about a lost allocation only while its tasks were last seen running', () => {
-  const warnings = (ClientStatus: string, State: string): string[] =>
-    lostTaskWarnings([{ ClientStatus, NodeName: 'm2', TaskStates: { db: { State } as never } }]);
+test('stopping warns about a lost allocation only while its tasks may be running', () => {
+  const warnings = (ClientStatus: string, State: string, Status = 'down'): string[] =>
+    lostTaskWarnings({ node: () => ({ Status }) as never }, [
+      { ClientStatus, NodeName: 'm2', TaskStates: State && { db: { State } } } as never,
+    ]);
+  for (const unreported of ['pending', '']) {
+    assert.equal(warnings('lost', unreported).length, 1);
+    assert.deepEqual(warnings('lost', unreported, 'ready'), []);
+  }
   assert.match(warnings('lost', 'running').join(), /^Node m2 went down/);
   assert.deepEqual([warnings('lost', 'dead'), warnings('complete', 'dead')], [[], []]);
 });

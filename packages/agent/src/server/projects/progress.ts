@@ -148,11 +148,15 @@ export const isActive = (alloc: Allocation): boolean =>
   !isClientTerminal(alloc) || (alloc.ClientStatus !== 'lost' && hasRunningTask(alloc));
 
 /** Describes the nodes that went down while they ran tasks. The servers count those tasks as stopped. */
-export function lostTaskWarnings(
-  allocs: readonly Pick<Allocation, 'ClientStatus' | 'NodeName' | 'TaskStates'>[],
-): string[] {
+export function lostTaskWarnings(state: Pick<StateReader, 'node'>, allocs: readonly Allocation[]): string[] {
+  // A node that is cut off may have started a task without being able to report it.
+  const mayHaveStarted = ({ NodeID, TaskStates }: Allocation): boolean => {
+    const tasks = Object.values(TaskStates ?? {});
+    const hasEnded = tasks.length > 0 && tasks.every(({ State }) => State === 'dead');
+    return !hasEnded && state.node(NodeID)?.Status !== 'ready';
+  };
   const lost = allocs.filter(
-    ({ ClientStatus, TaskStates }) => ClientStatus === 'lost' && hasRunningTask({ TaskStates }),
+    (alloc) => alloc.ClientStatus === 'lost' && (hasRunningTask(alloc) || mayHaveStarted(alloc)),
   );
   return [...new Set(lost.map(({ NodeName }) => NodeName))].map(
     (node) =>

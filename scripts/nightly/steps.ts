@@ -19,6 +19,7 @@ const tests = 'packages/agent/test';
 const machines = `${tests}/e2e/machines`;
 const full = { SERAI_TEST_FULL: '1' };
 const month = ['scripts/run-suite.ts', 'scenario', 'month'];
+const database = ['scripts/run-suite.ts', 'scenario', 'database', '--rounds', '5', '--only'];
 const simulation = [`${tests}/sim/run.ts`, '--from', String(randomInt(1, 1e9))];
 
 const listed: readonly Step[] = [
@@ -33,7 +34,8 @@ const listed: readonly Step[] = [
     env: { ...full, SERAI_ALL_PACKAGES: '1' },
   },
   { id: 'upgrade', args: ['scripts/run-suite.ts', 'scenario', 'upgrade'] },
-  { id: 'database', args: ['scripts/run-suite.ts', 'scenario', 'database', '--rounds', '5'] },
+  { id: 'database-failover', args: [...database, 'backup,update,drain,cut,partition,standby'] },
+  { id: 'database-recovery', args: [...database, 'blackout,volume,replace,restore'] },
   { id: 'vm', args: ['--test', `${tests}/hosts/vm-scenarios.ts`] },
   { id: 'mutate-permissions', args: ['scripts/mutate.ts', '--only', '^permission '] },
   { id: 'mutate-checks', args: ['scripts/mutate.ts', '--only', '^(?!permission |limit )'] },

@@ -64,6 +64,13 @@ test('limit: a Traefik rule has at most 2,000 characters and 64 alternatives', (
   );
 });
 
+// maxDefinitionValues
+test('limit: definitions have at most 5,000 values', () => {
+  const values = (count: number): string => JSON.stringify({ http: Array(count).fill({ a: 1 }) });
+  assert.equal(Object.keys(parseIngressDefinitions(values(5_000))).length, 5_000);
+  assert.throws(() => parseIngressDefinitions(values(5_001)), /more than 5000 values/);
+});
+
 test('limit: definitions are nested at most 12 deep', () => {
   const nested = (depth: number): string => `${'{a: '.repeat(depth)}1${'}'.repeat(depth)}`;
   assert.equal(Object.keys(parseIngressDefinitions(nested(12))).length, 1);

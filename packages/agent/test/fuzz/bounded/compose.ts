@@ -53,7 +53,9 @@ function staysBounded(input: Shape): void {
   try {
     const values = parseEnvFile(`V=ab\n${'V=$V$V\n'.repeat(input.doublings)}`, '.env');
     const scope = { values, onMissing: () => {} };
-    length = JSON.stringify(readCompose({ text, filename: 'c.yaml', scope, profiles: [], readFile })).length;
+    const file = readCompose({ text, filename: 'c.yaml', scope, profiles: [], readFile });
+    // `services` shares its objects with `allServices`.
+    length = JSON.stringify({ ...file, services: undefined }).length;
   } catch (error) {
     assert.ok(error instanceof AppError, String(error));
   }

@@ -188,6 +188,7 @@ class Passage {
     const { options, clock, method, name } = this.#from;
     const { time } = this.#network.deps;
     this.#watchCaller();
+    if (this.#done) return;
     const endpoint = this.#network.endpoint;
     if (this.#network.isCut(name)) {
       this.#fail(dialTimeoutMs, connectionError('dial', 'dial tcp: i/o timeout'));

@@ -71,8 +71,15 @@ function isConflict(event: Event, step: readonly Event[]): boolean {
 /** Whether a rollback says that it had nothing left to do, and a release has in fact failed beside it. */
 const isPrecededRollback = ({ effect, exit }: Event, own: readonly Event[]): boolean =>
   effect?.kind === 'rollback' &&
-  /already runs release/.test(exit?.output ?? '') &&
-  own.some((other) => ['release', 'rotate', 'up'].includes(other.part.kind) && other.exit?.code !== 0);
+  exit?.output.includes('already runs release') === true &&
+  own.some(
+    ({ part, mustFail, exit: other }) =>
+      ['release', 'rotate', 'up'].includes(part.kind) &&
+      other &&
+      other.code !== 0 &&
+      other.from < exit.to &&
+      (mustFail || /rolling back|canceled/i.test(other.output)),
+  );
 
 /** Returns what the commands of a step did to a team's app. One that failed without a disturbance did nothing. */
 export function changesOf(team: string, step: readonly Event[], settledAt: number): Change[] {

@@ -53,3 +53,19 @@ test('a release is submitted although a move holds its volume', async () => {
   assert.ok('unplaced' in (await apply('volume data is on another node')));
   await assert.rejects(apply('volume data is being moved or restored'), /submitted/);
 });
+
+test("a release is submitted if its volume's writer is stopping", async () => {
+  const stack = new Proxy({}, { get: () => assert.fail('submitted') });
+  const apply = (DesiredStatus: string) => {
+    const session = sessionWith([
+      [
+        routes.jobs.plan,
+        { FailedTGAllocs: { db: { ConstraintFiltered: { 'volume data has a writer': 1 } } } },
+      ],
+      [routes.jobs.allocations, [{ DesiredStatus, ClientStatus: 'running' }]],
+    ]);
+    return applyRelease(session, { request: {}, job: {} } as never, { job: { ID: 'shop' }, stack } as never);
+  };
+  assert.ok('unplaced' in (await apply('run')));
+  await assert.rejects(apply('stop'), /submitted/);
+});

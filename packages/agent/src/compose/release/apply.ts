@@ -11,7 +11,7 @@ import {
   unlessStatus,
 } from '@serai/api';
 import { AppError, counted } from '#base';
-import { findTaskGroup, isVolumeHeld, noIngressNodeWarning, tasksOf } from '#model';
+import { findTaskGroup, isVolumeHeld, noIngressNodeWarning, tasksOf, volumeWriterReason } from '#model';
 import { releaseOptionsOf } from '../convert/stack.ts';
 import type { LocalComposeProject } from '../docker/local-docker.ts';
 import { dockerVolumesOf } from './data-mounts.ts';
@@ -41,13 +41,24 @@ export async function applyRelease(
     await session.client.value(routes.jobs.deregister, { params: { id }, query: { purge: true } });
   }
   const unplaced = await dryRun(session, seen, plan);
-  // The release waits for a move or restore, and the servers plan again then.
+  const isStopping = previous && Object.keys(unplaced).length > 0 && (await hasStoppingAllocs(session, id));
+  // The release waits for a move, a restore or its volume's old writer, and the servers plan again then.
+  const isTemporary = (reason: string): boolean =>
+    isVolumeHeld(reason) || (isStopping === true && reason.endsWith(volumeWriterReason));
   const waits = ({ ConstraintFiltered }: AllocMetric): boolean =>
-    !seen.isMigration && Object.keys(ConstraintFiltered ?? {}).some(isVolumeHeld);
+    !seen.isMigration && Object.keys(ConstraintFiltered ?? {}).some(isTemporary);
   if (!Object.values(unplaced).every(waits)) return { unplaced };
   if (seen.isMigration && local) return { operation: await migrate(session, { seen, plan, local }) };
   if (local && plan.stack.usesLocalData) await keepStopped(session, local);
   return { operation: await submit(session, seen, plan) };
+}
+
+async function hasStoppingAllocs({ client }: ComposeSession, id: string): Promise<boolean> {
+  const allocs = (await client.value(routes.jobs.allocations, { params: { id } })) ?? [];
+  return allocs.some(
+    ({ DesiredStatus, ClientStatus }) =>
+      DesiredStatus !== 'run' && ['pending', 'running'].includes(ClientStatus),
+  );
 }
 
 /**

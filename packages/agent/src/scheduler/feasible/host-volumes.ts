@@ -22,6 +22,7 @@ import {
   isTerminal,
   sharesVolumesWith,
   singleWriterMode,
+  volumeWriterReason,
   writerOf,
 } from '#model';
 import type { StateView } from '../fleet/state-view.ts';
@@ -109,12 +110,12 @@ export function hostVolumeError(
     for (const other of others) {
       const mode = writerMode(other, name);
       if (mode !== undefined && (isExclusive || mode === singleWriterMode))
-        return `volume ${name} has a writer`;
+        return `volume ${name} ${volumeWriterReason}`;
     }
   }
   for (const other of writesDockerVolume(user.group) ? others : []) {
     const name = isClientTerminal(other) ? undefined : contestedVolume(user, writerOf(other));
-    if (name !== undefined) return `volume ${name} has a writer`;
+    if (name !== undefined) return `volume ${name} ${volumeWriterReason}`;
   }
   return undefined;
 }

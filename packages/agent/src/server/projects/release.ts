@@ -40,7 +40,7 @@ import { keptGroupsOf, withKeptGroups, withoutGroups } from './kept-groups.ts';
 import { withKeptImages } from './kept-images.ts';
 import { mergeValues } from './merge-values.ts';
 import { isStopping } from './progress.ts';
-import { type Change, type Rollout, type RolloutKind, rolloutKind } from './rollout.ts';
+import { awaitOthers, type Change, type Rollout, type RolloutKind, rolloutKind } from './rollout.ts';
 import { checkSharedWriters } from './shared-volumes.ts';
 import { awaitsVolume } from './volume-turns.ts';
 
@@ -73,22 +73,18 @@ function forgetNewImages(
 /** The cluster and the starter's permissions may have changed while the release was queued. */
 async function check(run: Rollout<ProjectName>): Promise<void> {
   const state = run.context.store.snapshot();
-  const draft = state.get('releaseDrafts', run.id);
-  const index = state.job(run.args.Namespace, run.args.ID)?.JobModifyIndex ?? 0;
-  if ((draft?.Options.JobModifyIndex ?? index) !== index)
-    throw new AppError('conflict', 'the project has changed since the plan: plan it again');
-  await run.warn(...(draft?.Warnings ?? []));
   const hasStopping = (now: StateReader): boolean =>
     now
       .allocsByJob(run.args.Namespace, run.args.ID)
       .some((alloc) => isStopping(alloc) && alloc.ClientStatus !== 'unknown');
-  const mayGetRoom = hasStopping(run.context.store.snapshot());
+  await run.warn(...(state.get('releaseDrafts', run.id)?.Warnings ?? []));
   let unplaced = await unplacedServices(run);
-  if (unplaced.length > 0 && mayGetRoom) {
+  if (unplaced.length > 0 && (hasStopping(state) || hasStopping(run.context.store.snapshot()))) {
     await awaitExit(
       run,
       untilJob(run, (now) => !hasStopping(now)),
     );
+    await awaitOthers(run);
     unplaced = await unplacedServices(run);
   }
   if (unplaced.length === 0) return;
@@ -96,8 +92,13 @@ async function check(run: Rollout<ProjectName>): Promise<void> {
   throw new AppError('unavailable', `no node can run ${unplaced.join(', ')}, so nothing was changed`);
 }
 
+/** @throws AppError `conflict` if the release was planned against another version of the job */
 async function unplacedServices(run: Rollout<ProjectName>): Promise<string[]> {
-  const { job } = plan(run.context.store.snapshot(), run);
+  const state = run.context.store.snapshot();
+  const index = state.job(run.args.Namespace, run.args.ID)?.JobModifyIndex ?? 0;
+  if ((state.get('releaseDrafts', run.id)?.Options.JobModifyIndex ?? index) !== index)
+    throw new AppError('conflict', 'the project has changed since the plan: plan it again');
+  const { job } = plan(state, run);
   const { FailedTGAllocs } = await run.call(Job_Plan, { Job: job });
   return Object.keys(FailedTGAllocs ?? {}).filter(
     (name) => !awaitsVolume(run.context.store.snapshot(), job, name),

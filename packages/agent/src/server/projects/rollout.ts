@@ -120,7 +120,7 @@ const hasStoppedFirst = ({ From = -1, Target }: Partial<RolloutData>): boolean =
   Target !== undefined && Target.version > From + 1;
 
 /** A job that was registered directly has a deployment, but no operation to queue behind. */
-async function awaitOthers(run: Rollout<ProjectName>): Promise<void> {
+export async function awaitOthers(run: Rollout<ProjectName>): Promise<void> {
   const { Namespace, ID } = run.args;
   const isIdle = (state: StateReader): boolean => {
     const job = state.job(Namespace, ID);

@@ -369,6 +369,20 @@ test('a release waits for its own stopping database instead of finding no node',
   await ends(release);
 });
 
+test('a release that has waited for its old database does not overwrite a newer job', async (t) => {
+  const { ends, host, scene, cluster } = await shop(t);
+  const { node } = host();
+  node.ignoresStops = true;
+  await cluster.stopJob('shop');
+  await scene.pass(2_000);
+  const Options = api.make(api.ReleaseOptions, { JobModifyIndex: cluster.job('shop').JobModifyIndex });
+  const release = cluster.call(api.Project_Release, { Job: job('two'), Options });
+  await scene.pass(5_000);
+  await cluster.register(job('three'));
+  node.ignoresStops = false;
+  assert.match(await ends(release, 'failed'), /has changed since the plan/);
+});
+
 test('a purge warns if the node still offers a deleted volume', async (t) => {
   const { ends, down, read, host } = await shop(t);
   t.mock.method(host(), 'register', async () => {});

@@ -38,7 +38,7 @@ import { relapsedCount, updateLimit, updateOrder } from './update-limit.ts';
 interface Updated extends GroupAllocs {
   /** Those that only a replacement can update. */
   readonly destructive: readonly Allocation[];
-  /** Their number, plus that of the in-place updates. */
+  /** Their number, plus that of the in-place updates and of the migrations that also update. */
   readonly changes: number;
 }
 
@@ -80,7 +80,11 @@ function updateInPlace(context: GroupContext, sets: GroupAllocs): Updated {
     }
   }
   const untainted = isCanarying(context) ? without(sets.untainted, sets.canaries) : sets.untainted;
-  return { ...sets, untainted, destructive, changes: destructive.length + counts.inplace };
+  const migrating = sets.migrate.filter(
+    (alloc) => input.updateVerdict(alloc, job, group).kind === 'destructive',
+  );
+  const changes = destructive.length + counts.inplace + migrating.length;
+  return { ...sets, untainted, destructive, changes };
 }
 
 /** Places the missing canaries. Returns the number that the group wants, or 0 if none are missing. */

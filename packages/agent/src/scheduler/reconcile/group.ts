@@ -80,9 +80,7 @@ function updateInPlace(context: GroupContext, sets: GroupAllocs): Updated {
     }
   }
   const untainted = isCanarying(context) ? without(sets.untainted, sets.canaries) : sets.untainted;
-  const migrating = sets.migrate.filter(
-    (alloc) => input.updateVerdict(alloc, job, group).kind === 'destructive',
-  );
+  const migrating = sets.migrate.filter(({ Job }) => Job?.JobModifyIndex !== job.JobModifyIndex);
   const changes = destructive.length + counts.inplace + migrating.length;
   return { ...sets, untainted, destructive, changes };
 }

@@ -192,16 +192,20 @@ for (const [outcome, isPinned, isNeeded] of [
     assert.equal(status(), isPinned && isNeeded ? 'complete' : 'draining');
   });
 
-for (const Surge of [1, 0])
-  test(`a release that meets a drain's migration waits for that replacement, with surge ${Surge}`, async (t) => {
-    const { cluster, release, report } = await start(t, { Surge });
+for (const [what, Surge, next] of [
+  ['new code that starts first', 1, jobOf('two', { Surge: 1 }, {})],
+  ['new code that stops first', 0, jobOf('two', { Surge: 0 }, {})],
+  ['an in-place change', 0, jobOf('one', { Surge: 0, MaxParallel: 2 }, {})],
+] as const)
+  test(`a release that meets a drain's migration waits for that replacement: ${what}`, async (t) => {
+    const { cluster, after, report } = await start(t, { Surge });
     // The drainer has marked it, but the scheduler has not run yet.
     await cluster.server.context.writes.write('mark', (tx) => {
       const alloc = must(cluster.live('shop')[0], 'allocation');
       const DesiredTransition = { ...alloc.DesiredTransition, Migrate: true, Surge: Surge > 0 };
       tx.put('allocs', { ...alloc, DesiredTransition });
     });
-    assert.match(await release('two'), /two@/);
+    await after(cluster.run(next));
     const deployment = () => cluster.state.list('deployments').find(({ JobVersion }) => JobVersion === 1);
     assert.equal(deployment()?.TaskGroups?.['web']?.DesiredTotal, 1);
     await report(unhealthy);

@@ -50,6 +50,8 @@ class GenericAttempt {
   readonly #allocs: readonly Allocation[];
   readonly #builder = new PlanBuilder();
   readonly #failures = new PlacementFailures();
+  /** The job versions of groups that found no node. Another version may need less. */
+  readonly #failedVersions = new Set<string>();
   readonly #queued = new Map<string, number>();
   /** allocations that gave way, by the group they made room for */
   readonly #preempted = new Map<string, number>();
@@ -203,14 +205,17 @@ class GenericAttempt {
     const job = wanted.job ?? this.#job;
     if (!job) return 0;
     this.#queued.set(group.Name, (this.#queued.get(group.Name) ?? 0) + 1);
-    const hasFailed = this.#failures.has(group);
+    const version = `${job.Version}/${group.Name}`;
     // Each member of a replicated volume has its own node, so one's failure says nothing about the next.
-    if (hasFailed && !replicatedVolume(group) && !wanted.mayStopFirst) {
+    if (this.#failedVersions.has(version) && !replicatedVolume(group) && !wanted.mayStopFirst) {
       this.#failures.coalesce(group);
       return 0;
     }
-    const fail = (metric: AllocMetric): void =>
-      hasFailed ? this.#failures.coalesce(group) : this.#failures.add(group, metric);
+    const fail = (metric: AllocMetric): void => {
+      this.#failedVersions.add(version);
+      if (this.#failures.has(group)) this.#failures.coalesce(group);
+      else this.#failures.add(group, metric);
+    };
     const waiting = this.#placing.dependencyFailure(job, group);
     if (waiting) {
       fail(waiting);

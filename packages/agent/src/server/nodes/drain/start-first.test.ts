@@ -18,15 +18,19 @@ import { type FakeOutcome, mockNode, mockTask, TestCluster } from '#testing';
 const healthy = { status: 'running', healthy: true } as const;
 const unhealthy = { status: 'running', healthy: false } as const;
 
-function jobOf(CODE: string, Update: Partial<UpdateStrategy>, { Count = 1, isCompose = true }) {
+function jobOf(
+  CODE: string,
+  Update: Partial<UpdateStrategy>,
+  { Count = 1, isCompose = true, MemoryMB = 32 },
+) {
   const { Driver, Config } = mockTask();
   const group = {
     Name: 'web',
     Count,
-    Run: 'until_success',
+    ...(!Update.Canary && { Run: 'until_success' }),
     Update: { ...Update, AutoRevert: true, ProgressDeadline: 0 },
     Networks: Update.Handover ? [{ Mode: 'cluster', ReservedPorts: [{ Label: 'http', Value: 8080 }] }] : [],
-    Tasks: [{ Name: 'web', Driver, Config, Env: { CODE }, Resources: { CPU: 20, MemoryMB: 32 } }],
+    Tasks: [{ Name: 'web', Driver, Config, Env: { CODE }, Resources: { CPU: 20, MemoryMB } }],
   };
   const Meta = isCompose ? { compose_project: 'shop' } : {};
   return canonicalizeJob({ ID: 'shop', Name: 'shop', Meta, TaskGroups: [group] });
@@ -212,3 +216,10 @@ for (const [what, Surge, next] of [
     assert.equal(deployment()?.Status, 'failed');
     assert.match(await report(healthy), /^one@.$/);
   });
+
+test('a canary that fits nowhere does not keep the old version from being placed', async (t) => {
+  const { cluster, after, drain } = await start(t, { Canary: 1 }, { isCompose: false });
+  const huge = jobOf('two', { Canary: 1 }, { isCompose: false, MemoryMB: 1_000_000 });
+  assert.equal(await after(cluster.run(huge)), 'one@a');
+  assert.equal(await drain(), 'one@b');
+});

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { test } from 'node:test';
+import { TemplateError } from '../go/template-error.ts';
 import { renderRequest } from './render-request.ts';
 
 const seed = Buffer.alloc(32, 7);
@@ -20,7 +21,7 @@ function render(text: string, denied: readonly string[] = []): string {
     isEnv: false,
   };
   const sockaddr = (template: string): string => {
-    throw new Error(`bad: ${template}`);
+    throw new TemplateError({ name: 'sockaddr', text: template, offset: 3 }, `bad: ${template}`);
   };
   return Buffer.from(renderRequest(request, { sockaddr }).bytes).toString();
 }
@@ -64,8 +65,8 @@ test('functions that would act as the agent fail even with an empty denylist', (
   assert.equal(render('{{ env "PATH" }}'), '');
 });
 
-test('an error of sockaddr quotes its input only if that is written in the template', () => {
-  assert.throws(() => render('{{ sockaddr "Nope" }}'), /bad: \{\{ Nope \}\}/);
+test('an error of sockaddr names its place, and quotes its input only if that is written in the template', () => {
+  assert.throws(() => render('{{ sockaddr "Nope" }}'), /template: t:1:4: .*bad: \{\{ Nope \}\}/);
   assert.throws(
     () => render('{{ sockaddr (env "SECRET") }}'),
     /sockaddr: the address template is not valid$/,

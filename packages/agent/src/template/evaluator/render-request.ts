@@ -59,8 +59,9 @@ function address(template: string, { text, host }: { text: string; host: RenderH
     return host.sockaddr(template);
   } catch (error) {
     const words = template.slice(2, -2).split(/[\s"`|]+/);
-    if (words.every((word) => text.includes(word))) throw error;
-    throw new Error('the address template is not valid');
+    const mayQuote = error instanceof Error && words.every((word) => text.includes(word));
+    // The executor adds the place in the task's template only to a plain error.
+    throw new Error(mayQuote ? error.message : 'the address template is not valid');
   }
 }
 

@@ -20,7 +20,7 @@ export interface FuzzAnswer {
 const waitTimeoutMs = 150;
 /** Timeout for requests that must get a response, in milliseconds. Allows for a busy machine. */
 const longWaitTimeoutMs = 30_000;
-/** Maximum number of bytes to read from a response. */
+/** Maximum number of bytes to read from the response to a malformed request. */
 const maxAnswerBytes = 256 * 1024;
 
 const endlessRates: ReadonlySet<string> = new Set(['stream', 'expensive']);
@@ -61,7 +61,7 @@ export class AgentUnderFuzz {
   ask(asked: FuzzRequest): Promise<FuzzAnswer> {
     const { blocking, response, security } = asked.route;
     const endless = blocking || response.kind === 'stream' || endlessRates.has(security.rate);
-    return this.#send(asked, endless ? waitTimeoutMs : longWaitTimeoutMs);
+    return this.#send(asked, endless ? waitTimeoutMs : longWaitTimeoutMs, maxAnswerBytes);
   }
 
   async json(method: string, path: string, body?: unknown): Promise<unknown> {
@@ -106,7 +106,7 @@ export class AgentUnderFuzz {
     return await heapInUse();
   }
 
-  #send(asked: Omit<FuzzRequest, 'route'>, withinMs: number): Promise<FuzzAnswer> {
+  #send(asked: Omit<FuzzRequest, 'route'>, withinMs: number, maxBytes = Number.POSITIVE_INFINITY): Promise<FuzzAnswer> {
     return new Promise((resolve, reject) => {
       const length = asked.body === undefined ? {} : { 'Content-Length': String(asked.body.length) };
       const request = httpRequest({
@@ -137,7 +137,7 @@ export class AgentUnderFuzz {
         status = response.statusCode ?? 0;
         response.setEncoding('utf8');
         response.on('data', (part: string) => {
-          if (text.length < maxAnswerBytes) text += part;
+          if (text.length < maxBytes) text += part;
         });
         response.on('error', () => finish());
         response.on('end', () => finish());

@@ -4,6 +4,7 @@
 import type { Job, Node, TaskGroup } from '@serai/api';
 import {
   allocIndex,
+  backupBlockOf,
   isHealthyReplica,
   isSystemLike,
   isUseOf,
@@ -67,11 +68,19 @@ function replicaWait(state: LocationState, { job, group, name }: VolumeUser): st
   return isFirst || own?.IsOutdated ? `volume ${source}[${allocIndex(name)}] ${waits}` : undefined;
 }
 
+/** Whether a task would write to a volume into which no task of its job can load a dump. */
+const writesWithoutLoader = ({ job, name }: VolumeUser, use: VolumeUse): boolean =>
+  !use.readOnly &&
+  !(job.TaskGroups ?? [])
+    .flatMap((group) => volumeUses(job, group, name))
+    .some((each) => each.kind === use.kind && each.name === use.name && backupBlockOf(each)?.Mode === 'dump');
+
 function locationCheck(
   state: LocationState,
-  { job, group }: VolumeUser,
+  user: VolumeUser,
   use: VolumeUse,
 ): ((node: Node) => string | undefined) | undefined {
+  const { job, group } = user;
   const { name } = use;
   const records = (state.volumeRecords?.(job.Namespace, name) ?? []).filter(
     ({ ID, Kind, HeldBy }) =>
@@ -95,6 +104,8 @@ function locationCheck(
       id === '' ? record.Kind !== 'host' && record.NodeID === node.ID : record.ID === id,
     );
     if (here?.HeldBy) return `volume ${name} ${volumeHeldReason}`;
+    if (here?.AwaitsDump && here.DeferredDump?.EndedMs === 0 && writesWithoutLoader(user, use))
+      return `volume ${name} waits for a dump that this job cannot load: give its task the backup recipe or restore_command, or restore the volume with -backup=empty`;
     if (id !== '') return here && state.hostVolume?.(id)?.NodeID !== node.ID ? elsewhere : undefined;
     if (here && needsOwn && volumeGeneration(here) === 0) return elsewhere;
     return !here && mustFollow ? elsewhere : undefined;

@@ -82,6 +82,9 @@ interface VolumeRecord {
   /** `volumeGeneration` reads these two. */
   readonly Generation?: number;
   readonly Pinned: boolean;
+  /** These two say whether it is empty until its job loads a dump: see `BackupSourceRow`. */
+  readonly AwaitsDump?: boolean;
+  readonly DeferredDump?: { readonly EndedMs: number } | null;
   /** Of a replicated volume: see `BackupSourceRow`. */
   readonly HasData?: boolean;
   readonly IsOutdated?: boolean;

@@ -4,11 +4,13 @@
 import type { BackupOrderResult, Operation } from '@serai/api';
 import { repositoryAt } from '#backup';
 import { AppError, counted } from '#base';
-import { isClientTerminal } from '#model';
+import { isBeingDeleted, isClientTerminal } from '#model';
 import {
   type BackupSourceRow,
   endDumpWait,
   type RecordedBackup,
+  requireNoDeletion,
+  type StateReader,
   type Tx,
   updateBackupSource,
   volumeLock,
@@ -201,7 +203,10 @@ async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> 
   const readers = pairs.map(({ reader }) => reader);
   const [first] = readers;
   if (!first) return;
-  for (const { row } of readers) requireComplete(row);
+  for (const { row } of readers) {
+    requireComplete(row);
+    requireNoDeletion(state, row.ID);
+  }
   if (readers.some((reader) => awaitsJob(state, reader)))
     throw new AppError(
       'conflict',
@@ -238,7 +243,10 @@ async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> 
   });
   for (const { source, reader } of pairs) {
     const result = results.find(({ VolumeID, Missing }) => VolumeID === reader.row.ID && !Missing);
-    if (result)
+    if (result && wasDeleted(run.context.store.snapshot(), reader)) {
+      await expire(run, pairs, [result]);
+      await fail(run, [source], new AppError('conflict', 'it was deleted in the meantime'));
+    } else if (result)
       await recordBackup(run, source.row, {
         ID: result.Backup,
         Time,
@@ -249,6 +257,12 @@ async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> 
       });
     else await recordMissing(run, source);
   }
+}
+
+/** Whether a volume's deletion has begun since it was looked up, so that a copy may have only some of its files. */
+function wasDeleted(state: StateReader, { volume }: Source): boolean {
+  const now = volume && state.hostVolume(volume.ID);
+  return now ? isBeingDeleted(now) : volume !== undefined;
 }
 
 /** Leaves snapshots to the next cleanup, which never removes a recorded backup. */

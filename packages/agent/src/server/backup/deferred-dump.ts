@@ -48,7 +48,10 @@ const runningUses = (state: StateReader, row: BackupSourceRow): VolumeUse[] =>
 export const isLoaderRunning = (state: StateReader, row: BackupSourceRow): boolean =>
   runningUses(state, row).some(loads);
 
-/** Returns what is due for a deferred dump. It is given up once a job writes without it, since a later load would destroy that. */
+/**
+ * Returns what is due for a deferred dump. A leader of 0.4.0 may have started a job that writes without it. Then it is
+ * given up, since a later load would destroy those writes.
+ */
 export function dueDumpAction(state: StateReader, id: string, nowMs: number): 'load' | 'give-up' | undefined {
   const row = state.get('backupSources', id);
   if (!row || !deferredDump(row)) return undefined;
@@ -57,5 +60,5 @@ export function dueDumpAction(state: StateReader, id: string, nowMs: number): 'l
   const running = runningUses(state, row);
   if (running.some(loads) && dumpLoader(state, row))
     return nowMs < (row.DeferredDump?.Failure?.RetryMs ?? 0) ? undefined : 'load';
-  return running.length > 0 && lacksRestoreCommand(state, row) ? 'give-up' : undefined;
+  return running.some(({ readOnly }) => !readOnly) && lacksRestoreCommand(state, row) ? 'give-up' : undefined;
 }

@@ -3,6 +3,7 @@
 
 import { endDumpWait, type StateReader, updateBackupSource, updateOperation } from '#state';
 import { deferredDump, dumpLoader, isLoaderRunning } from './deferred-dump.ts';
+import { rescheduleUsers } from './holds.ts';
 import { labelOf } from './sources.ts';
 import { type RelocationRun, volumeRow } from './transfer.ts';
 import type { TransferOrders } from './transfer-orders.ts';
@@ -37,7 +38,12 @@ export async function loadOrDefer(run: RelocationRun, orders: TransferOrders): P
           void updateBackupSource(tx, rowIn(tx), () => ({ DeferredDump: { Backup, EndedMs: nowMs } })),
       );
     if (await unlessStopped(orders.loadDump())) {
-      await run.save((tx, { nowNs }) => void endDumpWait(tx, ID, nowNs));
+      await run.save((tx, stamp) => {
+        endDumpWait(tx, ID, stamp.nowNs);
+        // Other jobs that write to the volume were not placed until now.
+        if (rowIn(tx).DeferredDump) rescheduleUsers(tx, [rowIn(tx)], stamp);
+        return undefined;
+      });
       return true;
     }
   }

@@ -2,7 +2,7 @@
 // The leader's duty that starts the backups, repository checks and cleanups that are due. Each is an operation of its own.
 
 import { isDeepStrictEqual } from 'node:util';
-import { backoffMs, must } from '#base';
+import { AppError, backoffMs, must } from '#base';
 import {
   type BackupSettingsRow,
   type BackupSourceRow,
@@ -88,7 +88,10 @@ export class BackupScheduler {
       await this.#writeIf(
         (state, nowMs) => dueDumpAction(state, ID, nowMs) !== undefined,
         (tx, stamp) => resumeDeferredDump(tx, ID, stamp),
-      );
+      ).catch((error: unknown) => {
+        // One namespace's full queue must not stop the backups of all. The end of a restore brings the next tick.
+        if (AppError.from(error).code !== 'limit') throw error;
+      });
     return Math.min(...retries);
   }
 

@@ -5,14 +5,21 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import * as api from '@serai/api';
 import { must } from '#base';
-import { openOperations, upsertJob } from '#state';
+import {
+  openOperations,
+  operationsOf,
+  queueOperation,
+  stateSourceId,
+  updateBackupSource,
+  upsertJob,
+} from '#state';
 import { database, Scene } from './scene.ts';
 
-function job({ Count = 1, canLoad = true, Source = 'data' } = {}): api.Job {
+function job({ Count = 1, canLoad = true, Source = 'data', AccessMode = '' } = {}): api.Job {
   const plain = database(
     canLoad ? { Mode: 'dump', DumpCommand: ['dump'], RestoreCommand: ['load'] } : undefined,
   );
-  const data = api.make(api.VolumeRequest, { Name: 'data', Type: 'host', Source, Create: true });
+  const data = api.make(api.VolumeRequest, { Name: 'data', Type: 'host', Source, AccessMode, Create: true });
   return {
     ...plain,
     TaskGroups: (plain.TaskGroups ?? []).map((group) => ({ ...group, Count, Volumes: { data } })),
@@ -63,20 +70,82 @@ for (const how of ['stopped', 'scaled to zero', 'purged'])
     assert.deepEqual([disk().get(id), gates(), await scene.attention()], ['loaded rows', [undefined], []]);
   });
 
-for (const canLoad of [true, false])
-  test(`a job that ${canLoad ? 'rejects' : 'has no command for'} its deferred dump is reported`, async (t) => {
-    const { scene, id, run, stop, disk, gates } = await dumped(t);
+test('a job that rejects its deferred dump is reported', async (t) => {
+  const { scene, id, run, stop, disk, gates } = await dumped(t);
+  await stop();
+  await scene.restore(id);
+  for (const machine of scene.machines) machine.rejectsDump = true;
+  await run();
+  assert.deepEqual(await scene.attention(), ['high backup-not-loaded default/data']);
+  for (const machine of scene.machines) machine.rejectsDump = false;
+  await run();
+  assert.deepEqual([disk().get(id), gates()], ['', [['web']]]);
+  await scene.restore(id);
+  assert.equal(disk().get(id), 'loaded rows');
+});
+
+for (const [advice, contents] of [
+  ['restore_command', 'loaded rows'],
+  ['-backup=empty', ''],
+] as const)
+  test(`a job that cannot load its deferred dump starts only after ${advice}`, async (t) => {
+    const { scene, cluster, id, run, stop, disk, gates } = await dumped(t);
     await stop();
     await scene.restore(id);
-    for (const machine of scene.machines) machine.rejectsDump = true;
-    await run(job({ canLoad }));
-    assert.deepEqual(await scene.attention(), ['high backup-not-loaded default/data']);
-    for (const machine of scene.machines) machine.rejectsDump = false;
-    await run();
-    assert.deepEqual([disk().get(id), gates()], ['', [['web']]]);
-    await scene.restore(id);
-    assert.equal(disk().get(id), 'loaded rows');
+    await run(job({ canLoad: false }));
+    assert.deepEqual(gates(), []);
+    assert.ok(JSON.stringify(cluster.evals('db')).includes(advice));
+    await (contents === '' ? scene.restore(id, 'empty') : run());
+    await scene.pass(10_000);
+    assert.deepEqual([disk().get(id), gates()], [contents, [undefined]]);
   });
+
+test('another job that writes to the volume starts once the deferred dump is loaded', async (t) => {
+  const { scene, cluster, id, run, stop } = await dumped(t);
+  await stop();
+  await scene.restore(id);
+  const AccessMode = 'single-node-multi-writer';
+  await run({ ...job({ canLoad: false, AccessMode }), ID: 'other' });
+  assert.equal(cluster.live('other').length, 0);
+  await run(job({ AccessMode }));
+  assert.equal(cluster.live('other').length, 1);
+});
+
+test('a deferred dump that finds the queue of restores full does not stop scheduled backups', async (t) => {
+  const { scene, cluster, id, run, stop } = await dumped(t);
+  await stop();
+  await scene.restore(id);
+  const done = must(
+    operationsOf(cluster.state, 'default').find(({ Kind }) => Kind === 'volume-restore'),
+    'restore',
+  );
+  const queued = { ...done, Status: 'queued', Locks: ['other'], TakesVolumes: [] } as const;
+  await cluster.server.context.writes.write('test', (tx) => {
+    queueOperation(tx, { ...queued, ID: 'first', Kind: 'of-a-later-release' });
+    for (let at = 0; at < 64; at++) queueOperation(tx, { ...queued, ID: `restore-${at}` });
+  });
+  await run();
+  const newest = () => cluster.state.get('backupSources', stateSourceId)?.Backups[0]?.ID;
+  const before = newest();
+  cluster.clock.set(2 * 86_400_000);
+  await scene.pass(70_000);
+  assert.equal(openOperations(cluster.state, 'other').length, 65);
+  assert.notEqual(newest(), before);
+});
+
+test('a deferred dump is given up if a leader of 0.4.0 has started a job that cannot load it', async (t) => {
+  const { scene, cluster, id, run, disk } = await dumped(t);
+  await run(job({ canLoad: false }));
+  const row = must(cluster.state.get('backupSources', id), 'row');
+  const DeferredDump = { Backup: must(row.Backups[0], 'backup').ID, EndedMs: 0 };
+  await cluster.server.context.writes.write('test', (tx) =>
+    updateBackupSource(tx, row, () => ({ AwaitsDump: true, DeferredDump })),
+  );
+  await scene.pass(20_000);
+  assert.deepEqual(await scene.attention(), ['high backup-not-loaded default/data']);
+  await run();
+  assert.equal(disk().get(id), 'rows');
+});
 
 test('the advice for a volume that its job has created again brings the data back', async (t) => {
   const { scene, cluster, id, run, stop, disk } = await dumped(t);
@@ -113,7 +182,7 @@ for (const canLoad of [true, false])
     );
     await cluster.call(api.Job_Evaluate, { JobID: ID });
     await scene.pass(20_000);
-    assert.equal(cluster.live(ID)[0]?.ClientStatus, 'running');
+    assert.equal(cluster.live(ID)[0]?.ClientStatus, canLoad ? 'running' : undefined);
     assert.deepEqual(await scene.attention(), ['low backup-not-loaded default/data']);
     await cluster.stopJob(ID);
     await run();

@@ -390,3 +390,18 @@ test('a purge warns if the node still offers a deleted volume', async (t) => {
   await ends(purge);
   assert.match(JSON.stringify(await read(purge)), /has not reported/);
 });
+
+for (const when of ['before', 'during'])
+  test(`the files of a volume whose deletion began ${when} its backup are not recorded`, async (t) => {
+    const { ends, down, holdUp, scene, cluster, host, VolumeID } = await shop(t);
+    await ends(down());
+    host().beforeDelete = new Promise(() => undefined);
+    const resume = holdUp('backup');
+    const early = when === 'during' ? scene.startBackup(VolumeID) : undefined;
+    await scene.pass(5_000);
+    cluster.call(api.HostVolume_Delete, { VolumeID }).catch(() => undefined);
+    await scene.pass(1_000);
+    resume();
+    assert.match(await scene.errorsOf(early ?? scene.startBackup(VolumeID)), /deleted/);
+    assert.equal((await scene.source(VolumeID)).Backups?.length, 1);
+  });

@@ -40,6 +40,8 @@ jobs:
       - run: env -u GITHUB_STEP_SUMMARY npm run nightly -- --shard ${{ matrix.shard }}/${{ strategy.job-total }}
         # Leaves time for the upload.
         timeout-minutes: 340
+      - run: find /tmp -maxdepth 1 -name 'serai-month-logs-*' -exec cp -r {} .cache/nightly \;
+        if: failure()
       - uses: actions/upload-artifact@v4
         if: always()
         with:

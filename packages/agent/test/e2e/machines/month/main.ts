@@ -47,6 +47,10 @@ function currentCommit(): string {
   return status === 0 ? stdout.trim() : 'unknown';
 }
 
+/** Every exception breaks `recovery`, so those are told apart by the start of their message, without its numbers. */
+const signatureOf = ({ promise, text }: Failure): string =>
+  promise === 'recovery' ? text.replace(/[;\n].*/s, '').replace(/\w*\d\w*/g, '') : promise;
+
 async function shortened(
   failure: Failure & Run,
   options: Options,
@@ -60,7 +64,7 @@ async function shortened(
     say(`\nShortening "${promise}": ${replayCommand(options, { seed, steps })}`);
     const found = await runTrack(track, { seed, steps, release, signal, say });
     // A cluster that fails to start or is interrupted proves nothing about the steps.
-    const same = found.find((each) => each.promise === promise && each.steps.length > 0);
+    const same = found.find((each) => signatureOf(each) === signatureOf(failure) && each.steps.length > 0);
     if (!same || signal.aborted) return false;
     text = same.text;
     return true;

@@ -127,6 +127,15 @@ export class AttentionCheck {
     return items.some(({ Kind }) => Kind === 'job-concentrated');
   }
 
+  /** Waits until each problem that is still listed is gone, or has been reported as stale. */
+  async finish(): Promise<void> {
+    const end = Date.now() + staleMs + repairMs;
+    while (Date.now() < end && this.#listedSince.keys().some((key) => !this.#judged.has(key))) {
+      await sleep(sampleMs);
+      await this.followAdvice([]);
+    }
+  }
+
   async #repair(item: AttentionItem, command: string): Promise<void> {
     const { site, setup } = this.#scene;
     const { code, output } = await site.run(operator, command);

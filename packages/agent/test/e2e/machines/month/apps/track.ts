@@ -39,7 +39,7 @@ const stepsPerSearch = 8;
 export const appsTrack: Track = {
   name: 'apps',
   summary: "two teams' releases, backups and moves, with faults in between",
-  size: { unit: 'actions', usual: 60 },
+  size: { unit: 'actions', usual: 70 },
   testsReleases: true,
   kinds,
   kindOf: (part) => parsePart(part).kind,
@@ -98,7 +98,9 @@ class AppsStage implements Stage {
       this.#hasHired = true;
       await hireContractors(this.#scene, setup.steps.flatMap(parseStep));
     }
-    await this.#check(await this.#play(step));
+    const events = await this.#play(step);
+    for (const { exit } of events) setup.count(exit ? 'Generated actions' : 'Disturbances', 1);
+    await this.#check(events);
     if (++this.#steps % stepsPerSearch === 0) await this.#searchDisks();
   }
 
@@ -131,7 +133,6 @@ class AppsStage implements Stage {
       setup.log(`${part.text} begins`);
       const exit = await prepared.run();
       const [from, to] = [start + part.delayMs, Date.now()];
-      setup.count(exit ? 'Actions' : 'Disturbances', 1);
       const outcome = exit?.code === 0 ? '' : prepared.mustFail ? ', rejected' : ', failed or interrupted';
       setup.record(exit ? `Action: ${part.kind}${outcome}` : `Disturbance: ${part.kind}`, to - from);
       setup.say(
@@ -217,6 +218,7 @@ class AppsStage implements Stage {
   async finish(): Promise<void> {
     await this.#searchDisks();
     await this.#restoreAllBackups();
+    await this.#attention.finish();
     for (const { ledger } of Object.values(this.#scene.teams)) {
       ledger.stop();
       await holds('the last requests end', () => ledger.isIdle);

@@ -40,7 +40,7 @@ const conflicts: readonly (readonly [string, string, RegExp])[] = [
   ],
   ['restore', 'up release', /a job has created volume \S+ again/],
   ['move', 'restore', /gave way to the restore/],
-  ['move restore', 'purge', /is being deleted on node/],
+  ['backup move restore', 'purge', /is being deleted on node/],
   ['secret', 'purge', /Error reading variable/],
   ['secret', 'secret release rotate rollback up', /Check-and-Set conflict/],
   ['release rotate up', 'purge', /a layer of the image was deleted during the push/],
@@ -81,6 +81,12 @@ const isPrecededRollback = ({ effect, exit }: Event, own: readonly Event[]): boo
       (mustFail || /rolling back|canceled/i.test(other.output)),
   );
 
+/** An agent that is back this soon keeps its node ready. In milliseconds. */
+const briefMs = 5_000;
+
+const sparesOperations = ({ kind, argument, durationMs }: Part): boolean =>
+  (kind === 'kill-cli' && argument === 'KILL') || (kind === 'agent' && durationMs <= briefMs);
+
 /** Returns what the commands of a step did to a team's app. One that failed without a disturbance did nothing. */
 export function changesOf(team: string, step: readonly Event[], settledAt: number): Change[] {
   const own = step.filter(({ part }) => part.team === team);
@@ -91,12 +97,9 @@ export function changesOf(team: string, step: readonly Event[], settledAt: numbe
     if (exit.code === 0) return { effect, span: { from: exit.from, to: exit.to }, isCertain: true };
     const upsets = upsetsOf(event, step);
     if (upsets.length === 0 && !(hasOldCli && isConflict(event, step))) return [];
-    // Once the servers have begun, they don't need the command.
+    // Once the servers have begun, they need neither the command nor the same leader.
     const hasBegun = /^ +(web|migrate): (starting|running)|^==> Started the/m.test(exit.output);
-    const isCertain =
-      hasBegun &&
-      !hasOldCli &&
-      upsets.every(({ part }) => part.kind === 'kill-cli' && part.argument === 'KILL');
+    const isCertain = hasBegun && !hasOldCli && upsets.every(({ part }) => sparesOperations(part));
     const change: Change = { effect, span: { from: exit.from, to: settledAt }, isCertain };
     // A purge that can't reach the volume's machine has stopped the project.
     return effect.kind === 'purge' ? [change, { ...change, effect: { kind: 'down' } }] : change;

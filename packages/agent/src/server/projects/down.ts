@@ -2,6 +2,7 @@
 // Stops a project, and for a purge deletes its volumes, variable, images, job and record.
 
 import {
+  type HostVolume,
   HostVolume_Delete,
   type Job,
   Job_Deregister,
@@ -10,7 +11,7 @@ import {
   Variable,
   Variables_Apply,
 } from '@serai/api';
-import { AppError, poll } from '#base';
+import { AppError, poll, retry } from '#base';
 import {
   isOneOffJob,
   isProjectJob,
@@ -21,6 +22,7 @@ import {
   tasksOf,
   whyVolumeOutlastsDown,
 } from '#model';
+import { hasReason } from '#rpc';
 import {
   activeRelocation,
   deleteJob,
@@ -43,8 +45,10 @@ import {
 } from './job-steps.ts';
 import { otherUser } from './shared-volumes.ts';
 
-/** A node gets 15 seconds to report that a deleted volume is gone. After that, the operation warns and goes on. */
-const withdrawalWait = { everyMs: 100, retries: 150 };
+/** A node gets a minute, which covers a retry, to report that a deleted volume is gone. After that, the operation warns and goes on. */
+const withdrawalWait = { everyMs: 250, retries: 240 };
+/** A node that is ready gets two minutes to connect again, as it must after a server has stopped. Then the operation fails. */
+const reconnectWait = { everyMs: 3_000, retries: 40 };
 
 interface DownArgs extends ProjectName {
   /** Whether the data that Docker Compose would keep outside the project's volumes remains. */
@@ -93,7 +97,7 @@ async function stop(run: Run): Promise<void> {
 }
 
 async function deleteVolumes(run: Run): Promise<void> {
-  const { context, args, call, log } = run;
+  const { context, args, log } = run;
   const state = context.store.snapshot();
   checkNotOvertaken(state, run);
   const [project, job] = [findProject(state, args.Namespace, args.ID), state.job(args.Namespace, args.ID)];
@@ -114,20 +118,40 @@ async function deleteVolumes(run: Run): Promise<void> {
     }
     // The load of a dump ends once it notices the stop.
     await untilJob(run, (now) => !activeRelocation(now, ID));
-    stoppedJob(context.store.snapshot(), args);
-    await call(HostVolume_Delete, { VolumeID: ID });
+    await deleteVolume(run, { ID, NodeID });
     await log(`Deleted host volume ${Name}`);
-    // While its node still offers it, a release can't create a volume of that name.
-    const isWithdrawn = await poll(
-      { clock: context.clock, signal: run.signal },
-      withdrawalWait,
-      async () => context.store.snapshot().node(NodeID)?.HostVolumes?.[Name]?.ID !== ID,
-    );
-    if (!isWithdrawn)
-      await run.warn(
-        `The node of host volume ${Name} has not reported its deletion yet. Until it does, the volume can't be created again`,
-      );
   }
+  await awaitWithdrawal(run, (name) => isPurgedVolume(name, own));
+}
+
+/** While a node offers a deleted volume, a release can't create one of that name. An earlier leader may have deleted it. */
+async function awaitWithdrawal(run: Run, isOwn: (name: string) => boolean): Promise<void> {
+  const { store, clock } = run.context;
+  const offered = (state = store.snapshot()): string[] =>
+    [...state.nodes()]
+      .filter(({ Status }) => Status === 'ready')
+      .flatMap(({ HostVolumes }) => Object.entries(HostVolumes ?? {}))
+      .flatMap(([name, { ID }]) => (ID && !state.hostVolume(ID) && isOwn(name) ? name : []));
+  await poll({ clock, signal: run.signal }, withdrawalWait, async () => offered().length === 0);
+  for (const name of offered())
+    await run.warn(
+      `The node of host volume ${name} has not reported its deletion yet. Until it does, the volume can't be created again`,
+    );
+}
+
+async function deleteVolume(run: Run, { ID, NodeID }: Pick<HostVolume, 'ID' | 'NodeID'>): Promise<void> {
+  const { store, clock } = run.context;
+  // The leader also finishes an interrupted deletion by itself.
+  const isGone = (): boolean => !store.snapshot().hostVolume(ID);
+  const mayReconnect = (error: unknown): boolean =>
+    (hasReason(error, 'no-path-to-node') || AppError.from(error).code === 'unavailable') &&
+    store.snapshot().node(NodeID)?.Status === 'ready';
+  await retry({ clock, signal: run.signal }, { ...reconnectWait, when: mayReconnect }, async () => {
+    stoppedJob(store.snapshot(), run.args);
+    await run.call(HostVolume_Delete, { VolumeID: ID }).catch((error: unknown) => {
+      if (!isGone()) throw error;
+    });
+  });
 }
 
 async function purge(run: Run): Promise<void> {

@@ -45,6 +45,18 @@ test('without a deployment, a service that may exit and has failed is a line, an
   ]);
 });
 
+test('a service that several evaluations could not place is named once', () => {
+  const job = {} as never;
+  const blocked = { Status: 'blocked', FailedTGAllocs: { db: {} } };
+  const rows = { job: () => job, evalsByJob: () => [blocked, blocked] };
+  const state = new Proxy(rows, { get: (own, name) => Reflect.get(own, name) ?? (() => []) });
+  assert.deepEqual(rolloutStatus(state as never, job), {
+    kind: 'blocked',
+    awaits: 'node',
+    reason: 'no node can run db now',
+  });
+});
+
 test('a service that stops first for its volume names the setting that avoids that', () => {
   const linesWith = (ReadOnly: boolean): string => {
     const job = {

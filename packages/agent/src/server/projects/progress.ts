@@ -66,7 +66,7 @@ export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): Rol
     return {
       kind: 'blocked',
       awaits: 'node',
-      reason: `no node can run ${unplaced.join(', ')} now`,
+      reason: `no node can run ${[...new Set(unplaced)].join(', ')} now`,
     };
   if (waiting.length > 0 || (deployment && !isTerminalDeployment(deployment))) {
     // No deadline runs for a task that awaits its dump.

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { ClientHostVolume_Delete, Node_Register, Project_Down } from '@serai/api';
+import { must } from '#base';
+import { connectionError } from '#rpc';
+import { deleteHostVolume } from '#state';
+import { FakeRpc, mockProjectJob, TestCluster, TestProject } from '#testing';
+
+/** Runs a project with a volume, on a node that the server can't call yet. */
+async function start(t: TestContext) {
+  const cluster = await TestCluster.start(t);
+  const project = await new TestProject(cluster).addNode();
+  const data = { Name: 'data', Type: 'host', Source: 'shop--data', Create: true };
+  await project.ends(project.submit(mockProjectJob('one', { web: { Volumes: { data } } })));
+  const waitingPurge = async () => {
+    const started = cluster.call(Project_Down, { JobID: 'shop', Purge: true });
+    const { ID } = (await started).Operation;
+    await cluster.advance(20_000, 500);
+    assert.equal(cluster.state.get('operations', ID)?.Status, 'running');
+    return { ends: (status?: string) => project.ends(started, status) };
+  };
+  return { cluster, waitingPurge, volume: must(cluster.state.hostVolumesOf('default')[0], 'volume') };
+}
+
+test('a purge waits for a ready node to connect, also after a lost call', async (t) => {
+  const { cluster, volume, waitingPurge } = await start(t);
+  const purge = await waitingPurge();
+  const client = new FakeRpc();
+  let calls = 0;
+  client.on(ClientHostVolume_Delete, () =>
+    calls++ === 0 ? Promise.reject(connectionError('lost', 'EOF')) : {},
+  );
+  cluster.server.context.nodes.bind(volume.NodeID, client, () => true);
+  assert.match(await purge.ends(), /Deleted host volume/);
+  assert.deepEqual([calls, cluster.state.hostVolumesOf('default')], [2, []]);
+});
+
+test('a purge gives up on a node that never connects, and keeps the volume', async (t) => {
+  const { cluster, volume, waitingPurge } = await start(t);
+  const purge = await waitingPurge();
+  assert.match(await purge.ends('failed'), /No path to node/);
+  assert.ok(cluster.state.hostVolume(volume.ID));
+});
+
+test('a purge waits until the node stops offering a volume that an earlier leader has deleted', async (t) => {
+  const { cluster, volume, waitingPurge } = await start(t);
+  const { ID, Name } = volume;
+  const { node } = cluster.nodeOf(must(cluster.live('shop')[0], 'allocation'));
+  const HostVolumes = { [Name]: { ID, Name, Path: '/data', ReadOnly: false } };
+  await cluster.call(Node_Register, { Node: { ...node, HostVolumes } });
+  await cluster.server.context.writes.write('delete host volume', (tx) => deleteHostVolume(tx, ID));
+  const purge = await waitingPurge();
+  await cluster.call(Node_Register, { Node: node });
+  assert.doesNotMatch(await purge.ends(), /has not reported/);
+});

@@ -87,3 +87,11 @@ test('regression seed 231 with projects, which repeats exactly: a purge orphaned
 test('regression seed 40203 with projects: a release right after a purge found no node', async () => {
   await holdsWith(projectOptionsFor(40203, [1, 2]));
 });
+
+test('a rollback without a number during a failing release only undoes that release', async () => {
+  const { counts } = await holdsWith(projectOptionsFor(1, [312]));
+  assert.deepEqual(
+    [counts.get('release-unhealthy: failed'), counts.get('rollback-plain: succeeded')],
+    [1, 1],
+  );
+});

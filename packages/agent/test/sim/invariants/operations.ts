@@ -4,9 +4,9 @@
 
 import { type BackupOperation, isOperationOpen } from '@serai/api';
 import { must } from '#base';
-import type { OperationRow } from '#state';
+import { findProject, type OperationRow, type ProjectRow } from '#state';
 import type { Parts } from '../../../src/server/backup/parts.ts';
-import { type Files, isGood, volumeName } from '../projects/files.ts';
+import { type Files, isGood, projectId, volumeName } from '../projects/files.ts';
 import type { Project, World } from '../projects/world.ts';
 import { short } from '../trace.ts';
 
@@ -25,8 +25,17 @@ type Verdict = (ended: OperationRow) => string | undefined | false;
 
 const succeeded = ({ Status }: OperationRow): boolean => Status === 'succeeded';
 
+/** Returns the commit of the release that a rollback has named to its user. */
+function announcedCommit(project: ProjectRow | undefined, { Log }: OperationRow): string | undefined {
+  const [number] =
+    Log?.flatMap(({ Text }) => /(?:Rolling back to|already runs) release (\d+)/.exec(Text)?.[1] ?? []) ?? [];
+  return project?.Releases.find((release) => String(release.Number) === number)?.Commit;
+}
+
 export class OperationChecks {
   readonly ended = new Map<string, OperationRow>();
+  /** The ended releases whose containers never work. */
+  readonly #bad = new Set<string>();
   readonly #open = new Map<string, { readonly sinceMs: number; readonly verdict: Verdict | undefined }>();
   /** The operation that has started each part, by the part's ID. */
   readonly #parents = new Map<string, string>();
@@ -60,6 +69,12 @@ export class OperationChecks {
     }
   }
 
+  /** Whether an operation has succeeded or, for a bad release, has failed because of its containers. */
+  isAsIntended(row: OperationRow): boolean {
+    if (!this.#bad.has(row.ID)) return succeeded(row);
+    return row.Status === 'failed' && (row.Data as { readonly Outcome?: string }).Outcome === 'failed';
+  }
+
   /** Whether an operation has failed only because parts of its own, which are among `canceled`, were canceled. */
   hasFailedByCancel(id: string, canceled: readonly string[]): boolean {
     const row = this.ended.get(id);
@@ -80,7 +95,9 @@ export class OperationChecks {
       case 'project-release':
         return this.#release(project, this.#world.state.get('releaseDrafts', row.ID)?.Options.Commit);
       case 'project-rollback':
-        return this.#release(project, project.rollbacks.get(args.Release));
+        return args.Release
+          ? this.#release(project, project.rollbacks.get(args.Release))
+          : this.#plainRollback(project);
       case 'project-scale':
         return this.#scale(project, must(args.Counts[0], 'count')[1]);
       case 'project-environment':
@@ -118,6 +135,7 @@ export class OperationChecks {
     const { model, started } = project;
     const files: Files = must(model.commits.get(commit), 'commit');
     return (ended) => {
+      if (!isGood(files)) this.#bad.add(ended.ID);
       if (!succeeded(ended)) return this.#isUndecided(project, ended) && void model.onUndecided(files);
       model.onReleased(files, ended.Kind === 'project-rollback');
       project.needsRelease = undefined;
@@ -126,6 +144,27 @@ export class OperationChecks {
         ({ container, exit }) => container?.image === files.migrate && exit === 'complete',
       );
       return files.migrate && !hasMigrated ? 'its migration has not run' : this.#missing(project);
+    };
+  }
+
+  /** It goes to the previous commit. If it was requested during a release that then failed, it only undoes that one. */
+  #plainRollback(project: Project): Verdict {
+    const { namespace, model, openAtRollback } = project;
+    const openWhenRecorded = [...this.#open.keys()];
+    const isFailedRelease = (id: string): boolean => {
+      const row = this.ended.get(id);
+      return row?.Kind === 'project-release' && !succeeded(row) && 'Written' in row.Data;
+    };
+    return (ended) => {
+      // The release may have ended while the request was under way, or have failed without being undone.
+      const expected = [openAtRollback, openWhenRecorded].map((open) =>
+        open.some(isFailedRelease) ? model.good : model.previous,
+      );
+      if (model.files.size > 1) expected.push(...model.files);
+      const commit = announcedCommit(findProject(this.#world.state, namespace, projectId), ended);
+      if (commit === undefined) return succeeded(ended) && 'it names no release';
+      if (expected.some((files) => files?.secret === commit)) return this.#release(project, commit)(ended);
+      return `it chose ${commit} instead of ${expected[0]?.secret}`;
     };
   }
 
@@ -162,7 +201,9 @@ export class OperationChecks {
     const isPurge = !(Args as Request).OnlyVolumes;
     if (isPurge) this.#request(project, ID, []);
     return (ended) => {
-      if (ended.Position === 0) return isPurge && void ledger.withdraw(ID);
+      const begun = ended.Steps?.slice(0, ended.Position + 1).map(({ Name }) => Name) ?? [];
+      if (isPurge && !begun.includes('volumes')) ledger.withdraw(ID);
+      if (ended.Position === 0) return undefined;
       // Its steps can't be undone, so a failure leaves those that it has taken.
       if (!succeeded(ended)) return void model.isUp.add(false);
       model.isUp = new Set([false]);

@@ -10,6 +10,8 @@ export class ReleaseModel {
   readonly commits = new Map<string, Files>();
   /** The commit of the last successful release or rollback, unless the project was purged since. */
   good: Files | undefined;
+  /** The other commit that was `good` before it. */
+  previous: Files | undefined;
   files = new Set<Files>();
   secrets = new Set<string>();
   counts = new Set([1]);
@@ -47,7 +49,7 @@ export class ReleaseModel {
     if (!isSame) this.secrets = new Set(this.#secretsOf(files));
     this.#released.add(files);
     this.#hasRollout = true;
-    this.good = files;
+    this.#setGood(files);
     this.files = new Set([files]);
     this.isUp = new Set([true]);
   }
@@ -63,8 +65,14 @@ export class ReleaseModel {
 
   onPurged(): void {
     this.good = undefined;
+    this.previous = undefined;
     this.files.clear();
     this.counts = new Set([1]);
+  }
+
+  #setGood(files: Files | undefined): void {
+    if (files !== this.good) this.previous = this.good;
+    this.good = files;
   }
 
   #secretsOf(files: Files): string[] {
@@ -103,7 +111,7 @@ export class ReleaseModel {
     this.counts = new Set([web.length]);
     this.secrets = new Set([web[0].secret]);
     this.files = new Set([...this.files].filter((files) => files.web === web[0]?.image));
-    [this.good] = this.files;
+    this.#setGood([...this.files][0]);
   }
 
   describe(running: readonly Process[]): string {

@@ -64,6 +64,14 @@ export class RowLedger {
       );
   }
 
+  /** A failed purge or restore may have had its effect. The rows on the settled disk decide, and no request remains. */
+  settle(rows: readonly number[]): void {
+    for (const [operation, wanted] of this.#requested)
+      if (isDeepStrictEqual(wanted.rows, rows) && !isDeepStrictEqual(this.acknowledged, rows))
+        this.fulfill(operation);
+    this.#requested.clear();
+  }
+
   accepts(rows: readonly number[]): boolean {
     return [this.acknowledged, ...this.#requested.values().map((each) => each.rows)].some((each) =>
       isDeepStrictEqual(each, rows),

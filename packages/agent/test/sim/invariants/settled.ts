@@ -5,7 +5,6 @@ import type { AttentionItem, VolumeDrain } from '@serai/api';
 import type { OperationRow } from '#state';
 import type { Machine, Process } from '../machine.ts';
 import { actionSpecs } from '../projects/actions.ts';
-import { volumeName } from '../projects/files.ts';
 import type { Step } from '../projects/steps.ts';
 import type { World } from '../projects/world.ts';
 import { short } from '../trace.ts';
@@ -23,11 +22,11 @@ export function* differences(world: World, operations: readonly OperationRow[]):
     const running = world.running(namespace);
     if (!model.matches(running))
       yield { rule: 'settled', detail: `${namespace}: ${model.describe(running)}` };
-    const copies = world
-      .holders(namespace)
-      .map(({ volumes }) => volumes.live.get(volumeName(namespace))?.rows);
+    const copies = world.copies(namespace);
     if (copies.length > 1)
       yield { rule: 'copies', detail: `${namespace}: ${copies.length} machines offer the volume` };
+    else if (copies.length === 0 && world.state.hostVolumesOf(namespace).length > 0)
+      yield { rule: 'copies', detail: `${namespace}: the volume is listed, but no machine offers it` };
     else if (!ledger.accepts(copies[0] ?? []))
       yield { rule: 'rows', detail: `${namespace}: the volume does not have the acknowledged rows` };
   }

@@ -3,7 +3,7 @@
 
 import * as api from '@serai/api';
 import { AppError, must, type Random } from '#base';
-import { latestOperation } from '#state';
+import { latestOperation, openOperations } from '#state';
 import { type Files, projectId as JobID, releaseOf, secretItem, variablePath } from './files.ts';
 import { type Action, pick } from './steps.ts';
 import type { Call, Users } from './users.ts';
@@ -47,6 +47,7 @@ export const actionSpecs: Readonly<Record<Action, ActionSpec>> = {
     needs: 'project',
   },
   rollback: { start: rollback, stops: ['web', 'db'], needs: 'history' },
+  'rollback-plain': { start: plainRollback, stops: ['web', 'db'], needs: 'history' },
   down: { start: ({ call }) => call(api.Project_Down, { JobID }), stops: ['web', 'db'], needs: 'project' },
   purge: {
     start: ({ call }) => call(api.Project_Down, { JobID, Purge: true }),
@@ -118,6 +119,11 @@ async function rollback(actor: Actor): Started {
   const { Number: Release, Commit } = pick(actor.random, targets);
   actor.project.rollbacks.set(Release, Commit);
   return await actor.call(api.Project_Rollback, { JobID, Release });
+}
+
+function plainRollback({ world, project, call }: Actor): Started {
+  project.openAtRollback = openOperations(world.state).map(({ ID }) => ID);
+  return call(api.Project_Rollback, { JobID });
 }
 
 async function editSecret({ world, project, random, call }: Actor): Started {

@@ -1,28 +1,56 @@
 // SPDX-License-Identifier: MPL-2.0
 // What may keep an action from its intended outcome. Beside anything else, it must end as it would alone.
 
-import { must } from '#base';
+import type { OperationRow } from '#state';
 import { type Action, actions, type Disturbance, type Step } from './steps.ts';
 
+/** How an action has ended: its operation's status, or `rejected`, `no response` or `no operation`. */
+export interface Result {
+  readonly outcome: string;
+  readonly error: string;
+}
+
+type Taken = Step['actions'][number];
+
 const failures = ['failed', 'rejected'];
-const interruptions = [...failures, 'no response'];
 const relocations: readonly Action[] = ['restore', 'failover', 'move', 'drain'];
 const targetUsers: readonly Action[] = ['backup', 'restore', 'failover'];
+/** These succeed without any node. */
+const serverActions: readonly Action[] = ['down', 'off-board'];
 
-function outcomesUnder(disturbance: Disturbance, action: Action): readonly string[] {
+/** Only the requests for a volume's data look at its node. */
+const lostNodeExplains = (action: Action, { outcome }: Result): boolean =>
+  outcome === 'failed'
+    ? !serverActions.includes(action)
+    : outcome === 'rejected' && [...relocations, 'backup'].includes(action);
+
+/** A crash of the server may cost a request, but never an operation that was recorded. */
+function explains(disturbance: Disturbance, action: Action, result: Result): boolean {
+  const { outcome, error } = result;
   switch (disturbance) {
     case 'gc':
     case 'clock':
-      return [];
+    case 'slow':
+      return false;
     case 'cancel':
-      return ['canceled'];
+      return outcome === 'canceled';
     case 'caller-gone':
-      return ['no response'];
+    case 'server':
+      return outcome === 'no response';
+    case 'disk':
+      // Their steps write through RPCs, whose errors end the operation.
+      if (outcome === 'failed' && (action === 'down' || action === 'purge'))
+        return error.startsWith('the write was refused, since state log');
+      return outcome === 'no response' || (outcome === 'rejected' && error.includes('state log'));
     case 'target-hangs':
     case 'target-full':
-      return targetUsers.includes(action) ? ['failed'] : [];
-    default:
-      return interruptions;
+      return outcome === 'failed' && targetUsers.includes(action);
+    case 'client':
+    case 'partition':
+      return lostNodeExplains(action, result);
+    case 'network':
+      // A request that arrives twice collides with itself.
+      return outcome === 'no response' || outcome === 'rejected' || lostNodeExplains(action, result);
   }
 }
 
@@ -35,8 +63,6 @@ interface Collision {
 }
 
 const collisions: readonly Collision[] = [
-  // It cuts off a machine, which both projects use.
-  { of: actions, beside: ['failover'], outcomes: failures, inAnyNamespace: true },
   // It moves every volume of its node, and takes the node away as a destination.
   { of: relocations, beside: ['drain'], outcomes: failures, inAnyNamespace: true },
   // The developer's token is gone.
@@ -52,17 +78,46 @@ const collisions: readonly Collision[] = [
   { of: relocations, beside: relocations, outcomes: ['rejected'] },
 ];
 
-/** Returns the outcomes that a step's action at a position may have besides its intended one. */
-export function permittedOutcomes(step: Step, at: number): string[] {
-  const { action, namespace } = must(step.actions[at], 'action');
-  const others = step.actions.toSpliced(at, 1);
-  const applies = ({ of, beside, inAnyNamespace }: Collision): boolean =>
+/** Whether something else in a step explains why an action has not had its intended outcome. */
+export function isExplained(step: Step, own: Taken, result: Result): boolean {
+  const { action, namespace } = own;
+  const others = step.actions.filter((each) => each !== own);
+  const applies = ({ of, beside, outcomes, inAnyNamespace }: Collision): boolean =>
     of.includes(action) &&
+    outcomes.includes(result.outcome) &&
     others.some(
       (other) => beside.includes(other.action) && (inAnyNamespace || other.namespace === namespace),
     );
-  return [
-    ...step.disturbances.flatMap((disturbance) => outcomesUnder(disturbance, action)),
-    ...collisions.filter(applies).flatMap(({ outcomes }) => outcomes),
-  ];
+  return (
+    step.disturbances.some((disturbance) => explains(disturbance, action, result)) ||
+    // It cuts off a machine, which both projects use.
+    (others.some((other) => other.action === 'failover') && lostNodeExplains(action, result)) ||
+    collisions.some(applies)
+  );
+}
+
+/** The actions whose rules apply to each kind of operation. The first stands in where the servers have started it. */
+const actionsOfKind: Readonly<Record<string, readonly Action[]>> = {
+  'project-release': ['release'],
+  'project-rollback': ['rollback'],
+  'project-scale': ['scale'],
+  'project-environment': ['secret'],
+  'project-down': ['down', 'purge'],
+  backup: ['backup'],
+  'backup-run': ['backup'],
+  'backup-check': ['backup'],
+  'volume-restore': ['restore', 'failover'],
+  'volume-move': ['move'],
+  'volume-cleanup': ['move'],
+  'volume-drain': ['drain'],
+  'person-cascade': ['off-board'],
+};
+
+/** Returns the actions that may be behind an operation whose ID no caller has learned. */
+export function actionsBehind(step: Step, { Kind, Namespace }: OperationRow): Taken[] {
+  const names = actionsOfKind[Kind] ?? [];
+  const taken = step.actions.filter(
+    ({ action, namespace }) => names.includes(action) && [namespace, ''].includes(Namespace),
+  );
+  return taken.length > 0 ? taken : names.slice(0, 1).map((action) => ({ action, namespace: Namespace }));
 }

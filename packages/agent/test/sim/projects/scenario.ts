@@ -6,7 +6,7 @@ import * as api from '@serai/api';
 import { AppError, must, type Random, seededRandom } from '#base';
 import { isBeingDeleted } from '#model';
 import { connectionFailure } from '#rpc';
-import { type CommitListener, openOperations } from '#state';
+import { type CommitListener, type OperationRow, openOperations } from '#state';
 import { Faults } from '../faults.ts';
 import type { Finding } from '../invariants/at-rest.ts';
 import { OperationChecks } from '../invariants/operations.ts';
@@ -15,7 +15,7 @@ import { isOpen } from '../operator.ts';
 import type { FaultKind } from '../options.ts';
 import { type Actor, actionSpecs, backupsOf, rollbackTargets } from './actions.ts';
 import { isUnhealthy } from './files.ts';
-import { permittedOutcomes } from './outcomes.ts';
+import { actionsBehind, isExplained, type Result } from './outcomes.ts';
 import { type Action, type Disturbance, describeStep, namespaces, pick, type Step, stepOf } from './steps.ts';
 import { Users } from './users.ts';
 import { type Project, World, type WorldDependencies } from './world.ts';
@@ -31,6 +31,9 @@ const saysJobIsDown = ({ Kind, Severity }: api.AttentionItem): boolean =>
   Kind === 'job-down' ||
   (['job-unplaced', 'task-crashing', 'check-failing'].includes(Kind) && Severity === 'high');
 
+/** Whether a result other than the intended one is acceptable. */
+type Excuse = (result: Result) => boolean;
+
 export class ProjectScenario {
   readonly world: World;
   readonly users: Users;
@@ -39,6 +42,8 @@ export class ProjectScenario {
   readonly #onCommit = new Set<() => void>();
   /** The operations that the administrator has asked to cancel. */
   readonly #canceled: string[] = [];
+  /** The operations whose caller has seen them end. */
+  readonly #followed = new Set<string>();
   #random: Random;
 
   constructor(seed: number, dependencies: WorldDependencies) {
@@ -93,9 +98,10 @@ export class ProjectScenario {
     );
     const disturbances = step.disturbances.map((kind) => this.#disturb(kind, step));
     await Promise.all(
-      step.actions.map(async ({ action, namespace }, at) => {
+      step.actions.map(async (own, at) => {
+        const { action, namespace } = own;
         if (at > 0) await this.#midway();
-        world.count(action, await this.#act(action, namespace, permittedOutcomes(step, at)));
+        world.count(action, await this.#act(action, namespace, (result) => isExplained(step, own, result)));
       }),
     );
     const faults = await Promise.all(disturbances);
@@ -108,6 +114,8 @@ export class ProjectScenario {
     await this.#untilCalm();
     await users.hire();
     const operations = [...this.#operations.ended.values()].slice(earlier);
+    for (const row of operations.filter(({ ID }) => !this.#followed.has(ID)))
+      this.#judge(row, (result) => actionsBehind(step, row).some((own) => isExplained(step, own, result)));
     const repaired = new Set<string>();
     for (const project of world.projects) if (await this.#repair(project)) repaired.add(project.namespace);
     await this.#settle(() => differences(world, operations));
@@ -131,27 +139,47 @@ export class ProjectScenario {
     };
   }
 
-  /** Takes an action, and returns its outcome. It must be the intended one, or among `permitted`. */
-  async #act(action: Action, namespace: string, permitted: readonly string[] = []): Promise<string> {
-    const { trace, violation } = this.world.deps;
-    const { start, isBad } = actionSpecs[action];
+  /** Takes an action, and returns its outcome. It must be the intended one, or be excused. */
+  async #act(action: Action, namespace: string, excuse: Excuse = () => false): Promise<string> {
+    const { trace } = this.world.deps;
     const { ended } = this.#operations;
-    let outcome: string;
+    let result: Result = { outcome: 'no operation', error: '' };
     trace.add(`user: ${action} in ${namespace}`);
     try {
-      const id = (await start(this.#actor(namespace))).Operation?.ID ?? '';
+      const id = (await actionSpecs[action].start(this.#actor(namespace))).Operation?.ID ?? '';
       await this.world.until(() => id === '' || ended.has(id));
-      outcome = ended.get(id)?.Status ?? 'no operation';
-      if (this.#operations.hasFailedByCancel(id, this.#canceled)) return outcome;
+      const row = ended.get(id);
+      if (row) {
+        this.#followed.add(id);
+        this.#judge(row, excuse);
+        return row.Status;
+      }
     } catch (error) {
       if (!(error instanceof AppError)) throw error;
       trace.add(`user: ${action} in ${namespace}: ${error.message}`);
-      outcome =
-        connectionFailure(error) || ['canceled', 'timeout'].includes(error.code) ? 'no response' : 'rejected';
+      const isLost = connectionFailure(error) || ['canceled', 'timeout'].includes(error.code);
+      result = { outcome: isLost ? 'no response' : 'rejected', error: error.message };
     }
-    if (!permitted.includes(outcome) && outcome !== (isBad ? 'failed' : 'succeeded'))
-      violation('outcome', `${namespace}: nothing explains the outcome of ${action}: ${outcome}`);
-    return outcome;
+    this.#requireExcuse(`${action} in ${namespace}`, result, excuse);
+    return result.outcome;
+  }
+
+  #judge(row: OperationRow, excuse: Excuse): void {
+    if (this.#operations.isAsIntended(row) || this.#operations.hasFailedByCancel(row.ID, this.#canceled))
+      return;
+    this.#requireExcuse(
+      `${row.Namespace} ${row.Description}`,
+      { outcome: row.Status, error: row.Error },
+      excuse,
+    );
+  }
+
+  #requireExcuse(what: string, result: Result, excuse: Excuse): void {
+    if (!excuse(result))
+      this.world.deps.violation(
+        'outcome',
+        `nothing explains the outcome of ${what}: ${result.outcome} ${result.error}`,
+      );
   }
 
   async #prepare(action: Action, namespace: string): Promise<void> {
@@ -306,7 +334,10 @@ export class ProjectScenario {
     this.#report(findings());
     if (!isSettled)
       world.deps.violation('settled', `the cluster has not settled in ${settleWithinMs / second} s`);
-    for (const { namespace, model } of world.projects) model.narrow(world.running(namespace));
+    for (const { namespace, model, ledger } of world.projects) {
+      model.narrow(world.running(namespace));
+      ledger.settle(world.copies(namespace)[0] ?? []);
+    }
   }
 
   #report(findings: Iterable<Finding>): void {

@@ -16,6 +16,7 @@ const actionWeights = {
   up: 2,
   scale: 2,
   rollback: 3,
+  'rollback-plain': 0, // see `withPlainRollback`
   down: 2,
   purge: 2,
   secret: 2,
@@ -72,7 +73,16 @@ export function stepOf(seed: number, number: number): Step {
   const target = chosen.some(({ action }) => ['backup', 'restore', 'failover'].includes(action)) ? 3 : 0;
   const weights = { ...disturbanceWeights, 'target-hangs': target, 'target-full': target };
   const disturbances = Array.from({ length: pick(random, [0, 1, 1, 2]) }, () => weighted(random, weights));
-  return { number, actions: chosen, disturbances };
+  return { number, actions: withPlainRollback(random, chosen), disturbances };
+}
+
+/** A rollback without a number comes alone or during a release, where its target is easy to predict. */
+function withPlainRollback(random: Random, chosen: Step['actions']): Step['actions'] {
+  const [only, other] = chosen;
+  if (!only || other || random.int(3) > 0) return chosen;
+  const plain = { action: 'rollback-plain', namespace: only.namespace } as const;
+  if (only.action === 'rollback') return [plain];
+  return only.action.startsWith('release') ? [only, plain] : chosen;
 }
 
 export function describeStep({ number, actions: own, disturbances }: Step): string {

@@ -26,6 +26,8 @@ export interface Project {
   readonly started: Process[];
   /** The commit of each release that a user has rolled back to, by number. */
   readonly rollbacks: Map<number, string>;
+  /** The operations that were open when a user last asked for a rollback without a number. */
+  openAtRollback: readonly string[];
   /** Why the project may stay broken until a user releases it again, if it may. */
   needsRelease: string | undefined;
 }
@@ -60,6 +62,7 @@ export class World {
       }),
       started: [],
       rollbacks: new Map(),
+      openAtRollback: [],
       needsRelease: undefined,
     }));
   }
@@ -86,6 +89,13 @@ export class World {
   /** Returns the machines that offer a project's volume. */
   holders(namespace: string): DockerHost[] {
     return this.hosts.filter(({ volumes }) => volumes.live.has(volumeName(namespace)));
+  }
+
+  /** Returns the rows of each offered copy of a project's volume. */
+  copies(namespace: string): (readonly number[])[] {
+    return this.holders(namespace).map(
+      ({ volumes }) => must(volumes.live.get(volumeName(namespace)), 'volume').rows,
+    );
   }
 
   count(what: string, outcome: string): void {

@@ -72,7 +72,7 @@ function replicaWait(state: LocationState, { job, group, name }: VolumeUser): st
 const writesWithoutLoader = ({ job, name }: VolumeUser, use: VolumeUse): boolean =>
   !use.readOnly &&
   !(job.TaskGroups ?? [])
-    .flatMap((group) => volumeUses(job, group, name))
+    .flatMap((group) => (group.Count > 0 ? volumeUses(job, group, name) : []))
     .some((each) => each.kind === use.kind && each.name === use.name && backupBlockOf(each)?.Mode === 'dump');
 
 function locationCheck(
@@ -104,8 +104,8 @@ function locationCheck(
       id === '' ? record.Kind !== 'host' && record.NodeID === node.ID : record.ID === id,
     );
     if (here?.HeldBy) return `volume ${name} ${volumeHeldReason}`;
-    if (here?.AwaitsDump && here.DeferredDump?.EndedMs === 0 && writesWithoutLoader(user, use))
-      return `volume ${name} waits for a dump that this job cannot load: give its task the backup recipe or restore_command, or restore the volume with -backup=empty`;
+    if (here?.AwaitsDump && here.DeferredDump && writesWithoutLoader(user, use))
+      return `volume ${name} waits for a dump that this job cannot load: run its task with the backup recipe or restore_command, or restore the volume with -backup=empty`;
     if (id !== '') return here && state.hostVolume?.(id)?.NodeID !== node.ID ? elsewhere : undefined;
     if (here && needsOwn && volumeGeneration(here) === 0) return elsewhere;
     return !here && mustFollow ? elsewhere : undefined;

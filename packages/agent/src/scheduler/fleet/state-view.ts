@@ -84,7 +84,7 @@ interface VolumeRecord {
   readonly Pinned: boolean;
   /** These two say whether it is empty until its job loads a dump: see `BackupSourceRow`. */
   readonly AwaitsDump?: boolean;
-  readonly DeferredDump?: { readonly EndedMs: number } | null;
+  readonly DeferredDump?: object | null;
   /** Of a replicated volume: see `BackupSourceRow`. */
   readonly HasData?: boolean;
   readonly IsOutdated?: boolean;

@@ -7,7 +7,6 @@ import { AppError, counted } from '#base';
 import { isBeingDeleted, isClientTerminal } from '#model';
 import {
   type BackupSourceRow,
-  endDumpWait,
   type RecordedBackup,
   requireNoDeletion,
   type StateReader,
@@ -18,7 +17,7 @@ import {
 import type { Stamp } from '../core/stamp.ts';
 import { startOperation } from '../operations/start.ts';
 import { awaitsJob } from './deferred-dump.ts';
-import { requireComplete } from './holds.ts';
+import { releaseFromDump, requireComplete } from './holds.ts';
 import { NodeOrder, orderCall, orderedVolume } from './node-order.ts';
 import {
   awaitWork,
@@ -176,8 +175,8 @@ async function copyState(run: Run): Promise<void> {
 
 async function recordBackup(run: Run, row: BackupSourceRow, backup: RecordedBackup): Promise<void> {
   const { settings } = openTarget(run.context);
-  await run.save((tx, { nowMs, nowNs }) => {
-    endDumpWait(tx, backup.ReadFrom ?? row.ID, nowNs);
+  await run.save((tx, stamp) => {
+    releaseFromDump(tx, backup.ReadFrom ?? row.ID, stamp);
     updateBackupSource(tx, row, (stored) => {
       const source = sourceOf(tx, stored);
       const next = withBackup(stored, { Index: tx.index, ...backup });
@@ -187,7 +186,7 @@ async function recordBackup(run: Run, row: BackupSourceRow, backup: RecordedBack
         LastUser: lastUserOf(source),
         WasIdle: source.users.every(isClientTerminal),
         Spec: tx.hostVolume(row.ID) ?? stored.Spec,
-        CleanedMs: stored.CleanedMs || nowMs,
+        CleanedMs: stored.CleanedMs || stamp.nowMs,
         Error: '',
         FailingSinceMs: 0,
         Backoff: null,

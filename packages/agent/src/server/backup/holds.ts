@@ -6,6 +6,7 @@ import { AppError } from '#base';
 import { isClientTerminal, isServerTerminal, volumeGeneration } from '#model';
 import {
   type BackupSourceRow,
+  endDumpWait,
   type StateReader,
   stopAllocs,
   type Tx,
@@ -108,6 +109,13 @@ export function releaseVolumes(tx: Tx, operationId: string, stamp: Stamp): void 
   const rows = [...tx.list('backupSources')].filter((row) => row.HeldBy === operationId && !staysHeld(row));
   for (const row of rows) updateBackupSource(tx, row, () => ({ HeldBy: '' }));
   rescheduleUsers(tx, rows, stamp);
+}
+
+/** Ends a volume's wait for its dump. A deferred one has kept the writers of other jobs from being placed. */
+export function releaseFromDump(tx: Tx, id: string, stamp: Stamp): undefined {
+  const row = tx.get('backupSources', id);
+  endDumpWait(tx, id, stamp.nowNs);
+  if (row?.AwaitsDump && row.DeferredDump) rescheduleUsers(tx, [row], stamp);
 }
 
 /** Has the jobs that use some volumes scheduled again. */

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // The end of a dump's restore: the task loads the dump, or it is deferred because the job does not run.
 
-import { endDumpWait, type StateReader, updateBackupSource, updateOperation } from '#state';
+import { type StateReader, updateBackupSource, updateOperation } from '#state';
 import { deferredDump, dumpLoader, isLoaderRunning } from './deferred-dump.ts';
-import { rescheduleUsers } from './holds.ts';
+import { releaseFromDump } from './holds.ts';
 import { labelOf } from './sources.ts';
 import { type RelocationRun, volumeRow } from './transfer.ts';
 import type { TransferOrders } from './transfer-orders.ts';
@@ -38,12 +38,7 @@ export async function loadOrDefer(run: RelocationRun, orders: TransferOrders): P
           void updateBackupSource(tx, rowIn(tx), () => ({ DeferredDump: { Backup, EndedMs: nowMs } })),
       );
     if (await unlessStopped(orders.loadDump())) {
-      await run.save((tx, stamp) => {
-        endDumpWait(tx, ID, stamp.nowNs);
-        // Other jobs that write to the volume were not placed until now.
-        if (rowIn(tx).DeferredDump) rescheduleUsers(tx, [rowIn(tx)], stamp);
-        return undefined;
-      });
+      await run.save((tx, stamp) => releaseFromDump(tx, ID, stamp));
       return true;
     }
   }

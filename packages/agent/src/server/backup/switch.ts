@@ -6,7 +6,6 @@ import { AppError, must, poll } from '#base';
 import { volumeGeneration } from '#model';
 import {
   type BackupSourceRow,
-  endDumpWait,
   openOperations,
   type StateReader,
   updateBackupSource,
@@ -14,7 +13,7 @@ import {
   volumeNodeId,
 } from '#state';
 import { chooseDestination } from './destination.ts';
-import { holdVolumes, liveUsers, needsStopping, releaseVolumes } from './holds.ts';
+import { holdVolumes, liveUsers, needsStopping, releaseFromDump, releaseVolumes } from './holds.ts';
 import { loadOrDefer } from './load-dump.ts';
 import { attend, requireAttended } from './operation.ts';
 import { recordMemberStop, requireSpareMember } from './replica-health.ts';
@@ -222,9 +221,9 @@ async function undoReplacement(run: RelocationRun, orders: TransferOrders): Prom
   }
   if (result?.Stage !== '')
     return [`the contents of ${label} ${result ? 'were' : 'may have been'} replaced: ${advice}`];
-  await run.save((tx, { nowNs }) => {
+  await run.save((tx, stamp) => {
     recordKeptPath(tx, orders.transfer, '');
-    if (!AwaitedDump) endDumpWait(tx, Replaces, nowNs);
+    if (!AwaitedDump) releaseFromDump(tx, Replaces, stamp);
     return undefined;
   });
   return [];

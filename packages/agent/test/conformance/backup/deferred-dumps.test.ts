@@ -100,14 +100,20 @@ for (const [advice, contents] of [
     assert.deepEqual([disk().get(id), gates()], [contents, [undefined]]);
   });
 
-test('another job that writes to the volume starts once the deferred dump is loaded', async (t) => {
+test('another job that writes to the volume starts only once that no longer waits for its dump', async (t) => {
   const { scene, cluster, id, run, stop } = await dumped(t);
   await stop();
   await scene.restore(id);
   const AccessMode = 'single-node-multi-writer';
   await run({ ...job({ canLoad: false, AccessMode }), ID: 'other' });
   assert.equal(cluster.live('other').length, 0);
+  for (const machine of scene.machines) machine.rejectsDump = true;
   await run(job({ AccessMode }));
+  await cluster.call(api.Job_Evaluate, { JobID: 'other' });
+  await scene.pass(5_000);
+  assert.equal(cluster.live('other').length, 0);
+  assert.equal(await scene.errorsOf(scene.startBackup(id)), '');
+  await scene.pass(5_000);
   assert.equal(cluster.live('other').length, 1);
 });
 

@@ -106,7 +106,11 @@ export class AgentUnderFuzz {
     return await heapInUse();
   }
 
-  #send(asked: Omit<FuzzRequest, 'route'>, withinMs: number, maxBytes = Number.POSITIVE_INFINITY): Promise<FuzzAnswer> {
+  #send(
+    asked: Omit<FuzzRequest, 'route'>,
+    withinMs: number,
+    maxBytes = Number.POSITIVE_INFINITY,
+  ): Promise<FuzzAnswer> {
     return new Promise((resolve, reject) => {
       const length = asked.body === undefined ? {} : { 'Content-Length': String(asked.body.length) };
       const request = httpRequest({

@@ -67,7 +67,7 @@ export async function prepareDisturbance(scene: Scene, part: Part<DisturbanceKin
         const ends = await Promise.all(names.map((each) => site.powerOff(each)));
         return () => Promise.all(ends.map((end) => end()));
       };
-      return { run: lasting(begin), ...ofPowerCut(names) };
+      return { run: lasting(begin), ...ofPowerCut(names), isBlackout: name === 'all' };
     }
     case 'forwarding':
       return { run: once(() => site.on(name, 'sysctl net.ipv4.ip_forward=0')), stops: teams };

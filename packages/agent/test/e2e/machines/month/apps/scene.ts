@@ -33,7 +33,7 @@ export interface TeamRecord {
   readonly contractors: { readonly name: string; readonly expiresAt: number }[];
   /** The backups whose rows have been seen after a restore. */
   readonly restored: Set<string>;
-  /** The times in which its requests may fail. `isWanted` marks a stop that needs no alert. */
+  /** The times in which its requests may fail. `isWanted` marks those that need no alert. */
   readonly downtimes: { readonly from: number; to: number; readonly isWanted: boolean }[];
 }
 
@@ -54,6 +54,8 @@ export interface Scene {
 export interface Allowance {
   /** The teams whose requests may fail from its start until the cluster has settled, or `recoveryMs` after its end. */
   readonly stops?: readonly Team[];
+  /** Whether no server runs that could send an alert until its end. */
+  readonly isBlackout?: boolean;
   readonly replaces?: (container: Container) => boolean;
   /** A machine that was cut off while its database was restored. What it acknowledged is only in its diverged copy. */
   readonly diverges?: string | undefined;

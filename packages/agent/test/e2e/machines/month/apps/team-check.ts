@@ -124,6 +124,7 @@ export class TeamCheck {
       const { stops, from, effect, exit } = event;
       const hasFailed = exit !== undefined && exit.code !== 0;
       if (!stops?.includes(name) || (hasFailed && !isUpset(event, step))) continue;
+      if (event.isBlackout) downtimes.push({ from, to: event.to, isWanted: true });
       const isWanted = effect?.kind === 'down' || effect?.kind === 'purge';
       // The servers go on without an interrupted command.
       downtimes.push({

@@ -127,13 +127,29 @@ export const Network_AwaitDrained = method('Network.AwaitDrained', clientOnly('r
   }),
   actsFor: ownNode,
 });
+const NetworkAppliedResponse = struct('NetworkAppliedResponse', {
+  /** Those of the requested nodes that have applied the changes. */
+  NodeIDs: list(str),
+  ...queryMeta,
+});
+/** RPC with which a client waits up to a second until some nodes admit the address of a starting allocation. */
+export const Network_AwaitKnown = method('Network.AwaitKnown', clientOnly('read'), {
+  request: struct('NetworkKnownRequest', { NodeID: str, AllocID: str, NodeIDs: list(str), ...queryOptions }),
+  reply: NetworkAppliedResponse,
+  actsFor: ownNode,
+});
 /** RPC with which a server waits until the nodes that follow another one have applied a namespace's changes. */
 export const Network_AwaitApplied = method(
   'Network.AwaitApplied',
   { ...betweenServers, audit: 'none' },
   {
-    request: struct('NetworkAppliedRequest', { Topic: str, ...queryOptions }),
-    reply: struct('NetworkAppliedResponse', { ...queryMeta }),
+    request: struct('NetworkAppliedRequest', {
+      Topic: str,
+      /** If set, it waits only for these, and only briefly. */
+      NodeIDs: list(str),
+      ...queryOptions,
+    }),
+    reply: NetworkAppliedResponse,
   },
 );
 /** RPC with which a node reports how it reaches its peers. */

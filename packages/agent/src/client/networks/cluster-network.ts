@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import {
   make,
   Network_Attach,
+  Network_AwaitKnown,
   Network_GetChanges,
   Network_Join,
   Network_JoinAsRelay,
@@ -44,6 +45,7 @@ import { hasReason, isOutage, type RpcCaller } from '#rpc';
 import type { ClientOptions } from '../options.ts';
 import type { TaskResolvers } from '../task/task-resolvers.ts';
 import { ChangeGate, type HostChanges } from './host-changes.ts';
+import { introduce } from './introduction.ts';
 import { ServerAddresses } from './server-addresses.ts';
 
 /** Maximum wait in milliseconds of a node's blocking query for changes of the cluster network. */
@@ -142,6 +144,7 @@ export class NodeClusterNetwork implements ClusterLink {
     await this.#member.load();
     this.#key = await loadTunnelKey(this.#keyPath);
     if (this.#member.isActive) await this.#member.sync().catch(() => {});
+    for (const allocId of this.#member.unconfirmed) void this.#introduce(allocId);
     this.#work.run('host changes', (signal) => changes.follow(machine, log, signal));
     this.#work.run('cluster network', (signal) => this.#maintain(signal));
   }
@@ -209,11 +212,35 @@ export class NodeClusterNetwork implements ClusterLink {
   }
 
   async connect(namespace: string, address: string): Promise<void> {
+    const record = [...this.#deps.networks().records()].find(({ cluster }) => cluster?.address === address);
+    const usable = record && this.#introduce(record.allocId);
     await this.#member.sync();
     const { self, host, ipv6 } = this.#member;
     if (!self) throw new AppError('unavailable', 'the node was removed from the cluster network');
     await host.connect(namespace, { address, self });
     await ipv6.connect(namespace, address);
+    await usable;
+  }
+
+  /** Resolves once the other nodes admit an allocation's connections. */
+  async #introduce(AllocID: string): Promise<void> {
+    const { rpc, clock } = this.#deps;
+    if (this.#work.signal.aborted) return;
+    await new Promise<void>((onUsable) =>
+      this.#work.run('cluster network introduction', (signal) =>
+        introduce({
+          clock,
+          signal,
+          onUsable,
+          callees: () => this.#member.calleeNodes(AllocID),
+          ask: async (NodeIDs) => {
+            const args = make(Network_AwaitKnown.request, { ...this.#caller, AllocID, NodeIDs });
+            return (await rpc.call(Network_AwaitKnown, args, { signal })).NodeIDs ?? [];
+          },
+          vouch: (nodeIds) => this.#member.vouch(AllocID, nodeIds),
+        }),
+      ),
+    );
   }
 
   range(): string {

@@ -206,3 +206,12 @@ test("an ended confined task's account connects only from known tasks, also afte
   );
   assert.doesNotMatch(rules, /uidrange/);
 });
+
+test('a restarted agent remembers the callers that other nodes may not know', async (t) => {
+  const [before, after] = [await memberOn(t, {}), await memberOn(t, {})];
+  await before.follow('10.98.0.0/24');
+  await before.member.vouch('a1', new Set(['n2']));
+  await cp(before.directory, after.directory, { recursive: true });
+  await after.member.load();
+  assert.deepEqual(after.member.unconfirmed, ['a1']);
+});

@@ -32,7 +32,7 @@ import { Guest, GuestAccount, Guests } from './guests.ts';
 import { Ipv6Ports } from './ipv6-ports.ts';
 import { PathMonitor } from './path-monitor.ts';
 import { describePath, neededPeers, planTunnel } from './paths.ts';
-import { type NamePlan, planGuestNames, planNames } from './policy.ts';
+import { mayConnect, type NamePlan, planGuestNames, planNames } from './policy.ts';
 import { PortSwitch } from './port-switch.ts';
 import { probePeer } from './probe.ts';
 import { type LocalEndpoint, planRules, type RuleSettings } from './rules.ts';
@@ -45,6 +45,7 @@ const StoredMember = struct('cluster network', {
     struct('path', { id: str, isDirect: bool, failures: int, isRelayed: bool, mtu: int, endpoint: str }),
   ),
   silent: opt(list(str)),
+  unconfirmed: opt(list(struct('caller', { allocId: str, nodeIds: list(str) }))),
   guests: opt(list(Guest)),
   accounts: opt(list(GuestAccount)),
 });
@@ -122,6 +123,8 @@ export class ClusterMember {
     if (!stored) return;
     this.view.apply(stored.view);
     this.guests.restore(stored.guests ?? [], stored.accounts ?? []);
+    for (const { allocId, nodeIds } of stored.unconfirmed ?? [])
+      this.#vouching.setUnaware(allocId, new Set(nodeIds));
     this.#vouching.restore(this.view.all('Endpoint'), this.#deps.nodeId());
     this.#range = stored.view.Range;
     this.isNeeded = true;
@@ -150,6 +153,11 @@ export class ClusterMember {
 
   get hasAllocations(): boolean {
     return [...this.#deps.networks()].some(({ cluster }) => cluster);
+  }
+
+  /** The IDs of the local allocations that some nodes may not know. */
+  get unconfirmed(): string[] {
+    return this.#vouching.unconfirmed.map(({ allocId }) => allocId);
   }
 
   reports(): NetworkPath[] {
@@ -201,6 +209,23 @@ export class ClusterMember {
       await this.#note('rules', () => this.#apply());
     });
     return this.#next;
+  }
+
+  /** Returns the other nodes with instances that a local allocation may call, unless their agent is known to be down. */
+  calleeNodes(allocId: string): Set<string> {
+    const from = this.#local().find(({ endpoint }) => endpoint.AllocID === allocId)?.endpoint;
+    const callees = this.view
+      .all('Endpoint')
+      .filter((to) => from && !to.Stale && to.NodeID !== from.NodeID && mayConnect(from, to));
+    return new Set(callees.map(({ NodeID }) => NodeID));
+  }
+
+  /** Sets the nodes that may not know a local allocation yet. A failure is left to `repair`. */
+  async vouch(allocId: string, nodeIds: ReadonlySet<string>): Promise<void> {
+    if (this.#vouching.setUnaware(allocId, nodeIds))
+      await this.sync()
+        .then(() => this.save())
+        .catch(() => {});
   }
 
   /** Restores what another program has removed. */
@@ -259,10 +284,11 @@ export class ClusterMember {
         failures: Math.min(path.failures, 1),
       }));
       const silent = [...this.#monitor.silent];
-      const stamp = JSON.stringify([this.view.head, paths, silent, this.guests.revision]);
+      const { unconfirmed } = this.#vouching;
+      const stamp = JSON.stringify([this.view.head, paths, silent, unconfirmed, this.guests.revision]);
       if (!this.isActive || stamp === this.#saved) return;
       const [guests, accounts] = [this.guests.filtered(), this.guests.accounts()];
-      const stored = { view: this.view.whole(), paths, silent, guests, accounts };
+      const stored = { view: this.view.whole(), paths, silent, unconfirmed, guests, accounts };
       await writeFileAtomic(this.#path, JSON.stringify(stored), {
         durable: false,
         directoryMode: 0o700,
@@ -289,12 +315,14 @@ export class ClusterMember {
     const networks = this.#ports.order([...this.#deps.networks()], view);
     const [local, endpoints] = [this.#local(networks), view.all('Endpoint')];
     const own = local.map(({ endpoint }) => endpoint);
-    const stale = endpoints.filter(({ Stale, NodeID }) => Stale && NodeID !== self.NodeID);
+    const remote = endpoints.filter(({ NodeID }) => NodeID !== self.NodeID);
     const dead = new Set(
-      stale.flatMap(({ NodeID, Address }) => (this.#monitor.silent.has(NodeID) ? Address : [])),
+      remote.flatMap(({ Stale, NodeID, Address }) =>
+        Stale && this.#monitor.silent.has(NodeID) ? Address : [],
+      ),
     );
     const known = this.isCurrent ? new Set(endpoints.map(({ Address }) => Address)) : undefined;
-    const vouched = this.#vouching.pairs(own, stale, this.#deps.clock.monotonicMs());
+    const vouched = this.#vouching.pairs(own, remote, this.#deps.clock.monotonicMs());
     const { zones, services, superseded } = planNames(view, own, dead);
     const flows = {
       range: Range,

@@ -21,8 +21,8 @@ import {
 } from '#state';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { maxBlockMs, queryMetaAt } from '../core/query.ts';
+import { appliedEndpoints } from './applied-endpoints.ts';
 import type { NetworkContext } from './context.ts';
-import { networkDrainEndpoints } from './drain-endpoints.ts';
 import { networkStatus } from './status.ts';
 
 /** Maximum number of tunnel endpoints that a node of the cluster network may publish. More are rejected. */
@@ -57,7 +57,7 @@ export function networkEndpoints(context: NetworkContext): readonly Endpoint[] {
       return { Index: index };
     }),
     ...nodeEndpoints(context),
-    ...networkDrainEndpoints(context),
+    ...appliedEndpoints(context),
   ];
 }
 

@@ -113,10 +113,10 @@ export class NetworkFeed {
     return this.#followers.serve(query.nodeId, query.cursor, () => this.#changes(query));
   }
 
-  /** Waits until the nodes that follow a topic here have applied all its changes so far. */
-  untilApplied(topic: string, signal: AbortSignal): Promise<void> {
+  /** Waits until the nodes that follow a topic here have applied all its changes so far. See `Followers`. */
+  untilApplied(topic: string, signal: AbortSignal, nodeIds: readonly string[]): Promise<string[]> {
     const { changes, floor } = this.#log(topic);
-    return this.#followers.untilApplied(topic, changes.at(-1)?.index ?? floor, signal);
+    return this.#followers.untilApplied(topic, changes.at(-1)?.index ?? floor, signal, nodeIds);
   }
 
   async #changes({ nodeId, cursor, maxWaitMs, signal }: ChangesQuery): Promise<NetworkDelta> {

@@ -7,6 +7,8 @@ import { type Clock, Notifier } from '#base';
 
 /** Timeout in milliseconds for a node to apply a change of the cluster network. After it, no stopping task waits for it. */
 const applyTimeoutMs = 10_000;
+/** Milliseconds for which a starting task waits for other nodes to learn its address. */
+export const briefWaitMs = 1_000;
 /** Interval in milliseconds at which a wait looks for nodes that ran out of time. */
 const recheckMs = 250;
 
@@ -50,16 +52,32 @@ export class Followers {
     this.#nodes.delete(nodeId);
   }
 
-  /** Waits until each node with this topic has applied it up to an index, or has died or moved to another server. */
-  async untilApplied(topic: string, index: number, signal: AbortSignal): Promise<void> {
+  /**
+   * Waits until each node with this topic has applied it up to an index, or has died or moved to another server. Given
+   * some `nodeIds`, it waits only briefly for those, and returns the ones that have applied it.
+   */
+  async untilApplied(
+    topic: string,
+    index: number,
+    signal: AbortSignal,
+    nodeIds: readonly string[],
+  ): Promise<string[]> {
     const clock = this.#clock;
+    const hasApplied = (nodeId: string): boolean => {
+      const { cursor } = this.#nodes.get(nodeId) ?? {};
+      return cursor?.Topics?.includes(topic) === true && cursor.Index >= index;
+    };
     const isBehind = (nodeId: string): boolean => {
-      const { cursor, topics, answeredMs = Number.POSITIVE_INFINITY } = this.#nodes.get(nodeId) ?? {};
-      if (!topics?.includes(topic) || (cursor?.Topics?.includes(topic) && cursor.Index >= index))
-        return false;
+      const { topics, answeredMs = Number.POSITIVE_INFINITY } = this.#nodes.get(nodeId) ?? {};
+      if (!topics?.includes(topic) || hasApplied(nodeId)) return false;
       return clock.monotonicMs() - answeredMs < applyTimeoutMs;
     };
-    for (const nodeId of [...this.#nodes.keys()])
-      while (isBehind(nodeId)) await Notifier.anyWithin([this.#asked], recheckMs, { clock, signal });
+    const [awaited, waitMs] =
+      nodeIds.length > 0 ? [nodeIds, briefWaitMs] : [[...this.#nodes.keys()], Infinity];
+    const endMs = clock.monotonicMs() + waitMs;
+    for (const nodeId of awaited)
+      while (isBehind(nodeId) && clock.monotonicMs() < endMs)
+        await Notifier.anyWithin([this.#asked], recheckMs, { clock, signal });
+    return nodeIds.filter(hasApplied);
   }
 }

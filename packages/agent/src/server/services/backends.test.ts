@@ -10,6 +10,7 @@ import {
   Job_Overview,
   make,
   Network_AwaitDrained,
+  Network_AwaitKnown,
   Network_GetChanges,
   NetworkCursor,
   NetworkResource,
@@ -344,4 +345,24 @@ test("a stopping instance waits until its callers' nodes have applied its remova
     cluster.call(Network_AwaitDrained, { NodeID: allocs[0]?.NodeID ?? '', AllocID: allocs[1]?.ID ?? '' }),
     /not on this node/,
   );
+});
+
+test('a starting allocation learns which nodes have applied the changes, and only from its own node', async (t) => {
+  const { cluster, allocs, report, follow } = await start(t, ['passing', 'passing']);
+  const known = async (at = 0) =>
+    (
+      await cluster.call(Network_AwaitKnown, {
+        NodeID: allocs[at]?.NodeID ?? '',
+        AllocID: allocs[0]?.ID ?? '',
+        NodeIDs: allocs.map(({ NodeID }) => NodeID),
+      })
+    ).NodeIDs;
+  await report(0, 'critical');
+  await follow();
+  const unanswered = known();
+  await cluster.advance(1_500);
+  assert.deepEqual(await unanswered, []);
+  await follow();
+  assert.deepEqual(await known(), [allocs[1]?.NodeID]);
+  await assert.rejects(known(1), /not on this node/);
 });

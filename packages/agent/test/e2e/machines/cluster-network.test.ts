@@ -312,6 +312,11 @@ async function testStaleNode(
         await tenant.ok('job', 'run', '-detach', file);
       }
       await says('idle', 'open');
+      assert.deepEqual(
+        taskLines(server, 'idle'),
+        ['open'],
+        'its first attempt must not wait until the node is marked down',
+      );
       const attempts = taskLines(server, 'busy').length;
       await holds('the other tenant has tried', () => taskLines(server, 'busy').length > attempts + 1);
       assert.ok(!taskLines(server, 'busy').includes('open'));

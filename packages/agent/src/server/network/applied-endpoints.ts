@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: MPL-2.0
+// The RPCs with which a client waits until the other nodes know that an allocation starts or stops.
+
+import {
+  type Allocation,
+  make,
+  Network_AwaitApplied,
+  Network_AwaitDrained,
+  Network_AwaitKnown,
+} from '@serai/api';
+import { AppError } from '#base';
+import { meshKey } from '#mesh';
+import { isTerminal } from '#model';
+import { hasReason } from '#rpc';
+import type { StateReader } from '#state';
+import { type Endpoint, endpoint } from '../core/endpoint.ts';
+import { queryMetaAt } from '../core/query.ts';
+import { meshVersionsOfAlloc } from '../mesh/versions.ts';
+import { candidateOf, chooseBackends } from '../services/backends.ts';
+import type { NetworkContext } from './context.ts';
+import { briefWaitMs } from './followers.ts';
+import { namesOf, offersFor, servedNames } from './name-backends.ts';
+
+/** Timeout in milliseconds for another server to confirm that its nodes have applied a change of the cluster network. */
+const appliedTimeoutMs = 12_000;
+
+/** Whether the callers of an allocation, by name or through the mesh, have another instance to go to. */
+function hasAlternative(state: StateReader, alloc: Allocation): boolean {
+  const { ID, Namespace: namespace } = alloc;
+  const isOther = ({ AllocID }: { readonly AllocID: string }): boolean => {
+    const other = state.alloc(AllocID);
+    return AllocID !== ID && other !== undefined && !isTerminal(other);
+  };
+  const names = state.byIndex('networkAddresses', 'alloc', ID).flatMap(namesOf);
+  if (names.some((name) => offersFor(state, namespace, name).some(({ row }) => isOther(row)))) return true;
+  const inMesh = meshVersionsOfAlloc(alloc).flatMap(({ service }) =>
+    state.byIndex('services', 'mesh', meshKey({ namespace, name: service.Name })),
+  );
+  return chooseBackends(inMesh.filter(isOther).map((service) => candidateOf(state, service))).length > 0;
+}
+
+function ownAlloc(
+  state: StateReader,
+  { NodeID, AllocID }: Readonly<Record<'NodeID' | 'AllocID', string>>,
+): Allocation {
+  const alloc = state.alloc(AllocID);
+  if (alloc?.NodeID !== NodeID)
+    throw new AppError('denied', `Permission denied: allocation "${AllocID}" is not on this node`);
+  return alloc;
+}
+
+/** Waits for the nodes to apply a topic. They follow the network at any server, so all are asked. */
+async function awaitNodes(
+  { networkFeed, servers, calls, options, stopping }: NetworkContext,
+  Topic: string,
+  caller: AbortSignal,
+  NodeIDs: readonly string[] = [],
+): Promise<{ readonly NodeIDs: string[]; readonly errors: unknown[] }> {
+  const signal = AbortSignal.any([caller, stopping]);
+  const args = make(Network_AwaitApplied.request, { Region: options.region, Topic, NodeIDs });
+  const timeoutMs = NodeIDs.length > 0 ? 2 * briefWaitMs : appliedTimeoutMs;
+  const errors: unknown[] = [];
+  const others = servers.livePeers.map((peer) =>
+    calls
+      .to(peer)
+      .call(Network_AwaitApplied, args, { signal, timeoutMs })
+      .catch((error: unknown) => void errors.push(error)),
+  );
+  const [own, ...replies] = await Promise.all([networkFeed.untilApplied(Topic, signal, NodeIDs), ...others]);
+  return { NodeIDs: [...own, ...replies.flatMap((reply) => reply?.NodeIDs ?? [])], errors };
+}
+
+/** Returns the RPC endpoints that wait for the nodes of the cluster network. */
+export function appliedEndpoints(context: NetworkContext): readonly Endpoint[] {
+  const { store, networkFeed, stopping } = context;
+  return [
+    endpoint(Network_AwaitKnown, async (args, { signal }) => {
+      const { Namespace } = ownAlloc(store.snapshot(), args);
+      const { NodeIDs, errors } = await awaitNodes(context, Namespace, signal, args.NodeIDs ?? []);
+      // The nodes that follow a server of 0.4.0 could never be confirmed.
+      for (const error of errors) if (hasReason(error, 'unknown-method')) throw error;
+      return { ...queryMetaAt(store.index), NodeIDs };
+    }),
+    endpoint(Network_AwaitDrained, async (args, { signal }) => {
+      const state = store.snapshot();
+      const alloc = ownAlloc(state, args);
+      const IsLast = !hasAlternative(state, alloc);
+      const [row] = state.byIndex('networkAddresses', 'alloc', alloc.ID);
+      // While a name still leads to it, its deregistration may be under way.
+      const isWithdrawn = !IsLast && row !== undefined && !servedNames(state, row).Ready?.length;
+      const Confirmed =
+        isWithdrawn && (await awaitNodes(context, alloc.Namespace, signal)).errors.length === 0;
+      return { ...queryMetaAt(store.index), IsLast, Confirmed };
+    }),
+    endpoint(Network_AwaitApplied, async (args, rpc) => {
+      const signal = AbortSignal.any([rpc.signal, stopping]);
+      const NodeIDs = await networkFeed.untilApplied(args.Topic, signal, args.NodeIDs ?? []);
+      return { ...queryMetaAt(store.index), NodeIDs };
+    }),
+  ];
+}

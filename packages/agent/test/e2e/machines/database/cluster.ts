@@ -45,10 +45,8 @@ export class DatabaseCluster {
       cpSync(join(root, 'examples', name), join(visitor.home, name), { recursive: true });
     cpSync(join(import.meta.dirname, 'app'), join(visitor.home, 'ledger'), { recursive: true });
     for (const node of nodes) await cluster.#mountDisk(node);
-    cluster.#startDocker = await startDocker(t, machines, [
-      ...(isFull ? images() : []),
-      patroniImage(patroni),
-    ]);
+    const all = [...(isFull ? images() : []), patroniImage(patroni)];
+    cluster.#startDocker = await startDocker(t, machines, all, { keepsData: isFull });
     await machines.shell('serai up -ingress; serai namespace apply shop');
     cluster.#operatorToken = (await machines.shell('cat /var/lib/serai/operator-token')).trim();
     for (const node of nodes.slice(1)) await cluster.join(node);
@@ -208,6 +206,12 @@ export class DatabaseCluster {
     const disk = this.#disks.get(name) ?? new SmallDisk({ image: join(home, 'disk'), place: '/var/lib' });
     this.#disks.set(name, disk);
     await disk.mount(machine);
+    // Images outlast a power cut, but don't fit on that disk.
+    const store = join(home, 'docker');
+    await this.machines.shell(
+      `mkdir -p ${store} /var/lib/docker; mount --bind ${store} /var/lib/docker`,
+      name,
+    );
   }
 
   /** Runs a scenario, and prints the logs of the agents, members and writers if it fails. */

@@ -185,8 +185,6 @@ export const steps: Readonly<Record<string, Step>> = {
         const { nodes } = cluster;
         await cluster.cutPower(nodes);
         await Promise.all(nodes.map((node) => cluster.powerOn(node)));
-        // These machines lose their images with the power, so loading them is a wait of its own.
-        await cluster.primary();
       }),
   },
   volume: {

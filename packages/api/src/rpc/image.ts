@@ -58,7 +58,8 @@ export const Image_Upload = streamMethod(
 );
 /**
  * RPC that names the image whose configuration is the blob `ID`, once a majority of the servers has all its blobs. If the
- * image with the ID `Prefer` has the same files and settings, that one gets the name and is returned.
+ * image with the ID `Prefer` has the same files and settings, that one gets the name and is returned. With any `Prefer`,
+ * such as the name itself, that also holds for the image that has the name now.
  */
 export const Image_Commit = method('Image.Commit', pushes, {
   request: struct('ImageCommitRequest', { Name: str, ID: str, Prefer: opt(str), ...writeRequest }),

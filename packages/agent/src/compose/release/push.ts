@@ -94,7 +94,15 @@ async function buildAndPush(
   };
   const push = (service: string, name: string, { id, engine }: LocalImage): Promise<PushResult> =>
     session.pushing(name, (onProgress) =>
-      pushLocalImage(id, { client, name, prefer: storedId(service), signal, env, engine, onProgress }),
+      pushLocalImage(id, {
+        client,
+        name,
+        prefer: storedId(service) ?? name,
+        signal,
+        env,
+        engine,
+        onProgress,
+      }),
     );
   await using results = new AsyncDisposableStack();
   const built = new Map<string, BuiltImage>();

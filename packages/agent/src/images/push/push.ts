@@ -33,7 +33,7 @@ export interface PushOptions {
   readonly client: ApiClient;
   /** Such as `web:1`. */
   readonly name: string;
-  /** The ID of a pushed image that is used instead if it has the same files and settings. */
+  /** An image's ID, or `name`. That image, or the one with the name, is used instead if it has the same files and settings. */
   readonly prefer?: string | undefined;
   readonly signal: AbortSignal;
   /** Called for every piece of data, so it must be cheap. */

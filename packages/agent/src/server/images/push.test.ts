@@ -68,3 +68,12 @@ test('a canceled commit stops comparing', async (t) => {
   await assert.rejects(push({ modifiedMs: 9_000, Prefer: stored.ID, signal: caller.signal }));
   assert.equal(readsAfterwards, 0);
 });
+
+test('builds of the same files that no job has yet become one image, also at the same time', async (t) => {
+  const { push, stored } = await start(t);
+  for (const Prefer of ['web', stored.ID]) {
+    const build = async (modifiedMs: number) => (await push({ path: Prefer, modifiedMs, Prefer })).ID;
+    const ids = [...(await Promise.all([1_000, 2_000, 3_000].map(build))), await build(4_000)];
+    assert.equal(new Set(ids).size, 1);
+  }
+});

@@ -22,7 +22,7 @@ import {
   shortDigest,
 } from '#model';
 import type { RpcStream } from '#rpc';
-import { type ImageRow, imageKey, nameImage, putImageBlob, type StateReader } from '#state';
+import { findImage, type ImageRow, imageKey, nameImage, putImageBlob, type StateReader } from '#state';
 import { storageCheck } from '../admission/storage-quota.ts';
 import { namespaceOf } from '../core/query.ts';
 import { receiveUpload } from '../core/upload.ts';
@@ -30,6 +30,8 @@ import type { ImageContext } from './context.ts';
 
 /** Timeout in milliseconds for another server to copy a pushed image. A push fails unless a majority is in time. */
 const imageCopyTimeoutMs = 30 * 60_000;
+/** A push is compared with the preferred image, the one with its name, and one that takes that name meanwhile. */
+const candidatesPerPush = 3;
 
 const noNamespace = (name: string): AppError =>
   new AppError('invalid', `there is no namespace ${JSON.stringify(name)}`);
@@ -122,18 +124,30 @@ export async function commitImage(
   await requireUploaded([args.ID]);
   const config = await images.files.config({ namespace, digest: args.ID });
   const Platform = config.platform;
-  const preferred = store.snapshot().get('images', imageKey(namespace, args.Prefer ?? ''));
-  const { ID, Blobs } =
-    preferred && (await isInterchangeable(context, { stored: preferred, pushed: config }, signal))
-      ? preferred
-      : { ID: args.ID, Blobs: [...new Set([args.ID, ...config.layers])] };
   const mismatch = imagePlatformError(Platform, namespacePlatforms(store.snapshot(), namespace));
   if (mismatch !== undefined) throw new AppError('invalid', mismatch);
-  await requireUploaded(Blobs);
-  await awaitMajority(context, { Namespace: namespace, Digests: Blobs }, signal);
-  const row = { Namespace: namespace, ID, LastName: name, Platform, Blobs, ModifyTime: clock.nowNs() };
-  const { index, result } = await writes.write('push image', (tx) => nameImage(tx, row));
-  return { image: result, index };
+  const own = { ID: args.ID, Blobs: [...new Set([args.ID, ...config.layers])] };
+  const compared = new Set<string>();
+  // The image with this name may be that of a release that has not stored its job yet.
+  const nextCandidate = (state: StateReader): ImageRow | undefined =>
+    args.Prefer && compared.size < candidatesPerPush
+      ? [args.Prefer, '']
+          .map((id) => findImage(state, namespace, { name, id }))
+          .find((each) => each && !compared.has(each.ID))
+      : undefined;
+  for (;;) {
+    const stored = nextCandidate(store.snapshot());
+    if (stored) compared.add(stored.ID);
+    if (stored && !(await isInterchangeable(context, { stored, pushed: config }, signal))) continue;
+    const { ID, Blobs } = stored ?? own;
+    await requireUploaded(Blobs);
+    await awaitMajority(context, { Namespace: namespace, Digests: Blobs }, signal);
+    const row = { Namespace: namespace, ID, LastName: name, Platform, Blobs, ModifyTime: clock.nowNs() };
+    const { index, result } = await writes.write('push image', (tx) =>
+      stored || !nextCandidate(tx) ? nameImage(tx, row) : undefined,
+    );
+    if (result) return { image: result, index };
+  }
 }
 
 async function isInterchangeable(

@@ -3,7 +3,7 @@
 
 import type { IngressRoute } from '@serai/api';
 import { AppError, type Clock } from '#base';
-import { ingressFailureKey } from '../routes/backends.ts';
+import { ingressConnectionKey, ingressFailureKey } from '../routes/backends.ts';
 
 /** The number of a route's requests in a row that must fail before it is reported. */
 const reportedStreak = 3;
@@ -66,6 +66,14 @@ interface Routed {
   readonly spec: IngressRoute;
 }
 
+/** Whether a streak still describes a route. A service that fails every request is no better for losing an instance. */
+function outlasts({ spec, reason }: Streak, next: IngressRoute): boolean {
+  const known = new Set(spec.Backends?.map(ingressConnectionKey));
+  const hasNoNewBackend = (next.Backends ?? []).every((each) => known.has(ingressConnectionKey(each)));
+  const Backends = reason === serverErrorReason && hasNoNewBackend ? next.Backends : spec.Backends;
+  return JSON.stringify({ ...spec, Backends }) === JSON.stringify(next);
+}
+
 /** The routes whose latest requests have all failed, at whatever stage. */
 export class FailingRoutes {
   readonly #clock: Clock;
@@ -103,7 +111,7 @@ export class FailingRoutes {
   #current(route: Routed): Streak | undefined {
     const streak = this.#streaks.get(route);
     if (!streak) return undefined;
-    const isSame = streak.spec === route.spec || JSON.stringify(streak.spec) === JSON.stringify(route.spec);
+    const isSame = streak.spec === route.spec || outlasts(streak, route.spec);
     if (!isSame || this.#clock.monotonicMs() - streak.lastMs > rememberedMs) this.#streaks.delete(route);
     else if (streak.spec !== route.spec) this.#streaks.set(route, { ...streak, spec: route.spec });
     return this.#streaks.get(route);

@@ -95,3 +95,7 @@ test('a rollback without a number during a failing release only undoes that rele
     [1, 1],
   );
 });
+
+test('regression seed 160788233 with projects: a collection took the warning from a purge', async () => {
+  await holdsWith(projectOptionsFor(160788233, [1]));
+});

@@ -120,10 +120,13 @@ export async function awaitCanceledMigrations(
 /** If the job is stopped, waits until none of its tasks runs, so that its volumes and ports are free. */
 export async function awaitStopped(run: Run): Promise<void> {
   const { Namespace, ID } = run.args;
+  // A lost allocation may be collected while the others stop.
+  const seen = new Map<string, Allocation>();
   const stopped = untilJob(run, (state) => {
     if (state.job(Namespace, ID)?.Stop === false) return [];
     const allocs = state.allocsByJob(Namespace, ID);
-    return !allocs.some(isActive) && lostTaskWarnings(state, allocs);
+    for (const alloc of allocs) seen.set(alloc.ID, alloc);
+    return !allocs.some(isActive) && lostTaskWarnings(state, [...seen.values()]);
   });
   await run.warn(...(await stopped));
 }

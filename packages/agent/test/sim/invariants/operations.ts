@@ -75,6 +75,11 @@ export class OperationChecks {
     return row.Status === 'failed' && (row.Data as { readonly Outcome?: string }).Outcome === 'failed';
   }
 
+  /** Whether a part of a requested backup gave way to a move or restore. The request repeats it, and is judged itself. */
+  isPreemptedPart({ ID, Kind, Error: error }: OperationRow): boolean {
+    return this.#parents.has(ID) && Kind.startsWith('backup') && error.startsWith('it gave way to the');
+  }
+
   /** Whether an operation has failed only because parts of its own, which are among `canceled`, were canceled. */
   hasFailedByCancel(id: string, canceled: readonly string[]): boolean {
     const row = this.ended.get(id);

@@ -165,6 +165,7 @@ export class ProjectScenario {
   }
 
   #judge(row: OperationRow, excuse: Excuse): void {
+    if (this.#operations.isPreemptedPart(row)) return;
     if (this.#operations.isAsIntended(row) || this.#operations.hasFailedByCancel(row.ID, this.#canceled))
       return;
     this.#requireExcuse(

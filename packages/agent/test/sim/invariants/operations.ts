@@ -75,9 +75,10 @@ export class OperationChecks {
     return row.Status === 'failed' && (row.Data as { readonly Outcome?: string }).Outcome === 'failed';
   }
 
-  /** Whether a part of a requested backup gave way to a move or restore. The request repeats it, and is judged itself. */
-  isPreemptedPart({ ID, Kind, Error: error }: OperationRow): boolean {
-    return this.#parents.has(ID) && Kind.startsWith('backup') && error.startsWith('it gave way to the');
+  /** Whether a part of a requested backup gave way, or ended with that request, which is judged itself. */
+  isLeftToParent({ ID, Kind, IsPreempted, Error: error }: OperationRow): boolean {
+    const isCanceled = IsPreempted || error === 'the operation that started it has failed';
+    return this.#parents.has(ID) && Kind.startsWith('backup') && isCanceled;
   }
 
   /** Whether an operation has failed only because parts of its own, which are among `canceled`, were canceled. */

@@ -121,7 +121,14 @@ export class ProjectScenario {
     await this.#settle(() => differences(world, operations));
     const untouched = before.filter(({ namespace }) => !repaired.has(namespace));
     this.#report(needlessStops(world, { step, before: untouched, operations }));
-    this.#report(untrueAttention(world, await users.attention()));
+    let items = await users.attention();
+    // A heartbeat that the fault has lost may not have been repeated yet.
+    if (world.disturbed.size > 0 && items.some(({ Kind }) => Kind === 'node-silent')) {
+      await clock.sleep(20 * second);
+      await this.#settle(() => differences(world, operations));
+      items = await users.attention();
+    }
+    this.#report(untrueAttention(world, items));
     for (const { ID: NodeID, SchedulingEligibility } of world.state.nodes())
       if (SchedulingEligibility !== 'eligible')
         await users.admin(api.Node_UpdateDrain, { NodeID, MarkEligible: true });
@@ -165,7 +172,7 @@ export class ProjectScenario {
   }
 
   #judge(row: OperationRow, excuse: Excuse): void {
-    if (this.#operations.isPreemptedPart(row)) return;
+    if (this.#operations.isLeftToParent(row)) return;
     if (this.#operations.isAsIntended(row) || this.#operations.hasFailedByCancel(row.ID, this.#canceled))
       return;
     this.#requireExcuse(

@@ -99,3 +99,7 @@ test('a rollback without a number during a failing release only undoes that rele
 test('regression seed 160788233 with projects: a collection took the warning from a purge', async () => {
   await holdsWith(projectOptionsFor(160788233, [1]));
 });
+
+test('regression seed 160789952 with projects: an edit that was canceled late returned with a release', async () => {
+  await holdsWith(projectOptionsFor(160789952, [1, 2]));
+});

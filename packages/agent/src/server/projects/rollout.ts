@@ -13,7 +13,9 @@ import {
   setStable,
   type Tx,
   updateProject,
+  type ValueRecords,
   withCurrentRelease,
+  withUnsettledValues,
 } from '#state';
 import { checkMigrationSurvives } from '../admission/project-jobs.ts';
 import { checkRegistrationAllowed } from '../admission/requests.ts';
@@ -43,6 +45,8 @@ interface RolloutData {
   readonly Written: number;
   /** The version to roll out, and the index at which that began. */
   readonly Target: { readonly version: number; readonly sinceIndex: number };
+  /** As they were before its release, which may be canceled after its instances have become healthy. */
+  readonly Values: ValueRecords;
   readonly Notes: readonly string[];
   readonly Outcome: RolloutStatus['kind'] | 'still-running';
   readonly Cause: 'unplaced' | 'unplaced-undone';
@@ -176,6 +180,7 @@ async function store<Args extends ProjectName>(
       if ((current?.Version ?? -1) !== (Data.Written ?? Data.From))
         throw new AppError('conflict', 'its job was changed by another command');
       checkMigrationSurvives(tx, current);
+      const { Edits = [], Kept = [], FileKeys = [] } = findProject(tx, run.args.Namespace, run.args.ID) ?? {};
       const job = change.store(tx, stamp);
       const Target = { version: job.Version, sinceIndex: tx.index };
       const Notes = change.notes ?? [];
@@ -185,7 +190,9 @@ async function store<Args extends ProjectName>(
       updateProject(tx, job, (project) =>
         withCurrentRelease(project, { OperationID: run.id, By: StartedBy }),
       );
-      return { Target, Notes: [...Notes, ...((current && release.Changes) ?? [])], Written: job.Version };
+      const Values = { Edits, Kept, FileKeys };
+      const changes = (current && release.Changes) ?? [];
+      return { Target, Values, Notes: [...Notes, ...changes], Written: job.Version };
     });
   await run.log(...(run.stored().Data.Notes ?? []));
 }
@@ -261,6 +268,8 @@ function beginWayBack(tx: Tx, run: Rollout<ProjectName>, stamp: Stamp): Partial<
   const job = tx.job(run.args.Namespace, run.args.ID);
   if (!job || job.Version !== Data.Written) return undefined;
   markStable(tx, job, false);
+  const { Values } = Data;
+  if (job.Stable && Values) updateProject(tx, job, (project) => withUnsettledValues(project, job, Values));
   const end = { Status: IsCanceled ? 'canceled' : 'failed', Error: error };
   updateProject(tx, job, (project) =>
     currentRelease(project)?.OperationID === run.id ? withCurrentRelease(project, end) : project,

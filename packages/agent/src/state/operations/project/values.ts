@@ -36,6 +36,21 @@ export function withSettledValues(
   };
 }
 
+/** What a project records about its values. */
+export type ValueRecords = Required<Pick<ProjectRow, 'Edits' | 'Kept' | 'FileKeys'>>;
+
+/** Undoes `withSettledValues` for a job that is taken back after its success. Later edits stay. */
+export function withUnsettledValues(project: ProjectRow, job: Job, before: ValueRecords): ProjectRow {
+  const bound = bindingsOf(job);
+  const isBound = ([name]: ItemKeys[number]): boolean => bound.has(name);
+  return {
+    ...project,
+    Edits: [...new Map([...before.Edits.filter(isBound), ...project.Edits])],
+    Kept: [...before.Kept.filter(isBound), ...(project.Kept ?? []).filter((each) => !isBound(each))],
+    FileKeys: before.FileKeys,
+  };
+}
+
 /** The files of a job that was registered directly are unknown, so its new values count as theirs. */
 export function assumedFileValues(project: ProjectRow, previous: Job | undefined, job: Job): FileValues {
   const [before, set, known] = [bindingsOf(previous), clusterKeys(project), new Map(project.FileKeys)];

@@ -2,6 +2,7 @@
 // What goes wrong during a month, and what each fault is allowed to cost.
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { holds } from '../../stage/mesh.ts';
 import type { Container } from './observer.ts';
 import { type Allowance, machineOf, type Prepared, type Scene } from './scene.ts';
 import { operator } from './site.ts';
@@ -53,8 +54,18 @@ export async function prepareDisturbance(scene: Scene, part: Part<DisturbanceKin
     case 'kill-cli':
       // The team's actions arrange the signal themselves.
       return { run: once(() => undefined), upsets: (other) => interrupts(part, other) };
-    case 'sick':
-      return { run: lasting(mark('sick')), stops: teams.filter((each) => each === team) };
+    case 'sick': {
+      const isFailing = async (): Promise<boolean> =>
+        (await scene.observer.attention()).some(
+          ({ Kind, Namespace }) => Kind === 'check-failing' && Namespace === team,
+        );
+      const run = once(async () => {
+        await lasting(mark('sick'))();
+        // Until an instance is ready, its alias also leads to those that the next step starts.
+        await holds('the checks pass again', async () => !(await isFailing()));
+      });
+      return { run, stops: teams.filter((each) => each === team) };
+    }
     case 'hiccup':
       return { run: lasting(mark('hiccup'), hiccupMs) };
     case 'agent':

@@ -144,7 +144,7 @@ export class NodeClusterNetwork implements ClusterLink {
     await this.#member.load();
     this.#key = await loadTunnelKey(this.#keyPath);
     if (this.#member.isActive) await this.#member.sync().catch(() => {});
-    for (const allocId of this.#member.unconfirmed) void this.#introduce(allocId);
+    for (const { allocId, nodeIds } of this.#member.unconfirmed) void this.#introduce(allocId, nodeIds);
     this.#work.run('host changes', (signal) => changes.follow(machine, log, signal));
     this.#work.run('cluster network', (signal) => this.#maintain(signal));
   }
@@ -223,7 +223,7 @@ export class NodeClusterNetwork implements ClusterLink {
   }
 
   /** Resolves once the other nodes admit an allocation's connections. */
-  async #introduce(AllocID: string): Promise<void> {
+  async #introduce(AllocID: string, stored?: readonly string[]): Promise<void> {
     const { rpc, clock } = this.#deps;
     if (this.#work.signal.aborted) return;
     await new Promise<void>((onUsable) =>
@@ -232,6 +232,7 @@ export class NodeClusterNetwork implements ClusterLink {
           clock,
           signal,
           onUsable,
+          stored,
           callees: () => this.#member.calleeNodes(AllocID),
           ask: async (NodeIDs) => {
             const args = make(Network_AwaitKnown.request, { ...this.#caller, AllocID, NodeIDs });

@@ -6,13 +6,14 @@ import { fromWireText } from '#rpc';
 import { VirtualClock } from '#testing';
 import { introduce } from './introduction.ts';
 
-function start(ask: () => Promise<string[]>) {
+function start(ask: () => Promise<string[]>, stored?: string[]) {
   const [clock, callees] = [new VirtualClock(), new Set(['a', 'b'])];
   const seen = { vouched: '', isUsable: false };
   const done = introduce({
     clock,
     signal: new AbortController().signal,
     callees: () => new Set(callees),
+    stored,
     ask,
     vouch: async (nodeIds) => void Object.assign(seen, { vouched: [...nodeIds].join() }),
     onUsable: () => void Object.assign(seen, { isUsable: true }),
@@ -47,3 +48,9 @@ for (const end of ['learns of it', 'no longer needs to'])
     await done;
     assert.equal(seen.vouched, '');
   });
+
+test('a restarted agent without a server vouches only toward the nodes that had not confirmed', async () => {
+  const { clock, seen } = start(() => Promise.reject(new Error('no server')), ['b']);
+  await clock.advance(5_000);
+  assert.equal(seen.vouched, 'b');
+});

@@ -15,6 +15,8 @@ export interface Introduction {
   readonly signal: AbortSignal;
   /** Returns the nodes that must know the allocation now. */
   readonly callees: () => ReadonlySet<string>;
+  /** After an agent restart, the nodes that had not confirmed it. */
+  readonly stored?: readonly string[] | undefined;
   /** Asks the servers which of these nodes know it. */
   readonly ask: (nodeIds: readonly string[]) => Promise<readonly string[]>;
   /** Replaces the nodes toward which its own node vouches for it. */
@@ -28,16 +30,15 @@ export async function introduce({
   clock,
   signal,
   callees,
+  stored,
   ask,
   vouch,
   onUsable,
 }: Introduction): Promise<void> {
-  let unaware = callees();
+  let unaware = stored ? new Set(stored) : callees();
   const apply = (): Promise<void> => vouch(unaware).finally(onUsable);
   const timer = clock.after(introductionMs, () => void apply());
   try {
-    // A restarted agent may have stored nodes that no longer matter.
-    if (unaware.size === 0) await apply();
     for (let round = 0; unaware.size > 0; round++) {
       if (round > 0) await clock.sleep(backoffMs(askBackoff, round - 1), signal);
       // Servers of 0.4.0 can't tell, and callers keep their own address there.

@@ -213,5 +213,5 @@ test('a restarted agent remembers the callers that other nodes may not know', as
   await before.member.vouch('a1', new Set(['n2']));
   await cp(before.directory, after.directory, { recursive: true });
   await after.member.load();
-  assert.deepEqual(after.member.unconfirmed, ['a1']);
+  assert.deepEqual(after.member.unconfirmed, [{ allocId: 'a1', nodeIds: ['n2'] }]);
 });

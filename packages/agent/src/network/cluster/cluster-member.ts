@@ -155,9 +155,9 @@ export class ClusterMember {
     return [...this.#deps.networks()].some(({ cluster }) => cluster);
   }
 
-  /** The IDs of the local allocations that some nodes may not know. */
-  get unconfirmed(): string[] {
-    return this.#vouching.unconfirmed.map(({ allocId }) => allocId);
+  /** The local allocations that some nodes may not know. */
+  get unconfirmed(): Vouching['unconfirmed'] {
+    return this.#vouching.unconfirmed;
   }
 
   reports(): NetworkPath[] {

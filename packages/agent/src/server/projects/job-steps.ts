@@ -120,15 +120,23 @@ export async function awaitCanceledMigrations(
 /** If the job is stopped, waits until none of its tasks runs, so that its volumes and ports are free. */
 export async function awaitStopped(run: Run): Promise<void> {
   const { Namespace, ID } = run.args;
-  // A lost allocation may be collected while the others stop.
-  const seen = new Map<string, Allocation>();
+  const warningsAtExit = exitWatch();
   const stopped = untilJob(run, (state) => {
     if (state.job(Namespace, ID)?.Stop === false) return [];
-    const allocs = state.allocsByJob(Namespace, ID);
-    for (const alloc of allocs) seen.set(alloc.ID, alloc);
-    return !allocs.some(isActive) && lostTaskWarnings(state, [...seen.values()]);
+    return warningsAtExit(state, state.allocsByJob(Namespace, ID));
   });
   await run.warn(...(await stopped));
+}
+
+/** Returns a check for the exit of allocations. It remembers them, since a lost one may be collected while others stop. */
+function exitWatch(
+  isAwaited: (alloc: Allocation) => boolean = () => true,
+): (state: StateReader, allocs: readonly Allocation[]) => string[] | false {
+  const seen = new Map<string, Allocation>();
+  return (state, allocs) => {
+    for (const alloc of allocs) seen.set(alloc.ID, alloc);
+    return !allocs.filter(isAwaited).some(isActive) && lostTaskWarnings(state, [...seen.values()]);
+  };
 }
 
 /** Returns the result of a wait for old instances, or undefined if they take too long. */
@@ -148,13 +156,14 @@ export async function awaitExit<T>(run: Run, exited: Promise<T>): Promise<T | un
 export async function awaitOldInstances(run: Run, sinceIndex: number): Promise<boolean> {
   const { Namespace, ID } = run.args;
   const isRecent = ({ AllocModifyIndex }: Allocation): boolean => AllocModifyIndex >= sinceIndex;
+  const warningsAtExit = exitWatch(isRecent);
   const exited = untilJob(run, (state) => {
     const job = state.job(Namespace, ID);
     const old = state.allocsByJob(Namespace, ID).filter((alloc) => {
       const group = findTaskGroup(job, alloc.TaskGroup);
       return isServerTerminal(alloc) && (isStoppedGroup(group) || (handsOver(group) && isRecent(alloc)));
     });
-    return !old.filter(isRecent).some(isActive) && lostTaskWarnings(state, old);
+    return warningsAtExit(state, old);
   });
   const warnings = await awaitExit(run, exited);
   await run.warn(

@@ -111,8 +111,9 @@ export class DuringChecks {
       const other = seen.get(alloc.Name);
       seen.set(alloc.Name, alloc);
       if (!other || isReconnecting(alloc) || isReconnecting(other)) continue;
-      // The evaluation that follows a promotion stops the older allocation with that name.
-      const isUpdate = alloc.Job?.Version !== other.Job?.Version;
+      // The evaluation that follows a promotion stops the older allocation with that name, even one updated in place.
+      const isUpdate =
+        alloc.Job?.Version !== other.Job?.Version || wasCanary(state, alloc) !== wasCanary(state, other);
       if (isUpdate && [alloc, other].some((one) => wasCanary(state, one))) continue;
       if (surgesBeside(alloc, other) || surgesBeside(other, alloc)) continue;
       const pair = [other, alloc].map(({ ID, Job }) => `alloc ${short(ID)} v${Job?.Version}`).join(', ');

@@ -233,7 +233,7 @@ test('a volume is not moved or restored during its deletion, and stays when it i
   const Move = { VolumeID, Node: 'node-1', Drain: false };
   await assert.rejects(cluster.call(api.Backup_RestoreVolume, { Restore }), /being deleted on node node-0/);
   await assert.rejects(cluster.call(api.Backup_MoveVolume, { Move }), /being deleted on node node-0/);
-  await scene.backUp();
+  assert.match(await scene.errorsOf(scene.startBackup()), /being deleted on node node-0/);
   reply.resolve();
   await deletion;
   assert.equal(await scene.errorsOf(cluster.call(api.Backup_RestoreVolume, { Restore })), '');

@@ -215,10 +215,7 @@ function* deploymentsOpen({ state, context }: RestInput): Generator<string> {
     const groups = Object.values(deployment.TaskGroups ?? {});
     const begun = groups.every((group) => group.PlacedAllocs > 0);
     const isSetBack = groups.some((group) => Date.parse(group.RequireProgressBy) > nowMs);
-    // No deadline runs for a version that has had its count of healthy instances, and then lost their node.
-    const isProven = groups.every((group) => group.HealthyAllocs >= group.DesiredTotal);
-    if (!waits || (begun && !isSetBack && !isProven))
-      yield `deployment ${short(ID)} ${JobID} v${JobVersion} is ${Status}`;
+    if (!waits || (begun && !isSetBack)) yield `deployment ${short(ID)} ${JobID} v${JobVersion} is ${Status}`;
   }
 }
 

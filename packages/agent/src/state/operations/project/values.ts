@@ -39,7 +39,7 @@ export function withSettledValues(
 /** What a project records about its values. */
 export type ValueRecords = Required<Pick<ProjectRow, 'Edits' | 'Kept' | 'FileKeys'>>;
 
-/** Undoes `withSettledValues` for a job that is taken back after its success. Later edits stay. */
+/** Undoes `withSettledValues` for a job that is taken back after its success. Pending edits stay. */
 export function withUnsettledValues(project: ProjectRow, job: Job, before: ValueRecords): ProjectRow {
   const bound = bindingsOf(job);
   const isBound = ([name]: ItemKeys[number]): boolean => bound.has(name);

@@ -8,13 +8,13 @@ import type { Principal } from '../authz/principal.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { mention, startOperation } from '../operations/start.ts';
 import { connectFor, startBackup } from './back-up.ts';
-import { awaitsJob, deferredDump } from './deferred-dump.ts';
+import { deferredDump } from './deferred-dump.ts';
 import { type BackupKind, type BackupRun, runPermissions } from './operation.ts';
 import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from './parts.ts';
 import { retained } from './records.ts';
 import { siblingsOf } from './replica-set.ts';
 import { startRepositoryCheck } from './repositories.ts';
-import { hasRoom } from './schedule.ts';
+import { hasRoom, skipReason } from './schedule.ts';
 import {
   backupSets,
   isBackedUp,
@@ -117,12 +117,12 @@ const failedLoads = (state: StateReader, ids: readonly string[]): string[] =>
 async function backUpVolumes(run: Run): Promise<void> {
   const { store } = run.context;
   const { wanted = [], skipped = [] } = Object.groupBy(volumesOf(run), (each) =>
-    isNamed(run) || !awaitsJob(store.snapshot(), each) ? 'wanted' : 'skipped',
+    isNamed(run) || !skipReason(store.snapshot(), each) ? 'wanted' : 'skipped',
   );
   await run.warn(
     ...skipped
       .filter(isBackedUp)
-      .map(({ row }) => `Skipped ${labelOf(row)}: its restored dump is not loaded until its job runs`),
+      .map((each) => `Skipped ${labelOf(each.row)}: ${skipReason(store.snapshot(), each)}`),
   );
   await runOwnParts(
     run,

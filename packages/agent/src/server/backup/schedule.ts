@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // When each volume and the state are backed up, and how many at once. Pure.
 
+import { isBeingDeleted } from '#model';
 import { type BackupSettingsRow, type OperationRow, openOperations, type StateReader } from '#state';
+import { awaitsJob } from './deferred-dump.ts';
 import { backoffOf, isKnownTo } from './records.ts';
 import { createdMs, type Source } from './sources.ts';
 
@@ -32,6 +34,12 @@ export function hasRoom(state: StateReader, nodeId: string, nowMs: number): bool
     fits(recent, maxBackupsAtOnce, maxBackupsAtOnce / 2) &&
     fits(all, maxRunningBackups, maxRunningBackups / 4)
   );
+}
+
+/** Says why the schedule and a backup of the whole cluster leave a volume out for now. */
+export function skipReason(state: StateReader, source: Source): string | undefined {
+  if (source.volume && !source.row.ReplicaOf && isBeingDeleted(source.volume)) return 'it is being deleted';
+  return awaitsJob(state, source) ? 'its restored dump is not loaded until its job runs' : undefined;
 }
 
 /** Returns the milliseconds between a source's scheduled backups, or 0 if it has none. */

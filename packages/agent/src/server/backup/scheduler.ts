@@ -21,12 +21,12 @@ import { type Stamp, stampFor } from '../core/stamp.ts';
 import { mention, preemptOperation } from '../operations/start.ts';
 import { startBackup } from './back-up.ts';
 import type { BackupContext } from './context.ts';
-import { awaitsJob, deferredDump, dueDumpAction } from './deferred-dump.ts';
+import { deferredDump, dueDumpAction } from './deferred-dump.ts';
 import { copyCleanup, dueCopy, isObsolete, startCopyCleanup } from './kept-copies.ts';
 import { maxUnattendedMs, operationOn } from './operation.ts';
 import { resumeDeferredDump } from './relocate.ts';
 import { isCleanupDue, startRepositoryCheck } from './repositories.ts';
-import { attemptedMs, backupTurnMs, dueMs, hasRoom, interimDueMs } from './schedule.ts';
+import { attemptedMs, backupTurnMs, dueMs, hasRoom, interimDueMs, skipReason } from './schedule.ts';
 import { backupSets, type Source, sourceOf, stateSourceRow, volumeSources } from './sources.ts';
 import { mayOvertake } from './turns.ts';
 import { backupBlocker, delayedMove } from './waiting-moves.ts';
@@ -174,7 +174,7 @@ export class BackupScheduler {
     // First, or backups that outlast their interval would never leave a turn.
     await this.#scheduleChecks([...state.list('backupSources')]);
     // Those that have waited longest go first, in case a round takes longer than its interval.
-    const sets = backupSets(volumes.filter((each) => !awaitsJob(state, each))).sort(
+    const sets = backupSets(volumes.filter((each) => !skipReason(state, each))).sort(
       (a, b) => Math.min(...a.map(attemptedMs)) - Math.min(...b.map(attemptedMs)),
     );
     for (const sources of sets)

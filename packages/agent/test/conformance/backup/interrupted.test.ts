@@ -233,7 +233,11 @@ test('a volume is not moved or restored during its deletion, and stays when it i
   const Move = { VolumeID, Node: 'node-1', Drain: false };
   await assert.rejects(cluster.call(api.Backup_RestoreVolume, { Restore }), /being deleted on node node-0/);
   await assert.rejects(cluster.call(api.Backup_MoveVolume, { Move }), /being deleted on node node-0/);
-  assert.match(await scene.errorsOf(scene.startBackup()), /being deleted on node node-0/);
+  assert.match(await scene.errorsOf(scene.startBackup(VolumeID)), /being deleted on node node-0/);
+  const whole = scene.startBackup();
+  assert.equal(await scene.errorsOf(whole), '');
+  const { Log } = cluster.state.get('operations', (await whole).Operation.ID) ?? {};
+  assert.match(JSON.stringify(Log), /Skipped volume \S+: it is being deleted/);
   reply.resolve();
   await deletion;
   assert.equal(await scene.errorsOf(cluster.call(api.Backup_RestoreVolume, { Restore })), '');

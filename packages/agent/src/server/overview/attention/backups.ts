@@ -12,10 +12,10 @@ import {
   type StateReader,
   volumeLock,
 } from '#state';
-import { awaitsJob, deferredDump, dumpLoader } from '../../backup/deferred-dump.ts';
+import { deferredDump, dumpLoader } from '../../backup/deferred-dump.ts';
 import { restoreAgainCommand } from '../../backup/dump-waits.ts';
 import { backoffOf } from '../../backup/records.ts';
-import { intervalMsOf, lateness } from '../../backup/schedule.ts';
+import { intervalMsOf, lateness, skipReason } from '../../backup/schedule.ts';
 import {
   createdMs,
   isBackedUp,
@@ -248,7 +248,7 @@ function issuesOf(state: StateReader, source: Source, settings: BackupSettingsRo
             sinceMs: Math.max(row.VerifiedMs, row.CleanedMs),
           },
         ];
-  if (awaitsJob(state, source)) return damaged;
+  if (skipReason(state, source)) return damaged;
   const last = row.Backups[0];
   const intervalMs = intervalMsOf(source, settings);
   const { sinceMs, overdueMs } = lateness(source, settings);

@@ -2,6 +2,7 @@
 // Monitors a deployment until it finishes or needs manual promotion.
 
 import { type AllocListStub, type Deployment, type Evaluation, routes, unlessStatus } from '@serai/api';
+import { isTerminal } from '#model';
 import type { CommandContext } from '../command.ts';
 import type { Api } from '../connection/api.ts';
 import { shortId } from '../output/format.ts';
@@ -19,14 +20,18 @@ import { Timeline } from './timeline.ts';
 /** Whether all canaries are healthy and require manual promotion. `allocations` is called only if the counts allow it. */
 export async function waitsForPromotion(
   { TaskGroups }: Pick<Deployment, 'TaskGroups'>,
-  allocations: () => Promise<readonly Pick<AllocListStub, 'ID' | 'DeploymentStatus'>[]>,
+  allocations: () => Promise<
+    readonly Pick<AllocListStub, 'ID' | 'DeploymentStatus' | 'DesiredStatus' | 'ClientStatus'>[]
+  >,
 ): Promise<boolean> {
   const open = Object.values(TaskGroups ?? {}).filter((g) => g.DesiredCanaries > 0 && !g.Promoted);
   if (open.length === 0 || open.some((g) => g.AutoPromote || g.HealthyAllocs < g.DesiredCanaries))
     return false;
   // HealthyAllocs also counts allocations that were updated in place, as after a revert during a rollout.
   const healthy = new Set(
-    (await allocations()).flatMap(({ ID, DeploymentStatus }) => (DeploymentStatus?.Healthy ? ID : [])),
+    (await allocations()).flatMap((alloc) =>
+      alloc.DeploymentStatus?.Healthy && !isTerminal(alloc) ? alloc.ID : [],
+    ),
   );
   return open.every(
     (g) => (g.PlacedCanaries ?? []).filter((id) => healthy.has(id)).length >= g.DesiredCanaries,

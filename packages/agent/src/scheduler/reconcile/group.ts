@@ -93,8 +93,9 @@ function placeCanaries(context: GroupContext, sets: Updated, names: AllocNames):
   const again = sets.rescheduleNow.filter((a) => a.DeploymentStatus?.Canary && a.DeploymentID === mine);
   const existing = [...sets.canaries, ...sets.failedCanaries, ...again];
   const missing = wanted - existing.length;
-  // Without updates left, only canaries that were lost are placed again.
-  if (sets.destructive.length === 0 && !isCanarying(context)) return 0;
+  // Canaries begin an update. One that began without any gets none when a lost instance of an old version returns.
+  const beginsUpdate = sets.destructive.length > 0 && !collected.progress.stateOf(group.Name);
+  if (!beginsUpdate && !isCanarying(context)) return 0;
   if (missing <= 0 || state.Promoted) return 0;
   if (collected.progress.paused || collected.progress.failed) return wanted;
   counts.canary += missing;

@@ -19,6 +19,7 @@ import {
 } from '#model';
 import { hasRescheduleAttempts } from '#scheduler';
 import {
+  healthyCanaries,
   holdRolledBackJob,
   isTerminalDeployment,
   openOperations,
@@ -147,15 +148,9 @@ function promotesItself(state: StateReader, deployment: Deployment): boolean {
   if (deployment.Status !== 'running') return false;
   const canarying = Object.values(deployment.TaskGroups ?? {}).filter(isCanarying);
   return (
-    canarying.length > 0 && canarying.every((group) => group.AutoPromote && canariesHealthy(state, group))
+    canarying.length > 0 &&
+    canarying.every((group) => group.AutoPromote && healthyCanaries(state, group) >= group.DesiredCanaries)
   );
-}
-
-function canariesHealthy(state: StateReader, group: DeploymentState): boolean {
-  const healthy = (group.PlacedCanaries ?? []).filter(
-    (id) => state.alloc(id)?.DeploymentStatus?.Healthy === true,
-  );
-  return healthy.length >= group.DesiredCanaries;
 }
 
 function isCanarying(group: DeploymentState): boolean {

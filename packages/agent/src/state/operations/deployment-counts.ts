@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Updates a deployment's counters and progress deadline when its allocations change.
 
-import { type Allocation, type DeploymentState, zeroTime } from '@serai/api';
+import { type Allocation, type Deployment, type DeploymentState, zeroTime } from '@serai/api';
+import { hasFinished, isTerminal } from '#model';
 import type { Tx } from '../tx.ts';
 import { addNsToIso, isAfter, nsToIso } from './timestamp.ts';
 
@@ -10,32 +11,39 @@ function healthOf(alloc: Allocation | undefined): boolean | undefined {
   return alloc?.DeploymentStatus?.Healthy ?? undefined;
 }
 
+/** Whether an allocation became healthy, and still runs or has done its work. */
+export const isStillHealthy = (alloc: Allocation | undefined): boolean =>
+  alloc?.DeploymentStatus?.Healthy === true && (!isTerminal(alloc) || hasFinished(alloc));
+
 /**
  * Collects how one state write's allocation changes affect deployment counters and progress deadlines, so that each
  * deployment is written once.
  */
 export class DeploymentCounts {
   readonly #tx: Tx;
+  readonly #nowNs: number;
   /** states with the changes so far, by id and group */
   readonly #changed = new Map<string, Map<string, DeploymentState>>();
+  /** Deployments whose healthy counts are compared with their allocations. */
+  readonly #toRecount = new Set<string>();
 
-  constructor(tx: Tx) {
+  constructor(tx: Tx, nowNs: number) {
     this.#tx = tx;
+    this.#nowNs = nowNs;
   }
 
-  add(change: {
-    readonly before: Allocation | undefined;
-    readonly after: Allocation;
-    readonly nowNs: number;
-  }): void {
-    const { DeploymentID: id, TaskGroup: group } = change.after;
+  add(before: Allocation | undefined, after: Allocation): void {
+    const { DeploymentID: id, TaskGroup: group } = after;
     if (id === '') return;
     const groups = this.#changed.get(id);
     const stored = this.#tx.deployment(id)?.TaskGroups ?? {};
     const state = groups?.get(group) ?? (Object.hasOwn(stored, group) ? stored[group] : undefined);
     if (!state) return;
-    const next = counted(state, change);
-    if (next === state) return;
+    const next = counted(state, { before, after, nowNs: this.#nowNs });
+    const hasReturned = before !== undefined && isTerminal(before) && !isTerminal(after);
+    if (next === state && !hasReturned) return;
+    const mayReplace = next.PlacedAllocs > state.PlacedAllocs && state.HealthyAllocs > 0;
+    if (mayReplace || hasReturned || next.HealthyAllocs < state.HealthyAllocs) this.#toRecount.add(id);
     if (groups) groups.set(group, next);
     else this.#changed.set(id, new Map([[group, next]]));
   }
@@ -44,10 +52,31 @@ export class DeploymentCounts {
     for (const [id, groups] of this.#changed) {
       const deployment = this.#tx.deployment(id);
       if (!deployment) continue;
+      if (this.#toRecount.delete(id)) this.#recount(deployment, groups);
       const TaskGroups = { ...deployment.TaskGroups, ...Object.fromEntries(groups) };
       this.#tx.put('deployments', { ...deployment, TaskGroups, ModifyIndex: this.#tx.index });
     }
     this.#changed.clear();
+  }
+
+  /**
+   * A healthy allocation that has ended counts until another is placed, which must then become healthy in time. So, as in
+   * Nomad, a proven version does not fail because it lacks a node.
+   */
+  #recount({ ID, TaskGroups }: Deployment, groups: Map<string, DeploymentState>): void {
+    const live = Map.groupBy(
+      this.#tx.allocsByDeployment(ID).filter(isStillHealthy),
+      (each) => each.TaskGroup,
+    );
+    for (const [name, state] of groups) {
+      const placed = state.PlacedAllocs - (TaskGroups?.[name]?.PlacedAllocs ?? 0);
+      const HealthyAllocs = Math.max(live.get(name)?.length ?? 0, state.HealthyAllocs - placed);
+      const RequireProgressBy =
+        HealthyAllocs < state.HealthyAllocs && state.ProgressDeadline > 0
+          ? addNsToIso(nsToIso(this.#nowNs), state.ProgressDeadline)
+          : state.RequireProgressBy;
+      groups.set(name, { ...state, HealthyAllocs, RequireProgressBy });
+    }
   }
 }
 

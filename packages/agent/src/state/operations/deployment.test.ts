@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { Deployment, type DeploymentState, make, zeroTime } from '@serai/api';
+import { type Allocation, Deployment, type DeploymentState, make, zeroTime } from '@serai/api';
 import { mockAlloc, mockEval, mockJob, mockTaskGroup, TestState } from '#testing';
 import { updateAllocsFromClient } from './alloc/alloc.ts';
+import { AllocWriter } from './alloc/alloc-writer.ts';
 import {
   deleteDeployments,
   promoteDeployment,
@@ -222,6 +223,46 @@ describe('status', () => {
       [state.snapshot.job('default', 'web')?.Version, state.snapshot.job('default', 'web')?.Priority],
       [1, 20],
     );
+  });
+});
+
+describe('a healthy canary that is lost', () => {
+  const hourLaterNs = startNs + 3_600e9;
+  const put = (state: TestState, ID: string, change: Partial<Allocation>): void =>
+    state.write((tx) => {
+      const writer = new AllocWriter(tx, hourLaterNs);
+      writer.put(tx.alloc(ID), { ...(tx.alloc('b') ?? assert.fail()), ID, ...change }, { byServer: true });
+      writer.finish();
+    });
+  const afterLoss = (): TestState => {
+    const state = deploying({ canaries: 2, canary: true });
+    for (const id of ['a', 'b']) report(state, id, true, '2026-01-01T00:00:30Z');
+    put(state, 'a', { DesiredStatus: 'stop', ClientStatus: 'lost' });
+    return state;
+  };
+
+  test('cannot be promoted', () => {
+    assert.throws(
+      () => afterLoss().write((tx) => promoteDeployment(tx, { deploymentId: 'd', nowNs: hourLaterNs })),
+      /has 1\/2 healthy allocations/,
+    );
+  });
+
+  test('counts until its replacement is placed, which gets a new deadline', () => {
+    const state = afterLoss();
+    assert.equal(web(state)?.HealthyAllocs, 2);
+    for (const id of ['c', 'e']) put(state, id, { DeploymentStatus: null });
+    assert.deepEqual(
+      [web(state)?.HealthyAllocs, web(state)?.RequireProgressBy],
+      [1, '2026-01-01T01:10:00.000Z'],
+    );
+  });
+
+  test('counts again when it returns', () => {
+    const state = afterLoss();
+    put(state, 'c', { DeploymentStatus: null });
+    put(state, 'a', { ClientStatus: 'unknown' });
+    assert.equal(web(state)?.HealthyAllocs, 2);
   });
 });
 

@@ -11,8 +11,10 @@ import {
   zeroTime,
 } from '@serai/api';
 import { AppError } from '#base';
+import type { StateReader } from '../reader.ts';
 import type { Tx } from '../tx.ts';
 import { AllocWriter } from './alloc/alloc-writer.ts';
+import { isStillHealthy } from './deployment-counts.ts';
 import { upsertEvals } from './evaluation.ts';
 import { upsertJob } from './job/job.ts';
 import { setStable } from './job/job-version.ts';
@@ -149,10 +151,19 @@ export function promoteDeployment(tx: Tx, promotion: Promotion): void {
   if (promotion.evals) upsertEvals(tx, promotion.evals);
 }
 
+/** Counts the canaries that could take over from a group's old version now. */
+export const healthyCanaries = (state: StateReader, { PlacedCanaries }: DeploymentState): number =>
+  (PlacedCanaries ?? []).filter((id) => isStillHealthy(state.alloc(id))).length;
+
+/** Whether all of a group's canaries are healthy, and a person must promote them. */
+export const awaitsPromotion = (state: StateReader, group: DeploymentState): boolean =>
+  group.DesiredCanaries > 0 &&
+  !group.Promoted &&
+  !group.AutoPromote &&
+  healthyCanaries(state, group) >= group.DesiredCanaries;
+
 function unhealthyCanaries(tx: Tx, group: string, state: DeploymentState): string[] {
-  const healthy = (state.PlacedCanaries ?? []).filter(
-    (id) => tx.alloc(id)?.DeploymentStatus?.Healthy === true,
-  ).length;
+  const healthy = healthyCanaries(tx, state);
   if (healthy >= state.DesiredCanaries) return [];
   return [`Task group "${group}" has ${healthy}/${state.DesiredCanaries} healthy allocations`];
 }

@@ -152,13 +152,13 @@ function touchEval(tx: Tx, evalId: string): void {
   if (evaluation) tx.put('evals', { ...evaluation, ModifyIndex: tx.index });
 }
 
-/** A planned deployment has the counts of the scheduler's snapshot, which clients' reports may have changed since. */
+/** A planned deployment has the counts and deadlines of the scheduler's snapshot, which clients' reports may have changed since. */
 function withStoredCounts(tx: Tx, planned: Deployment): Deployment {
   const stored = new Map(Object.entries(tx.deployment(planned.ID)?.TaskGroups ?? {}));
   if (stored.size === 0) return planned;
   const groups = Object.entries(planned.TaskGroups ?? {}).map(([name, group]) => {
-    const { PlacedAllocs, HealthyAllocs, UnhealthyAllocs } = stored.get(name) ?? group;
-    return [name, { ...group, PlacedAllocs, HealthyAllocs, UnhealthyAllocs }] as const;
+    const { PlacedAllocs, HealthyAllocs, UnhealthyAllocs, RequireProgressBy } = stored.get(name) ?? group;
+    return [name, { ...group, PlacedAllocs, HealthyAllocs, UnhealthyAllocs, RequireProgressBy }] as const;
   });
   return { ...planned, TaskGroups: Object.fromEntries(groups) };
 }

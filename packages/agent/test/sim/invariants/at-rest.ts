@@ -215,7 +215,13 @@ function* deploymentsOpen({ state, context }: RestInput): Generator<string> {
     const groups = Object.values(deployment.TaskGroups ?? {});
     const begun = groups.every((group) => group.PlacedAllocs > 0);
     const isSetBack = groups.some((group) => Date.parse(group.RequireProgressBy) > nowMs);
-    if (!waits || (begun && !isSetBack)) yield `deployment ${short(ID)} ${JobID} v${JobVersion} is ${Status}`;
+    // As in Nomad 1.6.5 (`shouldFail`), a version that had all its healthy instances waits for a node without a deadline.
+    const isProven = groups.every(
+      ({ HealthyAllocs, Promoted, DesiredCanaries, DesiredTotal }) =>
+        HealthyAllocs >= ((!Promoted && DesiredCanaries) || DesiredTotal),
+    );
+    if (!waits || (begun && !isSetBack && !isProven))
+      yield `deployment ${short(ID)} ${JobID} v${JobVersion} is ${Status}`;
   }
 }
 

@@ -4,6 +4,7 @@
 import type { Deployment, DeploymentState, Job } from '@serai/api';
 import { shellQuote } from '#base';
 import { findTaskGroup, jobSpecChanged, restoredVersion } from '#model';
+import { awaitsPromotion } from '#state';
 import { lastFailure } from './failures.ts';
 import type { Issue } from './issue.ts';
 import { type JobView, jobCommand, jobIssueSubject } from './job-view.ts';
@@ -76,19 +77,13 @@ function currentDeploymentIssues(view: JobView): readonly Issue[] {
     case 'paused':
       return [waiting(view, latest, { kind: 'deployment-paused', verb: 'resume' })];
     case 'running':
-      if (groups.some(waitsForPromotion)) return [unpromoted(view, latest)];
+      if (groups.some((group) => awaitsPromotion(state, group))) return [unpromoted(view, latest)];
       return groups.some(({ UnhealthyAllocs }) => UnhealthyAllocs > 0)
         ? [unhealthy(view, latest, groups)]
         : [];
     default:
       return [];
   }
-}
-
-/** Whether all canaries are healthy and promotion is manual. */
-function waitsForPromotion(group: DeploymentState): boolean {
-  const { DesiredCanaries, Promoted, AutoPromote, HealthyAllocs } = group;
-  return DesiredCanaries > 0 && !Promoted && !AutoPromote && HealthyAllocs >= DesiredCanaries;
 }
 
 const sum = (groups: readonly DeploymentState[], field: 'HealthyAllocs' | 'DesiredTotal'): number =>

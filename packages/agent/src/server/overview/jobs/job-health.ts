@@ -22,7 +22,7 @@ import {
   mayFinish,
   runsOnce,
 } from '#model';
-import { isTerminalDeployment, type StateReader } from '#state';
+import { awaitsPromotion, isTerminalDeployment, type StateReader } from '#state';
 import { awaitsChecks, failingChecksOf } from '../failing-checks.ts';
 
 /** How long after a repeated restart a running task still counts as crashing, in milliseconds. */
@@ -176,21 +176,17 @@ function rollOut(state: StateReader, job: Job): JobOverview['Deployment'] {
     Version: latest.JobVersion,
     Healthy: groups.reduce((sum, { HealthyAllocs }) => sum + HealthyAllocs, 0),
     Desired: groups.reduce((sum, { DesiredTotal }) => sum + DesiredTotal, 0),
-    NeedsPromotion: needsPromotion(latest),
+    NeedsPromotion: needsPromotion(state, latest),
     Until: due.length > 0 ? new Date(Math.min(...due)).toISOString() : zeroTime,
   };
 }
 
-function needsPromotion({ Status, TaskGroups }: Deployment): boolean {
+function needsPromotion(state: StateReader, { Status, TaskGroups }: Deployment): boolean {
   const canaried = Object.values(TaskGroups ?? {}).filter(
     ({ DesiredCanaries, Promoted }) => DesiredCanaries > 0 && !Promoted,
   );
   return (
-    Status === 'running' &&
-    canaried.length > 0 &&
-    canaried.every(
-      ({ AutoPromote, HealthyAllocs, DesiredCanaries }) => !AutoPromote && HealthyAllocs >= DesiredCanaries,
-    )
+    Status === 'running' && canaried.length > 0 && canaried.every((group) => awaitsPromotion(state, group))
   );
 }
 

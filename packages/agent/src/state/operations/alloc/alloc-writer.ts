@@ -29,7 +29,7 @@ export class AllocWriter {
     this.#tx = tx;
     this.#nowNs = nowNs;
     this.#summaries = new SummaryChanges(tx);
-    this.#deployments = new DeploymentCounts(tx);
+    this.#deployments = new DeploymentCounts(tx, nowNs);
     this.#jobs = new TouchedJobs(tx);
     this.#quotas = new QuotaChanges(tx);
   }
@@ -45,7 +45,7 @@ export class AllocWriter {
       ModifyTime: this.#nowNs,
     });
     this.#summaries.add(before, row);
-    this.#deployments.add({ before, after: row, nowNs: this.#nowNs });
+    this.#deployments.add(before, row);
     this.#tx.put('allocs', row);
     if (isClientTerminal(row)) deleteServicesOfAlloc(this.#tx, row.ID);
     if (!before || isTerminal(before) !== isTerminal(row)) this.#jobs.add(row);

@@ -30,7 +30,7 @@ import {
   type StateReader,
   stableDependencies,
 } from '#state';
-import { awaitsItsNode } from '../nodes/lost-allocs.ts';
+import { awaitsItsNode, mayStillRun } from '../nodes/lost-allocs.ts';
 import { unconfirmedStoppedAllocs } from '../nodes/node-status.ts';
 import type { IndexAtTime } from './time-table.ts';
 
@@ -264,9 +264,12 @@ function isAllocCollectable(state: StateReader, alloc: AllocOutline, cutoff: num
   const job = state.job(alloc.Namespace, alloc.JobID);
   if (!job || job.CreateIndex !== alloc.Job?.CreateIndex) return true;
   if (holdsVolumeClaim(state, alloc, job)) return false;
+  const lost = alloc.ClientStatus === 'lost' ? state.alloc(alloc.ID) : undefined;
+  // Stopping the project must warn about it.
+  if (lost && isProjectJob(job) && state.node(lost.NodeID)?.Status === 'down' && mayStillRun(state, lost))
+    return false;
   if (job.Stop) return true;
   if (isDiskAwaited(state, alloc, job)) return false;
-  const lost = alloc.ClientStatus === 'lost' ? state.alloc(alloc.ID) : undefined;
   if (lost && awaitsItsNode(state, lost)) return false;
   // The ingress may still use it as a last resort.
   if (state.countByIndex('ingressLastInstances', 'alloc', alloc.ID) > 0) return false;

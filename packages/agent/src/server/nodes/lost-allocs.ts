@@ -53,6 +53,18 @@ export function awaitsItsNode(state: StateReader, alloc: Allocation): boolean {
   return !volumeLocationRule(state, user)?.(node) && !hostVolumeError(state, user, { node, others: [] });
 }
 
+/** Whether one of an allocation's tasks was running at its node's last report. */
+export const hasRunningTask = ({ TaskStates }: Allocation): boolean =>
+  Object.values(TaskStates ?? {}).some(({ State }) => State === 'running');
+
+/** Whether a lost allocation may have tasks. A node that is cut off may start one without being able to report it. */
+export function mayStillRun(state: Pick<StateReader, 'node'>, alloc: Allocation): boolean {
+  if (alloc.ClientStatus !== clientStatus.lost) return false;
+  const tasks = Object.values(alloc.TaskStates ?? {});
+  const hasEnded = tasks.length > 0 && tasks.every(({ State }) => State === 'dead');
+  return hasRunningTask(alloc) || (!hasEnded && state.node(alloc.NodeID)?.Status !== 'ready');
+}
+
 /** Whether a node is away, and an allocation would continue on it. */
 export const isNodeAwaited = (state: StateReader, node: Node): boolean =>
   !isNodeAlive(node) && state.allocsByNode(node.ID).some((alloc) => awaitsItsNode(state, alloc));

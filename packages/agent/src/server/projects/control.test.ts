@@ -210,6 +210,19 @@ test('a stop warns about a lost node', async (t) => {
   assert.match(await control('stop', ['db']), /went down while it ran/);
 });
 
+test('down warns about a lost node whose instances were replaced, also after a garbage collection', async (t) => {
+  const { cluster, project, release, ids } = await start(t);
+  await release('one');
+  const lost = must(cluster.state.alloc(ids('db').join()), 'allocation');
+  await project.addNode();
+  cluster.nodeOf(lost).goSilent();
+  await cluster.until(() => ids('db').some((id) => id !== lost.ID), 120_000);
+  await project.idle();
+  await cluster.call(System_GarbageCollect, {});
+  await project.idle();
+  assert.match(await project.ends(cluster.call(Project_Down, { JobID })), /went down while it ran/);
+});
+
 test('a stop that hangs fails, frees the queue, and is not undone', async (t) => {
   const { cluster, project, release, control, ids } = await start(t);
   await release('one');

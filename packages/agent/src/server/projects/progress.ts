@@ -2,6 +2,7 @@
 // Reads from the state how far a version of a project's job has been rolled out.
 
 import type { Allocation, Deployment, Job, TaskGroup } from '@serai/api';
+import { allRoutesOfJob } from '#ingress';
 import {
   errorExitCode,
   groupRelease,
@@ -16,12 +17,16 @@ import {
 import {
   deploymentOfVersion,
   findProject,
+  ingressSettingsRow,
+  isNodeAlive,
   isTerminalDeployment,
   type StateReader,
   withReleaseNumber,
 } from '#state';
 import { dumpFailure } from '../backup/dump-waits.ts';
 import { withFailureCause } from '../deployments/failure-cause.ts';
+import { ingressNodeDenial } from '../ingress/nodes.ts';
+import { hasRunningTask, mayStillRun } from '../nodes/lost-allocs.ts';
 import { awaitsVolume } from './volume-turns.ts';
 
 /** A `blocked` rollout goes on when a node has capacity, or when its dump is loaded. */
@@ -149,20 +154,24 @@ export const isActive = (alloc: Allocation): boolean =>
 
 /** Describes the nodes that went down while they ran tasks. The servers count those tasks as stopped. */
 export function lostTaskWarnings(state: Pick<StateReader, 'node'>, allocs: readonly Allocation[]): string[] {
-  // A node that is cut off may have started a task without being able to report it.
-  const mayHaveStarted = ({ NodeID, TaskStates }: Allocation): boolean => {
-    const tasks = Object.values(TaskStates ?? {});
-    const hasEnded = tasks.length > 0 && tasks.every(({ State }) => State === 'dead');
-    return !hasEnded && state.node(NodeID)?.Status !== 'ready';
-  };
-  const lost = allocs.filter(
-    (alloc) => alloc.ClientStatus === 'lost' && (hasRunningTask(alloc) || mayHaveStarted(alloc)),
-  );
+  const lost = allocs.filter((alloc) => mayStillRun(state, alloc));
   return [...new Set(lost.map(({ NodeName }) => NodeName))].map(
     (node) =>
       `Node ${node} went down while it ran this project. Its containers may keep running until its agent reconnects, so don't start anything else on their data before then.`,
   );
 }
 
-const hasRunningTask = ({ TaskStates }: Pick<Allocation, 'TaskStates'>): boolean =>
-  Object.values(TaskStates ?? {}).some(({ State }) => State === 'running');
+/** Describes the ingress nodes that did not learn of a rollout. Without its agent, an ingress keeps its last routes. */
+export function staleIngressWarnings(state: StateReader, job: Job, sinceIndex: number): string[] {
+  const isStopped = (alloc: Allocation): boolean =>
+    isServerTerminal(alloc) && alloc.AllocModifyIndex >= sinceIndex;
+  if (allRoutesOfJob(job, ingressSettingsRow(state).Settings).length === 0) return [];
+  if (!state.allocsByJob(job.Namespace, job.ID).some(isStopped)) return [];
+  return state
+    .byIndex('nodes', 'ingress', 'yes')
+    .filter((node) => !isNodeAlive(node) && !ingressNodeDenial(state, node))
+    .map(
+      ({ Name }) =>
+        `Ingress node ${Name} is down. If it still receives requests, it sends them to the old instances until its agent reconnects.`,
+    );
+}

@@ -313,3 +313,19 @@ test('an automatic rollback keeps the count that the project got while it was st
   await project.idle();
   assert.equal(await project.running(), 'one:a,one:a');
 });
+
+test('a release warns about an ingress node that keeps its old routes', async (t) => {
+  const { cluster, project } = await start(t);
+  const edge = await cluster.addNode({ Name: 'edge', Attributes: { 'serai.ingress': 'true' } });
+  const web = {
+    Networks: [{ DynamicPorts: [{ Label: 'web' }] }],
+    Services: [{ Name: 'web', Provider: 'nomad', PortLabel: 'web', Tags: ['ingress.host=shop.example.com'] }],
+  };
+  const release = (code: string) => project.ends(project.submit(mockProjectJob(code, { web })));
+  await release('one');
+  assert.doesNotMatch(await release('two'), /Ingress node/);
+  edge.goSilent();
+  await cluster.until(() => cluster.state.node(edge.id)?.Status === 'down', 120_000);
+  assert.match(await release('three'), /Ingress node edge is down/);
+  assert.doesNotMatch(await release('three'), /Ingress node/);
+});

@@ -35,7 +35,7 @@ import {
   storeVersion,
   untilJob,
 } from './job-steps.ts';
-import { type RolloutStatus, rolloutStatus } from './progress.ts';
+import { type RolloutStatus, rolloutStatus, staleIngressWarnings } from './progress.ts';
 
 /** What the steps of a rollout save. */
 interface RolloutData {
@@ -202,6 +202,9 @@ async function deploy(run: Rollout<ProjectName>): Promise<void> {
   if (!Target) return;
   const status = await followVersion(run, Target);
   const isLate = status.kind === 'done' && !(await awaitOldInstances(run, Target.sinceIndex));
+  const state = run.context.store.snapshot();
+  const current = state.job(run.args.Namespace, run.args.ID);
+  if (current) await run.warn(...staleIngressWarnings(state, current, Target.sinceIndex));
   await run.save((tx) => {
     const job = tx.jobVersion(run.args.Namespace, run.args.ID, Target.version);
     // A change without a deployment has nothing else that marks it.

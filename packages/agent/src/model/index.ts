@@ -34,6 +34,7 @@ export * from './connect-proxy.ts';
 export * from './consul-token.ts';
 export * from './cron/cron.ts';
 export * from './csi-claims.ts';
+export * from './deployment-health.ts';
 export { annotateDiff } from './diff/annotate.ts';
 export { diffInSlices, diffJobs } from './diff/job.ts';
 export * from './drivers/advice.ts';

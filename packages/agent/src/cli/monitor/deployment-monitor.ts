@@ -2,7 +2,7 @@
 // Monitors a deployment until it finishes or needs manual promotion.
 
 import { type AllocListStub, type Deployment, type Evaluation, routes, unlessStatus } from '@serai/api';
-import { isTerminal } from '#model';
+import { isPromotable } from '#model';
 import type { CommandContext } from '../command.ts';
 import type { Api } from '../connection/api.ts';
 import { shortId } from '../output/format.ts';
@@ -21,7 +21,7 @@ import { Timeline } from './timeline.ts';
 export async function waitsForPromotion(
   { TaskGroups }: Pick<Deployment, 'TaskGroups'>,
   allocations: () => Promise<
-    readonly Pick<AllocListStub, 'ID' | 'DeploymentStatus' | 'DesiredStatus' | 'ClientStatus'>[]
+    readonly Pick<AllocListStub, 'ID' | 'JobType' | 'DeploymentStatus' | 'DesiredStatus' | 'ClientStatus'>[]
   >,
 ): Promise<boolean> {
   const open = Object.values(TaskGroups ?? {}).filter((g) => g.DesiredCanaries > 0 && !g.Promoted);
@@ -29,9 +29,7 @@ export async function waitsForPromotion(
     return false;
   // HealthyAllocs also counts allocations that were updated in place, as after a revert during a rollout.
   const healthy = new Set(
-    (await allocations()).flatMap((alloc) =>
-      alloc.DeploymentStatus?.Healthy && !isTerminal(alloc) ? alloc.ID : [],
-    ),
+    (await allocations()).flatMap((alloc) => (isPromotable(alloc, alloc.JobType) ? alloc.ID : [])),
   );
   return open.every(
     (g) => (g.PlacedCanaries ?? []).filter((id) => healthy.has(id)).length >= g.DesiredCanaries,

@@ -4,8 +4,10 @@
 import type { Allocation, Deployment, DeploymentState, Evaluation, Job } from '@serai/api';
 import {
   findTaskGroup,
+  hasEnoughHealthy,
   hasFinished,
   isComposeJob,
+  isProven,
   isSameRelease,
   isServerTerminal,
   isTerminal,
@@ -89,7 +91,9 @@ export function advanceDeployment(tx: Tx, deploymentId: string, options: Deploym
     job.Type === 'system' ||
     (isComposeJob(job) && !isTerminal(alloc)) ||
     (!isServerTerminal(alloc) && !hasRescheduleAttempts(alloc, stamp.nowNs));
-  const fatal = unhealthy.find((alloc) => isFinal(alloc) || deadlineOf(deployment, alloc) === 0);
+  const fatal =
+    unhealthy.find((alloc) => isFinal(alloc) || deadlineOf(deployment, alloc) === 0) ??
+    failedForGood(tx, deployment, stamp.nowNs);
   if (fatal) {
     fail(failedByAllocation, fatal);
     return;
@@ -118,6 +122,20 @@ const failedRunDescription = ({ TaskGroup }: Allocation): string =>
 function unhealthyAllocs(state: StateReader, { ID, TaskGroups }: Deployment): Allocation[] {
   if (Object.values(TaskGroups ?? {}).every(({ UnhealthyAllocs }) => UnhealthyAllocs === 0)) return [];
   return state.allocsByDeployment(ID).filter((alloc) => alloc.DeploymentStatus?.Healthy === false);
+}
+
+/** Finds an allocation of a service that failed after it became healthy, and that will not be rescheduled. */
+function failedForGood(
+  state: StateReader,
+  { ID, Namespace, JobID }: Deployment,
+  nowNs: number,
+): Allocation | undefined {
+  if (!Object.values(state.jobSummary(Namespace, JobID)?.Summary ?? {}).some(({ Failed }) => Failed > 0))
+    return undefined;
+  return state
+    .allocsByDeployment(ID)
+    .filter((alloc) => alloc.Job?.Type === 'service' && alloc.DeploymentStatus?.Healthy && !isProven(alloc))
+    .find((alloc) => !isServerTerminal(alloc) && !hasRescheduleAttempts(alloc, nowNs));
 }
 
 function deadlineOf(deployment: Deployment, alloc: Allocation): number | undefined {
@@ -264,17 +282,11 @@ export function progressDeadlineMs(deployment: Deployment): number {
   if (deployment.Status !== 'running') return 0;
   let earliest = 0;
   for (const group of Object.values(deployment.TaskGroups ?? {})) {
-    if (isAsFarAsItGoes(group)) continue;
+    if (hasEnoughHealthy(group)) continue;
     const dueMs = Date.parse(group.RequireProgressBy);
     if (dueMs > 0 && (earliest === 0 || dueMs < earliest)) earliest = dueMs;
   }
   return earliest;
-}
-
-/** Whether the group is finished or waiting for promotion. */
-function isAsFarAsItGoes(group: DeploymentState): boolean {
-  if (isCanarying(group)) return group.HealthyAllocs >= group.DesiredCanaries;
-  return group.HealthyAllocs >= group.DesiredTotal;
 }
 
 /** Restarts a deployment's progress deadlines, for when it resumes after a pause. */

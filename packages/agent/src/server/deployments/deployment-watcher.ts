@@ -3,7 +3,7 @@
 
 import type { Allocation, Deployment } from '@serai/api';
 import type { TaskSet, Timer } from '#base';
-import { isTerminal } from '#model';
+import { hasRelapsedOrReturned } from '#model';
 import { isTerminalDeployment, type RowChange, type StateSnapshot, type Tx } from '#state';
 import type { CoreContext } from '../core/context.ts';
 import { stampFor } from '../core/stamp.ts';
@@ -183,8 +183,7 @@ export class DeploymentWatcher {
 /** Id of the deployment whose allocation became healthy or unhealthy, or failed to complete its run. */
 function healthChanged(before: Allocation | undefined, after: Allocation | undefined): string | undefined {
   if (!after || after.DeploymentID === '') return undefined;
-  // A lost canary may return with its node.
-  if (isFailedRun(after) || (before && isTerminal(before) && !isTerminal(after))) return after.DeploymentID;
+  if (isFailedRun(after) || hasRelapsedOrReturned(before, after)) return after.DeploymentID;
   const health = after.DeploymentStatus?.Healthy ?? null;
   return health !== null && health !== (before?.DeploymentStatus?.Healthy ?? null)
     ? after.DeploymentID

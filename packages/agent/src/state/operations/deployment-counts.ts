@@ -2,18 +2,15 @@
 // Updates a deployment's counters and progress deadline when its allocations change.
 
 import { type Allocation, type Deployment, type DeploymentState, zeroTime } from '@serai/api';
-import { hasFinished, isTerminal } from '#model';
+import { hasEnoughHealthy, hasRelapsedOrReturned, healthyInstances } from '#model';
 import type { Tx } from '../tx.ts';
+import { isTerminalDeployment } from './deployment-row.ts';
 import { addNsToIso, isAfter, nsToIso } from './timestamp.ts';
 
 /** Returns an allocation's deployment health, or undefined if the client has not reported it yet. */
 function healthOf(alloc: Allocation | undefined): boolean | undefined {
   return alloc?.DeploymentStatus?.Healthy ?? undefined;
 }
-
-/** Whether an allocation became healthy, and still runs or has done its work. */
-export const isStillHealthy = (alloc: Allocation | undefined): boolean =>
-  alloc?.DeploymentStatus?.Healthy === true && (!isTerminal(alloc) || hasFinished(alloc));
 
 /**
  * Collects how one state write's allocation changes affect deployment counters and progress deadlines, so that each
@@ -24,7 +21,7 @@ export class DeploymentCounts {
   readonly #nowNs: number;
   /** states with the changes so far, by id and group */
   readonly #changed = new Map<string, Map<string, DeploymentState>>();
-  /** Deployments whose healthy counts are compared with their allocations. */
+  /** Deployments whose healthy counts are taken from their allocations again. */
   readonly #toRecount = new Set<string>();
 
   constructor(tx: Tx, nowNs: number) {
@@ -36,14 +33,15 @@ export class DeploymentCounts {
     const { DeploymentID: id, TaskGroup: group } = after;
     if (id === '') return;
     const groups = this.#changed.get(id);
-    const stored = this.#tx.deployment(id)?.TaskGroups ?? {};
+    const deployment = this.#tx.deployment(id);
+    const stored = deployment?.TaskGroups ?? {};
     const state = groups?.get(group) ?? (Object.hasOwn(stored, group) ? stored[group] : undefined);
-    if (!state) return;
+    if (!deployment || !state) return;
     const next = counted(state, { before, after, nowNs: this.#nowNs });
-    const hasReturned = before !== undefined && isTerminal(before) && !isTerminal(after);
-    if (next === state && !hasReturned) return;
-    const mayReplace = next.PlacedAllocs > state.PlacedAllocs && state.HealthyAllocs > 0;
-    if (mayReplace || hasReturned || next.HealthyAllocs < state.HealthyAllocs) this.#toRecount.add(id);
+    // Adding up reports counts a replaced instance twice. Reading all allocations for each report would be too slow.
+    const isInDoubt = (next !== state && hasEnoughHealthy(next)) || hasRelapsedOrReturned(before, after);
+    if (isInDoubt && !isTerminalDeployment(deployment)) this.#toRecount.add(id);
+    else if (next === state) return;
     if (groups) groups.set(group, next);
     else this.#changed.set(id, new Map([[group, next]]));
   }
@@ -59,26 +57,22 @@ export class DeploymentCounts {
     this.#changed.clear();
   }
 
-  /**
-   * A healthy allocation that has ended counts until another is placed, which must then become healthy in time. So, as in
-   * Nomad, a proven version does not fail because it lacks a node.
-   */
+  /** A group that no longer has enough healthy instances gets a new deadline. */
   #recount({ ID, TaskGroups }: Deployment, groups: Map<string, DeploymentState>): void {
-    const live = Map.groupBy(
-      this.#tx.allocsByDeployment(ID).filter(isStillHealthy),
-      (each) => each.TaskGroup,
-    );
+    const allocs = Map.groupBy(this.#tx.allocsByDeployment(ID), ({ TaskGroup }) => TaskGroup);
     for (const [name, state] of groups) {
-      const placed = state.PlacedAllocs - (TaskGroups?.[name]?.PlacedAllocs ?? 0);
-      const HealthyAllocs = Math.max(live.get(name)?.length ?? 0, state.HealthyAllocs - placed);
-      const RequireProgressBy =
-        HealthyAllocs < state.HealthyAllocs && state.ProgressDeadline > 0
-          ? addNsToIso(nsToIso(this.#nowNs), state.ProgressDeadline)
-          : state.RequireProgressBy;
-      groups.set(name, { ...state, HealthyAllocs, RequireProgressBy });
+      const next = { ...state, HealthyAllocs: healthyInstances(allocs.get(name) ?? []) };
+      const isReopened = hasEnoughHealthy(TaskGroups?.[name] ?? state) && !hasEnoughHealthy(next);
+      groups.set(name, isReopened ? withRestartedDeadline(next, this.#nowNs) : next);
     }
   }
 }
+
+/** Starts a group's progress deadline over, if it has begun. */
+export const withRestartedDeadline = (state: DeploymentState, nowNs: number): DeploymentState =>
+  state.ProgressDeadline > 0 && state.RequireProgressBy !== zeroTime
+    ? { ...state, RequireProgressBy: addNsToIso(nsToIso(nowNs), state.ProgressDeadline) }
+    : state;
 
 function counted(
   state: DeploymentState,

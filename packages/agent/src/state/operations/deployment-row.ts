@@ -13,3 +13,8 @@ export function upsertDeployment(tx: Tx, deployment: Deployment): void {
     ModifyIndex: tx.index,
   });
 }
+
+/** Whether a deployment is finished: failed, successful or canceled. */
+export function isTerminalDeployment({ Status }: Pick<Deployment, 'Status'>): boolean {
+  return Status === 'failed' || Status === 'successful' || Status === 'cancelled';
+}

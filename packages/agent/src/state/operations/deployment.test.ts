@@ -48,9 +48,10 @@ function deploying(options: { canaries?: number; canary?: boolean } = {}): TestS
     TaskGroups: { web: group({ DesiredCanaries: options.canaries ?? 0 }) },
   });
   const DeploymentStatus = { Healthy: null, Timestamp: zeroTime, Canary: true, ModifyIndex: 0 };
-  const allocs = ['a', 'b'].map((ID) =>
+  const allocs = ['a', 'b'].map((ID, index) =>
     mockAlloc({
       ID,
+      index,
       Job: job,
       DeploymentID: 'd',
       NodeID: 'n',
@@ -226,12 +227,16 @@ describe('status', () => {
   });
 });
 
-describe('a healthy canary that is lost', () => {
+describe('a healthy canary', () => {
   const hourLaterNs = startNs + 3_600e9;
   const put = (state: TestState, ID: string, change: Partial<Allocation>): void =>
     state.write((tx) => {
       const writer = new AllocWriter(tx, hourLaterNs);
-      writer.put(tx.alloc(ID), { ...(tx.alloc('b') ?? assert.fail()), ID, ...change }, { byServer: true });
+      writer.put(
+        tx.alloc(ID),
+        { ...(tx.alloc('a') ?? assert.fail()), ID, DesiredStatus: 'run', ClientStatus: 'running', ...change },
+        { byServer: true },
+      );
       writer.finish();
     });
   const afterLoss = (): TestState => {
@@ -241,7 +246,7 @@ describe('a healthy canary that is lost', () => {
     return state;
   };
 
-  test('cannot be promoted', () => {
+  test('cannot be promoted once it is lost', () => {
     assert.throws(
       () => afterLoss().write((tx) => promoteDeployment(tx, { deploymentId: 'd', nowNs: hourLaterNs })),
       /has 1\/2 healthy allocations/,
@@ -256,6 +261,23 @@ describe('a healthy canary that is lost', () => {
       [web(state)?.HealthyAllocs, web(state)?.RequireProgressBy],
       [1, '2026-01-01T01:10:00.000Z'],
     );
+  });
+
+  test('stops counting when it fails', () => {
+    const state = deploying({ canaries: 2, canary: true });
+    for (const id of ['a', 'b']) report(state, id, true, '2026-01-01T00:00:30Z');
+    put(state, 'a', { ClientStatus: 'failed' });
+    assert.deepEqual(
+      [web(state)?.HealthyAllocs, web(state)?.RequireProgressBy],
+      [1, '2026-01-01T01:10:00.000Z'],
+    );
+  });
+
+  test('and a replacement that starts beside it count as one', () => {
+    const state = deploying({ canaries: 2, canary: true });
+    put(state, 'c', {});
+    for (const id of ['a', 'c']) report(state, id, true, '2026-01-01T00:00:30Z');
+    assert.equal(web(state)?.HealthyAllocs, 1);
   });
 
   test('counts again when it returns', () => {

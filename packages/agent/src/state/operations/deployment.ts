@@ -1,30 +1,25 @@
 // SPDX-License-Identifier: MPL-2.0
 // Deployments: progress of a rolling update.
 
-import {
-  type AllocDeploymentStatus,
-  type Deployment,
-  type DeploymentState,
-  type DeploymentStatusUpdate,
-  type Evaluation,
-  type Job,
-  zeroTime,
+import type {
+  AllocDeploymentStatus,
+  Deployment,
+  DeploymentState,
+  DeploymentStatusUpdate,
+  Evaluation,
+  Job,
 } from '@serai/api';
 import { AppError } from '#base';
+import { isPromotable } from '#model';
 import type { StateReader } from '../reader.ts';
 import type { Tx } from '../tx.ts';
 import { AllocWriter } from './alloc/alloc-writer.ts';
-import { isStillHealthy } from './deployment-counts.ts';
+import { withRestartedDeadline } from './deployment-counts.ts';
+import { isTerminalDeployment } from './deployment-row.ts';
 import { upsertEvals } from './evaluation.ts';
 import { upsertJob } from './job/job.ts';
 import { setStable } from './job/job-version.ts';
 import { updateProject } from './project/project.ts';
-import { addNsToIso, nsToIso } from './timestamp.ts';
-
-/** Whether a deployment is finished: failed, successful or canceled. */
-export function isTerminalDeployment({ Status }: Pick<Deployment, 'Status'>): boolean {
-  return Status === 'failed' || Status === 'successful' || Status === 'cancelled';
-}
 
 function changeable(tx: Tx, id: string): Deployment {
   const deployment = tx.deployment(id);
@@ -140,7 +135,8 @@ export function promoteDeployment(tx: Tx, promotion: Promotion): void {
     );
   }
   const next: Record<string, DeploymentState> = { ...deployment.TaskGroups };
-  for (const [name, state] of groups) next[name] = promoted(state, promotion.nowNs);
+  for (const [name, state] of groups)
+    next[name] = withRestartedDeadline({ ...state, Promoted: true }, promotion.nowNs);
   tx.put('deployments', {
     ...deployment,
     TaskGroups: next,
@@ -153,7 +149,9 @@ export function promoteDeployment(tx: Tx, promotion: Promotion): void {
 
 /** Counts the canaries that could take over from a group's old version now. */
 export const healthyCanaries = (state: StateReader, { PlacedCanaries }: DeploymentState): number =>
-  (PlacedCanaries ?? []).filter((id) => isStillHealthy(state.alloc(id))).length;
+  (PlacedCanaries ?? [])
+    .flatMap((id) => state.alloc(id) ?? [])
+    .filter((alloc) => isPromotable(alloc, alloc.Job?.Type)).length;
 
 /** Whether all of a group's canaries are healthy, and a person must promote them. */
 export const awaitsPromotion = (state: StateReader, group: DeploymentState): boolean =>
@@ -166,15 +164,6 @@ function unhealthyCanaries(tx: Tx, group: string, state: DeploymentState): strin
   const healthy = healthyCanaries(tx, state);
   if (healthy >= state.DesiredCanaries) return [];
   return [`Task group "${group}" has ${healthy}/${state.DesiredCanaries} healthy allocations`];
-}
-
-function promoted(state: DeploymentState, nowNs: number): DeploymentState {
-  const restart = state.ProgressDeadline > 0 && state.RequireProgressBy !== zeroTime;
-  return {
-    ...state,
-    Promoted: true,
-    RequireProgressBy: restart ? addNsToIso(nsToIso(nowNs), state.ProgressDeadline) : state.RequireProgressBy,
-  };
 }
 
 function allPromoted(groups: Readonly<Record<string, DeploymentState>>): boolean {

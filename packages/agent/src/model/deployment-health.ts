@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: MPL-2.0
+// Which of a deployment's allocations count toward its promotion and its success.
+
+import type { Allocation, DeploymentState } from '@serai/api';
+import { clientStatus, isServerTerminal, isTerminal } from './alloc.ts';
+import { instanceKey } from './rollout.ts';
+
+type Health = Pick<Allocation, 'DeploymentStatus' | 'DesiredStatus' | 'ClientStatus'>;
+
+/** Whether an allocation became healthy and has not failed since. */
+export const isProven = ({ DeploymentStatus, ClientStatus }: Health): boolean =>
+  DeploymentStatus?.Healthy === true && ClientStatus !== clientStatus.failed;
+
+/** Whether a canary allows a promotion. That of a system job does so even without its node, since it cannot move. */
+export const isPromotable = (canary: Health, jobType: string | undefined): boolean =>
+  isProven(canary) && (jobType === 'system' || !isServerTerminal(canary));
+
+/** Whether a group is finished or waiting for promotion, so that no deadline applies. */
+export const hasEnoughHealthy = ({
+  HealthyAllocs,
+  Promoted,
+  DesiredCanaries,
+  DesiredTotal,
+}: DeploymentState): boolean =>
+  HealthyAllocs >= (DesiredCanaries > 0 && !Promoted ? DesiredCanaries : DesiredTotal);
+
+/**
+ * Counts the healthy instances among a group's allocations in one deployment. One that was stopped or lost counts until
+ * it is replaced, so that, as in Nomad, a proven version does not fail because it lacks a node.
+ */
+export function healthyInstances(allocs: readonly Allocation[]): number {
+  const newestFirst = allocs.toSorted((a, b) => b.CreateIndex - a.CreateIndex);
+  return [...Map.groupBy(newestFirst, instanceKey).values()].filter((same) =>
+    same.some((alloc, age) => isProven(alloc) && (age === 0 || !isTerminal(alloc))),
+  ).length;
+}
+
+/** Whether an allocation that was reported healthy has failed or become unhealthy, or has returned with its node. */
+export function hasRelapsedOrReturned(before: Allocation | undefined, after: Allocation): boolean {
+  if (before?.DeploymentID !== after.DeploymentID || !before.DeploymentStatus?.Healthy) return false;
+  if (isProven(after)) return isTerminal(before) && !isTerminal(after);
+  return after.DeploymentStatus?.Healthy ? isProven(before) : after.DeploymentStatus?.Healthy === false;
+}

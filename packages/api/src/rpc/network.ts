@@ -128,7 +128,7 @@ export const Network_AwaitDrained = method('Network.AwaitDrained', clientOnly('r
   actsFor: ownNode,
 });
 const NetworkAppliedResponse = struct('NetworkAppliedResponse', {
-  /** Those of the requested nodes that have applied the changes. */
+  /** The awaited nodes that have applied the changes. */
   NodeIDs: list(str),
   ...queryMeta,
 });

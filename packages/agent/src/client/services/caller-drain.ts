@@ -4,17 +4,19 @@
 import { type Allocation, make, Network_AwaitDrained, type ServiceRegistration } from '@serai/api';
 import { AppError, type Clock, type Logger } from '#base';
 import { findTaskGroup, isAllocRestarting, isServerTerminal, usesClusterNetwork } from '#model';
-import type { RpcCaller } from '#rpc';
+import { hasReason, type RpcCaller } from '#rpc';
 import { propagationMs } from './withdrawal.ts';
 
 /** Timeout in milliseconds for all nodes to stop opening connections to a stopping task. After it, the stop goes on. */
-const maxCallerSwitchMs = 15_000;
+const maxCallerSwitchMs = 60_000;
+/** Milliseconds for which a stopping task waits for servers that don't respond. It outlasts a leader election. */
+const maxServerWaitMs = 15_000;
 /**
  * Timeout in milliseconds for the open connections of a stopping task, by name or through the mesh, to end. After it,
  * the task gets its kill signal, since a connection pool never closes them.
  */
 const maxConnectionDrainMs = 5_000;
-/** Interval in milliseconds at which a stopping task's connections are counted. */
+/** Interval in milliseconds at which a stopping task's connections are counted, or the servers are asked again. */
 const pollMs = 200;
 
 /** A stopping allocation, and its services that were taken out of traffic. */
@@ -44,14 +46,24 @@ export async function awaitCallerDrain(
 ): Promise<void> {
   const { ID: AllocID, NodeID, Job, TaskGroup, DesiredTransition } = alloc;
   const isInMesh = services.some(({ Mesh }) => Mesh);
-  const isLeaving = services.length > 0 || isServerTerminal(alloc) || isAllocRestarting(alloc);
+  const isOrdered = isServerTerminal(alloc) || isAllocRestarting(alloc);
+  const isLeaving = services.length > 0 || isOrdered;
   const hasNames = usesClusterNetwork(findTaskGroup(Job, TaskGroup));
   if (DesiredTransition.NoShutdownDelay || !isLeaving || !(isInMesh || hasNames)) return;
   const args = make(Network_AwaitDrained.request, { Region: region, AuthToken: secretId, NodeID, AllocID });
   try {
-    const reply = await rpc
-      .call(Network_AwaitDrained, args, { signal, timeoutMs: maxCallerSwitchMs })
-      .catch(() => ({ IsLast: false, Confirmed: false }));
+    // A stop that the node decides on, perhaps because it is cut off, waits less.
+    const timeoutMs = isOrdered ? maxCallerSwitchMs : maxServerWaitMs;
+    const lastTryMs = clock.monotonicMs() + (isOrdered ? maxServerWaitMs : 0);
+    const ask = (): Promise<{ readonly IsLast: boolean; readonly Confirmed: boolean }> =>
+      rpc
+        .call(Network_AwaitDrained, args, { signal, timeoutMs })
+        .catch((error: unknown) =>
+          clock.monotonicMs() >= lastTryMs || hasReason(error, 'unknown-method', 'permission-denied')
+            ? { IsLast: false, Confirmed: false }
+            : clock.sleep(pollMs, signal).then(ask),
+        );
+    const reply = await ask();
     if (reply.IsLast) return;
     // Mesh proxies and older servers confirm nothing.
     if (isInMesh || !reply.Confirmed) await clock.sleep(propagationMs, signal);

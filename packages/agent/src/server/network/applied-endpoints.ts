@@ -12,17 +12,20 @@ import { AppError } from '#base';
 import { meshKey } from '#mesh';
 import { isTerminal } from '#model';
 import { hasReason } from '#rpc';
-import type { StateReader } from '#state';
+import { isAddressInUse, type StateReader } from '#state';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { queryMetaAt } from '../core/query.ts';
 import { meshVersionsOfAlloc } from '../mesh/versions.ts';
 import { candidateOf, chooseBackends } from '../services/backends.ts';
 import type { NetworkContext } from './context.ts';
+import { peerOf, withLinkedNamespaces } from './entries.ts';
 import { briefWaitMs } from './followers.ts';
 import { namesOf, offersFor, servedNames } from './name-backends.ts';
 
 /** Timeout in milliseconds for another server to confirm that its nodes have applied a change of the cluster network. */
 const appliedTimeoutMs = 12_000;
+/** Milliseconds for which a stopping task waits for a calling node that is silent, but not marked down. */
+const maxAbsenceMs = 45_000;
 
 /** Whether the callers of an allocation, by name or through the mesh, have another instance to go to. */
 function hasAlternative(state: StateReader, alloc: Allocation): boolean {
@@ -70,6 +73,36 @@ async function awaitNodes(
   return { NodeIDs: [...own, ...replies.flatMap((reply) => reply?.NodeIDs ?? [])], errors };
 }
 
+/** Returns the other nodes that are up, and have an address from which an allocation may be called. */
+function callerNodes(state: StateReader, { Namespace, NodeID }: Allocation): string[] {
+  const ids = withLinkedNamespaces(state, new Set([Namespace]))
+    .flatMap((namespace) => state.byIndex('networkAddresses', 'namespace', namespace))
+    .flatMap((row) => (isAddressInUse(state, row) ? row.NodeID : []));
+  return [...new Set(ids)].filter((id) => id !== NodeID && peerOf(state, id)?.Up);
+}
+
+/**
+ * Waits until an allocation's callers know of its withdrawal, and returns whether that is certain. The state says who
+ * they are: a node whose agent is restarting follows no server, but its tasks go on calling.
+ */
+async function awaitCallers(
+  context: NetworkContext,
+  alloc: Allocation,
+  caller: AbortSignal,
+): Promise<boolean> {
+  const { store, clock, stopping } = context;
+  const endMs = clock.monotonicMs() + maxAbsenceMs;
+  const applied = new Set<string>();
+  while (clock.monotonicMs() < endMs) {
+    const { NodeIDs, errors } = await awaitNodes(context, alloc.Namespace, caller);
+    for (const id of NodeIDs) applied.add(id);
+    if (callerNodes(store.snapshot(), alloc).every((id) => applied.has(id))) return errors.length === 0;
+    if (errors.some((error) => hasReason(error, 'unknown-method'))) break;
+    await clock.sleep(briefWaitMs, AbortSignal.any([caller, stopping]));
+  }
+  return false;
+}
+
 /** Returns the RPC endpoints that wait for the nodes of the cluster network. */
 export function appliedEndpoints(context: NetworkContext): readonly Endpoint[] {
   const { store, networkFeed, stopping } = context;
@@ -88,8 +121,7 @@ export function appliedEndpoints(context: NetworkContext): readonly Endpoint[] {
       const [row] = state.byIndex('networkAddresses', 'alloc', alloc.ID);
       // While a name still leads to it, its deregistration may be under way.
       const isWithdrawn = !IsLast && row !== undefined && !servedNames(state, row).Ready?.length;
-      const Confirmed =
-        isWithdrawn && (await awaitNodes(context, alloc.Namespace, signal)).errors.length === 0;
+      const Confirmed = isWithdrawn && (await awaitCallers(context, alloc, signal));
       return { ...queryMetaAt(store.index), IsLast, Confirmed };
     }),
     endpoint(Network_AwaitApplied, async (args, rpc) => {

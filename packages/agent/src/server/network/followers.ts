@@ -5,7 +5,7 @@
 import type { NetworkCursor, NetworkDelta } from '@serai/api';
 import { type Clock, Notifier } from '#base';
 
-/** Timeout in milliseconds for a node to apply a change of the cluster network. After it, no stopping task waits for it. */
+/** Timeout in milliseconds for a node to apply a change of the cluster network. After it, this server stops waiting. */
 const applyTimeoutMs = 10_000;
 /** Milliseconds for which a starting task waits for other nodes to learn its address. */
 export const briefWaitMs = 1_000;
@@ -54,7 +54,7 @@ export class Followers {
 
   /**
    * Waits until each node with this topic has applied it up to an index, or has died or moved to another server. Given
-   * some `nodeIds`, it waits only briefly for those, and returns the ones that have applied it.
+   * some `nodeIds`, it waits only briefly for those. Returns the nodes that have applied it.
    */
   async untilApplied(
     topic: string,
@@ -78,6 +78,6 @@ export class Followers {
     for (const nodeId of awaited)
       while (isBehind(nodeId) && clock.monotonicMs() < endMs)
         await Notifier.anyWithin([this.#asked], recheckMs, { clock, signal });
-    return nodeIds.filter(hasApplied);
+    return awaited.filter(hasApplied);
   }
 }

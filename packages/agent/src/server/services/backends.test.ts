@@ -347,6 +347,23 @@ test("a stopping instance waits until its callers' nodes have applied its remova
   );
 });
 
+for (const end of ['returns', 'is marked down'])
+  test(`a stopping instance waits for a caller's node without an agent until it ${end}`, async (t) => {
+    const { cluster, allocs, report, follow } = await start(t, ['passing', 'passing']);
+    const [{ ID: AllocID, NodeID } = assert.fail(), other = assert.fail()] = allocs;
+    await report(0, 'critical');
+    let isDrained = false;
+    const drained = cluster.call(Network_AwaitDrained, { NodeID, AllocID }).finally(() => {
+      isDrained = true;
+    });
+    await cluster.advance(12_000, 500);
+    assert.equal(isDrained, false);
+    if (end === 'returns') await follow().then(follow);
+    else cluster.nodeOf(other).goSilent();
+    await cluster.until(() => isDrained, 60_000, 500);
+    assert.equal((await drained).Confirmed, true);
+  });
+
 test('a starting allocation learns which nodes have applied the changes, and only from its own node', async (t) => {
   const { cluster, allocs, report, follow } = await start(t, ['passing', 'passing']);
   const known = async (at = 0) =>

@@ -2,14 +2,23 @@
 // Which of a deployment's allocations count toward its promotion and its success.
 
 import type { Allocation, DeploymentState } from '@serai/api';
-import { clientStatus, isServerTerminal, isTerminal } from './alloc.ts';
+import { clientStatus, findTaskGroup, isServerTerminal, isTerminal } from './alloc.ts';
+import { isComposeJob } from './healthcheck.ts';
 import { instanceKey } from './rollout.ts';
 
-type Health = Pick<Allocation, 'DeploymentStatus' | 'DesiredStatus' | 'ClientStatus'>;
+type Health = Pick<Allocation, 'DeploymentStatus' | 'DesiredStatus' | 'ClientStatus' | 'TaskGroup'> &
+  Partial<Pick<Allocation, 'Job'>>;
 
 /** Whether an allocation became healthy and has not failed since. */
-export const isProven = ({ DeploymentStatus, ClientStatus }: Health): boolean =>
-  DeploymentStatus?.Healthy === true && ClientStatus !== clientStatus.failed;
+export const isProven = (alloc: Health): boolean =>
+  alloc.DeploymentStatus?.Healthy === true && (alloc.ClientStatus !== clientStatus.failed || mayExit(alloc));
+
+/** As with Docker Compose, the exit of a service with `restart: "no"` does not undo its release. */
+function mayExit({ Job: job, TaskGroup, DeploymentStatus }: Health): boolean {
+  if (!job || !isComposeJob(job) || DeploymentStatus?.Canary) return false;
+  const policy = findTaskGroup(job, TaskGroup)?.ReschedulePolicy;
+  return !policy?.Unlimited && !policy?.Attempts;
+}
 
 /** Whether a canary allows a promotion. That of a system job does so even without its node, since it cannot move. */
 export const isPromotable = (canary: Health, jobType: string | undefined): boolean =>
@@ -30,9 +39,15 @@ export const hasEnoughHealthy = ({
  */
 export function healthyInstances(allocs: readonly Allocation[]): number {
   const newestFirst = allocs.toSorted((a, b) => b.CreateIndex - a.CreateIndex);
-  return [...Map.groupBy(newestFirst, instanceKey).values()].filter((same) =>
-    same.some((alloc, age) => isProven(alloc) && (age === 0 || !isTerminal(alloc))),
-  ).length;
+  const stays = (alloc: Allocation): boolean =>
+    !isTerminal(alloc) && !alloc.DesiredTransition.Migrate && alloc.ClientStatus !== clientStatus.unknown;
+  let count = 0;
+  for (const same of Map.groupBy(newestFirst, instanceKey).values()) {
+    const proven = same.filter((alloc, age) => isProven(alloc) && (age === 0 || !isTerminal(alloc)));
+    // Two instances can keep one name, if the count is raised during a surge.
+    if (proven.length > 0) count += Math.max(1, proven.filter(stays).length);
+  }
+  return count;
 }
 
 /** Whether an allocation that was reported healthy has failed or become unhealthy, or has returned with its node. */

@@ -2,7 +2,7 @@
 // Reads the settings and state of zero-downtime rollouts: surge and rolling restarts.
 
 import { type Allocation, allocRestartStatus, type Job, type TaskGroup } from '@serai/api';
-import { isTerminal } from './alloc.ts';
+import { isServerTerminal, isTerminal } from './alloc.ts';
 import { isComposeJob } from './healthcheck.ts';
 import { hasImageVolume } from './release/created-volumes.ts';
 import { handsOver, handsOverVolumes } from './release/handover.ts';
@@ -107,3 +107,7 @@ export function instancesDownForRestart(allocs: readonly Allocation[]): Set<stri
   };
   return new Set(allocs.filter(isDown).map(instanceKey));
 }
+
+/** Whether the servers have told an allocation to stop or restart, as opposed to its node. */
+export const isStopOrdered = (alloc: Allocation): boolean =>
+  isServerTerminal(alloc) || isAllocRestarting(alloc);

@@ -21,7 +21,10 @@ import { Timeline } from './timeline.ts';
 export async function waitsForPromotion(
   { TaskGroups }: Pick<Deployment, 'TaskGroups'>,
   allocations: () => Promise<
-    readonly Pick<AllocListStub, 'ID' | 'JobType' | 'DeploymentStatus' | 'DesiredStatus' | 'ClientStatus'>[]
+    readonly Pick<
+      AllocListStub,
+      'ID' | 'JobType' | 'TaskGroup' | 'DeploymentStatus' | 'DesiredStatus' | 'ClientStatus'
+    >[]
   >,
 ): Promise<boolean> {
   const open = Object.values(TaskGroups ?? {}).filter((g) => g.DesiredCanaries > 0 && !g.Promoted);

@@ -3,7 +3,7 @@
 
 import { type Allocation, make, Network_AwaitDrained, type ServiceRegistration } from '@serai/api';
 import { AppError, type Clock, type Logger } from '#base';
-import { findTaskGroup, isAllocRestarting, isServerTerminal, usesClusterNetwork } from '#model';
+import { findTaskGroup, isStopOrdered, usesClusterNetwork } from '#model';
 import { hasReason, type RpcCaller } from '#rpc';
 import { propagationMs } from './withdrawal.ts';
 
@@ -46,7 +46,7 @@ export async function awaitCallerDrain(
 ): Promise<void> {
   const { ID: AllocID, NodeID, Job, TaskGroup, DesiredTransition } = alloc;
   const isInMesh = services.some(({ Mesh }) => Mesh);
-  const isOrdered = isServerTerminal(alloc) || isAllocRestarting(alloc);
+  const isOrdered = isStopOrdered(alloc);
   const isLeaving = services.length > 0 || isOrdered;
   const hasNames = usesClusterNetwork(findTaskGroup(Job, TaskGroup));
   if (DesiredTransition.NoShutdownDelay || !isLeaving || !(isInMesh || hasNames)) return;

@@ -79,7 +79,14 @@ export class ReleaseGates {
   #hasUnfinishedPart(group: TaskGroup): boolean {
     const state = this.#of.progress.stateOf(group.Name);
     if (!state || runsOnce(group)) return false;
-    return state.HealthyAllocs < state.DesiredTotal || (state.DesiredCanaries > 0 && !state.Promoted);
+    // Those that have crashed since then must still be rescheduled.
+    const onceHealthy = this.#allocsOf(group).filter(
+      (alloc) => alloc.DeploymentID === this.#of.progress.current?.ID && alloc.DeploymentStatus?.Healthy,
+    );
+    return (
+      Math.max(state.HealthyAllocs, onceHealthy.length) < state.DesiredTotal ||
+      (state.DesiredCanaries > 0 && !state.Promoted)
+    );
   }
 
   /** Whether a group runs, and the version leaves its tasks alone whatever the pull finds. */

@@ -10,7 +10,7 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { meshKey } from '#mesh';
-import { isTerminal } from '#model';
+import { isStopOrdered, isTerminal } from '#model';
 import { hasReason } from '#rpc';
 import { isAddressInUse, type StateReader } from '#state';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
@@ -27,15 +27,28 @@ const appliedTimeoutMs = 12_000;
 /** Milliseconds for which a stopping task waits for a calling node that is silent, but not marked down. */
 const maxAbsenceMs = 45_000;
 
-/** Whether the callers of an allocation, by name or through the mesh, have another instance to go to. */
-function hasAlternative(state: StateReader, alloc: Allocation): boolean {
-  const { ID, Namespace: namespace } = alloc;
-  const isOther = ({ AllocID }: { readonly AllocID: string }): boolean => {
+const isOtherThan =
+  (state: StateReader, { ID }: Allocation) =>
+  ({ AllocID }: { readonly AllocID: string }): boolean => {
     const other = state.alloc(AllocID);
     return AllocID !== ID && other !== undefined && !isTerminal(other);
   };
-  const names = state.byIndex('networkAddresses', 'alloc', ID).flatMap(namesOf);
-  if (names.some((name) => offersFor(state, namespace, name).some(({ row }) => isOther(row)))) return true;
+
+/** Returns, for each of an allocation's names, whether another instance serves it. */
+const nameAlternatives = (state: StateReader, alloc: Allocation): boolean[] =>
+  state
+    .byIndex('networkAddresses', 'alloc', alloc.ID)
+    .flatMap(namesOf)
+    .map((name) =>
+      offersFor(state, alloc.Namespace, name)
+        .map(({ row }) => row)
+        .some(isOtherThan(state, alloc)),
+    );
+
+/** Whether the callers of an allocation, by name or through the mesh, have another instance to go to. */
+function hasAlternative(state: StateReader, alloc: Allocation): boolean {
+  if (nameAlternatives(state, alloc).includes(true)) return true;
+  const [namespace, isOther] = [alloc.Namespace, isOtherThan(state, alloc)];
   const inMesh = meshVersionsOfAlloc(alloc).flatMap(({ service }) =>
     state.byIndex('services', 'mesh', meshKey({ namespace, name: service.Name })),
   );
@@ -98,6 +111,8 @@ async function awaitCallers(
     for (const id of NodeIDs) applied.add(id);
     if (callerNodes(store.snapshot(), alloc).every((id) => applied.has(id))) return errors.length === 0;
     if (errors.some((error) => hasReason(error, 'unknown-method'))) break;
+    // Waiting would hold up a machine's shutdown, or the standby that takes over a primary's name.
+    if (!isStopOrdered(alloc) || nameAlternatives(store.snapshot(), alloc).includes(false)) break;
     await clock.sleep(briefWaitMs, AbortSignal.any([caller, stopping]));
   }
   return false;

@@ -73,7 +73,7 @@ export class Followers {
       return clock.monotonicMs() - answeredMs < applyTimeoutMs;
     };
     const [awaited, waitMs] =
-      nodeIds.length > 0 ? [nodeIds, briefWaitMs] : [[...this.#nodes.keys()], Infinity];
+      nodeIds.length > 0 ? [nodeIds, briefWaitMs] : [[...this.#nodes.keys()], applyTimeoutMs];
     const endMs = clock.monotonicMs() + waitMs;
     for (const nodeId of awaited)
       while (isBehind(nodeId) && clock.monotonicMs() < endMs)

@@ -14,8 +14,10 @@ import {
   Project_Run,
   Project_Scale,
   type ReleaseOptions,
+  ReschedulePolicy,
   ServiceRun,
   System_GarbageCollect,
+  type TaskGroup,
 } from '@serai/api';
 import { must } from '#base';
 import { attachAttribute, bindingsOf, handoverAttribute, sharesVolumesWith, tasksOf } from '#model';
@@ -248,5 +250,41 @@ test('a drained service returns after a restart of another and a garbage collect
   await project.idle();
   await project.addNode();
   await project.idle();
+  assert.equal(ids('db').length, 1);
+});
+
+/** Starts a first release in which `db` becomes healthy and then fails, while the migration still runs. */
+async function crashDuringRelease(t: TestContext, db: Partial<TaskGroup>) {
+  const scene = await start(t);
+  const { cluster, project, ids } = scene;
+  project.holdsMigrations = true;
+  const job = jobOf('one');
+  const TaskGroups = (job.TaskGroups ?? []).map((group) =>
+    group.Name === 'db' ? { ...group, ...db } : group,
+  );
+  const started = project.submit({ ...job, TaskGroups });
+  const fail = async (group: string, healthy: boolean): Promise<void> => {
+    await cluster.advance(3_000, 500);
+    const alloc = must(cluster.state.alloc(ids(group).join()), group);
+    cluster.nodeOf(alloc).force(alloc.ID, { status: 'failed', healthy });
+    await cluster.advance(1_000, 500);
+  };
+  await fail('db', true);
+  return { ...scene, started, fail };
+}
+
+test('a release outlasts the late exit of a service that is never restarted', async (t) => {
+  const { project, started } = await crashDuringRelease(t, { ReschedulePolicy: make(ReschedulePolicy, {}) });
+  project.holdsMigrations = false;
+  await project.ends(started);
+});
+
+test('a service that crashed is rescheduled although another fails the release', async (t) => {
+  const { cluster, project, started, fail, ids } = await crashDuringRelease(t, {
+    ReschedulePolicy: make(ReschedulePolicy, { Unlimited: true, Delay: 30e9, DelayFunction: 'constant' }),
+  });
+  await fail('migrate', false);
+  await project.ends(started, 'failed');
+  await cluster.advance(120_000, 5_000);
   assert.equal(ids('db').length, 1);
 });

@@ -347,11 +347,40 @@ test("a stopping instance waits until its callers' nodes have applied its remova
   );
 });
 
+async function orderStop(cluster: TestCluster, id: string): Promise<void> {
+  const alloc = must(cluster.state.alloc(id), 'allocation');
+  cluster.nodeOf(alloc).ignoresStops = true;
+  await cluster.server.context.writes.write('stop', (tx) =>
+    tx.put('allocs', { ...alloc, DesiredStatus: 'stop' }),
+  );
+}
+
+for (const cause of ['its node stops it', 'it alone has one of its names'])
+  test(`a stopping instance does not wait for an absent agent if ${cause}`, async (t) => {
+    const { cluster, allocs, report } = await start(t, ['passing', 'passing']);
+    const [{ ID: AllocID, NodeID } = assert.fail()] = allocs;
+    await report(0, 'critical');
+    if (cause !== 'its node stops it') {
+      const [row = assert.fail()] = cluster.state.byIndex('networkAddresses', 'alloc', AllocID);
+      await cluster.server.context.writes.write('name', (tx) =>
+        tx.put('networkAddresses', { ...row, Services: ['db', 'primary'] }),
+      );
+      await orderStop(cluster, AllocID);
+    }
+    await cluster.advance(12_000, 500);
+    const drained = cluster.call(Network_AwaitDrained, { NodeID, AllocID });
+    assert.partialDeepStrictEqual(await Promise.race([drained, cluster.advance(2_000, 500)]), {
+      IsLast: false,
+      Confirmed: false,
+    });
+  });
+
 for (const end of ['returns', 'is marked down'])
   test(`a stopping instance waits for a caller's node without an agent until it ${end}`, async (t) => {
     const { cluster, allocs, report, follow } = await start(t, ['passing', 'passing']);
     const [{ ID: AllocID, NodeID } = assert.fail(), other = assert.fail()] = allocs;
     await report(0, 'critical');
+    await orderStop(cluster, AllocID);
     let isDrained = false;
     const drained = cluster.call(Network_AwaitDrained, { NodeID, AllocID }).finally(() => {
       isDrained = true;

@@ -273,12 +273,14 @@ describe('a healthy canary', () => {
     );
   });
 
-  test('and a replacement that starts beside it count as one', () => {
-    const state = deploying({ canaries: 2, canary: true });
-    put(state, 'c', {});
-    for (const id of ['a', 'c']) report(state, id, true, '2026-01-01T00:00:30Z');
-    assert.equal(web(state)?.HealthyAllocs, 1);
-  });
+  for (const Migrate of [true, false])
+    test(`and its namesake count as ${Migrate ? 'one during a drain' : 'two if both stay'}`, () => {
+      const state = deploying({ canaries: 2, canary: true });
+      put(state, 'c', {});
+      put(state, 'a', { DesiredTransition: { ...mockAlloc().DesiredTransition, Migrate } });
+      for (const id of ['a', 'c']) report(state, id, true, '2026-01-01T00:00:30Z');
+      assert.equal(web(state)?.HealthyAllocs, Migrate ? 1 : 2);
+    });
 
   test('counts again when it returns', () => {
     const state = afterLoss();

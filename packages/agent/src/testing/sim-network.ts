@@ -210,7 +210,10 @@ class Passage {
     const times = this.#network.comesTwice() ? 2 : 1;
     for (let i = 0; i < times; i++) {
       const delayMs = this.#network.delayMs() * (1 + i * 4);
-      time.after(delayMs, () => this.#arrive(endpoint));
+      time.after(delayMs, () => {
+        // A user who has had an answer doesn't send a job again, which would undo a later stop.
+        if (i === 0 || !this.#done || !method.name.startsWith('Job.')) this.#arrive(endpoint);
+      });
     }
   }
 

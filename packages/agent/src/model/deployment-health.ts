@@ -13,11 +13,15 @@ type Health = Pick<Allocation, 'DeploymentStatus' | 'DesiredStatus' | 'ClientSta
 export const isProven = (alloc: Health): boolean =>
   alloc.DeploymentStatus?.Healthy === true && (alloc.ClientStatus !== clientStatus.failed || mayExit(alloc));
 
-/** As with Docker Compose, the exit of a service with `restart: "no"` does not undo its release. */
+/** As with Docker Compose, the exit of a service with `restart: "no"` does not undo its release, unless others need it. */
 function mayExit({ Job: job, TaskGroup, DeploymentStatus }: Health): boolean {
   if (!job || !isComposeJob(job) || DeploymentStatus?.Canary) return false;
-  const policy = findTaskGroup(job, TaskGroup)?.ReschedulePolicy;
-  return !policy?.Unlimited && !policy?.Attempts;
+  if (job.TaskGroups?.some(({ DependsOn }) => DependsOn?.some(({ Name }) => Name === TaskGroup)))
+    return false;
+  const { ReschedulePolicy: policy, Tasks } = findTaskGroup(job, TaskGroup) ?? {};
+  return (
+    !policy?.Unlimited && !policy?.Attempts && !Tasks?.every(({ RestartPolicy }) => RestartPolicy?.Attempts)
+  );
 }
 
 /** Whether a canary allows a promotion. That of a system job does so even without its node, since it cannot move. */

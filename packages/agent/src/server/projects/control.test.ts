@@ -213,12 +213,12 @@ test('a stop warns about a lost node', async (t) => {
 });
 
 test('down warns about a lost node whose instances were replaced, also after a garbage collection', async (t) => {
-  const { cluster, project, release, ids } = await start(t);
-  await release('one');
-  const lost = must(cluster.state.alloc(ids('db').join()), 'allocation');
+  const { cluster, project, ids } = await start(t);
+  await project.release('one');
+  const lost = must(cluster.state.alloc(ids('web').join()), 'allocation');
   await project.addNode();
   cluster.nodeOf(lost).goSilent();
-  await cluster.until(() => ids('db').some((id) => id !== lost.ID), 120_000);
+  await cluster.until(() => ids('web').some((id) => id !== lost.ID), 120_000);
   await project.idle();
   await cluster.call(System_GarbageCollect, {});
   await project.idle();
@@ -254,14 +254,12 @@ test('a drained service returns after a restart of another and a garbage collect
 });
 
 /** Starts a first release in which `db` becomes healthy and then fails, while the migration still runs. */
-async function crashDuringRelease(t: TestContext, db: Partial<TaskGroup>) {
+async function crashDuringRelease(t: TestContext, db: Partial<TaskGroup>, web: Partial<TaskGroup> = {}) {
   const scene = await start(t);
   const { cluster, project, ids } = scene;
   project.holdsMigrations = true;
   const job = jobOf('one');
-  const TaskGroups = (job.TaskGroups ?? []).map((group) =>
-    group.Name === 'db' ? { ...group, ...db } : group,
-  );
+  const TaskGroups = (job.TaskGroups ?? []).map((group) => ({ ...group, ...{ db, web }[group.Name] }));
   const started = project.submit({ ...job, TaskGroups });
   const fail = async (group: string, healthy: boolean): Promise<void> => {
     await cluster.advance(3_000, 500);
@@ -277,6 +275,16 @@ test('a release outlasts the late exit of a service that is never restarted', as
   const { project, started } = await crashDuringRelease(t, { ReschedulePolicy: make(ReschedulePolicy, {}) });
   project.holdsMigrations = false;
   await project.ends(started);
+});
+
+test('a release fails when such a service exits and another waits for it', async (t) => {
+  const DependsOn = [
+    { Name: 'migrate', Condition: 'completed' },
+    { Name: 'db', Condition: 'healthy' },
+  ];
+  const { project, started } = await crashDuringRelease(t, {}, { DependsOn });
+  project.holdsMigrations = false;
+  await project.ends(started, 'failed');
 });
 
 test('a service that crashed is rescheduled although another fails the release', async (t) => {

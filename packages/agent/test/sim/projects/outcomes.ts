@@ -88,10 +88,13 @@ export function isExplained(step: Step, own: Taken, result: Result): boolean {
     others.some(
       (other) => beside.includes(other.action) && (inAnyNamespace || other.namespace === namespace),
     );
+  // A scheduled backup is not repeated, unlike a requested one.
+  const gaveWay = !step.actions.includes(own) && action === 'backup' && result.error.includes('gave way to');
   return (
     step.disturbances.some((disturbance) => explains(disturbance, action, result)) ||
     // It cuts off a machine, which both projects use.
     (others.some((other) => other.action === 'failover') && lostNodeExplains(action, result)) ||
+    (gaveWay && others.some((other) => relocations.includes(other.action))) ||
     collisions.some(applies)
   );
 }

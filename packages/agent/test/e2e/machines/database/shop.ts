@@ -47,11 +47,8 @@ export async function moveShop(cluster: DatabaseCluster): Promise<void> {
   const orders = await placeOrder(cluster);
   assert.ok(Number(await cluster.sql('SELECT count(*) FROM orders')) > orders);
   // Once their machine is replaced, a backup would report them as lost.
-  const scope = '-namespace=shop -type=host';
-  const volumes = JSON.parse(await cluster.operator(`serai volume status ${scope} -json`));
-  for (const { ID, Name } of volumes)
-    if (Name.startsWith('shop--'))
-      await holds(`${Name} is deleted`, () =>
-        cluster.operator(`serai volume delete ${scope} ${ID}`).then(() => true),
-      );
+  for (const name of ['shop/shop--data', 'shop/shop--queue'])
+    await holds(`${name} is deleted`, () =>
+      cluster.operator(`serai volume delete -namespace=shop -type=host ${name}`).then(() => true),
+    );
 }

@@ -14,6 +14,7 @@ import {
   allocVolumeUses,
   backupBlockOf,
   backupPolicyOf,
+  isBeingDeleted,
   isClientTerminal,
   isParameterized,
   isSystemLike,
@@ -205,7 +206,9 @@ export const isBackedUp = ({ nodeId, mode, isLost, isCovered }: Source): boolean
 
 /** Splits volumes into the sets that are read together, so that a group's volumes are of the same moment. */
 export function backupSets(sources: readonly Source[]): Source[][] {
-  const pauses = ({ row, mode }: Source): boolean => !row.ReplicaOf && (mode === 'freeze' || mode === 'stop');
+  // The backup of a volume that is being deleted fails, and must not take others with it.
+  const pauses = ({ row, mode, volume }: Source): boolean =>
+    !row.ReplicaOf && !(volume && isBeingDeleted(volume)) && (mode === 'freeze' || mode === 'stop');
   const wanted = sources.filter(isBackedUp);
   return [
     ...linkedSets(wanted.filter(pauses)),

@@ -60,17 +60,19 @@ def servers_are_up():
 
 
 def worker():
-    order = None
+    order = failed = None
     while not stopping.is_set():
         try:
             order = order or redis("BLPOP", "orders", "2")
             if order:
                 sql("INSERT INTO confirmations SELECT id FROM orders ON CONFLICT DO NOTHING")
-                order = None
+            order = failed = None
         except subprocess.SubprocessError as error:
             # Keep the order and wait out an outage. Crash on any other error, such as a wrong password.
-            if isinstance(error, subprocess.CalledProcessError) and servers_are_up():
+            # Only a second failure tells them apart, because the outage may have just ended.
+            if isinstance(error, subprocess.CalledProcessError) and error.cmd == failed and servers_are_up():
                 raise
+            failed = error.cmd
             print("Waiting for PostgreSQL and Redis", file=sys.stderr)
             while not servers_are_up() and not stopping.wait(1):
                 pass

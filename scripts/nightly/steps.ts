@@ -22,7 +22,7 @@ const month = ['scripts/run-suite.ts', 'scenario', 'month'];
 const database = ['scripts/run-suite.ts', 'scenario', 'database', '--rounds', '5', '--only'];
 const simulation = (): string[] => [`${tests}/sim/run.ts`, '--from', String(randomInt(1, 1e9))];
 /** The longest suites run in parts, each with its own seeds. */
-const parts = [1, 2, 3, 4];
+const parts = (count: number): number[] => Array.from({ length: count }, (_, at) => at + 1);
 
 const listed: readonly Step[] = [
   { id: 'regex', args: [`${tests}/fuzz/regex-growth.ts`] },
@@ -42,11 +42,11 @@ const listed: readonly Step[] = [
   { id: 'mutate-permissions', args: ['scripts/mutate.ts', '--only', '^permission '] },
   { id: 'mutate-checks', args: ['scripts/mutate.ts', '--only', '^(?!permission |limit )'] },
   { id: 'mutate-limits', args: ['scripts/mutate.ts', '--only', '^limit '] },
-  ...parts.map((part) => ({ id: `sim-${part}`, args: [...simulation(), '--seeds', '250'] })),
+  ...parts(4).map((part) => ({ id: `sim-${part}`, args: [...simulation(), '--seeds', '250'] })),
   { id: 'sim-projects', args: [...simulation(), '--seeds', '2000', '--projects'] },
   { id: 'month-jobs', args: [...month, 'jobs'] },
   { id: 'month-store', args: [...month, 'store', '--size', '10'] },
-  ...parts.map((part) => ({ id: `month-${part}`, args: [...month, '--runs', '2'] })),
+  ...parts(8).map((part) => ({ id: `month-${part}`, args: month })),
 ];
 
 /** Returns a step for each test file with a process of its own, such as `e2e-compose`, and one for each other phase. */

@@ -2,11 +2,13 @@
 // What goes wrong during a month, and what each fault is allowed to cost.
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { eventually, waitTimeoutMs } from '../../../stage/program.ts';
 import { holds } from '../../stage/mesh.ts';
 import type { Container } from './observer.ts';
 import { type Allowance, machineOf, type Prepared, type Scene } from './scene.ts';
 import { operator } from './site.ts';
 import { type DisturbanceKind, interrupts, machineNames, type Part, teams } from './steps.ts';
+import { briefMs } from './verdicts.ts';
 
 /** A hiccup has been probed and forgotten after two intervals of the check. In milliseconds. */
 const hiccupMs = 20_000;
@@ -68,8 +70,18 @@ export async function prepareDisturbance(scene: Scene, part: Part<DisturbanceKin
     }
     case 'hiccup':
       return { run: lasting(mark('hiccup'), hiccupMs) };
-    case 'agent':
-      return { run: lasting(() => site.killAgent(name)), replaces: movableOn(name), upsets: () => true };
+    case 'agent': {
+      // The servers give up the instances of a node that is down, and no longer wait for it before they stop others.
+      const turnedOut = async (from: number): Promise<Allowance> => {
+        const times = await eventually('a server responds', waitTimeoutMs, () =>
+          scene.observer.timesDown(name),
+        );
+        const stopsFrom = times.find((time) => time > from);
+        return stopsFrom && part.durationMs > briefMs ? { stops: teams, stopsFrom } : {};
+      };
+      const run = lasting(() => site.killAgent(name));
+      return { run, turnedOut, replaces: movableOn(name), upsets: () => true };
+    }
     case 'cut':
       return { run: lasting(async () => site.cut(name)), ...ofCut(name) };
     case 'power': {

@@ -112,6 +112,14 @@ export class Observer {
     return this.api('/v1/nodes');
   }
 
+  /** Returns the times at which the servers marked a machine's node down. */
+  async timesDown(machine: string): Promise<number[]> {
+    const id = (await this.nodes()).find(({ Name }) => Name === machine)?.ID;
+    const { Events } = await this.api<{ Events: Rows<'Message' | 'Timestamp'> }>(`/v1/node/${id}`);
+    const missed = Events.filter(({ Message }) => Message === 'Node heartbeat missed');
+    return missed.map(({ Timestamp }) => Date.parse(Timestamp));
+  }
+
   /** Returns a team's volumes. A deleted one has no node. */
   async volumes(team: Team): Promise<BackupSource[]> {
     const { Sources } = await this.api<BackupOverview>(`/v1/backups?namespace=${team}`);

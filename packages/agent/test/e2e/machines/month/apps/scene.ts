@@ -54,6 +54,8 @@ export interface Scene {
 export interface Allowance {
   /** The teams whose requests may fail from its start until the cluster has settled, or `recoveryMs` after its end. */
   readonly stops?: readonly Team[];
+  /** When those requests may begin to fail, if later than its start. */
+  readonly stopsFrom?: number;
   /** Whether no server runs that could send an alert until its end. */
   readonly isBlackout?: boolean;
   readonly replaces?: (container: Container) => boolean;
@@ -67,6 +69,8 @@ export interface Allowance {
 export interface Prepared extends Allowance {
   /** A disturbance has no exit code. */
   readonly run: () => Promise<Exit | undefined>;
+  /** Returns what it has turned out to allow as well, once it has ended. */
+  readonly turnedOut?: (from: number) => Promise<Allowance>;
   readonly effect?: Effect;
   /** If the command must fail, what it must say. */
   readonly mustFail?: RegExp;

@@ -121,7 +121,7 @@ export class TeamCheck {
     const stop = downtimes.find((each) => each.to > to);
     if (stop) stop.to = to;
     for (const event of step) {
-      const { stops, from, effect, exit } = event;
+      const { stops, stopsFrom: from = event.from, effect, exit } = event;
       const hasFailed = exit !== undefined && exit.code !== 0;
       if (!stops?.includes(name) || (hasFailed && !isUpset(event, step))) continue;
       if (event.isBlackout) downtimes.push({ from, to: event.to, isWanted: true });

@@ -82,7 +82,7 @@ const isPrecededRollback = ({ effect, exit }: Event, own: readonly Event[]): boo
   );
 
 /** An agent that is back this soon keeps its node ready. In milliseconds. */
-const briefMs = 5_000;
+export const briefMs = 5_000;
 
 const sparesOperations = ({ kind, argument, durationMs }: Part): boolean =>
   (kind === 'kill-cli' && argument === 'KILL') || (kind === 'agent' && durationMs <= briefMs);

@@ -50,7 +50,7 @@ export function nftChanges(table: string, before: NftTable | undefined, after: N
     declare.push(
       known
         ? `flush chain ${table} ${name}`
-        : `add chain ${table} ${name}${hook ? ` { type ${hook}; }` : ''}`,
+        : `add chain ${table} ${name}${hook ? ` { type ${hook}; policy accept; }` : ''}`,
     );
     rules.push(...wanted.map((rule) => `add rule ${table} ${name} ${rule}`));
   }
@@ -66,6 +66,22 @@ export function nftChanges(table: string, before: NftTable | undefined, after: N
     .map((line) => `${line}\n`)
     .join('');
   return before ? script : `${nftRemoval(table)}add table ${table}\n${script}`;
+}
+
+/**
+ * Returns the script that gives a listed table new content, and keeps the sets that both have. A packet that is passing
+ * the old rules finds a deleted set empty, even though a transaction replaces both.
+ */
+export function nftRefill(table: string, listing: string, after: NftTable): string {
+  const sets = new Map(empty.sets);
+  const chains = new Map(empty.chains);
+  let flush = `add table ${table}\nflush table ${table}\n`;
+  for (const [, kind, name = ''] of listing.matchAll(/^\t(set|map|chain) (\S+) \{/gm)) {
+    if (kind !== 'chain') flush += `flush ${kind} ${table} ${name}\n`;
+    if (kind !== 'chain' && !after.sets.has(name)) sets.set(name, { type: '', elements: [] });
+    if (kind === 'chain' && !after.chains.has(name)) chains.set(name, { rules: [] });
+  }
+  return flush + nftChanges(table, { sets, chains }, after);
 }
 
 /** Returns the script that replaces a table with these chains, or removes it if there are none. */

@@ -3,7 +3,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { type HostCommand, mustRun, type RunHostCommand } from './host-command.ts';
-import { isTableListed, type NftTable, nftChanges, nftRemoval } from './nft-table.ts';
+import { isTableListed, type NftTable, nftChanges, nftRefill, nftRemoval } from './nft-table.ts';
 
 /** Returns the command that runs an nftables script as one transaction. */
 export const nftCommand = (input: string): HostCommand => ({ file: 'nft', args: ['-f', '-'], input });
@@ -26,7 +26,16 @@ export class HostNftTable {
   }
 
   async apply(table: NftTable): Promise<void> {
-    const input = nftChanges(this.#name, this.#applied, table);
+    await this.#commit(table, nftChanges(this.#name, this.#applied, table));
+  }
+
+  /** Like `apply`, but it doesn't delete a table with unknown content. It fails if that declares a set or chain differently. */
+  async applyInPlace(table: NftTable): Promise<void> {
+    if (this.#applied) await this.apply(table);
+    else await this.#commit(table, nftRefill(this.#name, await this.#list(), table));
+  }
+
+  async #commit(table: NftTable, input: string): Promise<void> {
     for (const name of this.#listedChains.keys())
       if (!this.#applied || !isDeepStrictEqual(this.#applied.chains.get(name), table.chains.get(name)))
         this.#listedChains.delete(name);
@@ -36,8 +45,11 @@ export class HostNftTable {
   }
 
   async isIntact(): Promise<boolean> {
-    const { stdout } = await this.#run({ file: 'nft', args: [`list table ${this.#name}`] });
-    return this.matches(stdout);
+    return this.matches(await this.#list());
+  }
+
+  async #list(): Promise<string> {
+    return (await this.#run({ file: 'nft', args: [`list table ${this.#name}`] })).stdout;
   }
 
   /** Whether a listing of this table shows what was last applied. */

@@ -146,12 +146,8 @@ export class ClusterHost {
   }
 
   async applyRules(table: NftTable): Promise<void> {
-    const isChange = this.#table.isApplied;
-    await this.#table.apply(table).catch((error: unknown) => {
-      // Another program may have changed the table, so it is replaced whole.
-      if (!isChange) throw error;
-      return this.#table.apply(table);
-    });
+    // If another program has changed the table, it is replaced whole, which can reset a busy connection.
+    await this.#table.applyInPlace(table).catch(() => this.#table.apply(table));
   }
 
   /**

@@ -196,6 +196,33 @@ test('a stream that an exited task could not finish is reset', options, async (t
   await holds('it is reset', async () => assert.equal(await shellOn(allocs[0].machine, 'ss -Htn'), ''));
 });
 
+test('a restarted agent corrects its table in place, and resets no busy connection', options, async (t) => {
+  const { host, follow, gets, startAgent } = await startNode(t);
+  const restart = () => follow([ready, {}], startAgent());
+  const listing = async () => (await shellOn(host, 'nft list table ip serai_cluster')).split('\n').sort();
+  const handle = () => shellOn(host, 'nft -a list table ip serai_cluster | head -n 1');
+  const before = [await handle(), await listing()];
+  const leftovers = [
+    'add chain ip serai_cluster old',
+    'add map ip serai_cluster olds { type ipv4_addr : verdict; elements = { 10.56.0.9 : jump old }; }',
+    'add element ip serai_cluster inbound { 10.56.0.9 : jump old }',
+    'add element ip serai_cluster nodes { 10.56.0.9 }',
+    'add rule ip serai_cluster forward ip saddr vmap @olds',
+    'add chain ip serai_cluster input { policy drop; }',
+  ];
+  assert.equal(await shellOn(host, `nft '${leftovers.join('; ')}'`), '');
+  await gets(`ask(busy = open('${db}').on('data', () => busy.write('x')))`, 'db1');
+  for (let i = 0; i < 25; i++) await restart();
+  await gets('busy.pause().errored?.code', 'undefined');
+  assert.deepEqual([await handle(), await listing()], before);
+
+  const input = 'chain ip serai_cluster input';
+  const otherHook = `flush ${input}; delete ${input}; add ${input} { type filter hook input priority 5; }`;
+  assert.equal(await shellOn(host, `nft '${otherHook}'`), '');
+  await restart();
+  assert.deepEqual(await listing(), before[1], "a table that can't be corrected is replaced");
+});
+
 test('damaged rules, routes and links are repaired, and intact ones are left alone', options, async (t) => {
   const { host, member, warnings, gets } = await startNode(t);
   for (const damage of [

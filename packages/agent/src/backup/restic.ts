@@ -16,6 +16,7 @@ import {
   volumeName,
 } from './command.ts';
 import { backupError } from './faults.ts';
+import { prepareCache } from './restic-cache.ts';
 import { hasResticFault, resticError, retryWatcher } from './restic-errors.ts';
 import { untilAtGate } from './start-gate.ts';
 import { targetAccess, targetKind } from './target.ts';
@@ -350,7 +351,7 @@ export class Restic {
         RESTIC_PROGRESS_FPS: '2',
         TMPDIR: temporary,
       };
-      const cache = [`--cache-dir=${join(own, 'cache')}`, '--cleanup-cache'];
+      const cache = await prepareCache(join(own, 'cache'));
       const result = await runCommand(
         {
           ...how,

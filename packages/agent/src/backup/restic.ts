@@ -251,6 +251,10 @@ export class Restic {
     return join(this.#directory, 'mount');
   }
 
+  get #cacheDirectory(): string {
+    return join(this.#directory, 'cache');
+  }
+
   async #version(): Promise<string> {
     this.#prepared ??= this.#prepare().catch((error: unknown) => {
       this.#prepared = undefined;
@@ -351,7 +355,7 @@ export class Restic {
         RESTIC_PROGRESS_FPS: '2',
         TMPDIR: temporary,
       };
-      const cache = await prepareCache(join(own, 'cache'));
+      const cache = await prepareCache(this.#cacheDirectory);
       const result = await runCommand(
         {
           ...how,
@@ -385,6 +389,8 @@ export class Restic {
     };
     const { signal } = new AbortController();
     await runCommand({ argv: [this.#program, 'version'], cwd: runs, onLine, signal }, this.#clock);
+    // Earlier versions keep using a cached file that a power cut has damaged.
+    if (!isAtLeast(version, '0.15.0')) await rm(this.#cacheDirectory, { recursive: true, force: true });
     if (isAtLeast(version, oldestResticVersion)) return version;
     throw new AppError(
       'unavailable',

@@ -288,14 +288,3 @@ export function progressDeadlineMs(deployment: Deployment): number {
   }
   return earliest;
 }
-
-/** Restarts a deployment's progress deadlines, for when it resumes after a pause. */
-export function withNewDeadlines(deployment: Deployment, nowMs: number): Deployment {
-  const groups: Record<string, DeploymentState> = {};
-  for (const [name, group] of Object.entries(deployment.TaskGroups ?? {})) {
-    const began = Date.parse(group.RequireProgressBy) > 0;
-    const dueMs = nowMs + group.ProgressDeadline / 1e6;
-    groups[name] = began ? { ...group, RequireProgressBy: new Date(dueMs).toISOString() } : group;
-  }
-  return { ...deployment, TaskGroups: groups };
-}

@@ -18,7 +18,7 @@ import {
   type Tx,
   updateDeploymentAllocHealth,
   updateDeploymentStatus,
-  upsertDeployment,
+  restartDeadlines,
   upsertEvals,
 } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
@@ -31,7 +31,6 @@ import {
   failedByAllocation,
   failedByUser,
   promoteIfReady,
-  withNewDeadlines,
 } from './deployment-steps.ts';
 
 type UpdateResponse = Reply<typeof Deployment_Fail>;
@@ -141,7 +140,7 @@ function pause(
   return change(context, 'pause deployment', (tx, stamp) => {
     const deployment = open(tx, guard, { id: args.DeploymentID, doing: args.Pause ? 'pause' : 'resume' });
     const resumes = !args.Pause && deployment.Status === 'paused';
-    if (resumes) upsertDeployment(tx, withNewDeadlines(deployment, stamp.nowMs));
+    if (resumes) restartDeadlines(tx, deployment, stamp.nowNs);
     const evals = args.Pause ? [] : nextStep(tx, deployment, stamp);
     updateDeploymentStatus(tx, {
       update: {

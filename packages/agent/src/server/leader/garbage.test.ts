@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import {
+  AllocDeploymentStatus,
   type Allocation,
   Deployment,
   type Evaluation,
@@ -318,6 +319,19 @@ describe('deployments and nodes', () => {
     assert.deepEqual(world.find({ deployments: 1 }).deployments, []);
     world.job({ ...job, Stop: true });
     assert.ok(world.find().deployments.includes('newest'), 'of a stopped job it goes');
+  });
+
+  test('an instance that an open deployment still counts is kept', () => {
+    const world = new World();
+    const job = world.job(mockJob({ ID: 'web' }));
+    const set = (Status: string) => world.state.write((tx) => upsertDeployment(tx, deployment('d', { Status })));
+    const DeploymentStatus = make(AllocDeploymentStatus, { Healthy: true });
+    const fields = { Job: job, DeploymentID: 'd', DeploymentStatus, ...stopped };
+    set('running');
+    world.allocs(mockAlloc({ ID: 'counted', ...fields }), mockAlloc({ ID: 'replaced', NextAllocation: 'next', ...fields }));
+    assert.deepEqual(world.find().allocs, ['replaced']);
+    set('successful');
+    assert.deepEqual(world.find().allocs.toSorted(), ['counted', 'replaced']);
   });
 
   test('a node is collected when it is down and has no allocations that should run', () => {

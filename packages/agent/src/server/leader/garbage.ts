@@ -13,6 +13,7 @@ import {
   isOfSameRun,
   isParameterized,
   isProjectJob,
+  isProven,
   isServerTerminal,
   isSinceStart,
   isTerminal,
@@ -274,7 +275,7 @@ function isAllocCollectable(state: StateReader, alloc: AllocOutline, cutoff: num
   // The ingress may still use it as a last resort.
   if (state.countByIndex('ingressLastInstances', 'alloc', alloc.ID) > 0) return false;
   if (job.Type === 'batch' || job.Type === 'sysbatch') return job.Version !== alloc.Job.Version;
-  if (isPartOfRelease(state, alloc, job)) return false;
+  if (isPartOfRelease(state, alloc, job) || isCountedAsHealthy(state, alloc)) return false;
   return isServerTerminal(alloc) || !(mayBeRescheduled(alloc, job) || isOpenFailure(state, alloc, job));
 }
 
@@ -294,6 +295,13 @@ function isPartOfRelease(state: StateReader, outline: AllocOutline, job: Job): b
   const isDisplaced =
     reason === stopReason.lost || reason === stopReason.migrating || alloc.DesiredStatus === 'evict';
   return isDisplaced && (!job.Stable || isHeldGroup(job, alloc.TaskGroup));
+}
+
+/** Whether an open deployment counts an ended allocation until it is replaced. */
+function isCountedAsHealthy(state: StateReader, { ID, DeploymentID, NextAllocation }: AllocOutline): boolean {
+  const deployment = NextAllocation === '' ? state.deployment(DeploymentID) : undefined;
+  const alloc = deployment && !isTerminalDeployment(deployment) ? state.alloc(ID) : undefined;
+  return alloc !== undefined && isProven(alloc);
 }
 
 /** Whether a sticky volume claim names an allocation. Without it, its replacement could get another one's volume. */

@@ -15,7 +15,7 @@ import type { StateReader } from '../reader.ts';
 import type { Tx } from '../tx.ts';
 import { AllocWriter } from './alloc/alloc-writer.ts';
 import { withRestartedDeadline } from './deployment-counts.ts';
-import { isTerminalDeployment } from './deployment-row.ts';
+import { isTerminalDeployment, upsertDeployment } from './deployment-row.ts';
 import { upsertEvals } from './evaluation.ts';
 import { upsertJob } from './job/job.ts';
 import { setStable } from './job/job-version.ts';
@@ -186,4 +186,11 @@ function clearCanaries(tx: Tx, groups: readonly (readonly [string, DeploymentSta
 /** Deletes deployments for garbage collection. */
 export function deleteDeployments(tx: Tx, ids: readonly string[]): void {
   for (const id of ids) tx.delete('deployments', id);
+}
+
+/** Restarts a deployment's progress deadlines, for when it resumes after a pause. */
+export function restartDeadlines(tx: Tx, deployment: Deployment, nowNs: number): void {
+  const groups = Object.entries(deployment.TaskGroups ?? {});
+  const restarted = groups.map(([name, state]) => [name, withRestartedDeadline(state, nowNs)] as const);
+  upsertDeployment(tx, { ...deployment, TaskGroups: Object.fromEntries(restarted) });
 }

@@ -16,7 +16,7 @@ import {
   repositoryAt,
   type Snapshot,
 } from '#backup';
-import { AppError, type Clock, type Logger, type Metrics, must, type Random } from '#base';
+import { AppError, type Clock, type Logger, type Metrics, must, type Random, SafeDir, syncDirectory, syncTree } from '#base';
 import { encodeRowStream, openEngine } from '#engine';
 import { KeyRing, type RootKey, sealingKeyFile, staticSealingKeys, unpackRootKey } from '#secrets';
 import { adoptRecoveredState, rootKeyPurpose, stampNow } from '#server';
@@ -109,7 +109,11 @@ export async function restoreServer(
     await engine.close();
   }
   const images = join(download, imagesDirectory);
-  if (existsSync(images)) await rename(images, join(directory, imagesDirectory));
+  if (existsSync(images)) {
+    await syncTree(new SafeDir(download), imagesDirectory);
+    await rename(images, join(directory, imagesDirectory));
+    await syncDirectory(directory);
+  }
   await rm(download, { recursive: true, force: true });
   return { region, lost };
 }

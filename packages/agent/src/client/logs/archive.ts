@@ -130,8 +130,8 @@ export class LogArchive {
       await mkdir(incoming, { mode: 0o700 });
       try {
         for (const each of files)
-          await writeFile(join(incoming, each.name), chunksOf(directory, each), { mode: 0o600 });
-        await writeFile(join(incoming, 'manifest.json'), text, { mode: 0o600 });
+          await writeFile(join(incoming, each.name), chunksOf(directory, each), { mode: 0o600, flush: true });
+        await writeFile(join(incoming, 'manifest.json'), text, { mode: 0o600, flush: true });
         await rename(incoming, join(this.#path, name));
       } finally {
         await rm(incoming, { recursive: true, force: true });

@@ -5,6 +5,7 @@
 import { constants } from 'node:fs';
 import { chmod, chown, link, lstat, mkdtemp, open, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { SafeDir, syncTree } from '#base';
 import type { Mount } from '../../contract.ts';
 
 /** Maximum number of new volumes that wait for an image's files. Beyond it, the oldest stays as it is. */
@@ -56,6 +57,8 @@ async function fillFromStage(volume: string, copy: CopyImage): Promise<boolean> 
     await chown(staged, uid, gid);
     await chmod(staged, mode);
     if (!(await isFilledBy(copy, staged))) return false;
+    // After a power cut, a volume with empty files would count as filled.
+    await syncTree(new SafeDir(staged), '.');
     await merge(staged, volume);
     return true;
   } catch (error) {

@@ -57,7 +57,10 @@ export async function writeTaskFiles(
     lostServers: resolver.lost,
   };
   // After a reboot, only an isolated network is set up again.
-  await writeFile(join(directory, 'resolv.conf'), resolver.text, { mode: 0o644, flush: hostname === undefined });
+  await writeFile(join(directory, 'resolv.conf'), resolver.text, {
+    mode: 0o644,
+    flush: hostname === undefined,
+  });
   if (hostname !== undefined) {
     const addresses = [status?.Address, status?.AddressIPv6].filter((each) => each !== undefined);
     await writeFile(join(directory, 'hosts'), hostsFile(hostname, [...new Set(addresses)], hosts), {

@@ -14,7 +14,11 @@ import { Machine, skipWithoutMachines } from '../e2e/machines/stage/machine.ts';
 const skip = skipWithoutMachines();
 
 /** Lets `write` fill a disk, and returns what a copy of that disk has in the files that match a shell pattern. */
-async function afterPowerCut(t: TestContext, pattern: string, write: (disk: string) => Promise<unknown>): Promise<string> {
+async function afterPowerCut(
+  t: TestContext,
+  pattern: string,
+  write: (disk: string) => Promise<unknown>,
+): Promise<string> {
   const directory = fs.mkdtempSync(join(tmpdir(), 'serai-unsynced-'));
   const machine = await Machine.boot('unsynced');
   t.after(async () => {
@@ -22,7 +26,8 @@ async function afterPowerCut(t: TestContext, pattern: string, write: (disk: stri
     fs.rmSync(directory, { recursive: true, force: true });
   });
   const [command = '', ...enter] = machine.enter();
-  const sh = (script: string) => String(execFileSync(command, [...enter, 'sh', '-ec', `cd ${directory}; ${script}`]));
+  const sh = (script: string) =>
+    String(execFileSync(command, [...enter, 'sh', '-ec', `cd ${directory}; ${script}`]));
   sh('truncate -s 32M disk; mkfs.ext4 -q disk; mkdir on off; mount -o loop disk on');
   await write(join(`/proc/${machine.pid}`, 'root', directory, 'on'));
   // Another program's sync commits the names of all files, but not their contents.

@@ -16,7 +16,17 @@ import {
   repositoryAt,
   type Snapshot,
 } from '#backup';
-import { AppError, type Clock, type Logger, type Metrics, must, type Random, SafeDir, syncDirectory, syncTree } from '#base';
+import {
+  AppError,
+  type Clock,
+  type Logger,
+  type Metrics,
+  must,
+  type Random,
+  SafeDir,
+  syncDirectory,
+  syncTree,
+} from '#base';
 import { encodeRowStream, openEngine } from '#engine';
 import { KeyRing, type RootKey, sealingKeyFile, staticSealingKeys, unpackRootKey } from '#secrets';
 import { adoptRecoveredState, rootKeyPurpose, stampNow } from '#server';

@@ -14,11 +14,11 @@ import { AppError } from '#base';
 import {
   isTerminalDeployment,
   promoteDeployment,
+  restartDeadlines,
   type StateReader,
   type Tx,
   updateDeploymentAllocHealth,
   updateDeploymentStatus,
-  restartDeadlines,
   upsertEvals,
 } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
@@ -26,12 +26,7 @@ import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
-import {
-  failDeployment,
-  failedByAllocation,
-  failedByUser,
-  promoteIfReady,
-} from './deployment-steps.ts';
+import { failDeployment, failedByAllocation, failedByUser, promoteIfReady } from './deployment-steps.ts';
 
 type UpdateResponse = Reply<typeof Deployment_Fail>;
 

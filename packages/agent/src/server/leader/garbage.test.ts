@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import {
-  AllocDeploymentStatus,
   type Allocation,
+  AllocDeploymentStatus,
   Deployment,
   type Evaluation,
   type Job,
@@ -324,11 +324,15 @@ describe('deployments and nodes', () => {
   test('an instance that an open deployment still counts is kept', () => {
     const world = new World();
     const job = world.job(mockJob({ ID: 'web' }));
-    const set = (Status: string) => world.state.write((tx) => upsertDeployment(tx, deployment('d', { Status })));
+    const set = (Status: string) =>
+      world.state.write((tx) => upsertDeployment(tx, deployment('d', { Status })));
     const DeploymentStatus = make(AllocDeploymentStatus, { Healthy: true });
     const fields = { Job: job, DeploymentID: 'd', DeploymentStatus, ...stopped };
     set('running');
-    world.allocs(mockAlloc({ ID: 'counted', ...fields }), mockAlloc({ ID: 'replaced', NextAllocation: 'next', ...fields }));
+    world.allocs(
+      mockAlloc({ ID: 'counted', ...fields }),
+      mockAlloc({ ID: 'replaced', NextAllocation: 'next', ...fields }),
+    );
     assert.deepEqual(world.find().allocs, ['replaced']);
     set('successful');
     assert.deepEqual(world.find().allocs.toSorted(), ['counted', 'replaced']);

@@ -104,3 +104,7 @@ test('regression seed 160788233 with projects: a collection took the warning fro
 test('regression seed 160789952 with projects: an edit that was canceled late returned with a release', async () => {
   await holdsWith(projectOptionsFor(160789952, [1, 2]));
 });
+
+test('regression seed 5100101 with projects: a release gave up before a node had reconnected to a new leader', async () => {
+  await holdsWith(projectOptionsFor(5100101, [1, 2, 3]));
+});

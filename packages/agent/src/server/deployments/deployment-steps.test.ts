@@ -15,7 +15,7 @@ import {
   zeroTime,
 } from '@serai/api';
 import { seededRandom } from '#base';
-import { setStable, stopJob, upsertDeployment, upsertJob, upsertPlanResults } from '#state';
+import { restartDeadlines, setStable, stopJob, upsertDeployment, upsertJob, upsertPlanResults } from '#state';
 import { mockAlloc, mockJob, mockTask, mockTaskGroup, TestState, VirtualClock } from '#testing';
 import { stampNow } from '../core/stamp.ts';
 import {
@@ -24,7 +24,6 @@ import {
   failDeployment,
   failedByProgress,
   progressDeadlineMs,
-  withNewDeadlines,
 } from './deployment-steps.ts';
 
 const clock = new VirtualClock();
@@ -355,10 +354,13 @@ describe('the progress deadline', () => {
   });
 
   test('restarts when a paused deployment resumes', () => {
+    const state = new TestState();
     const deployment = make(Deployment, {
+      ID: 'd',
       TaskGroups: { web: group({ RequireProgressBy: at(-30) }), new: group({ RequireProgressBy: zeroTime }) },
     });
-    const { TaskGroups } = withNewDeadlines(deployment, clock.nowMs());
+    state.write((tx) => restartDeadlines(tx, deployment, clock.nowMs() * 1e6));
+    const { TaskGroups } = state.snapshot.deployment('d') ?? {};
     assert.equal(TaskGroups?.['web']?.RequireProgressBy, at(10));
     assert.equal(TaskGroups?.['new']?.RequireProgressBy, zeroTime, 'it has not begun');
   });

@@ -98,6 +98,11 @@ export class Heartbeats {
     return [...this.#absent].flatMap(([id, why]) => (why === 'unheard' ? [id] : []));
   }
 
+  /** The nodes that should soon get allocations again: those that are unheard, or whose agent is restarting. */
+  get expected(): Set<string> {
+    return new Set([...this.#absent].flatMap(([id, why]) => (why === 'unreachable' ? [] : id)));
+  }
+
   /** Whether the schedulers are still waiting for nodes to respond to a new leader. */
   get isCallingRoll(): boolean {
     return this.#rollCall !== undefined;

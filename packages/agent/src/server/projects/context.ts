@@ -6,11 +6,14 @@ import type { StateReader } from '#state';
 import type { PullContext } from '../deployments/image-pulls.ts';
 import type { IngressContext } from '../ingress/context.ts';
 import type { JobContext } from '../jobs/context.ts';
+import type { Heartbeats } from '../nodes/heartbeats.ts';
 import type { OperationContext } from '../operations/context.ts';
 import { usedVolumes } from './volume-turns.ts';
 
 /** The server's services that Compose projects use. */
-export interface ProjectContext extends JobContext, IngressContext, OperationContext, PullContext {}
+export interface ProjectContext extends JobContext, IngressContext, OperationContext, PullContext {
+  readonly heartbeats: Heartbeats;
+}
 
 /** Identifies a project and its job. */
 export type ProjectName = Pick<Job, 'Namespace' | 'ID'>;

@@ -203,9 +203,19 @@ export async function followVersion(
     await run.log(...lines.map((line) => line + suffix));
     if (status.kind === 'running') continue;
     if (status.kind !== 'blocked') return status;
+    const isBlocked = (): boolean => look(run.context.store.snapshot()).status.kind === 'blocked';
+    if (status.awaits === 'node') await awaitExpectedNodes(run, isBlocked);
     await run.context.clock.sleep(blockedForMs, run.signal);
-    if (look(run.context.store.snapshot()).status.kind === 'blocked') return status;
+    if (isBlocked()) return status;
   }
+}
+
+/** The scheduler skips a node that is reconnecting. This waits until those of now are back or down, while `isNeeded`. */
+async function awaitExpectedNodes(run: Run, isNeeded: () => boolean): Promise<void> {
+  const { heartbeats, clock } = run.context;
+  const nodes = heartbeats.expected;
+  while (!nodes.isDisjointFrom(heartbeats.expected) && isNeeded())
+    await run.waitFor('nodes to reconnect', clock.sleep(blockedForMs, run.signal));
 }
 
 /** Milliseconds that the tasks of a project have to stop. Then the operation fails. */

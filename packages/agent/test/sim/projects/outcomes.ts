@@ -18,11 +18,22 @@ const targetUsers: readonly Action[] = ['backup', 'restore', 'failover'];
 /** These succeed without any node. */
 const serverActions: readonly Action[] = ['down', 'off-board'];
 
+/** The errors that say that a node is missing, or that what ran there is in doubt. */
+const ofLostNode = [
+  /no node can run /,
+  /node \S+ is down|cannot take volume \S+ it is down|is not on a node that is ready/,
+  /No path to node|node \S+ does not respond|node \S+ rpc error: |is being deleted on node /,
+  /allocation \w+ still uses the volume/,
+  /group "migrate" did not complete/,
+];
+const isBusy = /is being (moved|restored): wait until/;
+
 /** Only the requests for a volume's data look at its node. */
-const lostNodeExplains = (action: Action, { outcome }: Result): boolean =>
-  outcome === 'failed'
+const lostNodeExplains = (action: Action, { outcome, error }: Result): boolean =>
+  ofLostNode.some((pattern) => pattern.test(error)) &&
+  (outcome === 'failed'
     ? !serverActions.includes(action)
-    : outcome === 'rejected' && [...relocations, 'backup'].includes(action);
+    : outcome === 'rejected' && [...relocations, 'backup'].includes(action));
 
 /** A crash of the server may cost a request, but never an operation that was recorded. */
 function explains(disturbance: Disturbance, action: Action, result: Result): boolean {
@@ -44,47 +55,50 @@ function explains(disturbance: Disturbance, action: Action, result: Result): boo
       return outcome === 'no response' || (outcome === 'rejected' && error.includes('state log'));
     case 'target-hangs':
     case 'target-full':
-      return outcome === 'failed' && targetUsers.includes(action);
+      return outcome === 'failed' && targetUsers.includes(action) && error.includes('the backup target');
     case 'client':
     case 'partition':
       return lostNodeExplains(action, result);
     case 'network':
       // A request that arrives twice collides with itself.
-      return outcome === 'no response' || outcome === 'rejected' || lostNodeExplains(action, result);
+      return outcome === 'no response' || (outcome === 'rejected' && isBusy.test(error)) || lostNodeExplains(action, result);
   }
 }
 
-/** An action of `of` may have these outcomes beside one of `beside`. */
+/** An action of `of` may have these outcomes and errors beside one of `beside`. */
 interface Collision {
   readonly of: readonly Action[];
   readonly beside: readonly Action[];
   readonly outcomes: readonly string[];
+  readonly error: RegExp;
   readonly inAnyNamespace?: true;
 }
 
 const collisions: readonly Collision[] = [
   // It moves every volume of its node, and takes the node away as a destination.
-  { of: relocations, beside: ['drain'], outcomes: failures, inAnyNamespace: true },
+  { of: relocations, beside: ['drain'], outcomes: failures, error: /is being moved: wait until|cannot take volume/, inAnyNamespace: true },
   // The developer's token is gone.
-  { of: actions, beside: ['off-board'], outcomes: failures },
+  { of: actions, beside: ['off-board'], outcomes: failures, error: /ACL token not found/ },
   // The project or its volume is gone.
   {
     of: [...relocations, 'backup', 'scale', 'rollback', 'down', 'purge'],
     beside: ['purge'],
     outcomes: failures,
+    error: /there is no project|has no volume|no longer exists|is being deleted on node/,
   },
-  { of: ['secret'], beside: ['purge'], outcomes: ['no operation'] },
+  { of: ['secret'], beside: ['purge'], outcomes: ['no operation'], error: /^$/ },
   // A volume has one move or restore at a time.
-  { of: relocations, beside: relocations, outcomes: ['rejected'] },
+  { of: relocations, beside: relocations, outcomes: ['rejected'], error: isBusy },
 ];
 
 /** Whether something else in a step explains why an action has not had its intended outcome. */
 export function isExplained(step: Step, own: Taken, result: Result): boolean {
   const { action, namespace } = own;
   const others = step.actions.filter((each) => each !== own);
-  const applies = ({ of, beside, outcomes, inAnyNamespace }: Collision): boolean =>
+  const applies = ({ of, beside, outcomes, error, inAnyNamespace }: Collision): boolean =>
     of.includes(action) &&
     outcomes.includes(result.outcome) &&
+    error.test(result.error) &&
     others.some(
       (other) => beside.includes(other.action) && (inAnyNamespace || other.namespace === namespace),
     );

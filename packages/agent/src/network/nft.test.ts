@@ -24,3 +24,13 @@ test('a rule that was replaced by another counts as damage, unless the agent rep
   await apply('accept');
   assert.equal(matches('accept'), true);
 });
+
+test("a table that can't be listed is replaced, so that its sets keep no revoked address", async () => {
+  const scripts: string[] = [];
+  const run: RunHostCommand = async ({ input }) => {
+    if (input) scripts.push(input);
+    return { exitCode: input ? 0 : 1, stdout: 'table ip t {', stderr: '' };
+  };
+  await new HostNftTable(run, 'ip t').applyInPlace({ sets: new Map(), chains: new Map() });
+  assert.match(scripts.join(), /delete table ip t/);
+});

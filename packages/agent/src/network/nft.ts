@@ -31,8 +31,9 @@ export class HostNftTable {
 
   /** Like `apply`, but it doesn't delete a table with unknown content. It fails if that declares a set or chain differently. */
   async applyInPlace(table: NftTable): Promise<void> {
-    if (this.#applied) await this.apply(table);
-    else await this.#commit(table, nftRefill(this.#name, await this.#list(), table));
+    const listing = this.#applied ? '' : await this.#list();
+    if (listing === '') await this.apply(table);
+    else await this.#commit(table, nftRefill(this.#name, listing, table));
   }
 
   async #commit(table: NftTable, input: string): Promise<void> {
@@ -48,8 +49,10 @@ export class HostNftTable {
     return this.matches(await this.#list());
   }
 
+  /** Returns '' if the table is missing or can't be listed. */
   async #list(): Promise<string> {
-    return (await this.#run({ file: 'nft', args: [`list table ${this.#name}`] })).stdout;
+    const { exitCode, stdout } = await this.#run({ file: 'nft', args: [`list table ${this.#name}`] });
+    return exitCode === 0 ? stdout : '';
   }
 
   /** Whether a listing of this table shows what was last applied. */

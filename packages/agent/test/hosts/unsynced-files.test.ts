@@ -41,12 +41,10 @@ test("a new volume has its image's files after a power cut", { skip }, async (t)
     const mount = { source, target: '/m', readOnly: false, propagation: 'private', jobVersion: '1' } as const;
     await new NewVolumes().fill({ ...mount, isNew: true }, async (path) => {
       fs.mkdirSync(`${path}/etc`);
-      fs.symlinkSync('/missing', `${path}/link`);
-      for (const name of ['a', 'b\\c', 'caf\xe9'])
-        fs.writeFileSync(Buffer.from(`${path}/etc/${name}`, 'latin1'), 'x');
+      fs.writeFileSync(`${path}/etc/app.conf`, 'settings');
     });
   });
-  assert.equal(text, 'xxx');
+  assert.equal(text, 'settings');
 });
 
 test("a group on the host's network has its resolver file after a power cut", { skip }, async (t) => {

@@ -18,7 +18,7 @@ export interface HeartbeatOptions {
 }
 
 /** How long a node may be silent while its agent is probably restarting, in milliseconds. */
-const restartGraceMs = 120_000;
+export const restartGraceMs = 120_000;
 /** The failover TTL of Nomad's clients and of Serai's before 0.4, which are slow to reconnect, in milliseconds. */
 const legacyFailoverMs = 300_000;
 /** How long a new leader's schedulers wait to hear from all nodes, in milliseconds. */
@@ -98,9 +98,9 @@ export class Heartbeats {
     return [...this.#absent].flatMap(([id, why]) => (why === 'unheard' ? [id] : []));
   }
 
-  /** The nodes that should soon get allocations again: those that are unheard, or whose agent is restarting. */
-  get expected(): Set<string> {
-    return new Set([...this.#absent].flatMap(([id, why]) => (why === 'unreachable' ? [] : id)));
+  /** Whether a node may soon get allocations again, because it is only unheard or its agent is restarting. */
+  get expectsNode(): boolean {
+    return this.#absent.values().some((why) => why !== 'unreachable');
   }
 
   /** Whether the schedulers are still waiting for nodes to respond to a new leader. */

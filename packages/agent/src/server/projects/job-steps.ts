@@ -16,6 +16,7 @@ import { dumpRetryLines } from '../backup/dump-waits.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import { jobNeedsEvaluation } from '../jobs/job-writes.ts';
+import { restartGraceMs } from '../nodes/heartbeats.ts';
 import type { OperationRun } from '../operations/kind.ts';
 import type { ProjectContext, ProjectName } from './context.ts';
 import { isActive, lostTaskWarnings, type RolloutStatus, rolloutLines, rolloutStatus } from './progress.ts';
@@ -210,11 +211,10 @@ export async function followVersion(
   }
 }
 
-/** The scheduler skips a node that is reconnecting. This waits until those of now are back or down, while `isNeeded`. */
+/** The scheduler skips a node that is reconnecting. This gives it the time of an agent's restart, while `isNeeded`. */
 async function awaitExpectedNodes(run: Run, isNeeded: () => boolean): Promise<void> {
   const { heartbeats, clock } = run.context;
-  const nodes = heartbeats.expected;
-  while (!nodes.isDisjointFrom(heartbeats.expected) && isNeeded())
+  for (let ms = 0; ms < restartGraceMs && heartbeats.expectsNode && isNeeded(); ms += blockedForMs)
     await run.waitFor('nodes to reconnect', clock.sleep(blockedForMs, run.signal));
 }
 

@@ -2,10 +2,11 @@
 // Gives a new volume the files and owner of the first image that has any for it. Docker Compose creates all containers
 // before it starts one. Here, a task whose image lacks the directory may have written to the volume by then.
 
+import { execFile } from 'node:child_process';
 import { constants } from 'node:fs';
 import { chmod, chown, link, lstat, mkdtemp, open, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { SafeDir, syncTree } from '#base';
+import { promisify } from 'node:util';
 import type { Mount } from '../../contract.ts';
 
 /** Maximum number of new volumes that wait for an image's files. Beyond it, the oldest stays as it is. */
@@ -42,6 +43,14 @@ async function stateOf(path: string): Promise<string> {
   return [ino, uid, gid, mode].join();
 }
 
+/** After a power cut, a volume with empty files would count as filled. A volume that can't be synced is still usable. */
+async function copyToDisk(copy: CopyImage, path: string): Promise<void> {
+  await copy(path);
+  // An image may bring too many files to sync each.
+  if ((await readdir(path).catch(() => [])).length > 0)
+    await promisify(execFile)('sync', ['-f', path]).catch(() => {});
+}
+
 /** Copies the image's directory, and returns whether that has changed anything. */
 async function isFilledBy(copy: CopyImage, path: string): Promise<boolean> {
   const before = await stateOf(path);
@@ -57,8 +66,6 @@ async function fillFromStage(volume: string, copy: CopyImage): Promise<boolean> 
     await chown(staged, uid, gid);
     await chmod(staged, mode);
     if (!(await isFilledBy(copy, staged))) return false;
-    // After a power cut, a volume with empty files would count as filled.
-    await syncTree(new SafeDir(staged), '.');
     await merge(staged, volume);
     return true;
   } catch (error) {
@@ -77,7 +84,7 @@ export class NewVolumes {
 
   /** Fills a mount's volume if it is new. Its tasks take turns. */
   async fill(mount: Mount, copy: CopyImage): Promise<void> {
-    const run = (): Promise<void> => this.#fill(mount, copy);
+    const run = (): Promise<void> => this.#fill(mount, (path) => copyToDisk(copy, path));
     const turn = this.#turns.get(mount.source)?.then(run, run) ?? run();
     this.#turns.set(mount.source, turn);
     try {

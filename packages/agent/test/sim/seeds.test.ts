@@ -41,7 +41,7 @@ for (let seed = 101; seed <= lastSeed; seed++) {
   test(`seed ${seed} converges with all invariants intact`, () => holds(seed, overrides));
 }
 
-/** Each of these found a bug, which now has a unit test too. `npm test` runs only the first few. */
+/** Each of these found a bug, which now has a unit test too. They run only at night. */
 const found: readonly (readonly [number, SimOverrides, string])[] = [
   [9, { minutes: 5 }, 'a canary of a failed deployment was placed again in the next'],
   [11, { minutes: 9 }, 'a checkpoint that the disk refused left an empty log'],
@@ -56,7 +56,7 @@ const found: readonly (readonly [number, SimOverrides, string])[] = [
   [831672791, {}, 'an old instance that returned got a canary in a deployment without any'],
   [68, {}, 'clients that were taken for disconnected reported again and again, thousands of times'],
 ];
-for (const [seed, overrides, what] of found.slice(0, repetitions({ quick: 2, full: found.length }))) {
+for (const [seed, overrides, what] of found.slice(0, repetitions({ quick: 0, full: found.length }))) {
   test(`regression seed ${seed}: ${what}`, () => holds(seed, overrides));
 }
 

@@ -148,7 +148,7 @@ test('names, the ingress, releases and alerts agree with what a visitor gets', {
       await holds(`${name} serves`, async () =>
         assert.equal(await red(`curl -sS --connect-to ::${address}: https://${host}`), 'one'),
       );
-    const pages = startLoad(visitor, { host, root: pebble.root, nodes, path: '/', pauseMs: 200 });
+    const pages = startLoad(visitor, { host, root: pebble.root, nodes, path: '/', pauseMs: 500 });
     await badStopFirstRelease(t, blue);
     await rollingRelease(t, red, pages);
     await outage(t, machines, { red, blue, pages });

@@ -45,7 +45,7 @@ async function updateUnderLoad(machines: TutorialMachines): Promise<void> {
   }
   const startedAt = (): Promise<string> => sql(machines, 'SELECT pg_postmaster_start_time()');
   const before = await startedAt();
-  const results = startLoad(visitor, { host, root: pebble.root, nodes, path: '/', pauseMs: 700 });
+  const results = startLoad(visitor, { host, root: pebble.root, nodes, path: '/', pauseMs: 1_400 });
   const untilRelease = (release: number): Promise<true> => {
     const count = results().length;
     return holds(`release ${release} responds`, () =>

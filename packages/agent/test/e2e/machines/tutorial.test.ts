@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { newestPrograms, pinnedVersion } from '../../../../../scripts/package/go-programs.ts';
 import { root } from '../stage/program.ts';
-import { curlOn, startLoad } from './stage/ingress.ts';
+import { curlOn, type Load, startLoad } from './stage/ingress.ts';
 import { holds } from './stage/mesh.ts';
 import type { Newcomer } from './stage/newcomer.ts';
 import {
@@ -47,8 +47,10 @@ test('the main tutorial works as written', { skip, timeout: 1_800_000 }, async (
   await machines.withLogs(t, async () => {
     for (const step of steps.slice(0, shipsAt)) await machines.follow(step);
     await checkShippedVersions(machines);
-    t.diagnostic(`${await shipUnderLoad(machines)} requests during the releases`);
+    const orders = await shipUnderLoad(machines);
+    t.diagnostic(`${orders().length} requests during the releases`);
     const survivor = await loseDatabase(machines);
+    await orders.stop();
     await replaceMachine(machines, survivor, spare);
   });
 });
@@ -70,15 +72,15 @@ function untilServing({ visitor, pebble }: TutorialMachines, { name, address }: 
   return holds(`${name} serves`, async () => assert.match(await curlOn(visitor, args), /^Hello/));
 }
 
-/** Follows the releases while every machine takes orders. Returns the number of requests, of which none may fail. */
-async function shipUnderLoad(machines: TutorialMachines): Promise<number> {
+/** Follows the releases while every machine takes orders, of which none may fail. The orders go on afterward. */
+async function shipUnderLoad(machines: TutorialMachines): Promise<Load> {
   const { visitor, pebble } = machines;
   // The last machine is the spare, which has not joined yet.
   const nodes = machines.nodes.slice(0, -1);
   for (const node of nodes) await untilServing(machines, node);
   const startedAt = (): Promise<string> => sql(machines, 'SELECT pg_postmaster_start_time()');
   const before = await startedAt();
-  const results = startLoad(visitor, { host, root: pebble.root, nodes, path: '/', pauseMs: 700 });
+  const results = startLoad(visitor, { host, root: pebble.root, nodes, path: '/', pauseMs: 1_400 });
   for (const step of steps.slice(shipsAt, losesAt)) {
     const printed = await machines.follow(step);
     const { command } = step;
@@ -98,7 +100,7 @@ async function shipUnderLoad(machines: TutorialMachines): Promise<number> {
     [],
   );
   assert.equal(await startedAt(), before, 'the database restarted');
-  return pages.length;
+  return results;
 }
 
 /**

@@ -30,7 +30,8 @@ export class Visitors {
       nodes: targets,
       httpPort: app.port,
       path: '/',
-      pauseMs: 200 * targets.length,
+      // The shop starts several processes for each request.
+      pauseMs: (app.name === 'shop' ? 600 : 200) * targets.length,
     });
   }
 

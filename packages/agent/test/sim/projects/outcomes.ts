@@ -61,7 +61,11 @@ function explains(disturbance: Disturbance, action: Action, result: Result): boo
       return lostNodeExplains(action, result);
     case 'network':
       // A request that arrives twice collides with itself.
-      return outcome === 'no response' || (outcome === 'rejected' && isBusy.test(error)) || lostNodeExplains(action, result);
+      return (
+        outcome === 'no response' ||
+        (outcome === 'rejected' && isBusy.test(error)) ||
+        lostNodeExplains(action, result)
+      );
   }
 }
 
@@ -76,7 +80,13 @@ interface Collision {
 
 const collisions: readonly Collision[] = [
   // It moves every volume of its node, and takes the node away as a destination.
-  { of: relocations, beside: ['drain'], outcomes: failures, error: /is being moved: wait until|cannot take volume/, inAnyNamespace: true },
+  {
+    of: relocations,
+    beside: ['drain'],
+    outcomes: failures,
+    error: /is being moved: wait until|cannot take volume/,
+    inAnyNamespace: true,
+  },
   // The developer's token is gone.
   { of: actions, beside: ['off-board'], outcomes: failures, error: /ACL token not found/ },
   // The project or its volume is gone.

@@ -94,7 +94,7 @@ const collisions: readonly Collision[] = [
     of: [...relocations, 'backup', 'scale', 'rollback', 'down', 'purge'],
     beside: ['purge'],
     outcomes: failures,
-    error: /there is no project|has no volume|no longer exists|is being deleted on node/,
+    error: /is no project|has no (volume|earlier release)|no longer exists|deleted (on node|in the meantime)/,
   },
   { of: ['secret'], beside: ['purge'], outcomes: ['no operation'], error: /^$/ },
   // A volume has one move or restore at a time.
@@ -141,10 +141,12 @@ const actionsOfKind: Readonly<Record<string, readonly Action[]>> = {
 };
 
 /** Returns the actions that may be behind an operation whose ID no caller has learned. */
-export function actionsBehind(step: Step, { Kind, Namespace }: OperationRow): Taken[] {
+export function actionsBehind(step: Step, { Kind, Namespace, Starter }: OperationRow): Taken[] {
   const names = actionsOfKind[Kind] ?? [];
   const taken = step.actions.filter(
     ({ action, namespace }) => names.includes(action) && [namespace, ''].includes(Namespace),
   );
-  return taken.length > 0 ? taken : names.slice(0, 1).map((action) => ({ action, namespace: Namespace }));
+  const isScheduled = Kind === 'backup' && !Starter;
+  if (taken.length > 0 && !isScheduled) return taken;
+  return names.slice(0, 1).map((action) => ({ action, namespace: Namespace }));
 }

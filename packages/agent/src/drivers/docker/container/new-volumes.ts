@@ -2,11 +2,10 @@
 // Gives a new volume the files and owner of the first image that has any for it. Docker Compose creates all containers
 // before it starts one. Here, a task whose image lacks the directory may have written to the volume by then.
 
-import { execFile } from 'node:child_process';
 import { constants } from 'node:fs';
 import { chmod, chown, link, lstat, mkdtemp, open, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { promisify } from 'node:util';
+import { runProgram } from '#base';
 import type { Mount } from '../../contract.ts';
 
 /** Maximum number of new volumes that wait for an image's files. Beyond it, the oldest stays as it is. */
@@ -46,9 +45,9 @@ async function stateOf(path: string): Promise<string> {
 /** After a power cut, a volume with empty files would count as filled. A volume that can't be synced is still usable. */
 async function copyToDisk(copy: CopyImage, path: string): Promise<void> {
   await copy(path);
+  const names = await readdir(path).catch(() => []);
   // An image may bring too many files to sync each.
-  if ((await readdir(path).catch(() => [])).length > 0)
-    await promisify(execFile)('sync', ['-f', path]).catch(() => {});
+  if (names.length > 0) await runProgram('sync', ['-f', path]).catch(() => {});
 }
 
 /** Copies the image's directory, and returns whether that has changed anything. */

@@ -21,7 +21,7 @@ const serverActions: readonly Action[] = ['down', 'off-board'];
 /** The errors that say that a node is missing, or that what ran there is in doubt. */
 const ofLostNode = [
   /no node can run /,
-  /node \S+ is down|cannot take volume \S+ it is down|is not on a node that is ready/,
+  /node \S+ is down|take volume .* it is down|is not on a node that is ready/,
   /No path to node|node \S+ does not respond|node \S+ rpc error: |is being deleted on node /,
   /allocation \w+ still uses the volume/,
   /group "migrate" did not complete/,

@@ -146,7 +146,7 @@ export class ClusterHost {
   }
 
   async applyRules(table: NftTable): Promise<void> {
-    // If another program has changed the table, it is replaced whole, which can reset a busy connection.
+    // A table that can't be changed in place is replaced whole, which can reset a busy connection.
     await this.#table.applyInPlace(table).catch(() => this.#table.apply(table));
   }
 

@@ -221,6 +221,10 @@ test('a restarted agent corrects its table in place, and resets no busy connecti
   assert.equal(await shellOn(host, `nft '${otherHook}'`), '');
   await restart();
   assert.deepEqual(await listing(), before[1], "a table that can't be corrected is replaced");
+
+  assert.equal(await shellOn(host, "nft 'add table ip serai_cluster { flags dormant; }'"), '');
+  await restart();
+  assert.deepEqual(await listing(), before[1], 'a table that was turned off is active again');
 });
 
 test('damaged rules, routes and links are repaired, and intact ones are left alone', options, async (t) => {

@@ -19,18 +19,18 @@ const targetUsers: readonly Action[] = ['backup', 'restore', 'failover'];
 const serverActions: readonly Action[] = ['down', 'off-board'];
 
 /** The errors that say that a node is missing, or that what ran there is in doubt. */
-const ofLostNode = [
+const lostNodeErrors = [
   /no node can run /,
   /node \S+ is down|take volume .* it is down|is not on a node that is ready/,
   /No path to node|node \S+ does not respond|node \S+ rpc error: |is being deleted on node /,
   /allocation \w+ still uses the volume/,
   /group "migrate" did not complete/,
 ];
-const isBusy = /is being (moved|restored): wait until/;
+const busyError = /is being (moved|restored): wait until/;
 
 /** Only the requests for a volume's data look at its node. */
 const lostNodeExplains = (action: Action, { outcome, error }: Result): boolean =>
-  ofLostNode.some((pattern) => pattern.test(error)) &&
+  lostNodeErrors.some((pattern) => pattern.test(error)) &&
   (outcome === 'failed'
     ? !serverActions.includes(action)
     : outcome === 'rejected' && [...relocations, 'backup'].includes(action));
@@ -63,7 +63,7 @@ function explains(disturbance: Disturbance, action: Action, result: Result): boo
       // A request that arrives twice collides with itself.
       return (
         outcome === 'no response' ||
-        (outcome === 'rejected' && isBusy.test(error)) ||
+        (outcome === 'rejected' && busyError.test(error)) ||
         lostNodeExplains(action, result)
       );
   }
@@ -98,7 +98,7 @@ const collisions: readonly Collision[] = [
   },
   { of: ['secret'], beside: ['purge'], outcomes: ['no operation'], error: /^$/ },
   // A volume has one move or restore at a time.
-  { of: relocations, beside: relocations, outcomes: ['rejected'], error: isBusy },
+  { of: relocations, beside: relocations, outcomes: ['rejected'], error: busyError },
 ];
 
 /** Whether something else in a step explains why an action has not had its intended outcome. */

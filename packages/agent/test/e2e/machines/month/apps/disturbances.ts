@@ -72,7 +72,7 @@ export async function prepareDisturbance(scene: Scene, part: Part<DisturbanceKin
       return { run: lasting(mark('hiccup'), hiccupMs) };
     case 'agent': {
       // The servers give up the instances of a node that is down, and no longer wait for it before they stop others.
-      const turnedOut = async (from: number): Promise<Allowance> => {
+      const observedAllowance = async (from: number): Promise<Allowance> => {
         const times = await eventually('a server responds', waitTimeoutMs, () =>
           scene.observer.timesDown(name),
         );
@@ -80,7 +80,7 @@ export async function prepareDisturbance(scene: Scene, part: Part<DisturbanceKin
         return stopsFrom && part.durationMs > briefMs ? { stops: teams, stopsFrom } : {};
       };
       const run = lasting(() => site.killAgent(name));
-      return { run, turnedOut, replaces: movableOn(name), upsets: () => true };
+      return { run, observedAllowance, replaces: movableOn(name), upsets: () => true };
     }
     case 'cut':
       return { run: lasting(async () => site.cut(name)), ...ofCut(name) };

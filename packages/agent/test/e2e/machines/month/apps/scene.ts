@@ -69,8 +69,8 @@ export interface Allowance {
 export interface Prepared extends Allowance {
   /** A disturbance has no exit code. */
   readonly run: () => Promise<Exit | undefined>;
-  /** Returns what it has turned out to allow as well, once it has ended. */
-  readonly turnedOut?: (from: number) => Promise<Allowance>;
+  /** Called after its end. Returns what its observed consequences allow as well. */
+  readonly observedAllowance?: (from: number) => Promise<Allowance>;
   readonly effect?: Effect;
   /** If the command must fail, what it must say. */
   readonly mustFail?: RegExp;

@@ -138,7 +138,7 @@ class AppsStage implements Stage {
       setup.say(
         `  ${part.text}: ${exit ? `exit code ${exit.code}` : 'over'} after ${Math.round((to - from) / 1_000)} s`,
       );
-      return { ...prepared, ...(await prepared.turnedOut?.(from)), part, exit, from, to };
+      return { ...prepared, ...(await prepared.observedAllowance?.(from)), part, exit, from, to };
     };
     const playing = [...ready].map(play);
     // A machine must not boot after the stage has been closed.

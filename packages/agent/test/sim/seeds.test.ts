@@ -108,3 +108,7 @@ test('regression seed 160789952 with projects: an edit that was canceled late re
 test('regression seed 5100101 with projects: a release gave up before a node had reconnected to a new leader', async () => {
   await holdsWith(projectOptionsFor(5100101, [1, 2, 3]));
 });
+
+test('regression seed 562581483 with projects: a volume whose node was lost before creating it could not be restored', async () => {
+  await holdsWith(projectOptionsFor(562581483, [1, 2]));
+});

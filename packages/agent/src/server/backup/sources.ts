@@ -119,8 +119,9 @@ export function volumeSources(state: StateReader): Source[] {
       .filter(({ Kind }) => Kind !== 'state')
       .map((row) => [row.ID, row]),
   );
-  for (const { ID, Namespace, Name, State } of state.list('hostVolumes'))
-    if (!rows.has(ID) && State !== hostVolumeStates.pending)
+  // A node that was lost before it confirmed a new volume may have written to it, so only a restore can replace it.
+  for (const { ID, Namespace, Name, State, NodeID } of state.list('hostVolumes'))
+    if (!rows.has(ID) && (State !== hostVolumeStates.pending || isCutOff(state, NodeID)))
       rows.set(ID, newBackupSource({ ID, Kind: 'host', Namespace, Name, NodeID: '' }));
   for (const { Namespace, ID } of state.byIndex('jobs', 'data', 'yes'))
     for (const alloc of state.allocsByJob(Namespace, ID))

@@ -178,6 +178,7 @@ export function recordSwitch(
     spec &&
     putHostVolume(tx, {
       ...spec,
+      State: '',
       HostPath: result.HostPath,
       CapacityBytes: spec.PluginID === '' ? spec.CapacityBytes : result.CapacityBytes,
       CreateTime: spec.CreateTime || nowNs,

@@ -87,6 +87,14 @@ const collisions: readonly Collision[] = [
     error: /is being moved: wait until|cannot take volume/,
     inAnyNamespace: true,
   },
+  // It was authorized only for the namespaces that had a volume on its node.
+  {
+    of: ['drain'],
+    beside: actions.filter((action) => action === 'up' || action.startsWith('release')),
+    outcomes: ['failed'],
+    error: /another volume has arrived/,
+    inAnyNamespace: true,
+  },
   // The developer's token is gone.
   { of: actions, beside: ['off-board'], outcomes: failures, error: /ACL token not found/ },
   // The project or its volume is gone.

@@ -29,8 +29,6 @@ export const longFiles: readonly string[] = [
   'e2e/machines/month',
   'e2e/machines/year',
   'e2e/machines/upgrade',
-  'e2e/machines/tutorial-job',
-  'e2e/machines/pages',
   'e2e/machines/packages',
   'e2e/compose-migration',
   'e2e/replay',

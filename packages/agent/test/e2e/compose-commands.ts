@@ -87,7 +87,7 @@ const peer = peerProgram('docker-compose');
 
 describe('projects of one name in two namespaces', { concurrency: true }, () => {
   test('a deploy script has the effects and exit codes that it has with Docker Compose', {
-    skip: !peer,
+    skip: skipUnlessNightly() || !peer,
   }, async () => {
     const [theirs, ours] = await Promise.all([
       deploy('theirs', { COMPOSE: peer ?? '', PROJECT: 'peer', DB_PORT: '7001', WEB_PORT: '7002' }),

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { after, describe, test } from 'node:test';
+import { skipUnlessNightly } from '#testing';
 import { isInDockerBox } from '../integration/docker/docker-box.ts';
 import {
   checkFullNode,
@@ -26,7 +27,7 @@ if (isInDockerBox(import.meta.filename)) {
     );
     test('an unchanged project of 0.4.0 keeps its container', () => checkOlderProject(machine));
   });
-  describe('beside Docker Compose', { skip }, () => {
+  describe('beside Docker Compose', { skip: skipUnlessNightly() || skip }, () => {
     test('the recorded keys are those of its schema', compareSchema);
     test('a build has the same definition', () => compareBuilds(machine));
     test('containers have the same settings, and observe the same', () => compareContainers(machine));

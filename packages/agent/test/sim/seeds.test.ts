@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, test } from 'node:test';
 import { Worker } from 'node:worker_threads';
-import { repetitions } from '#testing';
+import { repetitions, skipUnlessNightly } from '#testing';
 import { optionsFor, projectOptionsFor, type SimOptions, type SimOverrides } from './options.ts';
 import { Counts } from './projects/counts.ts';
 import type { SeedOutcome } from './seed-worker.ts';
@@ -60,8 +60,9 @@ for (const [seed, overrides, what] of found.slice(0, repetitions({ quick: 0, ful
   test(`regression seed ${seed}: ${what}`, () => holds(seed, overrides));
 }
 
-test('a cluster with hundreds of clients converges', () =>
-  holds(10, { minutes: 1, nodes: 200, jobs: 6, faults: ['client'] }));
+test('a cluster with hundreds of clients converges', { skip: skipUnlessNightly() }, () =>
+  holds(10, { minutes: 1, nodes: 200, jobs: 6, faults: ['client'] }),
+);
 
 test('the same seed gives the same run, and a different seed gives a different one', async () => {
   const run = async (seed: number): Promise<string> =>

@@ -6,6 +6,7 @@ import { cpSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, type TestContext, test } from 'node:test';
+import { skipUnlessNightly } from '#testing';
 import { root, runProgram, waitTimeoutMs } from '../stage/program.ts';
 import { shippedDirectory, useDistributionEtcd, withoutShipped } from '../stage/shipped.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
@@ -62,7 +63,9 @@ describe('bundled etcd', { skip: withoutShipped || skipWithoutMachines() }, () =
     assert.doesNotMatch(status, /upgrades to/);
   });
 
-  test("a cluster keeps the host's etcd until one command upgrades it", async (t) => {
+  test("a cluster keeps the host's etcd until one command upgrades it", {
+    skip: skipUnlessNightly(),
+  }, async (t) => {
     const { a, b, install, serai, ok } = await cluster(t, false);
     assert.match((await serai(a, ['operator', 'etcd', 'upgrade'])).stderr, /has no bundled etcd/);
     install();

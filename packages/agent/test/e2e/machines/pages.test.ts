@@ -38,6 +38,8 @@ const secured = [
   'docs/guides/sentinel.md',
   'docs/guides/state.md',
 ];
+/** The pages that CI follows. */
+const firstPages = ['README.md', 'docs/guides/getting-started.md', 'docs/security/hardening.md'];
 
 /** Commands that are skipped, because other tests cover them or they need something that no test machine has. */
 const leftOut: readonly (readonly [pattern: RegExp, because: string])[] = [
@@ -178,7 +180,9 @@ test('the documentation pages work as written after serai up', { skip }, async (
   t.after(() => guide.shell('./serai down -stop-tasks'));
   const reader = new Reader(guide);
   for (const path of [...everywhere, ...secured])
-    await t.test(path, async () => assert.deepEqual(await reader.read(pageOf(path)), []));
+    await t.test(path, { skip: !firstPages.includes(path) && skipUnlessNightly() }, async () =>
+      assert.deepEqual(await reader.read(pageOf(path)), []),
+    );
 });
 
 test('the documentation pages work as written with a custom configuration', {

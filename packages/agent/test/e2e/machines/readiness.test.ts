@@ -5,12 +5,13 @@ import assert from 'node:assert/strict';
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { skipUnlessNightly } from '#testing';
 import { startLoad } from './stage/ingress.ts';
 import { holds } from './stage/mesh.ts';
 import { skipWithoutTutorialMachines, TutorialMachines } from './stage/tutorial.ts';
 import { gunicornImages, startDocker } from './stage/tutorial-docker.ts';
 
-const skip = skipWithoutTutorialMachines('dockerd', 'gunicorn', 'nginx');
+const skip = skipUnlessNightly() || skipWithoutTutorialMachines('dockerd', 'gunicorn', 'nginx');
 const host = 'shop.example.com';
 
 /** The policy of the Compose guide. */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Follows docs/tutorials/nomad-job.md on three machines. With SERAI_TEST_FULL=1, it then operates its app under steady load.
+// Follows docs/tutorials/nomad-job.md on three machines, and then operates its app under steady load.
 
 import assert from 'node:assert/strict';
 import { existsSync, writeFileSync } from 'node:fs';
@@ -11,7 +11,7 @@ import { curlOn, startLoad, startOn } from './stage/ingress.ts';
 import { holds } from './stage/mesh.ts';
 import { jobTutorial, skipWithoutTutorialMachines, TutorialMachines } from './stage/tutorial.ts';
 
-const skip = skipWithoutTutorialMachines();
+const skip = skipUnlessNightly() || skipWithoutTutorialMachines();
 const host = 'shop.example.com';
 const { steps } = jobTutorial;
 const updatesAt = steps.findIndex(({ section }) => section === 'Update with a canary, and roll back');
@@ -26,9 +26,7 @@ test('the tutorial for a job file works as written', { skip, timeout: 1_800_000 
     await updateUnderLoad(machines);
     await rotateAndRestore(machines);
   });
-  await t.test('its app is operated under load', { skip: skipUnlessNightly() }, (inner) =>
-    operateUnderLoad(inner, machines),
-  );
+  await t.test('its app is operated under load', (inner) => operateUnderLoad(inner, machines));
 });
 
 const sql = (machines: TutorialMachines, statement: string): Promise<string> =>

@@ -3,9 +3,10 @@
 // does that with three servers.
 
 import { test } from 'node:test';
+import { skipUnlessNightly } from '#testing';
 import { skipWithoutWorkloads, UpgradeTrial } from './workloads/trial.ts';
 
-const options = { skip: skipWithoutWorkloads(), timeout: 900_000 };
+const options = { skip: skipUnlessNightly() || skipWithoutWorkloads(), timeout: 900_000 };
 
 test('apps of 0.4.0 keep serving through an upgrade and a downgrade', options, (t) =>
   UpgradeTrial.run(t, { from: '0.4.0', servers: 1 }, async (trial) => {

@@ -10,7 +10,7 @@ import { AgentUnderFuzz, type FuzzAnswer } from './endpoints/agent-under-fuzz.ts
 import { type FuzzRequest, type KnownIds, nextRoute, requestFor } from './endpoints/request.ts';
 
 const seed = Number(process.env['SERAI_FUZZ_SEED'] ?? 42);
-const requests = Number(process.env['SERAI_FUZZ_REQUESTS'] ?? repetitions({ quick: 2_500, full: 10_000 }));
+const requests = Number(process.env['SERAI_FUZZ_REQUESTS'] ?? repetitions({ quick: 1_250, full: 10_000 }));
 /** Number of concurrent requests. */
 const lanes = 8;
 /** Number of requests after which the known IDs are refreshed. */

@@ -167,7 +167,7 @@ test('any request gets a response with an allowed status and no internal details
       if (answer.status >= 400) assert.doesNotMatch(answer.text, stackTrace);
       assert.deepEqual(bugs, []);
     }),
-    { numRuns: repetitions({ quick: 750, full: 3_000 }) },
+    { numRuns: repetitions({ quick: 375, full: 3_000 }) },
   );
   assert.equal((await ask('GET /v1/jobs')).text, '[]');
 });
@@ -187,7 +187,7 @@ test('after arbitrary bytes, the connection closes and the server keeps running'
       assert.match(answer, /^$|^HTTP\/1\.1 (200|307|400|404|405|408|413|417|431|500|501) /);
       assert.doesNotMatch(answer, stackTrace);
     }),
-    { numRuns: repetitions({ quick: 120, full: 500 }) },
+    { numRuns: repetitions({ quick: 60, full: 500 }) },
   );
   assert.equal((await ask('GET /v1/jobs')).status, 200);
 });

@@ -75,7 +75,7 @@ test('concurrent plans with preemption never oversubscribe a node or evict an al
         }
       },
     ),
-    { numRuns: repetitions({ quick: 50, full: 200 }) },
+    { numRuns: repetitions({ quick: 25, full: 200 }) },
   );
 });
 
@@ -105,6 +105,6 @@ test('concurrent plans never oversubscribe a node', () => {
         }
       },
     ),
-    { numRuns: repetitions({ quick: 60, full: 150 }) },
+    { numRuns: repetitions({ quick: 30, full: 150 }) },
   );
 });

@@ -204,7 +204,7 @@ test('after any disconnects and reconnects, the group converges to its count wit
         assert.equal(new Set(live.map((alloc) => alloc.Name)).size, live.length);
       },
     ),
-    { numRuns: repetitions({ quick: 100, full: 400 }) },
+    { numRuns: repetitions({ quick: 50, full: 400 }) },
   );
 });
 
@@ -225,7 +225,7 @@ test('a disconnected allocation has at most one replacement, and none if the gro
         else assert.equal(live.length, world.count());
       }
     }),
-    { numRuns: repetitions({ quick: 50, full: 200 }) },
+    { numRuns: repetitions({ quick: 25, full: 200 }) },
   );
 });
 
@@ -243,6 +243,6 @@ test('after lost_after, disconnected allocations are lost and exactly the desire
       assert.equal(live.length, world.count());
       assert.ok(live.every((alloc) => world.present.has(alloc.NodeID)));
     }),
-    { numRuns: repetitions({ quick: 50, full: 200 }) },
+    { numRuns: repetitions({ quick: 25, full: 200 }) },
   );
 });

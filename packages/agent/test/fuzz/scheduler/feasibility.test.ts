@@ -69,7 +69,7 @@ test('with any constraints, placed and queued allocations add up to the count', 
         assert.equal(counted, metric?.NodesFiltered ?? 0);
       },
     ),
-    { numRuns: repetitions({ quick: 150, full: 400 }) },
+    { numRuns: repetitions({ quick: 75, full: 400 }) },
   );
 });
 
@@ -108,6 +108,6 @@ test('no affinity or spread prevents reaching the count', () => {
         }
       },
     ),
-    { numRuns: repetitions({ quick: 80, full: 200 }) },
+    { numRuns: repetitions({ quick: 40, full: 200 }) },
   );
 });

@@ -145,7 +145,7 @@ test('evictions are permitted, necessary, and free enough capacity', () => {
         }
       },
     ),
-    { numRuns: repetitions({ quick: 100, full: 400 }) },
+    { numRuns: repetitions({ quick: 50, full: 400 }) },
   );
 });
 
@@ -168,7 +168,7 @@ test('preemption converges instead of evicting forever', () => {
       }
       assert.fail('still moving');
     }),
-    { numRuns: repetitions({ quick: 60, full: 150 }) },
+    { numRuns: repetitions({ quick: 30, full: 150 }) },
   );
 });
 

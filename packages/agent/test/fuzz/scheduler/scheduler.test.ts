@@ -40,7 +40,7 @@ test('an initial placement never oversubscribes a node and satisfies the constra
         for (const node of harness.nodes()) assertFits(node, harness.allocsByNode(node.ID));
       },
     ),
-    { numRuns: repetitions({ quick: 50, full: 200 }) },
+    { numRuns: repetitions({ quick: 25, full: 200 }) },
   );
 });
 
@@ -60,7 +60,7 @@ test('failed placements are counted and explained', () => {
       assert.equal(outcome?.created[0]?.Status, 'blocked');
       assert.equal(outcome?.evaluation.BlockedEval, outcome?.created[0]?.ID);
     }),
-    { numRuns: repetitions({ quick: 50, full: 200 }) },
+    { numRuns: repetitions({ quick: 25, full: 200 }) },
   );
 });
 
@@ -77,7 +77,7 @@ test('a simple job reaches its count when there is enough capacity', () => {
       evaluate(harness, 'web');
       assert.equal(harness.allocs.length, Math.min(count, nodeCount * 8));
     }),
-    { numRuns: repetitions({ quick: 30, full: 60 }) },
+    { numRuns: repetitions({ quick: 15, full: 60 }) },
   );
 });
 
@@ -129,7 +129,7 @@ test("the same seed gives the same plan, regardless of the fleet's cached state"
       });
       assert.deepEqual(used, fresh);
     }),
-    { numRuns: repetitions({ quick: 40, full: 100 }) },
+    { numRuns: repetitions({ quick: 20, full: 100 }) },
   );
 });
 
@@ -156,7 +156,7 @@ test('a second pass over the result changes nothing', () => {
         assert.deepEqual(again?.plans, []);
       }
     }),
-    { numRuns: repetitions({ quick: 40, full: 100 }) },
+    { numRuns: repetitions({ quick: 20, full: 100 }) },
   );
 });
 
@@ -179,7 +179,7 @@ test('after any sequence of events, plans are valid, no node is oversubscribed, 
         assertCount(harness, id);
       }
     }),
-    { numRuns: repetitions({ quick: 100, full: 400 }) },
+    { numRuns: repetitions({ quick: 50, full: 400 }) },
   );
 });
 

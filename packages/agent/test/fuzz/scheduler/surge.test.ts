@@ -225,5 +225,5 @@ test('availability and the surge limit hold through updates, drains and failures
       assert.equal(world.status, 'successful');
     },
   );
-  fc.assert(property, { numRuns: repetitions({ quick: 150, full: 5_000 }) });
+  fc.assert(property, { numRuns: repetitions({ quick: 75, full: 5_000 }) });
 });

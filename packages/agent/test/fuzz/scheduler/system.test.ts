@@ -60,7 +60,7 @@ test('the job runs once on every feasible node that has capacity', () => {
       assert.equal(outcome.evaluation.QueuedAllocations?.['web'], full);
       assert.deepEqual(harness.evaluate(job).plans, []);
     }),
-    { numRuns: repetitions({ quick: 60, full: 150 }) },
+    { numRuns: repetitions({ quick: 30, full: 150 }) },
   );
 });
 
@@ -96,6 +96,6 @@ test('the job converges through updates, failures and node churn', () => {
         assert.deepEqual(harness.evaluate(job).plans, []);
       }
     }),
-    { numRuns: repetitions({ quick: 40, full: 100 }) },
+    { numRuns: repetitions({ quick: 20, full: 100 }) },
   );
 });

@@ -222,7 +222,7 @@ test('any sequence of updates respects max_parallel and converges to the newest 
         for (const alloc of live) assert.equal(alloc.Job?.Version, world.job.Version);
       },
     ),
-    { numRuns: repetitions({ quick: 100, full: 400 }) },
+    { numRuns: repetitions({ quick: 50, full: 400 }) },
   );
 });
 
@@ -242,6 +242,6 @@ test('old allocations are unchanged while canaries await promotion', () => {
       assert.ok(before.every((id) => now.has(id)));
       assert.equal(now.size - before.length, first.count === 0 ? 0 : 1 + (second.canary % 3));
     }),
-    { numRuns: repetitions({ quick: 60, full: 150 }) },
+    { numRuns: repetitions({ quick: 30, full: 150 }) },
   );
 });

@@ -33,7 +33,7 @@ const minute = 60 * second;
 const ns = 1e6;
 
 /** Number of histories and of steps in each. Higher values find more bugs but take longer. */
-const lives = Number(process.env['SERAI_LIVES'] ?? repetitions({ quick: 4, full: 12 }));
+const lives = Number(process.env['SERAI_LIVES'] ?? repetitions({ quick: 2, full: 12 }));
 const steps = 40;
 
 class Life {

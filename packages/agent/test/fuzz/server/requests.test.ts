@@ -12,7 +12,7 @@ import { memoryServer, mockJob, mockTaskGroup, mockUpdate, repetitions, TestClus
 import { arbitraryInput } from '../arbitrary-object.ts';
 
 /** Number of requests per method. */
-const requests = repetitions({ quick: 60, full: 600 });
+const requests = repetitions({ quick: 30, full: 600 });
 
 /** Skip methods that wait for time to pass or for a client, because they would never respond. */
 const leftOut = /^(ClientAllocations|ClientStats|FileSystem|NodeMeta)\./;

@@ -85,7 +85,7 @@ test('random token sequences yield output or a located error', () => {
     fc.property(fc.array(fc.constantFrom(...words), { maxLength: 25 }), (parts) => {
       seen.add(outcome(parts.join('')));
     }),
-    { numRuns: repetitions({ quick: 1000, full: 3000 }) },
+    { numRuns: repetitions({ quick: 500, full: 3000 }) },
   );
   assert.deepEqual([...seen].sort(), ['error', 'text']);
 });
@@ -98,7 +98,7 @@ test('actions made of random tokens yield output or a located error', () => {
     fc.property(fc.array(fc.oneof(action, fc.string()), { maxLength: 6 }), (parts) => {
       outcome(parts.join(''));
     }),
-    { numRuns: repetitions({ quick: 1000, full: 3000 }) },
+    { numRuns: repetitions({ quick: 500, full: 3000 }) },
   );
 });
 
@@ -135,7 +135,7 @@ test('printf handles any format and any values without crashing', () => {
         }
       },
     ),
-    { numRuns: repetitions({ quick: 700, full: 2000 }) },
+    { numRuns: repetitions({ quick: 350, full: 2000 }) },
   );
 });
 

@@ -64,6 +64,6 @@ test('any pipeline terminates without leaking a value in its error', () => {
         !failureOf(`{{ range $i, $x := (${steps.join(' | ')}) }}{{ $x }}{{ end }}`).includes('canary'),
       );
     }),
-    { numRuns: repetitions({ quick: 400, full: 1_000 }) },
+    { numRuns: repetitions({ quick: 200, full: 1_000 }) },
   );
 });

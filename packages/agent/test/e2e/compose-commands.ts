@@ -2,7 +2,7 @@
 // Tests the commands of a Compose project beside Docker Compose, with the deployer role. Runs inside the test sandbox.
 
 import assert from 'node:assert/strict';
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { skipUnlessNightly } from '#testing';
@@ -117,7 +117,7 @@ describe('projects of one name in two namespaces', { concurrency: true }, () => 
 
   test('a published port moves to a new instance only if that is healthy', () => checkPortSwitch(machine, b));
 
-  test('start-first and a run write to a volume beside its one writer', async () => {
+  test('start-first, a run and cp write to a volume beside its one writer', async () => {
     const compose = (line: string, VERSION = 'two'): Promise<string> =>
       machine.ok(`compose -f ${media} -p media ${line}`, { env: { ...b, VERSION, PORT: '7005' } });
     await compose('up', 'one');
@@ -126,6 +126,10 @@ describe('projects of one name in two namespaces', { concurrency: true }, () => 
     await compose('up');
     await compose('run --rm web busybox cp /data/log /data/copy');
     assert.equal(await compose('exec web cat /data/copy'), 'start-one\nstart-two\nstop-one\n');
+    await compose('exec web busybox ln -s busybox /bin/tar');
+    await compose(`cp ${media} web:/data/copied`);
+    await compose(`cp web:/data/copied ${media}.back`);
+    assert.deepEqual(readFileSync(`${media}.back`), readFileSync(media));
     const down = await compose('down -v');
     assert.deepEqual(down.match(/\w+ host volume [^\s.]+/g)?.sort(), [
       'Deleted host volume b/media--data',

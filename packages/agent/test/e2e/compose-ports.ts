@@ -79,6 +79,7 @@ export async function checkPortSwitch(machine: ComposeMachine, env: Env): Promis
   exitsWith(await up(machine, env, 'first'), 0);
   using traffic = clients(machine);
   await traffic.reach('first');
+  await assert.rejects(fetch(`http://${machine.address}:8090`), 'a port on loopback is open to the network');
   exitsWith(await up(machine, env, 'bad'), 1);
   const open = connect(8080, machine.address);
   await once(open, 'connect');

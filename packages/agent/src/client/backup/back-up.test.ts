@@ -32,7 +32,7 @@ const { signal } = new AbortController();
 class Writer {
   readonly name = 'web';
   readonly steps: string[] = [];
-  state = make(TaskState, { State: 'running', StartedAt: '2026-01-01T00:00:00Z' });
+  state = make(TaskState, { State: 'running', StartedAt: '2025-01-01T00:00:00Z' });
   isRunning = true;
   isFrozen = false;
   file: string | undefined = '/cgroup.freeze';
@@ -40,6 +40,10 @@ class Writer {
 
   async freezer(): Promise<string | undefined> {
     return this.file;
+  }
+  start(clock: VirtualClock): void {
+    this.isRunning = true;
+    this.state = make(TaskState, { State: 'running', StartedAt: clock.nowIso() });
   }
   restart(): void {
     this.steps.push('stop');
@@ -200,12 +204,39 @@ test('a backup that exceeds max_pause fails, and its tasks thaw', async () => {
 });
 
 test('a snapshot is discarded if a writer started while it was made', async () => {
-  const { task, steps, during, backUp } = scene('freeze');
-  during.read = async () => {
-    task.state = { ...task.state, StartedAt: '2026-01-02T00:00:00Z' };
-  };
-  await assert.rejects(backUp(), /task web started, so the backup could be inconsistent/);
-  assert.equal(steps.at(-1), 'discard');
+  const { clock, task, steps, during, backUp } = scene('freeze');
+  during.read = async () => task.start(clock);
+  await Promise.all([
+    assert.rejects(backUp(), /task web started, so the backup could be inconsistent/),
+    clock.advance(60_000),
+  ]);
+  assert.equal(steps.join(), Array(5).fill('upload,freeze,read,thaw,discard').join());
+});
+
+test('a backup that meets a starting database ends with its dump', async () => {
+  const { clock, task, steps, during, backUp } = scene('dump');
+  Object.assign(task, { isRunning: false, state: make(TaskState, { State: 'pending' }) });
+  task.command.exitCode = 1;
+  during.read = async () => void (task.isRunning || task.start(clock));
+  clock.after(12_000, () => {
+    task.command.exitCode = 0;
+  });
+  const [[result]] = await Promise.all([backUp(), clock.advance(16_000)]);
+  assert.deepEqual([result?.Mode, steps.slice(-2)], ['dump', ['discard', 'dump of rows']]);
+});
+
+test('a failed dump is not repeated if its task has restarted meanwhile', async (t) => {
+  const { clock, task, backUp } = scene('dump');
+  task.start(clock);
+  task.command.exitCode = 137;
+  const session = await task.exec();
+  const exec = t.mock.method(task, 'exec', async () => {
+    await clock.sleep(1_000);
+    task.start(clock);
+    return session;
+  });
+  await Promise.all([assert.rejects(backUp(), /code 137/), clock.advance(60_000)]);
+  assert.equal(exec.mock.callCount(), 1);
 });
 
 test('a task that cannot be frozen fails the backup, instead of being copied while it writes', async () => {

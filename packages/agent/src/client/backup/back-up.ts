@@ -3,10 +3,13 @@
 
 import { BackupOrderResult, make, type OrderedVolume } from '@serai/api';
 import { hasResticFault, incompleteTag, type Restic, type ResticHold } from '#backup';
-import { AppError, unlessAborted } from '#base';
-import { dumpingTask, withDump } from './dump.ts';
-import { awaitRecovery, type PauseDependencies, whilePaused, writersOf } from './pause.ts';
+import { AppError, retry, unlessAborted } from '#base';
+import { dumpingTask, isEarlyDump, withDump } from './dump.ts';
+import { awaitRecovery, isWriterStart, type PauseDependencies, whilePaused, writersOf } from './pause.ts';
 import { type RunningOrder, repositoryOf } from './session.ts';
+
+/** How a backup is repeated that failed because a writer was starting, as after a move or a reboot. */
+const startingRetry = { everyMs: 5_000, retries: 4 };
 
 /** A volume of an order, with its directory. */
 export interface LocatedVolume extends OrderedVolume {
@@ -40,7 +43,17 @@ export async function backUpVolumes(
   volumes: readonly LocatedVolume[],
   deps: BackupDependencies,
 ): Promise<BackupOrderResult[]> {
-  return await new VolumeBackup(run, volumes, deps).run();
+  const { order, signal } = run;
+  const { clock } = deps;
+  if (order.Mode !== 'live') await awaitRecovery({ volumes, signal }, deps);
+  let beganMs = 0;
+  const when = (error: unknown): boolean =>
+    isWriterStart(error) || isEarlyDump(error, writersOf(deps, volumes), beganMs);
+  const onWait = (): void => void run.step('waiting for its task to start');
+  return await retry({ clock, signal }, { ...startingRetry, when, onWait }, () => {
+    beganMs = clock.nowMs();
+    return new VolumeBackup(run, volumes, deps).run();
+  });
 }
 
 class VolumeBackup {
@@ -62,7 +75,6 @@ class VolumeBackup {
       for (const volume of volumes) await this.#store({ volume }, { text: 'copying', signal });
       return this.#results('live', 0);
     }
-    await awaitRecovery({ volumes, signal }, this.#deps);
     const running = writersOf(this.#deps, volumes).filter(({ task }) => task.isRunning);
     // Without a running writer, the files are consistent as they are.
     if (order.Mode === 'dump' && running.length > 0) {

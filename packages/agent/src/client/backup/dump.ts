@@ -16,6 +16,8 @@ const dumpTaskTimeoutMs = 600_000;
 /** For how many milliseconds a failing `restore_command` is repeated while its database seems to be starting. */
 const loadRetryMs = 120_000;
 const retryPauseMs = 2_000;
+/** Milliseconds after its start during which a database may not accept a dump yet. */
+const startUpMs = 20_000;
 /** Default timeout in milliseconds for a recipe's dump to print more. After it, the backup fails. */
 const dumpStallTimeoutMs = 900_000;
 /** Shortest timeout in milliseconds for a restore command to read more or exit. It is long, since building an index is silent. */
@@ -122,6 +124,15 @@ export async function withDump<T>(
     }
     return await store(output());
   });
+}
+
+/** Whether an error is the exit of a dump command whose database may not have been ready for it yet. */
+export function isEarlyDump(error: unknown, tasks: readonly VolumeTask[], beganMs: number): boolean {
+  const found = dumpingTask(tasks);
+  if (!found || AppError.from(error).context['command'] !== 'dump_command') return false;
+  const ageMs = beganMs - Date.parse(found.task.state.StartedAt);
+  // If the task has restarted since, the dump may have crashed it.
+  return ageMs >= 0 && ageMs < startUpMs;
 }
 
 /** What loading a dump needs. */

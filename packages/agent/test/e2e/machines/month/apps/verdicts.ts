@@ -31,7 +31,7 @@ const conflicts: readonly (readonly [string, string, RegExp])[] = [
     'move drain',
     /cannot take .*: (the volume is already there|it is about to be drained|it is not eligible)/,
   ],
-  ['backup', 'down purge up release', /task db (had to stop|started)|the dump_command of task db exited/],
+  ['backup', 'down purge up release', /task db had to stop|the dump_command of task db exited/],
   ['scale rollback down purge', 'purge', /there is no project "shop"/],
   [
     'backup move restore',

@@ -210,7 +210,7 @@ test('a snapshot is discarded if a writer started while it was made', async () =
     assert.rejects(backUp(), /task web started, so the backup could be inconsistent/),
     clock.advance(60_000),
   ]);
-  assert.equal(steps.join(), Array(5).fill('upload,freeze,read,thaw,discard').join());
+  assert.equal(steps.join(), 'upload,freeze,read,thaw,discard');
 });
 
 test('a backup that meets a starting database ends with its dump', async () => {
@@ -327,7 +327,7 @@ test('the waits for the task and for its database have a time limit', async () =
 test('a backup waits for a task that the agent is recovering, but not forever', async () => {
   const { clock, task, steps, backUp } = scene('dump');
   task.isRunning = false;
-  await Promise.all([assert.rejects(backUp(), /no known process/), clock.advance(61_000)]);
+  await Promise.all([assert.rejects(backUp(), /no known process/), clock.advance(81_000)]);
   clock.after(20_000, () => {
     task.isRunning = true;
   });

@@ -2,13 +2,13 @@
 // Backs up volumes of this node that must be read at the same moment.
 
 import { BackupOrderResult, make, type OrderedVolume } from '@serai/api';
-import { hasResticFault, incompleteTag, type Restic, type ResticHold } from '#backup';
+import { backupFaultOf, hasResticFault, incompleteTag, type Restic, type ResticHold } from '#backup';
 import { AppError, retry, unlessAborted } from '#base';
-import { dumpingTask, isEarlyDump, withDump } from './dump.ts';
-import { awaitRecovery, isWriterStart, type PauseDependencies, whilePaused, writersOf } from './pause.ts';
+import { isEarlyDump, withDump } from './dump.ts';
+import { awaitRecovery, type PauseDependencies, whilePaused, writersOf } from './pause.ts';
 import { type RunningOrder, repositoryOf } from './session.ts';
 
-/** How a backup is repeated that failed because a writer was starting, as after a move or a reboot. */
+/** How a backup is repeated that failed because a writer was starting. */
 const startingRetry = { everyMs: 5_000, retries: 4 };
 
 /** A volume of an order, with its directory. */
@@ -46,12 +46,14 @@ export async function backUpVolumes(
   const { order, signal } = run;
   const { clock } = deps;
   if (order.Mode !== 'live') await awaitRecovery({ volumes, signal }, deps);
-  let beganMs = 0;
+  let began = { atMs: 0, isIdle: false };
+  // A writer that was running is not paused a second time.
   const when = (error: unknown): boolean =>
-    isWriterStart(error) || isEarlyDump(error, writersOf(deps, volumes), beganMs);
+    (began.isIdle && backupFaultOf(error) === 'writer-changed') ||
+    isEarlyDump(error, writersOf(deps, volumes), began.atMs);
   const onWait = (): void => void run.step('waiting for its task to start');
   return await retry({ clock, signal }, { ...startingRetry, when, onWait }, () => {
-    beganMs = clock.nowMs();
+    began = { atMs: clock.nowMs(), isIdle: !writersOf(deps, volumes).some(({ task }) => task.isRunning) };
     return new VolumeBackup(run, volumes, deps).run();
   });
 }
@@ -78,10 +80,8 @@ class VolumeBackup {
     const running = writersOf(this.#deps, volumes).filter(({ task }) => task.isRunning);
     // Without a running writer, the files are consistent as they are.
     if (order.Mode === 'dump' && running.length > 0) {
-      const task = dumpingTask(running);
-      if (!task) throw new AppError('unavailable', 'the task with the dump_command is not running');
       for (const volume of volumes)
-        await withDump(task, { signal, clock: this.#deps.clock }, (dump) =>
+        await withDump(running, { signal, clock: this.#deps.clock }, (dump) =>
           this.#store({ volume }, { dump, text: 'dumping', signal }),
         );
       return this.#results('dump', 0);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Runs the dump and restore commands of a task's `backup` block inside that task.
 
+import { zeroTime } from '@serai/api';
 import { backupError, type ResticProgress } from '#backup';
 import { AppError, type Clock, unlessAborted } from '#base';
 import type { ExecSession } from '#drivers';
@@ -26,6 +27,8 @@ const loadStallTimeoutMs = 7_200_000;
 const ownCommandTimeoutMs = 86_400_000;
 
 type CommandKey = 'dump_command' | 'restore_command';
+
+const ofDump = { context: { command: 'dump_command' } };
 
 interface CommandRun {
   readonly clock: Clock;
@@ -57,7 +60,7 @@ function stallGuard(
 }
 
 /** Returns the running task that has the dump commands. */
-export const dumpingTask = (tasks: readonly VolumeTask[]): VolumeTask | undefined =>
+const dumpingTask = (tasks: readonly VolumeTask[]): VolumeTask | undefined =>
   tasks.find(({ task, block }) => task.isRunning && block?.Mode === 'dump');
 
 /** Calls `use` with a command's session and a function that throws unless the command succeeds. */
@@ -103,12 +106,15 @@ async function withSession<T>(
   }
 }
 
-/** Calls `store` with the output of a task's dump command. The output ends only if the command succeeds. */
+/** Calls `store` with the output of the tasks' dump command. The output ends only if the command succeeds. */
 export async function withDump<T>(
-  of: VolumeTask,
+  tasks: readonly VolumeTask[],
   { signal, clock }: CommandRun,
   store: (dump: AsyncIterable<Uint8Array>) => Promise<T>,
 ): Promise<T> {
+  const of = dumpingTask(tasks);
+  if (!of) throw new AppError('unavailable', 'the task with the dump_command is not running', ofDump);
+  const { name } = of.task;
   const guarded = stallGuard(of, 'dump_command', { signal, clock });
   return await withSession(of, { key: 'dump_command', signal }, async (session, requireSuccess) => {
     session.stdin.end();
@@ -120,16 +126,18 @@ export async function withDump<T>(
         yield next.value as Buffer;
       }
       await guarded(requireSuccess());
-      if (isEmpty) throw new AppError('invalid', `the dump_command of task ${of.task.name} printed nothing`);
+      if (isEmpty) throw new AppError('invalid', `the dump_command of task ${name} printed nothing`, ofDump);
     }
     return await store(output());
   });
 }
 
-/** Whether an error is the exit of a dump command whose database may not have been ready for it yet. */
+/** Whether an error is that of a dump whose database may not have been ready for it yet. */
 export function isEarlyDump(error: unknown, tasks: readonly VolumeTask[], beganMs: number): boolean {
+  if (AppError.from(error).context['command'] !== 'dump_command') return false;
   const found = dumpingTask(tasks);
-  if (!found || AppError.from(error).context['command'] !== 'dump_command') return false;
+  if (!found)
+    return tasks.some(({ task, block }) => block?.Mode === 'dump' && task.state.StartedAt === zeroTime);
   const ageMs = beganMs - Date.parse(found.task.state.StartedAt);
   // If the task has restarted since, the dump may have crashed it.
   return ageMs >= 0 && ageMs < startUpMs;

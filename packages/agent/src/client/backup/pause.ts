@@ -30,6 +30,8 @@ interface Pause {
 const pollMs = 100;
 /** Milliseconds for which a backup waits for tasks that the agent is still recovering. */
 const recoveryWaitMs = 60_000;
+/** Milliseconds that recovered tasks then get to start up, since a database accepts no dump at first. */
+const startUpMs = 10_000;
 
 /** Returns the tasks that may write to some volumes, whether they run or not. */
 export const writersOf = (
@@ -48,9 +50,11 @@ export async function awaitRecovery(
 ): Promise<void> {
   const { clock } = deps;
   const awaited = writersOf(deps, volumes).filter(isUnattached);
+  if (awaited.length === 0) return;
   const untilMs = clock.monotonicMs() + recoveryWaitMs;
   const isDown = ({ task }: VolumeTask): boolean => !task.isRunning && task.state.State !== 'dead';
   while (awaited.some(isDown) && clock.monotonicMs() < untilMs) await clock.sleep(pollMs, signal);
+  if (awaited.some(({ task }) => task.isRunning)) await clock.sleep(startUpMs, signal);
 }
 
 /**
@@ -151,10 +155,4 @@ const tooLong = (limitMs: number): AppError =>
   );
 
 const changed = ({ task }: VolumeTask, what: string): AppError =>
-  new AppError('conflict', `task ${task.name} ${what}, so the backup could be inconsistent: try again`, {
-    context: { writer: what },
-  });
-
-/** Whether `whilePaused` failed because a task started, as one does that had already passed the gate. */
-export const isWriterStart = (error: unknown): boolean =>
-  AppError.from(error).context['writer'] === 'started';
+  backupError('writer-changed', `task ${task.name} ${what}, so the backup could be inconsistent: try again`);

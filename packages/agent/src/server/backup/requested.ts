@@ -14,7 +14,7 @@ import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from '.
 import { retained } from './records.ts';
 import { siblingsOf } from './replica-set.ts';
 import { startRepositoryCheck } from './repositories.ts';
-import { hasRoom, skipReason } from './schedule.ts';
+import { awaitsRestart, hasRoom, skipReason } from './schedule.ts';
 import {
   backupSets,
   isBackedUp,
@@ -165,7 +165,9 @@ function backupPart(run: Run, sources: readonly Source[]): Part {
       .map(({ ID }) => ID)
       .sort()
       .join(),
-    obstacle: obstacleOf(run, rows, sources[0]?.nodeId || undefined),
+    obstacle: (state, at) =>
+      obstacleOf(run, rows, sources[0]?.nodeId || undefined)(state, at) ??
+      (awaitsRestart(state, sources, at.nowMs) ? 'the tasks to start again' : undefined),
     repeats: true,
     start: (tx, stamp) => {
       const failed = failedLoads(

@@ -5,7 +5,8 @@ import { isBeingDeleted } from '#model';
 import { type BackupSettingsRow, type OperationRow, openOperations, type StateReader } from '#state';
 import { awaitsJob } from './deferred-dump.ts';
 import { backoffOf, isKnownTo } from './records.ts';
-import { createdMs, type Source } from './sources.ts';
+import { healthyUser } from './replica-health.ts';
+import { createdMs, groupsUsing, type Source, sourceOf } from './sources.ts';
 
 /** Maximum number of backups and verifications that start together, half of them on one machine. The others wait. */
 const maxBackupsAtOnce = 4;
@@ -15,6 +16,8 @@ const maxRunningBackups = 32;
 export const backupTurnMs = 30_000;
 /** Milliseconds before a failed backup of the state is repeated, while it lacks volumes' backups. */
 const stateRetryMs = 300_000;
+/** Milliseconds after a move or restore for which a backup waits for the volume's service. */
+const restartWaitMs = 60_000;
 
 /** The arguments of an operation that runs restic. */
 export interface Placed {
@@ -34,6 +37,19 @@ export function hasRoom(state: StateReader, nodeId: string, nowMs: number): bool
     fits(recent, maxBackupsAtOnce, maxBackupsAtOnce / 2) &&
     fits(all, maxRunningBackups, maxRunningBackups / 4)
   );
+}
+
+/** Whether a service has yet to start on a moved or restored volume. A backup would hold it up, and miss its settings. */
+export function awaitsRestart(state: StateReader, sources: readonly Source[], nowMs: number): boolean {
+  return sources.some(({ row: { ID } }) => {
+    const row = state.get('backupSources', ID);
+    if (!row?.SwitchedMs || Math.abs(nowMs - row.SwitchedMs) >= restartWaitMs) return false;
+    const source = sourceOf(state, row);
+    const isBack = row.ReplicaOf
+      ? healthyUser(state, source)
+      : source.users.some(({ ClientStatus }) => ClientStatus === 'running');
+    return !isBack && groupsUsing(state, row).some(({ group }) => group.Count > 0);
+  });
 }
 
 /** Says why the schedule and a backup of the whole cluster leave a volume out for now. */

@@ -26,7 +26,15 @@ import { copyCleanup, dueCopy, isObsolete, startCopyCleanup } from './kept-copie
 import { maxUnattendedMs, operationOn } from './operation.ts';
 import { resumeDeferredDump } from './relocate.ts';
 import { isCleanupDue, startRepositoryCheck } from './repositories.ts';
-import { attemptedMs, backupTurnMs, dueMs, hasRoom, interimDueMs, skipReason } from './schedule.ts';
+import {
+  attemptedMs,
+  awaitsRestart,
+  backupTurnMs,
+  dueMs,
+  hasRoom,
+  interimDueMs,
+  skipReason,
+} from './schedule.ts';
 import { backupSets, type Source, sourceOf, stateSourceRow, volumeSources } from './sources.ts';
 import { mayOvertake } from './turns.ts';
 import { backupBlocker, delayedMove } from './waiting-moves.ts';
@@ -185,6 +193,7 @@ export class BackupScheduler {
             now,
             sources.map(({ row }) => row),
           ) &&
+          !awaitsRestart(now, sources, nowMs) &&
           hasRoom(now, sources[0]?.nodeId ?? '', nowMs),
         (tx, stamp) => startBackup(tx, { sources, cause: 'schedule' }, stamp),
       );

@@ -196,6 +196,7 @@ export function recordSwitch(
     NodeID: Kind === 'host' ? '' : NodeID,
     IsIncomplete: false,
     IsOutdated: false,
+    SwitchedMs: nowMs,
     Spec,
     Copies: Copies.filter((copy) => !(copy.Pending || copy.InPlace) || copy.NodeID !== NodeID),
   }));

@@ -88,6 +88,8 @@ export interface BackupSourceRow {
   readonly CleanAttemptedMs?: number;
   /** When a restore last replaced its contents, in Unix milliseconds. */
   readonly RestoredMs?: number;
+  /** When a move or restore last put its data in place, in Unix milliseconds. */
+  readonly SwitchedMs?: number;
   /** Set while its pauses are too long under this policy, so that the schedule skips it. */
   readonly Backoff?: {
     readonly Count: number;

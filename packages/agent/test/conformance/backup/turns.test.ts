@@ -405,3 +405,19 @@ for (const when of ['before', 'during'])
     assert.match(await scene.errorsOf(early ?? scene.startBackup(VolumeID)), /deleted/);
     assert.equal((await scene.source(VolumeID)).Backups?.length, 1);
   });
+
+for (const starts of [true, false])
+  test(`after a move, a backup waits ${starts ? 'until the database runs' : 'a minute at most'}`, async (t) => {
+    const { ends, stall, move, read, scene, cluster, VolumeID } = await shop(t);
+    const before = scene.orders('backup').length;
+    stall('pending');
+    await ends(move());
+    const backup = scene.startBackup(VolumeID);
+    await scene.pass(10_000);
+    assert.equal((await read(backup)).WaitingFor, 'the tasks to start again');
+    if (starts)
+      for (const alloc of cluster.live('shop')) cluster.nodeOf(alloc).force(alloc.ID, { status: 'running' });
+    await scene.pass(starts ? 5_000 : 55_000);
+    assert.equal(scene.orders('backup').length, before + 1);
+    await ends(backup);
+  });

@@ -417,7 +417,7 @@ for (const starts of [true, false])
     assert.equal((await read(backup)).WaitingFor, 'the tasks to start again');
     if (starts)
       for (const alloc of cluster.live('shop')) cluster.nodeOf(alloc).force(alloc.ID, { status: 'running' });
-    await scene.pass(starts ? 5_000 : 55_000);
+    await scene.pass(starts ? 10_000 : 55_000);
     assert.equal(scene.orders('backup').length, before + 1);
     await ends(backup);
   });

@@ -54,6 +54,7 @@ const found: readonly (readonly [number, SimOverrides, string])[] = [
   [20004, { minutes: 7 }, 'a canary that waited to be placed again was placed twice'],
   [5003, {}, 'a job that was purged and registered again did not count the children it had'],
   [831672791, {}, 'an old instance that returned got a canary in a deployment without any'],
+  [589980863, {}, 'an instance that returned on a draining node was replaced a second time'],
   [68, {}, 'clients that were taken for disconnected reported again and again, thousands of times'],
 ];
 for (const [seed, overrides, what] of found.slice(0, repetitions({ quick: 0, full: found.length }))) {

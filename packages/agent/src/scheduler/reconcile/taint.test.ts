@@ -83,6 +83,8 @@ test('an allocation on a reconnected client is classified by its status and disc
   const back = { ...unknown, ClientStatus: 'running' };
   assert.equal(kind(back, undefined), 'reconnecting');
   assert.equal(kind(back, { Status: 'ready' }), 'reconnecting');
+  const moving = { ...back, DesiredTransition: migrating };
+  assert.equal(kind(moving, { Status: 'initializing', DrainStrategy: drain }), 'reconnecting');
   assert.equal(kind(back, undefined, nowNs + 61e9), 'lost');
   assert.equal(kind({ ...back, ClientStatus: 'failed' }, undefined), 'reconnecting');
   assert.equal(kind({ ...back, ClientStatus: 'failed', DesiredStatus: 'stop' }, undefined), 'ignore');

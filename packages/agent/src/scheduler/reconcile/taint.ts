@@ -100,7 +100,7 @@ function returningKind(
   nowNs: number,
 ): TaintKind | undefined {
   const wanted = !isServerTerminal(alloc);
-  const nodeIsBack = node === undefined || (node !== null && node.Status === 'ready');
+  const nodeIsBack = node !== null && node?.Status !== 'down' && node?.Status !== 'disconnected';
   if (alloc.ClientStatus === clientStatus.unknown) {
     if (!wanted) return undefined;
     if (isExpired(alloc, nowNs) || node === null) return 'lost';

@@ -15,7 +15,7 @@ const codes = {
   'copy-stalled': 'timeout',
   'volume-exists': 'conflict',
   'stage-stale': 'conflict',
-  'writer-changed': 'conflict',
+  'writer-starting': 'conflict',
 } as const satisfies Record<string, ErrorCode>;
 
 /** A cause of a failed backup, restore or move. */

@@ -46,14 +46,12 @@ export async function backUpVolumes(
   const { order, signal } = run;
   const { clock } = deps;
   if (order.Mode !== 'live') await awaitRecovery({ volumes, signal }, deps);
-  let began = { atMs: 0, isIdle: false };
-  // A writer that was running is not paused a second time.
+  let beganMs = 0;
   const when = (error: unknown): boolean =>
-    (began.isIdle && backupFaultOf(error) === 'writer-changed') ||
-    isEarlyDump(error, writersOf(deps, volumes), began.atMs);
+    backupFaultOf(error) === 'writer-starting' || isEarlyDump(error, writersOf(deps, volumes), beganMs);
   const onWait = (): void => void run.step('waiting for its task to start');
   return await retry({ clock, signal }, { ...startingRetry, when, onWait }, () => {
-    began = { atMs: clock.nowMs(), isIdle: !writersOf(deps, volumes).some(({ task }) => task.isRunning) };
+    beganMs = clock.nowMs();
     return new VolumeBackup(run, volumes, deps).run();
   });
 }

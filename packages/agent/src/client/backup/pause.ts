@@ -81,6 +81,11 @@ export async function whilePaused(
   signal.addEventListener('abort', () => closed[Symbol.dispose](), { once: true });
   const writers = writersOf(deps, volumes);
   const running = writers.filter(({ task }) => task.isRunning);
+  const changed = ({ task }: VolumeTask, what: string): AppError => {
+    const message = `task ${task.name} ${what}, so the backup could be inconsistent: try again`;
+    // A repeated backup must not pause a writer a second time.
+    return running.length === 0 ? backupError('writer-starting', message) : new AppError('conflict', message);
+  };
   const unattached = writers.find(isUnattached);
   if (unattached) throw changed(unattached, 'has no known process right now');
   const starts = new Set(writers.filter(hasStarted).map(startOf));
@@ -153,6 +158,3 @@ const tooLong = (limitMs: number): AppError =>
     'pause-too-long',
     `the volume could not be read within the ${limitMs / 1000} s for which its tasks may pause: set a recipe or a dump_command, which pause nothing, or raise max_pause, in the task's backup block or the Compose volume's x-serai-backup`,
   );
-
-const changed = ({ task }: VolumeTask, what: string): AppError =>
-  backupError('writer-changed', `task ${task.name} ${what}, so the backup could be inconsistent: try again`);

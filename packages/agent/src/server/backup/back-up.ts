@@ -239,12 +239,15 @@ async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> 
   const results = await NodeOrder.carryOut(order, {
     ...orderCall(run, rows.map(labelOf).join(', ')),
     onDiscarded: (discarded) => expire(run, pairs, discarded),
+  }).catch((error: unknown) => {
+    const isGone = readers.every((reader) => wasDeleted(run.context.store.snapshot(), reader));
+    throw isGone ? deletedError() : error;
   });
   for (const { source, reader } of pairs) {
     const result = results.find(({ VolumeID, Missing }) => VolumeID === reader.row.ID && !Missing);
     if (result && wasDeleted(run.context.store.snapshot(), reader)) {
       await expire(run, pairs, [result]);
-      await fail(run, [source], new AppError('conflict', 'it was deleted in the meantime'));
+      await fail(run, [source], deletedError());
     } else if (result)
       await recordBackup(run, source.row, {
         ID: result.Backup,
@@ -257,6 +260,8 @@ async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> 
     else await recordMissing(run, source);
   }
 }
+
+const deletedError = (): AppError => new AppError('conflict', 'it was deleted in the meantime');
 
 /** Whether a volume's deletion has begun since it was looked up, so that a copy may have only some of its files. */
 function wasDeleted(state: StateReader, { volume }: Source): boolean {

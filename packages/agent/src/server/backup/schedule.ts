@@ -6,6 +6,7 @@ import { type BackupSettingsRow, type OperationRow, openOperations, type StateRe
 import { awaitsJob } from './deferred-dump.ts';
 import { backoffOf, isKnownTo } from './records.ts';
 import { healthyUser } from './replica-health.ts';
+import { siblingsOf } from './replica-set.ts';
 import { createdMs, groupsUsing, type Source, sourceOf } from './sources.ts';
 
 /** Maximum number of backups and verifications that start together, half of them on one machine. The others wait. */
@@ -41,13 +42,13 @@ export function hasRoom(state: StateReader, nodeId: string, nowMs: number): bool
 
 /** Whether a service has yet to start on a moved or restored volume. A backup would hold it up, and miss its settings. */
 export function awaitsRestart(state: StateReader, sources: readonly Source[], nowMs: number): boolean {
-  return sources.some(({ row: { ID } }) => {
-    const row = state.get('backupSources', ID);
-    if (!row?.SwitchedMs || Math.abs(nowMs - row.SwitchedMs) >= restartWaitMs) return false;
-    const source = sourceOf(state, row);
+  return sources.some((source) => {
+    const row = state.get('backupSources', source.row.ID) ?? source.row;
+    const members = [row, ...siblingsOf(state, row)];
+    if (members.every(({ SwitchedMs = 0 }) => Math.abs(nowMs - SwitchedMs) >= restartWaitMs)) return false;
     const isBack = row.ReplicaOf
-      ? healthyUser(state, source)
-      : source.users.some(({ ClientStatus }) => ClientStatus === 'running');
+      ? members.some((member) => healthyUser(state, sourceOf(state, member)))
+      : sourceOf(state, row).users.some(({ ClientStatus }) => ClientStatus === 'running');
     return !isBack && groupsUsing(state, row).some(({ group }) => group.Count > 0);
   });
 }

@@ -406,6 +406,16 @@ for (const when of ['before', 'during'])
     assert.equal((await scene.source(VolumeID)).Backups?.length, 1);
   });
 
+test('a backup whose node fails because the volume was deleted says so', async (t) => {
+  const { ends, down, scene, cluster, host, VolumeID } = await shop(t);
+  await ends(down());
+  host().before = async () => {
+    await cluster.call(api.HostVolume_Delete, { VolumeID });
+    throw new Error('no such directory');
+  };
+  assert.match(await scene.errorsOf(scene.startBackup(VolumeID)), /deleted in the meantime/);
+});
+
 for (const starts of [true, false])
   test(`after a move, a backup waits ${starts ? 'until the database runs' : 'a minute at most'}`, async (t) => {
     const { ends, stall, move, read, scene, cluster, VolumeID } = await shop(t);

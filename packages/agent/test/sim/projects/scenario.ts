@@ -13,8 +13,9 @@ import { OperationChecks } from '../invariants/operations.ts';
 import { differences, needlessStops, untrueAttention } from '../invariants/settled.ts';
 import { isOpen } from '../operator.ts';
 import type { FaultKind } from '../options.ts';
+import { short } from '../trace.ts';
 import { type Actor, actionSpecs, backupsOf, rollbackTargets } from './actions.ts';
-import { isUnhealthy } from './files.ts';
+import { isUnhealthy, projectId } from './files.ts';
 import { actionsBehind, isExplained, type Result } from './outcomes.ts';
 import { type Action, type Disturbance, describeStep, namespaces, pick, type Step, stepOf } from './steps.ts';
 import { Users } from './users.ts';
@@ -283,10 +284,14 @@ export class ProjectScenario {
       .some(({ NodeID }) => !world.hosts.some(({ machine }) => machine.node.ID === NodeID));
     if (isLost) {
       const volume = must(world.state.hostVolumesOf(namespace)[0], 'volume');
+      const restore = new RegExp(`serai volume restore .*${short(volume.ID)}`);
       await this.#requireListed(
         project,
         'its disk was destroyed',
-        ({ ID, Kind }) => ID === volume.NodeID || (Kind === 'volume-lost' && ID === volume.ID),
+        ({ ID, Kind, Next, Command }) =>
+          ID === volume.NodeID ||
+          (Kind === 'volume-lost' && ID === volume.ID) ||
+          (Kind === 'job-unplaced' && restore.test(`${Next} ${Command}`)),
       );
       // The refusal of a restore gives this advice.
       if (isBeingDeleted(volume)) {
@@ -301,7 +306,12 @@ export class ProjectScenario {
     }
     const why = project.needsRelease;
     project.needsRelease = undefined;
-    if (!why || (await world.until(() => model.matches(world.running(namespace)), outageMs))) return isLost;
+    if (!why) return isLost;
+    // A release that has waited for its node may only begin now.
+    const isStarting = (): boolean =>
+      world.state.allocsByJob(namespace, projectId).some(({ ClientStatus }) => ClientStatus === 'pending');
+    await world.until(() => !isStarting(), outageMs);
+    if (await world.until(() => model.matches(world.running(namespace)), outageMs)) return isLost;
     // A real node reports the failing check of such a container, which gives `check-failing`. These machines report no checks.
     const web = world.running(namespace).filter(({ group }) => group === 'web');
     const onlyFailsChecks =

@@ -21,14 +21,16 @@ export interface Phase {
 
 const tests = 'packages/agent/test';
 
-/** These files take minutes. They start first, in this order, so that none runs alone at the end. */
+/**
+ * These files take minutes. They start first, in this order, so that none runs alone at the end. `upgrade` is left out,
+ * because servers of 0.4.0 lose their leader under the load of the tutorial and the month.
+ */
 export const longFiles: readonly string[] = [
   'e2e/web-ui',
   'hosts/systemd',
   'e2e/machines/tutorial',
   'e2e/machines/month',
   'e2e/machines/year',
-  'e2e/machines/upgrade',
   'e2e/machines/packages',
   'e2e/compose-migration',
   'e2e/replay',

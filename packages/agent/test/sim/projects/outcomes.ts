@@ -75,7 +75,8 @@ interface Collision {
   readonly beside: readonly Action[];
   readonly outcomes: readonly string[];
   readonly error: RegExp;
-  readonly inAnyNamespace?: true;
+  /** The namespace of the other action. The default is the same one. */
+  readonly scope?: 'any' | 'other';
 }
 
 const collisions: readonly Collision[] = [
@@ -85,7 +86,7 @@ const collisions: readonly Collision[] = [
     beside: ['drain'],
     outcomes: failures,
     error: /is being moved: wait until|cannot take volume/,
-    inAnyNamespace: true,
+    scope: 'any',
   },
   // It was authorized only for the namespaces that had a volume on its node.
   {
@@ -93,7 +94,7 @@ const collisions: readonly Collision[] = [
     beside: actions.filter((action) => action === 'up' || action.startsWith('release')),
     outcomes: ['failed'],
     error: /another volume has arrived/,
-    inAnyNamespace: true,
+    scope: 'other',
   },
   // The developer's token is gone.
   { of: actions, beside: ['off-board'], outcomes: failures, error: /ACL token not found/ },
@@ -113,12 +114,14 @@ const collisions: readonly Collision[] = [
 export function isExplained(step: Step, own: Taken, result: Result): boolean {
   const { action, namespace } = own;
   const others = step.actions.filter((each) => each !== own);
-  const applies = ({ of, beside, outcomes, error, inAnyNamespace }: Collision): boolean =>
+  const applies = ({ of, beside, outcomes, error, scope }: Collision): boolean =>
     of.includes(action) &&
     outcomes.includes(result.outcome) &&
     error.test(result.error) &&
     others.some(
-      (other) => beside.includes(other.action) && (inAnyNamespace || other.namespace === namespace),
+      (other) =>
+        beside.includes(other.action) &&
+        (other.namespace === namespace ? scope !== 'other' : scope !== undefined),
     );
   // A scheduled backup is not repeated, unlike a requested one.
   const gaveWay = !step.actions.includes(own) && action === 'backup' && result.error.includes('gave way to');

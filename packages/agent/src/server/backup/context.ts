@@ -20,7 +20,9 @@ export interface BackupTools {
 }
 
 /** The server's services that backups, restores and moves use. */
-export interface BackupContext extends VolumeContext, Pick<OperationContext, 'operationActivity'> {
+export interface BackupContext
+  extends VolumeContext,
+    Pick<OperationContext, 'operationActivity' | 'authorizer'> {
   /** Undefined for a server without a directory. It can move volumes, but can't use a backup target. */
   readonly backupTools: BackupTools | undefined;
   readonly images: ImageReplica;

@@ -1,22 +1,24 @@
 // SPDX-License-Identifier: MPL-2.0
 // The operation that moves a node's volumes to other nodes, and then starts its drain.
 
-import { Node_UpdateDrain, type VolumeDrain, zeroTime } from '@serai/api';
-import { AppError } from '#base';
+import { backupPermissions, Node_UpdateDrain, type VolumeDrain, zeroTime } from '@serai/api';
+import { AppError, must } from '#base';
 import { withoutReplicaIndex } from '#model';
-import { type OperationRow, openOperations, relocationsOf, type StateReader } from '#state';
+import { type OperationRow, openOperations, relocationsOf, type StateReader, updateOperation } from '#state';
+import { missingPermission } from '../authz/requirement.ts';
 import { mention } from '../operations/start.ts';
 import { attend, type BackupKind, type BackupRun, coverageOf, type Listed } from './operation.ts';
 import { mayRead } from './overview.ts';
 import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from './parts.ts';
 import { startRelocation } from './relocate.ts';
+import { isOperatorsDirectory } from './requests.ts';
 import { leavingVolumes, linkedSets, type Source } from './sources.ts';
 
 interface Args {
   readonly Drain: VolumeDrain;
   /** The volumes that the starter was found to be allowed to move. */
   readonly VolumeIDs: readonly string[];
-  /** Their namespaces, whose volumes also move if they arrive later. */
+  /** Their namespaces, and those of the volumes that have arrived since. */
   readonly Namespaces: readonly string[];
   /** The volumes that the starter could not see. */
   readonly Ignored: readonly string[];
@@ -62,10 +64,7 @@ async function moveVolumes(run: BackupRun<Args, Parts>): Promise<void> {
     requireNoErrors(run);
     const sources = await awaitNextSet(run);
     if (!sources) return;
-    const isAllowed = ({ row, volume }: Source): boolean =>
-      args.VolumeIDs.includes(row.ID) || (args.Namespaces.includes(row.Namespace) && volume?.PluginID !== '');
-    if (!sources.every(isAllowed))
-      throw new AppError('conflict', 'another volume has arrived on the node: run the command again');
+    for (const source of sources) if (!args.VolumeIDs.includes(source.row.ID)) await admit(run, source);
     parts = [
       {
         key: String(run.stored().Data.Started?.length ?? 0),
@@ -78,6 +77,23 @@ async function moveVolumes(run: BackupRun<Args, Parts>): Promise<void> {
       },
     ];
   }
+}
+
+/** Takes along a volume that has arrived during the drain. @throws AppError `denied` unless the starter may move it now */
+async function admit({ context, id, stored, save }: BackupRun<Args, Parts>, source: Source): Promise<void> {
+  const { Starter, Args: args } = stored();
+  const { Namespace } = source.row;
+  const { acl } = context.authorizer.byReference(must(Starter, 'starter of the drain'));
+  const { readVolume, replaceVolume, replaceDirectory } = backupPermissions;
+  const needed = [readVolume, replaceVolume, ...(isOperatorsDirectory(source) ? [replaceDirectory] : [])];
+  if (needed.some((each) => missingPermission(acl, each, Namespace)))
+    throw new AppError(
+      'denied',
+      'a volume that this token may not move has arrived on the node: run the command again with one that may',
+    );
+  // The log is about to name the volume.
+  const Namespaces = [...new Set([...args.Namespaces, Namespace])];
+  await save((tx) => void updateOperation(tx, id, { Args: { ...args, Namespaces } }));
 }
 
 /** Returns an operation that may move, change or delete one of these volumes, or bring one of their namespace to the node. */

@@ -42,10 +42,13 @@ export function findHolder(
 
 /** A directory that an operator has provided may serve more than this namespace. */
 export function requireReplaceable(guard: AccessGuard, sources: readonly Source[]): void {
-  for (const { row, volume } of sources)
-    if (row.Kind === 'static' || volume?.PluginID === '')
-      guard.require(backupPermissions.replaceDirectory, row.Namespace);
+  for (const { row } of sources.filter(isOperatorsDirectory))
+    guard.require(backupPermissions.replaceDirectory, row.Namespace);
 }
+
+/** Whether an operator has provided a volume's directory. */
+export const isOperatorsDirectory = ({ row, volume }: Source): boolean =>
+  row.Kind === 'static' || volume?.PluginID === '';
 
 /** A deleted host volume counts against its namespace's quota again, and a job must not have created another in its place. */
 export function requireRoom(state: StateReader, { row }: Source, region: string): void {

@@ -1,7 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // Deletes dynamic host volumes. The row is marked before the node is called, and stays so while the outcome is unknown.
 
-import { ClientHostVolume_Delete, type HostVolume, type HostVolume_Delete, make } from '@serai/api';
+import {
+  type Allocation,
+  ClientHostVolume_Delete,
+  type HostVolume,
+  type HostVolume_Delete,
+  make,
+} from '@serai/api';
 import { AppError } from '#base';
 import { beingDeletedReason, isBeingDeleted, isDeletionOverdue, isTerminal } from '#model';
 import { connectionFailure, hasReason } from '#rpc';
@@ -38,11 +44,11 @@ export async function removeHostVolume(
     const stored = rpc.guard.ifVisible(tx.hostVolume(args.VolumeID));
     if (!stored) throw new AppError('not-found', 'volume not found');
     requireNoRelocation(tx, stored);
-    const [user] = usersOf(tx, stored);
+    const user = usersOf(tx, stored).find((alloc) => !isTerminal(alloc));
     if (user)
       throw new AppError(
         'conflict',
-        `volume ${stored.Name} is in use by allocation ${user}: stop its job first`,
+        `volume ${stored.Name} is in use by allocation ${user.ID}: stop its job first`,
         { status: 500 },
       );
     return {
@@ -86,13 +92,14 @@ export async function resumeDeletion(
   const state = context.store.snapshot();
   const isRequested = context.volumeDeleteRequests.values().some(({ VolumeID }) => VolumeID === volume.ID);
   if (isRequested || activeRelocation(state, volume.ID)) return;
+  const users = usersOf(state, volume);
   // A leader with Serai 0.4.0 places allocations despite the mark, and they may have ended since.
-  if (usersOf(state, volume, volume.ModifyIndex).length > 0) {
+  if (users.some(({ CreateIndex }) => CreateIndex > volume.ModifyIndex)) {
     if (await giveUp(context, volume))
       context.log.warn('gave up the deletion of a volume that was used again', { volume_id: volume.ID });
     return;
   }
-  if (isDeletionOverdue(volume, context.clock.nowMs())) return;
+  if (!users.every(isTerminal) || isDeletionOverdue(volume, context.clock.nowMs())) return;
   const failure = await deleteOnNode(context, volume, signal);
   if (failure) throw failure.error;
   await deleteRow(context, volume);
@@ -139,17 +146,13 @@ async function giveUp({ writes }: VolumeContext, volume: HostVolume): Promise<bo
   return result;
 }
 
-/** Returns the IDs of the allocations that may have the volume mounted, or were placed on it after an index. */
-function usersOf(state: StateReader, { NodeID, Name }: HostVolume, afterIndex = Infinity): string[] {
-  return state
-    .allocsByNode(NodeID)
-    .filter((alloc) => !isTerminal(alloc) || alloc.CreateIndex > afterIndex)
-    .filter((alloc) => {
-      const group = alloc.Job?.TaskGroups?.find((each) => each.Name === alloc.TaskGroup);
-      const suffix = /\[\d+\]$/.exec(alloc.Name)?.[0] ?? '';
-      return Object.values(group?.Volumes ?? {}).some(
-        ({ Type, Source, PerAlloc }) => Type === 'host' && (PerAlloc ? Source + suffix : Source) === Name,
-      );
-    })
-    .map(({ ID }) => ID);
+/** Returns the unfinished and finished allocations that were placed on a volume. */
+function usersOf(state: StateReader, { NodeID, Name }: HostVolume): Allocation[] {
+  return state.allocsByNode(NodeID).filter((alloc) => {
+    const group = alloc.Job?.TaskGroups?.find((each) => each.Name === alloc.TaskGroup);
+    const suffix = /\[\d+\]$/.exec(alloc.Name)?.[0] ?? '';
+    return Object.values(group?.Volumes ?? {}).some(
+      ({ Type, Source, PerAlloc }) => Type === 'host' && (PerAlloc ? Source + suffix : Source) === Name,
+    );
+  });
 }

@@ -343,6 +343,21 @@ test('restoring a snapshot neither repeats a pending deletion nor makes the rema
   assert.equal(await stateOf(ID), 'unavailable');
 });
 
+test("a snapshot's running allocation does not make the remains of a deleted volume usable", async (t) => {
+  const { cluster, ID, respond, remove, stateOf } = await deletionScene(t);
+  await cluster.run(user('web', {}));
+  const running = cluster.live('web');
+  await cluster.stopJob('web');
+  respond(lost);
+  await assert.rejects(remove(), /may be gone/);
+  await cluster.server.context.writes.write('restore', (tx) => {
+    for (const alloc of running) tx.put('allocs', alloc);
+    preserveTrust(tx, cluster.state);
+  });
+  await cluster.advance(5_000);
+  assert.equal(await stateOf(ID), 'unavailable');
+});
+
 test('an overdue deletion that the node has finished cannot be turned into an empty volume', async (t) => {
   const { cluster, create, ID, respond, remove } = await deletionScene(t);
   respond(lost);

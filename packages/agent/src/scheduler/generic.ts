@@ -258,7 +258,8 @@ class GenericAttempt {
     const { surge, ...plain } = wanted;
     if (surge && wanted.mayStopFirst) {
       const elsewhere = attempt(wanted);
-      if (elsewhere.outcome.kind === 'placed') return elsewhere;
+      if (elsewhere.outcome.kind === 'placed' || this.#placing.missesNode(job, wanted.group))
+        return elsewhere;
       this.#builder.stop(stoppedAllocation(surge, { description: stopReason.migrating, nowNs: this.#nowNs }));
       this.#placing.proposal.stop(surge);
       return attempt({ ...plain, previous: surge });

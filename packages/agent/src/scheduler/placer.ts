@@ -219,6 +219,14 @@ export class Placer {
     return candidates;
   }
 
+  /** Whether a node that suits a group is left out of the candidates because the leader is waiting to hear from it. */
+  missesNode(job: Job, group: TaskGroup): boolean {
+    return candidatesFor(this.fleet, job).rows.some((row) => {
+      const node = this.fleet.rows[row]?.node;
+      return node && this.#options.deps.absent?.has(node.ID) && !this.refuse(node, job, group);
+    });
+  }
+
   /** A GroupFit on this attempt's proposal, with the operator's settings. */
   fitFor(job: Job, group: TaskGroup, beside?: readonly Allocation[]): GroupFit {
     const { memoryOversubscription } = settingsFor(this.#options.state, job);

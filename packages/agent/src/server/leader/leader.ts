@@ -389,6 +389,14 @@ export class Leader {
 
   #onNode(before: Node | undefined, after: Node | undefined, index: number): void {
     const { blocked, heartbeats } = this.#context;
+    // A drained allocation may have been waiting for it.
+    if (
+      before &&
+      acceptsAllocs(before) &&
+      !(after && acceptsAllocs(after)) &&
+      heartbeats.absent.has(before.ID)
+    )
+      blocked.unblock(before.ComputedClass, index);
     if (!after || after.Status === 'down') heartbeats.clear((after ?? before)?.ID ?? '');
     if (!after || !acceptsAllocs(after)) return;
     if (before && acceptsAllocs(before) && !changesPlacement(before, after)) return;

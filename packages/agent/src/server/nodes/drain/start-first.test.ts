@@ -217,6 +217,20 @@ for (const [what, Surge, next] of [
     assert.match(await report(healthy), /^one@.$/);
   });
 
+for (const returns of [true, false])
+  test(`a drained service serves until its only destination ${returns ? 'has restarted' : 'is down'}`, async (t) => {
+    const { cluster, after } = await start(t, { Surge: 1 });
+    const [a, b] = [must(cluster.nodes[0], 'node'), must(cluster.nodes[1], 'node')];
+    b.silent = true;
+    cluster.server.context.heartbeats.reset(b.id, 'restarting');
+    const drain = { NodeID: a.id, DrainStrategy: make(DrainStrategy, { Deadline: 60 * minute }) };
+    assert.equal(await after(cluster.call(Node_UpdateDrain, drain)), 'one@a');
+    b.silent = !returns;
+    if (returns) await cluster.advance(30_000);
+    else await cluster.until(() => cluster.state.node(b.id)?.Status === 'down', 600_000);
+    assert.equal(await after(), returns ? 'one@a one@b' : '');
+  });
+
 test('a canary that fits nowhere does not keep the old version from being placed', async (t) => {
   const { cluster, after, drain } = await start(t, { Canary: 1 }, { isCompose: false });
   const huge = jobOf('two', { Canary: 1 }, { isCompose: false, MemoryMB: 1_000_000 });

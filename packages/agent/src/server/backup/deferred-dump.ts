@@ -35,7 +35,8 @@ export function lacksRestoreCommand(state: StateReader, row: BackupSourceRow): b
   );
 }
 
-const runningUses = (state: StateReader, row: BackupSourceRow): VolumeUse[] =>
+/** Returns the uses of a volume by running tasks, except those of one-off runs. */
+export const runningUses = (state: StateReader, row: BackupSourceRow): VolumeUse[] =>
   sourceOf(state, row)
     .users.filter((alloc) => !isTerminal(alloc) && alloc.Job && !isOneOffJob(alloc.Job))
     .flatMap((alloc) =>

@@ -5,6 +5,7 @@ import { isOperationOpen, type Job } from '@serai/api';
 import { AppError, shellQuote } from '#base';
 import { findTaskGroup, isTerminal, isUseOf, volumeUses } from '#model';
 import {
+  activeRelocation,
   type BackupSourceRow,
   dumpedVolumes,
   operationsOf,
@@ -63,10 +64,14 @@ export function requireNoDeferredDump(state: StateReader, run: Job): void {
   const waiting = (run.TaskGroups ?? [])
     .flatMap((group) => volumeUses(run, group, '[0]'))
     .flatMap((use) => state.volumeRecords(run.Namespace, use.name).filter((row) => isUseOf(use, row)))
-    .find((row) => deferredDump(row) && volumeNodeId(state, row) !== '');
-  if (waiting)
-    throw new AppError(
-      'conflict',
-      `${labelOf(waiting)} waits for its dump, which a one-off run does not load: start its service with "serai compose up" or "serai job run", and try again when that is healthy`,
-    );
+    .find((row) => row.AwaitsDump && row.DeferredDump && volumeNodeId(state, row) !== '');
+  if (!waiting) return;
+  const advice =
+    deferredDump(waiting) || activeRelocation(state, waiting.ID)
+      ? 'start its service with "serai compose up" or "serai job run", and try again when that is healthy'
+      : `fix why it failed to load, and run "${restoreAgainCommand(waiting)}"`;
+  throw new AppError(
+    'conflict',
+    `${labelOf(waiting)} waits for its dump, which a one-off run does not load: ${advice}`,
+  );
 }

@@ -3,6 +3,7 @@
 
 import { type BackupOperation, backupOperationText, type Operation } from '@serai/api';
 import { AppError } from '#base';
+import { isClientTerminal } from '#model';
 import { activeRelocation, type BackupSourceRow, type StateReader, type Tx } from '#state';
 import type { Principal } from '../authz/principal.ts';
 import type { Stamp } from '../core/stamp.ts';
@@ -115,7 +116,7 @@ const failedLoads = (state: StateReader, ids: readonly string[]): string[] =>
     .map(({ ID, RestoredMs = 0 }) => `${ID}@${RestoredMs}`);
 
 async function backUpVolumes(run: Run): Promise<void> {
-  const { store } = run.context;
+  const { store, clock } = run.context;
   const { wanted = [], skipped = [] } = Object.groupBy(volumesOf(run), (each) =>
     isNamed(run) || !skipReason(store.snapshot(), each) ? 'wanted' : 'skipped',
   );
@@ -126,8 +127,9 @@ async function backUpVolumes(run: Run): Promise<void> {
   );
   await runOwnParts(
     run,
-    backupSets(wanted).map((set) => backupPart(run, set)),
+    partSets(store.snapshot(), wanted, clock.nowMs()).map((set) => backupPart(run, set)),
   );
+  await warnOfRestores(run);
   const { CreateIndex, Data } = run.stored();
   if (Data.Errors?.length) return;
   const Errors = (run.args.Listing.VolumeIDs ?? []).flatMap((id) => {
@@ -137,6 +139,27 @@ async function backUpVolumes(run: Run): Promise<void> {
     return `${source ? labelOf(source.row) : `volume ${id.slice(0, 8)}`} was not backed up: ${why}`;
   });
   if (Errors.length > 0) await run.save(() => ({ Errors, ErrorCount: Errors.length }));
+}
+
+/** Until the tasks of moved volumes are placed, their sets are unknown. They share a part, which splits them when it runs. */
+function partSets(state: StateReader, sources: readonly Source[], nowMs: number): Source[][] {
+  const { moved = [], others = [] } = Object.groupBy(sources.filter(isBackedUp), (each) =>
+    each.users.every(isClientTerminal) && awaitsRestart(state, [each], nowMs) ? 'moved' : 'others',
+  );
+  const byPlace = Map.groupBy(moved, ({ nodeId, row }) => `${nodeId} ${row.Namespace}`);
+  return [...backupSets(others), ...byPlace.values()];
+}
+
+/** A restore goes ahead of a backup, even of one that was meant to save what the restore replaces. */
+async function warnOfRestores(run: Run): Promise<void> {
+  for (const { row } of volumesOf(run)) {
+    const {
+      RestoredMs = 0,
+      Backups: [newest],
+    } = row;
+    if (newest && RestoredMs > Date.parse(run.stored().Created) && Date.parse(newest.Time) >= RestoredMs)
+      await run.warn(`A restore of ${labelOf(row)} went first, so this backup has the restored data`);
+  }
 }
 
 const isNamed = ({ args }: Run): boolean => Boolean(args.Listing.VolumeIDs?.length);

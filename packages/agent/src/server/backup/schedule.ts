@@ -3,7 +3,7 @@
 
 import { isBeingDeleted } from '#model';
 import { type BackupSettingsRow, type OperationRow, openOperations, type StateReader } from '#state';
-import { awaitsJob } from './deferred-dump.ts';
+import { awaitsJob, runningUses } from './deferred-dump.ts';
 import { backoffOf, isKnownTo } from './records.ts';
 import { healthyUser } from './replica-health.ts';
 import { siblingsOf } from './replica-set.ts';
@@ -48,7 +48,7 @@ export function awaitsRestart(state: StateReader, sources: readonly Source[], no
     if (members.every(({ SwitchedMs = 0 }) => Math.abs(nowMs - SwitchedMs) >= restartWaitMs)) return false;
     const isBack = row.ReplicaOf
       ? members.some((member) => healthyUser(state, sourceOf(state, member)))
-      : sourceOf(state, row).users.some(({ ClientStatus }) => ClientStatus === 'running');
+      : runningUses(state, row).some(({ task }) => !task.Lifecycle || task.Lifecycle.Sidecar);
     return !isBack && groupsUsing(state, row).some(({ group }) => group.Count > 0);
   });
 }

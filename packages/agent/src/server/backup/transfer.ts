@@ -158,7 +158,9 @@ export function recordIntent(
     );
   addCopy(tx, ID, { ID: CopyID, NodeID, Time: nowIso, Pending: false, Diverged });
   if (LoadsDump && Replaces !== '')
-    updateBackupSource(tx, volumeRow(tx, Replaces), () => ({ AwaitsDump: true }));
+    updateBackupSource(tx, volumeRow(tx, Replaces), ({ AwaitsDump }) =>
+      AwaitsDump ? {} : { AwaitsDump: true, DeferredDump: null },
+    );
 }
 
 /** Makes the destination's copy the volume. The old node sets its own aside as soon as it can be reached. */

@@ -258,13 +258,15 @@ test('a requested backup that gives way to a move is repeated', async (t) => {
 });
 
 test('a release fails with the error of its deferred load, and its advice helps', async (t) => {
-  const { ends, down, restore, up, stall, host, contents, scene } = await shop(t);
+  const { ends, down, restore, up, stall, host, contents, scene, cluster } = await shop(t);
   await ends(down());
   await ends(restore());
   const heal = stall();
   host().rejectsDump = true;
   for (const code of ['one', 'two'])
     assert.match(await ends(up(code), 'failed'), /restore_command failed.*serai volume restore .*-backup=/);
+  const Run = api.make(api.ServiceRun, { Service: 'web' });
+  await assert.rejects(cluster.call(api.Project_Run, { JobID: 'shop', Run }), /serai volume restore/);
   host().rejectsDump = false;
   heal();
   await ends(restore());
@@ -431,3 +433,56 @@ for (const starts of [true, false])
     assert.equal(scene.orders('backup').length, before + 1);
     await ends(backup);
   });
+
+test("a backup that is requested before a moved group is placed reads the group's volumes together", async (t) => {
+  const scene = await Scene.start(t);
+  const { cluster } = scene;
+  const [VolumeID] = [await scene.addVolume('one'), await scene.addVolume('two')];
+  const Volumes = Object.fromEntries(
+    ['one', 'two'].map((Name) => [Name, { Name, Type: 'host', Source: Name }]),
+  );
+  const VolumeMounts = ['one', 'two'].map((Volume) => ({ Volume, Destination: `/${Volume}` }));
+  const Tasks = [{ ...tasksOf(mockProjectJob('one'))[0], VolumeMounts }];
+  await cluster.run(mockProjectJob('one', { web: { Volumes, Tasks } }));
+  await scene.setUp();
+  const [, destination] = scene.machines;
+  const mark = (Eligibility: string) =>
+    cluster.call(api.Node_UpdateEligibility, { NodeID: destination.node.id, Eligibility });
+  destination.after = async ({ Action }) => void (Action === 'commit' && (await mark('ineligible')));
+  const Move = { VolumeID, Node: destination.node.id, Drain: false };
+  assert.equal(await scene.errorsOf(cluster.call(api.Backup_MoveVolume, { Move })), '');
+  const before = scene.orders('backup').length;
+  await scene.startBackup();
+  await scene.pass(5_000);
+  await mark('eligible');
+  await scene.pass(10_000);
+  assert.deepEqual(
+    scene
+      .orders('backup')
+      .slice(before)
+      .map(({ Volumes }) => Volumes?.length),
+    [2],
+  );
+});
+
+test('a requested backup that gives way to a restore warns that it has the restored data', async (t) => {
+  const { ends, restore, read, scene, holdUp, inOrder, VolumeID } = await shop(t);
+  const resume = holdUp('backup');
+  const [backup, restoring] = await inOrder(() => scene.startBackup(VolumeID), restore);
+  resume();
+  await ends(restoring);
+  await ends(backup);
+  assert.match((await read(backup)).Log?.find(({ IsWarning }) => IsWarning)?.Text ?? '', /restored data/);
+});
+
+test('a restore that is interrupted does not inherit the dump of an earlier one', async (t) => {
+  const { ends, down, restore, up, holdUp, scene, cluster, VolumeID } = await shop(t);
+  for (const start of [down, restore, () => up('one')]) await ends(start());
+  await scene.pass(10_000);
+  const resume = holdUp('commit');
+  await restore();
+  await scene.pass(10_000);
+  const row = must(cluster.state.get('backupSources', VolumeID), 'row');
+  resume();
+  assert.deepEqual([row.AwaitsDump, row.DeferredDump], [true, null]);
+});

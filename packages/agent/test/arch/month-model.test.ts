@@ -10,6 +10,7 @@ import { type Change, type Effect, noApp, possibleAfter } from '../e2e/machines/
 import { longOutages, wasAlerted } from '../e2e/machines/month/apps/outages.ts';
 import { wrongRows } from '../e2e/machines/month/apps/rows.ts';
 import { isAction, kinds, parsePart, parseStep } from '../e2e/machines/month/apps/steps.ts';
+import { wrongExit } from '../e2e/machines/month/apps/verdicts.ts';
 
 const at = (from: number, effect: Effect, isCertain = true): Change => ({
   effect,
@@ -85,4 +86,19 @@ test('an outage needs an alert for its own team that fires in time', () => {
   assert.equal(wasAlerted('blue', outage, [sent(120)]), false);
   assert.equal(wasAlerted('red', outage, [sent(200)]), false);
   assert.equal(wasAlerted('red', outage, [sent(20), sent(65, 'resolved')]), false);
+});
+
+test('a fault excuses only the errors that it causes', () => {
+  const isExcused = (fault: string, output: string, code = 1) => {
+    const span = { from: 0, to: 1 };
+    const command = { ...span, part: parsePart('red.backup'), exit: { ...span, code, output } };
+    const step = [command, { ...span, part: parsePart(fault), exit: undefined, upsets: () => true }];
+    return wrongExit(command, step, []) === undefined;
+  };
+  assert.equal(isExcused('power=m3', '==> The backup failed:\n  node m3 is down'), true);
+  assert.equal(isExcused('power=m3', 'node m3 is down\n==> The backup failed: Permission denied'), false);
+  assert.equal(isExcused('target=full', 'the backup target is full'), true);
+  assert.equal(isExcused('target=full', 'No cluster leader'), false);
+  assert.equal(isExcused('red.kill-cli=KILL', '', 137), true);
+  assert.equal(isExcused('red.kill-cli=KILL', 'node m3 is down'), false);
 });

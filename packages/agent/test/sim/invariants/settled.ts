@@ -72,7 +72,7 @@ export function* needlessStops(
   const drained = drainedBy(world, operations);
   for (const process of before) {
     const { allocId, namespace, group, index, machine, exit } = process;
-    if (!exit || world.disturbed.has(machine) || drained.includes(machine)) continue;
+    if (!exit || world.lost.has(machine) || drained.includes(machine)) continue;
     const isChanged = step.actions.some(
       (each) => each.namespace === namespace && actionSpecs[each.action].stops.some((name) => name === group),
     );

@@ -2,6 +2,7 @@
 // What may keep an action from its intended outcome. Beside anything else, it must end as it would alone.
 
 import type { OperationRow } from '#state';
+import { lostNodeErrors } from './lost-node-errors.ts';
 import { type Action, actions, type Disturbance, type Step } from './steps.ts';
 
 /** How an action has ended: its operation's status, or `rejected`, `no response` or `no operation`. */
@@ -18,14 +19,6 @@ const targetUsers: readonly Action[] = ['backup', 'restore', 'failover'];
 /** These succeed without any node. */
 const serverActions: readonly Action[] = ['down', 'off-board'];
 
-/** The errors that say that a node is missing, or that what ran there is in doubt. */
-const lostNodeErrors = [
-  /no node can run /,
-  /node \S+ is down|take volume .* it is down|is not on a node that is ready/,
-  /No path to node|node \S+ does not respond|node \S+ rpc error: |is being deleted on node /,
-  /allocation \w+ still uses the volume/,
-  /group "migrate" did not complete/,
-];
 const busyError = /is being (moved|restored): wait until/;
 
 /** Only the requests for a volume's data look at its node. */
@@ -76,7 +69,7 @@ interface Collision {
   readonly outcomes: readonly string[];
   readonly error: RegExp;
   /** The namespace of the other action. The default is the same one. */
-  readonly scope?: 'any' | 'other';
+  readonly scope?: 'any';
 }
 
 const collisions: readonly Collision[] = [
@@ -87,14 +80,6 @@ const collisions: readonly Collision[] = [
     outcomes: failures,
     error: /is being moved: wait until|cannot take volume/,
     scope: 'any',
-  },
-  // It was authorized only for the namespaces that had a volume on its node.
-  {
-    of: ['drain'],
-    beside: actions.filter((action) => action === 'up' || action.startsWith('release')),
-    outcomes: ['failed'],
-    error: /another volume has arrived/,
-    scope: 'other',
   },
   // The developer's token is gone.
   { of: actions, beside: ['off-board'], outcomes: failures, error: /ACL token not found/ },
@@ -119,9 +104,7 @@ export function isExplained(step: Step, own: Taken, result: Result): boolean {
     outcomes.includes(result.outcome) &&
     error.test(result.error) &&
     others.some(
-      (other) =>
-        beside.includes(other.action) &&
-        (other.namespace === namespace ? scope !== 'other' : scope !== undefined),
+      (other) => beside.includes(other.action) && (other.namespace === namespace || scope === 'any'),
     );
   // A scheduled backup is not repeated, unlike a requested one.
   const gaveWay = !step.actions.includes(own) && action === 'backup' && result.error.includes('gave way to');

@@ -57,6 +57,9 @@ export class ProjectScenario {
 
   readonly onCommit: CommitListener = ({ changes }) => {
     if (changes.some(({ table }) => table === 'operations')) this.#operations.look();
+    if (changes.some(({ table }) => table === 'nodes'))
+      for (const machine of this.world.disturbed)
+        if (this.world.state.node(machine.node.ID)?.Status !== 'ready') this.world.lost.add(machine);
     for (const { ledger } of this.world.projects) ledger.write();
     for (const listener of this.#onCommit) listener();
   };
@@ -134,6 +137,7 @@ export class ProjectScenario {
       if (SchedulingEligibility !== 'eligible')
         await users.admin(api.Node_UpdateDrain, { NodeID, MarkEligible: true });
     world.disturbed.clear();
+    world.lost.clear();
   }
 
   #actor(namespace: string): Actor {
@@ -253,6 +257,7 @@ export class ProjectScenario {
       : world.deps.machines;
     // These can cost a node its heartbeat. A server that restarts, or a clock that jumps, must not.
     if (kind !== 'server' && kind !== 'clock') for (const machine of machines) world.disturbed.add(machine);
+    if (kind === 'client') for (const machine of machines) world.lost.add(machine);
     const faults = new Faults(
       { seed: this.#random.int(1e9), faults: new Set() },
       { ...world.deps, machines },

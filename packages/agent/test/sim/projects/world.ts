@@ -39,6 +39,8 @@ export class World {
   readonly projects: readonly Project[];
   /** The machines that a fault of this step may have kept from the server. */
   readonly disturbed = new Set<Machine>();
+  /** Those of them that have crashed, or whose node has not been ready. */
+  readonly lost = new Set<Machine>();
   /** The containers that had exited before this step. */
   exitedEarlier: ReadonlySet<Process> = new Set();
   /** How often each thing happened, such as `move: succeeded`. */

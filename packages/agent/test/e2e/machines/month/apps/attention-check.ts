@@ -4,7 +4,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { AttentionItem } from '@serai/api';
 import { eventually } from '../../../stage/program.ts';
-import { concerns, deliveryMs, itemKey, longOutages, noticeMs, wasAlerted } from './outages.ts';
+import { concerns, deliveryMs, itemKey, longOutages, noticeMs, outageKinds, wasAlerted } from './outages.ts';
 import { overlaps, timesText } from './rows.ts';
 import type { Event, Scene } from './scene.ts';
 import { operator } from './site.ts';
@@ -93,6 +93,8 @@ export class AttentionCheck {
       const newest = (await observer.volumes(team)).find((volume) => volume.ID === ID)?.Backups?.[0]?.ID;
       const effect = { kind: 'restore', id: /-backup=(\w{8})/.exec(Command)?.[1] ?? newest ?? '' } as const;
       const exit = await site.run({ context: team, namespace: team }, Command);
+      if (exit.code !== 0)
+        setup.find({ promise: 'advice', text: `"${Command}" exited with ${exit.code}: ${exit.output}` });
       setup.record(`Advice for ${Kind}`);
       events.push({
         part: parsePart(`${team}.restore`),
@@ -111,7 +113,7 @@ export class AttentionCheck {
     const { setup } = this.#scene;
     this.#happened.push(...step.map(({ part }) => part.kind));
     const items = (await this.#sample()).filter(
-      (item) => item.Severity !== 'low' && !this.#isTrueHistory(item),
+      (item) => (item.Severity !== 'low' || outageKinds.includes(item.Kind)) && !this.#isTrueHistory(item),
     );
     const now = Date.now();
     this.#listedSince = new Map(items.map(itemKey).map((key) => [key, this.#listedSince.get(key) ?? now]));

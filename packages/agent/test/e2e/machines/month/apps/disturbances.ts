@@ -21,12 +21,14 @@ const movableOn =
 
 export const ofCut = (name: string): Allowance => ({
   stops: teams,
+  hits: name,
   replaces: movableOn(name),
   upsets: () => true,
 });
 
 export const ofPowerCut = (names: readonly string[]): Allowance => ({
   stops: teams,
+  hits: names.length === 1 ? names[0] : undefined,
   replaces: ({ machine }) => names.includes(machine),
   upsets: () => true,
 });
@@ -77,10 +79,10 @@ export async function prepareDisturbance(scene: Scene, part: Part<DisturbanceKin
           scene.observer.timesDown(name),
         );
         const stopsFrom = times.find((time) => time > from);
-        return stopsFrom && part.durationMs > briefMs ? { stops: teams, stopsFrom } : {};
+        return stopsFrom && part.durationMs > briefMs ? { ...ofCut(name), stopsFrom } : {};
       };
       const run = lasting(() => site.killAgent(name));
-      return { run, observedAllowance, replaces: movableOn(name), upsets: () => true };
+      return { run, observedAllowance, upsets: () => true };
     }
     case 'cut':
       return { run: lasting(async () => site.cut(name)), ...ofCut(name) };
@@ -93,7 +95,12 @@ export async function prepareDisturbance(scene: Scene, part: Part<DisturbanceKin
       return { run: lasting(begin), ...ofPowerCut(names), isBlackout: name === 'all' };
     }
     case 'forwarding':
-      return { run: once(() => site.on(name, 'sysctl net.ipv4.ip_forward=0')), stops: teams };
+      return {
+        run: once(() => site.on(name, 'sysctl net.ipv4.ip_forward=0')),
+        stops: teams,
+        hits: name,
+        upsets: ({ kind }) => ['release', 'rotate', 'up'].includes(kind),
+      };
     case 'target':
       return {
         run: lasting(() => (argument === 'hang' ? site.hangTarget() : site.fillTarget())),

@@ -120,6 +120,17 @@ export class Observer {
     return missed.map(({ Timestamp }) => Date.parse(Timestamp));
   }
 
+  /** Whether a team has had an allocation on a machine at some point since a time. */
+  async hasHosted(machine: string, team: Team, sinceMs: number): Promise<boolean> {
+    const allocs = await this.api<Rows<'NodeName' | 'ClientStatus' | 'ModifyTime'>>(
+      `/v1/allocations?namespace=${team}`,
+    );
+    return allocs.some(
+      ({ NodeName, ClientStatus, ModifyTime }) =>
+        NodeName === machine && (ClientStatus === 'running' || Number(ModifyTime) / 1e6 >= sinceMs),
+    );
+  }
+
   /** Returns a team's volumes. A deleted one has no node. */
   async volumes(team: Team): Promise<BackupSource[]> {
     const { Sources } = await this.api<BackupOverview>(`/v1/backups?namespace=${team}`);

@@ -20,10 +20,24 @@ export function longOutages(visits: readonly (Span & { readonly isDown: boolean 
   return outages.filter(({ from, to }) => to - from > noticeMs);
 }
 
+/** The kinds of items that say that an app does not serve. */
+export const outageKinds = [
+  'job-down',
+  'job-unplaced',
+  'task-crashing',
+  'check-failing',
+  'route-down',
+  'name-down',
+  'ingress-route-unreachable',
+  'volume-lost',
+  'volume-incomplete',
+  'backup-not-loaded',
+];
+
 /** Whether an item tells a team's operator that its app, or a machine, is in trouble now. */
 export const concerns = (team: string, item: AttentionItem): boolean =>
   item.Namespace === team
-    ? item.Severity === 'high'
+    ? item.Severity === 'high' && outageKinds.includes(item.Kind)
     : ['node-down', 'node-disconnected', 'server-failed', 'no-quorum'].includes(item.Kind);
 
 export const itemKey = ({ Kind, Namespace, ID }: AttentionItem): string => `${Kind} ${Namespace} ${ID}`;

@@ -33,8 +33,17 @@ export interface TeamRecord {
   readonly contractors: { readonly name: string; readonly expiresAt: number }[];
   /** The backups whose rows have been seen after a restore. */
   readonly restored: Set<string>;
-  /** The times in which its requests may fail. `isWanted` marks those that need no alert. */
-  readonly downtimes: { readonly from: number; to: number; readonly isWanted: boolean }[];
+  readonly downtimes: Downtime[];
+}
+
+/** A time in which a team's requests may fail. */
+interface Downtime {
+  readonly from: number;
+  to: number;
+  /** Whether it needs no alert. */
+  readonly isWanted: boolean;
+  /** The only machine through which they may fail. */
+  readonly ingress?: string | undefined;
 }
 
 export interface Scene {
@@ -54,6 +63,8 @@ export interface Scene {
 export interface Allowance {
   /** The teams whose requests may fail from its start until the cluster has settled, or `recoveryMs` after its end. */
   readonly stops?: readonly Team[];
+  /** The machine that it hits. A team with nothing on it may only lose the requests to its ingress. */
+  readonly hits?: string | undefined;
   /** When those requests may begin to fail, if later than its start. */
   readonly stopsFrom?: number;
   /** Whether no server runs that could send an alert until its end. */

@@ -7,7 +7,7 @@ import type { Visit } from './ledger.ts';
 import { type App, appText, type Change, possibleAfter, type Version, versionText } from './model.ts';
 import { overlaps, timesText, wrongRows } from './rows.ts';
 import type { Contents, Event, Scene, TeamRecord } from './scene.ts';
-import { changesOf, isUpset, recoveryMs } from './verdicts.ts';
+import { changesOf, isRefused, isUpset, recoveryMs } from './verdicts.ts';
 
 /** Enough requests for three instances behind each of three machines. */
 const probes = 9;
@@ -46,7 +46,8 @@ export class TeamCheck {
     assert.ok(possible.length > 0, `${team.name}: a command that had to be refused exited with 0`);
     const seen = await this.#look(possible);
     const own = step.filter(({ part, exit }) => part.team === team.name && exit);
-    this.#noteDowntime(step, seen);
+    const elsewhere = await this.#faultsElsewhere(step);
+    this.#noteDowntime(step, seen, elsewhere);
     for (const { diverges, from } of own)
       for (const write of seen.writes)
         if (write.machine === diverges && write.to > from) this.#judged.add(write.row);
@@ -60,7 +61,11 @@ export class TeamCheck {
     const [first] = team.apps;
     if (seen.contents && first && team.apps.every(({ origin }) => origin === first.origin))
       team.restored.add(first.origin);
-    if (seen.contents) this.#checkMigrations(step, seen.contents);
+    if (seen.contents)
+      this.#checkMigrations(
+        step.filter((event) => !elsewhere.has(event)),
+        seen.contents,
+      );
     if (own.length === 1) this.#checkPromptness(own[0] as Event, step, seen.releases.at(-1));
     this.checkVisits();
   }
@@ -115,7 +120,16 @@ export class TeamCheck {
     return { isRunning: true, replicas: services.length - others.length, releases, writes, contents };
   }
 
-  #noteDowntime(step: readonly Event[], seen: Seen): void {
+  /** Returns the faults of machines on which the team has had nothing since they began. */
+  async #faultsElsewhere(step: readonly Event[]): Promise<Set<Event>> {
+    const found = new Set<Event>();
+    for (const event of step)
+      if (event.hits && !(await this.#scene.observer.hasHosted(event.hits, this.#team.name, event.from)))
+        found.add(event);
+    return found;
+  }
+
+  #noteDowntime(step: readonly Event[], seen: Seen, elsewhere: ReadonlySet<Event>): void {
     const { name, downtimes } = this.#team;
     const to = Date.now();
     const stop = downtimes.find((each) => each.to > to);
@@ -123,7 +137,7 @@ export class TeamCheck {
     for (const event of step) {
       const { stops, stopsFrom: from = event.from, effect, exit } = event;
       const hasFailed = exit !== undefined && exit.code !== 0;
-      if (!stops?.includes(name) || (hasFailed && !isUpset(event, step))) continue;
+      if (!stops?.includes(name) || isRefused(event, step)) continue;
       if (event.isBlackout) downtimes.push({ from, to: event.to, isWanted: true });
       const isWanted = effect?.kind === 'down' || effect?.kind === 'purge';
       // The servers go on without an interrupted command.
@@ -131,6 +145,7 @@ export class TeamCheck {
         from,
         to: isWanted || hasFailed ? to : Math.min(to, event.to + recoveryMs),
         isWanted,
+        ingress: elsewhere.has(event) ? event.hits : undefined,
       });
     }
     if (!seen.isRunning) downtimes.push({ from: to, to: Number.POSITIVE_INFINITY, isWanted: true });
@@ -212,7 +227,10 @@ export class TeamCheck {
     const { name, ledger, downtimes } = this.#team;
     const visits = ledger.takeNew();
     const failed = visits.filter(({ error }) => error !== undefined);
-    const unexplained = failed.filter((visit) => !downtimes.some((span) => overlaps(span, visit)));
+    const unexplained = failed.filter(
+      (visit) =>
+        !downtimes.some((span) => overlaps(span, visit) && (span.ingress ?? visit.machine) === visit.machine),
+    );
     this.#scene.setup.count('Acknowledged rows', visits.length - failed.length);
     this.#scene.setup.count(
       'Requests that failed in a disturbance or stop',

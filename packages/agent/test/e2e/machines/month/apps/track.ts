@@ -31,7 +31,7 @@ import {
   teams,
 } from './steps.ts';
 import { TeamCheck } from './team-check.ts';
-import { isUpset, wrongExit, wronglyReplaced } from './verdicts.ts';
+import { isRefused, isUpset, wrongExit, wronglyReplaced } from './verdicts.ts';
 
 /** The disks are searched after this many steps, and at the end. */
 const stepsPerSearch = 8;
@@ -160,7 +160,9 @@ class AppsStage implements Stage {
     } finally {
       await this.#attention.checkOutages();
     }
-    await this.#checkRestarts(step);
+    // The CLI of 0.4.0 can interrupt another command halfway, or be interrupted by one.
+    const hasOldCli = Boolean(setup.release) || step.some(({ part }) => part.laptop === 'old');
+    await this.#checkRestarts(step.filter((event) => hasOldCli || !isRefused(event, step)));
     for (const { part, exit, verify, cleanUp } of step) {
       const wrong = exit?.code === 0 && (await verify?.(exit));
       if (wrong) setup.find({ promise: 'effect', text: `${part.text} exited with 0, but ${wrong}` });

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // Judges the exit codes and restarts of one step.
 
+import { lostNodeErrors } from '../../../../sim/projects/lost-node-errors.ts';
 import type { Finding } from '../track.ts';
 import { type App, apply, type Change } from './model.ts';
 import type { Container } from './observer.ts';
 import { overlaps } from './rows.ts';
 import type { Allowance, Event } from './scene.ts';
-import { commandSeconds } from './site.ts';
+import { commandSeconds, type Exit } from './site.ts';
 import type { Part } from './steps.ts';
 
 /** How long after the end of a fault or an announced stop requests and commands may still fail. In milliseconds. */
@@ -22,6 +23,27 @@ const upsetsOf = (event: Event, step: readonly Event[]): Event[] =>
   );
 
 export const isUpset = (event: Event, step: readonly Event[]): boolean => upsetsOf(event, step).length > 0;
+
+/** Whether a command has failed without a fault that could have interrupted it halfway. */
+export const isRefused = (event: Event, step: readonly Event[]): boolean =>
+  Boolean(event.exit?.code) && !isUpset(event, step);
+
+const lostServerError =
+  /cannot reach the agent|No cluster leader|its outcome is unknown|it is not the leader or is stopping/;
+/** What a command says if the model refuses it too. */
+const nothingToChangeError = /has no earlier release|there is no project "shop"|Error reading variable/;
+
+/** Whether a command has failed in a way that this fault causes. */
+function isSymptom({ kind, argument }: Part, { code, output }: Exit): boolean {
+  // After SIGINT, a command may exit without a message.
+  if (kind === 'kill-cli') return argument === 'INT' || code === 137;
+  // The lines before the last heading are progress.
+  const error = output.split(/^==> /m).at(-1) ?? '';
+  if (kind === 'forwarding')
+    return error.includes('"migrate" did not complete') && output.includes('no connection to the server');
+  if (kind === 'target') return error.includes('the backup target');
+  return lostServerError.test(error) || lostNodeErrors.some((pattern) => pattern.test(error));
+}
 
 /** The failures that a concurrent action explains: the failed part, the other part, and the output. */
 const conflicts: readonly (readonly [string, string, RegExp])[] = [
@@ -117,8 +139,10 @@ export function wrongExit(event: Event, step: readonly Event[], before: readonly
     return mustFail ? { promise: 'effect', text: `${part.text} exited with 0` } : undefined;
   const isExplained =
     mustFail?.test(exit.output) ||
-    isUpset(event, step) ||
-    (effect && before.some((app) => apply(app, effect, exit).length === 0)) ||
+    upsetsOf(event, step).some((fault) => isSymptom(fault.part, exit)) ||
+    (effect &&
+      nothingToChangeError.test(exit.output) &&
+      before.some((app) => apply(app, effect, exit).length === 0)) ||
     isConflict(event, step);
   return isExplained
     ? undefined

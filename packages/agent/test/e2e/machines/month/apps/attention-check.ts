@@ -113,7 +113,7 @@ export class AttentionCheck {
     const { setup } = this.#scene;
     this.#happened.push(...step.map(({ part }) => part.kind));
     const items = (await this.#sample()).filter(
-      (item) => (item.Severity !== 'low' || outageKinds.includes(item.Kind)) && !this.#isTrueHistory(item),
+      (item) => (item.Severity !== 'low' || this.#isPastOutage(item)) && !this.#isTrueHistory(item),
     );
     const now = Date.now();
     this.#listedSince = new Map(items.map(itemKey).map((key) => [key, this.#listedSince.get(key) ?? now]));
@@ -153,6 +153,14 @@ export class AttentionCheck {
       this.#judged.add(itemKey(item));
       setup.find({ promise: 'advice', text: `"${command}" did not repair "${item.What}": ${output}` });
     });
+  }
+
+  /** Whether an item says that an app does not serve, although it does. */
+  #isPastOutage({ Kind, Namespace }: AttentionItem): boolean {
+    return (
+      outageKinds.includes(Kind) &&
+      teams.some((name) => name === Namespace && this.#scene.teams[name].contents)
+    );
   }
 
   /** Whether an item reports something that did happen, and that is documented to stay listed. */

@@ -28,21 +28,28 @@ export const isUpset = (event: Event, step: readonly Event[]): boolean => upsets
 export const isRefused = (event: Event, step: readonly Event[]): boolean =>
   Boolean(event.exit?.code) && !isUpset(event, step);
 
-const lostServerError =
-  /cannot reach the agent|No cluster leader|its outcome is unknown|it is not the leader or is stopping/;
+/** The errors that say that a server or node is gone. */
+const lostAgentErrors = [
+  /cannot reach the agent|No cluster leader|its outcome is unknown|disconnected during the upload/,
+  /is not the leader or is stopping|agent is shutting down|this server is stopping/,
+  /rpc error: (EOF|failed to get conn)|ECONNRESET|connection reset|stream closed|session shutdown|no sign of life/,
+  /node \S+: (the connection to it was lost|it stopped responding)|(node \S+|: it) is (disconnected|initializing)/,
+  /its containers have not exited|have not stopped yet/,
+  ...lostNodeErrors,
+];
 /** What a command says if the model refuses it too. */
 const nothingToChangeError = /has no earlier release|there is no project "shop"|Error reading variable/;
 
 /** Whether a command has failed in a way that this fault causes. */
-function isSymptom({ kind, argument }: Part, { code, output }: Exit): boolean {
+function isSymptom({ kind, argument }: Part, { laptop }: Part, { code, output }: Exit): boolean {
   // After SIGINT, a command may exit without a message.
   if (kind === 'kill-cli') return argument === 'INT' || code === 137;
-  // The lines before the last heading are progress.
-  const error = output.split(/^==> /m).at(-1) ?? '';
+  // The lines before the last heading are progress, except in 0.4.0.
+  const error = laptop === 'old' ? output : (output.split(/^==> /m).at(-1) ?? '');
   if (kind === 'forwarding')
     return error.includes('"migrate" did not complete') && output.includes('no connection to the server');
   if (kind === 'target') return error.includes('the backup target');
-  return lostServerError.test(error) || lostNodeErrors.some((pattern) => pattern.test(error));
+  return lostAgentErrors.some((pattern) => pattern.test(error));
 }
 
 /** The failures that a concurrent action explains: the failed part, the other part, and the output. */
@@ -139,7 +146,7 @@ export function wrongExit(event: Event, step: readonly Event[], before: readonly
     return mustFail ? { promise: 'effect', text: `${part.text} exited with 0` } : undefined;
   const isExplained =
     mustFail?.test(exit.output) ||
-    upsetsOf(event, step).some((fault) => isSymptom(fault.part, exit)) ||
+    upsetsOf(event, step).some((fault) => isSymptom(fault.part, part, exit)) ||
     (effect &&
       nothingToChangeError.test(exit.output) &&
       before.some((app) => apply(app, effect, exit).length === 0)) ||

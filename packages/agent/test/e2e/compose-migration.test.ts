@@ -108,6 +108,7 @@ if (isInDockerBox(import.meta.filename))
     machine.file('big.yaml', 'services: { db: { mem_reservation: 900g, image: "shop/base:2" } }');
     const big = await machine.serai('compose up -migrate -f compose.yaml -f big.yaml');
     assert.equal(big.code, 2, big.stdout + big.stderr);
+    assert.match(big.stderr, /no node can run db now. The release was not submitted/);
     assert.deepEqual(big.stdout.match(/\w+(?=: its container has another image)/g), ['db']);
     machine.file('other.yaml', 'volumes: { rows: { name: other } }');
     const { stderr } = await machine.serai('compose up -migrate -f compose.yaml -f other.yaml');

@@ -220,6 +220,8 @@ export async function release(
   const { plan, outcome } = await composeUp(session, source, request);
   const { ID: id } = plan.job;
   if ('unplaced' in outcome) {
+    const groups = Object.keys(outcome.unplaced).join(', ');
+    ui.error(`==> Failed to release "${id}": no node can run ${groups} now. The release was not submitted`);
     for (const { title, reasons } of failedGroups(outcome.unplaced, plan.spec))
       ui.error([title, ...reasons].join('\n  '));
     // If a node was only short of resources, its settings are fine.

@@ -114,3 +114,11 @@ test('regression seed 5100101 with projects: a release gave up before a node had
 test('regression seed 562581483 with projects: a volume whose node was lost before creating it could not be restored', async () => {
   await holdsWith(projectOptionsFor(562581483, [1, 2]));
 });
+
+test('regression seed 652185581 with projects: one refused write failed a drain', async () => {
+  await holdsWith(projectOptionsFor(652185581, [1, 2]));
+});
+
+test("regression seed 652185657 with projects: a move that lost its destination blamed the volume's node", async () => {
+  await holdsWith(projectOptionsFor(652185657, [1]));
+});

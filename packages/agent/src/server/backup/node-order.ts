@@ -107,7 +107,9 @@ export class NodeOrder {
     for (let waitedMs = 0; ; waitedMs += reconnectMs) {
       const node = context.store.snapshot().node(order.NodeID);
       if (!node || (['down', 'disconnected'].includes(node.Status) && !awaitsReturn)) {
-        const what = node ? `node ${node.Name} is ${node.Status}` : 'its node is no longer in the cluster';
+        const what = node
+          ? `node ${node.Name} is ${node.Status}`
+          : `node ${order.NodeID.slice(0, 8)} is no longer in the cluster`;
         throw new AppError('unavailable', what);
       }
       try {

@@ -4,6 +4,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { formatDuration, make, millisecond, type OperationProgress } from '@serai/api';
 import { AppError, must, type Timer, unlessAborted } from '#base';
+import { hasReason } from '#rpc';
 import { type OperationRow, type StateReader, type Tx, updateOperation } from '#state';
 import { withAudit } from '../authz/audit-calls.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
@@ -78,6 +79,11 @@ export class Attempt implements Run {
     this.#end.abort(new AppError('canceled', 'the step was stopped'));
   }
 
+  #stopForStorage(error: unknown): void {
+    this.#storageError = error;
+    this.stop();
+  }
+
   #noteProgress(): void {
     this.#stall?.cancel();
     if (this.#waits.size > 0 || this.signal.aborted) return;
@@ -101,10 +107,7 @@ export class Attempt implements Run {
         isRejectedByStep = false;
       });
     } catch (error) {
-      if (!isRejectedByStep && AppError.from(error).code !== 'invalid') {
-        this.#storageError = error;
-        this.stop();
-      }
+      if (!isRejectedByStep && AppError.from(error).code !== 'invalid') this.#stopForStorage(error);
       throw error;
     }
     this.#noteProgress();
@@ -200,6 +203,15 @@ export class Attempt implements Run {
       ),
     );
     this.#calls.add(call);
-    return await call.finally(() => this.#calls.delete(call));
+    try {
+      return await call;
+    } catch (error) {
+      // An error of another code may quote a user's text.
+      if (AppError.from(error).code === 'unavailable' && hasReason(error, 'write-refused'))
+        this.#stopForStorage(error);
+      throw error;
+    } finally {
+      this.#calls.delete(call);
+    }
   };
 }

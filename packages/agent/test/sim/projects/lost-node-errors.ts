@@ -4,7 +4,7 @@
 /** The errors that say that a node is missing, or that what ran there is in doubt. */
 export const lostNodeErrors: readonly RegExp[] = [
   /no node can run /,
-  /node \S+ is down|take volume .* it is down|is not on a node that is ready/,
+  /node \S+ is (down|no longer in the cluster)|take volume .* it is down|is not on a node that is ready/,
   /No path to node|node \S+ does not respond|node \S+ rpc error: |is being deleted on node /,
   /allocation \w+ still uses the volume/,
   /group "migrate" did not complete/,

@@ -42,9 +42,6 @@ function explains(disturbance: Disturbance, action: Action, result: Result): boo
     case 'server':
       return outcome === 'no response';
     case 'disk':
-      // Their steps write through RPCs, whose errors end the operation.
-      if (outcome === 'failed' && (action === 'down' || action === 'purge'))
-        return error.startsWith('the write was refused, since state log');
       return outcome === 'no response' || (outcome === 'rejected' && error.includes('state log'));
     case 'target-hangs':
     case 'target-full':

@@ -166,7 +166,7 @@ export class OperationChecks {
       const expected = [openAtRollback, openWhenRecorded].map((open) =>
         open.some(isFailedRelease) ? model.good : model.previous,
       );
-      if (model.files.size > 1) expected.push(...model.files);
+      if (model.files.size > 1 || model.mayHaveReplacedEdit) expected.push(...model.files);
       const commit = announcedCommit(findProject(this.#world.state, namespace, projectId), ended);
       if (commit === undefined) return succeeded(ended) && 'it names no release';
       if (expected.some((files) => files?.secret === commit)) return this.#release(project, commit)(ended);

@@ -12,6 +12,8 @@ export class ReleaseModel {
   good: Files | undefined;
   /** The other commit that was `good` before it. */
   previous: Files | undefined;
+  /** Whether the last release may have only replaced an edit, which a rollback brings back with the same commit. */
+  mayHaveReplacedEdit = false;
   files = new Set<Files>();
   secrets = new Set<string>();
   counts = new Set([1]);
@@ -46,7 +48,10 @@ export class ReleaseModel {
   onReleased(files: Files, isRollback: boolean): void {
     const isSame = !isRollback && this.files.size === 1 && this.good === files && this.#lastUp === files;
     if (!isRollback) this.#lastUp = files;
-    if (!isSame) this.secrets = new Set(this.#secretsOf(files));
+    if (!isSame) {
+      this.mayHaveReplacedEdit = files === this.good && this.#edits.size > 0;
+      this.secrets = new Set(this.#secretsOf(files));
+    }
     this.#released.add(files);
     this.#hasRollout = true;
     this.#setGood(files);

@@ -55,7 +55,7 @@ const reasonTexts = {
   'ingress-node-excluded': /the node is not among those that "serai ingress configure -nodes" allows/,
   'service-not-found': /service registration not found/,
   unencodable: /: cannot encode /,
-  'write-refused': /the write was refused, since state log/,
+  'write-refused': /the write was refused, since state log|etcd takes no more writes/,
   'write-too-large': /more than one batch may hold/,
   'csi-plugin-failed': /^CSI plugin/,
 } as const;

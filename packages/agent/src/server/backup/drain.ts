@@ -137,7 +137,7 @@ async function awaitAnyEnd(
   { context: { clock }, args, stored, waitFor, until }: BackupRun<Args, Parts>,
   others: readonly OperationRow[],
 ): Promise<void> {
-  const visible = others.find(({ Namespace }) => args.Namespaces.includes(Namespace));
+  const visible = others.find(({ Namespace }) => stored().Args.Namespaces.includes(Namespace));
   const what = visible ? mention(visible, '') : 'another operation';
   const ended = until((state, watch) => {
     for (const { ID } of others) watch.row('operations', ID);

@@ -271,3 +271,21 @@ test('a task that has ended has no permissions as a starter', async (t) => {
     /has ended/,
   );
 });
+
+for (const [code, message, status] of [
+  ['unavailable', 'the write was refused, since state log "x" could not be written', 'succeeded'],
+  ['unavailable', 'etcd takes no more writes', 'succeeded'],
+  ['invalid', 'invalid name: etcd takes no more writes', 'failed'],
+] as const)
+  test(`a step whose call fails once with "${message}" has ${status}`, async (t) => {
+    const { start, read, cluster } = await scene(t, async ({ call, context, stored }) => {
+      if (stored().Resumptions === 0)
+        t.mock.method(context.writes, 'write', () => Promise.reject(new AppError(code, message)), {
+          times: 1,
+        });
+      await call(Job_Register, { Job: mockJob({ ID: 'web' }) });
+    });
+    const id = await start();
+    await cluster.advance(10_000);
+    assert.equal((await read(id)).Status, status);
+  });

@@ -122,3 +122,7 @@ test('regression seed 652185581 with projects: one refused write failed a drain'
 test("regression seed 652185657 with projects: a move that lost its destination blamed the volume's node", async () => {
   await holdsWith(projectOptionsFor(652185657, [1]));
 });
+
+test('regression seed 6768407 with projects: a backup beside a purge reported a missing directory', async () => {
+  await holdsWith(projectOptionsFor(6768407, [1, 2, 3, 4]));
+});

@@ -245,8 +245,8 @@ async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> 
   });
   for (const { source, reader } of pairs) {
     const result = results.find(({ VolumeID, Missing }) => VolumeID === reader.row.ID && !Missing);
-    if (result && wasDeleted(run.context.store.snapshot(), reader)) {
-      await expire(run, pairs, [result]);
+    if (wasDeleted(run.context.store.snapshot(), reader)) {
+      if (result) await expire(run, pairs, [result]);
       await fail(run, [source], deletedError());
     } else if (result)
       await recordBackup(run, source.row, {

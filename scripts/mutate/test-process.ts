@@ -2,6 +2,7 @@
 // Runs test files with the mutant in SERAI_MUTANT, if there is one. Modules change as they load; no file is written.
 
 import '../test/resolve.ts';
+import '../test/seed.ts';
 import { registerHooks } from 'node:module';
 import { relative } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -162,8 +162,9 @@ test('a damaged response is rejected or read in one way, however it is split, an
         damaged = damaged.slice(0, at % text.length) + added + damaged.slice((at % text.length) + removed);
       const outcome = (size: number | readonly number[]) => {
         try {
-          // Whether surplus bytes are seen depends on the split.
-          return { ...parse(damaged, size, isHead), isReusable: undefined };
+          // Whether surplus bytes are seen depends on the split, also after a switch of protocols.
+          const parsed = parse(damaged, size, isHead);
+          return { ...parsed, body: parsed.status === 101 ? '' : parsed.body, isReusable: undefined };
         } catch (error) {
           assert.match(String(error), /the response has/);
           return undefined;

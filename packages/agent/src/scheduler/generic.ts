@@ -242,7 +242,7 @@ class GenericAttempt {
 
   /**
    * A handover that the old allocation's node can't do, or has no capacity for, stops that allocation first. So does a
-   * placement with `mayStopFirst` that fits nowhere.
+   * placement with `mayStopFirst` that fits nowhere, unless a suitable node may yet reconnect.
    */
   #findNode(
     job: Job,
@@ -258,7 +258,7 @@ class GenericAttempt {
     const { surge, ...plain } = wanted;
     if (surge && wanted.mayStopFirst) {
       const elsewhere = attempt(wanted);
-      if (elsewhere.outcome.kind === 'placed' || this.#placing.missesNode(job, wanted.group))
+      if (elsewhere.outcome.kind === 'placed' || this.#placing.hasAbsentNode(job, wanted.group))
         return elsewhere;
       this.#builder.stop(stoppedAllocation(surge, { description: stopReason.migrating, nowNs: this.#nowNs }));
       this.#placing.proposal.stop(surge);

@@ -220,7 +220,7 @@ export class Placer {
   }
 
   /** Whether a node that suits a group is left out of the candidates because the leader is waiting to hear from it. */
-  missesNode(job: Job, group: TaskGroup): boolean {
+  hasAbsentNode(job: Job, group: TaskGroup): boolean {
     return candidatesFor(this.fleet, job).rows.some((row) => {
       const node = this.fleet.rows[row]?.node;
       return node && this.#options.deps.absent?.has(node.ID) && !this.refuse(node, job, group);

@@ -65,8 +65,7 @@ interface Collision {
   readonly beside: readonly Action[];
   readonly outcomes: readonly string[];
   readonly error: RegExp;
-  /** The namespace of the other action. The default is the same one. */
-  readonly scope?: 'any';
+  readonly inAnyNamespace?: true;
 }
 
 const collisions: readonly Collision[] = [
@@ -76,7 +75,7 @@ const collisions: readonly Collision[] = [
     beside: ['drain'],
     outcomes: failures,
     error: /is being moved: wait until|cannot take volume/,
-    scope: 'any',
+    inAnyNamespace: true,
   },
   // The developer's token is gone.
   { of: actions, beside: ['off-board'], outcomes: failures, error: /ACL token not found/ },
@@ -96,12 +95,12 @@ const collisions: readonly Collision[] = [
 export function isExplained(step: Step, own: Taken, result: Result): boolean {
   const { action, namespace } = own;
   const others = step.actions.filter((each) => each !== own);
-  const applies = ({ of, beside, outcomes, error, scope }: Collision): boolean =>
+  const applies = ({ of, beside, outcomes, error, inAnyNamespace }: Collision): boolean =>
     of.includes(action) &&
     outcomes.includes(result.outcome) &&
     error.test(result.error) &&
     others.some(
-      (other) => beside.includes(other.action) && (other.namespace === namespace || scope === 'any'),
+      (other) => beside.includes(other.action) && (inAnyNamespace || other.namespace === namespace),
     );
   // A scheduled backup is not repeated, unlike a requested one.
   const gaveWay = !step.actions.includes(own) && action === 'backup' && result.error.includes('gave way to');

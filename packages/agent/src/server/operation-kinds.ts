@@ -2,8 +2,15 @@
 // All kinds of operation, in one list.
 
 import { personCascadeKind } from './acl/off-boarding.ts';
-import { backupKinds } from './backup/kinds.ts';
+import { sourceBackup } from './backup/back-up.ts';
+import type { BackupKind } from './backup/operation.ts';
+import { repositoryCheck } from './backup/repositories.ts';
+import { backupRun, backupVerify } from './backup/requested.ts';
 import type { ServerContext } from './context.ts';
+import { volumeDrain } from './drain/volume-drain.ts';
+import { clusterRestore } from './moves/cluster-restore.ts';
+import { copyCleanup } from './moves/kept-copies.ts';
+import { volumeMove, volumeRestore } from './moves/relocate.ts';
 import { namespaceCascadeKind } from './namespaces/cascade.ts';
 import type { OperationKind } from './operations/kind.ts';
 import { controlKind } from './projects/control.ts';
@@ -13,6 +20,19 @@ import { releaseKind } from './projects/release.ts';
 import { rollbackKind } from './projects/rollback.ts';
 import { scaleKind } from './projects/scale.ts';
 import { machineLockoutKind } from './stolen/steps.ts';
+
+/** The kinds of operation on backups and volumes. A snapshot restore keeps the records of both. */
+const backupKinds: readonly BackupKind<unknown, unknown>[] = [
+  sourceBackup,
+  repositoryCheck,
+  backupRun,
+  backupVerify,
+  volumeRestore,
+  volumeMove,
+  copyCleanup,
+  volumeDrain,
+  clusterRestore,
+].map((kind) => ({ ...kind, outlivesSnapshotRestore: true as const }));
 
 /** A kind's steps are only ever run with its own arguments and data. */
 const listed = <Args, Data>(kind: OperationKind<ServerContext, Args, Data>): OperationKind<ServerContext> =>

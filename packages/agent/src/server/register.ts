@@ -29,6 +29,7 @@ import { namespaceOf } from './core/query.ts';
 import { deploymentReadEndpoints } from './deployments/deployment-reads.ts';
 import { deploymentWriteEndpoints } from './deployments/deployment-writes.ts';
 import { jobRestartEndpoint } from './deployments/restart-endpoint.ts';
+import { drainEndpoints } from './drain/endpoints.ts';
 import { evalEndpoints } from './evals/eval-endpoints.ts';
 import { eventEndpoints } from './events/event-stream.ts';
 import { imageEndpoints, imageUploadEndpoint } from './images/endpoints.ts';
@@ -47,6 +48,7 @@ import { machineEndpoints } from './machines/endpoints.ts';
 import { meshEndpoints } from './mesh/endpoints.ts';
 import { importEndpoints } from './migrate/import-endpoint.ts';
 import { hasJwt, withNodeSecret } from './migrate/node-identity.ts';
+import { moveEndpoints } from './moves/endpoints.ts';
 import { namespaceEndpoints } from './namespaces/namespace-endpoints.ts';
 import { networkEndpoints } from './network/endpoints.ts';
 import { explainEndpoint } from './network/explain-endpoint.ts';
@@ -128,6 +130,8 @@ export function serverEndpoints(context: ServerContext): readonly Endpoint[] {
     ...csiEndpoints(context),
     ...operationEndpoints(context),
     ...backupEndpoints(context),
+    ...moveEndpoints(context),
+    ...drainEndpoints(context),
     ...keyringEndpoints(context),
     ...vaultEndpoints(context),
     ...clientForwardEndpoints(context),

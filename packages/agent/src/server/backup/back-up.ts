@@ -16,8 +16,19 @@ import {
 } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { startOperation } from '../operations/start.ts';
+import { releaseFromDump, requireComplete } from '../volumes/holds.ts';
+import { backupReader } from '../volumes/replicas/replica-health.ts';
+import { siblingsOf } from '../volumes/replicas/replica-set.ts';
+import {
+  backupSets,
+  labelOf,
+  lastUserOf,
+  type Source,
+  sourceOf,
+  stateSourceRow,
+  storedSources,
+} from '../volumes/sources.ts';
 import { awaitsJob } from './deferred-dump.ts';
-import { releaseFromDump, requireComplete } from './holds.ts';
 import { NodeOrder, orderCall, orderedVolume } from './node-order.ts';
 import {
   awaitWork,
@@ -29,18 +40,7 @@ import {
 } from './operation.ts';
 import { requireNoErrors } from './parts.ts';
 import { failureOf, retained, withBackup } from './records.ts';
-import { backupReader } from './replica-health.ts';
-import { siblingsOf } from './replica-set.ts';
 import type { Placed } from './schedule.ts';
-import {
-  backupSets,
-  labelOf,
-  lastUserOf,
-  type Source,
-  sourceOf,
-  stateSourceRow,
-  storedSources,
-} from './sources.ts';
 import { backUpState, countMissingLayers } from './state-backup.ts';
 import { type OpenTarget, openTarget, requireOwnTarget, targetForNodes } from './target.ts';
 import { passWaitingMoves } from './waiting-moves.ts';

@@ -3,8 +3,8 @@
 
 import { allocVolumeUses, backupBlockOf, isOneOffJob, isTerminal, isUseOf, type VolumeUse } from '#model';
 import { activeRelocation, type BackupSourceRow, type StateReader } from '#state';
-import { siblingsOf } from './replica-set.ts';
-import { groupsUsing, type Source, sourceOf, type UsingGroup } from './sources.ts';
+import { siblingsOf } from '../volumes/replicas/replica-set.ts';
+import { groupsUsing, type Source, sourceOf, type UsingGroup } from '../volumes/sources.ts';
 
 const loads = (use: VolumeUse): boolean => backupBlockOf(use)?.Mode === 'dump';
 const isWanted = ({ group }: UsingGroup): boolean => group.Count > 0;

@@ -13,8 +13,8 @@ import {
   volumeLock,
   volumeNodeId,
 } from '#state';
+import { labelOf } from '../volumes/sources.ts';
 import { deferredDump } from './deferred-dump.ts';
-import { labelOf } from './sources.ts';
 
 /** Maximum number of failed attempts to fetch a deferred dump. Then a release that waits for it fails. */
 const maxAwaitedFetches = 5;

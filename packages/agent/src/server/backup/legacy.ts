@@ -4,10 +4,10 @@
 import type { BackupOperation } from '@serai/api';
 import { type Tx, updateBackupSource } from '#state';
 import { type Stamp, stampFor } from '../core/stamp.ts';
+import { releaseVolumes, vanishedHolders } from '../volumes/holds.ts';
+import { storedSources } from '../volumes/sources.ts';
 import type { BackupContext } from './context.ts';
-import { releaseVolumes, vanishedHolders } from './holds.ts';
 import { startRequested } from './requested.ts';
-import { storedSources } from './sources.ts';
 
 /** Repeats backups and verifications under their IDs. Restores and moves fail, since they did not store how far they got. */
 export async function adoptLegacyOperations(context: BackupContext): Promise<void> {

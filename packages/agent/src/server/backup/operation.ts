@@ -11,8 +11,8 @@ import {
   volumeLock,
 } from '#state';
 import type { OperationKind, OperationRun } from '../operations/kind.ts';
+import { labelOf } from '../volumes/sources.ts';
 import type { BackupContext } from './context.ts';
-import { labelOf } from './sources.ts';
 
 /** Milliseconds for which a restore, move or drain that has changed no data may be left unattended. After it, it fails. */
 export const maxUnattendedMs = 3_600_000;

@@ -9,15 +9,18 @@ import {
   isOperationOpen,
   zeroTime,
 } from '@serai/api';
+import { AppError } from '#base';
 import { volumeGeneration } from '#model';
 import { backupSettings, isTrialCluster, type StateReader } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { operationView } from '../operations/start.ts';
-import type { BackupContext } from './context.ts';
-import { asBackupOperation, isListed } from './operation.ts';
-import { shrinksOf } from './records.ts';
-import { awaitsRebuild, backupsOf, hasIntactSibling, keeperOf, siblingsOf } from './replica-set.ts';
-import { lateness } from './schedule.ts';
+import {
+  awaitsRebuild,
+  backupsOf,
+  hasIntactSibling,
+  keeperOf,
+  siblingsOf,
+} from '../volumes/replicas/replica-set.ts';
 import {
   isBackedUp,
   isCutOff,
@@ -26,7 +29,11 @@ import {
   sourceOf,
   stateSourceRow,
   volumeSources,
-} from './sources.ts';
+} from '../volumes/sources.ts';
+import type { BackupContext } from './context.ts';
+import { asBackupOperation, isListed } from './operation.ts';
+import { shrinksOf } from './records.ts';
+import { lateness } from './schedule.ts';
 import { publicSettings } from './target.ts';
 
 /** Number of finished operations that are listed for each namespace, of the scheduled ones and of the others. */
@@ -131,4 +138,11 @@ export function findOperation(
   if (!row || !isListed(row)) return state.get('backupOperations', id);
   const { Progress, WaitingFor, Log } = operationView(state, row, operationActivity(id));
   return { ...asBackupOperation(row), Progress, WaitingFor, Notes: (Log ?? []).map(({ Text }) => Text) };
+}
+
+/** Authorizes against the volume's namespace. A caller learns nothing about another namespace's volumes. */
+export function findSource(guard: AccessGuard, all: readonly Source[], id: string): Source {
+  const source = all.find(({ row }) => row.ID === id);
+  if (guard.ifVisible(source?.row) && source) return source;
+  throw new AppError('not-found', 'volume not found');
 }

@@ -4,7 +4,7 @@
 import { applyRetention, backupFaultOf } from '#backup';
 import { AppError, backoffMs } from '#base';
 import type { BackupSettingsRow, BackupSourceRow, RecordedBackup } from '#state';
-import type { Source } from './sources.ts';
+import type { Source } from '../volumes/sources.ts';
 
 /** How long the schedule skips a volume whose pause was too long. */
 const pauseBackoff = { minMs: 6 * 3_600_000, maxMs: 7 * 86_400_000 };

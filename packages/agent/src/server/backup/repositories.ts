@@ -14,10 +14,10 @@ import {
 } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { startOperation } from '../operations/start.ts';
+import { labelOf, stateSourceRow } from '../volumes/sources.ts';
 import { awaitWork, type BackupKind, type BackupRun, runPermissions } from './operation.ts';
 import { retained } from './records.ts';
 import type { Placed } from './schedule.ts';
-import { labelOf, stateSourceRow } from './sources.ts';
 import { openTarget, requireOwnTarget } from './target.ts';
 import { passWaitingMoves } from './waiting-moves.ts';
 

@@ -8,14 +8,7 @@ import { activeRelocation, type BackupSourceRow, type StateReader, type Tx } fro
 import type { Principal } from '../authz/principal.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { mention, startOperation } from '../operations/start.ts';
-import { connectFor, startBackup } from './back-up.ts';
-import { deferredDump } from './deferred-dump.ts';
-import { type BackupKind, type BackupRun, runPermissions } from './operation.ts';
-import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from './parts.ts';
-import { retained } from './records.ts';
-import { siblingsOf } from './replica-set.ts';
-import { startRepositoryCheck } from './repositories.ts';
-import { awaitsRestart, hasRoom, skipReason } from './schedule.ts';
+import { siblingsOf } from '../volumes/replicas/replica-set.ts';
 import {
   backupSets,
   isBackedUp,
@@ -25,7 +18,14 @@ import {
   stateSourceRow,
   storedSources,
   volumeSources,
-} from './sources.ts';
+} from '../volumes/sources.ts';
+import { connectFor, startBackup } from './back-up.ts';
+import { deferredDump } from './deferred-dump.ts';
+import { type BackupKind, type BackupRun, runPermissions } from './operation.ts';
+import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from './parts.ts';
+import { retained } from './records.ts';
+import { startRepositoryCheck } from './repositories.ts';
+import { awaitsRestart, hasRoom, skipReason } from './schedule.ts';
 import { openTarget, requireOwnTarget } from './target.ts';
 import { backupBlocker } from './waiting-moves.ts';
 

@@ -3,11 +3,11 @@
 
 import { isBeingDeleted } from '#model';
 import { type BackupSettingsRow, type OperationRow, openOperations, type StateReader } from '#state';
+import { healthyUser } from '../volumes/replicas/replica-health.ts';
+import { siblingsOf } from '../volumes/replicas/replica-set.ts';
+import { createdMs, groupsUsing, type Source, sourceOf } from '../volumes/sources.ts';
 import { awaitsJob, runningUses } from './deferred-dump.ts';
 import { backoffOf, isKnownTo } from './records.ts';
-import { healthyUser } from './replica-health.ts';
-import { siblingsOf } from './replica-set.ts';
-import { createdMs, groupsUsing, type Source, sourceOf } from './sources.ts';
 
 /** Maximum number of backups and verifications that start together, half of them on one machine. The others wait. */
 const maxBackupsAtOnce = 4;

@@ -5,12 +5,13 @@
 import type { TaskSet } from '#base';
 import { recordSilentNodes, silentNodes } from '#state';
 import type { GitSourceSync } from '../apply/git-sync.ts';
-import { ReplicaRebuilder } from '../backup/rebuilder.ts';
 import { BackupScheduler } from '../backup/scheduler.ts';
 import { LeadershipTransfer } from '../cluster/leadership/transfer.ts';
 import { publishServerHealth } from '../cluster/server-health.ts';
 import type { CatalogMirror } from '../consul/catalog-mirror.ts';
 import type { MachineReconciler } from '../machines/reconciler.ts';
+import { ReplicaRebuilder } from '../moves/rebuilder.ts';
+import { MoveScheduler } from '../moves/scheduler.ts';
 import type { NotificationService } from '../notify/notifier.ts';
 import { rebalanceAutomatically } from '../rebalance/step.ts';
 import type { LeaderContext } from './context.ts';
@@ -46,6 +47,7 @@ const restUnless = (hasWork: boolean): number => (hasWork ? 0 : Number.POSITIVE_
 /** Returns the recurring duties of one leadership term. */
 export function leaderDuties(context: LeaderContext, services: DutyServices): Duty[] {
   const { tasks, machines, notifications, gitSources } = services;
+  const moves = new MoveScheduler(context);
   const backups = new BackupScheduler(context);
   const replicas = new ReplicaRebuilder(context);
   const housekeeping = new Housekeeping(context);
@@ -54,7 +56,12 @@ export function leaderDuties(context: LeaderContext, services: DutyServices): Du
     { name: 'notifications', intervalMs: promptMs, run: () => notifications.tick(tasks) },
     { name: 'housekeeping', intervalMs: promptMs, run: () => housekeeping.run().then(restUnless) },
     { name: 'Git sources', intervalMs: promptMs, run: () => gitSources.tick(tasks) },
-    { name: 'backups', intervalMs: backupsMs, run: () => backups.tick() },
+    // Moves and restores go first, so that a backup that is due does not take their turn.
+    {
+      name: 'backups',
+      intervalMs: backupsMs,
+      run: async () => Math.min(await moves.tick(), await backups.tick()),
+    },
     { name: 'replicated volumes', intervalMs: backupsMs, run: () => replicas.tick() },
     ...serverDuties(context, services),
     // No event announces a heartbeat that fails to arrive, so this duty never rests.

@@ -14,10 +14,10 @@ import {
   type StateReader,
   type Tx,
 } from '#state';
-import { backupsOf, hasIntactSibling } from '../backup/replica-set.ts';
 import type { Args, Reply } from '../core/endpoint.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { purgeNodes } from '../nodes/node-status.ts';
+import { backupsOf, hasIntactSibling } from '../volumes/replicas/replica-set.ts';
 import type { MachineContext } from './context.ts';
 import { listMachines, type Machine, machineId, matchingMachines } from './machine.ts';
 import { pingNodes, pingServer } from './probes.ts';

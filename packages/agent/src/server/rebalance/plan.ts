@@ -7,7 +7,7 @@ import { type SlicedWork, seededRandom } from '#base';
 import { availabilityOf, isFailing, isHeldGroup, isTerminal, privilegeRequests } from '#model';
 import { hostRequests, jobTargetsNode, planEvenSpread, type SpreadMove, type UnevenGroup } from '#scheduler';
 import { isTerminalDeployment, type StateReader } from '#state';
-import { isHealthyForMigration } from '../nodes/drain/drain-plan.ts';
+import { isHealthyForMigration } from '../drain/drain-plan.ts';
 import { acceptsAllocs } from '../nodes/node-evaluations.ts';
 
 /** Why a group has no moves now. */

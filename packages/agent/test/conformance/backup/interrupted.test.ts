@@ -5,9 +5,9 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import * as api from '@serai/api';
 import { AppError, must } from '#base';
-import { startClusterRestore } from '../../../src/server/backup/cluster-restore.ts';
-import { holdVolumes } from '../../../src/server/backup/holds.ts';
 import { stampNow } from '../../../src/server/core/stamp.ts';
+import { startClusterRestore } from '../../../src/server/moves/cluster-restore.ts';
+import { holdVolumes } from '../../../src/server/volumes/holds.ts';
 import { database, Scene } from './scene.ts';
 
 /** A database whose backup is a dump of `rows`, and that has `later rows` now. */

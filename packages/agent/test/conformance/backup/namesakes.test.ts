@@ -7,8 +7,8 @@ import * as api from '@serai/api';
 import { must } from '#base';
 import { newBackupSource, updateBackupSource } from '#state';
 import { mockJob, mockTask, mockTaskGroup } from '#testing';
-import { missingVolumes, startClusterRestore } from '../../../src/server/backup/cluster-restore.ts';
 import { stampNow } from '../../../src/server/core/stamp.ts';
+import { missingVolumes, startClusterRestore } from '../../../src/server/moves/cluster-restore.ts';
 import { type Machine, Scene } from './scene.ts';
 
 /** Runs one job on the first machine and then one on the second. The first volume has the newest backup. */

@@ -7,9 +7,9 @@ import * as api from '@serai/api';
 import { must } from '#base';
 import { allocIndex } from '#model';
 import { setKey } from '#state';
-import { startClusterRestore } from '../../../src/server/backup/cluster-restore.ts';
 import { stampNow } from '../../../src/server/core/stamp.ts';
 import { planRestarts, restartTransition } from '../../../src/server/deployments/restart-steps.ts';
+import { startClusterRestore } from '../../../src/server/moves/cluster-restore.ts';
 import { replicatedJob, replicatedScene } from './replicated-scene.ts';
 import { addMachine, type Scene } from './scene.ts';
 

@@ -20,9 +20,9 @@ import {
 import { must } from '#base';
 import { newBackupSource, rootKeys } from '#state';
 import { mockJob, mockNode, mockRegistration, mockTask, mockTaskGroup, TestCluster } from '#testing';
-import { holdVolumes, releaseVolumes } from '../../../src/server/backup/holds.ts';
 import { stampNow } from '../../../src/server/core/stamp.ts';
 import { awaitsItsNode } from '../../../src/server/nodes/lost-allocs.ts';
+import { holdVolumes, releaseVolumes } from '../../../src/server/volumes/holds.ts';
 
 const Attributes = { ...mockNode().Attributes, 'serai.version': '0.4.0' };
 const db = (group: Partial<TaskGroup> = {}) =>

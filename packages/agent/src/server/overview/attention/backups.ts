@@ -24,7 +24,7 @@ import {
   sourceOf,
   stateSourceRow,
   volumeSources,
-} from '../../backup/sources.ts';
+} from '../../volumes/sources.ts';
 import type { Issue } from './issue.ts';
 import { keptDataIssues, strandedVolumeIssues } from './kept-data.ts';
 import { replicaIssues } from './replicas.ts';

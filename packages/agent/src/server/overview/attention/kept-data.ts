@@ -6,8 +6,8 @@ import type { HostVolume } from '@serai/api';
 import { isBeingDeleted, isSystemLike } from '#model';
 import { activeRelocation, type BackupSourceRow, type StateReader } from '#state';
 import { shrinksOf } from '../../backup/records.ts';
-import { hasIntactSibling } from '../../backup/replica-set.ts';
-import { groupsUsing, isNamesake, labelOf, type Source } from '../../backup/sources.ts';
+import { hasIntactSibling } from '../../volumes/replicas/replica-set.ts';
+import { groupsUsing, isNamesake, labelOf, type Source } from '../../volumes/sources.ts';
 import type { Issue } from './issue.ts';
 
 /** Milliseconds after which a volume's unconfirmed deletion is reported. */

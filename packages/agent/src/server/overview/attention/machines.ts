@@ -2,10 +2,10 @@
 // A machine is one thing: what its node and its server report about one failure becomes one issue.
 
 import type { StateReader } from '#state';
-import { hasIntactSibling } from '../../backup/replica-set.ts';
-import { labelOf, type Source, volumeSources } from '../../backup/sources.ts';
 import { etcdCondition } from '../../cluster/leadership/self-check.ts';
 import { nodeOfServer, serverIdOf } from '../../nodes/node-server.ts';
+import { hasIntactSibling } from '../../volumes/replicas/replica-set.ts';
+import { labelOf, type Source, volumeSources } from '../../volumes/sources.ts';
 import type { DetailSource, Issue } from './issue.ts';
 
 /** Maximum number of volumes that the issue of a machine names. */

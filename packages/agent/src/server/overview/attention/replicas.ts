@@ -3,8 +3,8 @@
 
 import { isTerminal } from '#model';
 import type { StateReader } from '#state';
-import { rebuildObstacle } from '../../backup/replica-health.ts';
-import { labelOf, type Source } from '../../backup/sources.ts';
+import { rebuildObstacle } from '../../volumes/replicas/replica-health.ts';
+import { labelOf, type Source } from '../../volumes/sources.ts';
 import type { Issue } from './issue.ts';
 
 /** Milliseconds for which a member may start or catch up before it is reported, whatever its deployment allows. */

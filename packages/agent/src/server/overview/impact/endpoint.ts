@@ -17,8 +17,8 @@ import type { AccessGuard } from '../../authz/guard.ts';
 import type { CoreContext } from '../../core/context.ts';
 import { type Args, type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { namespaceOf, queryMetaAt } from '../../core/query.ts';
-import { drainObstacles, hasReplica } from '../../nodes/drain/drain-plan.ts';
-import { isInterruptedByDrain } from '../../nodes/drain/start-first.ts';
+import { drainObstacles, hasReplica } from '../../drain/drain-plan.ts';
+import { isInterruptedByDrain } from '../../drain/start-first.ts';
 import { explainPlacementFailure } from '../placement/messages.ts';
 
 const actions = ['drain', 'stop', 'restart'] as const;

@@ -6,9 +6,9 @@ import { shellQuote } from '#base';
 import { replicatedVolume } from '#model';
 import { type CapacityReport, isVolumeElsewhere, missingVolumes } from '#scheduler';
 import { isHolderRevoked, type StateReader } from '#state';
-import { isWantedMember, rebuildObstacle } from '../../backup/replica-health.ts';
-import { awaitsRebuild, backupsOf, hasIntactSibling } from '../../backup/replica-set.ts';
-import { groupsUsing, isPerNode, labelOf, type Source, volumeSources } from '../../backup/sources.ts';
+import { isWantedMember, rebuildObstacle } from '../../volumes/replicas/replica-health.ts';
+import { awaitsRebuild, backupsOf, hasIntactSibling } from '../../volumes/replicas/replica-set.ts';
+import { groupsUsing, isPerNode, labelOf, type Source, volumeSources } from '../../volumes/sources.ts';
 
 interface Advice {
   readonly why: string;

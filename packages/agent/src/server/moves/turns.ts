@@ -3,9 +3,9 @@
 
 import { isServerTerminal, keepsCrashing, runningMigration } from '#model';
 import { meetOnVolume, type OperationRow, openOperations, type StateReader } from '#state';
-import { deferredDump } from './deferred-dump.ts';
-import { staysHeld } from './holds.ts';
-import { isCutOff, type Source, storedSources } from './sources.ts';
+import { deferredDump } from '../backup/deferred-dump.ts';
+import { staysHeld } from '../volumes/holds.ts';
+import { isCutOff, type Source, storedSources } from '../volumes/sources.ts';
 import type { RelocationArgs } from './transfer.ts';
 
 /** Milliseconds for which a restore and a project's operation wait for each other while the volume's task does not work. */

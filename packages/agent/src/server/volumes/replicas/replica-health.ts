@@ -6,8 +6,8 @@ import { AppError } from '#base';
 import { claimsPrimary, findTaskGroup, isClientTerminal, isHealthyReplica, spareReplicas } from '#model';
 import { failingFirst } from '#scheduler';
 import { type BackupSourceRow, type StateReader, type Tx, updateBackupSource } from '#state';
+import { groupsUsing, isCutOff, labelOf, type Source, sourceOf } from '../sources.ts';
 import { awaitsRebuild, isIntact, membersOf, siblingsOf } from './replica-set.ts';
-import { groupsUsing, isCutOff, labelOf, type Source, sourceOf } from './sources.ts';
 
 /** Returns the allocation that runs on a member, if its node reports it as healthy. */
 export function healthyUser(state: StateReader, { row, users }: Source): Allocation | undefined {

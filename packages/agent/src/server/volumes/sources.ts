@@ -35,7 +35,7 @@ import {
   stateSourceId,
   volumeNodeId,
 } from '#state';
-import { keeperOf } from './replica-set.ts';
+import { keeperOf } from './replicas/replica-set.ts';
 
 /** Something that is backed up, as it is now. */
 export interface Source {

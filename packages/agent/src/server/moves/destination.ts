@@ -6,8 +6,8 @@ import { AppError } from '#base';
 import { allocatedResourcesTotal, allocIndex, allowsPool, isNomadNode, isTerminal } from '#model';
 import { chooseVolumeNode, groupRefusals, volumeMoveRefusal } from '#scheduler';
 import { type BackupSourceRow, openOperations, type StateReader } from '#state';
-import type { BackupContext } from './context.ts';
-import { siblingsOf } from './replica-set.ts';
+import type { BackupContext } from '../backup/context.ts';
+import { siblingsOf } from '../volumes/replicas/replica-set.ts';
 import {
   areRivals,
   groupsUsing,
@@ -18,7 +18,7 @@ import {
   sourceOf,
   type UsingGroup,
   volumeSources,
-} from './sources.ts';
+} from '../volumes/sources.ts';
 
 /** What a volume becomes on a node. */
 export interface Arrival {

@@ -7,12 +7,11 @@ import { defaultMaxPause, unqualifiedVolumeName, validateHostVolume } from '#mod
 import { newBackupSource, type StateReader } from '#state';
 import { hostVolumeBytes, storageCheck } from '../admission/storage-quota.ts';
 import type { AccessGuard } from '../authz/guard.ts';
-import type { BackupContext } from './context.ts';
-import { lacksRestoreCommand } from './deferred-dump.ts';
-import { chooseDestination } from './destination.ts';
-import { operationOn } from './operation.ts';
-import { mayRead } from './overview.ts';
-import { holderOf } from './replica-set.ts';
+import type { BackupContext } from '../backup/context.ts';
+import { lacksRestoreCommand } from '../backup/deferred-dump.ts';
+import { operationOn } from '../backup/operation.ts';
+import { findSource, mayRead } from '../backup/overview.ts';
+import { holderOf } from '../volumes/replicas/replica-set.ts';
 import {
   groupsUsing,
   isPerNode,
@@ -22,14 +21,8 @@ import {
   type Source,
   sourceOf,
   volumeSources,
-} from './sources.ts';
-
-/** Authorizes against the volume's namespace. A caller learns nothing about another namespace's volumes. */
-export function findSource(guard: AccessGuard, all: readonly Source[], id: string): Source {
-  const source = all.find(({ row }) => row.ID === id);
-  if (guard.ifVisible(source?.row) && source) return source;
-  throw new AppError('not-found', 'volume not found');
-}
+} from '../volumes/sources.ts';
+import { chooseDestination } from './destination.ts';
 
 /** Like `findSource`, but of a replicated volume it returns the member that has the wanted backup. */
 export function findHolder(

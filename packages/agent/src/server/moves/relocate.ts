@@ -17,20 +17,27 @@ import {
   volumeLock,
 } from '#state';
 import type { Principal } from '../authz/principal.ts';
+import { sourceBackup } from '../backup/back-up.ts';
+import type { BackupContext } from '../backup/context.ts';
+import { deferredDump, dueDumpAction } from '../backup/deferred-dump.ts';
+import { isConnectionLost } from '../backup/node-order.ts';
+import { attend, awaitWork, type BackupKind, coverageOf, replacePermissions } from '../backup/operation.ts';
+import { repositoryCheck } from '../backup/repositories.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { startOperation } from '../operations/start.ts';
-import { sourceBackup } from './back-up.ts';
-import type { BackupContext } from './context.ts';
-import { deferredDump, dueDumpAction } from './deferred-dump.ts';
+import { requireComplete } from '../volumes/holds.ts';
+import { requireProvenVersion, requireSpareMember } from '../volumes/replicas/replica-health.ts';
+import { hasIntactSibling, siblingsOf } from '../volumes/replicas/replica-set.ts';
+import {
+  isCutOff,
+  isPerNode,
+  type Source,
+  sourceOf,
+  storedSources,
+  volumeSources,
+} from '../volumes/sources.ts';
 import { arrivalOn, chooseDestination } from './destination.ts';
-import { requireComplete } from './holds.ts';
-import { isConnectionLost } from './node-order.ts';
-import { attend, awaitWork, type BackupKind, coverageOf, replacePermissions } from './operation.ts';
-import { requireProvenVersion, requireSpareMember } from './replica-health.ts';
-import { hasIntactSibling, siblingsOf } from './replica-set.ts';
-import { repositoryCheck } from './repositories.ts';
 import { chooseBackup, movedWith, requireMovable, requireRoom } from './requests.ts';
-import { isCutOff, isPerNode, type Source, sourceOf, storedSources, volumeSources } from './sources.ts';
 import { removeStages, switchOver, undoSwitch } from './switch.ts';
 import {
   planTransfer,

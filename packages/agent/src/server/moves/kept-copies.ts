@@ -10,11 +10,11 @@ import {
   volumeLock,
   volumeNodeId,
 } from '#state';
+import { NodeOrder, orderCall, orderedVolume } from '../backup/node-order.ts';
+import { awaitWork, type BackupKind, type BackupRun, replacePermissions } from '../backup/operation.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { startOperation } from '../operations/start.ts';
-import { NodeOrder, orderCall, orderedVolume } from './node-order.ts';
-import { awaitWork, type BackupKind, type BackupRun, replacePermissions } from './operation.ts';
-import { labelOf } from './sources.ts';
+import { labelOf } from '../volumes/sources.ts';
 
 const dayMs = 86_400_000;
 /** Maximum age in milliseconds of the data that a restore or move has replaced. After it, the data is deleted. */

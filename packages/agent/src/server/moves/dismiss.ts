@@ -3,11 +3,11 @@
 
 import { AppError } from '#base';
 import { requireSettledVolume, type Tx, updateBackupSource } from '#state';
+import { shrinksOf } from '../backup/records.ts';
 import type { Stamp } from '../core/stamp.ts';
-import { rescheduleUsers } from './holds.ts';
-import { shrinksOf } from './records.ts';
-import { keeperOf } from './replica-set.ts';
-import { labelOf, type Source } from './sources.ts';
+import { rescheduleUsers } from '../volumes/holds.ts';
+import { keeperOf } from '../volumes/replicas/replica-set.ts';
+import { labelOf, type Source } from '../volumes/sources.ts';
 
 /** Lets one item, or `all`, expire. Nothing is deleted at once. @throws AppError unless `item` is unambiguous */
 export function dismiss(

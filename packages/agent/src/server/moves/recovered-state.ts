@@ -20,12 +20,12 @@ import {
   updateBackupSettings,
   updateBackupSource,
 } from '#state';
+import { sealTarget, type TargetSecrets, unsealTarget } from '../backup/target.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { nodeEvaluations } from '../nodes/node-evaluations.ts';
+import { giveUpAllocs, staysHeld } from '../volumes/holds.ts';
+import { stateSourceRow } from '../volumes/sources.ts';
 import { missingVolumes, startClusterRestore } from './cluster-restore.ts';
-import { giveUpAllocs, staysHeld } from './holds.ts';
-import { stateSourceRow } from './sources.ts';
-import { sealTarget, type TargetSecrets, unsealTarget } from './target.ts';
 
 /** What `serai restore` knows besides the state. */
 export interface Recovery extends TargetSecrets {

@@ -14,12 +14,12 @@ import {
   type Tx,
   updateBackupSource,
 } from '#state';
+import { dumpLoader } from '../backup/deferred-dump.ts';
+import type { BackupRun, Outcome } from '../backup/operation.ts';
 import type { Stamp } from '../core/stamp.ts';
-import { dumpLoader } from './deferred-dump.ts';
+import { siblingsOf } from '../volumes/replicas/replica-set.ts';
+import { isCutOff, type Source, volumeSources } from '../volumes/sources.ts';
 import { arrivalOn } from './destination.ts';
-import type { BackupRun, Outcome } from './operation.ts';
-import { siblingsOf } from './replica-set.ts';
-import { isCutOff, type Source, volumeSources } from './sources.ts';
 
 /** The arguments of a restore or move. */
 export interface RelocationArgs {

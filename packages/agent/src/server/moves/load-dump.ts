@@ -2,9 +2,9 @@
 // The end of a dump's restore: the task loads the dump, or it is deferred because the job does not run.
 
 import { type StateReader, updateBackupSource, updateOperation } from '#state';
-import { deferredDump, dumpLoader, isLoaderRunning } from './deferred-dump.ts';
-import { releaseFromDump } from './holds.ts';
-import { labelOf } from './sources.ts';
+import { deferredDump, dumpLoader, isLoaderRunning } from '../backup/deferred-dump.ts';
+import { releaseFromDump } from '../volumes/holds.ts';
+import { labelOf } from '../volumes/sources.ts';
 import { type RelocationRun, volumeRow } from './transfer.ts';
 import type { TransferOrders } from './transfer-orders.ts';
 import { stuckTurnMs } from './turns.ts';

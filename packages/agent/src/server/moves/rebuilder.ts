@@ -3,15 +3,20 @@
 
 import { backoffMs } from '#base';
 import { type BackupSourceRow, type StateReader, updateBackupSource } from '#state';
+import type { BackupContext } from '../backup/context.ts';
+import { operationOn } from '../backup/operation.ts';
 import { stampFor } from '../core/stamp.ts';
-import type { BackupContext } from './context.ts';
+import { rescheduleUsers } from '../volumes/holds.ts';
+import {
+  dataStatusOf,
+  healthyUser,
+  isWantedMember,
+  rebuildObstacle,
+} from '../volumes/replicas/replica-health.ts';
+import { awaitsRebuild, membersOf } from '../volumes/replicas/replica-set.ts';
+import { sourceOf } from '../volumes/sources.ts';
 import { rebuildDestination } from './destination.ts';
-import { rescheduleUsers } from './holds.ts';
-import { operationOn } from './operation.ts';
 import { startRelocation } from './relocate.ts';
-import { dataStatusOf, healthyUser, isWantedMember, rebuildObstacle } from './replica-health.ts';
-import { awaitsRebuild, membersOf } from './replica-set.ts';
-import { sourceOf } from './sources.ts';
 
 /** The delay before a member's failed rebuild is repeated. */
 const rebuildBackoff = { minMs: 15_000, maxMs: 900_000 };

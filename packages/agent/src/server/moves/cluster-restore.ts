@@ -13,15 +13,13 @@ import {
   type Tx,
   updateBackupSettings,
 } from '#state';
+import { startBackup } from '../backup/back-up.ts';
+import { deferredDump } from '../backup/deferred-dump.ts';
+import type { BackupKind, BackupRun } from '../backup/operation.ts';
+import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from '../backup/parts.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { operationView, startOperation } from '../operations/start.ts';
-import { startBackup } from './back-up.ts';
-import { deferredDump } from './deferred-dump.ts';
-import type { BackupKind, BackupRun } from './operation.ts';
-import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from './parts.ts';
-import { startRelocation } from './relocate.ts';
-import { hasIntactSibling, holderOf, keeperOf } from './replica-set.ts';
-import { chooseBackup } from './requests.ts';
+import { hasIntactSibling, holderOf, keeperOf } from '../volumes/replicas/replica-set.ts';
 import {
   areRivals,
   isNamesake,
@@ -33,7 +31,9 @@ import {
   sourceOf,
   stateSourceRow,
   volumeSources,
-} from './sources.ts';
+} from '../volumes/sources.ts';
+import { startRelocation } from './relocate.ts';
+import { chooseBackup } from './requests.ts';
 
 /** Milliseconds for which a restore waits until a node has detected Docker, if there are Docker volumes. */
 const dockerWaitMs = 45_000;

@@ -12,14 +12,14 @@ import {
   updateOperation,
   volumeNodeId,
 } from '#state';
+import { attend, requireAttended } from '../backup/operation.ts';
+import { holdVolumes, liveUsers, needsStopping, releaseFromDump, releaseVolumes } from '../volumes/holds.ts';
+import { recordMemberStop, requireSpareMember } from '../volumes/replicas/replica-health.ts';
+import { hasIntactSibling, siblingsOf } from '../volumes/replicas/replica-set.ts';
+import { isCutOff, labelOf, sourceOf, storedSources } from '../volumes/sources.ts';
 import { chooseDestination } from './destination.ts';
-import { holdVolumes, liveUsers, needsStopping, releaseFromDump, releaseVolumes } from './holds.ts';
 import { loadOrDefer } from './load-dump.ts';
-import { attend, requireAttended } from './operation.ts';
-import { recordMemberStop, requireSpareMember } from './replica-health.ts';
-import { hasIntactSibling, siblingsOf } from './replica-set.ts';
 import { requireRoom } from './requests.ts';
-import { isCutOff, labelOf, sourceOf, storedSources } from './sources.ts';
 import {
   addCopy,
   type RelocationRun,

@@ -6,7 +6,7 @@ import { HostVolume, make, VolumeDrain, zero } from '@serai/api';
 import { aclCluster } from '#testing';
 import { stampNow } from '../core/stamp.ts';
 import { startOperation } from '../operations/start.ts';
-import { volumeDrain } from './drain.ts';
+import { volumeDrain } from './volume-drain.ts';
 
 test('a drain is visible only to those who may see its volumes', async (t) => {
   const { cluster, root, value, token } = await aclCluster(t);

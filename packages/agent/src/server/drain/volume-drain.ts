@@ -6,13 +6,13 @@ import { AppError, must } from '#base';
 import { withoutReplicaIndex } from '#model';
 import { type OperationRow, openOperations, relocationsOf, type StateReader, updateOperation } from '#state';
 import { missingPermission } from '../authz/requirement.ts';
+import { attend, type BackupKind, type BackupRun, coverageOf, type Listed } from '../backup/operation.ts';
+import { mayRead } from '../backup/overview.ts';
+import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from '../backup/parts.ts';
+import { startRelocation } from '../moves/relocate.ts';
+import { isOperatorsDirectory } from '../moves/requests.ts';
 import { mention } from '../operations/start.ts';
-import { attend, type BackupKind, type BackupRun, coverageOf, type Listed } from './operation.ts';
-import { mayRead } from './overview.ts';
-import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from './parts.ts';
-import { startRelocation } from './relocate.ts';
-import { isOperatorsDirectory } from './requests.ts';
-import { leavingVolumes, linkedSets, type Source } from './sources.ts';
+import { leavingVolumes, linkedSets, type Source } from '../volumes/sources.ts';
 
 interface Args {
   readonly Drain: VolumeDrain;

@@ -10,9 +10,9 @@ import {
   updateAllocDesiredTransition,
   updateNodeDrain,
 } from '#state';
-import type { CoreContext } from '../../core/context.ts';
-import { type Stamp, stampFor } from '../../core/stamp.ts';
-import { jobEvaluation } from '../../evals/evaluations.ts';
+import type { CoreContext } from '../core/context.ts';
+import { type Stamp, stampFor } from '../core/stamp.ts';
+import { jobEvaluation } from '../evals/evaluations.ts';
 import { type DrainedNode, type DrainPlan, planDrains } from './drain-plan.ts';
 
 /** Delay after a failed drain write, in milliseconds. */

@@ -4,10 +4,10 @@
 import type { BackupOrder, BackupOrderResult } from '@serai/api';
 import { backupFaultOf } from '#backup';
 import { AppError, must } from '#base';
+import { NodeOrder, orderCall, orderedVolume } from '../backup/node-order.ts';
+import { openTarget, targetForNodes } from '../backup/target.ts';
+import { labelOf } from '../volumes/sources.ts';
 import { nodeVolumeOrder } from '../volumes/volume-writes.ts';
-import { NodeOrder, orderCall, orderedVolume } from './node-order.ts';
-import { labelOf } from './sources.ts';
-import { openTarget, targetForNodes } from './target.ts';
 import { type RelocationRun, type Transfer, volumeRow } from './transfer.ts';
 
 /** Gives the orders of a transfer. Disposing it closes the streams that are still open. */

@@ -16,7 +16,7 @@ import {
   TestState,
   VirtualClock,
 } from '#testing';
-import { stampNow } from '../../core/stamp.ts';
+import { stampNow } from '../core/stamp.ts';
 import { drainDeadlineMs, planDrains } from './drain-plan.ts';
 import { applyDrainStep } from './drainer.ts';
 

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: MPL-2.0
+// Backup.*: starts the operations that restore, clone and move volumes.
+
+import {
+  Backup_Clone,
+  Backup_Dismiss,
+  Backup_MoveVolume,
+  Backup_RestoreVolume,
+  Backup_Resume,
+} from '@serai/api';
+import { unqualifiedVolumeName } from '#model';
+import type { AccessGuard } from '../authz/guard.ts';
+import type { BackupContext } from '../backup/context.ts';
+import { findSource } from '../backup/overview.ts';
+import { queueOperation, type Started, startListed } from '../backup/writes.ts';
+import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
+import { stampFor } from '../core/stamp.ts';
+import { volumeSources } from '../volumes/sources.ts';
+import { resumeClusterRestore } from './cluster-restore.ts';
+import { dismiss } from './dismiss.ts';
+import { startRelocation } from './relocate.ts';
+import {
+  chooseBackup,
+  cloneOf,
+  drainedVolumes,
+  findBackup,
+  findHolder,
+  movedWith,
+  requireMovable,
+  requireReplaceable,
+  requireRoom,
+} from './requests.ts';
+
+/** Returns the endpoints that restore, clone and move volumes, and dismiss the data that those have kept. */
+export function moveEndpoints(context: BackupContext): readonly Endpoint[] {
+  const { store } = context;
+  return [
+    endpoint(Backup_RestoreVolume, ({ Restore }, { guard }) => {
+      const state = store.snapshot();
+      const source = findHolder(state, guard, Restore);
+      requireReplaceable(guard, [source]);
+      const backup = chooseBackup(state, source, Restore.Backup);
+      if (!source.volume) requireRoom(state, source, context.options.region);
+      const request = { context, sources: [source], wanted: Restore.Node, backup, by: guard.caller };
+      return startListed(context, (tx, stamp) => startRelocation(tx, request, stamp));
+    }),
+    endpoint(Backup_Clone, (args, { guard }) => startClone(context, guard, args)),
+    endpoint(Backup_MoveVolume, ({ Move }, { guard }) => {
+      const state = store.snapshot();
+      const all = volumeSources(state);
+      const sources = movedWith(findSource(guard, all, Move.VolumeID), all);
+      requireReplaceable(guard, sources);
+      for (const source of sources) requireMovable(state, source);
+      if (Move.Drain) drainedVolumes(context, guard, sources[0]?.nodeId ?? '');
+      return startListed(context, (tx, stamp) =>
+        startRelocation(tx, { context, sources, wanted: Move.Node, by: guard.caller }, stamp),
+      );
+    }),
+    endpoint(Backup_Resume, ({ Restore }) =>
+      queueOperation(context, (tx, stamp) => resumeClusterRestore(tx, Restore, stamp)),
+    ),
+    endpoint(Backup_Dismiss, async ({ VolumeID, Item }, { guard }) => {
+      const source = findSource(guard, volumeSources(store.snapshot()), VolumeID);
+      requireReplaceable(guard, [source]);
+      const stamp = stampFor(context);
+      const { index } = await context.writes.write('dismiss kept data', (tx) =>
+        dismiss(tx, { source, item: Item ?? '' }, stamp()),
+      );
+      return { Index: index };
+    }),
+  ];
+}
+
+async function startClone(
+  context: BackupContext,
+  guard: AccessGuard,
+  { Clone }: Args<typeof Backup_Clone>,
+): Promise<Started> {
+  const source = findHolder(context.store.snapshot(), guard, Clone);
+  const { ID, Kind, Name, Namespace } = source.row;
+  requireReplaceable(guard, [source]);
+  // Any job of the namespace can mount the new volume, so it must not be a way around the policies for the old one.
+  if (Kind !== 'docker' && unqualifiedVolumeName(Name, Namespace) === Name)
+    guard.demand({ on: 'host-volume', name: Name, capability: 'mount-readonly' });
+  const backup = findBackup(source, Clone.Backup);
+  return await startListed(context, (tx, stamp) => {
+    const clone = cloneOf(tx, source, { ID: stamp.uuid(), name: Clone.As });
+    requireRoom(tx, clone, context.options.region);
+    const wanted = Clone.Node || (tx.node(source.nodeId)?.Status === 'ready' ? source.nodeId : '');
+    return startRelocation(
+      tx,
+      { context, sources: [clone], wanted, backup, cloneOf: ID, by: guard.caller },
+      stamp,
+    );
+  });
+}

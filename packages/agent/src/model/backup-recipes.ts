@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// The dump and restore commands that a `backup` block's `recipe` stands for. They are stored in the job, so nodes of any
-// version run them. They need only a POSIX shell and sed, and avoid `${NAME}`, which nodes would interpolate.
+// The dump and restore commands that a `backup` block's `recipe` stands for. They are stored in the job for nodes up
+// to 0.5.0, while later nodes run their own version.
+// They need only a POSIX shell and sed, and avoid `${NAME}`, which nodes would interpolate.
 //
 // On an empty volume, the official images first run a temporary server without TCP. Both recipes fail until it is gone.
 
@@ -32,11 +33,13 @@ addresses=$(psql -XwAt -d template1 -c 'SHOW listen_addresses')
 [ -z "$check" ] || export PGOPTIONS="-c $check=1s $PGOPTIONS"
 exec pg_dumpall -w --clean --if-exists`,
   // The new server already has roles. Its superuser keeps its password, which may have been rotated since the backup.
+  // A template, such as the one of PostGIS, can't be dropped. The dump sets that flag again.
   // The trap makes the shell wait for psql, whose orphan PostgreSQL as PID 1 could take for a crashed backend.
   restore: `trap 'exit 1' TERM
 own=$(printf '%s\\n' "$user" | edit 's/[^A-Za-z0-9_-]/./g')
 edit -e '1,/^.connect /{' -e '/^DROP ROLE /d' \\
   -e 's/^CREATE ROLE .*/DO $do$ BEGIN & EXCEPTION WHEN duplicate_object THEN NULL; END $do$;/' \\
+  -e 's/^DROP DATABASE IF EXISTS \\(.*\\);$/DO $do$ BEGIN ALTER DATABASE \\1 IS_TEMPLATE false; EXCEPTION WHEN invalid_catalog_name THEN NULL; END $do$; &/' \\
   -e "/^ALTER ROLE \\"*$own\\"* WITH /s/ PASSWORD '[^']*'//" -e '}' |
   psql -Xwq -d postgres -v ON_ERROR_STOP=1`,
 };

@@ -18,7 +18,7 @@ import {
 import { backupFaultOf } from '#backup';
 import { AppError, must } from '#base';
 import type { ExecSession } from '#drivers';
-import { allocVolumeUses } from '#model';
+import { allocVolumeUses, recipeCommands } from '#model';
 import { mockAlloc, mockJob, mockTask, mockTaskGroup, VirtualClock } from '#testing';
 import { VolumeGate } from '../volumes/volume-gate.ts';
 import { backUpVolumes } from './back-up.ts';
@@ -303,6 +303,19 @@ async function load(exitCodeOf: (input: string, runs: number) => number, { isRun
   }
   return { outcome: must(outcomes[0], 'outcome'), inputs, steps };
 }
+
+test("a restore runs the node's version of a recipe, and not the one that the job has stored", async (t) => {
+  const { clock, task, runners } = scene('dump');
+  const exec = t.mock.method(task, 'exec');
+  const RestoreCommand = ['/bin/sh', '-efc', 'outdated', 'serai-recipe'];
+  const block = make(TaskBackup, { Mode: 'dump', Recipe: 'postgres', RestoreCommand });
+  const tasks = () => tasksUsing(runners(), [volume]).map((each) => ({ ...each, block }));
+
+  await loadDump({ tasks, read: () => Readable.from([]), clock, signal, step: () => () => {}, sizeBytes: 0 });
+
+  const command = recipeCommands({ Recipe: 'postgres' })?.RestoreCommand;
+  assert.deepEqual(exec.mock.calls[0]?.arguments, [{ command, interpolates: true }]);
+});
 
 test('a dump is loaded again while its database starts, which is shown as a wait', async () => {
   const { outcome, inputs, steps } = await load((_input, runs) => (runs < 3 ? 2 : 0));

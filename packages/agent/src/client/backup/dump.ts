@@ -5,6 +5,7 @@ import { zeroTime } from '@serai/api';
 import { backupError, type ResticProgress } from '#backup';
 import { AppError, type Clock, unlessAborted } from '#base';
 import type { ExecSession } from '#drivers';
+import { recipeCommands } from '#model';
 import { taskEvents } from '../task/task-events.ts';
 import type { VolumeTask } from './volume-tasks.ts';
 
@@ -69,7 +70,9 @@ async function withSession<T>(
   { key, signal }: { readonly key: CommandKey; readonly signal: AbortSignal },
   use: (session: ExecSession, requireSuccess: () => Promise<void>) => Promise<T>,
 ): Promise<T> {
-  const command = (key === 'dump_command' ? block?.DumpCommand : block?.RestoreCommand) ?? [];
+  // The job has its recipe's commands as they were when it was submitted, without later fixes.
+  const commands = block && (recipeCommands(block) ?? block);
+  const command = (key === 'dump_command' ? commands?.DumpCommand : commands?.RestoreCommand) ?? [];
   const session = await task.exec({ command, interpolates: true });
   let errors = '';
   session.stderr.on('data', (data: Buffer) => {

@@ -10,9 +10,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { must, systemClock } from '#base';
+import { recipeCommands } from '#model';
 import { descendantsOf, readStat } from '#supervisor';
 import { killCommand } from '../../../src/drivers/docker/container/kill-command.ts';
-import { recipeCommands } from '../../../src/model/backup-recipes.ts';
 import { eventually, waitTimeoutMs } from '../../e2e/stage/program.ts';
 
 const postgresBin = fs.globSync('/usr/lib/postgresql/*/bin').sort().at(-1);
@@ -81,22 +81,29 @@ async function postgres(t: TestContext, password: string) {
     own.sh('PGPASSWORD=$(cat password) psql -qAt -v ON_ERROR_STOP=1 postgres Shop-owner', text);
   own.sh('initdb --no-sync -U Shop-owner --pwfile=password --auth=scram-sha-256 data');
   await own.serve('postgres -F -D data -k $PWD -h ""', () => sql('SELECT 1'));
-  sql('CREATE DATABASE shop');
+  // The init script of the PostGIS image creates a template database.
+  sql('CREATE DATABASE shop; CREATE DATABASE template_postgis IS_TEMPLATE true');
   assert.throws(() => own.restore(''), { stderr: /does not listen on TCP yet/ });
   await own.serve('postgres -F -D data -k $PWD -h 127.0.0.1', () => sql('SELECT 1'));
   return { ...own, sql };
 }
 
 test(
-  'the postgres recipe restores databases and roles, also after a new password',
+  'the postgres recipe restores databases, templates and roles, also after a new password',
   needs(`${postgresBin}/initdb`),
   async (t) => {
     const [old, fresh] = [await postgres(t, 'old $ "word'), await postgres(t, 'rotated')];
     old.sql(`CREATE ROLE app LOGIN PASSWORD 'app';\n\\c shop
     CREATE TABLE orders AS SELECT text 'DROP ROLE app;' AS item; GRANT SELECT ON orders TO app`);
+    old.sql(`CREATE DATABASE "Old's & own" IS_TEMPLATE true`);
+    fresh.sql('CREATE DATABASE newer IS_TEMPLATE true');
     const dump = old.dump();
     for (const input of ['', dump, dump]) fresh.restore(input);
     assert.equal(fresh.sh('PGPASSWORD=app psql -At shop app', 'TABLE orders'), 'DROP ROLE app;');
+    assert.equal(
+      fresh.sql('SELECT datname FROM pg_database WHERE datistemplate ORDER BY 1'),
+      "Old's & own\nnewer\ntemplate0\ntemplate1\ntemplate_postgis",
+    );
     assert.throws(() => fresh.restore('nonsense;'), /syntax error/);
   },
 );

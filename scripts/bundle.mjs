@@ -14,6 +14,8 @@ import { commonChunk, directImports, importedNames } from './bundle-chunks.mjs';
 
 /** Milliseconds after which files of earlier builds are removed. */
 const keepMs = 3_600_000;
+/** The oldest supported Node.js. Newer syntax is rewritten for it. */
+const nodeTarget = 'node22.18';
 /** The assets that index.html references, and the source file of each. */
 const uiEntries = {
   'first.js': 'first.ts',
@@ -140,7 +142,7 @@ async function bundle(outdir) {
     bundle: true,
     format: 'esm',
     platform: 'node',
-    target: 'node24',
+    target: nodeTarget,
     minifySyntax: true,
     minifyWhitespace: true,
     keepNames: false,
@@ -173,7 +175,7 @@ async function bundle(outdir) {
     bundle: true,
     format: 'cjs',
     platform: 'node',
-    target: 'node24',
+    target: nodeTarget,
     minify: true,
     define: { 'import.meta.url': 'ownUrl' },
     banner: { js: "const ownUrl = require('node:url').pathToFileURL(__filename);" },
@@ -188,7 +190,7 @@ async function bundle(outdir) {
     bundle: true,
     format: 'cjs',
     platform: 'node',
-    target: 'node24',
+    target: nodeTarget,
     minifySyntax: true,
     minifyWhitespace: true,
     legalComments: 'none',

@@ -80,6 +80,20 @@ async function storedBuilds(session: PushSession, { builds }: ConvertedStack): P
   return references;
 }
 
+/** The images whose local tags are removed after a push. Node.js 22 has no `AsyncDisposableStack`. */
+class TemporaryImages {
+  readonly #images: BuiltImage[] = [];
+
+  use(image: BuiltImage): BuiltImage {
+    this.#images.push(image);
+    return image;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const image of this.#images.toReversed()) await image[Symbol.asyncDispose]();
+  }
+}
+
 async function buildAndPush(
   session: PushSession,
   { job, builds, uploads, imagePlatforms }: ConvertedStack,
@@ -104,7 +118,7 @@ async function buildAndPush(
         onProgress,
       }),
     );
-  await using results = new AsyncDisposableStack();
+  await using results = new TemporaryImages();
   const built = new Map<string, BuiltImage>();
   const images = new Map<string, string>();
   for (const [service, build] of builds) {

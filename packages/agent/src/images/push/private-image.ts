@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Pulls a private image with this user's `docker login`, so that it can be pushed. The login never leaves this machine.
 
-import { mkdtempDisposable, readFile, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { any, decode, map, struct } from '@serai/api';
@@ -54,13 +54,15 @@ export async function needsOwnLogin(
   options: EngineOptions,
 ): Promise<boolean> {
   if (!(await hasLogin(engine, registryOf(image), options))) return false;
-  await using directory = await mkdtempDisposable(join(tmpdir(), 'serai-anonymous-'));
-  const path = join(directory.path, 'config.json');
+
+  const directory = await mkdtemp(join(tmpdir(), 'serai-anonymous-'));
+  await using _removal = { [Symbol.asyncDispose]: () => rm(directory, { recursive: true, force: true }) };
+  const path = join(directory, 'config.json');
   // Without any entry, Docker would use the system's credential store.
   await writeFile(path, JSON.stringify({ auths: { 'serai.invalid': {} } }));
   const env = {
     ...options.env,
-    DOCKER_CONFIG: directory.path,
+    DOCKER_CONFIG: directory,
     REGISTRY_AUTH_FILE: path,
     DOCKER_CONTEXT: undefined,
     DOCKER_AUTH_CONFIG: undefined,

@@ -157,7 +157,7 @@ function checkTime(file: string, certificate: X509Certificate, nowMs: number, wh
 function checkKey(
   file: string,
   type: string,
-  details: { modulusLength?: number; namedCurve?: string },
+  details: { modulusLength?: number | undefined; namedCurve?: string | undefined },
 ): void {
   if (!usableKeys.includes(type)) {
     throw tlsFileError(

@@ -12,6 +12,7 @@ export const releasedCommits = {
   '0.2.0': '22ae7d283e1e4b9a8c802354b137a3c9c9d053e9',
   '0.3.0': 'e7cedd84fd0d1ec786b1ae5294fcdb5499af3393',
   '0.4.0': 'c67ffe77052b4e4f8f923183dc98752dab11ad39',
+  '0.5.0': '7061800a2b107bb399ce515769de8556d790ebdf',
 } as const;
 
 function run(command: string, args: readonly string[], cwd: string = root): void {

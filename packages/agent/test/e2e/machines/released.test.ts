@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The data directory, CLI context and snapshot written by 0.2.0 to 0.4.0 load without data loss. Their agents listen
+// The data directory, CLI context and snapshot written by 0.2.0 to 0.5.0 load without data loss. Their agents listen
 // on the default ports, so each test needs its own machine.
 
 import assert from 'node:assert/strict';
@@ -81,24 +81,33 @@ test('all data from a 0.3.0 machine loads intact, and its snapshot restores', {
   }
 });
 
-// The archive has neither the backup repository nor the image's base layer, which are too large.
-test('the Compose project of a 0.4.0 machine loads with its secret, image, volume and backups', {
-  skip: skipWithoutMachines(),
-}, async (t) => {
-  const guide = await GuideMachine.boot(t);
-  unpack(guide, '0.4.0');
-  guide.ok('nomad up -data-dir="$PWD/data"');
-  try {
-    for (const [command, expected] of [
-      ['job inspect shop', /"Mode": "cluster"/],
-      ['var get nomad/jobs/shop', /s3cret-canary/],
-      ['image list', /shop.web/],
-      ['volume status', /598dd5d8 +default\/shop--data/],
-      ['backup list', /shop--data/],
-    ] as const)
-      assert.match(guide.shell(`nomad ${command}`).stdout, expected, command);
-    assert.match(guide.ok('cat data/host_volumes/*/file'), /volume-canary/);
-  } finally {
-    guide.shell('nomad down -stop-tasks');
-  }
-});
+const projects = {
+  '0.4.0': [['volume status', /598dd5d8 +default\/shop--data/]],
+  '0.5.0': [
+    ['volume status', /6e58b7e8 +default\/shop--data/],
+    ['compose rollback -list -p shop', /^3 +rollback +current .*\n2 +release +successful .*\n1 +release /m],
+  ],
+} as const;
+
+// The archives have neither the backup repository nor the image's base layer, which are too large.
+for (const [version, own] of Object.entries(projects))
+  test(`the Compose project of a ${version} machine loads with its secret, image, volume and backups`, {
+    skip: skipWithoutMachines(),
+  }, async (t) => {
+    const guide = await GuideMachine.boot(t);
+    unpack(guide, version);
+    guide.ok('nomad up -data-dir="$PWD/data"');
+    try {
+      for (const [command, expected] of [
+        ['job inspect shop', /"Mode": "cluster"/],
+        ['var get nomad/jobs/shop', /s3cret-canary/],
+        ['image list', /shop.web/],
+        ['backup list', /shop--data/],
+        ...own,
+      ] as const)
+        assert.match(guide.shell(`nomad ${command}`).stdout, expected, command);
+      assert.match(guide.ok('cat data/host_volumes/*/file'), /volume-canary/);
+    } finally {
+      guide.shell('nomad down -stop-tasks');
+    }
+  });

@@ -22,11 +22,12 @@ export {
   redactedIngressSettings,
 } from './routes/definitions.ts';
 export * from './routes/hosts.ts';
+export { hasItemOptions, withItemOwner, withItemValues } from './routes/item-options.ts';
 export * from './routes/job-routes.ts';
 export { jobServices } from './routes/job-services.ts';
 export { type TraefikLabels, traefikLabelsOfTags } from './routes/labels.ts';
 export { isPasswordEntry, maxBasicAuthUsers } from './routes/middleware-kinds.ts';
-export { guardMiddlewaresOf, isGuardedIngressPolicy } from './routes/middlewares.ts';
+export { closingReason, guardMiddlewaresOf, isGuardedIngressPolicy } from './routes/middlewares.ts';
 export { fillHostTemplate, isHostTemplate } from './routes/node-hosts.ts';
 export { openIngressPaths } from './routes/open-paths.ts';
 export { ingressPathIncludes, ingressPathRank } from './routes/paths.ts';

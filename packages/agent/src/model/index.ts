@@ -80,7 +80,7 @@ export * from './log-search.ts';
 export * from './meta.ts';
 export * from './node-class.ts';
 export * from './node-usage.ts';
-export { attachAttribute, awaitsSessionDetail, isOneOffJob, oneOffJob } from './one-off.ts';
+export { attachAttribute, awaitsSessionDetail, isOneOffJob, oneOffJob, runItems } from './one-off.ts';
 export {
   accessorToken,
   createIndexToken,
@@ -97,8 +97,10 @@ export * from './paging/sorted-page.ts';
 export * from './plan.ts';
 export * from './project/bindings.ts';
 export * from './project/changes.ts';
+export * from './project/interpolated.ts';
 export * from './project/mounts.ts';
 export * from './project/project.ts';
+export { concealRoutes, isSecretMiddlewareOption, routeItemKey } from './project/route-items.ts';
 export * from './project/shared-data.ts';
 export * from './project/stops.ts';
 export * from './pushed-images.ts';

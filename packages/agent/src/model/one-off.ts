@@ -3,16 +3,18 @@
 
 import {
   type Job,
+  make,
   mountAccessMode,
   type NetworkResource,
   type Task,
   type TaskGroup,
-  type Template,
+  Template,
   writtenVolumes,
 } from '@serai/api';
 import { AppError } from '#base';
 import { defaultReschedulePolicy } from './canonicalize/policies.ts';
 import { records } from './drivers/request-values.ts';
+import { projectVariablePath, runItemPrefix } from './project/bindings.ts';
 import { sharedVolumePrefix } from './project/mounts.ts';
 import { withoutImageVolumes } from './release/created-volumes.ts';
 import { groupRelease, isContainerTask, runsOnce } from './release/release.ts';
@@ -26,6 +28,8 @@ interface OneOffRequest {
   readonly Entrypoint: readonly string[] | null;
   readonly Env: Readonly<Record<string, string>> | null;
   readonly User: string;
+  /** The project whose variable gets the `runItems` of `Env`. Without one, the values are in the job. */
+  readonly envProject?: string | undefined;
   /** Further keys of the task's `config`. */
   readonly config?: Readonly<Record<string, unknown>>;
   readonly mode?: Job['OneOffMode'];
@@ -151,7 +155,8 @@ function singleWriterNames(group: TaskGroup, { TaskGroups }: Job): string[] {
     .map(({ name }) => name);
 }
 
-function withChanges(task: Task, { Command, Entrypoint, Env, User, config }: OneOffRequest): Task {
+function withChanges(task: Task, request: OneOffRequest): Task {
+  const { Command, Entrypoint, User, config } = request;
   const [command, ...args] = Command ?? [];
   if (Entrypoint?.length && !isContainerTask(task))
     throw new AppError(
@@ -172,34 +177,44 @@ function withChanges(task: Task, { Command, Entrypoint, Env, User, config }: One
   return {
     ...task,
     Config,
-    Templates: withEnvTemplate(task.Templates, Env),
-    Env: Env ? { ...task.Env, ...Env } : task.Env,
+    ...environmentOf(task, request),
     User: User || task.User,
   };
 }
 
+/** Returns the variables of a run that a template can set, each with the name of its item in a project's variable. */
+export const runItems = (env: OneOffRequest['Env']): { name: string; value: string; item: string }[] =>
+  Object.entries(env ?? {})
+    .filter(([name]) => /^[A-Za-z_][\w./-]*$/.test(name))
+    .map(([name, value], at) => ({ name, value, item: `${runItemPrefix}${at + 1}` }));
+
 /** The variables of a template override `env`, so those of the run need a template of their own, which comes last. */
-function withEnvTemplate(
-  templates: readonly Template[] | null,
-  env: OneOffRequest['Env'],
-): readonly Template[] | null {
-  const last = templates?.findLast(({ Envvars }) => Envvars);
-  const entries = Object.entries(env ?? {}).filter(([name]) => /^[A-Za-z_][\w./-]*$/.test(name));
-  if (!templates || !last || entries.length === 0) return templates;
-  const EmbeddedTmpl = entries
-    .map(([name, value]) => `${name}={{ ${JSON.stringify(value)} | toJSON }}\n`)
+function environmentOf(task: Task, { Env, envProject }: OneOffRequest): Pick<Task, 'Env' | 'Templates'> {
+  const items = runItems(Env);
+  const concealed = new Set(envProject ? items.map(({ name }) => name) : []);
+  const plain = Object.entries(Env ?? {}).filter(([name]) => !concealed.has(name));
+  const merged = Env ? { ...task.Env, ...Object.fromEntries(plain) } : task.Env;
+
+  const last = task.Templates?.findLast(({ Envvars }) => Envvars);
+  if (items.length === 0 || !(last || envProject)) return { Env: merged, Templates: task.Templates };
+
+  const lines = items
+    .map(
+      ({ name, value, item }) =>
+        `${name}={{ ${envProject ? `.${item}.Value` : JSON.stringify(value)} | toJSON }}\n`,
+    )
     .join('');
-  return [
-    ...templates,
-    {
-      ...last,
-      SourcePath: '',
-      DestPath: 'secrets/.run.env',
-      LeftDelim: '{{',
-      RightDelim: '}}',
-      EmbeddedTmpl,
-    },
-  ];
+  const template = {
+    ...(last ?? make(Template, { Envvars: true, ErrMissingKey: true, Perms: '0644' })),
+    SourcePath: '',
+    DestPath: 'secrets/.run.env',
+    LeftDelim: '{{',
+    RightDelim: '}}',
+    EmbeddedTmpl: envProject
+      ? `{{ with nomadVar "${projectVariablePath(envProject)}" }}\n${lines}{{ end }}\n`
+      : lines,
+  };
+  return { Env: merged, Templates: [...(task.Templates ?? []), template] };
 }
 
 /** Returns a task that is never restarted, has no services, and mounts the `readOnly` Docker volumes read-only. */

@@ -8,6 +8,7 @@ import { after, describe, test } from 'node:test';
 import { skipUnlessNightly } from '#testing';
 import { oldProgram } from '../released/old-program.ts';
 import { checkPortSwitch, checkSwitchAcrossRestart } from './compose-ports.ts';
+import { checkSecrets } from './compose-secrets.ts';
 import { ComposeMachine } from './stage/compose-machine.ts';
 import { peerProgram } from './stage/peers.ts';
 import { type Result, root, runProgram, waitTimeoutMs } from './stage/program.ts';
@@ -116,6 +117,8 @@ describe('projects of one name in two namespaces', { concurrency: true }, () => 
   });
 
   test('a published port moves to a new instance only if that is healthy', () => checkPortSwitch(machine, b));
+
+  test('a viewer reads no secret', { concurrency: false }, (t) => checkSecrets(t, machine, a));
 
   test('start-first, a run and cp write to a volume beside its one writer', async () => {
     const compose = (line: string, VERSION = 'two'): Promise<string> =>

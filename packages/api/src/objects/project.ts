@@ -147,7 +147,9 @@ export const ReleaseOptions = struct('ReleaseOptions', {
   Profiles: opt(list(str)),
   /** The interpolated variables that have a value. */
   Variables: opt(list(str)),
-  /** Those that are unset and have no default. The release fails if the project has a value for one. */
+  /** Values that were interpolated into the release's items. They are stored encrypted, so that nodes redact them. */
+  Interpolated: opt(list(str)),
+  /** The variables that are unset and have no default. The release fails if the project has a value for one. */
   UnsetVariables: opt(list(str)),
   /** The groups whose count the files set. Others keep a higher count that they were scaled to. */
   FixedCounts: opt(list(str)),

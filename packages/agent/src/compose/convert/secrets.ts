@@ -80,6 +80,15 @@ export class ComposeSecrets {
     return [...this.#stored].flatMap(([key, value]) => (key.startsWith(start) ? value : []));
   }
 
+  /** Returns those of the values that are part of an item, without being one. */
+  partsAmong(values: readonly string[]): string[] {
+    const whole = new Set([...this.#items.values()].flatMap((item) => ('value' in item ? item.value : [])));
+    const text = [...whole].join('\n');
+    return [...new Set(values).difference(whole)].filter(
+      (value) => value.length >= minSearchedLength && text.includes(value),
+    );
+  }
+
   /** Returns the name, with a hash if another entry would get the same key, as `a-b` and `a_b` would. */
   #ownerName(section: ItemSection, name: string): string {
     const { services, secrets, configs } = this.#declared;

@@ -44,6 +44,8 @@ export interface ConvertedStack {
   readonly secrets: string | undefined;
   /** The items that the job reads from the variable `nomad/jobs/<job>`. */
   readonly secretItems: ReadonlyMap<string, ComposeSecretSource>;
+  /** The values that were interpolated into those items. */
+  readonly interpolated: readonly string[];
   /** What was changed or omitted, the most important first. */
   readonly findings: readonly Finding[];
   /** Why sites that the project's own proxy serves would not work. The findings include them. */
@@ -86,11 +88,13 @@ export const releaseOptionsOf = ({
   profiles,
   variableNames,
   fixedCounts,
+  interpolated,
 }: ConvertedStack): ReleaseOptions => ({
   Profiles: profiles,
   Variables: variableNames.filled,
   UnsetVariables: variableNames.unset,
   FixedCounts: fixedCounts,
+  ...(interpolated.length > 0 && { Interpolated: interpolated }),
 });
 
 /** Converts a Compose file to a job file. @throws AppError `invalid` that names the services that cannot be converted */
@@ -133,6 +137,9 @@ export function convertStack(
     ]),
     secrets: context.secrets.fileText(),
     secretItems: context.secrets.items,
+    interpolated: context.secrets.partsAmong(
+      [...given.interpolated.values()].flatMap((values) => [...values]),
+    ),
     findings: rankedFindings([
       ...findingsOf('risk', brokenRoutes),
       ...projectFindings(context),

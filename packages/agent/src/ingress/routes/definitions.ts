@@ -6,6 +6,7 @@ import { X509Certificate } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { IngressBackend, type IngressRoute, type IngressSettings, make } from '@serai/api';
 import { AppError } from '#base';
+import { isSecretMiddlewareOption } from '#model';
 import { routesOfPublication } from './job-routes.ts';
 import { objectsOfLabels, type TraefikLabels } from './labels.ts';
 import {
@@ -179,8 +180,7 @@ export const operatorHostProblem = (host: string, settings: IngressSettings): st
 export function redactedIngressSettings(settings: IngressSettings): IngressSettings {
   if (!settings.Definitions) return settings;
   const entries = Object.entries(settings.Definitions).map(
-    ([key, value]) =>
-      [key, /\.basicauth\.users$|\.customrequestheaders\./.test(key) ? '<redacted>' : value] as const,
+    ([key, value]) => [key, isSecretMiddlewareOption(key) ? '<redacted>' : value] as const,
   );
   return { ...settings, Definitions: Object.fromEntries(entries) };
 }

@@ -5,6 +5,7 @@ import type { IngressPolicy, IngressRoute, IngressSettings, Job } from '@serai/a
 import { sidecarLocalPort } from '#mesh';
 import { usesClusterNetwork } from '#model';
 import { allowsStaticIngressPorts } from './backends.ts';
+import { isSamePolicy } from './item-options.ts';
 import { type JobService, jobServices } from './job-services.ts';
 import { guardMiddlewaresOf } from './middlewares.ts';
 import { hasIngressOptions, type PublishedService, publishedServices } from './publications.ts';
@@ -172,8 +173,7 @@ function overlapProblems(
   const same = new Set([publication.policy]);
   for (const route of routesOfPublication(publication, { Namespace: '', JobID: '', Service: '' })) {
     const other = first.get(ingressRouteKey(route)) ?? route;
-    if (!same.has(other.Policy) && JSON.stringify(other.Policy) === JSON.stringify(route.Policy))
-      same.add(other.Policy);
+    if (!same.has(other.Policy) && isSamePolicy(other.Policy, route.Policy)) same.add(other.Policy);
     if (!same.has(other.Policy) || other.RedirectTo !== route.RedirectTo)
       return [
         `service "${other.Service}" publishes ${ingressRouteKey(route)} with other options: make them equal, or set ingress.path`,

@@ -21,7 +21,9 @@ import {
 import { ingressPathCovers, ingressPathRank } from './paths.ts';
 
 /** Maximum size in bytes of the middlewares of one namespace's ingress routes. The routes beyond it are closed. */
-const maxNamespaceMiddlewareBytes = 4 * 1024 * 1024;
+export const maxNamespaceMiddlewareBytes = 4 * 1024 * 1024;
+/** Why a route beyond `maxNamespaceMiddlewareBytes` is closed. */
+export const middlewareSizeReason = `the namespace's middlewares exceed ${maxNamespaceMiddlewareBytes} bytes: use fewer`;
 /** The estimated sizes in bytes of the users in a variable, and of a backend. */
 const [variableBytes, backendBytes] = [8_000, 250];
 
@@ -217,11 +219,7 @@ export function ingressRouteResolver(scope: IngressScope): (route: IngressRoute)
     const before = spent.get(Namespace) ?? 0;
     const chain =
       before > maxNamespaceMiddlewareBytes
-        ? [
-            closingMiddleware(
-              `the namespace's middlewares exceed ${maxNamespaceMiddlewareBytes} bytes: use fewer`,
-            ),
-          ]
+        ? [closingMiddleware(middlewareSizeReason)]
         : chainOf(declared, Namespace);
     const rootBytes = transportRoots(transport).length * (Backends?.length ?? 0);
     spent.set(

@@ -5,6 +5,7 @@
 import type { Job, Task, Template } from '@serai/api';
 import { maxVariableBytes } from '../validate/variable.ts';
 import { tasksOf } from './project.ts';
+import { routeItemKey, secretTags, withRouteItems } from './route-items.ts';
 
 /** Maximum size in bytes of the environments and secrets of all services of a Compose project together. */
 export const maxProjectEnvironmentBytes = 256 * 1024;
@@ -14,6 +15,9 @@ export const projectVariablePath = (id: string): string => `nomad/jobs/${id}`;
 
 /** Returns the name that a stored key holds a value of. */
 export const unversionedKey = (key: string): string => key.replace(/__v\d+$/, '');
+
+/** Starts the names of the items that hold the variables of one-off runs. No item of a Compose file is capitalized. */
+export const runItemPrefix = 'Serai_run_';
 
 const itemPattern = /(?<=\{\{ \.)\w+/g;
 
@@ -36,12 +40,21 @@ interface ItemUse {
   readonly service: string;
   readonly name: string;
   readonly key: string;
-  /** The environment variable that it sets, or undefined if it is a file. */
+  /** The environment variable or middleware option that it sets, or undefined if it is a file. */
   readonly variable: string | undefined;
 }
 
-/** Lists the items that a job's services read. */
-export function itemUses(job: Job): ItemUse[] {
+/** Lists the items that a job's services and their ingress routes read. */
+export const itemUses = (job: Job): ItemUse[] => [...templateUses(job), ...routeUses(job)];
+
+function routeUses(job: Job): ItemUse[] {
+  return secretTags(job).flatMap(({ group, option, value }) => {
+    const key = routeItemKey(value);
+    return key ? { service: group, name: unversionedKey(key), key, variable: option } : [];
+  });
+}
+
+function templateUses(job: Job): ItemUse[] {
   return tasksOf(job).flatMap(({ Name: service, Templates }) =>
     (Templates ?? [])
       .filter((template) => readsProject(job, template))
@@ -74,7 +87,10 @@ export function withBindings(job: Job, keyFor: (key: string) => string | undefin
     ...group,
     Tasks: group.Tasks?.map(boundTask) ?? null,
   }));
-  return { ...job, TaskGroups: TaskGroups ?? null };
+  return withRouteItems({ ...job, TaskGroups: TaskGroups ?? null }, ({ value }) => {
+    const key = routeItemKey(value);
+    return key && keyFor(key);
+  });
 }
 
 /** Returns a job that reads these keys for their names. */

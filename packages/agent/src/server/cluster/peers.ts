@@ -16,6 +16,8 @@ export interface Peer {
   readonly status: MemberStatus;
   /** The Nomad version that it is compatible with. */
   readonly build: string;
+  /** Its version of Serai. Undefined for a Nomad server. */
+  readonly version?: string | undefined;
   /** The region that it replicates ACLs from, or else its own. Undefined if its version does not say. */
   readonly authoritativeRegion?: string | undefined;
   /** Its other ports, if it wants the built-in catalog to list it as the service `nomad`. */
@@ -87,6 +89,7 @@ function peerOf({ name, address, port: serf, tags, status }: Member): Peer | und
     address: host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`,
     status,
     build,
+    ...(tags['serai'] && { version: tags['serai'] }),
     ...(tags['authoritative_region'] && { authoritativeRegion: tags['authoritative_region'] }),
     ...(/^\d{1,5}$/.test(tags['http_port'] ?? '')
       ? { listedPorts: { http: Number(tags['http_port']), serf } }

@@ -31,7 +31,7 @@ import { secureHosts, servedCertificate, withStoppedHosts } from './certificates
 import type { IngressContext } from './context.ts';
 import { nodeAddresses } from './node-addresses.ts';
 import { ingressNodeDenial } from './nodes.ts';
-import { withVariableUsers } from './passwords.ts';
+import { withRouteSecrets } from './passwords.ts';
 import { noteClosedRoutes } from './route-health.ts';
 import { ingressRoutes } from './routes.ts';
 
@@ -102,7 +102,7 @@ function nodeView(
   const isMember = state.get('networkMembers', NodeID) !== undefined;
   const complete = ingressRoutes(state, watch)
     .filter(({ Problem }) => Problem === '')
-    .map(withVariableUsers(context, state));
+    .map(withRouteSecrets(context, state));
   const Routes = complete.map((route) =>
     filterIngressBackends(
       route,

@@ -13,7 +13,7 @@ import {
 import type { StateReader } from '#state';
 import type { IngressContext } from './context.ts';
 import type { IngressNodes } from './nodes.ts';
-import { withVariableUsers } from './passwords.ts';
+import { withRouteSecrets } from './passwords.ts';
 
 /** An ingress route in which the backends that a node can't connect to have a problem, and `Closed` has any cause. */
 export interface RouteHealth {
@@ -42,7 +42,7 @@ export function ingressRouteHealth(
   state: StateReader,
   derived: readonly IngressRoute[],
 ): RouteHealth[] {
-  const routes = derived.map(withVariableUsers(context, state));
+  const routes = derived.map(withRouteSecrets(context, state));
   const closedSinceMs = noteClosedRoutes(context.ingressNodes, routes);
   const unreachable = context.ingressNodes.unreachable();
   const failureOf = (backend: IngressBackend) =>

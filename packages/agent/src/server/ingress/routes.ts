@@ -7,6 +7,7 @@ import {
   allRoutesOfJob,
   type DeclaredIngressRoute,
   guardMiddlewaresOf,
+  hasItemOptions,
   type IngressScope,
   ingressBackendKey,
   ingressDefinitions,
@@ -23,7 +24,9 @@ import {
   traefikPriorityCheck,
   webUiRoutes,
   wildcardOfHost,
+  withItemOwner,
 } from '#ingress';
+import { projectVariablePath } from '#model';
 import { ingressSettingsRow, type StateReader, serviceKey, variableKey, WatchSet } from '#state';
 import { candidateOf } from '../services/backends.ts';
 import { backendOf, excludedBackend, withFallbackBackends } from './backends.ts';
@@ -152,8 +155,17 @@ function deriveRoutes(state: StateReader, watch: WatchSet): IngressRoute[] {
   for (const route of guardedPaths(state, running, routes.values(), nodeHosts))
     if (!served.has(ingressRouteKey(route))) routeOf(route);
   const inForce = [...routes.values()].map((route) => routeInForce(route, earlier.get(route)));
+  bindItems(inForce, watch);
   serveNewRoutes(state, inForce, { registered, fits });
   return withFallbackBackends(state, withOperatorRoutes(state, inForce, watch), watch);
+}
+
+/** Lets each route read the items of its own job's variable, and of no other. */
+function bindItems(routes: readonly GrowingRoute[], watch: WatchSet): void {
+  for (const route of routes.filter(({ Policy }) => hasItemOptions(Policy))) {
+    watch.row('variables', variableKey(route.Namespace, projectVariablePath(route.JobID)));
+    route.Policy = withItemOwner(route.Policy, route.JobID);
+  }
 }
 
 /** Adds the operator's routes to those of the jobs, and completes the middlewares of both. */

@@ -4,7 +4,15 @@
 
 import type { Job } from '@serai/api';
 import { AppError } from '#base';
-import { bindingsOf, isTerminal, projectVariablePath, unversionedKey } from '#model';
+import {
+  bindingsOf,
+  interpolatedKeysIn,
+  isInterpolatedKey,
+  isTerminal,
+  projectVariablePath,
+  runItemPrefix,
+  unversionedKey,
+} from '#model';
 import {
   clusterKeys,
   currentRelease,
@@ -51,7 +59,7 @@ export class ProjectValues {
 
   /** Whether the project has values of this name. Any other item is the user's own, and is stored as it is. */
   owns(name: string): boolean {
-    return this.#names.has(unversionedKey(name));
+    return isInterpolatedKey(name) || this.#names.has(unversionedKey(name));
   }
 
   /** Returns the stored key of the value that users see under a name, if there is one. */
@@ -98,6 +106,7 @@ export class ProjectValues {
     const project = findProject(tx, this.#job.Namespace, this.#job.ID);
     if (!project) return;
     const { needed, earlier } = keysInUse(tx, project);
+    const optional = earlier.union(new Set(interpolatedKeysIn(this.stored, needed.union(earlier))));
     // A job that reads a key without a value must not cost its name the values that it has.
     const lacking = new Set([...needed.difference(this.stored)].map(unversionedKey));
     const kept = new Map(
@@ -111,14 +120,14 @@ export class ProjectValues {
         'invalid',
         `the values that the project uses exceed ${maxProjectValueBytes} bytes: mount large ones as files`,
       );
-    for (const key of earlier) {
+    for (const key of optional) {
       const value = this.stored.get(key);
       if (value === undefined || kept.has(key)) continue;
       bytes += Buffer.byteLength(JSON.stringify([key, value]));
       if (bytes <= maxProjectValueBytes) kept.set(key, value);
     }
     const FileKeys = (project.FileKeys ?? []).filter(([, key]) => kept.has(key));
-    tx.put('projects', { ...project, FileKeys, Keys: [...needed.union(earlier)] });
+    tx.put('projects', { ...project, FileKeys, Keys: [...needed.union(optional)] });
     this.#write(
       tx,
       [...this.stored].filter(([key]) => kept.has(key)),
@@ -127,9 +136,11 @@ export class ProjectValues {
 
   /** Leaves an ordinary variable with the live values, for when the project ends without it. Every name keeps a value. */
   flatten(tx: Tx): void {
-    const last = [...this.stored].map(
-      ([key, value]) => [this.owns(key) ? unversionedKey(key) : key, value] as const,
-    );
+    const isInternal = (key: string): boolean =>
+      isInterpolatedKey(key) || (key.startsWith(runItemPrefix) && this.owns(key));
+    const last = [...this.stored]
+      .filter(([key]) => !isInternal(key))
+      .map(([key, value]) => [this.owns(key) ? unversionedKey(key) : key, value] as const);
     this.#write(tx, [...last, ...this.view()]);
   }
 

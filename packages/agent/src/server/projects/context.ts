@@ -3,6 +3,7 @@
 import type { Job } from '@serai/api';
 import { projectLock } from '#model';
 import type { StateReader } from '#state';
+import type { RegionServers } from '../cluster/region-servers.ts';
 import type { PullContext } from '../deployments/image-pulls.ts';
 import type { IngressContext } from '../ingress/context.ts';
 import type { JobContext } from '../jobs/context.ts';
@@ -13,6 +14,7 @@ import { usedVolumes } from './volume-turns.ts';
 /** The server's services that Compose projects use. */
 export interface ProjectContext extends JobContext, IngressContext, OperationContext, PullContext {
   readonly heartbeats: Heartbeats;
+  readonly servers: RegionServers;
 }
 
 /** Identifies a project and its job. */

@@ -17,7 +17,7 @@ import {
   Project_Scale,
 } from '@serai/api';
 import { AppError } from '#base';
-import { isProjectJob, projectVariablePath } from '#model';
+import { interpolatedItems, isProjectJob, projectVariablePath } from '#model';
 import { findProject, findVariable, jobKey, knownServices, type Tx, updateProject } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
@@ -29,6 +29,7 @@ import { keptSubmission } from '../jobs/job-writes.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { releaseDraftPurpose } from '../keyring/sealed-fields.ts';
 import { startOperation } from '../operations/start.ts';
+import { withConcealedRoutes } from './conceal.ts';
 import { onProject, type ProjectContext, type ProjectName } from './context.ts';
 import { controlActions, controlKind } from './control.ts';
 import { admitConvertedFiles } from './converted-files.ts';
@@ -135,7 +136,7 @@ async function release(
   guard: AccessGuard,
 ): Started {
   const { Options } = request;
-  const Job = await admitConvertedFiles(context, request, guard);
+  const admitted = await admitConvertedFiles(context, request, guard);
   if (
     Buffer.byteLength(JSON.stringify([Options.Commit, Options.Profiles, Options.Variables])) >
     maxReleaseNoteBytes
@@ -144,10 +145,17 @@ async function release(
       'invalid',
       `its commit, profiles and variable names exceed ${maxReleaseNoteBytes} bytes`,
     );
-  const { Source = '', ...settings } = Options;
+  const { Source = '', Interpolated, ...settings } = Options;
   if (Buffer.byteLength(JSON.stringify(settings)) > maxReleaseOptionBytes)
     throw new AppError('invalid', `its options exceed ${maxReleaseOptionBytes} bytes`);
-  const { kept, warnings: Warnings } = keptSubmission(context, make(JobSubmission, { Source }));
+
+  const given = { job: admitted, source: Source, items: new Map(Object.entries(request.Items ?? {})) };
+  const { job: Job, source, items, warnings } = withConcealedRoutes(context, guard, given);
+  const submission = keptSubmission(context, make(JobSubmission, { Source: source }));
+  // Only a release with items has shown that it may write to the variable.
+  const parts = items.size > 0 ? interpolatedItems(Interpolated ?? []) : [];
+  const values = Object.fromEntries([...items, ...parts]);
+
   const args = { Namespace: Job.Namespace, ID: Job.ID };
   return await start(context, args, (tx, stamp) => {
     const operation = startOperation(
@@ -155,14 +163,14 @@ async function release(
       { ...onProject(tx, args, 'release', Job), kind: releaseKind, args, by: guard.caller },
       stamp,
     );
-    const Sealed = context.keyring.seal(JSON.stringify(request.Items ?? {}), releaseDraftPurpose);
+    const Sealed = context.keyring.seal(JSON.stringify(values), releaseDraftPurpose);
     tx.put('releaseDrafts', {
       OperationID: operation.ID,
       Job,
-      Options: kept ? Options : settings,
+      Options: submission.kept ? { ...settings, Source: source } : settings,
       ConfinesChanges:
         !request.Job?.ConfinedAs && submitterOf(guard).controlsNodes?.(Job.Namespace) === false,
-      Warnings,
+      Warnings: [...warnings, ...submission.warnings],
       Sealed,
     });
     return operation;

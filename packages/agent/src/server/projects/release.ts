@@ -7,6 +7,8 @@ import {
   bindingsOf,
   findTaskGroup,
   hasSharedGroups,
+  interpolatedName,
+  isInterpolatedKey,
   isProjectJob,
   lostVariablesError,
   projectMounts,
@@ -121,6 +123,7 @@ function plan(state: StateReader, { id, context }: Rollout<ProjectName>): Change
   );
   const kept = keptGroupsOf(given, current, Options);
   const { keys, Files, notes } = mergeValues(state, withoutGroups(given, kept), { files, values });
+  for (const [key, value] of files) if (isInterpolatedKey(key)) values.add(interpolatedName, value);
   const counted = withKeptCounts(withKeptImages(given, current, Options.KeptImages ?? []), {
     current: current && withoutStops(current),
     project,

@@ -24,6 +24,7 @@ import { stampNow } from '../core/stamp.ts';
 import { oneOffId } from '../jobs/launch/child-job.ts';
 import { startOneOff } from '../jobs/launch/run-task.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
+import { concealedRunEnv, withConcealedRoutes } from './conceal.ts';
 import type { ProjectContext } from './context.ts';
 import { admitConvertedFiles } from './converted-files.ts';
 import { mergeValues } from './merge-values.ts';
@@ -55,6 +56,8 @@ export async function runService(
   });
   const IsAttached = mode?.IsAttached === true;
   if (Run.MustAttach && !IsAttached) return make(Project_Run.reply, { Index: state.index });
+
+  const env = concealedRunEnv(context, guard, { parent, env: Run.Env });
   const run = oneOffJob(parent, oneOffId(parent, stampNow(context)), {
     ...Run,
     Group: '',
@@ -62,14 +65,33 @@ export async function runService(
     mode,
     config: configOf(parent, Run, IsAttached),
     isRunning,
+    envProject: env.items.size > 0 ? ID : undefined,
   });
-  const files = new Map(Object.entries(request.Items ?? {}));
+  const files = {
+    job: source,
+    source: '',
+    items: new Map(Object.entries(request.Items ?? {})),
+    warnings: [],
+  };
+  // The run has no routes, but it stores the job of a project that does not exist yet.
+  const converted = state.job(Namespace, ID) ? files : withConcealedRoutes(context, guard, files);
+
   const reply = await startOneOff(context, guard, {
-    run,
+    run: { ...run, warnings: [...run.warnings, ...env.warnings, ...converted.warnings] },
     args: { PolicyOverride: false, VaultToken: '' },
-    around: given
-      ? (tx, job, store) => storeWithValues(context, tx, { given, files, job, store })
-      : undefined,
+    around: (tx, unbound, store) => {
+      if (!given && env.items.size === 0) return store(unbound);
+
+      const values = new ProjectValues(context, tx, source);
+      const job = withKeys(
+        unbound,
+        new Map([...env.items].map(([name, value]) => [name, values.add(name, value)])),
+      );
+      if (given)
+        storeWithValues(context, tx, { given: converted.job, files: converted.items, values, job, store });
+      else store(job);
+      if (env.items.size > 0 || converted.items.size > 0) values.save(tx);
+    },
   });
   return { ...reply, IsAttached };
 }
@@ -109,12 +131,17 @@ function configOf(
 interface RunOfFiles {
   readonly given: Job;
   readonly files: ReadonlyMap<string, string>;
+  readonly values: ProjectValues;
   readonly job: Job;
   readonly store: (job: Job) => void;
 }
 
 /** The project owns the run's values, volumes and images, so that its purge deletes them. A new one is created as down. */
-function storeWithValues(context: ProjectContext, tx: Tx, { given, files, job, store }: RunOfFiles): void {
+function storeWithValues(
+  context: ProjectContext,
+  tx: Tx,
+  { given, files, values, job, store }: RunOfFiles,
+): void {
   const current = tx.job(given.Namespace, given.ID);
   if (
     current &&
@@ -124,7 +151,6 @@ function storeWithValues(context: ProjectContext, tx: Tx, { given, files, job, s
       'conflict',
       `job "${current.ID}" does not belong to this Compose project: choose another name`,
     );
-  const values = new ProjectValues(context, tx, given);
   // The user has stored these, and they must outlast the run.
   const supplied = [...bindingsOf(given).keys()].filter(
     (name) => !values.owns(name) && values.stored.has(name),
@@ -150,5 +176,4 @@ function storeWithValues(context: ProjectContext, tx: Tx, { given, files, job, s
     ];
     return { ...project, Services, Unread };
   });
-  if (files.size > 0) values.save(tx);
 }

@@ -7,6 +7,7 @@ import type { FetchedValue } from '../consul/data.ts';
 import { type RenderedTemplate, TaskTemplate } from '../consul/task-template.ts';
 import { type Dependency, dependencyKey } from '../source/dependency.ts';
 import { textOfBytes } from '../values/bytes.ts';
+import { toJsonString } from '../values/json.ts';
 import type { RenderRequest, RenderResult, StoredValue } from './contract.ts';
 import {
   maxDependencyCharacters,
@@ -42,8 +43,8 @@ export function renderRequest(request: RenderRequest, host: RenderHost): RenderR
   checkResult(options.name, { bytes, used });
   const exposed = [...computedNames(step.value, text), request.isEnv ? textOfBytes(bytes) : ''].join('\n');
   const secrets = [...used].flatMap(([key, of]) => secretsOf(of, known.get(key)?.last));
-  const found = [...new Set(secrets)].filter(
-    (secret) => exposed.includes(secret) || exposed.includes(JSON.stringify(secret).slice(1, -1)),
+  const found = [...new Set(secrets)].filter((secret) =>
+    writtenForms(secret).some((form) => exposed.includes(form)),
   );
   return { bytes, used, missing, deleted, secrets: found.slice(0, maxReportedSecrets) };
 }
@@ -86,6 +87,13 @@ function computedNames({ used }: RenderedTemplate, text: string): readonly strin
   const names = used.flatMap(({ kind: _, ...fields }) => stringsOf(fields));
   return [...new Set(names)].filter((name) => !text.includes(name));
 }
+
+/** Returns a secret as it is and as part of a JSON string, in which `toJSON` also escapes characters such as `&`. */
+const writtenForms = (secret: string): string[] => [
+  secret,
+  JSON.stringify(secret).slice(1, -1),
+  toJsonString(secret, { pretty: false, html: true }).slice(1, -1),
+];
 
 /** The values of variables, Vault secrets and files. Services and the catalog's keys are not secret. */
 function secretsOf({ kind }: Dependency, value: unknown): readonly string[] {

@@ -38,7 +38,11 @@ Exits with the command's exit code, or with 125 if it could not be run or follow
   flags: {
     ...composeGlobalFlags,
     ...containerFlags,
-    env: { ...env, alias: 'e' },
+    env: {
+      ...env,
+      alias: 'e',
+      help: "Additional environment variable. It is stored in the project's encrypted variable.",
+    },
     entrypoint: { ...entrypoint, help: 'Replace the entrypoint: a command line, or one word per flag.' },
     volume: {
       kind: 'list',

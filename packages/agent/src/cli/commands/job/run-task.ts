@@ -25,7 +25,11 @@ for a terminal, use "serai alloc exec".`,
   flags: {
     group: { kind: 'text', hint: 'group', help: 'Group of the task, if the job has several.' },
     task: { kind: 'text', hint: 'task', help: 'Task to run, if the group has several.' },
-    env: { kind: 'list', hint: 'key=value', help: 'Additional environment variable.' },
+    env: {
+      kind: 'list',
+      hint: 'key=value',
+      help: 'Additional environment variable. All who may read jobs can see its value.',
+    },
     user: { kind: 'text', hint: 'user', help: "User to run as. Default: the task's." },
     entrypoint: { kind: 'list', hint: 'word', help: "Replace a container's entrypoint, one word per flag." },
     detach: { kind: 'bool', help: 'Print the ID of the batch job and return immediately.' },

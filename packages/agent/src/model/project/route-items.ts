@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: MPL-2.0
+// The secret options of a project's ingress middlewares. Tags are public, so they name an item of the project's variable
+// instead, such as `@Ingress_web_login_users`, and the servers fill in its value for the ingress nodes. Pure.
+
+import { hash } from 'node:crypto';
+import type { Job } from '@serai/api';
+
+/** Number of characters that an item's name keeps of its service, middleware and option. A user name has up to 128. */
+const keptNameLength = 30;
+
+/**
+ * Makes a reference a valid user whose password nobody has. A server of 0.5.0 thus denies all logins. It would drop a
+ * route with an invalid tag, and a shorter path would then serve those requests without a login.
+ */
+const impossibleHash = `:{SHA}${'A'.repeat(27)}=`;
+
+/** Whether a middleware's option is secret. Its dotted key ends with `<middleware>.<kind>.<option>`. */
+export const isSecretMiddlewareOption = (key: string): boolean =>
+  /\.basicauth\.users$|\.customrequestheaders\./.test(key);
+
+/** Returns the key of the item that a secret option's value refers to, if any. No other items can be named. */
+export const routeItemKey = (value: string): string | undefined =>
+  /^@(Ingress_\w+)$/.exec(value.replace(impossibleHash, ''))?.[1];
+
+/** A tag that sets a secret option. */
+interface SecretTag {
+  readonly group: string;
+  /** `<middleware>.<kind>.<option>` */
+  readonly option: string;
+  readonly value: string;
+}
+
+function secretTagOf(group: string, tag: string): SecretTag | undefined {
+  const [, option = '', value = ''] = /^ingress\.middleware\.([^=]+)=(.+)$/.exec(tag) ?? [];
+  return isSecretMiddlewareOption(option) ? { group, option, value } : undefined;
+}
+
+/** Lists the tags of a job that set secret options, to a value or to a reference. */
+export const secretTags = (job: Job): SecretTag[] =>
+  (job.TaskGroups ?? []).flatMap(({ Name, Services }) =>
+    (Services ?? []).flatMap(({ Tags }) => Tags ?? []).flatMap((tag) => secretTagOf(Name, tag) ?? []),
+  );
+
+const referenceTo = (key: string, option: string): string =>
+  `@${key}${option.endsWith('.basicauth.users') ? impossibleHash : ''}`;
+
+/** Returns a job whose secret options refer to items. Those for which `keyFor` returns undefined stay. */
+export function withRouteItems(job: Job, keyFor: (tag: SecretTag) => string | undefined): Job {
+  const referring = (group: string, tag: string): string => {
+    const secret = secretTagOf(group, tag);
+    const key = secret && keyFor(secret);
+    return key ? `ingress.middleware.${secret.option}=${referenceTo(key, secret.option)}` : tag;
+  };
+
+  const TaskGroups = job.TaskGroups?.map((group) => {
+    const Services = group.Services?.map((service) => ({
+      ...service,
+      Tags: service.Tags?.map((tag) => referring(group.Name, tag)) ?? null,
+    }));
+    return { ...group, Services: Services ?? null };
+  });
+  return { ...job, TaskGroups: TaskGroups ?? null };
+}
+
+/** The hash tells apart names such as `a-b` and `a_b`, even if they are released separately. */
+function itemNameOf({ group, option }: SecretTag): string {
+  const path = option.split('.');
+  const words = [group, path[0], path.at(-1)].map((word) =>
+    word?.replace(/\W/g, '_').slice(0, keptNameLength),
+  );
+  return ['Ingress', ...words, hash('sha256', `${group}/${option}`).slice(0, 6)].join('_');
+}
+
+/** Moves the values of secret options out of a job and its job file. A file that writes them in another way becomes ''. */
+export function concealRoutes(
+  given: Job,
+  givenSource: string,
+): { readonly job: Job; readonly source: string; readonly items: ReadonlyMap<string, string> } {
+  const items = new Map<string, string>();
+  let source = givenSource;
+
+  const job = withRouteItems(given, (tag) => {
+    const { option, value } = tag;
+    // The job's names and meta are filled in only in tags.
+    if (routeItemKey(value) || value.includes('${')) return undefined;
+
+    // The services of one group may each define a middleware of this name.
+    const base = itemNameOf(tag);
+    const name = (items.get(base) ?? value) === value ? base : `${base}_${items.size}`;
+    items.set(name, value);
+
+    const written = JSON.stringify(`.${option}=${value}`).slice(1).replaceAll('%{', '%%{');
+    source = source.includes(written)
+      ? source.replace(written, () => `.${option}=${referenceTo(name, option)}"`)
+      : '';
+    return name;
+  });
+  return { job, source, items };
+}

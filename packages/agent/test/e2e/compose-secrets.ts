@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: MPL-2.0
+// A project's secrets take effect, and a viewer can't read them. Runs inside the test sandbox.
+
+import assert from 'node:assert/strict';
+import { mkdirSync } from 'node:fs';
+import { get } from 'node:http';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import type { TestContext } from 'node:test';
+import type { ComposeMachine } from './stage/compose-machine.ts';
+import { eventually, waitTimeoutMs } from './stage/program.ts';
+
+const compose = `
+services:
+  web:
+    image: serai/test:1
+    init: true
+    command:
+      - sh
+      - -c
+      - |
+        busybox mkdir /cgi-bin
+        printf '#!/bin/sh\\necho; echo $$HTTP_X_TOKEN' >/cgi-bin/token
+        busybox chmod +x /cgi-bin/token
+        exec busybox httpd -f -h /
+    healthcheck: { test: "echo logged in with '-p\${CHECK_PASSWORD}'", interval: 1s }
+    deploy: { update_config: { monitor: 100ms } }
+    labels:
+      traefik.enable: "true"
+      traefik.http.routers.web.rule: Host(\`guarded.test\`)
+      traefik.http.routers.web.entrypoints: web
+      traefik.http.routers.web.middlewares: login,token
+      traefik.http.middlewares.login.basicauth.users: \${USERS}
+      traefik.http.middlewares.token.headers.customrequestheaders.X-Token: Bearer \${API_TOKEN}
+      traefik.http.services.web.loadbalancer.server.port: "80"
+`;
+
+/** The hash is from `openssl passwd -apr1 -salt HUSHhash example`. */
+const dotEnv = `
+USERS='admin:$apr1$HUSHhash$W0VfxKkSME3lRHmNpgl2v1'
+API_TOKEN=HUSHtoken
+CHECK_PASSWORD=HUSH&check
+`;
+
+/** Returns the status and body of the page that prints the request header. */
+const page = ({ address: host }: ComposeMachine, auth: string): Promise<string> =>
+  new Promise((resolve, reject) => {
+    get({ host, auth, path: '/cgi-bin/token', headers: { host: 'guarded.test' }, agent: false }, (response) =>
+      resolve(text(response).then((body) => `${response.statusCode} ${body.trim()}`)),
+    ).on('error', reject);
+  });
+
+/** Releases the project `guarded` with the deployer's environment `env`, and reads it as a viewer of its namespace. */
+export async function checkSecrets(
+  t: TestContext,
+  machine: ComposeMachine,
+  env: Record<string, string>,
+): Promise<void> {
+  const namespace = env['NOMAD_NAMESPACE'];
+  await machine.ok(`context invite -viewer=${namespace} viewer`);
+  const { stdout } = await machine.serai(`acl token create -policy=serai-viewer-${namespace} -json`);
+  const viewer = { env: { ...env, NOMAD_TOKEN: (JSON.parse(stdout) as { SecretID: string }).SecretID } };
+  const read = async (path: string, expected: RegExp): Promise<string> => {
+    const body = await machine.ok(
+      `operator api /v1/${path}${path.includes('?') ? '&' : '?'}namespace=${namespace}`,
+      viewer,
+    );
+    assert.match(body, expected);
+    assert.doesNotMatch(body, /HUSH/);
+    return body;
+  };
+
+  const cwd = join(machine.directory, 'guarded');
+  mkdirSync(cwd);
+  machine.file('guarded/compose.yaml', compose);
+  machine.file('guarded/.env', dotEnv);
+  await machine.ok('compose up', { cwd, env });
+
+  await t.test('in the labels of a route', async () => {
+    await eventually('the route', waitTimeoutMs, async () => {
+      assert.equal(await page(machine, 'admin:example'), '200 Bearer HUSHtoken');
+      return true;
+    });
+    assert.match(await page(machine, 'admin:wrong'), /^401/);
+    for (const path of ['services', 'job/guarded', 'job/guarded/submission?version=0'])
+      await read(path, /basicauth\.users/);
+    await read('project/guarded', /guarded\.test/);
+    assert.match((await machine.serai('var get nomad/jobs/guarded', viewer)).stderr, /403/);
+  });
+
+  await t.test("in a health check's output", async () => {
+    const id = (await machine.ok('compose ps -q', { cwd, env })).trim();
+    const checks = await machine.ok(`alloc checks ${id}`, viewer);
+    assert.match(checks, /logged in with -p\[redacted\]/);
+    assert.doesNotMatch(checks, /HUSH/);
+  });
+
+  await t.test('in the variables of a run', async () => {
+    const deployer = { cwd, env: { ...env, ADMIN_PASSWORD: 'HUSH "run"' } };
+    assert.match(
+      await machine.ok('compose run -e ADMIN_PASSWORD web busybox env', deployer),
+      /^ADMIN_PASSWORD=HUSH "run"$/m,
+    );
+    const [run] = JSON.parse(await read('jobs?prefix=guarded/run', /guarded/)) as [{ ID: string }];
+    await read(`job/${encodeURIComponent(run.ID)}`, /ADMIN_PASSWORD/);
+  });
+}

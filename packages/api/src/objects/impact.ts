@@ -43,6 +43,9 @@ export const Impact = struct('Impact', {
   Hidden: int,
   /** For the stop of a job: the ingress routes of other jobs that need its middlewares or authentication server. */
   ClosedRoutes: opt(list(str)),
+  /** For a drain: whether the node's machine is the region's only server, and its only ingress that is up. */
+  OnlyServer: opt(bool),
+  OnlyIngress: opt(bool),
 });
 /** The allocations and services that a drain, stop or restart would affect. */
 export interface Impact extends Static<typeof Impact> {}

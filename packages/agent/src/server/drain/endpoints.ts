@@ -22,7 +22,7 @@ import { knownNode } from '../nodes/node-operations.ts';
 import { evalFields } from '../nodes/node-response.ts';
 import { startOperation } from '../operations/start.ts';
 import { cancelPendingMoves } from './start-first.ts';
-import { drainArgs, volumeDrain } from './volume-drain.ts';
+import { cancelVolumeDrains, drainArgs, volumeDrain } from './volume-drain.ts';
 
 /** The `Subsystem` of node events about drains. */
 const drainSubsystem = 'Drain';
@@ -69,6 +69,7 @@ async function updateDrain(
 function changeDrain(tx: Tx, args: Args<typeof Node_UpdateDrain>, stamp: Stamp): Evaluation[] {
   const node = knownNode(tx, args.NodeID);
   const drain = args.DrainStrategy && dated(args.DrainStrategy, stamp);
+  if (!drain) cancelVolumeDrains(tx, node.ID);
   if (node.DrainStrategy && !drain) cancelPendingMoves(tx, node.ID, stamp.nowNs);
   // Evaluations are only needed if the node becomes eligible again.
   const opens = !drain && args.MarkEligible;

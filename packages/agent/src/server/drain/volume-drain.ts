@@ -4,7 +4,15 @@
 import { backupPermissions, Node_UpdateDrain, type VolumeDrain, zeroTime } from '@serai/api';
 import { AppError, must } from '#base';
 import { withoutReplicaIndex } from '#model';
-import { type OperationRow, openOperations, relocationsOf, type StateReader, updateOperation } from '#state';
+import {
+  cancelOperation,
+  type OperationRow,
+  openOperations,
+  relocationsOf,
+  type StateReader,
+  type Tx,
+  updateOperation,
+} from '#state';
 import { missingPermission } from '../authz/requirement.ts';
 import { attend, type BackupKind, type BackupRun, coverageOf, type Listed } from '../backup/operation.ts';
 import { mayRead } from '../backup/overview.ts';
@@ -53,6 +61,18 @@ export const volumeDrain: BackupKind<Args, Parts> = {
   },
   undo: cancelParts,
 };
+
+/** Cancels the drains of a node that still move its volumes. @throws AppError `conflict` if one is just taking effect */
+export function cancelVolumeDrains(tx: Tx, nodeId: string): void {
+  for (const { ID, Kind, Status, IsCanceled } of openOperations(tx, `node/${nodeId}`)) {
+    if (Kind !== volumeDrain.name || IsCanceled || cancelOperation(tx, ID, 'it was disabled')) continue;
+    if (Status === 'running' && !tx.node(nodeId)?.DrainStrategy)
+      throw new AppError(
+        'conflict',
+        'the volumes have moved, and the drain is just starting: disable it again',
+      );
+  }
+}
 
 /** One set after the other, so that few jobs are down at once. */
 async function moveVolumes(run: BackupRun<Args, Parts>): Promise<void> {

@@ -25,7 +25,7 @@ other nodes. Those of batch jobs run until they finish or the deadline passes, a
 The command monitors the drain until it ends. Interrupting it does not cancel the drain.`,
   flags: {
     enable: { kind: 'bool', help: 'Start draining the node.' },
-    disable: { kind: 'bool', help: 'Stop draining and make the node eligible again.' },
+    disable: { kind: 'bool', help: 'Stop draining and moving volumes, and make the node eligible again.' },
     monitor: { kind: 'bool', help: 'Monitor a drain that is already in progress.' },
     deadline: {
       kind: 'duration',
@@ -62,7 +62,7 @@ The command monitors the drain until it ends. Interrupting it does not cancel th
       const reading = api.client.value(routes.overview.impact, { query: { action: 'drain', node: node.ID } });
       const impact = await previewLoss(context, reading, flags.bool('yes'));
       const following = volumes.flatMap(({ AllocIDs }) => AllocIDs ?? []);
-      for (const line of interrupted(impact)) context.ui.warn(line);
+      for (const line of [...soleRoles(impact), ...interrupted(impact)]) context.ui.warn(line);
       await confirmLoss(
         context,
         [...stranded(impact, following), ...weakened(impact, flags)],
@@ -116,6 +116,16 @@ function stranded(impact: Impact | undefined, followingVolumes: readonly string[
   return lines.length === 0
     ? []
     : ['No other node can run these, so the drain takes them down:', ...new Set(lines), ...hint];
+}
+
+/** Says what stays on the machine, and is lost while it is off. */
+function soleRoles(impact: Impact | undefined): string[] {
+  const lines: string[] = [];
+  if (impact?.OnlyServer)
+    lines.push('This node is the only server: while it is off, nothing can be deployed or rescheduled.');
+  if (impact?.OnlyIngress)
+    lines.push('This node is the only ingress: while it is off, no published site is reachable.');
+  return lines;
 }
 
 /** Names the services that are down while they move. */

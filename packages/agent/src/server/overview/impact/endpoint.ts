@@ -14,11 +14,13 @@ import { type Move, simulateMoves } from '#scheduler';
 import type { StateSnapshot } from '#state';
 import { describeRoute, routesClosedBy } from '../../admission/ingress-previews.ts';
 import type { AccessGuard } from '../../authz/guard.ts';
-import type { CoreContext } from '../../core/context.ts';
 import { type Args, type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { namespaceOf, queryMetaAt } from '../../core/query.ts';
 import { drainObstacles, hasReplica } from '../../drain/drain-plan.ts';
 import { isInterruptedByDrain } from '../../drain/start-first.ts';
+import { activeIngressNodes } from '../../ingress/nodes.ts';
+import { serverIdOf } from '../../nodes/node-server.ts';
+import type { OverviewContext } from '../context.ts';
 import { explainPlacementFailure } from '../placement/messages.ts';
 
 const actions = ['drain', 'stop', 'restart'] as const;
@@ -35,7 +37,7 @@ interface ImpactQuery {
 }
 
 /** Returns the Overview.Impact endpoint, which previews the effect of a drain, stop or restart. */
-export function impactEndpoint(context: CoreContext): Endpoint {
+export function impactEndpoint(context: OverviewContext): Endpoint {
   return endpoint(Overview_Impact, async (args, { guard }) => {
     if (!guard.has('node:read') && !guard.has('read-job', '*')) guard.demand({ on: 'management' });
     const state = context.store.snapshot();
@@ -73,9 +75,25 @@ export function impactEndpoint(context: CoreContext): Endpoint {
       Services: servicesOf(state, seen),
       Hidden,
       ...(ClosedRoutes.length > 0 && { ClosedRoutes }),
+      ...(question.action === 'drain' && soleRolesOf(context, state, args.NodeID)),
     };
     return { Impact, ...queryMetaAt(state.index) };
   });
+}
+
+/** Returns what the cluster loses while a node's machine is off, which no drain can move. */
+function soleRolesOf(
+  { servers, options }: OverviewContext,
+  state: StateSnapshot,
+  nodeId: string,
+): Pick<Impact, 'OnlyServer' | 'OnlyIngress'> {
+  const node = state.node(nodeId);
+  const isOnlyServer = node && servers.members.length === 0 && serverIdOf(state, node) === options.serverId;
+  const [ingress, other] = activeIngressNodes(state);
+  return {
+    ...(isOnlyServer && { OnlyServer: true }),
+    ...(ingress?.ID === nodeId && !other && { OnlyIngress: true }),
+  };
 }
 
 function parseImpactQuery(

@@ -66,6 +66,8 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'maxBackupsAtOnce',
     'maxRunningBackups',
     'maxUnattendedMs',
+    'movePullTimeoutMs',
+    'volumeReadyTimeoutMs',
     'nodeSilenceTimeoutMs',
     'backupStallTimeoutMs',
     'pausedStallTimeoutMs',

@@ -124,6 +124,7 @@ export {
   imageConfigOf,
   isHeldGroup,
   isOfSameRun,
+  isPinnable,
   isRecreated,
   isSinceStart,
   mayFinish,

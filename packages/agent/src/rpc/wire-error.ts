@@ -52,6 +52,7 @@ const reasonTexts = {
   'unknown-node': /Unknown node "/,
   'node-secret-mismatch': /node secret ID does not match/i,
   'node-identity-in-use': new RegExp(heldByOther),
+  'image-not-granted': /no deployment of the job is pulling images/,
   'ingress-node-excluded': /the node is not among those that "serai ingress configure -nodes" allows/,
   'service-not-found': /service registration not found/,
   unencodable: /: cannot encode /,

@@ -158,6 +158,10 @@ export const BackupOperation = struct('BackupOperation', {
   Errors: list(str),
   /** The longest time for which it froze or stopped tasks, including the load of a dump. */
   Pause: duration,
+  /** For a move or restore: the time from the stop of the services that were ready until all were ready again. */
+  Outage: opt(duration),
+  /** For a move or restore: the groups that should run on the volumes, but were not ready at its end. */
+  NotReady: opt(list(str)),
   Created: time,
   Ended: time,
   /** Only while it runs, and only when it is read by ID. */
@@ -179,6 +183,16 @@ export function backupOperationText({
   if (Kind === 'move') return `move of ${Subject} to node ${NodeName}`;
   if (Kind !== 'restore') return `${Kind === 'verify' ? 'verification' : Kind} of ${Subject}`;
   return `restore of ${Subject} ${Backup === 'empty' ? 'as empty' : `from ${Backup.slice(0, 8)}`} on node ${NodeName}`;
+}
+
+/** Returns what a successful operation did to tasks, as the end of a sentence. `format` gets nanoseconds. */
+export function backupEffectText(
+  { Pause, Outage, NotReady }: BackupOperation,
+  format: (ns: number) => string,
+): string {
+  const outage = Outage ? `; tasks were unavailable for ${format(Outage)}` : '';
+  if (NotReady?.length) return `${outage}; not ready: ${NotReady.join(', ')}`;
+  return outage || (Pause > 0 ? `; tasks paused for ${format(Pause)}` : '');
 }
 
 /** The backups that a caller may see. */

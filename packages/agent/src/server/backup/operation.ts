@@ -27,6 +27,9 @@ export interface Outcome {
   /** The failures that did not end it at once. */
   readonly Errors: readonly string[];
   readonly PauseMs: number;
+  /** As in `BackupOperation`. */
+  readonly OutageMs: number;
+  readonly NotReady: readonly string[];
   /** The destination, once it is settled. */
   readonly Node: Pick<BackupOperation, 'NodeID' | 'NodeName'>;
   /** When a leader last worked on it, in Unix milliseconds. */
@@ -91,6 +94,8 @@ export function asBackupOperation(row: OperationRow): BackupOperation {
     ...(Status === 'canceled' && { Canceled: true }),
     Errors: [...errors, errors.join('\n').startsWith(error) ? '' : error, UndoError].filter(Boolean),
     Pause: Math.round(Data.PauseMs ?? 0) * 1e6,
+    ...(Data.OutageMs ? { Outage: Math.round(Data.OutageMs) * 1e6 } : {}),
+    ...(Data.NotReady?.length ? { NotReady: Data.NotReady } : {}),
   });
 }
 

@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // Lets an operation start others as its parts, a few at a time, and collects their outcomes.
 
-import { formatDuration, isOperationOpen, millisecond, type Operation, second } from '@serai/api';
+import {
+  backupEffectText,
+  formatDuration,
+  isOperationOpen,
+  millisecond,
+  type Operation,
+  second,
+} from '@serai/api';
 import { AppError } from '#base';
 import { cancelOperation, type OperationRow, type StateReader, type Tx } from '#state';
 import type { Stamp } from '../core/stamp.ts';
@@ -114,7 +121,10 @@ async function startPart(run: Run, { key, label = '', obstacle, start, repeats }
 async function collectEnded(run: Run, state: StateReader): Promise<void> {
   for (const { ID, Label, RepeatKey } of run.stored().Data.Open ?? []) {
     const row = state.get('operations', ID);
-    if (row && isListed(row)) await run.log(...linesOf(row));
+    if (row && isListed(row)) {
+      await run.log(...linesOf(row));
+      await run.warn(...(row.Log ?? []).filter(({ IsWarning }) => IsWarning).map(({ Text }) => Text));
+    }
     if (row && isOperationOpen(row)) continue;
     if (row?.IsPreempted && RepeatKey !== undefined) {
       const { Open = [], Started = [] } = run.stored().Data;
@@ -156,11 +166,8 @@ function linesOf(row: OperationRow): string[] {
   const took = formatDuration(
     Math.round(((Date.parse(Ended) - Date.parse(Created)) * millisecond) / second) * second,
   );
-  const { Pause } = asBackupOperation(row);
-  return [
-    started,
-    `The ${Description} succeeded in ${took}${Pause > 0 ? `; tasks paused for ${formatDuration(Pause)}` : ''}`,
-  ];
+  const effect = backupEffectText(asBackupOperation(row), formatDuration);
+  return [started, `The ${Description} succeeded in ${took}${effect}`];
 }
 
 /** Throws the errors that an operation has collected, if any. */

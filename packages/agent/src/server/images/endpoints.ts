@@ -36,6 +36,7 @@ import {
 import { type Args, type Endpoint, endpoint, type StreamEndpoint, streamEndpoint } from '../core/endpoint.ts';
 import { namespaceOf, query, queryMetaAt } from '../core/query.ts';
 import type { ImageContext } from './context.ts';
+import { grantedImageIds } from './grants.ts';
 import { commitImage, missingBlobs, namespacePlatforms, receiveBlob } from './push.ts';
 
 /** Returns the function that converts the rows of images to their API objects. */
@@ -147,22 +148,25 @@ function imagesOfAlloc(state: StateReader, { NodeID, AllocID }: Args<typeof Imag
   return { namespace: alloc.Namespace, ids: allocImageIds(alloc) };
 }
 
-/** Returns the images that a job's deployment is pulling for the groups that the node may run. */
-function imagesOfDeployment(state: StateReader, args: Args<typeof Image_Fetch>): Fetchable {
+/** Returns the images that a job's deployment is pulling for the groups that the node may run, and those of a move to it. */
+function imagesPulledAhead(state: StateReader, args: Args<typeof Image_Fetch>): Fetchable {
   const namespace = namespaceOf(args);
   const job = state.job(namespace, args.JobID);
   const node = state.node(args.NodeID);
   const deployment = state.latestDeployment(namespace, args.JobID);
-  if (!job || job.Stop || !node || !deployment || isTerminalDeployment(deployment))
+  const isDeploying = job && !job.Stop && node && deployment && !isTerminalDeployment(deployment);
+  const granted = grantedImageIds(state, namespace, args.NodeID);
+  if (!isDeploying && granted.length === 0)
     throw new AppError('denied', 'Permission denied: no deployment of the job is pulling images');
-  const groups = groupsToPull(job).filter((group) => mayRunGroup(job, group)(node));
-  return { namespace, ids: pinnedImageIds(groups) };
+
+  const groups = isDeploying ? groupsToPull(job).filter((group) => mayRunGroup(job, group)(node)) : [];
+  return { namespace, ids: new Set([...granted, ...pinnedImageIds(groups)]) };
 }
 
 /** Returns the namespace of a blob that a node may read. */
 function fetchableNamespace(state: StateReader, args: Args<typeof Image_Fetch>): string {
   const { Digest } = args;
-  const { namespace, ids } = args.JobID ? imagesOfDeployment(state, args) : imagesOfAlloc(state, args);
+  const { namespace, ids } = args.JobID ? imagesPulledAhead(state, args) : imagesOfAlloc(state, args);
   if ([...ids].some((id) => state.get('images', imageKey(namespace, id))?.Blobs.includes(Digest)))
     return namespace;
   if (ids.has(Digest)) throw new AppError('not-found', 'the image was deleted: push it again');

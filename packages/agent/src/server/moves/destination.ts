@@ -94,6 +94,16 @@ export function chooseDestination(state: StateReader, request: DestinationReques
   );
 }
 
+/** Returns why the jobs of some volumes could not follow them to the node that a restore has chosen. */
+export function destinationDoubt(
+  state: StateReader,
+  node: Node,
+  request: DestinationRequest,
+): string | undefined {
+  const groups = request.sources.flatMap(({ row }) => groupsUsing(state, row));
+  return groups.length > 0 ? doubtsAbout(state, node, { ...request, groups })[0] : undefined;
+}
+
 /** Returns a node on which a member of a replicated volume can run without its data: its own, or one that has no other. */
 export function rebuildDestination(
   state: StateReader,
@@ -218,7 +228,7 @@ function doubtsAbout(
   ];
   if (doubts.length > 0) return doubts;
   const deps = { random, region, nowNs: () => clock.nowNs() };
-  const { stopped, users } = followersOf(state, sources, groups);
+  const { stopped, users } = instancesOf(state, sources, groups);
   for (const row of seeds ? sources.flatMap((source) => siblingsOf(state, source.row)) : [])
     stopped.push(...sourceOf(state, row).users.filter((alloc) => !isTerminal(alloc)));
   const refusal = volumeMoveRefusal(state, { deps, node, arriving, stopped, users });
@@ -226,7 +236,7 @@ function doubtsAbout(
 }
 
 /** Returns the allocations that stop for some volumes, and the instances that must follow: those, and any that wait for them. */
-function followersOf(state: StateReader, sources: readonly Source[], groups: readonly UsingGroup[]) {
+function instancesOf(state: StateReader, sources: readonly Source[], groups: readonly UsingGroup[]) {
   const live = sources.flatMap(({ users }) => users).filter((alloc) => !isTerminal(alloc));
   const stopped = [...new Map(live.map((alloc) => [alloc.ID, alloc])).values()];
   const users = groups.flatMap(({ job, group, index }) => {

@@ -36,7 +36,9 @@ import {
   storedSources,
   volumeSources,
 } from '../volumes/sources.ts';
-import { arrivalOn, chooseDestination } from './destination.ts';
+import { awaitReady } from './await-ready.ts';
+import { arrivalOn, chooseDestination, destinationDoubt } from './destination.ts';
+import { pullAhead } from './pull-ahead.ts';
 import { chooseBackup, movedWith, requireMovable, requireRoom } from './requests.ts';
 import { removeStages, switchOver, undoSwitch } from './switch.ts';
 import {
@@ -51,6 +53,8 @@ import { ordersOf } from './transfer-orders.ts';
 /** Maximum number of times that a step of a restore or move is repeated because the connection to a node broke. */
 const maxReconnections = 3;
 const reconnectMs = 1_000;
+/** Milliseconds of copying after which the images are pulled again, since a node keeps unused ones only for a while. */
+const pullAgainMs = 600_000;
 const deferredLoadBackoff = { minMs: 5_000, maxMs: 300_000 };
 
 /** Returns a step that is repeated if the connection to a node breaks. */
@@ -68,10 +72,11 @@ export const volumeMove: BackupKind<RelocationArgs, Relocation> = {
   name: 'volume-move',
   preempts: [sourceBackup.name, repositoryCheck.name],
   permissions: replacePermissions,
+  // A leader of an earlier release continues only operations whose steps it knows by name.
   steps: {
-    stage: { description: 'Copy the data while the tasks run', run: onNodes(stage) },
+    stage: { description: 'Pull the images and copy the data while the tasks run', run: onNodes(stage) },
     switch: { description: 'Stop the tasks and put the data in place', run: onNodes(switchOver) },
-    clean: { description: 'Clean up', run: onNodes(finish) },
+    clean: { description: 'Clean up, and wait for the services', run: onNodes(finish) },
   },
   undo: onNodes(undoSwitch),
 };
@@ -140,6 +145,8 @@ export function startRelocation(
     NodeID: node.ID,
     NodeName: node.Name,
   };
+  // In the restore of a cluster or the rebuilding of a member, a service may need volumes whose turn comes later.
+  const AwaitsServices = isMove || (cloneOf === '' && by !== null && 'acl' in by);
   const request = {
     kind: isMove ? volumeMove : volumeRestore,
     namespace: Listing.Namespace,
@@ -147,7 +154,7 @@ export function startRelocation(
     locks: locked.map(({ ID }) => volumeLock(ID)),
     // A release may be waiting for a member that the servers rebuild.
     volumes: { TakesVolumes: rows.map(({ Name }) => withoutReplicaIndex(Name)), Overtakes: by === null },
-    args: { Listing, IsAnyNode: wanted === '', CloneOf: cloneOf, Seeds: seeds },
+    args: { Listing, IsAnyNode: wanted === '', CloneOf: cloneOf, Seeds: seeds, AwaitsServices },
     by,
   };
   for (const { ID } of displaced) cancelOperation(tx, ID, `it gave way to the ${request.description}`);
@@ -203,15 +210,14 @@ async function plan({ context, args, id, save }: RelocationRun, nodeId: string):
   await save((tx, stamp) => {
     const sources = (args.Listing.VolumeIDs ?? []).map((each) => sourceOf(tx, volumeRow(tx, each)));
     for (const source of sources) checkAgain(tx, source, { context, args });
-    const node =
-      tx.node(nodeId) ??
-      chooseDestination(tx, {
-        sources,
-        wanted: nodeId,
-        isMove: args.Listing.Kind === 'move',
-        seeds: args.Seeds,
-        context,
-      });
+    const request = {
+      sources,
+      wanted: nodeId,
+      isMove: args.Listing.Kind === 'move',
+      seeds: args.Seeds,
+      context,
+    };
+    const node = tx.node(nodeId) ?? chooseDestination(tx, request);
     const Node = { NodeID: node.ID, NodeName: node.Name };
     updateOperation(tx, id, { Description: backupOperationText({ ...args.Listing, ...Node }) });
     return { Node, Transfers: sources.map((source) => planTransfer(tx, { source, node, args }, stamp)) };
@@ -239,6 +245,24 @@ function checkAgain(
     throw new AppError('conflict', 'its tasks now use another volume too: run the command again');
 }
 
+/** The node may have changed while the operation was queued. A restore goes on, since its data may have to be saved. */
+async function checkDestination({ context, args, stored, warn }: RelocationRun): Promise<void> {
+  const state = context.store.snapshot();
+  const { NodeID, NodeName } = must(stored().Data.Node, 'destination');
+  const sources = storedSources(state, args.Listing.VolumeIDs ?? []);
+  const request = {
+    sources,
+    wanted: NodeID,
+    isMove: args.Listing.Kind === 'move',
+    seeds: args.Seeds,
+    context,
+  };
+
+  const node = request.isMove ? chooseDestination(state, request) : state.node(NodeID);
+  const doubt = node && !request.isMove && destinationDoubt(state, node, request);
+  if (doubt) await warn(`The volume's tasks will not be able to start on node ${NodeName}: ${doubt}`);
+}
+
 async function stageAhead(run: RelocationRun): Promise<void> {
   const all = ordersOf(run);
   const HasStages = await must(all[0], 'transfer').haveStages();
@@ -248,7 +272,16 @@ async function stageAhead(run: RelocationRun): Promise<void> {
       'a node that runs Serai 0.4.0 cannot restore under another name: upgrade it',
     );
   await run.save(() => ({ HasStages }));
+
+  const { clock } = run.context;
+  if (run.args.AwaitsServices) {
+    await checkDestination(run);
+    await pullAhead(run);
+  }
+
+  const beganMs = clock.monotonicMs();
   if (HasStages) for (const orders of all) await orders.stageAhead();
+  if (run.args.AwaitsServices && clock.monotonicMs() - beganMs > pullAgainMs) await pullAhead(run);
 }
 
 async function finish(run: RelocationRun): Promise<void> {
@@ -261,4 +294,5 @@ async function finish(run: RelocationRun): Promise<void> {
       await run.log(
         `The files are in ${HostPath} on node ${Node?.NodeName}. To delete them: serai volume delete -type host -namespace ${run.stored().Namespace} ${id}`,
       );
+  if (run.args.AwaitsServices) await awaitReady(run);
 }

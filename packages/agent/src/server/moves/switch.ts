@@ -18,6 +18,7 @@ import { recordMemberStop, requireSpareMember } from '../volumes/replicas/replic
 import { hasIntactSibling, siblingsOf } from '../volumes/replicas/replica-set.ts';
 import { isCutOff, labelOf, sourceOf, storedSources } from '../volumes/sources.ts';
 import { chooseDestination } from './destination.ts';
+import { unreadyFollowers } from './followers.ts';
 import { loadOrDefer } from './load-dump.ts';
 import { requireRoom } from './requests.ts';
 import {
@@ -151,11 +152,12 @@ async function hold(run: RelocationRun, rows: readonly BackupSourceRow[]): Promi
       if (volumeNodeId(tx, row) !== NodeID || openOperations(tx).some(({ ID }) => ID === row.HeldBy))
         throw new AppError('conflict', `${labelOf(row)} was moved, restored or deleted in the meantime`);
     }
+    const UnreadyBefore = unreadyFollowers(tx, args.Listing.VolumeIDs ?? []).map(({ label }) => label);
     if (!args.Seeds) for (const row of rows) requireSpareMember(tx, sourceOf(tx, row));
     for (const row of rows) recordMemberStop(tx, sourceOf(tx, row));
     const StoppedMs = liveUsers(tx, rows).length > 0 ? stamp.nowMs : 0;
     holdVolumes(tx, rows, run.id, stamp);
-    return { Phase: 'held', StoppedMs };
+    return { Phase: 'held', StoppedMs, UnreadyBefore };
   });
 }
 

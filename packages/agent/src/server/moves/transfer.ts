@@ -17,6 +17,7 @@ import {
 import { dumpLoader } from '../backup/deferred-dump.ts';
 import type { BackupRun, Outcome } from '../backup/operation.ts';
 import type { Stamp } from '../core/stamp.ts';
+import type { GrantsImages } from '../images/grants.ts';
 import { siblingsOf } from '../volumes/replicas/replica-set.ts';
 import { isCutOff, type Source, volumeSources } from '../volumes/sources.ts';
 import { arrivalOn } from './destination.ts';
@@ -32,6 +33,8 @@ export interface RelocationArgs {
   readonly Seeds?: boolean;
   /** Whether it only loads a deferred dump. */
   readonly IsDeferred?: boolean;
+  /** Whether it prepares the destination for the volumes' services, and ends when they are ready. */
+  readonly AwaitsServices?: boolean;
 }
 
 /** A volume on its way to the destination. */
@@ -60,7 +63,7 @@ export interface Transfer {
 }
 
 /** What a restore or move saves. */
-export interface Relocation extends Outcome {
+export interface Relocation extends Outcome, GrantsImages {
   readonly Transfers: readonly Transfer[];
   /** False if a node runs 0.4.0, whose staged data ends with its stream. */
   readonly HasStages: boolean;
@@ -68,6 +71,8 @@ export interface Relocation extends Outcome {
   readonly Phase: 'held' | 'committing' | 'switched';
   /** When running tasks were told to stop, in Unix milliseconds. */
   readonly StoppedMs: number;
+  /** The groups that were not serving when the volumes were taken from them. */
+  readonly UnreadyBefore: readonly string[];
   /** The confirmed commits, by volume. */
   readonly Results: Readonly<Record<string, BackupOrderResult>>;
 }

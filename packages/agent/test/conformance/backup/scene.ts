@@ -104,6 +104,8 @@ export class Machine {
   missedOrders = 0;
   /** The deletion of a volume waits for this. */
   beforeDelete = Promise.resolve();
+  /** Called for each image that it should pull. Returns why it can't, or ''. */
+  pull = async (_image: unknown): Promise<string> => '';
   readonly node: FakeNode;
   readonly #offered: Record<string, NonNullable<api.Node['HostVolumes']>[string]> = {};
   readonly #cluster: TestCluster;
@@ -121,6 +123,11 @@ export class Machine {
       await this.#offer(volume);
       return { HostPath: `/v/${volume.ID}`, CapacityBytes: 0 };
     });
+    rpc.on(api.ClientAllocations_PullImage, async ({ Config }) => ({
+      References: null,
+      Volumes: null,
+      Error: await this.pull(Config?.['image']),
+    }));
     rpc.on(api.ClientHostVolume_Delete, async ({ ID }) => {
       await this.beforeDelete;
       for (const each of Object.values(this.#offered)) if (each.ID === ID) delete this.#offered[each.Name];

@@ -423,7 +423,8 @@ for (const starts of [true, false])
     const { ends, stall, move, read, scene, cluster, VolumeID } = await shop(t);
     const before = scene.orders('backup').length;
     stall('pending');
-    await ends(move());
+    await move();
+    await scene.pass(5_000);
     const backup = scene.startBackup(VolumeID);
     await scene.pass(10_000);
     assert.equal((await read(backup)).WaitingFor, 'the tasks to start again');

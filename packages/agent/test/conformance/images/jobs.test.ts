@@ -21,8 +21,11 @@ import {
 } from '@serai/api';
 import { readTar, SafeDir } from '#base';
 import { type PushedPath, pushFiles } from '#images';
-import { deleteAllocs } from '#state';
+import { allocImageIds } from '#model';
+import { deleteAllocs, updateOperation } from '#state';
 import { digestOf, mockImage, mockUpdate, until } from '#testing';
+import { stampNow } from '../../../src/server/core/stamp.ts';
+import { startOperation } from '../../../src/server/operations/start.ts';
 import { dockerNode, filesIn, noise, scene, webJob } from './scene.ts';
 
 const base = noise(1_500_000);
@@ -184,6 +187,40 @@ test('with pin_images, a suitable node downloads an image before the old allocat
 
   await cluster.call(Job_Deregister, { Namespace: 'shop', AuthToken: root, JobID: 'web' });
   await assert.rejects(read('two'), /Permission denied/);
+});
+
+test('an operation lets one node read the images that it grants, until it ends', async (t) => {
+  const { shop, run, cluster, node } = await scene(t);
+  await shop.push('web:1', first);
+  await shop.push('unused', mockImage(['unused']));
+  const { alloc } = await run(web);
+  const destination = await cluster.addNode();
+  const read = (layer: string, NodeID = destination.id) =>
+    cluster.call(Image_Fetch, { NodeID, Namespace: 'shop', JobID: 'web', Digest: digestOf(layer) });
+
+  // The leader leaves an operation of an unknown kind open.
+  const kind = {
+    name: 'unknown',
+    permissions: () => assert.fail(),
+    steps: { pull: { description: '', run: async () => {} } },
+  };
+  const { context } = cluster.server;
+  const { result: id } = await context.writes.write('test', (tx) => {
+    const { ID } = startOperation(
+      tx,
+      { kind, namespace: 'shop', description: '', locks: [], args: {}, by: null },
+      stampNow(context),
+    );
+    const Data: object = { ImageGrant: { NodeID: destination.id, ImageIDs: [...allocImageIds(alloc)] } };
+    updateOperation(tx, ID, { Data });
+    return ID;
+  });
+  await read('one');
+  await assert.rejects(read('unused'), /Permission denied/);
+  await assert.rejects(read('one', node.id), /Permission denied/);
+
+  await context.writes.write('test', (tx) => updateOperation(tx, id, { Status: 'failed' }));
+  await assert.rejects(read('one'), /Permission denied/);
 });
 
 test("a server's damaged layer is never loaded, needs attention, and is replaced by the next push", async (t) => {

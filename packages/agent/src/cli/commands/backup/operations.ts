@@ -6,6 +6,7 @@ import {
   type BackupOperation,
   type BackupOverview,
   type BackupSource,
+  backupEffectText,
   backupOperationText,
   routes,
 } from '@serai/api';
@@ -90,10 +91,10 @@ export async function followBackup(
     );
     return false;
   }
-  const pause = ended.Pause > 0 ? `; tasks paused for ${formatDuration(ended.Pause / 1e6)}` : '';
+  const effect = backupEffectText(ended, (ns) => formatDuration(ns / 1e6));
   await display.print(
     'output',
-    `==> The ${backupOperationText(ended)} succeeded in ${elapsedSince(terminal, beganMs)}${pause}`,
+    `==> The ${backupOperationText(ended)} succeeded in ${elapsedSince(terminal, beganMs)}${effect}`,
   );
   return true;
 }

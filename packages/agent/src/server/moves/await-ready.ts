@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: MPL-2.0
+// The end of a move or restore: waits until the volumes' services are ready, and records their outage.
+
+import { shellQuote } from '#base';
+import { relocationsOf, type StateReader, updateOperation } from '#state';
+import { type Follower, followerStatus, followersOf, unreadyFollowers } from './followers.ts';
+import type { RelocationRun } from './transfer.ts';
+
+/** Timeout in milliseconds for the services of a moved or restored volume to become ready. After it, the operation ends with a warning. */
+const volumeReadyTimeoutMs = 300_000;
+/** Milliseconds after which a group that has no allocation is no longer awaited, unless it may be waiting for another. */
+const placementWaitMs = 15_000;
+const pollMs = 200;
+
+const reasons = {
+  unplaced: 'it has no running allocation',
+  crashing: 'it keeps crashing',
+  starting: 'it is still starting, or fails its health checks',
+};
+
+/** Waits for the services. One that does not become ready is no failure, since the data is in place. */
+export async function awaitReady(run: RelocationRun): Promise<void> {
+  const { clock, store } = run.context;
+  const { OutageMs, StoppedMs, UnreadyBefore = [] } = run.stored().Data;
+  if (OutageMs !== undefined) return;
+
+  // A service that does not start may need a release or another restore, so those don't wait for this.
+  await run.save((tx) => void updateOperation(tx, run.id, { Locks: [], TakesVolumes: [] }));
+  const beganMs = clock.monotonicMs();
+  run.report('tasks', { Step: 'starting', DoneBytes: 0, TotalBytes: 0 });
+  while (isWorthWaiting(run, store.snapshot(), clock.monotonicMs() - beganMs))
+    await clock.sleep(pollMs, run.signal);
+  run.report('tasks', undefined);
+
+  const state = store.snapshot();
+  const endMs = clock.nowMs();
+  const followers = followersOf(state, run.args.Listing.VolumeIDs ?? []);
+  const unready = followers.filter((follower) => followerStatus(state, follower) !== 'ready');
+  if (followers.length === 0) await run.log('No service is running on the data');
+  await run.warn(...unready.flatMap((follower) => warningOf(state, follower, UnreadyBefore)));
+
+  const interrupted = followers.filter(({ label }) => !UnreadyBefore.includes(label));
+  const isBack = interrupted.length > 0 && !interrupted.some((follower) => unready.includes(follower));
+  await run.save(() => ({
+    OutageMs: isBack && StoppedMs ? Math.max(0, endMs - StoppedMs) : 0,
+    NotReady: unready.map(({ label }) => label),
+  }));
+}
+
+function isWorthWaiting(run: RelocationRun, state: StateReader, waitedMs: number): boolean {
+  const ids = run.args.Listing.VolumeIDs ?? [];
+  if (waitedMs >= volumeReadyTimeoutMs || ids.some((id) => relocationsOf(state, id).length > 0)) return false;
+
+  // A restore may repair a broken service, but a move does not.
+  const ignored = run.args.Listing.Kind === 'move' ? run.stored().Data.UnreadyBefore : [];
+  const statuses = unreadyFollowers(state, ids)
+    .filter(({ label }) => !ignored?.includes(label))
+    .map((follower) => followerStatus(state, follower));
+  return statuses.includes('starting') || (statuses.includes('unplaced') && waitedMs < placementWaitMs);
+}
+
+function warningOf(state: StateReader, follower: Follower, unreadyBefore: readonly string[]): string[] {
+  const status = followerStatus(state, follower);
+  if (status === 'ready') return [];
+
+  const { label, job } = follower;
+  const before = unreadyBefore.includes(label) ? ', and was not before' : '';
+  const command = `serai job status -namespace=${job.Namespace} ${shellQuote(job.ID)}`;
+  return [`The data is in place, but ${label} is not ready${before}: ${reasons[status]}. See "${command}"`];
+}

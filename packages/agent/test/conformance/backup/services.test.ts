@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: MPL-2.0
+// A move or restore prepares its destination for the volume's service, and ends when that is ready.
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import * as api from '@serai/api';
+import { must } from '#base';
+import { database, Scene } from './scene.ts';
+
+async function running(t: TestContext) {
+  const scene = await Scene.start(t);
+  const { cluster } = scene;
+  const [from, to] = scene.machines;
+  const VolumeID = await scene.addVolume();
+  const job = database();
+  const group = must(job.TaskGroups?.[0], 'group');
+  const Tasks = (group.Tasks ?? []).map((task) => ({ ...task, Driver: 'docker', Config: { image: 'db:1' } }));
+  await cluster.run({ ...job, TaskGroups: [{ ...group, Tasks }] });
+
+  const first = must(cluster.live('db')[0], 'allocation').ID;
+  const isUntouched = () => cluster.live('db')[0]?.ID === first;
+  const move = (Node = to.node.id) =>
+    cluster.call(api.Backup_MoveVolume, { Move: { VolumeID, Node, Drain: false } });
+  const read = async (started: ReturnType<typeof move>) => {
+    const { ID } = (await started).Operation;
+    return must((await cluster.call(api.Backup_GetOperation, { ID })).Operation, ID);
+  };
+  return { scene, cluster, from, to, VolumeID, isUntouched, move, read };
+}
+
+test('a move copies and stops nothing if its destination cannot get the image', async (t) => {
+  const { scene, to, isUntouched, move } = await running(t);
+  to.pull = async () => 'no such image';
+  assert.match(await scene.errorsOf(move()), /image "db:1" on node node-1: no such image/);
+  assert.deepEqual([isUntouched(), scene.orders('copy')], [true, []]);
+});
+
+test('a move goes on if a server of 0.5.0 withholds a pushed image', async (t) => {
+  const { scene, to, move } = await running(t);
+  to.pull = async () => 'Permission denied: no deployment of the job is pulling images';
+  assert.equal(await scene.errorsOf(move()), '');
+});
+
+test('the outage of a move includes the start of the service and a new leader, but not the pull', async (t) => {
+  const { scene, cluster, from, to, isUntouched, move, read } = await running(t);
+  to.pull = () => cluster.clock.sleep(60_000).then(() => '');
+  to.node.outcome = () => ({ status: 'pending' });
+  const moving = move();
+  await scene.pass(55_000);
+  assert.ok(isUntouched());
+
+  await scene.pass(45_000);
+  await scene.restart(t);
+  assert.equal((await read(moving)).Status, 'running');
+  to.node.outcome = from.node.outcome;
+  assert.equal(await scene.errorsOf(moving), '');
+  const { Outage = 0, Pause, NotReady } = await read(moving);
+  assert.ok(
+    Pause < 15 * api.second && Outage > 30 * api.second && Outage < 60 * api.second,
+    `${Pause} ${Outage}`,
+  );
+  assert.equal(NotReady, undefined);
+});
+
+for (const end of ['its limit', 'a move back'])
+  test(`the wait for a service that never starts ends with ${end}, and claims no outage`, async (t) => {
+    const { scene, from, to, move, read } = await running(t);
+    to.node.outcome = () => ({ status: 'pending' });
+    const moving = move();
+    await scene.pass(end === 'its limit' ? 330_000 : 30_000);
+    if (end === 'a move back') assert.equal(await scene.errorsOf(move(from.node.id)), '');
+
+    const ended = await read(moving);
+    assert.equal(ended.Status, 'succeeded');
+    assert.match(api.backupEffectText(ended, String), /^; not ready: group \w+ of job db$/);
+    assert.match(String(ended.Notes), /is not ready.*serai job status/);
+  });
+
+test('the move of a stopped job needs no image, and says that nothing runs', async (t) => {
+  const { scene, cluster, to, move, read } = await running(t);
+  await cluster.call(api.Job_Deregister, { JobID: 'db' });
+  await scene.pass(5_000);
+  to.pull = async () => 'no such image';
+  const moving = move();
+  assert.equal(await scene.errorsOf(moving), '');
+  const { Outage, Notes } = await read(moving);
+  assert.deepEqual([Outage, Notes], [undefined, ['No service is running on the data']]);
+});
+
+test('a restore warns first if the service cannot follow, and still saves the data', async (t) => {
+  const { scene, cluster, to, VolumeID, read } = await running(t);
+  await cluster.call(api.Node_UpdateEligibility, { NodeID: to.node.id, Eligibility: 'ineligible' });
+  to.pull = async () => 'no such image';
+  const restoring = cluster.call(api.Backup_RestoreVolume, {
+    Restore: { VolumeID, Backup: 'empty', Node: to.node.id },
+  });
+  await scene.pass(30_000);
+  assert.equal(await scene.errorsOf(restoring), '');
+  assert.match(String((await read(restoring)).Notes), /not eligible.*no such image.*no running allocation/);
+});

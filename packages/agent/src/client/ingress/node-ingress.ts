@@ -11,11 +11,11 @@ import {
   Ingress_Report,
   Ingress_SignMesh,
   IngressBackend,
+  IngressView,
   make,
   type Node,
   ptr,
   type ReplyOf,
-  type Static,
   str,
   struct,
 } from '@serai/api';
@@ -47,6 +47,7 @@ import {
 import { type MeshCredential, meshRenewalMs, obtainMeshCredential } from '#mesh';
 import { hasReason, type RpcCaller } from '#rpc';
 import { hasSocketKeeper, KeptProcess, type SocketGrant, socketGrantName } from '#supervisor';
+import { localBackendsIntervalMs, withLocalBackends } from './local-backends.ts';
 import type { ClientIngressOptions, WebUiPort } from './options.ts';
 
 /** The user and group ID of the ingress process. */
@@ -71,6 +72,7 @@ interface NodeIngressDependencies {
   readonly metrics: Metrics;
   readonly conditions: Conditions;
   readonly node: () => Node;
+  readonly allocs: { isAlive(allocId: string): boolean };
   readonly webUi?: () => WebUiPort | undefined;
   readonly registration: { untilRegistered(signal: AbortSignal): Promise<void> };
   /** Whether the client is stopping together with its tasks. Then the ingress stops, too. */
@@ -90,7 +92,23 @@ type WorkerStatus = Required<Pick<IngressProxyReport, 'draining' | 'connections'
   readonly atMs: number;
 };
 
-const RunningConfig = struct('ingress', { mesh: ptr(struct('mesh', { cert: str, key: str })) });
+const RunningConfig = struct('ingress', {
+  view: IngressView,
+  mesh: ptr(struct('mesh', { cert: str, key: str })),
+});
+
+/** Parses the configuration that an earlier agent gave the process. What this agent does not read is passed on as it is. */
+function parseRunningConfig(text: string): IngressProxyConfig {
+  const config = JSON.parse(text);
+  return { ...config, view: decode(RunningConfig, config).view };
+}
+
+const grantsOf = (options: ClientIngressOptions, port: number): SocketGrant[] =>
+  (options.address === '0.0.0.0' ? ['::', '0.0.0.0'] : [options.address]).map((address) => ({
+    kind: 'listen',
+    address,
+    port,
+  }));
 
 type Reply = ReplyOf<typeof Ingress_GetView>;
 
@@ -114,7 +132,9 @@ export class NodeIngress {
   #applied = { index: 0, atMs: 0 };
   #credential: MeshCredential | undefined;
   /** The mesh certificate from before the agent started. The process keeps it until there is a new one. */
-  #inherited: Static<typeof RunningConfig>['mesh'] = null;
+  #inherited: IngressProxyConfig['mesh'];
+  /** What the process was last given, by this agent or an earlier one. */
+  #config: IngressProxyConfig | undefined;
   #agentCa: string | undefined;
   #failure = '';
   #portProblem = '';
@@ -141,10 +161,12 @@ export class NodeIngress {
         'unsupported',
         'the ingress needs Linux on x86-64 or arm64: remove the ingress block',
       );
-    this.#inherited = await this.#process
+    this.#config = await this.#process
       .runningConfig()
-      .then((text) => decode(RunningConfig, JSON.parse(text)).mesh)
-      .catch(() => null);
+      .then(parseRunningConfig)
+      .catch(() => undefined);
+    this.#inherited = this.#config?.mesh;
+    this.#work.run('ingress backends', (signal) => this.#confirmLocalBackends(ingress, signal));
     this.#work.run('ingress routes', (signal) => this.#follow(ingress, signal));
     this.#work.run('ingress reports', (signal) => this.#keepReporting(signal));
   }
@@ -215,9 +237,24 @@ export class NodeIngress {
         if (!hasReason(error, 'ingress-node-excluded')) continue;
         this.#process.set(null);
         this.#deps.conditions.clear(capacityCondition);
+        this.#config = undefined;
         known = undefined;
       }
     }
+  }
+
+  async #confirmLocalBackends(options: ClientIngressOptions, signal: AbortSignal): Promise<void> {
+    const { clock, allocs } = this.#deps;
+    for (; ; await clock.sleep(localBackendsIntervalMs, signal)) {
+      const config =
+        this.#config && withLocalBackends(this.#config, (id) => allocs.isAlive(id), clock.nowMs());
+      if (config) this.#configure(options, config);
+    }
+  }
+
+  #configure(options: ClientIngressOptions, config: IngressProxyConfig): void {
+    this.#config = config;
+    this.#process.set({ config, sockets: config.listeners.flatMap(({ port }) => grantsOf(options, port)) });
   }
 
   #meshDueMs(reply: Reply | undefined): number {
@@ -250,9 +287,6 @@ export class NodeIngress {
       ['https', options.httpsPort],
       ...routes.flatMap(({ Host }) => tcpPortOfHost(Host) ?? []).map((port) => ['tcp', port] as const),
     ];
-    const addresses = options.address === '0.0.0.0' ? ['::', '0.0.0.0'] : [options.address];
-    const grantsOf = (port: number): SocketGrant[] =>
-      addresses.map((address) => ({ kind: 'listen', address, port }));
     const clash = ports.find(
       ([kind, port]) => kind === 'tcp' && [options.httpPort, options.httpsPort].includes(port),
     );
@@ -270,7 +304,11 @@ export class NodeIngress {
     const credential = own ? { cert: own.leaf.CertificatePEM, key: own.keyPem } : this.#inherited;
     this.#applied.atMs = this.#deps.clock.nowMs();
     const config: IngressProxyConfig = {
-      listeners: usable.map(([kind, port]) => ({ kind, port, sockets: grantsOf(port).map(socketGrantName) })),
+      listeners: usable.map(([kind, port]) => ({
+        kind,
+        port,
+        sockets: grantsOf(options, port).map(socketGrantName),
+      })),
       trustedProxies: options.trustedProxies,
       proxyProtocolFrom: options.proxyProtocolFrom,
       accessLog: options.accessLog,
@@ -291,7 +329,7 @@ export class NodeIngress {
             }
           : undefined,
     };
-    this.#process.set({ config, sockets: usable.flatMap(([, port]) => grantsOf(port)) });
+    this.#configure(options, config);
     await this.#process.applied(signal);
     this.#served = [
       ...servedIngressRoutes(config.view).flatMap(allIngressBackends).map(ingressBackendKey),

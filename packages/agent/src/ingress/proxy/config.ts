@@ -27,6 +27,8 @@ export interface IngressProxyConfig {
   readonly view: IngressView;
   /** When backends whose identity is not verified stop getting requests, in Unix milliseconds. */
   readonly backendsExpireAtMs?: number | undefined;
+  /** The allocations that the agent has seen on its own node. Routes without a guard keep them until this later time. */
+  readonly localBackends?: { readonly allocIds: readonly string[]; readonly expireAtMs: number } | undefined;
   readonly keyPairs: readonly IngressKeyPair[];
   /** The certificates that answer the view's ACME challenges in a TLS handshake. */
   readonly challengeKeyPairs?: readonly IngressKeyPair[] | undefined;

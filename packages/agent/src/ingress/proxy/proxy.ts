@@ -9,6 +9,7 @@ import { meshSecureContext } from '#mesh';
 import type { KeptService, KeptWorkerHost } from '#supervisor';
 import { ingressBackendKey, ingressConnectionKey, maxUnreachableBackends } from '../routes/backends.ts';
 import { fallbackIngressHost, wildcardOfHost } from '../routes/hosts.ts';
+import { isGuardedIngressPolicy } from '../routes/middlewares.ts';
 import { filterIngressBackends, servedIngressRoutes } from '../routes/view.ts';
 import { AcmeTlsResponder } from './acme-tls.ts';
 import { Backend, type BackendDependencies } from './backend.ts';
@@ -241,8 +242,19 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
   #expireBackends(): void {
     const config = this.#unexpired;
     if (!config?.backendsExpireAtMs || this.#clock.nowMs() < config.backendsExpireAtMs) return;
-    this.#unexpired = undefined;
-    const Routes = servedIngressRoutes(config.view).map((route) => filterIngressBackends(route, isVerified));
+
+    const { allocIds = [], expireAtMs = 0 } = config.localBackends ?? {};
+    const local = new Set(this.#clock.nowMs() < expireAtMs ? allocIds : []);
+    this.#unexpired = local.size > 0 ? { ...config, backendsExpireAtMs: expireAtMs } : undefined;
+
+    // A login or an allow list may have been changed meanwhile.
+    const Routes = servedIngressRoutes(config.view).map((route) =>
+      filterIngressBackends(
+        route,
+        (backend) =>
+          isVerified(backend) || (local.has(backend.AllocID) && !isGuardedIngressPolicy(route.Policy)),
+      ),
+    );
     this.#applyRoutes({ ...config, view: { ...config.view, Routes, ExtendedRoutes: null } });
   }
 

@@ -63,8 +63,8 @@ export function ingressAddressProblem(
 }
 
 /**
- * Maximum age in milliseconds of the routes with which an ingress node serves backends outside the mesh. After it, the
- * servers may forget the node and give their ports to other namespaces, so requests get 503.
+ * Maximum age in milliseconds of the routes with which an ingress node serves guarded routes and other nodes' backends
+ * outside the mesh. After it, the servers may forget the node and give the ports to other namespaces, so requests get 503.
  */
 export const maxIngressRouteAgeMs = 72 * 3_600_000;
 

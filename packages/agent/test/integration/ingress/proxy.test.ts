@@ -392,6 +392,25 @@ test('backends outside the mesh get no requests once their routes have expired',
   assert.equal((await ingress.get('/')).status, 200);
 });
 
+test('expired routes keep the backends that the agent confirms, unless they have a guard', async (t) => {
+  const backend = await serve(t, echo('web'));
+  const ingress = await TestIngress.start(t);
+  const nowMs = ingress.clock.nowMs();
+  const statusWith = async (tags: string, allocIds: string[]) => {
+    ingress.set(routesOf(tags, [backend]), {
+      backendsExpireAtMs: nowMs - 1,
+      localBackends: { allocIds, expireAtMs: nowMs + 2_000 },
+    });
+    return (await ingress.get('/')).status;
+  };
+  assert.equal(await statusWith('host=shop.test allow=127.0.0.1', [backend.AllocID]), 503);
+  assert.equal(await statusWith('host=shop.test', ['other']), 503);
+  assert.equal(await statusWith('host=shop.test', [backend.AllocID]), 200);
+
+  await ingress.clock.advance(3_000);
+  assert.equal((await ingress.get('/')).status, 503);
+});
+
 test('limit: access log entries beyond a rate of 500 per second are only counted', async (t) => {
   const ingress = await TestIngress.start(t);
   for (let i = 0; i < 501; i++) await ingress.get('/');

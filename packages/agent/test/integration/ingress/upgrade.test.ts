@@ -132,6 +132,7 @@ test('an upgraded ingress connects to the mesh although the servers sign no new 
       metrics: nullMetrics,
       conditions: new Conditions(systemClock),
       node: mockNode,
+      allocs: { isAlive: () => false },
       registration: { untilRegistered: async () => {} },
       isLeaving: () => true,
     },
@@ -154,4 +155,45 @@ test('an upgraded ingress connects to the mesh although the servers sign no new 
   const request = { target, headers: { host: 'shop.test' }, tls: { ca: authority.CertificatePEM } };
   await fetchHttp(request, { maxBytes: 10_000, error: () => new Error('too large') });
   assert.ok(connections > 0, 'without a certificate, it does not even connect');
+});
+
+test('an agent that starts without servers keeps its own allocations in the expired routes', async (t) => {
+  const stateDir = mkdtempSync(join(tmpdir(), 'serai-ingress-'));
+  const [httpPort = 0, port = 0] = await freePorts(2);
+  const own = { ...(await serve(t, (_, response) => response.end('own'))), AllocID: 'own' };
+  const other = { ...(await serve(t, (_, response) => response.end('other'))), AllocID: 'other' };
+  const ingress = { address: '127.0.0.1', httpPort, httpsPort: port, trustedProxies: [], accessLog: false };
+  const agent = new NodeIngress(
+    { region: 'global', stateDir, ingress },
+    {
+      rpc: { call: () => Promise.reject(new Error('no servers')) } as unknown as RpcCaller,
+      clock: systemClock,
+      random: systemRandom,
+      log: nullLogger,
+      metrics: nullMetrics,
+      conditions: new Conditions(systemClock),
+      node: mockNode,
+      allocs: { isAlive: (id) => id === 'own' },
+      registration: { untilRegistered: async () => {} },
+      isLeaving: () => true,
+    },
+  );
+  t.after(async () => {
+    await agent.stop();
+    rmSync(stateDir, { recursive: true, force: true });
+  });
+  const target = { secure: true, host: '127.0.0.1', port, path: '/' };
+  const request = { target, headers: { host: 'shop.test' }, tls: { ca: authority.CertificatePEM } };
+  const get = () => fetchHttp(request, { maxBytes: 10_000, error: () => new Error('too large') });
+
+  const before = keptIngress(join(stateDir, 'ingress'));
+  const { config, sockets } = httpsSetup(port, routesOf('host=shop.test', [own, other]));
+  before.set({ sockets, config: { ...config, backendsExpireAtMs: 1 } });
+  await before.applied();
+  await before.stop();
+  assert.equal((await get()).status, 503);
+
+  await agent.start();
+  await until(async () => (await get()).status === 200);
+  for (let i = 0; i < 4; i++) assert.equal(String((await get()).body), 'own');
 });

@@ -7,6 +7,7 @@ export * from './identity/claims.ts';
 export * from './identity/introduction.ts';
 export * from './identity/migrate-token.ts';
 export * from './identity/token.ts';
+export { readUnverifiedJwt } from './identity/token.ts';
 export * from './key-ring.ts';
 export * from './root-key.ts';
 export type * from './wrapping/key-wrapper.ts';

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Lets a task restart while the servers are unreachable, with the workload identities that it last received.
 
-import { AppError, type Clock } from '#base';
+import type { Clock } from '#base';
+import { readUnverifiedJwt } from '#secrets';
+import { isUnreachable } from '../host/unreachable.ts';
 import type { IdentitySigner, SignedIdentity } from './identity-signer.ts';
 
 type Signer = Pick<IdentitySigner, 'sign'>;
@@ -32,10 +34,19 @@ export class LastIdentities implements Signer {
         last.some(
           (each) => each.name === name && (each.expiresMs ?? Number.POSITIVE_INFINITY) > this.#clock.nowMs(),
         );
-      const { code } = AppError.from(error);
-      if ((code === 'unavailable' || code === 'timeout') && of.names.every(isValid)) return last;
+      if (isUnreachable(error) && of.names.every(isValid)) return last;
       throw error;
     });
+
+  /** Remembers the tokens, by identity name, that an earlier agent gave a task. They only ever go back to that task. */
+  inherit(allocId: string, taskName: string, tokens: ReadonlyMap<string, string>): void {
+    const signed = [...tokens].flatMap(([name, token]) => {
+      const claims = readUnverifiedJwt(token)?.claims;
+      const expiresMs = typeof claims?.['exp'] === 'number' ? claims['exp'] * 1_000 : undefined;
+      return claims ? [{ name, token, expiresMs }] : [];
+    });
+    if (signed.length > 0) this.#byTask.set(`${allocId}/${taskName}`, signed);
+  }
 
   forget(allocId: string, taskName: string): void {
     this.#byTask.delete(`${allocId}/${taskName}`);

@@ -13,6 +13,9 @@ import type { TaskContext } from '../task/task-hook.ts';
 import { visiblePaths } from '../task/visible-paths.ts';
 import type { IdentitySigner } from './identity-signer.ts';
 
+/** Maximum size in bytes of an identity's file that is read back. A larger one is not a token. */
+const maxIdentityFileBytes = 65_536;
+
 /** Returns the workload identities that a task receives in a file or an environment variable. */
 export function requestedIdentities({ Identity, Identities }: Task): readonly WorkloadIdentity[] {
   const all = [...(Identity ? [Identity] : []), ...(Identities ?? [])];
@@ -51,6 +54,26 @@ export async function issueIdentities(
     if (identity.Env) for (const variable of variablesOf(name)) env[variable] = token;
   }
   return env;
+}
+
+/** Returns the tokens that a running task has, by identity name. Its files come first, since only those are renewed. */
+export async function heldIdentities(context: TaskContext, setup: TaskSetup): Promise<Map<string, string>> {
+  const { task, allocDir } = context;
+  const env = setup.envBeforeTemplates ?? setup.env;
+  const read = async (identity: WorkloadIdentity): Promise<string> => {
+    const { dir, path } = allocDir.resolve(
+      `${task.Name}/${fileOf(identity, context, taskEnv(env, context).replace)}`,
+    );
+    return String(await dir.readFile(path, { maxBytes: maxIdentityFileBytes }));
+  };
+
+  const tokens = new Map<string, string>();
+  for (const identity of requestedIdentities(task)) {
+    const name = workloadIdentityName(identity);
+    const [variable = ''] = variablesOf(name);
+    tokens.set(name, identity.File ? await read(identity).catch(() => '') : (env[variable] ?? ''));
+  }
+  return tokens;
 }
 
 /**

@@ -89,6 +89,7 @@ const StoredTaskSetup = struct('setup', {
   env: map(str),
   envBeforeTemplates: map(str),
   secretNames: list(str),
+  secrets: map(str),
   user: ptr(
     struct('user', { name: str, uid: int, gid: int, groups: list(int), home: str, isConfined: bool }),
   ),
@@ -160,7 +161,7 @@ function decodeTask(raw: Record<string, unknown>): TaskRecord {
 
 /** Parses what a task was started with. */
 export function decodeTaskSetup(raw: unknown): TaskSetup {
-  const { env, envBeforeTemplates, secretNames, user, mounts, devices, network } = decode(
+  const { env, envBeforeTemplates, secretNames, secrets, user, mounts, devices, network } = decode(
     StoredTaskSetup,
     raw,
   );
@@ -168,6 +169,7 @@ export function decodeTaskSetup(raw: unknown): TaskSetup {
     env: env ?? {},
     ...(envBeforeTemplates ? { envBeforeTemplates } : {}),
     ...(secretNames ? { secretNames } : {}),
+    ...(secrets ? { secrets } : {}),
     user: user && identityOf(user),
     mounts: (mounts ?? []).map(({ propagation, isGenerated, ...mount }) => ({
       ...mount,

@@ -6,6 +6,7 @@ import type { Job, TaskGroup, Template } from '@serai/api';
 import { AppError, type Clock, type Random, type Semaphore } from '#base';
 import type { TaskSetup } from '#drivers';
 import { bytesOfText, type TemplateEvaluator, textOfBytes } from '#template';
+import { isUnreachable } from '../host/unreachable.ts';
 import { nodeVariables, taskEnv } from '../task/env-builder.ts';
 import { taskEvents } from '../task/task-events.ts';
 import type { TaskContext, TaskRun } from '../task/task-hook.ts';
@@ -59,6 +60,16 @@ interface TaskFile {
   readonly target: FileTarget | undefined;
 }
 
+type Variables = Required<Pick<TaskSetup, 'env' | 'secretNames'>>;
+
+/** Returns what templates have added to a setup. One that was rebuilt from the job has no `secretNames`, and lacks that. */
+function variablesIn({ env, envBeforeTemplates = env, secretNames }: TaskSetup): Variables | undefined {
+  const added = Object.fromEntries(
+    Object.entries(env).filter(([name, value]) => envBeforeTemplates[name] !== value),
+  );
+  return secretNames && { env: added, secretNames: secretNames.filter((name) => Object.hasOwn(added, name)) };
+}
+
 /** Manages one task's `template` blocks over its lifetime, rendering them into files and environment variables. */
 export class TaskTemplates {
   readonly #deps: TemplateDependencies;
@@ -79,6 +90,8 @@ export class TaskTemplates {
   #turnDeadlineMs = Infinity;
   /** True if the task was started before the agent restarted. */
   #isRecovered = false;
+  /** The variables that the templates last gave a recovered task, if they are known. */
+  #lastVariables: Variables | undefined;
 
   private constructor(parts: {
     readonly deps: TemplateDependencies;
@@ -175,20 +188,21 @@ export class TaskTemplates {
   }
 
   /** Waits for all data, writes the files, and returns the variables for the next start. */
-  async prepare(
-    context: TaskContext,
-    setup: TaskSetup,
-  ): Promise<Required<Pick<TaskSetup, 'env' | 'secretNames'>>> {
+  async prepare(context: TaskContext, setup: TaskSetup): Promise<Variables> {
     this.#env = setup.env;
     this.#turnDeadlineMs = Infinity;
     // A template may read the token that was issued for this start.
     this.#renderer.refresh();
     await this.#complete(context);
+
+    const last = this.#renderer.isComplete ? undefined : this.#lastVariables;
+    if (last)
+      context.emit(taskEvents.template('Restarting with the last output, because its data is unreachable'));
     const digests: Record<string, string> = {};
-    let env: TaskSetup['env'] = {};
-    const secretNames = new Set<string>();
+    let env: TaskSetup['env'] = last?.env ?? {};
+    const secretNames = new Set(last?.secretNames);
     let envBytes = 0;
-    for (const file of this.#all) {
+    for (const file of this.#all.filter((each) => !last || this.#hasNewOutput(each))) {
       const bytes = (await this.#firstOutput(file, context.signal)) ?? this.#bytes(file);
       if (file.target && !(await this.#isOnDisk(file, bytes))) await this.#write(file, bytes);
       envBytes += file.of.Envvars ? bytes.length : 0;
@@ -212,7 +226,28 @@ export class TaskTemplates {
     }
     await this.#notified.record(digests);
     this.#unwritten = undefined;
-    return { env, secretNames: [...secretNames] };
+    const variables = { env, secretNames: [...secretNames] };
+    this.#lastVariables &&= variables;
+    return variables;
+  }
+
+  /** Remembers what an earlier agent started the task with, so that it can restart before the data is read again. */
+  inherit(setup: TaskSetup): void {
+    this.#lastVariables = variablesIn(setup);
+  }
+
+  #hasNewOutput({ name }: TaskFile): boolean {
+    const bytes = this.#renderer.bytesOf(name);
+    return bytes !== undefined && this.#notified.digest(bytes) !== this.#notified.of(name);
+  }
+
+  /** Whether the task may restart with the output of an earlier agent. A Vault secret in it could have expired. */
+  async #mayReuseOutput({ task }: TaskContext): Promise<boolean> {
+    const { sourceError } = this.#renderer;
+    if (!this.#lastVariables || task.Vault || !sourceError || !isUnreachable(sourceError)) return false;
+
+    for (const { target } of this.#all) if (target && !(await this.#files.exists(target))) return false;
+    return true;
   }
 
   /** Keeps the templates up to date until the process exits. */
@@ -360,7 +395,7 @@ export class TaskTemplates {
     }
   }
 
-  /** Renders until every template has output, and reports missing data in task events. */
+  /** Renders until every template has output or the last one will do, and reports missing data in task events. */
   async #complete(context: TaskContext): Promise<void> {
     const { clock } = this.#deps;
     const { signal } = context;
@@ -379,6 +414,7 @@ export class TaskTemplates {
       if (isDone) return;
       // Another template may be waiting for one of these files.
       for (const file of this.#all) if (changed.has(file.name)) await this.#write(file, this.#bytes(file));
+      if (!isComplete && (await this.#mayReuseOutput(context))) return;
       if (this.#renderer.dirty().size > 0 || hadExpiredValue !== this.#renderer.hasExpiredValue) continue;
       const nowMs = clock.monotonicMs();
       if (nowMs >= nextEventMs) {

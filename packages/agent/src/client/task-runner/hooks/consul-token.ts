@@ -56,6 +56,10 @@ export function consulTokenHook(
       const names = ['CONSUL_TOKEN', 'CONSUL_HTTP_TOKEN'].filter((name) => task.Env?.[name] === undefined);
       return secretVariables(Object.fromEntries(names.map((name) => [name, token])));
     },
+    whileRunning: async ({ alloc, task }, { recovered, setup }) => {
+      const token = (setup.envBeforeTemplates ?? setup.env)['CONSUL_TOKEN'];
+      if (recovered && token) last.inherit(alloc.ID, task.Name, new Map([[defaultIdentityName, token]]));
+    },
     stop: async ({ alloc, task }) => last.forget(alloc.ID, task.Name),
   };
 }

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { seededRandom } from '#base';
+import { AppError, seededRandom } from '#base';
 import { emptyTaskSetup } from '#drivers';
 import { VirtualClock } from '#testing';
 import { CredentialNotices } from '../../identity/credential-notices.ts';
@@ -67,4 +67,23 @@ test('a withdrawal replaces even an identity that never expires, once, and resta
   assert.deepEqual(done, ['signed', 'signed', 'SIGHUP', 'queued']);
   ended.abort();
   await assert.rejects(async () => await running);
+});
+
+test('without servers, a recovered task restarts with its token until that expires', async () => {
+  const clock = new VirtualClock();
+  const token = `e30.${Buffer.from(JSON.stringify({ exp: clock.nowMs() / 1_000 + 60 })).toString('base64url')}.c`;
+  const sign = () => Promise.reject(new AppError('unavailable', 'no servers'));
+  const context = {
+    alloc: { ID: 'a' },
+    node: {},
+    task: { Name: 't', Identities: [{ Name: 'x', Env: true }] },
+  } as unknown as TaskContext;
+  const { issue } = identityHooks({ clock, random: seededRandom(1), identities: { sign } });
+
+  const env = { NOMAD_TOKEN_x: token };
+  await issue.whileRunning?.(context, { recovered: true, setup: { env } } as unknown as TaskRun);
+  assert.deepEqual((await issue.prestart?.(context, emptyTaskSetup))?.env, env);
+
+  await clock.advance(61_000);
+  await assert.rejects(async () => await issue.prestart?.(context, emptyTaskSetup), /no servers/);
 });

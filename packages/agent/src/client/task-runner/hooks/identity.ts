@@ -3,7 +3,7 @@
 
 import { type IdentityDependencies, renewIdentities } from '../../identity/identity-renewal.ts';
 import { LastIdentities } from '../../identity/last-identities.ts';
-import { issueIdentities, requestedIdentities } from '../../identity/task-identities.ts';
+import { heldIdentities, issueIdentities, requestedIdentities } from '../../identity/task-identities.ts';
 import { secretVariables, type TaskContext, type TaskHook } from '../../task/task-hook.ts';
 
 /** The share of its lifetime that a token may have used up when its task starts. */
@@ -33,8 +33,16 @@ export function identityHooks(deps: IdentityDependencies): { issue: TaskHook; re
           issued.set(keyOf(context), { atMs: clock.nowMs(), env, withdrawals });
         return secretVariables(env);
       },
-      whileRunning: (context, run) =>
-        renewIdentities(context, run, { ...deps, identities: last }, issued.get(keyOf(context))?.withdrawals),
+      whileRunning: async (context, run) => {
+        if (run.recovered)
+          last.inherit(context.alloc.ID, context.task.Name, await heldIdentities(context, run.setup));
+        await renewIdentities(
+          context,
+          run,
+          { ...deps, identities: last },
+          issued.get(keyOf(context))?.withdrawals,
+        );
+      },
       stop: async (context) => {
         last.forget(context.alloc.ID, context.task.Name);
         issued.delete(keyOf(context));

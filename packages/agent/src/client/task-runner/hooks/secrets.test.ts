@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { make, Node, TaskSecret } from '@serai/api';
-import { systemRandom } from '#base';
+import { AppError, systemRandom } from '#base';
 import { emptyTaskSetup } from '#drivers';
 import { mockTask, VirtualClock } from '#testing';
-import type { TaskContext } from '../../task/task-hook.ts';
+import { decodeTaskSetup } from '../../store/alloc-record.ts';
+import type { TaskContext, TaskRun } from '../../task/task-hook.ts';
 import { secretsHook } from './secrets.ts';
 
 test("a plugin's env holds a variable's item, which is redacted before the plugin runs", async (t) => {
@@ -42,4 +43,30 @@ test("a plugin's env holds a variable's item, which is redacted before the plugi
   assert.deepEqual(await hook.prestart?.(context, emptyTaskSetup), {
     secrets: { 'secret.login.key': 'k1', 'secret.db.password': 'for k1' },
   });
+});
+
+test('a task restarts with its last variables if the servers are unreachable, but not if they deny them', async (t) => {
+  const Secrets = [make(TaskSecret, { Name: 'db', Provider: 'nomad', Path: 'nomad/jobs/web' })];
+  const context = {
+    task: mockTask({ Secrets, Env: { PASSWORD: '${secret.db.password}' } }),
+    alloc: { Namespace: 'default' },
+    node: make(Node, {}),
+    signal: t.signal,
+    redact: () => {},
+    emit: () => assert.fail('it waits'),
+  } as unknown as TaskContext;
+  let failure = new AppError('unavailable', 'no servers');
+  const variables = { watch: () => assert.fail(failure) };
+  const hook = secretsHook({
+    clock: new VirtualClock(),
+    random: systemRandom,
+    sources: { nomad: () => variables },
+  });
+
+  const secrets = { 'secret.db.password': 'p' };
+  await hook.whileRunning?.(context, { setup: decodeTaskSetup({ secrets }) } as TaskRun);
+  assert.deepEqual(await hook.prestart?.(context, emptyTaskSetup), { secrets });
+
+  failure = new AppError('denied', 'Permission denied');
+  await assert.rejects(async () => await hook.prestart?.(context, emptyTaskSetup), /it waits/);
 });

@@ -5,6 +5,7 @@ import type { Task, Variable } from '@serai/api';
 import { AppError, type JitteredBackoff, jitteredBackoffMs } from '#base';
 import { isSecretPlugin, secretReferences } from '#model';
 import type { Dependency, TemplateSource, VaultSecret } from '#template';
+import { isUnreachable } from '../../host/unreachable.ts';
 import type { SecretPlugins } from '../../secrets/secret-plugins.ts';
 import { taskEnv } from '../../task/env-builder.ts';
 import { taskEvents } from '../../task/task-events.ts';
@@ -25,29 +26,46 @@ type Fields = Readonly<Record<string, unknown>>;
 const retryBackoff: JitteredBackoff = { minMs: 1_000, maxMs: 30_000, jitter: [0.75, 1] };
 
 /** Creates the task hook that reads the values of `${secret.<name>.<key>}` for a task's `env`, `config` and `artifact` blocks. */
-export const secretsHook = (deps: Dependencies): TaskHook => ({
-  name: 'secrets',
-  prestart: async (context, setup) => {
-    const { task } = context;
-    if (!task.Secrets?.length) return {};
-    const references = secretReferences(task);
-    const secrets: Record<string, string> = {};
-    // Plugins come last, since their `env` can hold the other secrets.
-    const isLate = ({ Provider }: TaskSecret): number => Number(isSecretPlugin(Provider));
-    for (const given of task.Secrets.toSorted((a, b) => isLate(a) - isLate(b))) {
-      const block = taskEnv({ ...setup.env, ...secrets }, context).replace(given);
-      const source =
-        block.Provider === 'nomad' || block.Provider === 'vault' ? deps.sources[block.Provider] : undefined;
-      const fields = source
-        ? await waitFor(block, source(context, setup), context, deps)
-        : await fromPlugin(block, context, deps);
-      for (const { name, key } of references)
-        if (name === block.Name) secrets[`secret.${name}.${key}`] = valueAt(fields, key, block);
-      context.redact(Object.values(secrets));
-    }
-    return { secrets };
-  },
-});
+export function secretsHook(deps: Dependencies): TaskHook {
+  /** What each task last ran with, for a restart while the servers are unreachable. */
+  const lastSecrets = new Map<string, Fields>();
+  const keyOf = ({ alloc, task }: TaskContext): string => `${alloc.ID}/${task.Name}`;
+  return {
+    name: 'secrets',
+    prestart: async (context, setup) => {
+      const { task } = context;
+      if (!task.Secrets?.length) return {};
+      const references = secretReferences(task);
+      const secrets: Record<string, string> = {};
+      // Plugins come last, since their `env` can hold the other secrets.
+      const isLate = ({ Provider }: TaskSecret): number => Number(isSecretPlugin(Provider));
+      for (const given of task.Secrets.toSorted((a, b) => isLate(a) - isLate(b))) {
+        const block = taskEnv({ ...setup.env, ...secrets }, context).replace(given);
+        const source =
+          block.Provider === 'nomad' || block.Provider === 'vault' ? deps.sources[block.Provider] : undefined;
+        const last = block.Provider === 'nomad' ? lastSecrets.get(keyOf(context)) : undefined;
+        const fields = source
+          ? await waitFor(block, { source: source(context, setup), last }, context, deps)
+          : await fromPlugin(block, context, deps);
+        for (const { name, key } of references)
+          if (name === block.Name) secrets[`secret.${name}.${key}`] = valueAt(fields, key, block);
+        context.redact(Object.values(secrets));
+      }
+      return { secrets };
+    },
+    whileRunning: async (context, { setup }) => {
+      if (setup.secrets) lastSecrets.set(keyOf(context), setup.secrets);
+    },
+    stop: async (context) => void lastSecrets.delete(keyOf(context)),
+  };
+}
+
+/** Returns one block's fields among the values of a task's `${secret.<name>.<key>}` references. */
+function fieldsAmong(secrets: Fields, { Name }: TaskSecret): Fields {
+  const prefix = `secret.${Name}.`;
+  const own = Object.entries(secrets).filter(([reference]) => reference.startsWith(prefix));
+  return Object.fromEntries(own.map(([reference, value]) => [reference.slice(prefix.length), value]));
+}
 
 const invalid = ({ Name }: TaskSecret, reason: string): AppError =>
   new AppError('invalid', `secret ${JSON.stringify(Name)}: ${reason}`);
@@ -78,7 +96,7 @@ function valueAt(fields: Fields, key: string, block: TaskSecret): string {
 /** Reads a secret until it exists and may be read, and reports in task events what it waits for. */
 async function waitFor(
   block: TaskSecret,
-  source: TemplateSource,
+  { source, last }: { readonly source: TemplateSource; readonly last: Fields | undefined },
   context: TaskContext,
   { clock, random }: Dependencies,
 ): Promise<Fields> {
@@ -88,6 +106,7 @@ async function waitFor(
       return fieldsOf(block, await firstValue(source, dependencyOf(block, context), context.signal));
     } catch (error) {
       context.signal.throwIfAborted();
+      if (last && isUnreachable(error)) return fieldsAmong(last, block);
       const { code, message } = AppError.from(error);
       if (code === 'invalid' || code === 'unsupported') throw invalid(block, message);
       if (message !== reported)

@@ -56,6 +56,7 @@ export const templatesHook = (given: TemplateDependencies): TaskHook => {
         if (!context.signal.aborted) context.emit(taskEvents.template(reason));
         throw error;
       });
+      if (run.recovered) templates.inherit(run.setup);
       await templates.keep(context, { ...run, setup });
     },
     stop: async (context) => close(keyOf(context)),

@@ -127,7 +127,7 @@ async function writtenIndex(batch: ReportBatch, report: AllocReport): Promise<nu
 }
 
 /** State operation that applies clients' allocation reports and returns the rejected ones with their errors. */
-function applyAllocReports(
+export function applyAllocReports(
   tx: Tx,
   reports: readonly AllocReport[],
   { stamp, restoredIndex }: ReportTime,

@@ -9,6 +9,7 @@ import type { RpcCaller } from '#rpc';
 import type { ClientVaultConfig } from '#vault';
 import { allocHooks } from './alloc-runner/hooks/list.ts';
 import { Allocs, type AllocsDependencies } from './allocs/allocs.ts';
+import { exitWatcher } from './allocs/predecessors.ts';
 import { maxChecksAtOnce, maxChecksPerNamespace } from './checks/check-runner.ts';
 import type { ConsulDependency } from './consul/build-consul.ts';
 import type { HostReader } from './host/host-reader.ts';
@@ -115,6 +116,7 @@ export function buildAllocs(
       isHeldElsewhere: () => registration.isRefused,
       store: new AllocStore({ stateDir }, { log, setups }),
       secrets: openSecrets(allocDir, { ...deps, mounter: csi.mounter, log }),
+      awaitExit: exitWatcher({ region, secretId }, { ...deps, log }),
       readDisk: diskReader({ region, secretId }, deps),
       services: {
         sync: parts.services,

@@ -30,6 +30,12 @@ export interface HookedTask {
 export interface LocalAllocs {
   /** Resolves when an allocation's tasks have stopped, or immediately if it is not on this node. */
   untilTerminal(allocId: string, signal: AbortSignal): Promise<void>;
+  /** Resolves when the allocations that one replaces have stopped or are unreachable. `onWait` gets those on other nodes. */
+  untilPredecessorsExit(
+    alloc: Allocation,
+    signal: AbortSignal,
+    onWait: (running: Allocation) => void,
+  ): Promise<void>;
   isLocal(allocId: string): boolean;
   /**
    * Returns the ID of the allocation that one takes over from, or ''. That is its previous allocation, unless that one

@@ -191,6 +191,18 @@ export class AllocRunner {
     this.#advance();
   }
 
+  /** Pulls this allocation's images while it waits for its predecessor on another node. */
+  prefetch(): void {
+    const tasks = this.#tasks.all.filter((task) => task.canPrefetch);
+    this.#work.run('prefetch', (signal) =>
+      prefetchImages(tasks, {
+        clock: this.#deps.clock,
+        signals: [signal, this.#cancelHooks.signal],
+        onEnd: () => {},
+      }),
+    );
+  }
+
   /** Pulls this allocation's images, and keeps the allocation that it replaces running until they are here. */
   prefetchBefore(previous: AllocRunner): void {
     const tasks = this.#tasks.all.filter((task) => task.canPrefetch);

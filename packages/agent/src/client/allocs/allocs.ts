@@ -14,6 +14,7 @@ import type { AllocStore } from '../store/alloc-store.ts';
 import { allocUpdateOf } from '../sync/alloc-update.ts';
 import type { AllocChanges } from '../sync/alloc-watcher.ts';
 import type { ReadDisk } from '../task/disk-reader.ts';
+import { type AwaitExit, awaitedBy } from './predecessors.ts';
 import { firstToStop } from './shutdown-order.ts';
 import { stoppingPredecessor } from './stopping-predecessor.ts';
 
@@ -28,6 +29,7 @@ export interface AllocsDependencies
   readonly store: AllocStore;
   readonly log: Logger;
   readonly readDisk: ReadDisk;
+  readonly awaitExit: AwaitExit;
   /** Whether another agent is registered with this node's identity. */
   readonly isHeldElsewhere: () => boolean;
   readonly sync: {
@@ -245,6 +247,22 @@ export class Allocs implements LocalAllocs {
 
   async untilTerminal(allocId: string, signal: AbortSignal): Promise<void> {
     await this.#runners.get(allocId)?.untilFinished(signal);
+  }
+
+  async untilPredecessorsExit(
+    alloc: Allocation,
+    signal: AbortSignal,
+    onWait: (running: Allocation) => void,
+  ): Promise<void> {
+    const previous = this.predecessorOf(alloc);
+    const local = this.#runners.get(previous);
+    await local?.untilFinished(signal);
+
+    const remote = local ? awaitedBy({ ...local.alloc, TaskStates: local.taskStates }) : previous;
+    await this.#deps.awaitExit(remote, signal, (running) => {
+      this.#runners.get(alloc.ID)?.prefetch();
+      onWait(running);
+    });
   }
 
   readDisk(allocId: string, signal: AbortSignal): AsyncIterable<Uint8Array> {

@@ -3,8 +3,7 @@
 // other. From a Nomad client it is fetched over that node's HTTP API, with a migration token.
 
 import { Alloc_GetAlloc, FileSystem_Snapshot, make, Node_GetNode } from '@serai/api';
-import { AppError, type Clock } from '#base';
-import { isClientTerminal } from '#model';
+import { AppError } from '#base';
 import { payloads, type RpcCaller } from '#rpc';
 
 /** Sends a request to another agent's HTTP API and streams the response. @throws AppError for a failure status */
@@ -25,13 +24,9 @@ interface Credentials {
 }
 interface Transports {
   readonly rpc: RpcCaller;
-  readonly clock: Clock;
   /** If omitted, disks cannot be migrated from Nomad clients. */
   readonly askNode?: NodeHttpRequest;
 }
-
-/** Interval in milliseconds at which the previous allocation is polled until its tasks have ended. */
-const pollMs = 1_000;
 
 /** Streams another allocation's ephemeral disk as a tar archive. */
 export type ReadDisk = (
@@ -68,24 +63,17 @@ async function* overServers(
 
 async function* fromNode(
   own: Credentials,
-  { rpc, clock, askNode }: Required<Transports>,
+  { rpc, askNode }: Required<Transports>,
   of: { readonly allocId: string; readonly signal: AbortSignal; readonly token: string },
 ): AsyncGenerator<Uint8Array> {
   const { allocId, signal, token } = of;
   const common = { Region: own.region, AuthToken: own.secretId(), AllowStale: true };
-  for (;;) {
-    const asked = make(Alloc_GetAlloc.request, { ...common, AllocID: allocId });
-    const { Alloc: alloc } = await rpc.call(Alloc_GetAlloc, asked, { signal });
-    if (!alloc) throw new AppError('not-found', `Unknown allocation ${JSON.stringify(allocId)}`);
-    if (!isClientTerminal(alloc)) {
-      await clock.sleep(pollMs, signal);
-      continue;
-    }
-    const args = make(Node_GetNode.request, { ...common, NodeID: alloc.NodeID });
-    const { Node: node } = await rpc.call(Node_GetNode, args, { signal });
-    if (!node) throw new AppError('not-found', `Unknown node ${JSON.stringify(alloc.NodeID)}`);
-    const path = `/v1/client/allocation/${allocId}/snapshot`;
-    yield* await askNode({ address: node.HTTPAddr, secure: node.TLSEnabled, path, token }, signal);
-    return;
-  }
+  const asked = make(Alloc_GetAlloc.request, { ...common, AllocID: allocId });
+  const { Alloc: alloc } = await rpc.call(Alloc_GetAlloc, asked, { signal });
+  if (!alloc) throw new AppError('not-found', `Unknown allocation ${JSON.stringify(allocId)}`);
+  const args = make(Node_GetNode.request, { ...common, NodeID: alloc.NodeID });
+  const { Node: node } = await rpc.call(Node_GetNode, args, { signal });
+  if (!node) throw new AppError('not-found', `Unknown node ${JSON.stringify(alloc.NodeID)}`);
+  const path = `/v1/client/allocation/${allocId}/snapshot`;
+  yield* await askNode({ address: node.HTTPAddr, secure: node.TLSEnabled, path, token }, signal);
 }

@@ -34,7 +34,13 @@ async function replacePrevious(context: AllocHookContext): Promise<void> {
     await localAllocs.untilTerminal(id, signal);
   }
   if (previous === '') return;
-  await localAllocs.untilTerminal(previous, signal);
+
+  await localAllocs.untilPredecessorsExit(alloc, signal, ({ ID, NodeName }) =>
+    context.emit(
+      taskEvents.hookMessage(`Waiting for allocation ${ID.slice(0, 8)} on node ${NodeName} to stop`),
+    ),
+  );
+
   const disk = group.EphemeralDisk;
   if (!disk || !movesFrom(disk, localAllocs.isLocal(previous))) return;
   if (localAllocs.isLocal(previous)) await dir.takeOver(previous, taskNames(context));

@@ -112,7 +112,7 @@ const phases: readonly Phase[] = [
   },
   {
     name: 'conformance',
-    globs: [`${tests}/conformance/**/*.test.ts`],
+    globs: [`${tests}/{conformance,model-check}/**/*.test.ts`],
     kind: 'compute',
     filesPerProcess: 15,
     suite: 'quick',

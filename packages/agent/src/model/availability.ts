@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // The one definition of whether an allocation does its work now, from its tasks and the readiness of its services.
 
-import { type Allocation, crashRestarts, type Service, type ServiceCheckState, type Task } from '@serai/api';
+import {
+  type Allocation,
+  crashRestarts,
+  type Node,
+  type Service,
+  type ServiceCheckState,
+  type Task,
+} from '@serai/api';
 import { findTaskGroup } from './alloc.ts';
 import { checkReadiness, isServing, readinessOf } from './readiness.ts';
 
@@ -29,6 +36,8 @@ export interface ReportedChecks {
 export interface CheckSource {
   /** Without this method, an allocation has no checks. */
   reportedChecks?(alloc: Allocation): ReportedChecks;
+  /** Without this method, all nodes are reachable. */
+  node?(id: string): Node | undefined;
 }
 
 /** Returns an allocation's availability. Checks don't count if the given `update` or `migrate` block opts out of them. */

@@ -14,6 +14,9 @@ import { runsOnce } from './release/release.ts';
  */
 export const rollingRestartAttribute = 'serai.rolling_restart';
 
+/** Name of the node attribute that changes with each boot of its machine. */
+export const bootIdAttribute = 'unique.serai.boot_id';
+
 /**
  * Returns a task group's `surge`: how many allocations beyond its count it may run during updates or drains, so that
  * replacements start before old ones stop. 0 if it sets none.
@@ -93,19 +96,6 @@ export function instanceKey(alloc: Allocation): string {
 export function isAllocBrokenByRestart(alloc: Allocation): boolean {
   const restart = alloc.DesiredTransition.Restart;
   return restart?.Status === allocRestartStatus.failed && !restart.Replace && !isTerminal(alloc);
-}
-
-/**
- * Returns the `instanceKey` of each instance of a task group that a rolling restart has taken down and that is not
- * healthy again. Deployments and drains count these against their `max_parallel`.
- */
-export function instancesDownForRestart(allocs: readonly Allocation[]): Set<string> {
-  const isDown = (alloc: Allocation): boolean => {
-    if (!isAllocRestarting(alloc)) return isAllocBrokenByRestart(alloc);
-    const { Restart, Surge } = alloc.DesiredTransition;
-    return Restart?.Replace ? !Surge : !isTerminal(alloc);
-  };
-  return new Set(allocs.filter(isDown).map(instanceKey));
 }
 
 /** Whether the servers have told an allocation to stop or restart, as opposed to its node. */

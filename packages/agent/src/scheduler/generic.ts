@@ -36,7 +36,7 @@ import type { UpdateVerdict } from './reconcile/collector.ts';
 import { reconcile } from './reconcile/reconciler.ts';
 import { nextRescheduleTracker } from './reconcile/reschedule.ts';
 import { type Placement, type ReconcileResult, stopReason } from './reconcile/result.ts';
-import { withoutOldAllocs } from './reconcile/standing.ts';
+import { unreplacedAllocs } from './reconcile/standing.ts';
 import { taintedNodes } from './reconcile/taint.ts';
 
 /** Runs one scheduling attempt for a service or batch job. */
@@ -191,10 +191,11 @@ class GenericAttempt {
     const mayInherit = (it: Placement): boolean =>
       keepsFiles(it.group) && !it.previous && !it.canary && !it.surge;
     if (!this.#job || !placements.some(mayInherit)) return placements;
-    const unreplaced = unreplacedMigrations(this.#job, this.#allocs);
+    const unreplaced = unreplacedAllocs(this.#job, this.#allocs);
     return placements.map((placement) => {
       const previous = mayInherit(placement) ? unreplaced.get(placement.name) : undefined;
-      const isUp = previous && this.#input.state.node(previous.NodeID)?.Status === 'ready';
+      if (previous?.DesiredDescription !== stopReason.migrating) return placement;
+      const isUp = this.#input.state.node(previous.NodeID)?.Status === 'ready';
       return isUp ? { ...placement, previous } : placement;
     });
   }
@@ -393,16 +394,4 @@ function oldVersionReplacer(
     const group = findTaskGroup(old, placement.group.Name);
     return group && tasksUpdated(job, old, group.Name) ? { ...placement, job: old, group } : undefined;
   };
-}
-
-// A drain or `alloc stop` stops an allocation even if its replacement can't be placed. The later evaluation that places
-// it sees only a missing name, and must find the old allocation again to pass on its ephemeral disk.
-
-/** Returns, by name, the allocations that were stopped for a migration and have had no successor since. */
-function unreplacedMigrations(job: Job, allocs: readonly Allocation[]): Map<string, Allocation> {
-  const byAge = withoutOldAllocs(allocs, job).toSorted((a, b) => a.CreateIndex - b.CreateIndex);
-  const newest = new Map(byAge.map((alloc) => [alloc.Name, alloc]));
-  for (const [name, alloc] of newest)
-    if (alloc.DesiredDescription !== stopReason.migrating || alloc.NextAllocation !== '') newest.delete(name);
-  return newest;
 }

@@ -13,9 +13,10 @@ import {
   updateNodeEligibility,
   upsertJob,
 } from '#state';
-import { mockJob, mockTask, mockTaskGroup, mockUpdate } from '#testing';
+import { mockCheck, mockJob, mockService, mockTask, mockTaskGroup, mockUpdate } from '#testing';
 import { failDeployment } from '../../src/server/deployments/deployment-steps.ts';
 import { restartTransition } from '../../src/server/deployments/restart-steps.ts';
+import { evaluateFailedUpdates } from '../../src/server/drain/drainer.ts';
 import { jobEvaluation } from '../../src/server/evals/evaluations.ts';
 import { resumeLostAllocs } from '../../src/server/nodes/lost-allocs.ts';
 import { changeNodeStatus } from '../../src/server/nodes/node-status.ts';
@@ -30,6 +31,7 @@ export function submit(world: World, CODE: 'good' | 'bad'): void {
   const group = mockTaskGroup({
     Count: count,
     Networks: null,
+    Services: [mockService({ Checks: [mockCheck()] })],
     Update: mockUpdate({ Canary: canary, Surge: updateSurge, AutoRevert: autoRevert }),
     Migrate: { ...must(Migrate, 'migrate block'), Surge: migrateSurge },
     ReschedulePolicy: { ...must(ReschedulePolicy, 'reschedule block'), Attempts: 10 },
@@ -49,9 +51,16 @@ export function setEligibility(world: World, { ID }: Node, eligibility: 'eligibl
 function drain(world: World, { ID }: Node, isLate: boolean): void {
   if (isLate) for (const alloc of world.state.allocsByNode(ID)) world.forced.add(alloc.ID);
   world.write((tx, { nowIso }) => {
-    const deadline = isLate ? { Deadline: minute, ForceDeadline: nowIso } : { Deadline: 0, ForceDeadline: zeroTime };
-    updateNodeDrain(tx, { nodeId: ID, drain: { ...deadline, IgnoreSystemJobs: false, StartedAt: nowIso }, nowIso });
+    const deadline = isLate
+      ? { Deadline: minute, ForceDeadline: nowIso }
+      : { Deadline: 0, ForceDeadline: zeroTime };
+    updateNodeDrain(tx, {
+      nodeId: ID,
+      drain: { ...deadline, IgnoreSystemJobs: false, StartedAt: nowIso },
+      nowIso,
+    });
   });
+  if (!isLate) world.write((tx, stamp) => evaluateFailedUpdates(tx, ID, stamp));
 }
 
 function bringBack(world: World, node: Node): void {
@@ -61,13 +70,26 @@ function bringBack(world: World, node: Node): void {
     changeNodeStatus(tx, { nodeId: node.ID, status: 'ready' }, stamp);
   });
 
+  for (const alloc of world.state.allocsByNode(node.ID)) {
+    const phase = world.processes.get(alloc.ID);
+    if (phase && !isTerminal(alloc)) setPhase(world, alloc, phase);
+  }
+
   for (const alloc of before.filter((each) => serves(world, each)))
-    world.check('return', world.state.alloc(alloc.ID)?.DesiredStatus !== 'run' && `${describeAlloc(alloc)} was stopped`);
+    world.check(
+      'return',
+      world.state.alloc(alloc.ID)?.DesiredStatus !== 'run' && `${describeAlloc(alloc)} was stopped`,
+    );
 
   if (node.SchedulingEligibility !== 'eligible') return;
   for (const alloc of world.state.allocsByNode(node.ID)) {
     if (world.processes.get(alloc.ID) !== 'serving' || !alloc.DesiredDescription.includes('lost')) continue;
-    if (alloc.DeploymentStatus?.Canary || alloc.DesiredTransition.Migrate || node.LastAllocUpdateIndex > alloc.AllocModifyIndex) continue;
+    if (
+      alloc.DeploymentStatus?.Canary ||
+      alloc.DesiredTransition.Migrate ||
+      node.LastAllocUpdateIndex > alloc.AllocModifyIndex
+    )
+      continue;
     const hasBetter = world.allocs.some(
       (each) =>
         each.Name === alloc.Name &&
@@ -85,7 +107,8 @@ function restart(world: World): void {
   const Replace = Boolean(world.setting.updateSurge);
   const running = world.allocs.filter((alloc) => !isTerminal(alloc) && alloc.ClientStatus === 'running');
   world.write((tx, { nowNs, uuid }) => {
-    const queued = () => make(AllocRestart, { ID: uuid(), Status: 'queued', Automatic: true, Replace, BatchSize: 1 });
+    const queued = () =>
+      make(AllocRestart, { ID: uuid(), Status: 'queued', Automatic: true, Replace, BatchSize: 1 });
     const transitions = new Map(running.map(({ ID }) => [ID, restartTransition(queued())]));
     updateAllocDesiredTransition(tx, { transitions, nowNs });
   });
@@ -94,16 +117,22 @@ function restart(world: World): void {
 function deploymentEvents(from: World): Step[] {
   const { deployment, job } = from;
   const group = deployment?.TaskGroups?.['web'];
-  if (!deployment || !group || isTerminalDeployment(deployment) || deployment.JobVersion !== job.Version) return [];
+  if (!deployment || !group || isTerminalDeployment(deployment) || deployment.JobVersion !== job.Version)
+    return [];
 
   const fail = (world: World) =>
-    world.write((tx, stamp) => failDeployment(tx, { deployment, description: 'failed' }, { stamp, trackedVersions }));
+    world.write((tx, stamp) =>
+      failDeployment(tx, { deployment, description: 'failed' }, { stamp, trackedVersions }),
+    );
   const promote = (world: World) =>
     world.write((tx, stamp) => {
       const evals = [jobEvaluation(job, { triggeredBy: 'deployment-watcher' }, stamp)];
       promoteDeployment(tx, { deploymentId: deployment.ID, evals, nowNs: stamp.nowNs });
     });
-  return [{ name: 'fail', run: fail }, ...(awaitsPromotion(from.state, group) ? [{ name: 'promote', run: promote }] : [])];
+  return [
+    { name: 'fail', run: fail },
+    ...(awaitsPromotion(from.state, group) ? [{ name: 'promote', run: promote }] : []),
+  ];
 }
 
 function nodeEvents(from: World, node: Node): Step[] {
@@ -113,17 +142,25 @@ function nodeEvents(from: World, node: Node): Step[] {
   const events: Step[] = [];
   if (!node.DrainStrategy && node.SchedulingEligibility !== 'eligible')
     events.push(event('enable', (world) => setEligibility(world, node, 'eligible')));
-  if (!from.state.allocsByNode(node.ID).some((alloc) => from.processes.has(alloc.ID) || !isTerminal(alloc))) return events;
+  if (!from.state.allocsByNode(node.ID).some((alloc) => from.processes.has(alloc.ID) || !isTerminal(alloc)))
+    return events;
 
-  events.push(event('lose', (world) => world.write((tx, at) => changeNodeStatus(tx, { nodeId: node.ID, status: 'down' }, at))));
+  events.push(
+    event('lose', (world) =>
+      world.write((tx, at) => changeNodeStatus(tx, { nodeId: node.ID, status: 'down' }, at)),
+    ),
+  );
   if (!node.DrainStrategy) events.push(event('drain', (world) => drain(world, node, false)));
-  else if (node.DrainStrategy.Deadline === 0) events.push(event('deadline', (world) => drain(world, node, true)));
+  else if (node.DrainStrategy.Deadline === 0)
+    events.push(event('deadline', (world) => drain(world, node, true)));
   return events;
 }
 
 /** Returns the events that are possible now. The first word of each name is its kind. */
 export function events(from: World): Step[] {
-  const running = from.allocs.filter((it) => it.ClientStatus === 'running' && !isTerminal(it) && from.isReachable(it));
+  const running = from.allocs.filter(
+    (it) => it.ClientStatus === 'running' && !isTerminal(it) && from.isReachable(it),
+  );
   const hasRestarted = from.allocs.some(({ DesiredTransition }) => DesiredTransition.Restart);
   return [
     { name: 'update', run: (world) => submit(world, 'good') },
@@ -131,9 +168,19 @@ export function events(from: World): Step[] {
     ...(hasRestarted ? [] : [{ name: 'restart', run: restart }]),
     ...deploymentEvents(from),
     ...from.nodes.flatMap((node) => nodeEvents(from, node)),
-    ...running.map((alloc): Step => ({ name: `crash ${describeAlloc(alloc)}`, run: (world) => exit(world, alloc, 'failed') })),
+    ...running.map(
+      (alloc): Step => ({
+        name: `crash ${describeAlloc(alloc)}`,
+        run: (world) => exit(world, alloc, 'failed'),
+      }),
+    ),
     ...running
       .filter((alloc) => serves(from, alloc))
-      .map((alloc): Step => ({ name: `relapse ${describeAlloc(alloc)}`, run: (world) => setPhase(world, alloc, 'failing') })),
+      .map(
+        (alloc): Step => ({
+          name: `relapse ${describeAlloc(alloc)}`,
+          run: (world) => setPhase(world, alloc, 'failing'),
+        }),
+      ),
   ];
 }

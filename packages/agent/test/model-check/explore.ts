@@ -33,7 +33,11 @@ function after(from: World, run: Step['run']): World {
 /** Returns three nodes with a healthy service. */
 function initialWorld(setting: Setting): World {
   let world = new World(setting);
-  for (const Name of ['a', 'b', 'c']) world.write((tx, { uuid, nowIso }) => upsertNode(tx, { node: mockNode({ ID: uuid(), Name }), nowIso }));
+  const Attributes = { ...mockNode().Attributes, 'serai.version': '0.6.0' };
+  for (const Name of ['a', 'b', 'c'])
+    world.write((tx, { uuid, nowIso }) =>
+      upsertNode(tx, { node: mockNode({ ID: uuid(), Name, Attributes }), nowIso }),
+    );
   const unused = world.nodes.slice(setting.packed ? 1 : setting.count);
   for (const node of unused) setEligibility(world, node, 'ineligible');
 
@@ -47,7 +51,8 @@ function initialWorld(setting: Setting): World {
 /** Returns what is unfinished in a world that changes no more by itself, unless only a person could finish it. */
 function deadlockOf(world: World): string | undefined {
   const { job, deployment, allocs, nodes, setting } = world;
-  if (!nodes.some((node) => node.Status === 'ready' && node.SchedulingEligibility === 'eligible')) return undefined;
+  if (!nodes.some((node) => node.Status === 'ready' && node.SchedulingEligibility === 'eligible'))
+    return undefined;
 
   const evaluated = after(world, (next) => {
     const evals = [jobEvaluation(job, { triggeredBy: 'job-register' }, next.stamp)];
@@ -58,14 +63,24 @@ function deadlockOf(world: World): string | undefined {
 
   const wanted = allocs.filter((alloc) => alloc.DesiredStatus === 'run' && !alloc.DeploymentStatus?.Canary);
   if (wanted.length < setting.count) return 'an instance is never replaced';
+
+  const hadFault =
+    world.forced.size > 0 || allocs.some((each) => each.ClientStatus === 'failed' || each.AllocStates);
+  const canStayUp = setting.count > 1 || setting.updateSurge || setting.canary;
+  if (canStayUp && !hadFault && !wanted.some((alloc) => serves(world, alloc))) return 'nothing serves';
+  const isDraining = nodes.some((node) => node.DrainStrategy);
+  if (isDraining && !hadFault && deployment?.Status === 'failed' && job.Version === 1)
+    return 'a failed update holds up a drain';
   if (codeOf(job) === 'bad' || deployment?.Status === 'failed') return undefined;
 
   const group = deployment?.TaskGroups?.['web'];
   const isUnpromoted = group !== undefined && awaitsPromotion(world.state, group);
   if (isUnpromoted && wanted.some((alloc) => codeOf(alloc.Job) === 'bad')) return undefined;
-  if (wanted.filter((alloc) => serves(world, alloc)).length !== setting.count) return 'the wrong number of instances serve';
-  if (nodes.some((node) => node.DrainStrategy)) return 'a drain never ends';
-  if (wanted.some((alloc) => isAllocRestartQueued(alloc) || isAllocRestarting(alloc))) return 'a restart never ends';
+  if (wanted.filter((alloc) => serves(world, alloc)).length !== setting.count)
+    return 'the wrong number of instances serve';
+  if (isDraining) return 'a drain never ends';
+  if (wanted.some((alloc) => isAllocRestartQueued(alloc) || isAllocRestarting(alloc)))
+    return 'a restart never ends';
   return deployment?.Status === 'running' && !isUnpromoted ? 'the deployment never ends' : undefined;
 }
 
@@ -93,7 +108,9 @@ export function explore(setting: Setting, history: History): { states: number; v
       if (deadlock) note(`deadlock: ${deadlock}`, from);
 
       const kinds = history[from.eventCount]?.split(' ');
-      const allowed = kinds ? events(from.world).filter(({ name }) => kinds.some((it) => it === 'any' || name.startsWith(it))) : [];
+      const allowed = kinds
+        ? events(from.world).filter(({ name }) => kinds.some((it) => it === 'any' || name.startsWith(it)))
+        : [];
       for (const visit of [...own, ...allowed.map((event) => take(event, from.eventCount + 1))]) {
         for (const violation of visit.world.violations) note(violation, visit);
         const key = hash('md5', `${visit.eventCount} ${visit.description}`, 'base64');

@@ -5,6 +5,7 @@ import { type Allocation, make, ServiceCheckState, TaskState } from '@serai/api'
 import { must } from '#base';
 import { isClientTerminal, isServerTerminal } from '#model';
 import { mockRegistration } from '#testing';
+import { awaitedBy, mayStillExit } from '../../src/client/allocs/predecessors.ts';
 import { registerAndContinueUpdates } from '../../src/server/evals/recovered-instances.ts';
 import { applyAllocReports } from '../../src/server/nodes/clients/report-queue.ts';
 import { describeAlloc, overlap } from '../sim/invariants/replacements.ts';
@@ -35,13 +36,21 @@ const hasVerdict = (alloc: Allocation): boolean => typeof alloc.DeploymentStatus
 
 /** A client judges an allocation's health once. */
 function verdict({ stamp }: World, alloc: Allocation, Healthy: boolean): Partial<Allocation> {
-  return hasVerdict(alloc) ? {} : { DeploymentStatus: { Healthy, Canary: false, Timestamp: stamp.nowIso, ModifyIndex: 0 } };
+  return hasVerdict(alloc)
+    ? {}
+    : { DeploymentStatus: { Healthy, Canary: false, Timestamp: stamp.nowIso, ModifyIndex: 0 } };
 }
 
 export function exit(world: World, alloc: Allocation, ClientStatus: 'complete' | 'failed'): void {
   world.processes.delete(alloc.ID);
-  const TaskStates = { web: make(TaskState, { ...alloc.TaskStates?.['web'], State: 'dead' }) };
-  report(world, alloc, { ClientStatus, TaskStates, ...(ClientStatus === 'failed' && verdict(world, alloc, false)) });
+  const TaskStates = {
+    web: make(TaskState, { ...alloc.TaskStates?.['web'], State: 'dead', FinishedAt: world.stamp.nowIso }),
+  };
+  report(world, alloc, {
+    ClientStatus,
+    TaskStates,
+    ...(ClientStatus === 'failed' && verdict(world, alloc, false)),
+  });
 }
 
 const restartsInPlace = ({ DesiredTransition: { Restart } }: Allocation): boolean =>
@@ -53,25 +62,35 @@ function finishStart(world: World, alloc: Allocation): void {
 
   const known = restartsInPlace(alloc) ? alloc.DesiredTransition.Restart : null;
   const Restart = known ? { ...known, Status: isGood ? 'complete' : 'failed' } : null;
-  report(world, alloc, { ...verdict(world, alloc, isGood), DesiredTransition: { ...alloc.DesiredTransition, Restart } });
+  report(world, alloc, {
+    ...verdict(world, alloc, isGood),
+    DesiredTransition: { ...alloc.DesiredTransition, Restart },
+  });
 }
 
-function mayStart(world: World, alloc: Allocation): boolean {
-  const previous = world.state.alloc(alloc.PreviousAllocation);
-  return previous?.NodeID !== alloc.NodeID || isClientTerminal(previous);
+function hasExited(world: World, allocId: string): boolean {
+  const alloc = world.state.alloc(allocId);
+  return !alloc || (!(mayStillExit(alloc) && world.isReachable(alloc)) && hasExited(world, awaitedBy(alloc)));
 }
 
 /** Does what the reachable clients do at once when the servers have changed their allocations. */
 export function followServers(world: World): void {
+  const startsFirst = world.setting.updateSurge || world.setting.canary;
   for (const alloc of world.allocs.toSorted((a, b) => a.CreateIndex - b.CreateIndex)) {
     if (!world.isReachable(alloc)) continue;
     const phase = world.processes.get(alloc.ID);
-    if (phase) {
+    // No start waits for the exit of an allocation that was replaced start-first, so one order of those is enough.
+    if (phase && startsFirst && isServerTerminal(alloc) && alloc.NextAllocation === '')
+      exit(world, alloc, 'complete');
+    else if (phase) {
       if (restartsInPlace(alloc) && phase !== 'starting') setPhase(world, alloc, 'starting');
     } else if (isClientTerminal(alloc)) continue;
     else if (isServerTerminal(alloc)) exit(world, alloc, 'complete');
-    else if (mayStart(world, alloc)) {
-      world.check('overlap', overlap(world.state, alloc, ({ ID }) => world.processes.has(ID)));
+    else if (hasExited(world, alloc.PreviousAllocation)) {
+      world.check(
+        'overlap',
+        overlap(world.state, alloc, ({ ID }) => world.processes.has(ID)),
+      );
       run(world, alloc, 'starting');
     }
   }
@@ -81,12 +100,16 @@ export function followServers(world: World): void {
 export function nodeSteps(from: World): Step[] {
   return from.allocs.flatMap((alloc): Step[] => {
     const phase = from.processes.get(alloc.ID);
-    const step = (what: string, run: Step['run']): Step[] => [{ name: `${describeAlloc(alloc)} ${what}`, run }];
+    const step = (what: string, run: Step['run']): Step[] => [
+      { name: `${describeAlloc(alloc)} ${what}`, run },
+    ];
     if (!phase || !from.isReachable(alloc)) return [];
     if (isServerTerminal(alloc)) return step('exits', (world) => exit(world, alloc, 'complete'));
-    if (alloc.ClientStatus === 'unknown') return step('is reported again', (world) => run(world, alloc, phase));
+    if (alloc.ClientStatus === 'unknown')
+      return step('is reported again', (world) => run(world, alloc, phase));
     if (phase === 'failing') return step('recovers', (world) => setPhase(world, alloc, 'serving'));
-    if (phase === 'starting' || !hasVerdict(alloc)) return step('is judged', (world) => finishStart(world, alloc));
+    if (phase === 'starting' || !hasVerdict(alloc))
+      return step('is judged', (world) => finishStart(world, alloc));
     return [];
   });
 }

@@ -3,6 +3,7 @@
 
 import type { Allocation, Evaluation } from '@serai/api';
 import { seededRandom } from '#base';
+import { isAllocRestarting, isAllocRestartRetried } from '#model';
 import { processEvalSync } from '#scheduler';
 import { upsertEvals } from '#state';
 import { advanceDeployment } from '../../src/server/deployments/deployment-steps.ts';
@@ -10,8 +11,13 @@ import { applyRestartStep, planRestarts } from '../../src/server/deployments/res
 import { planDrains } from '../../src/server/drain/drain-plan.ts';
 import { applyDrainStep } from '../../src/server/drain/drainer.ts';
 import { applyPlan } from '../../src/server/leader/plan/plan-applier.ts';
-import { describeAlloc, isOrderedDown, spreadVersion, tooFewServing } from '../sim/invariants/replacements.ts';
-import type { Step, World } from './world.ts';
+import {
+  describeAlloc,
+  isOrderedDown,
+  spreadVersion,
+  tooFewServing,
+} from '../sim/invariants/replacements.ts';
+import { codeOf, type Step, type World } from './world.ts';
 
 export const trackedVersions = 10;
 
@@ -28,9 +34,14 @@ export function schedule(world: World, evals: readonly Evaluation[]): void {
     random: seededRandom(world.state.index),
     nowNs: () => world.stamp.nowNs,
     submit: (plan) => {
-      const applied = world.write((tx, stamp) => applyPlan(tx, plan, { stamp, at: 0, count: 1, region: 'global' }));
+      const applied = world.write((tx, stamp) =>
+        applyPlan(tx, plan, { stamp, at: 0, count: 1, region: 'global' }),
+      );
       const { state } = world;
-      return { result: { ...applied, allocIndex: state.index, refreshIndex: applied.refresh ? state.index : 0 }, state };
+      return {
+        result: { ...applied, allocIndex: state.index, refreshIndex: applied.refresh ? state.index : 0 },
+        state,
+      };
     },
   });
   world.write((tx) => {
@@ -46,7 +57,11 @@ function checked(name: string, decide: Step['run']): Step {
     const serving = new Set(world.allocs.filter((alloc) => serves(world, alloc)).map(({ ID }) => ID));
     decide(world);
 
-    const rule = { count: world.setting.count, limit: 1, serves: (alloc: Allocation) => serves(world, alloc) };
+    const rule = {
+      count: world.setting.count,
+      limit: 1,
+      serves: (alloc: Allocation) => serves(world, alloc),
+    };
     for (const alloc of world.allocs) {
       if (!before.alloc(alloc.ID)) {
         world.check('version', spreadVersion(before, alloc));
@@ -62,7 +77,8 @@ function checked(name: string, decide: Step['run']): Step {
 /** Whether an instance that is drained gets a new version for which no canary has been promoted. */
 function skipsCanary({ setting, state, deployment }: World, placed: Allocation): boolean {
   const previous = state.alloc(placed.PreviousAllocation);
-  if (!setting.canary || !previous?.DesiredTransition.Migrate || previous.ClientStatus !== 'running') return false;
+  if (!setting.canary || !previous?.DesiredTransition.Migrate || previous.ClientStatus !== 'running')
+    return false;
   const buildOf = ({ Job }: Allocation) => Job?.TaskGroups?.[0]?.Tasks?.[0]?.Env?.['BUILD'];
   return buildOf(previous) !== buildOf(placed) && !deployment?.TaskGroups?.['web']?.Promoted;
 }
@@ -82,7 +98,12 @@ export function serverSteps(from: World): Step[] {
     WaitUntil > stamp.nowIso ? 'delayed' : Status,
   );
   for (const [kind, evals] of byKind)
-    steps.push(checked(`scheduler (${kind})`, (world) => schedule(world, kind === 'delayed' ? evals.slice(0, 1) : evals)));
+    steps.push(
+      checked(`scheduler (${kind})`, (world) => {
+        world.nowMs = Math.max(world.nowMs, ...evals.map(({ WaitUntil }) => Date.parse(WaitUntil)));
+        schedule(world, evals);
+      }),
+    );
 
   const nodeIds = from.nodes.map(({ ID }) => ID);
   const drains = planDrains(state, nodeIds, stamp.nowMs);
@@ -91,6 +112,16 @@ export function serverSteps(from: World): Step[] {
 
   if (planRestarts(state, job, { nowMs: stamp.nowMs, index: state.index }).transitions.size > 0)
     steps.push(checked('restart watcher', (world) => world.write((tx, at) => applyRestartStep(tx, job, at))));
+
+  const isRetryDue = from.allocs.some(
+    (alloc) => isAllocRestartRetried(alloc) && codeOf(alloc.Job) === 'good',
+  );
+  if (isRetryDue && codeOf(job) === 'good' && !from.allocs.some(isAllocRestarting))
+    steps.push(
+      checked('restart backoff', (world) =>
+        world.write((tx, at) => applyRestartStep(tx, job, { ...at, nowMs: Infinity })),
+      ),
+    );
 
   if (from.dueDeployment) steps.push(checked('deployment watcher', advance));
   return steps;

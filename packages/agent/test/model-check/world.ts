@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // One state of the model: the servers' real tables with one service, and what really runs on the nodes.
 
-import { type Allocation, type Deployment, type Job, type Node } from '@serai/api';
+import type { Allocation, Deployment, Job, Node } from '@serai/api';
 import { must } from '#base';
 import { isAllocRestartPending, isClientTerminal } from '#model';
 import { type RowChange, Tx } from '#state';
@@ -33,9 +33,6 @@ export interface Step {
   readonly run: (world: World) => void;
 }
 
-const nowMs = harnessStartNs / 1e6;
-const nowIso = new Date(nowMs).toISOString();
-
 export class World {
   readonly setting: Setting;
   state: Tx;
@@ -47,6 +44,8 @@ export class World {
   dueDeployment: string | undefined;
   /** What the last step has violated. */
   readonly violations: string[] = [];
+  /** Time stands still, except when a step lets the timers fire. */
+  nowMs: number;
   #ids: number;
 
   constructor(setting: Setting, from?: World) {
@@ -55,13 +54,14 @@ export class World {
     this.processes = new Map(from?.processes);
     this.forced = new Set(from?.forced);
     this.dueDeployment = from?.dueDeployment;
+    this.nowMs = from?.nowMs ?? harnessStartNs / 1e6;
     this.#ids = from ? from.#ids : 0;
   }
 
-  /** Time stands still: a timer that fires is a step. */
   get stamp(): Stamp {
     const uuid = () => `${(++this.#ids).toString(16).padStart(8, '0')}-0000-4000-8000-000000000000`;
-    return { nowMs, nowNs: harnessStartNs, nowIso, uuid };
+    const { nowMs } = this;
+    return { nowMs, nowNs: nowMs * 1e6, nowIso: new Date(nowMs).toISOString(), uuid };
   }
   get job(): Job {
     return must(this.state.job('default', 'app'), 'job');
@@ -89,7 +89,8 @@ export class World {
     for (const change of tx.changes.values()) {
       if (change.table !== 'allocs') continue;
       const { before, after } = change as RowChange<'allocs'>;
-      this.dueDeployment = healthChanged(before, after) ?? this.dueDeployment;
+      const id = healthChanged(before, after);
+      if (id && tx.deployment(id)?.Status === 'running') this.dueDeployment = id;
     }
     return result;
   }
@@ -102,8 +103,12 @@ export class World {
   describe(): string {
     const { job, deployment } = this;
     const group = deployment?.TaskGroups?.['web'];
-    const evals = this.state.evalsByJob('default', 'app').map((each) => `${each.Status} ${each.WaitUntil > nowIso}`);
-    const allocs = this.allocs.toSorted((a, b) => a.Name.localeCompare(b.Name) || a.CreateIndex - b.CreateIndex);
+    const evals = this.state
+      .evalsByJob('default', 'app')
+      .map((each) => `${each.Status} ${Date.parse(each.WaitUntil) > this.nowMs}`);
+    const allocs = this.allocs.toSorted(
+      (a, b) => a.Name.localeCompare(b.Name) || a.CreateIndex - b.CreateIndex,
+    );
     const matters = (alloc: Allocation, at: number): boolean =>
       alloc.DesiredStatus === 'run' ||
       !isClientTerminal(alloc) ||
@@ -114,7 +119,9 @@ export class World {
       `job v${job.Version} ${codeOf(job)}, evaluations ${[...new Set(evals)].sort()}`,
       `deployment v${deployment?.JobVersion} ${deployment?.Status} ${this.dueDeployment ? 'due' : ''}`,
       `${group?.HealthyAllocs}/${group?.DesiredTotal} healthy, ${group?.UnhealthyAllocs} unhealthy, promoted ${group?.Promoted}`,
-      ...this.nodes.map((it) => `${it.Name} ${it.Status} ${it.SchedulingEligibility} ${it.DrainStrategy?.Deadline ?? ''}`),
+      ...this.nodes.map(
+        (it) => `${it.Name} ${it.Status} ${it.SchedulingEligibility} ${it.DrainStrategy?.Deadline ?? ''}`,
+      ),
       ...allocs.filter(matters).map((alloc) => this.#describeAlloc(alloc)),
     ].join('\n');
   }
@@ -129,6 +136,7 @@ export class World {
       alloc.DeploymentID === this.deployment?.ID && 'deployed',
       alloc.NextAllocation && 'replaced',
       alloc.RescheduleTracker?.Events?.length,
+      this.forced.has(alloc.ID) && 'forced',
       Migrate && 'migrate',
       Surge && 'surge',
       Reschedule && 'reschedule',
@@ -140,4 +148,5 @@ export class World {
 }
 
 /** Returns whether a job version's code is `good` or `bad`. */
-export const codeOf = (job: Job | null): string | undefined => job?.TaskGroups?.[0]?.Tasks?.[0]?.Env?.['CODE'];
+export const codeOf = (job: Job | null): string | undefined =>
+  job?.TaskGroups?.[0]?.Tasks?.[0]?.Env?.['CODE'];

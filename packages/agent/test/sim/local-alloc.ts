@@ -107,14 +107,10 @@ export class LocalAlloc {
     }
     const before = [this.#alloc.PreviousAllocation, ...(this.#alloc.PreemptedAllocations ?? [])];
     if (before.some((id) => id !== '' && !this.#agent.isOver(id))) return;
-    const { clock, random, machine } = this.#agent;
-    if (!machine.runtime) {
-      this.#start = clock.after(20 + random.int(2_000), () => this.#run(undefined));
-      return;
-    }
+
     const canceled = new AbortController();
     this.#start = { cancel: () => canceled.abort() };
-    machine.runtime.prepare(this.#agent, this.#alloc, canceled.signal).then(
+    this.#prepare(canceled.signal).then(
       (container) => this.#run(container),
       (error: unknown) => {
         if (canceled.signal.aborted) return;
@@ -122,6 +118,14 @@ export class LocalAlloc {
         this.#over(true);
       },
     );
+  }
+
+  async #prepare(signal: AbortSignal): Promise<Container | undefined> {
+    const { clock, random, machine } = this.#agent;
+    if (this.#startedAt === never) await this.#agent.awaitExit(this.#alloc.PreviousAllocation, signal);
+    if (machine.runtime) return await machine.runtime.prepare(this.#agent, this.#alloc, signal);
+    await clock.sleep(20 + random.int(2_000), signal);
+    return undefined;
   }
 
   #run(container: Container | undefined): void {

@@ -8,6 +8,7 @@ import { AllocSync, AllocWatcher, Registration } from '#client';
 import { allocIndex, isClientTerminal } from '#model';
 import type { RpcCaller } from '#rpc';
 import { mockNode, mockNodeResources, ProcessClock, type SimNetwork, type SimTime } from '#testing';
+import { exitWatcher } from '../../src/client/allocs/predecessors.ts';
 import { isBatchLike, metaKeys } from './jobs.ts';
 import { LocalAlloc, type SavedAlloc } from './local-alloc.ts';
 import { short, type Trace } from './trace.ts';
@@ -19,6 +20,7 @@ export interface MachineDependencies {
   readonly log: Logger;
   /** Returns false once faults have stopped. After that, tasks of good jobs don't fail. */
   readonly tasksMayFail: () => boolean;
+  readonly onStart: (alloc: Allocation) => void;
 }
 
 /** What a container of a Compose project was started with, and how it behaves. */
@@ -118,6 +120,7 @@ export class Machine {
 
   /** Starts a process, which exits by itself if the job specifies that. */
   run(alloc: Allocation, container?: Container): Process {
+    this.#deps.onStart(alloc);
     const startedMs = this.#deps.time.nowMs;
     const process: Process = {
       allocId: alloc.ID,
@@ -298,6 +301,12 @@ export class Agent {
   /** Returns whether an allocation has finished. Its replacement waits for that. */
   isOver(allocId: string): boolean {
     return this.#allocs.get(allocId)?.isOver ?? true;
+  }
+  /** Follows an allocation's predecessors through the servers, with the client's own code. */
+  awaitExit(allocId: string, signal: AbortSignal): Promise<void> {
+    const { node, deps } = this.#machine;
+    const own = { region: 'global', secretId: () => node.SecretID };
+    return exitWatcher(own, { rpc: this.rpc, clock: this.clock, log: deps.log })(allocId, signal, () => {});
   }
   onOver(): void {
     for (const local of this.#allocs.values()) local.tryStart();

@@ -2,7 +2,7 @@
 // One simulation run: a server, its clients and users, on virtual time, with all randomness derived from the seed.
 // First users and faults are active. Then all faults end, and the cluster must settle into a correct state.
 
-import { Eval_List, Job_List, make, Node_List, type QueryMeta } from '@serai/api';
+import { type Allocation, Eval_List, Job_List, make, Node_List, type QueryMeta } from '@serai/api';
 import { type LogEntry, type Logger, LogHub, seededRandom } from '#base';
 import type { ServerContext } from '#server';
 import { ProcessClock, SimNetwork, SimTime } from '#testing';
@@ -10,6 +10,7 @@ import { trackSignals } from './abandoned-signals.ts';
 import { Faults } from './faults.ts';
 import { type Finding, findingsAtRest } from './invariants/at-rest.ts';
 import { DuringChecks } from './invariants/during.ts';
+import { ReplacementChecks } from './invariants/replacing.ts';
 import { ServingCheck } from './invariants/serving.ts';
 import { Machine } from './machine.ts';
 import { Operator } from './operator.ts';
@@ -89,6 +90,11 @@ class Simulation {
     this.#clock = new ProcessClock(this.#time);
     const log = this.#logger();
     const during = new DuringChecks({ trace, violation: this.#violation });
+    const replacements = new ReplacementChecks(this.#violation);
+    const onStart = (alloc: Allocation): void =>
+      replacements.onStart(alloc, ({ ID }) =>
+        this.#machines.some(({ running }) => running.some(({ allocId }) => allocId === ID)),
+      );
     this.#server = new ServerProcess(options.seed, {
       time: this.#time,
       network: this.#network,
@@ -97,6 +103,7 @@ class Simulation {
       onCommit: (commit) => {
         this.#commits += 1;
         during.onCommit(commit);
+        replacements.onCommit(commit);
         this.#projects?.onCommit(commit);
       },
       violation: this.#violation,
@@ -107,7 +114,14 @@ class Simulation {
     for (let i = 0; i < options.nodes; i++) {
       const tasksMayFail = (): boolean => this.#busy;
       this.#machines.push(
-        new Machine(i, options.seed, { time: this.#time, network: this.#network, trace, log, tasksMayFail }),
+        new Machine(i, options.seed, {
+          time: this.#time,
+          network: this.#network,
+          trace,
+          log,
+          tasksMayFail,
+          onStart,
+        }),
       );
     }
     this.#operator = new Operator(options, {

@@ -172,6 +172,8 @@ export const DesiredTransition = struct('DesiredTransition', {
   Surge: opt(bool),
   /** With `Migrate`: the ID of the node on which a rebalancing wants its replacement. */
   MoveTo: opt(str),
+  /** With `Migrate`: a user stopped it, so its replacement gets the job's current version even if that has failed. */
+  UseCurrentVersion: opt(bool),
   /** Its latest rolling restart. In a client's report, the restart that it requests or has finished. */
   Restart: opt(ptr(AllocRestart)),
   /** The tasks whose volume was emptied for a dump that is not loaded yet. Until it is, the allocation gets no traffic. */

@@ -35,12 +35,17 @@ export function stopOldCanaries(
 }
 
 /**
- * Splits a task group's allocations, for the scheduler, into the current deployment's canaries and the rest. Canaries
- * that were lost with their node are in neither list.
+ * Splits a task group's allocations, for the scheduler, into the current deployment's canaries and the rest. Unpromoted
+ * canaries that are lost or drained stop, and are in neither list. Promoted ones are replaced like any instance.
  */
 export function currentCanaries(
   allocs: readonly Allocation[],
-  options: { readonly collected: ReconcileCollector; readonly tainted: TaintedNodes; readonly nowNs: number },
+  options: {
+    readonly collected: ReconcileCollector;
+    readonly tainted: TaintedNodes;
+    readonly nowNs: number;
+    readonly isPromoted: boolean;
+  },
 ): { canaries: Allocation[]; rest: Allocation[] } {
   const { collected, tainted, nowNs } = options;
   if (allocs.length === 0) return { canaries: [], rest: [] };
@@ -49,13 +54,13 @@ export function currentCanaries(
   const mine = allocs.filter((alloc) => ids.has(alloc.ID));
   if (mine.length === 0) return { canaries: [], rest: [...allocs] };
   const sets = sortByTaint(mine, tainted, nowNs);
+  const canaries = sets.untainted.filter((alloc) => !isTerminal(alloc));
+  if (options.isPromoted) return { canaries, rest: [...allocs] };
+
   for (const alloc of sets.migrate) collected.stop({ alloc, description: stopReason.migrating });
   for (const alloc of sets.lost) collected.stop(lostStop(alloc));
   const gone = new Set([...sets.migrate, ...sets.lost].map((alloc) => alloc.ID));
-  return {
-    canaries: sets.untainted.filter((alloc) => !isTerminal(alloc)),
-    rest: allocs.filter((alloc) => !gone.has(alloc.ID)),
-  };
+  return { canaries, rest: allocs.filter((alloc) => !gone.has(alloc.ID)) };
 }
 
 /**

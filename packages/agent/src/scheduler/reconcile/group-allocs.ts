@@ -48,7 +48,7 @@ export interface GroupAllocs {
   /** Lost, but their client may run them for a while, so they are replaced later. */
   readonly lostLater: readonly Allocation[];
   readonly disconnecting: readonly Allocation[];
-  /** Disconnected allocations that the group's policy does not replace. */
+  /** They keep their place, and later stages leave them alone: disconnected without a replacement, or being repaired. */
   readonly absent: readonly Allocation[];
   readonly canaries: readonly Allocation[];
   /** No other canaries are placed for these until the policy reschedules them. */
@@ -62,6 +62,12 @@ export interface GroupAllocs {
 /** Whether a group's deployment waits for its canaries to be promoted. */
 export const isCanarying = ({ state }: GroupContext): boolean =>
   state.DesiredCanaries !== 0 && !state.Promoted;
+
+/** Whether the deployment allows more instances of the current version. */
+export function mayAdvance(context: GroupContext): boolean {
+  const { paused, failed } = context.collected.progress;
+  return !paused && !failed && !isCanarying(context);
+}
 
 /** Returns the allocations of a group that keep their names. */
 export function nameHolders({
@@ -112,7 +118,12 @@ function findCanaries(
   const kept = stopOldCanaries(allocs, collected, counts);
   // With surge, promoted canaries are ordinary allocations, which a drain must not stop early.
   if (state.Promoted && groupSurge(group) > 0) return { canaries: [], rest: kept };
-  return currentCanaries(kept, { collected, tainted: input.tainted, nowNs: input.nowNs });
+  return currentCanaries(kept, {
+    collected,
+    tainted: input.tainted,
+    nowNs: input.nowNs,
+    isPromoted: state.Promoted,
+  });
 }
 
 function sortByNode(
@@ -133,7 +144,13 @@ function sortByNode(
   const { stop, kept } =
     reconnecting.length === 0
       ? { stop: [], kept: [] }
-      : reconnect({ returning: reconnecting, all: without(allocs, lost), job, nowNs: input.nowNs });
+      : reconnect({
+          returning: reconnecting,
+          all: without(allocs, lost),
+          job,
+          nowNs: input.nowNs,
+          keepsOutdated: !mayAdvance(context),
+        });
   for (const each of stop) stopInGroup(context, each);
   for (const alloc of kept) collected.note(alloc);
   const stopped = stop.map(({ alloc }) => alloc);
@@ -239,7 +256,8 @@ function withoutExcess(context: GroupContext, sets: GroupAllocs, names: AllocNam
   return dropped(sets, stopped);
 }
 
-function dropped(sets: GroupAllocs, gone: readonly Allocation[]): GroupAllocs {
+/** Returns a group's allocations without those that are `gone`. */
+export function dropped(sets: GroupAllocs, gone: readonly Allocation[]): GroupAllocs {
   return {
     ...sets,
     untainted: without(sets.untainted, gone),

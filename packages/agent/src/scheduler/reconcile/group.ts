@@ -2,17 +2,13 @@
 // Reconciles one task group of a service or batch job, in stages whose decisions build on each other:
 // sort and stop (group-allocs.ts) → in-place updates → canaries → placements → destructive updates → migrations → deployment.
 
-import type { Allocation, Job, TaskGroup } from '@serai/api';
+import type { Allocation, TaskGroup } from '@serai/api';
 import {
-  availabilityOf,
   contestedVolume,
-  drainsLikeUpdate,
   groupSurge,
-  isFailing,
-  isHealthyReplica,
+  isClientTerminal,
   replicatedVolume,
-  spareReplicas,
-  updateSurge,
+  tasksUpdated,
   writerOf,
 } from '#model';
 import { delayedRescheduling } from '../evaluations.ts';
@@ -25,14 +21,17 @@ import {
   type GroupAllocs,
   type GroupContext,
   isCanarying,
+  mayAdvance,
   nameHolders,
   sortGroupAllocs,
   stopInGroup,
   withoutDelayed,
 } from './group-allocs.ts';
+import { placeBeside, replaceOutdated } from './outdated.ts';
 import { DesiredCounts, type Placement, stopReason } from './result.ts';
-import { runsOnlyOnce, withoutOldAllocs } from './standing.ts';
-import { relapsedCount, updateLimit, updateOrder } from './update-limit.ts';
+import { runsOnlyOnce, unreplacedAllocs, withoutOldAllocs } from './standing.ts';
+import { updateLimit } from './update-limit.ts';
+import { inVersion, repairForDrain, versionBefore } from './versions.ts';
 
 /** A group's allocations after the in-place updates. */
 interface Updated extends GroupAllocs {
@@ -53,7 +52,7 @@ export function reconcileGroup(from: Omit<GroupContext, 'state' | 'counts'>): bo
   const current = withoutOldAllocs(allocs, job);
   before.counts.ignore += allocs.length - current.length;
   const { sets: sorted, considered, names } = sortGroupAllocs(before, current);
-  const sets = updateInPlace(before, sorted);
+  const sets = updateInPlace(before, repairForDrain(before, sorted));
   const DesiredCanaries = placeCanaries(before, sets, names);
   const context = DesiredCanaries > 0 ? { ...before, state: { ...before.state, DesiredCanaries } } : before;
   const missing = missingPlacements(context, sets);
@@ -87,19 +86,23 @@ function updateInPlace(context: GroupContext, sets: GroupAllocs): Updated {
 
 /** Places the missing canaries. Returns the number that the group wants, or 0 if none are missing. */
 function placeCanaries(context: GroupContext, sets: Updated, names: AllocNames): number {
-  const { group, collected, counts, state } = context;
+  const { job, group, collected, counts, state } = context;
   const wanted = hasUpdateStrategy(group) ? (group.Update?.Canary ?? 0) : 0;
+  if (wanted === 0) return 0;
+
   const mine = collected.progress.current?.ID;
   const again = sets.rescheduleNow.filter((a) => a.DeploymentStatus?.Canary && a.DeploymentID === mine);
   const existing = [...sets.canaries, ...sets.failedCanaries, ...again];
   const missing = wanted - existing.length;
+  const migrating = sets.migrate.filter(({ Job }) => Job && tasksUpdated(job, Job, group.Name));
+  const outdated = sets.destructive.length > 0 ? sets.destructive : migrating;
   // Canaries begin an update. One that began without any gets none when a lost instance of an old version returns.
-  const beginsUpdate = sets.destructive.length > 0 && !collected.progress.stateOf(group.Name);
+  const beginsUpdate = outdated.length > 0 && !collected.progress.stateOf(group.Name);
   if (!beginsUpdate && !isCanarying(context)) return 0;
   if (missing <= 0 || state.Promoted) return 0;
   if (collected.progress.paused || collected.progress.failed) return wanted;
   counts.canary += missing;
-  const replaced = [...sets.destructive, ...sets.rescheduleNow, ...sets.lost];
+  const replaced = [...outdated, ...sets.rescheduleNow, ...sets.lost];
   for (const name of names.nextCanaries(missing, { existing, replaced }))
     collected.place({ name, group, canary: true });
   return wanted;
@@ -126,11 +129,29 @@ function missingPlacements(context: GroupContext, sets: GroupAllocs): Placement[
   for (const alloc of sets.lost)
     if (wanted.length < room && isFree(alloc.Name)) wanted.push(replacement(context, alloc));
   if (wanted.length >= room) return wanted;
-  const version = inVersion(context, versionBefore(context, sets.untainted));
   // Of those that failed or were lost, only the ones that are replaced keep their names.
   const names = AllocNames.of(context, nameHolders(sets));
   for (const { name } of wanted) names.take(name);
-  return [...wanted, ...names.next(room - wanted.length).map((name) => ({ name, ...version }))];
+  return [...wanted, ...newPlacements(context, sets, names.next(room - wanted.length))];
+}
+
+/**
+ * Returns the placements for unused names. One may be the late replacement of an allocation that was stopped while no
+ * node had capacity. It names that predecessor if it must wait for its exit, or if the deployment is held up.
+ */
+function newPlacements(context: GroupContext, sets: GroupAllocs, names: readonly string[]): Placement[] {
+  const { job, allocs } = context;
+  const version = inVersion(context, isCanarying(context) ? olderVersion(job, sets.untainted) : undefined);
+  const unreplaced = unreplacedAllocs(job, allocs);
+  return names.map((name) => {
+    const previous = unreplaced.get(name);
+    if (!previous) return { name, ...version };
+    // One that was stopped before this version was submitted may be from any time.
+    const isRecent = previous.AllocModifyIndex > job.JobModifyIndex;
+    const isLinked =
+      !isClientTerminal(previous) || (isRecent && (!mayAdvance(context) || versionBefore(context, previous)));
+    return isLinked ? replacement(context, previous) : { name, ...version };
+  });
 }
 
 /** Returns the failed allocations that are replaced now, as far as the count has room, and stops the others. */
@@ -157,26 +178,16 @@ function replacement(context: GroupContext, alloc: Allocation): Placement {
   return {
     name: alloc.Name,
     previous: alloc,
-    ...inVersion(context, canary ? undefined : versionBefore(context, [alloc])),
+    ...inVersion(context, canary ? undefined : versionBefore(context, alloc)),
     ...(canary && isCanarying(context) && { canary }),
   };
-}
-
-/** While canaries are not promoted, everything else stays at the version that ran before. */
-function versionBefore(context: GroupContext, allocs: readonly Allocation[]): Job | undefined {
-  return isCanarying(context) ? olderVersion(context.job, allocs) : undefined;
-}
-
-/** Returns the fields of a placement of this job version, or by default of the current one. */
-function inVersion({ group }: GroupContext, job: Job | undefined): { group: TaskGroup; job?: Job } {
-  return job ? { group: job.TaskGroups?.find(({ Name }) => Name === group.Name) ?? group, job } : { group };
 }
 
 /** Places what is missing and replaces what is outdated, as far as the deployment allows. Returns what it replaces. */
 function placeAndReplace(context: GroupContext, sets: Updated, missing: readonly Placement[]): Allocation[] {
   const { collected, counts, group, allocs } = context;
   const { progress } = collected;
-  const ready = !progress.paused && !progress.failed && !isCanarying(context);
+  const ready = mayAdvance(context);
   const isReplicated = replicatedVolume(group) !== undefined;
   // An instance that had to wait for its volume, as in a restore, has lost the link to its predecessor.
   const hasData = (name: string): boolean =>
@@ -193,35 +204,14 @@ function placeAndReplace(context: GroupContext, sets: Updated, missing: readonly
     counts.place++;
     if (placement.stopPrevious !== undefined) counts.stop++;
   }
-  const { checks = {} } = context.input;
-  const { outdated, restarting } = updateOrder(group, { allocs, checks, outdated: sets.destructive });
+
   const changing = sets.destructive.length + sets.migrate.length;
-  const of = {
-    group,
-    progress,
-    restarting,
-    running: sets.untainted,
-    changing,
-    isCanarying: isCanarying(context),
-  };
+  const pace = { group, progress, running: sets.untainted, changing, isCanarying: isCanarying(context) };
   // A member that waits for its node must not hold up the repair of the others.
-  const limit = ready ? updateLimit(of) - (isReplicated ? 0 : placing.length) : 0;
-  const surge = updateSurge(group);
-  const healthyLimit = outdated.length > 0 ? limit - relapsedCount(of, checks) : 0;
-  const replaced: Allocation[] = [];
-  let spare = spareReplicas(checks, group, sets.untainted);
-  for (const alloc of outdated) {
-    if (replaced.length >= limit) break;
-    if (replaced.length >= healthyLimit && !isFailing(availabilityOf(checks, alloc, group.Update))) continue;
-    if (isReplicated && isHealthyReplica(checks, alloc) && spare-- <= 0) continue;
-    if (surge === 0 || sets.surge?.isExpendable(alloc))
-      collected.place({ name: alloc.Name, group, previous: alloc, stopPrevious: stopReason.updating });
-    else if (sets.surge?.take(surge)) placeBeside(context, alloc, undefined);
-    else continue;
-    replaced.push(alloc);
-  }
+  const limit = ready ? updateLimit(pace) - (isReplicated ? 0 : placing.length) : 0;
+  const replaced = limit > 0 && sets.destructive.length > 0 ? replaceOutdated(context, sets, limit) : [];
   counts.destructive += replaced.length;
-  counts.ignore += outdated.length - replaced.length;
+  counts.ignore += sets.destructive.length - replaced.length;
   return replaced;
 }
 
@@ -233,20 +223,6 @@ function awaitsSharing(group: TaskGroup, outdated: readonly Allocation[]): boole
     const contested = contestedVolume({ group, name: alloc.Name }, writerOf(alloc));
     return shared.some(({ Source }) => Source === contested);
   });
-}
-
-/** Places a surge replacement. It has no `previous`, for whose exit its client would wait. */
-function placeBeside(context: GroupContext, alloc: Allocation, job: Job | undefined): void {
-  const version = inVersion(context, job);
-  const isDrained = alloc.DesiredTransition.Migrate && context.input.tainted.get(alloc.NodeID)?.DrainStrategy;
-  const mayStopFirst = isDrained && drainsLikeUpdate(context.job, version.group);
-  context.collected.place({
-    name: alloc.Name,
-    surge: alloc,
-    ...version,
-    ...(mayStopFirst && { mayStopFirst }),
-  });
-  context.counts.surge++;
 }
 
 /** Returns the failed allocations that stay for now. An evaluation will look at them when their delay is over. */
@@ -276,12 +252,7 @@ function migrate(context: GroupContext, sets: GroupAllocs): void {
       collected.stop({ alloc, description: stopReason.migrating });
       collected.place(replacement(context, alloc));
     } else if (sets.surge.take(groupSurge(group))) {
-      // A version whose deployment failed would never become healthy.
-      placeBeside(
-        context,
-        alloc,
-        collected.progress.failed ? olderVersion(job, [alloc]) : versionBefore(context, [alloc]),
-      );
+      placeBeside(context, alloc, versionBefore(context, alloc));
     } else {
       counts.ignore++;
       continue;

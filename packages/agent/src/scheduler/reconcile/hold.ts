@@ -9,7 +9,8 @@ import { ReconcileCollector, type ReconcileInput } from './collector.ts';
 import { DeploymentProgress } from './deployment-progress.ts';
 import { reconcileGroup } from './group.ts';
 import type { GroupContext } from './group-allocs.ts';
-import { DesiredCounts, stopReason } from './result.ts';
+import { DesiredCounts } from './result.ts';
+import { unreplacedAllocs } from './standing.ts';
 
 /** Reconciles a group against the job version that it runs, instead of the current one. */
 export function holdGroup(name: string, from: Omit<GroupContext, 'group' | 'state' | 'counts'>): void {
@@ -29,19 +30,10 @@ export function holdGroup(name: string, from: Omit<GroupContext, 'group' | 'stat
 
 /** Returns the allocations that should run, including those that were lost, drained or preempted and have no replacement yet. */
 function wantedInstances(allocs: readonly Allocation[], job: Job): Allocation[] {
-  const own = allocs
+  const running = allocs
     .filter((alloc) => isSinceStart(alloc, job) && !alloc.DeploymentStatus?.Canary)
-    .filter(({ DesiredDescription }) => DesiredDescription !== stopReason.surgeFailed)
-    .sort((a, b) => a.CreateIndex - b.CreateIndex);
-  const newest = new Map(own.map((alloc) => [alloc.Name, alloc]));
-  const isUnreplaced = (alloc: Allocation): boolean =>
-    newest.get(alloc.Name) === alloc &&
-    (alloc.DesiredDescription === stopReason.lost ||
-      alloc.DesiredDescription === stopReason.migrating ||
-      alloc.DesiredStatus === 'evict');
-  return own.filter(
-    (alloc) => alloc.NextAllocation === '' && (!isServerTerminal(alloc) || isUnreplaced(alloc)),
-  );
+    .filter((alloc) => alloc.NextAllocation === '' && !isServerTerminal(alloc));
+  return [...running, ...unreplacedAllocs(job, allocs).values()];
 }
 
 /** Returns the newest job version that has been healthy, or else the newest one. */

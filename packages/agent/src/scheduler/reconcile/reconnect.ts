@@ -2,7 +2,7 @@
 // Decides whether the original allocation or its replacement is kept when a disconnected client reconnects.
 
 import type { Allocation, Job } from '@serai/api';
-import { clientStatus, isServerTerminal, isTerminal } from '#model';
+import { clientStatus, isServerTerminal, isTerminal, tasksUpdated } from '#model';
 import { nsOfIso, withClientStatus } from '../alloc-rows.ts';
 import { disconnectRulesOf } from './disconnect.ts';
 import { type Stop, stopReason } from './result.ts';
@@ -24,6 +24,8 @@ export function reconnect(options: {
   readonly all: readonly Allocation[];
   readonly job: Job;
   readonly nowNs: number;
+  /** Whether the deployment is held up, so that nothing would replace an original with outdated tasks. */
+  readonly keepsOutdated?: boolean;
 }): ReconnectOutcome {
   const stopped = new Map<string, Stop>();
   const kept: Allocation[] = [];
@@ -39,7 +41,10 @@ export function reconnect(options: {
         !isTerminal(alloc) &&
         !stopped.has(alloc.ID),
     );
-    if (!isWanted(original, options.job) || replacements.some((other) => isPreferred(other, original))) {
+    if (
+      !isWanted(original, options.job, options.keepsOutdated) ||
+      replacements.some((other) => isPreferred(other, original))
+    ) {
       stop(original);
       continue;
     }
@@ -50,8 +55,8 @@ export function reconnect(options: {
   return { stop: [...stopped.values()], kept };
 }
 
-/** Still of the current version, healthy and not about to go elsewhere. */
-function isWanted(original: Allocation, job: Job): boolean {
+/** Whether an original is of a wanted version, healthy and not about to go elsewhere. */
+function isWanted(original: Allocation, job: Job, keepsOutdated = false): boolean {
   const transition = original.DesiredTransition;
   return (
     !isServerTerminal(original) &&
@@ -60,7 +65,8 @@ function isWanted(original: Allocation, job: Job): boolean {
     !transition.Reschedule &&
     !transition.ForceReschedule &&
     original.Job?.CreateIndex === job.CreateIndex &&
-    original.Job.Version >= job.Version
+    (original.Job.Version >= job.Version ||
+      (keepsOutdated && tasksUpdated(job, original.Job, original.TaskGroup)))
   );
 }
 

@@ -71,6 +71,8 @@ export const stopReason = {
   lost: 'alloc is lost since its node is down',
   updating: 'alloc is being updated due to job update',
   surgeFailed: 'alloc not needed because its deployment failed and the old alloc still runs',
+  repaired:
+    'alloc of a failed update is being replaced with the working version, so that a drain can continue',
   nodeTainted: 'system alloc not needed as node is tainted',
   reconnected: 'alloc not needed due to disconnected client reconnect',
   unknown: 'alloc is unknown since its node is disconnected',

@@ -2,7 +2,7 @@
 // Does an allocation still count towards its group?
 
 import type { Allocation, Job } from '@serai/api';
-import { clientStatus, isClientTerminal, isServerTerminal, isTerminal } from '#model';
+import { clientStatus, isClientTerminal, isServerTerminal, isSinceStart, isTerminal } from '#model';
 import { reschedulePolicyOf } from './reschedule.ts';
 import { stopReason } from './result.ts';
 
@@ -53,4 +53,21 @@ export function withoutOldAllocs(allocs: readonly Allocation[], job: Job): Alloc
       (alloc.Job.CreateIndex < job.CreateIndex || (isBatch && alloc.Job.Version < job.Version));
     return !(older && isTerminal(alloc));
   });
+}
+
+/** Returns, by name, the allocations that were lost, drained or preempted and have had no replacement since. */
+export function unreplacedAllocs(job: Job, allocs: readonly Allocation[]): Map<string, Allocation> {
+  const gaveWay = ({ DesiredDescription: reason }: Allocation): boolean =>
+    reason === stopReason.surgeFailed || reason === stopReason.reconnected;
+  const byAge = withoutOldAllocs(allocs, job)
+    .filter((alloc) => isSinceStart(alloc, job) && !alloc.DeploymentStatus?.Canary && !gaveWay(alloc))
+    .sort((a, b) => a.CreateIndex - b.CreateIndex);
+
+  const newest = new Map(byAge.map((alloc) => [alloc.Name, alloc]));
+  for (const [name, { DesiredDescription: reason, DesiredStatus, NextAllocation }] of newest) {
+    const wasDisplaced =
+      reason === stopReason.lost || reason === stopReason.migrating || DesiredStatus === 'evict';
+    if (!wasDisplaced || NextAllocation !== '') newest.delete(name);
+  }
+  return newest;
 }

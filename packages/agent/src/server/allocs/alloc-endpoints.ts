@@ -152,6 +152,7 @@ async function stopAlloc(
     if (!alloc) throw new AppError('not-found', `Unknown allocation ${JSON.stringify(args.AllocID)}`);
     // As in Nomad, `Reschedule` leaves a batch allocation's replacement to its policy.
     const ForceReschedule = alloc.Job?.Type === 'batch' && !args.Reschedule ? true : null;
+    const UseCurrentVersion = alloc.Job?.Version !== tx.job(alloc.Namespace, alloc.JobID)?.Version;
     const evaluation = newEvaluation(
       {
         Namespace: alloc.Namespace,
@@ -163,7 +164,7 @@ async function stopAlloc(
       at,
     );
     updateAllocDesiredTransition(tx, {
-      transitions: new Map([[alloc.ID, { ...transition, ForceReschedule }]]),
+      transitions: new Map([[alloc.ID, { ...transition, ForceReschedule, UseCurrentVersion }]]),
       evals: [evaluation],
       nowNs: at.nowNs,
     });

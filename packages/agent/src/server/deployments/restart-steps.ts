@@ -27,25 +27,26 @@ import {
   isServerTerminal,
   isTerminal,
   replicatedVolume,
+  ServingCount,
   spareReplicas,
   updateSurge,
 } from '#model';
-import { failingFirst } from '#scheduler';
+import { failingFirst, stopReason } from '#scheduler';
 import { type StateReader, stopAllocs, type Tx, updateAllocDesiredTransition } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import {
+  expectedInstances,
   hasActiveDeployment,
   isBeingScheduled,
-  RestartBudget,
   type RolloutReader,
-} from './restart-budget.ts';
+} from './restart-turns.ts';
 
 const { canceled, complete, failed, restarting } = allocRestartStatus;
 /** Delay before a template's failed replacement is tried again. */
 const retryBackoff: Backoff = { minMs: 30_000, maxMs: 3_600_000 };
-/** Milliseconds after which a restart that waits for healthy members of a replicated volume looks again. */
-const replicaRecheckMs = 5_000;
+/** Milliseconds after which a restart that waits for other instances looks at their checks again. */
+const recheckMs = 5_000;
 const unchanged = { Migrate: null, Reschedule: null, ForceReschedule: null, NoShutdownDelay: null };
 
 /**
@@ -89,7 +90,8 @@ export function planRestarts(
   const failedIds = new Set(
     allocs.map(restartOf).flatMap((each) => (each?.Status === failed ? each.ID : [])),
   );
-  const [isDeploying, isScheduling] = [hasActiveDeployment(state, of), isBeingScheduled(state, of)];
+  const isDeploying = hasActiveDeployment(state, of);
+  const isScheduling = isBeingScheduled(state, of);
   for (const [name, members] of Map.groupBy(allocs, (alloc) => alloc.TaskGroup)) {
     const group = job?.Stop ? undefined : findTaskGroup(job, name);
     const running = members.filter(isAllocRestarting);
@@ -112,10 +114,14 @@ export function planRestarts(
     }
     // The next step sees these results before it starts anything.
     if (!group || plan.transitions.size > changes || queued.length === 0) continue;
-    const budget = isScheduling ? undefined : new RestartBudget(members, isDeploying);
+    const serving = new ServingCount(state, members, group.Update);
     const next = replicatedVolume(group) ? nextReplica(state, { group, members, queued }) : queued;
-    if (next.length === 0) plan.wakeAtMs = Math.min(plan.wakeAtMs, now.nowMs + replicaRecheckMs);
-    startNext(plan, { group, members, queued: next, busy: running.length, budget }, now);
+    startNext(
+      plan,
+      { group, members, queued: next, busy: running.length, serving, isDeploying, isScheduling },
+      now,
+    );
+    if (running.length === 0) plan.wakeAtMs = Math.min(plan.wakeAtMs, now.nowMs + recheckMs);
   }
   return plan;
 }
@@ -144,8 +150,12 @@ function settle(
   const successors = restart.Replace
     ? namesakes.filter((each) => each.CreateIndex > restart.StartIndex && !isServerTerminal(each))
     : [];
-  const isGone =
-    isServerTerminal(alloc) && (!restart.Replace || allocIndex(alloc.Name) >= (group?.Count ?? 0));
+  // An older allocation may have taken its place, after a rollback or the return of a node.
+  const getsSuccessor =
+    restart.Replace &&
+    allocIndex(alloc.Name) < (group?.Count ?? 0) &&
+    namesakes.every((each) => isTerminal(each) || each.DeploymentStatus?.Canary);
+  const isGone = isServerTerminal(alloc) && !getsSuccessor;
   let problem: string | undefined;
   if (successors.some((each) => each.DeploymentStatus?.Healthy && !isTerminal(each))) {
     if (isServerTerminal(alloc)) end(plan, alloc, complete, '');
@@ -197,15 +207,21 @@ function startNext(
     members: readonly Allocation[];
     queued: readonly Allocation[];
     busy: number;
-    /** Undefined while no instance may be taken down. */
-    budget: RestartBudget | undefined;
+    serving: ServingCount;
+    isDeploying: boolean;
+    isScheduling: boolean;
   },
   { nowMs, index }: Now,
 ): void {
-  const { group } = of;
+  const { group, serving } = of;
   const isHeldUp = of.members.some(holdsUpTemplateRestarts);
   const failedBefore = (alloc: Allocation): number => Number(Boolean(restartOf(alloc)?.Description));
   const byName = Map.groupBy(of.members, (alloc) => alloc.Name);
+  const expectedByTemplate = expectedInstances(of.members, serving, true);
+  const expectedByUser = expectedInstances(of.members, serving, of.isDeploying);
+  const mayGoDown = (alloc: Allocation, { Automatic, BatchSize }: AllocRestart): boolean =>
+    !of.isScheduling && serving.mayStop(alloc, (Automatic ? expectedByTemplate : expectedByUser) - BatchSize);
+
   let { busy } = of;
   for (const alloc of of.queued.toSorted(
     (a, b) => failedBefore(b) - failedBefore(a) || allocIndex(a.Name) - allocIndex(b.Name),
@@ -214,8 +230,10 @@ function startNext(
     if (!restart || (restart.Automatic && isHeldUp && !failedBefore(alloc))) continue;
     const surge = restart.Replace ? updateSurge(group) : 0;
     if (busy >= Math.min(restart.BatchSize, surge || Infinity)) continue;
-    if (surge > 0 ? hasSurgeReplacement(alloc, byName.get(alloc.Name) ?? []) : !of.budget?.take(alloc))
+    if (surge > 0 ? hasSurgeReplacement(alloc, byName.get(alloc.Name) ?? []) : !mayGoDown(alloc, restart))
       continue;
+
+    serving.remove(alloc);
     busy++;
     const DeadlineMs = nowMs + Math.ceil(restartTimeNs(group) / 1e6);
     const transition = restartTransition({

@@ -11,26 +11,26 @@
 
 import type { Allocation, DrainStrategy, Job, TaskGroup } from '@serai/api';
 import {
-  type Availability,
   availabilityOf,
   findTaskGroup,
   hasFinished,
-  isAllocBrokenByRestart,
   isAllocRestarting,
   isClientTerminal,
-  isFailing,
   isHealthyReplica,
   isServerTerminal,
   isSystemLike,
   isTerminal,
   migrateSurge,
   replicatedVolume,
+  reportedHealth,
   runsOnce,
+  ServingCount,
+  servingLevel,
   spareReplicas,
   withDependencies,
 } from '#model';
 import type { StateReader } from '#state';
-import { inheritsSurge, isSurging, replacementsOf } from './start-first.ts';
+import { awaitsUpdate, inheritsSurge, isSurging, replacementsOf } from './start-first.ts';
 
 /** A node whose drain has finished. */
 export interface DrainedNode {
@@ -147,7 +147,7 @@ class Planner {
 
   #moveReplicas(movable: readonly Allocation[], job: Job, group: TaskGroup): void {
     for (const alloc of movable) {
-      const staying = this.#state.allocsByJob(job.Namespace, job.ID).filter((each) => !this.#isMoving(each));
+      const staying = this.#remaining(job, group);
       if (!isNeededReplica(this.#state, alloc, { group, staying })) this.#move([alloc]);
     }
   }
@@ -155,56 +155,48 @@ class Planner {
   #moveInstances(movable: readonly Allocation[], job: Job, group: TaskGroup): void {
     // Moving an unhealthy allocation doesn't reduce availability.
     this.#move(movable.filter((alloc) => isDown(this.#state, alloc, group)));
-    const availability = (alloc: Allocation): Availability =>
-      availabilityOf(this.#state, alloc, group.Migrate);
-    const { weak = [], sound = [] } = Object.groupBy(
-      movable.filter((alloc) => !this.#isMoving(alloc)),
-      (alloc) => (availability(alloc) === 'available' ? 'sound' : 'weak'),
-    );
+    const serving = new ServingCount(this.#state, this.#remaining(job, group), group.Migrate);
+    const worstFirst = movable
+      .filter(({ ID }) => !this.#migrate.has(ID))
+      .sort((a, b) => serving.levelOf(a) - serving.levelOf(b));
+
     const surge = migrateSurge(group);
     if (surge > 0) {
-      const allocs = this.#state.allocsByJob(job.Namespace, job.ID);
-      const surging = allocs.filter((alloc) => alloc.TaskGroup === group.Name && isSurging(alloc));
-      const next = [...weak, ...sound].slice(0, Math.max(0, surge - surging.length));
+      const surging = allocsOf(this.#state, job, group).filter(isSurging);
+      const next = worstFirst.slice(0, Math.max(0, surge - surging.length));
       this.#move(next);
       for (const { ID } of next) this.#surge.add(ID);
       return;
     }
-    const needed = group.Count - (group.Migrate?.MaxParallel ?? 1);
-    const spare = (counts: (alloc: Allocation) => boolean): number =>
-      Math.max(0, this.#staying(job, group).filter(counts).length - needed);
-    // One that serves in part may leave while enough others do as much. An available one needs available ones.
-    const weakIds = new Set(weak.map(({ ID }) => ID));
-    const mayServe = (alloc: Allocation): boolean =>
-      weakIds.has(alloc.ID) || ['available', 'impaired'].includes(availability(alloc));
-    if (weak.length > 0) this.#move(weak.slice(0, spare(mayServe)));
-    this.#move(
-      sound.slice(
-        0,
-        spare((alloc) => availability(alloc) === 'available'),
-      ),
-    );
-    for (const alloc of [...weak, ...sound])
-      if (this.#isMoving(alloc) && inheritsSurge(this.#state, alloc)) this.#surge.add(alloc.ID);
+
+    const needed = neededDuringDrain(group);
+    for (const alloc of worstFirst) {
+      // An instance finishes its start first, unless the group can spare one more.
+      const isStarting = reportedHealth(alloc) === undefined || isAllocRestarting(alloc);
+      if (isStarting ? serving.atLeast(servingLevel.full) <= needed : !serving.mayStop(alloc, needed))
+        continue;
+      serving.remove(alloc);
+      this.#move([alloc]);
+      if (inheritsSurge(this.#state, alloc) || awaitsUpdate(this.#state, alloc, group))
+        this.#surge.add(alloc.ID);
+    }
   }
 
-  /** Returns a group's allocations on all nodes that have become healthy, except those that are migrating. */
-  #staying(job: Job, group: TaskGroup): Allocation[] {
-    const allocs = this.#state.allocsByJob(job.Namespace, job.ID);
-    return allocs.filter(
-      (alloc) =>
-        alloc.TaskGroup === group.Name &&
-        alloc.Job?.CreateIndex === job.CreateIndex &&
-        !isTerminal(alloc) &&
-        !this.#isMoving(alloc) &&
-        isHealthyForMigration(alloc, group),
+  /** Returns a group's allocations on all nodes, except those that are migrating. */
+  #remaining(job: Job, group: TaskGroup): Allocation[] {
+    return allocsOf(this.#state, job, group).filter(
+      (alloc) => isMovable(alloc) && !this.#migrate.has(alloc.ID),
     );
-  }
-
-  #isMoving(alloc: Allocation): boolean {
-    return alloc.DesiredTransition.Migrate === true || this.#migrate.has(alloc.ID);
   }
 }
+
+function allocsOf(state: StateReader, job: Job, group: TaskGroup): Allocation[] {
+  return state
+    .allocsByJob(job.Namespace, job.ID)
+    .filter((alloc) => alloc.TaskGroup === group.Name && alloc.Job?.CreateIndex === job.CreateIndex);
+}
+
+const neededDuringDrain = (group: TaskGroup): number => group.Count - (group.Migrate?.MaxParallel ?? 1);
 
 function typeOf(alloc: Allocation): string {
   return alloc.Job?.Type ?? '';
@@ -278,48 +270,31 @@ function obstaclesInGroup(state: StateReader, onNode: readonly Allocation[]): [s
   const job = first && state.job(first.Namespace, first.JobID);
   const group = first && findTaskGroup(job, first.TaskGroup);
   if (job?.Type !== 'service' || !group || runsOnce(group) || migrateSurge(group) > 0) return [];
+
+  const staying = allocsOf(state, job, group);
   if (replicatedVolume(group)) {
-    const staying = state.allocsByJob(job.Namespace, job.ID).filter((each) => each.TaskGroup === group.Name);
     const failing = ({ ID }: Allocation): number =>
       group.Count - 1 - staying.filter((each) => each.ID !== ID && isHealthyReplica(state, each)).length;
     return onNode
       .filter((alloc) => isNeededReplica(state, alloc, { group, staying }))
       .map((alloc) => [alloc.ID, failing(alloc)]);
   }
-  const failing = state
-    .allocsByJob(job.Namespace, job.ID)
-    .filter((each) => each.TaskGroup === group.Name && each.NodeID !== first.NodeID && !isTerminal(each))
-    .flatMap((each) => {
-      const now = isBroken(each) ? 'down' : availabilityOf(state, each, group.Migrate);
-      return isFailing(now) || (now === 'starting' && each.DeploymentStatus?.Healthy) ? [now] : [];
-    });
-  const notServing = failing.filter((each) => each !== 'impaired');
+
+  const serving = new ServingCount(state, staying, group.Migrate);
+  // An instance that is starting, or that this drain replaces, only delays the drain.
+  const recovering = staying.filter(
+    (each) => !isTerminal(each) && (each.NodeID === first.NodeID || reportedHealth(each) === undefined),
+  );
+  const recoveringCount = new ServingCount(state, recovering, group.Migrate);
   return onNode.flatMap((alloc): [string, number][] => {
-    const { length } = availabilityOf(state, alloc, group.Migrate) === 'available' ? failing : notServing;
-    return length >= (group.Migrate?.MaxParallel ?? 1) && !isDown(state, alloc, group)
-      ? [[alloc.ID, length]]
-      : [];
+    const level = serving.levelOf(alloc);
+    const expected = recoveringCount.atLeast(servingLevel.none) - recoveringCount.atLeast(level);
+    if (serving.mayStop(alloc, neededDuringDrain(group) - expected)) return [];
+    return [[alloc.ID, group.Count - serving.atLeast(level) - expected]];
   });
 }
 
 const groupKey = (alloc: Allocation): string =>
   `${alloc.Namespace}\u0000${alloc.JobID}\u0000${alloc.TaskGroup}`;
 
-function isBroken(alloc: Allocation): boolean {
-  return alloc.DeploymentStatus?.Healthy === false || isAllocBrokenByRestart(alloc);
-}
-
-/**
- * Whether an allocation counts as healthy while others of its group migrate. Clients report health for groups with a
- * migrate block. For other groups, running is enough.
- */
-export function isHealthyForMigration(alloc: Allocation, group: TaskGroup): boolean {
-  if (isAllocRestarting(alloc) || isAllocBrokenByRestart(alloc)) return false;
-  const healthy = alloc.DeploymentStatus?.Healthy ?? null;
-  if (healthy !== null) return healthy;
-  return !isWatched(group) && alloc.ClientStatus === 'running';
-}
-
-function isWatched(group: TaskGroup): boolean {
-  return group.Migrate !== null && group.Migrate.HealthCheck !== 'manual';
-}
+const isBroken = (alloc: Allocation): boolean => reportedHealth(alloc) === false;

@@ -9,6 +9,7 @@ import {
   type Tx,
   updateAllocDesiredTransition,
   updateNodeDrain,
+  upsertEvals,
 } from '#state';
 import type { CoreContext } from '../core/context.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
@@ -128,6 +129,16 @@ export function applyDrainStep(tx: Tx, nodeIds: readonly string[], stamp: Stamp)
   });
   for (const node of plan.complete) completeDrain(tx, node, stamp);
   return plan;
+}
+
+/** Has the scheduler repair the instances that failed updates have broken, for which a node's drain would wait. */
+export function evaluateFailedUpdates(tx: Tx, nodeId: string, stamp: Stamp): void {
+  const jobs = new Set(
+    tx.allocsByNode(nodeId).flatMap(({ Namespace, JobID }) => tx.job(Namespace, JobID) ?? []),
+  );
+  for (const job of jobs)
+    if (job.Type === 'service' && tx.latestDeployment(job.Namespace, job.ID)?.Status === 'failed')
+      upsertEvals(tx, [jobEvaluation(job, { triggeredBy: 'node-drain' }, stamp)]);
 }
 
 function completeDrain(tx: Tx, { nodeId, deadlineReached }: DrainedNode, stamp: Stamp): void {

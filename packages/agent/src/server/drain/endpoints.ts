@@ -21,6 +21,7 @@ import { nodeEvaluations } from '../nodes/node-evaluations.ts';
 import { knownNode } from '../nodes/node-operations.ts';
 import { evalFields } from '../nodes/node-response.ts';
 import { startOperation } from '../operations/start.ts';
+import { evaluateFailedUpdates } from './drainer.ts';
 import { cancelPendingMoves } from './start-first.ts';
 import { cancelVolumeDrains, drainArgs, volumeDrain } from './volume-drain.ts';
 
@@ -87,6 +88,7 @@ function changeDrain(tx: Tx, args: Args<typeof Node_UpdateDrain>, stamp: Stamp):
       timestamp: stamp.nowIso,
     },
   });
+  if (drain) evaluateFailedUpdates(tx, node.ID, stamp);
   return evals;
 }
 

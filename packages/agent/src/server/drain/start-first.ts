@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
 // Allocations that keep serving on a draining node until their replacement is healthy.
 
-import type { Allocation } from '@serai/api';
+import type { Allocation, TaskGroup } from '@serai/api';
 import {
   drainsLikeUpdate,
   findTaskGroup,
+  handsOver,
   isAllocRestarting,
   isServerTerminal,
   isTerminal,
   migrateSurge,
   runsOnce,
+  updateSurge,
 } from '#model';
 import { type StateReader, stopAllocs, type Tx, updateAllocDesiredTransition } from '#state';
 
@@ -42,6 +44,12 @@ export function replacementsOf(state: StateReader, alloc: Allocation): Allocatio
       (each) => each.Name === alloc.Name && each.CreateIndex > alloc.CreateIndex && !isServerTerminal(each),
     );
 }
+
+/** Whether a start-first update has already placed an allocation's replacement, which may yet fail. */
+export const awaitsUpdate = (state: StateReader, alloc: Allocation, group: TaskGroup): boolean =>
+  updateSurge(group) > 0 &&
+  !handsOver(group) &&
+  replacementsOf(state, alloc).some((each) => !each.DeploymentStatus?.Canary);
 
 /**
  * Keeps the Compose services of a canceled drain on their node if their replacement is not healthy yet. No deadline

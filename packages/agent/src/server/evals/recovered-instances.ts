@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// An update waits while instances that it has already replaced are not available. Their recovery lets it continue.
+// An update waits while too few instances serve. Their recovery lets it continue.
 
 import type { Allocation, ServiceRegistration } from '@serai/api';
-import { availabilityOf, findTaskGroup } from '#model';
+import { findTaskGroup, type ServingLevel, servingLevelOf } from '#model';
 import {
   isTerminalDeployment,
   type StateReader,
@@ -19,23 +19,35 @@ export function registerAndContinueUpdates(
   services: readonly ServiceRegistration[],
   stamp: Stamp,
 ): void {
-  const awaited = services
-    .flatMap(({ AllocID }) => tx.alloc(AllocID) ?? [])
-    .filter((alloc) => holdsUpUpdate(tx, alloc));
+  const awaited = awaitedByUpdates(
+    tx,
+    services.flatMap(({ AllocID }) => tx.alloc(AllocID) ?? []),
+  );
   upsertServiceRegistrations(tx, services);
   continueUpdates(tx, awaited, stamp);
 }
 
-/** Whether an allocation has become healthy in a deployment that is still active, but is not available now. */
-export function holdsUpUpdate(state: StateReader, alloc: Allocation): boolean {
-  const deployment = alloc.DeploymentStatus?.Healthy ? state.deployment(alloc.DeploymentID) : undefined;
-  if (!deployment || isTerminalDeployment(deployment)) return false;
-  return availabilityOf(state, alloc, findTaskGroup(alloc.Job, alloc.TaskGroup)?.Update) !== 'available';
+/** Allocations that an update may be waiting for, with how well each serves. */
+type Awaited = ReadonlyMap<Allocation, ServingLevel>;
+
+const levelOf = (state: StateReader, alloc: Allocation): ServingLevel =>
+  servingLevelOf(state, alloc, findTaskGroup(alloc.Job, alloc.TaskGroup)?.Update ?? null);
+
+/** Selects the allocations whose job has an active deployment. Its watcher already follows those that it is starting. */
+export function awaitedByUpdates(state: StateReader, allocs: readonly Allocation[]): Awaited {
+  const isAwaited = (alloc: Allocation): boolean => {
+    const deployment = state.latestDeployment(alloc.Namespace, alloc.JobID);
+    if (!deployment || isTerminalDeployment(deployment)) return false;
+    return alloc.DeploymentID !== deployment.ID || alloc.DeploymentStatus?.Healthy === true;
+  };
+  return new Map(allocs.filter(isAwaited).map((alloc) => [alloc, levelOf(state, alloc)]));
 }
 
-/** Evaluates the jobs of the allocations that held up an update before this transaction, and no longer do. */
-export function continueUpdates(tx: Tx, awaited: readonly Allocation[], stamp: Stamp): void {
-  const recovered = awaited.filter((before) => !holdsUpUpdate(tx, tx.alloc(before.ID) ?? before));
-  const jobs = new Set(recovered.flatMap(({ Namespace, JobID }) => tx.job(Namespace, JobID) ?? []));
+/** Evaluates the jobs of the awaited allocations that serve better now than before this transaction. */
+export function continueUpdates(tx: Tx, awaited: Awaited, stamp: Stamp): void {
+  const recovered = [...awaited].filter(
+    ([alloc, before]) => levelOf(tx, tx.alloc(alloc.ID) ?? alloc) > before,
+  );
+  const jobs = new Set(recovered.flatMap(([{ Namespace, JobID }]) => tx.job(Namespace, JobID) ?? []));
   for (const job of jobs) upsertEvals(tx, [jobEvaluation(job, { triggeredBy: 'alloc-healthy' }, stamp)]);
 }

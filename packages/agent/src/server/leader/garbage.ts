@@ -281,10 +281,15 @@ function isAllocCollectable(state: StateReader, alloc: AllocOutline, cutoff: num
 
 /**
  * Whether an allocation records that a group has finished, which would otherwise run again, or is an instance that a group
- * which is held at an earlier version has yet to replace.
+ * which is held at an earlier version, or whose update has not succeeded, has yet to replace.
  */
 function isPartOfRelease(state: StateReader, outline: AllocOutline, job: Job): boolean {
-  const isCurrent = job.Release && outline.NextAllocation === '' && isSinceStart(outline, job);
+  const isDeploying =
+    !job.Stable &&
+    job.Type === 'service' &&
+    state.latestDeployment(job.Namespace, job.ID)?.JobVersion === job.Version;
+  const mayBeAwaited = job.Release || (isDeploying && outline.AllocModifyIndex > job.JobModifyIndex);
+  const isCurrent = mayBeAwaited && outline.NextAllocation === '' && isSinceStart(outline, job);
   const alloc = isCurrent ? state.alloc(outline.ID) : undefined;
   if (!alloc) return false;
   const group = findTaskGroup(job, alloc.TaskGroup);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A lost allocation that nothing has replaced continues when its node returns:
+// A lost allocation continues when its node returns, unless its replacement is serving or has a newer version:
 //
 //   running ──(node down)──▶ stop, lost ──(node back)──▶ run, unknown ──(the node's report)──▶ running
 //
@@ -10,17 +10,29 @@ import type { Allocation, Job, Node, TaskGroup } from '@serai/api';
 import {
   allocIndex,
   allocQuotaUsage,
+  bootIdAttribute,
   clientStatus,
   findTaskGroup,
   isNomadNode,
+  isRecreated,
   isTerminal,
   quotaExhausted,
   quotaLimitOf,
   runsOnce,
+  servingLevel,
+  servingLevelOf,
+  tasksUpdated,
   usesClusterNetwork,
 } from '#model';
 import { hostVolumeError, stopReason, volumeLocationRule } from '#scheduler';
-import { isNodeAlive, resumeAlloc, type StateReader, type Tx, updateAllocDesiredTransition } from '#state';
+import {
+  isNodeAlive,
+  resumeAlloc,
+  type StateReader,
+  stopAllocs,
+  type Tx,
+  updateAllocDesiredTransition,
+} from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { nodeDescriptions } from './node-descriptions.ts';
 
@@ -30,7 +42,6 @@ const migrate = { Migrate: true, Reschedule: null, ForceReschedule: null, NoShut
 const isOnlyLost = (alloc: Allocation): boolean =>
   alloc.ClientStatus === clientStatus.lost &&
   alloc.DesiredDescription === stopReason.lost &&
-  alloc.NextAllocation === '' &&
   !alloc.DesiredTransition.Migrate;
 
 /** Whether a node was revoked or reset. */
@@ -44,8 +55,8 @@ export function awaitsItsNode(state: StateReader, alloc: Allocation): boolean {
   const node = state.node(alloc.NodeID);
   const group = findTaskGroup(job, alloc.TaskGroup);
   if (!node || !job || !group || !mayContinue(job, group) || !mayReturnTo(node, alloc)) return false;
-  if (keepsRevokedToken(node, group) || !isStillWanted(state, alloc, job) || isReplaced(state, alloc))
-    return false;
+  if (keepsRevokedToken(node, group) || !isStillWanted(state, alloc, job)) return false;
+  if (isReplaced(state, alloc, unreadyReplacements(state, alloc))) return false;
   if (usesClusterNetwork(group) && state.countByIndex('networkAddresses', 'alloc', alloc.ID) === 0)
     return false;
   const user = { job, group, name };
@@ -71,8 +82,14 @@ export const isNodeAwaited = (state: StateReader, node: Node): boolean =>
 
 /** Resumes the allocations that await a node. Call it in the transaction that brings the node back, before that. */
 export function resumeLostAllocs(tx: Tx, node: Node, region: string, { nowNs }: Stamp): void {
-  for (const alloc of [...tx.allocsByNode(node.ID)])
-    if (awaitsItsNode(tx, alloc) && fitsQuota(tx, alloc, region)) resumeAlloc(tx, alloc, nowNs);
+  for (const alloc of [...tx.allocsByNode(node.ID)]) {
+    if (!awaitsItsNode(tx, alloc)) continue;
+    const replacements = unreadyReplacements(tx, alloc);
+    // A replacement that stops frees as much quota as the allocation needs.
+    if (replacements.every(isTerminal) && !fitsQuota(tx, alloc, region)) continue;
+    stopAllocs(tx, { ids: replacements.map(({ ID }) => ID), description: stopReason.reconnected, nowNs });
+    resumeAlloc(tx, alloc, nowNs);
+  }
 }
 
 /** Makes sure that the lost ones among these allocations never continue, as `alloc stop` does. */
@@ -84,6 +101,21 @@ export function abandonLostAllocs(tx: Tx, allocs: readonly Allocation[], { nowNs
 /** Abandons the lost allocations of a revoked or reset node, before its new registration clears that description. */
 export function abandonIfExpelled(tx: Tx, node: Node, stamp: Stamp): void {
   if (isExpelled(node)) abandonLostAllocs(tx, tx.allocsByNode(node.ID), stamp);
+}
+
+/**
+ * Abandons the lost allocations of a rebooted node whose replacements have started, since their tasks would start again
+ * beside those. An agent that reports no boot ID may have rebooted.
+ */
+export function abandonIfRebooted(tx: Tx, known: Node, registered: Node, stamp: Stamp): void {
+  const bootId = registered.Attributes?.[bootIdAttribute];
+  if (bootId && bootId === known.Attributes?.[bootIdAttribute]) return;
+
+  const hasStarted = (each: Allocation): boolean => !isTerminal(each) && hasRunningTask(each);
+  const overtaken = tx
+    .allocsByNode(known.ID)
+    .filter((alloc) => isOnlyLost(alloc) && unreadyReplacements(tx, alloc).some(hasStarted));
+  abandonLostAllocs(tx, overtaken, stamp);
 }
 
 const wasHealthy = ({ TaskStates, DeploymentStatus: status }: Allocation): boolean =>
@@ -124,20 +156,49 @@ function isStillWanted(state: StateReader, alloc: Allocation, ran: Job): boolean
   );
 }
 
+/** Returns the replacements of a lost allocation that give way to it: they run the same tasks, and have not served yet. */
+function unreadyReplacements(state: StateReader, alloc: Allocation): Allocation[] {
+  if (alloc.Job?.Type === 'system') return [];
+  const hasSameTasks = ({ Job: job }: Allocation): boolean =>
+    job !== null &&
+    alloc.Job !== null &&
+    !isRecreated(alloc, job) &&
+    !tasksUpdated(job, alloc.Job, alloc.TaskGroup);
+  const hasServed = (each: Allocation): boolean =>
+    each.DeploymentStatus?.Healthy === true || servingLevelOf(state, each, null) >= servingLevel.unproven;
+  return state
+    .allocOutlinesByJob(alloc.Namespace, alloc.JobID)
+    .filter(({ Name, CreateIndex }) => Name === alloc.Name && CreateIndex > alloc.CreateIndex)
+    .toArray()
+    .flatMap(({ ID }) => state.alloc(ID) ?? [])
+    .filter((each) => !hasServed(each) && hasSameTasks(each));
+}
+
 /**
- * Whether another allocation has taken a lost one's place. One that had to wait for capacity does not name its
- * predecessor, and may have ended since.
+ * Whether an allocation other than the `ignored` ones has taken a lost one's place. One that had to wait for capacity
+ * may not name its predecessor, and may have ended since. An unpromoted canary takes nobody's place.
  */
-export function isReplaced(state: StateReader, alloc: Allocation): boolean {
+export function isReplaced(
+  state: StateReader,
+  alloc: Allocation,
+  ignored: readonly Allocation[] = [],
+): boolean {
+  const ignoredIds = new Set([alloc, ...ignored].map(({ ID }) => ID));
+  if (alloc.NextAllocation !== '' && !ignoredIds.has(alloc.NextAllocation)) return true;
+
   const job = state.job(alloc.Namespace, alloc.JobID);
   // A system allocation can only be replaced on its own node.
   if (job?.Type === 'system') return false;
+
+  const deployed = state.latestDeployment(alloc.Namespace, alloc.JobID)?.TaskGroups?.[alloc.TaskGroup];
+  if (deployed && !deployed.Promoted) for (const id of deployed.PlacedCanaries ?? []) ignoredIds.add(id);
   const group = state
     .allocOutlinesByJob(alloc.Namespace, alloc.JobID)
-    .filter(({ ID, TaskGroup }) => TaskGroup === alloc.TaskGroup && ID !== alloc.ID)
+    .filter(({ ID, TaskGroup }) => TaskGroup === alloc.TaskGroup && !ignoredIds.has(ID))
     .toArray();
   const live = group.filter((each) => !isTerminal(each));
-  if (live.length >= (findTaskGroup(job, alloc.TaskGroup)?.Count ?? 0)) return true;
+  if (new Set(live.map(({ Name }) => Name)).size >= (findTaskGroup(job, alloc.TaskGroup)?.Count ?? 0))
+    return true;
   const later = group.filter(({ CreateIndex }) => CreateIndex >= alloc.AllocModifyIndex);
   return [...live, ...later].some(({ Name }) => Name === alloc.Name);
 }

@@ -6,13 +6,20 @@ import { AppError } from '#base';
 import { computeNodeClass, isClientTerminal, isNomadNode, wasResumed } from '#model';
 import type { RpcContext } from '#rpc';
 import { looksLikeToken } from '#secrets';
-import { clusterMetadata, type NodeEventInput, type StateReader, type Tx, upsertNode } from '#state';
+import {
+  clusterMetadata,
+  isNodeAlive,
+  type NodeEventInput,
+  type StateReader,
+  type Tx,
+  upsertNode,
+} from '#state';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { isDifferentAgent, rejectDuplicateAgent } from './clients/duplicate-agent.ts';
 import { claimMigratedNode, rejectForeignNode, rejectForeignTasks } from './clients/foreign-node.ts';
 import type { NodeContext } from './context.ts';
-import { abandonIfExpelled, isNodeAwaited, resumeLostAllocs } from './lost-allocs.ts';
+import { abandonIfExpelled, abandonIfRebooted, isNodeAwaited, resumeLostAllocs } from './lost-allocs.ts';
 import { replaceMovedAllocs } from './moved-allocs.ts';
 import { nodeDescriptions } from './node-descriptions.ts';
 import { changesPlacement, nodeEvaluations, transitionNeedsEvaluation } from './node-evaluations.ts';
@@ -119,6 +126,7 @@ function resumeAtRegistration(tx: Tx, given: Node, region: string, stamp: Stamp)
   const node = tx.node(given.ID);
   if (node?.SecretID !== given.SecretID) return [];
   abandonIfExpelled(tx, node, stamp);
+  if (!isNodeAlive(node)) abandonIfRebooted(tx, node, given, stamp);
   if (!isNodeAwaited(tx, node)) return [];
   resumeLostAllocs(tx, node, region, stamp);
   const event = { message: 'Node re-registered', subsystem: clusterSubsystem, timestamp: stamp.nowIso };

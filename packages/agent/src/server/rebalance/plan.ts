@@ -4,10 +4,16 @@
 
 import type { Allocation, Job, Node, TaskGroup } from '@serai/api';
 import { type SlicedWork, seededRandom } from '#base';
-import { availabilityOf, isFailing, isHeldGroup, isTerminal, privilegeRequests } from '#model';
+import {
+  isHeldGroup,
+  isTerminal,
+  privilegeRequests,
+  reportedHealth,
+  ServingCount,
+  servingLevel,
+} from '#model';
 import { hostRequests, jobTargetsNode, planEvenSpread, type SpreadMove, type UnevenGroup } from '#scheduler';
 import { isTerminalDeployment, type StateReader } from '#state';
-import { isHealthyForMigration } from '../drain/drain-plan.ts';
 import { acceptsAllocs } from '../nodes/node-evaluations.ts';
 
 /** Why a group has no moves now. */
@@ -128,12 +134,9 @@ function obstacleOf(state: StateReader, view: GroupView): Obstacle | undefined {
   const reason = whyTied(view.group) ?? whyUpdating(state, view);
   if (reason !== undefined) return { status: 'skipped', reason };
   const { group, allocs, live } = view;
-  const isSettled = (alloc: Allocation): boolean =>
-    alloc.ClientStatus === 'running' &&
-    !alloc.DesiredTransition.Migrate &&
-    isHealthyForMigration(alloc, group) &&
-    !isFailing(availabilityOf(state, alloc));
-  if (live.length === group.Count && live.every(isSettled)) return undefined;
+  const staying = live.filter((alloc) => !alloc.DesiredTransition.Migrate);
+  const serving = new ServingCount(state, staying, null).atLeast(servingLevel.full);
+  if (live.length === group.Count && serving === group.Count) return undefined;
   const wasMoved = allocs.some(({ DesiredTransition }) => DesiredTransition.MoveTo);
   return (
     (wasMoved ? progressOfMoves(state, view) : undefined) ?? {
@@ -153,8 +156,7 @@ function progressOfMoves(state: StateReader, { job, group, allocs, live }: Group
     return { status: 'failed', reason: 'a replacement is unhealthy' };
   // The client gives its verdict within the `healthy_deadline`.
   const isAwaited = (alloc: Allocation): boolean =>
-    alloc.DesiredTransition.Migrate === true ||
-    ((alloc.DeploymentStatus?.Healthy ?? null) === null && !isHealthyForMigration(alloc, group));
+    alloc.DesiredTransition.Migrate === true || reportedHealth(alloc) === undefined;
   return live.some(isAwaited) ? { status: 'moving', reason: 'a replacement is not healthy yet' } : undefined;
 }
 

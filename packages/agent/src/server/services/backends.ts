@@ -67,7 +67,7 @@ function isRevoked(state: StateReader, nodeId: string): boolean {
  * since writes to the old copy would be lost.
  */
 export function mayOutliveAgent(state: StateReader, alloc: Allocation): boolean {
-  const { Job: ran, TaskGroup, NodeID, ClientStatus, NextAllocation } = alloc;
+  const { Job: ran, TaskGroup, NodeID, ClientStatus } = alloc;
   const [job, node] = [state.job(alloc.Namespace, alloc.JobID), state.node(NodeID)];
   if (!node || !job || job.Stop || ran?.CreateIndex !== job.CreateIndex) return false;
   if (isExpelled(node) || alloc.DesiredTransition.Migrate) return false;
@@ -78,7 +78,7 @@ export function mayOutliveAgent(state: StateReader, alloc: Allocation): boolean 
   const writesVolume = Object.values(group.Volumes ?? {}).some((volume) => !volume?.ReadOnly);
   // Without a service, no report tells when the replacement is ready.
   const yieldsEarly = writesVolume || clusterNamesOf(group).services.length === 0;
-  return !(yieldsEarly && (NextAllocation !== '' || isReplaced(state, alloc))) && !isRevoked(state, NodeID);
+  return !(yieldsEarly && isReplaced(state, alloc)) && !isRevoked(state, NodeID);
 }
 
 /** Returns the instances that were serving when their nodes were lost, and may still be: all, or those of `only`. */

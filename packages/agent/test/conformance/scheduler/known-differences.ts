@@ -170,6 +170,14 @@ export const sequenceDifferences: readonly KnownDifference<StepDivergence>[] = [
     when: (of) => of.step === 'drain' && has(of.serai, 'running', /unhealthy/) && more(of, 'runs') < 0,
   },
   {
+    row: 'replacements after a failed update',
+    when: ({ step, before, nomad, serai }) =>
+      step === 'drain' &&
+      has(before, 'deployments', /failed$/) &&
+      has(nomad, 'running', /unhealthy/) &&
+      !has(serai, 'running', /unhealthy/),
+  },
+  {
     row: 'changes without effect',
     when: ({ step, before }) => step === 'stop' && has(before, 'job', /stopped/),
   },

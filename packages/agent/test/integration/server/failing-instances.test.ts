@@ -4,7 +4,10 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import {
+  Alloc_Stop,
   type Allocation,
+  Deployment_Fail,
+  DisconnectStrategy,
   DrainStrategy,
   MigrateStrategy,
   make,
@@ -236,4 +239,89 @@ test('the drain monitor gets only the allocations that wait, without a placement
   assert.deepEqual(await waits(), []);
   await report(2, failing);
   assert.deepEqual(await waits(), [[1, '']]);
+});
+
+test('after a failed update, a drain keeps the working version and "alloc stop" gets the current one', async (t) => {
+  const { cluster, instance, report, update, drain } = await start(t);
+  await update(() => report(0, failing));
+  const DeploymentID = must(cluster.state.latestDeployment('default', 'db'), 'deployment').ID;
+  await cluster.call(Deployment_Fail, { DeploymentID });
+  await report(0, passing);
+  const drained = instance(1);
+
+  await drain(1);
+  await cluster.advance(10_000, 1_000);
+  assert.equal(instance(1).PreviousAllocation, drained.ID);
+  assert.equal(instance(1).Job?.Version, 0);
+
+  await cluster.call(Alloc_Stop, { AllocID: instance(1).ID });
+  await cluster.advance(10_000, 1_000);
+  assert.equal(instance(1).Job?.Version, 1);
+});
+
+/** Starts one instance, and fails the canary of its update. */
+async function failedCanary(t: TestContext, fields: Partial<TaskGroup> = {}) {
+  const group = {
+    Count: 1,
+    Update: make(UpdateStrategy, { ...timing, Stagger: 30e9, Canary: 1 }),
+    ...fields,
+  };
+  const started = await start(t, group);
+  const { cluster } = started;
+  await cluster.run(version('2', group));
+  await cluster.call(Deployment_Fail, {
+    DeploymentID: must(cluster.state.latestDeployment('default', 'db'), 'deployment').ID,
+  });
+  await cluster.advance(5_000);
+  return started;
+}
+
+test('after a failed update, a drained instance that waits for a node survives garbage collection', async (t) => {
+  const { cluster, instance } = await failedCanary(t);
+  for (const { id: NodeID } of cluster.nodes)
+    await cluster.call(Node_UpdateDrain, { NodeID, DrainStrategy: make(DrainStrategy, { Deadline: -1 }) });
+  await cluster.advance(10_000, 1_000);
+  assert.deepEqual(cluster.live('db'), []);
+  await cluster.server.context.collectAll();
+
+  await cluster.addNode();
+  await cluster.advance(10_000, 1_000);
+  assert.equal(instance(0).Job?.Version, 0);
+});
+
+test('after a failed update, a disconnected instance continues when its node returns', async (t) => {
+  const { cluster, instance } = await failedCanary(t, {
+    Disconnect: make(DisconnectStrategy, { LostAfter: 3_600e9, Replace: false }),
+  });
+  const original = instance(0);
+  cluster.nodeOf(original).goSilent();
+  await cluster.until(() => cluster.state.alloc(original.ID)?.ClientStatus === 'unknown', 200_000, 5_000);
+  await cluster.nodeOf(original).wake();
+  await cluster.advance(10_000, 1_000);
+  assert.deepEqual(
+    cluster.live('db').map(({ ID }) => ID),
+    [original.ID],
+  );
+});
+
+test('an update goes on while a drained instance serves and its surge replacement fits nowhere', async (t) => {
+  const { cluster, drain, update } = await start(t, {
+    Count: 4,
+    Migrate: make(MigrateStrategy, { ...timing, Surge: 1 }),
+  });
+  await drain(3);
+  await cluster.advance(5_000);
+  await update(async () => {});
+  await cluster.advance(10_000, 1_000);
+  assert.equal(cluster.live('db').filter(({ Job }) => Job?.Version === 1).length, 3);
+});
+
+test('a drain does not count an instance that awaits its manual health report', async (t) => {
+  const group = { Update: make(UpdateStrategy, { ...timing, Stagger: 30e9, HealthCheck: 'manual' }) };
+  const { cluster, drain, replaced } = await start(t);
+  for (const node of cluster.nodes)
+    node.outcome = ({ Job }) => ({ status: 'running', ...(Job?.Version === 0 && { healthy: true }) });
+  await cluster.run(version('2', group));
+  await drain(1);
+  assert.deepEqual(await replaced(), [0]);
 });

@@ -10,9 +10,11 @@ import {
   make,
   Node_Deregister,
   Node_GetClientAllocs,
+  Node_Register,
   Node_UpdateDrain,
   ServiceRegistration_Upsert,
   type TaskGroup,
+  TaskState,
   Vault,
   VolumeMount,
   VolumeRequest,
@@ -24,7 +26,7 @@ import { stampNow } from '../../../src/server/core/stamp.ts';
 import { awaitsItsNode } from '../../../src/server/nodes/lost-allocs.ts';
 import { holdVolumes, releaseVolumes } from '../../../src/server/volumes/holds.ts';
 
-const Attributes = { ...mockNode().Attributes, 'serai.version': '0.4.0' };
+const Attributes = { ...mockNode().Attributes, 'serai.version': '0.4.0', 'unique.serai.boot_id': 'first' };
 const db = (group: Partial<TaskGroup> = {}) =>
   mockJob({ ID: 'db', TaskGroups: [mockTaskGroup({ Count: 1, ...group })] });
 
@@ -88,11 +90,51 @@ for (const [when, end] of [
     );
   });
 
+test('an allocation continues while its replacement is still starting, and the replacement stops', async (t) => {
+  const { cluster, node, alloc, status } = await lose(t);
+  const other = await cluster.addNode({ Attributes });
+  other.outcome = () => ({ status: 'pending' });
+  await cluster.until(() => cluster.live('db').length === 1, 60_000);
+  await cluster.server.context.collectAll();
+
+  await node.wake();
+  await cluster.advance(5_000);
+  assert.equal(status(), 'run running');
+  assert.deepEqual(
+    cluster.live('db').map(({ ID }) => ID),
+    [alloc.ID],
+  );
+  assert.equal(cluster.allocs('db').length, 2);
+});
+
+for (const [what, bootId, expected] of [
+  ['an agent restart', 'first', 'run'],
+  ['a reboot', 'second', 'stop'],
+] as const)
+  test(`after ${what}, an allocation whose scaled replacement runs but is not ready must ${expected}`, async (t) => {
+    const { cluster, node, alloc } = await lose(t);
+    const other = await cluster.addNode({ Attributes });
+    other.outcome = () => ({ status: 'pending' });
+    await cluster.until(() => cluster.live('db').length === 1, 60_000);
+    const { ID } = must(cluster.live('db')[0], 'replacement');
+    await cluster.run(db({ Count: 2 }));
+    const TaskStates = { init: make(TaskState, { State: 'running' }) };
+    await cluster.server.context.writes.write('start', (tx) =>
+      tx.put('allocs', { ...must(tx.alloc(ID), 'replacement'), TaskStates }),
+    );
+
+    const Node = { ...node.node, Attributes: { ...Attributes, 'unique.serai.boot_id': bootId } };
+    await cluster.call(Node_Register, { Node });
+    await node.wake();
+    assert.equal(cluster.state.alloc(alloc.ID)?.DesiredStatus, expected);
+    assert.notEqual(cluster.state.alloc(ID)?.DesiredStatus, expected);
+  });
+
 const obstacles: Record<string, (lost: Awaited<ReturnType<typeof lose>>) => Promise<unknown>> = {
   'it was replaced': ({ cluster }) => cluster.addNode({ Attributes }),
-  'its replacement was lost too': async ({ cluster }) => {
+  'its replacement became healthy and was lost too': async ({ cluster }) => {
     const other = await cluster.addNode({ Attributes });
-    await cluster.until(() => cluster.live('db').length === 1, 60_000);
+    await cluster.until(() => cluster.live('db')[0]?.DeploymentStatus?.Healthy === true, 60_000);
     other.goSilent();
     await cluster.until(() => cluster.live('db').length === 0, 200_000, 5_000);
   },

@@ -4,6 +4,7 @@
 
 import type { Allocation, TaskGroup } from '@serai/api';
 import { findTaskGroup } from '#model';
+import { stopReason } from '#scheduler';
 import type { StateReader } from '#state';
 
 export const describeAlloc = ({ Name, Job, NodeName }: Allocation): string =>
@@ -15,7 +16,11 @@ const siblingsOf = (state: StateReader, alloc: Allocation): Allocation[] =>
 /** Whether the servers have decided that an allocation stops or restarts without waiting for anything else. */
 export function isOrderedDown({ DesiredStatus, DesiredTransition }: Allocation): boolean {
   const { Migrate, Surge, Restart } = DesiredTransition;
-  return DesiredStatus !== 'run' || (Migrate === true && !Surge) || (Restart?.Status === 'restarting' && !Restart.Replace);
+  return (
+    DesiredStatus !== 'run' ||
+    (Migrate === true && !Surge) ||
+    (Restart?.Status === 'restarting' && !Restart.Replace)
+  );
 }
 
 /** Checks the state after the servers have chosen to take `stopped` down: at most `limit` instances may be missing. */
@@ -25,9 +30,15 @@ export function tooFewServing(
   { count, limit, serves }: { count: number; limit: number; serves: (alloc: Allocation) => boolean },
 ): string | undefined {
   if (stopped.DeploymentStatus?.Canary) return undefined;
-  const others = siblingsOf(state, stopped).filter((each) => each.ID !== stopped.ID && !each.DeploymentStatus?.Canary);
+  const others = siblingsOf(state, stopped).filter(
+    (each) => each.ID !== stopped.ID && !each.DeploymentStatus?.Canary,
+  );
   const hasHandedOver = others.some(
-    (each) => each.Name === stopped.Name && each.CreateIndex > stopped.CreateIndex && each.DeploymentStatus?.Healthy,
+    (each) =>
+      each.Name === stopped.Name &&
+      each.CreateIndex > stopped.CreateIndex &&
+      each.DeploymentStatus?.Healthy &&
+      !isOrderedDown(each),
   );
   const serving = new Set(others.filter(serves).map(({ Name }) => Name));
   if (hasHandedOver || serving.has(stopped.Name) || serving.size >= count - limit) return undefined;
@@ -37,23 +48,41 @@ export function tooFewServing(
 const startsFirst = (group: TaskGroup | undefined): boolean =>
   Boolean(group?.Update?.Surge || group?.Migrate?.Surge || group?.Update?.Canary);
 
+/** An instance that was stopped with its job or by a lower count has no replacement, even if its name is used again. */
+const wasRemoved = ({ DesiredDescription }: Allocation): boolean =>
+  DesiredDescription === stopReason.notNeeded;
+
 /** Checks the start of a stop-first instance. A partition excuses an overlap, since nobody can stop the other side. */
 export function overlap(
   state: StateReader,
   started: Allocation,
   hasProcess: (alloc: Allocation) => boolean,
 ): string | undefined {
+  const previous = state.alloc(started.PreviousAllocation);
+  if (
+    previous &&
+    !previous.AllocStates?.length &&
+    state.node(previous.NodeID)?.Status === 'ready' &&
+    hasProcess(previous)
+  )
+    return `${describeAlloc(started)} started before its predecessor had exited`;
+
   const namesakes = siblingsOf(state, started).filter(({ Name }) => Name === started.Name);
-  if (namesakes.some(({ Job, TaskGroup, AllocStates }) => AllocStates?.length || startsFirst(findTaskGroup(Job, TaskGroup))))
+  if (
+    namesakes.some(
+      ({ Job, TaskGroup, AllocStates }) => AllocStates?.length || startsFirst(findTaskGroup(Job, TaskGroup)),
+    )
+  )
     return undefined;
-  const other = namesakes.find((each) => each.ID !== started.ID && hasProcess(each));
+  const other = namesakes.find((each) => each.ID !== started.ID && hasProcess(each) && !wasRemoved(each));
   return other && `${describeAlloc(started)} started while ${describeAlloc(other)} was still running`;
 }
 
 /** Checks a new allocation: a failed or unpromoted version must not take the place of another version. */
 export function spreadVersion(before: StateReader, placed: Allocation): string | undefined {
   const deployment = before.latestDeployment(placed.Namespace, placed.JobID);
-  if (!deployment || deployment.JobVersion !== placed.Job?.Version || placed.DeploymentStatus?.Canary) return undefined;
+  if (!deployment || deployment.JobVersion !== placed.Job?.Version || placed.DeploymentStatus?.Canary)
+    return undefined;
   const group = deployment.TaskGroups?.[placed.TaskGroup];
   const isUnpromoted = group !== undefined && group.DesiredCanaries > 0 && !group.Promoted;
   if (deployment.Status !== 'failed' && !isUnpromoted) return undefined;
@@ -61,8 +90,12 @@ export function spreadVersion(before: StateReader, placed: Allocation): string |
   const previous =
     before.alloc(placed.PreviousAllocation) ??
     siblingsOf(before, placed)
-      .filter((each) => each.Name === placed.Name && each.DesiredTransition.Migrate && !each.DeploymentStatus?.Canary)
+      .filter(
+        (each) =>
+          each.Name === placed.Name && each.DesiredTransition.Migrate && !each.DeploymentStatus?.Canary,
+      )
       .sort((a, b) => b.CreateIndex - a.CreateIndex)[0];
   if (!previous || previous.Job?.Version === deployment.JobVersion) return undefined;
+  if (previous.DesiredTransition.UseCurrentVersion && !isUnpromoted) return undefined;
   return `${describeAlloc(previous)} was replaced with the ${isUnpromoted ? 'unpromoted' : 'failed'} version`;
 }

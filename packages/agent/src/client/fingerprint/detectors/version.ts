@@ -3,12 +3,14 @@
 
 import {
   attachAttribute,
+  bootIdAttribute,
   handoverAttribute,
   releasesAttribute,
   rollingRestartAttribute,
   secretPluginAttribute,
   seedsAttribute,
 } from '#model';
+import { readBootId } from '#supervisor';
 import type { Fingerprinter } from '../fingerprinter.ts';
 
 /** The Nomad version that this client is compatible with. Jobs constrain on it as `attr.nomad.version`. */
@@ -28,6 +30,7 @@ export const versionFingerprinter: Fingerprinter = {
       [secretPluginAttribute('nomad')]: '1.0.0',
       [secretPluginAttribute('vault')]: '1.0.0',
       'serai.version': options.version,
+      [bootIdAttribute]: readBootId(),
       [rollingRestartAttribute]: 'true',
       [releasesAttribute]: 'true',
       [seedsAttribute]: 'true',

@@ -2,25 +2,16 @@
 // Batches clients' allocation status reports. Reports that arrive while a write is queued join it, so job summaries are
 // written once for many reports.
 
-import { type Allocation, allocRestartStatus, type Evaluation, type Job } from '@serai/api';
+import type { Allocation, Evaluation, Job } from '@serai/api';
 import { AppError } from '#base';
-import {
-  findTaskGroup,
-  groupSurge,
-  isAllocBrokenByRestart,
-  isAllocRestarting,
-  isClientTerminal,
-  isSystemLike,
-  mayFinish,
-  wasResumed,
-} from '#model';
+import { findTaskGroup, groupSurge, isClientTerminal, isSystemLike, mayFinish, wasResumed } from '#model';
 import { hasReason } from '#rpc';
 import { stopReason } from '#scheduler';
 import { isTerminalDeployment, type StateReader, stopAllocs, type Tx, updateAllocsFromClient } from '#state';
 import type { CoreContext } from '../../core/context.ts';
 import { type Stamp, stampFor } from '../../core/stamp.ts';
 import { jobEvaluation } from '../../evals/evaluations.ts';
-import { continueUpdates, holdsUpUpdate } from '../../evals/recovered-instances.ts';
+import { awaitedByUpdates, continueUpdates } from '../../evals/recovered-instances.ts';
 
 /** One node's status report about its allocations. */
 interface AllocReport {
@@ -140,7 +131,10 @@ export function applyAllocReports(
     else taken.push(...ofItsNode(tx, report));
   }
   const evals = followUps(tx, taken, { stamp, restoredIndex });
-  const awaited = taken.map(({ stored }) => stored).filter((alloc) => holdsUpUpdate(tx, alloc));
+  const awaited = awaitedByUpdates(
+    tx,
+    taken.map(({ stored }) => stored),
+  );
   updateAllocsFromClient(tx, { allocs: taken.map(({ reported }) => reported), evals, nowNs: stamp.nowNs });
   continueUpdates(tx, awaited, stamp);
   const ids = taken.filter(hasEndedWhileLost).map(({ stored }) => stored.ID);
@@ -187,10 +181,7 @@ function followUps(
 ): Evaluation[] {
   const byJob = new Map<string, Evaluation>();
   for (const { reported, stored } of reports) {
-    const unblocks =
-      mayEndSurge(stored, reported) ||
-      endsRestartInDeployment(state, { stored, reported }) ||
-      mayEndWait(state, { stored, reported });
+    const unblocks = mayEndSurge(stored, reported) || mayEndWait(state, { stored, reported });
     if (stored.ClientStatus !== 'unknown' && !isClientTerminal(reported) && !unblocks) continue;
     const job = state.job(stored.Namespace, stored.JobID);
     if (!job) continue;
@@ -213,16 +204,6 @@ function mayEndSurge(stored: Allocation, reported: Allocation): boolean {
     return false;
   if (stored.ClientStatus === 'running' && stored.DeploymentStatus?.Healthy) return false;
   return groupSurge(findTaskGroup(stored.Job, stored.TaskGroup)) > 0;
-}
-
-/** Whether a report completes a rolling restart that the job's deployment may be waiting for. */
-function endsRestartInDeployment(state: StateReader, { stored, reported }: Taken): boolean {
-  if (!isAllocRestarting(stored) && !isAllocBrokenByRestart(stored)) return false;
-  const result = reported.DesiredTransition.Restart;
-  if (result?.Status !== allocRestartStatus.complete || result.ID !== stored.DesiredTransition.Restart?.ID)
-    return false;
-  const deployment = state.latestDeployment(stored.Namespace, stored.JobID);
-  return deployment !== undefined && !isTerminalDeployment(deployment);
 }
 
 /** Whether a report says that an allocation has started or ended, which another group of its job may be waiting for. */

@@ -96,7 +96,7 @@ function noteNodeIsBack(tx: Tx, nodeId: string): void {
 
 /** New desired transitions for allocations, with evaluations for the same commit. */
 interface TransitionUpdate {
-  /** By allocation ID. Null fields are left unchanged. A transition that sets `Migrate` also replaces `Surge` and `MoveTo`. */
+  /** By allocation ID. Null fields are left unchanged. A transition that sets `Migrate` also replaces its options. */
   readonly transitions: ReadonlyMap<string, DesiredTransition>;
   readonly evals?: readonly Evaluation[];
   readonly nowNs: number;
@@ -110,7 +110,7 @@ export function updateAllocDesiredTransition(tx: Tx, update: TransitionUpdate): 
     if (!existing) continue;
     const { DesiredTransition: before } = existing;
     const Restart = transition.Restart ?? before.Restart;
-    const { Surge, MoveTo } = transition.Migrate === null ? before : transition;
+    const { Surge, MoveTo, UseCurrentVersion } = transition.Migrate === null ? before : transition;
     const after: DesiredTransition = {
       Migrate: transition.Migrate ?? before.Migrate,
       Reschedule: transition.Reschedule ?? before.Reschedule,
@@ -118,6 +118,7 @@ export function updateAllocDesiredTransition(tx: Tx, update: TransitionUpdate): 
       NoShutdownDelay: transition.NoShutdownDelay ?? before.NoShutdownDelay,
       ...(Surge && { Surge }),
       ...(MoveTo && { MoveTo }),
+      ...(UseCurrentVersion && { UseCurrentVersion }),
       ...(Restart && { Restart }),
       ...(before.AwaitsDump && { AwaitsDump: before.AwaitsDump }),
     };
@@ -157,6 +158,7 @@ export function resumeAlloc(tx: Tx, lost: Allocation, nowNs: number): void {
     ...lost,
     DesiredStatus: desiredStatus.run,
     DesiredDescription: '',
+    NextAllocation: '',
     ClientStatus: clientStatus.unknown,
     ClientDescription: 'alloc continues since its node is back',
   };

@@ -15,6 +15,7 @@ const programs: Readonly<Record<string, string>> = {
   openssl: 'openssl',
   ip: 'iproute2',
   curl: 'curl',
+  jq: 'jq',
   dig: 'bind9-dnsutils',
   etcd: 'etcd-server',
   etcdctl: 'etcd-client',

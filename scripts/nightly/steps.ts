@@ -36,6 +36,7 @@ const listed: readonly Step[] = [
     env: { ...full, SERAI_ALL_PACKAGES: '1' },
   },
   { id: 'upgrade', args: ['scripts/run-suite.ts', 'scenario', 'upgrade'] },
+  { id: 'user-scripts', args: ['scripts/run-suite.ts', 'scenario', 'user-scripts'] },
   { id: 'database-failover', args: [...database, 'backup,update,drain,cut,partition,standby'] },
   { id: 'database-recovery', args: [...database, 'blackout,volume,replace,restore'] },
   { id: 'vm', args: ['--test', `${tests}/hosts/vm-scenarios.ts`] },

@@ -140,6 +140,12 @@ export const suites: readonly Suite[] = [
   },
   {
     kind: 'scenario',
+    name: 'user-scripts',
+    summary: "users' shell scripts on new and upgraded projects, compared with earlier releases",
+    file: 'released/user-scripts/run.ts',
+  },
+  {
+    kind: 'scenario',
     name: 'vm',
     summary: 'the Debian package in a virtual machine',
     file: 'hosts/vm-scenarios.ts',

@@ -14,7 +14,7 @@ import { TutorialMachines } from '../stage/tutorial.ts';
 import { images, startDocker } from '../stage/tutorial-docker.ts';
 
 export type OldRelease = '0.3.0' | '0.4.0';
-export type Release = OldRelease | 'current';
+export type Release = OldRelease | '0.5.0' | 'current';
 
 /** Returns the directory with a release's `serai`, manual and examples. */
 export const directoryOf = (release: Release): string =>
@@ -29,6 +29,16 @@ const deployPolicy = `namespace "team" {
 node { policy = "read" }
 host_volume "team*" { policy = "write" }`;
 
+interface ClusterLayout {
+  readonly servers: number;
+  /** The number of further nodes, which are no servers. */
+  readonly clients?: number;
+  /** Whether to leave out the tutorial's images, which take a while to make. */
+  readonly onlyBusybox?: boolean;
+}
+
+const busybox = { name: 'busybox:1', programs: [], files: [], changes: [] };
+
 export class ReleaseCluster {
   readonly machines: TutorialMachines;
   /** The release of the laptop's CLI. */
@@ -36,27 +46,27 @@ export class ReleaseCluster {
   readonly #installed = new Map<string, Release>();
   #deployToken = '';
 
-  private constructor(machines: TutorialMachines, release: OldRelease) {
+  private constructor(machines: TutorialMachines, release: Release) {
     this.machines = machines;
     this.cli = release;
     for (const { name } of machines.nodes) this.#installed.set(name, release);
   }
 
-  static async start(t: TestContext, release: OldRelease, servers: number): Promise<ReleaseCluster> {
+  static async start(t: TestContext, release: Release, layout: ClusterLayout): Promise<ReleaseCluster> {
+    const { servers, clients = 0, onlyBusybox } = layout;
     if (release === '0.3.0') useDistributionEtcd(t);
-    const machines = await TutorialMachines.boot(t, { nodes: servers, hasBackupTarget: servers > 1 });
-    await startDocker(t, machines, [
-      ...images(),
-      { name: 'busybox:1', programs: [], files: [], changes: [] },
-    ]);
+    const machines = await TutorialMachines.boot(t, {
+      nodes: servers + clients,
+      hasBackupTarget: servers > 1,
+    });
+    // The nodes don't get the first image of the list.
+    await startDocker(t, machines, [...(onlyBusybox ? [busybox] : images()), busybox]);
+
     const cluster = new ReleaseCluster(machines, release);
     await cluster.#on('m1', 'serai up -ingress');
-    for (const { name } of machines.nodes.slice(1)) {
-      const token = /^serai-1-server-\S+$/m.exec(
-        await cluster.#on('m1', 'serai join-token create -role=server'),
-      );
-      await cluster.#on(name, `serai join -server -ingress ${token?.[0]}@10.0.0.1`);
-    }
+    for (const { name } of machines.nodes.slice(1, servers)) await cluster.#join(name, 'server');
+    for (const { name } of machines.nodes.slice(servers)) await cluster.#join(name, 'client');
+
     const invitation = await cluster.#on('m1', 'serai context invite -management laptop');
     await cluster.operator(/serai context join .*/.exec(invitation)?.[0] ?? assert.fail(invitation));
     await cluster.operator(
@@ -65,6 +75,11 @@ export class ReleaseCluster {
     const token = await cluster.operator("serai acl token create -policy=deploy -t '{{.SecretID}}'");
     cluster.#deployToken = token.trim();
     return cluster;
+  }
+
+  async #join(name: string, role: 'server' | 'client'): Promise<void> {
+    const token = /^serai-1-\S+$/m.exec(await this.#on('m1', `serai join-token create -role=${role}`));
+    await this.#on(name, `serai join ${role === 'server' ? '-server' : ''} -ingress ${token?.[0]}@10.0.0.1`);
   }
 
   #on(name: string, script: string): Promise<string> {

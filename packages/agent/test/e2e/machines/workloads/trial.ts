@@ -44,7 +44,7 @@ export class UpgradeTrial {
     { from, servers }: { readonly from: OldRelease; readonly servers: number },
     steps: (trial: UpgradeTrial) => Promise<void>,
   ): Promise<void> {
-    const cluster = await ReleaseCluster.start(t, from, servers);
+    const cluster = await ReleaseCluster.start(t, from, { servers });
     await cluster.machines.withLogs(t, async () => {
       const apps = await deployApps(cluster, from);
       await cluster.operator(`serai ingress ca >${ingressCaFile}; serai operator snapshot save before.snap`);

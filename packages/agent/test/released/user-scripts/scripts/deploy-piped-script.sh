@@ -1,0 +1,9 @@
+#!/bin/bash -e
+# Pipes its steps to a shell, as `ssh host bash <<E` does.
+serai compose up
+
+# Later:
+cat <<'E' | bash -e
+serai compose run --rm web echo "result: migrated"
+echo "result: deployed"
+E

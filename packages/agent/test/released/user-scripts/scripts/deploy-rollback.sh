@@ -1,0 +1,8 @@
+#!/bin/bash -e
+# Goes back to the release before the last.
+serai compose up
+VERSION=2 serai compose up
+
+# Later:
+serai compose rollback
+echo "result: the site serves $(curl --retry 30 "https://$SITE")"

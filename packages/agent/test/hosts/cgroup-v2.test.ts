@@ -61,8 +61,9 @@ test('under cgroup v2, exec tasks get their limits, are reported as out of memor
   writeFileSync(join(directory, 'job.hcl'), job);
   writeFileSync(join(directory, 'init'), init(directory), { mode: 0o755 });
   const options = `mem=2G root=/dev/root rootfstype=hostfs ro quiet init=${directory}/init con=null con0=null,fd:1 uml_dir=${directory}`;
-  // The kernel's console needs a pipe.
-  const { stdout } = await runProgram(['-c', `${kernel} ${options} | cat`], {
+  // The kernel keeps its memory in TMPDIR, and a container's /dev/shm is too small and noexec. Its console needs a pipe.
+  const boot = `mount -t tmpfs -o size=3G uml "$TMPDIR" && ${kernel} ${options} | cat`;
+  const { stdout, stderr } = await runProgram(['-c', boot], {
     program: 'sh',
     enter: machine.enter(),
     env: { TMPDIR: '/dev/shm' },
@@ -72,7 +73,7 @@ test('under cgroup v2, exec tasks get their limits, are reported as out of memor
   if (stdout.includes('ptrace set fp regs failed'))
     return t.skip("this User-mode Linux can't save this CPU's registers, as with Intel's AMX");
   const [killed, limits, stats = '{}'] = [...stdout.matchAll(/^result: (.*?)\r?$/gm)].map(([, text]) => text);
-  assert.equal(killed, 'the hungry task was killed for its memory', stdout);
+  assert.equal(killed, 'the hungry task was killed for its memory', stdout + stderr);
   assert.match(limits ?? '', /^memory\.max 33554432, cpu\.weight (27|7\d)$/);
   const { Usage } = JSON.parse(stats).ResourceUsage.MemoryStats;
   assert.ok(Usage > 0 && Usage < 33_554_432, stats);

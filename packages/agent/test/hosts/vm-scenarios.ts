@@ -12,6 +12,8 @@ import { after, before, describe, test } from 'node:test';
 import { eventually } from '../e2e/stage/program.ts';
 import { buildShippedPackage, debianImage } from './images.ts';
 import { Vm, vmAddress } from './vm.ts';
+import { VmProject } from './vm-project.ts';
+import { checkMemoryLimit, checkReboot, checkRelease, checkRestore } from './vm-project-checks.ts';
 import { checkTunnel, enforceWgProfile } from './vm-tunnel.ts';
 
 const volume = `type = "host"
@@ -105,10 +107,15 @@ describe('Debian 13 in a virtual machine', () => {
     await checkTunnel(vm, { directory, summary, deploy });
   });
 
+  const setUpBackups = shared(async () => {
+    await vm.ok('mkdir /srv/backups; serai backup setup /srv/backups');
+  });
+
   test("backups use the package's restic, not an older one on the PATH", async () => {
     assert.doesNotMatch(summary, /restic/);
-    await vm.ok(`printf '#!/bin/sh\\necho restic 0.12.1\\n' >/usr/local/bin/restic; chmod +x /usr/local/bin/restic
-      mkdir /srv/backups; serai backup setup /srv/backups`);
+    await vm.ok(`printf '#!/bin/sh\\necho restic 0.12.1\\n' >/usr/local/bin/restic
+      chmod +x /usr/local/bin/restic`);
+    await setUpBackups();
     await vm.until("find /srv/backups -path '*/snapshots/*'", /[0-9a-f]{64}/);
     assert.match(
       await vm.ok('cat /usr/lib/serai/restic/THIRD-PARTY.txt'),
@@ -183,6 +190,25 @@ describe('Debian 13 in a virtual machine', () => {
     await startShop();
     await vm.ok('ufw reload');
     await visit();
+  });
+
+  describe('a Compose project', () => {
+    let project: VmProject;
+
+    before(async () => {
+      await setUpBackups();
+      project = new VmProject(vm);
+      await project.prepare();
+      await project.release('one');
+      await project.write();
+    });
+    after(() => project.serai('compose down'));
+
+    test('a release replaces only the changed service, and no write fails', () => checkRelease(project));
+    test('the kernel enforces mem_limit, also after a reload of systemd', () =>
+      checkMemoryLimit(vm, project));
+    test('a backup freezes PostgreSQL, and a restore returns its rows', () => checkRestore(vm, project));
+    test('after a reboot, it returns with its version, limit and rows', () => checkReboot(vm, project));
   });
 
   const makeRoom = shared(async () => {

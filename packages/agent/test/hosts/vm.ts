@@ -73,7 +73,8 @@ export class Vm extends Host {
 
   /** Runs one of the host's commands on the other machine of the VM's network. */
   async fromOutside(program: string, ...args: readonly string[]): Promise<Result> {
-    return await runProgram(args, { program, env: {}, enter: this.neighbor.enter('network') });
+    const enter = this.neighbor.enter('network');
+    return await runProgram(args, { program, env: {}, enter, timeoutMs: this.timeoutMs });
   }
 
   override async boot(): Promise<void> {

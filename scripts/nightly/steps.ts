@@ -40,6 +40,7 @@ const listed: readonly Step[] = [
   { id: 'database-failover', args: [...database, 'backup,update,drain,cut,partition,standby'] },
   { id: 'database-recovery', args: [...database, 'blackout,volume,replace,restore'] },
   { id: 'vm', args: ['--test', `${tests}/hosts/vm-scenarios.ts`] },
+  { id: 'arm64', args: ['--test', `${tests}/hosts/arm64.ts`] },
   { id: 'mutate-permissions', args: ['scripts/mutate.ts', '--only', '^permission '] },
   { id: 'mutate-checks', args: ['scripts/mutate.ts', '--only', '^(?!permission |limit )'] },
   { id: 'mutate-limits', args: ['scripts/mutate.ts', '--only', '^limit '] },

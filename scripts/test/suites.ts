@@ -146,6 +146,14 @@ export const suites: readonly Suite[] = [
   },
   {
     kind: 'scenario',
+    name: 'arm64',
+    summary: "the arm64 package's agent with a job, under emulation",
+    file: 'hosts/arm64.ts',
+    usesTestRunner: true,
+    preparation: 'scripts/test-programs.ts',
+  },
+  {
+    kind: 'scenario',
     name: 'vm',
     summary: 'the Debian package in a virtual machine',
     file: 'hosts/vm-scenarios.ts',

@@ -41,8 +41,11 @@ async function cached(kind: string, scriptName: string, ...args: readonly string
 }
 
 /** Builds this checkout's Debian package and archive, without etcd and restic, in a new directory, and returns their paths. */
-export async function buildPackages(out: string): Promise<{ deb: string; archive: string }> {
-  const options = ['--only=deb,archive', '--fast', '--no-go', `--out=${out}`];
+export async function buildPackages(
+  out: string,
+  arch = process.arch,
+): Promise<{ deb: string; archive: string }> {
+  const options = ['--only=deb,archive', '--fast', '--no-go', `--arch=${arch}`, `--out=${out}`];
   await run(process.execPath, ['scripts/package.mjs', ...options]);
   const file = (suffix: string): string =>
     join(out, readdirSync(out).find((name) => name.endsWith(suffix)) ?? '');

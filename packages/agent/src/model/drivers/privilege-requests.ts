@@ -3,7 +3,7 @@
 // Clients publish what they allow as node attributes, so a job can be rejected before placement and is placed only
 // where it may run. The driver on the client makes the final decision. Pure.
 
-import type { Node, Task } from '@serai/api';
+import type { Node, Task, TaskGroup } from '@serai/api';
 import { checkTaskConfig, hasRuntimeVariable } from './config/config-schema.ts';
 import {
   networkTaskOf,
@@ -234,3 +234,9 @@ function publishesCapabilities(driver: string, attributes: Attributes): boolean 
 function capabilityName(text: string): string {
   return text.trim().toLowerCase().replace(/^cap_/, '');
 }
+
+/** Whether one of a group's containers mounts a volume, path or device of its node. */
+export const mountsFromNode = (group: TaskGroup): boolean =>
+  (group.Tasks ?? [])
+    .flatMap((task) => privilegeRequests(task, group))
+    .some(({ setting }) => setting.startsWith('volumes {'));

@@ -2,7 +2,7 @@
 // Which job version a replacement gets. One that is unpromoted, unproven or failed does not take a working one's place.
 
 import type { Allocation, Job, TaskGroup } from '@serai/api';
-import { isProven, migrateSurge, ServingCount, updateSurge } from '#model';
+import { isProven, migrateSurge, mountsFromNode, ServingCount, updateSurge } from '#model';
 import { olderVersion } from './canaries.ts';
 import { dropped, type GroupAllocs, type GroupContext, isCanarying } from './group-allocs.ts';
 import { stopReason } from './result.ts';
@@ -58,5 +58,8 @@ export function repairForDrain(context: GroupContext, sets: GroupAllocs): GroupA
 }
 
 /** Whether an instance has data of its own, which the failed version may have converted. */
-const keepsData = ({ Volumes, EphemeralDisk: disk }: TaskGroup): boolean =>
-  Object.values(Volumes ?? {}).some(({ ReadOnly }) => !ReadOnly) || Boolean(disk?.Sticky || disk?.Migrate);
+function keepsData(group: TaskGroup): boolean {
+  const { Volumes, EphemeralDisk: disk } = group;
+  const writesVolume = Object.values(Volumes ?? {}).some(({ ReadOnly }) => !ReadOnly);
+  return writesVolume || mountsFromNode(group) || Boolean(disk?.Sticky || disk?.Migrate);
+}

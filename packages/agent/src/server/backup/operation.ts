@@ -30,6 +30,8 @@ export interface Outcome {
   /** As in `BackupOperation`. */
   readonly OutageMs: number;
   readonly NotReady: readonly string[];
+  /** The groups that were not serving when the volumes were taken from them. */
+  readonly UnreadyBefore: readonly string[];
   /** The destination, once it is settled. */
   readonly Node: Pick<BackupOperation, 'NodeID' | 'NodeName'>;
   /** When a leader last worked on it, in Unix milliseconds. */

@@ -126,6 +126,11 @@ async function collectEnded(run: Run, state: StateReader): Promise<void> {
       await run.warn(...(row.Log ?? []).filter(({ IsWarning }) => IsWarning).map(({ Text }) => Text));
     }
     if (row && isOperationOpen(row)) continue;
+
+    const { NotReady = [], UnreadyBefore = [] } = (row?.Data ?? {}) as Partial<Outcome>;
+    const leftDown = NotReady.filter((label) => !UnreadyBefore.includes(label));
+    if (leftDown.length > 0) await run.save(() => ({ NotReady: leftDown }));
+
     if (row?.IsPreempted && RepeatKey !== undefined) {
       const { Open = [], Started = [] } = run.stored().Data;
       await run.save(() => ({

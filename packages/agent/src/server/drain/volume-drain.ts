@@ -84,6 +84,14 @@ async function moveVolumes(run: BackupRun<Args, Parts>): Promise<void> {
     requireNoErrors(run);
     const sources = await awaitNextSet(run);
     if (!sources) return;
+
+    const { NotReady } = run.stored().Data;
+    if (NotReady)
+      throw new AppError(
+        'unavailable',
+        `${NotReady.join(', ')} did not become ready after its move, so the other volumes stay: fix that, and run the command again`,
+      );
+
     for (const source of sources) if (!args.VolumeIDs.includes(source.row.ID)) await admit(run, source);
     parts = [
       {

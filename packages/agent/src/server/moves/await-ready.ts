@@ -10,6 +10,8 @@ import type { RelocationRun } from './transfer.ts';
 const volumeReadyTimeoutMs = 300_000;
 /** Milliseconds after which a group that has no allocation is no longer awaited, unless it may be waiting for another. */
 const placementWaitMs = 15_000;
+/** Milliseconds for which the services must stay ready, which catches a crash right after their start. */
+const stableMs = 3_000;
 const pollMs = 200;
 
 const reasons = {
@@ -20,20 +22,17 @@ const reasons = {
 
 /** Waits for the services. One that does not become ready is no failure, since the data is in place. */
 export async function awaitReady(run: RelocationRun): Promise<void> {
-  const { clock, store } = run.context;
+  const { store } = run.context;
   const { OutageMs, StoppedMs, UnreadyBefore = [] } = run.stored().Data;
   if (OutageMs !== undefined) return;
 
   // A service that does not start may need a release or another restore, so those don't wait for this.
   await run.save((tx) => void updateOperation(tx, run.id, { Locks: [], TakesVolumes: [] }));
-  const beganMs = clock.monotonicMs();
   run.report('tasks', { Step: 'starting', DoneBytes: 0, TotalBytes: 0 });
-  while (isWorthWaiting(run, store.snapshot(), clock.monotonicMs() - beganMs))
-    await clock.sleep(pollMs, run.signal);
+  const readySinceMs = await watchServices(run);
   run.report('tasks', undefined);
 
   const state = store.snapshot();
-  const endMs = clock.nowMs();
   const followers = followersOf(state, run.args.Listing.VolumeIDs ?? []);
   const unready = followers.filter((follower) => followerStatus(state, follower) !== 'ready');
   if (followers.length === 0) await run.log('No service is running on the data');
@@ -41,15 +40,35 @@ export async function awaitReady(run: RelocationRun): Promise<void> {
 
   const interrupted = followers.filter(({ label }) => !UnreadyBefore.includes(label));
   const isBack = interrupted.length > 0 && !interrupted.some((follower) => unready.includes(follower));
+  const endMs = Math.max(...interrupted.map(({ label }) => readySinceMs.get(label) ?? 0));
   await run.save(() => ({
     OutageMs: isBack && StoppedMs ? Math.max(0, endMs - StoppedMs) : 0,
     NotReady: unready.map(({ label }) => label),
   }));
 }
 
+/** Returns since when each ready group has been ready, by label, once more waiting would change nothing. */
+async function watchServices(run: RelocationRun): Promise<Map<string, number>> {
+  const { clock, store } = run.context;
+  const beganMs = clock.monotonicMs();
+  for (let readySinceMs = new Map<string, number>(); ; await clock.sleep(pollMs, run.signal)) {
+    const state = store.snapshot();
+    const nowMs = clock.nowMs();
+    const ready = followersOf(state, run.args.Listing.VolumeIDs ?? []).filter(
+      (each) => followerStatus(state, each) === 'ready',
+    );
+    readySinceMs = new Map(ready.map(({ label }) => [label, readySinceMs.get(label) ?? nowMs]));
+
+    const waitedMs = clock.monotonicMs() - beganMs;
+    const isStable = readySinceMs.values().every((sinceMs) => nowMs - sinceMs >= stableMs);
+    if (waitedMs >= volumeReadyTimeoutMs || (isStable && !isWorthWaiting(run, state, waitedMs)))
+      return readySinceMs;
+  }
+}
+
 function isWorthWaiting(run: RelocationRun, state: StateReader, waitedMs: number): boolean {
   const ids = run.args.Listing.VolumeIDs ?? [];
-  if (waitedMs >= volumeReadyTimeoutMs || ids.some((id) => relocationsOf(state, id).length > 0)) return false;
+  if (ids.some((id) => relocationsOf(state, id).length > 0)) return false;
 
   // A restore may repair a broken service, but a move does not.
   const ignored = run.args.Listing.Kind === 'move' ? run.stored().Data.UnreadyBefore : [];

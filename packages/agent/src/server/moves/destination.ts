@@ -218,7 +218,9 @@ function doubtsAbout(
   });
   const doubts = [
     ...(node.SchedulingEligibility === 'eligible' ? [] : ['it is not eligible']),
-    ...(openOperations(state, `node/${node.ID}`).some(({ Kind }) => Kind === 'volume-drain')
+    ...(openOperations(state, `node/${node.ID}`).some(
+      ({ Kind, IsCanceled }) => Kind === 'volume-drain' && !IsCanceled,
+    )
       ? ['it is about to be drained']
       : []),
     ...ofVolumes,

@@ -60,6 +60,8 @@ export async function pullAhead(run: RelocationRun): Promise<void> {
 
   const versions = followersOf(state, VolumeIDs ?? [])
     .filter(({ allocs }) => !allocs.some(({ NodeID }) => NodeID === node.ID))
+    // A service that is down already gains nothing, and its data must not wait for a registry.
+    .filter(({ allocs }) => allocs.length > 0)
     .flatMap(versionsOf);
   const ImageIDs = [...pinnedImageIds(versions.map(({ group }) => group))];
   if (ImageIDs.length > 0) await run.save(() => ({ ImageGrant: { NodeID: node.ID, ImageIDs } }));

@@ -71,8 +71,6 @@ export interface Relocation extends Outcome, GrantsImages {
   readonly Phase: 'held' | 'committing' | 'switched';
   /** When running tasks were told to stop, in Unix milliseconds. */
   readonly StoppedMs: number;
-  /** The groups that were not serving when the volumes were taken from them. */
-  readonly UnreadyBefore: readonly string[];
   /** The confirmed commits, by volume. */
   readonly Results: Readonly<Record<string, BackupOrderResult>>;
 }

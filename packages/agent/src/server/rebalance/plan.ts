@@ -4,14 +4,7 @@
 
 import type { Allocation, Job, Node, TaskGroup } from '@serai/api';
 import { type SlicedWork, seededRandom } from '#base';
-import {
-  isHeldGroup,
-  isTerminal,
-  privilegeRequests,
-  reportedHealth,
-  ServingCount,
-  servingLevel,
-} from '#model';
+import { isHeldGroup, isTerminal, mountsFromNode, reportedHealth, ServingCount, servingLevel } from '#model';
 import { hostRequests, jobTargetsNode, planEvenSpread, type SpreadMove, type UnevenGroup } from '#scheduler';
 import { isTerminalDeployment, type StateReader } from '#state';
 import { acceptsAllocs } from '../nodes/node-evaluations.ts';
@@ -162,11 +155,9 @@ function progressOfMoves(state: StateReader, { job, group, allocs, live }: Group
 
 /** Returns why a group's allocations must stay on their nodes, if they must. */
 function whyTied(group: TaskGroup): string | undefined {
-  const { EphemeralDisk: disk, Tasks } = group;
+  const { EphemeralDisk: disk } = group;
   if (hostRequests(group, '').length > 0) return 'it uses a host volume';
-  const requests = (Tasks ?? []).flatMap((task) => privilegeRequests(task, group));
-  if (requests.some(({ setting }) => setting.startsWith('volumes {')))
-    return 'a container mounts a volume, path or device of its node';
+  if (mountsFromNode(group)) return 'a container mounts a volume, path or device of its node';
   if (disk?.Sticky || disk?.Migrate) return 'it keeps the data of its ephemeral_disk';
   return batchSize(group) === 0 ? 'its migrate block has max_parallel = 0' : undefined;
 }

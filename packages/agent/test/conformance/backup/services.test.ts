@@ -98,3 +98,55 @@ test('a restore warns first if the service cannot follow, and still saves the da
   assert.equal(await scene.errorsOf(restoring), '');
   assert.match(String((await read(restoring)).Notes), /not eligible.*no such image.*no running allocation/);
 });
+
+test('a service that crashes right after its start is not reported as back', async (t) => {
+  const { scene, cluster, to, move, read } = await running(t);
+  const moving = move();
+  const started = () =>
+    cluster.live('db').find((it) => it.NodeID === to.node.id && it.ClientStatus === 'running');
+  await cluster.until(() => started() !== undefined, 60_000, 100);
+  await cluster.advance(1_000, 100);
+  to.node.force(must(started(), 'replacement').ID, { status: 'pending' });
+  await cluster.settle();
+  await scene.pass(330_000);
+  assert.equal((await read(moving)).NotReady?.length, 1);
+});
+
+test('the restore of a service that is down does not wait for a registry', async (t) => {
+  const { scene, cluster, from, to, VolumeID } = await running(t);
+  from.node.goSilent();
+  await cluster.until(() => cluster.live('db').length === 0, 200_000, 5_000);
+  const pull = t.mock.method(to, 'pull');
+  const Restore = { VolumeID, Backup: 'empty', Node: to.node.id };
+  assert.equal(await scene.errorsOf(cluster.call(api.Backup_RestoreVolume, { Restore })), '');
+  assert.equal(pull.mock.callCount(), 0);
+});
+
+test('a volume can move back as soon as its drain is disabled', async (t) => {
+  const { scene, cluster, from, to, move } = await running(t);
+  const NodeID = from.node.id;
+  to.node.outcome = () => ({ status: 'pending' });
+  await cluster.call(api.Backup_Drain, { Drain: api.make(api.VolumeDrain, { NodeID }) });
+  await scene.pass(30_000);
+  await cluster.call(api.Node_UpdateDrain, { NodeID, MarkEligible: true });
+  assert.equal(await scene.errorsOf(move(NodeID)), '');
+});
+
+test('a drain moves no further volume once a service has not come back', async (t) => {
+  const { scene, cluster, from, to } = await running(t);
+  await scene.addVolume('more');
+  const Volumes = { data: api.make(api.VolumeRequest, { Name: 'data', Type: 'host', Source: 'more' }) };
+  const group = must(database().TaskGroups?.[0], 'group');
+  await cluster.run({ ...database(), ID: 'other', TaskGroups: [{ ...group, Volumes }] });
+  to.node.outcome = () => ({ status: 'pending' });
+
+  const { Operation } = await cluster.call(api.Backup_Drain, {
+    Drain: api.make(api.VolumeDrain, { NodeID: from.node.id }),
+  });
+  await scene.pass(360_000);
+  assert.match(cluster.state.get('operations', Operation.ID)?.Error ?? '', /the other volumes stay/);
+  assert.deepEqual(['db', 'other'].map((id) => cluster.live(id)[0]?.ClientStatus).sort(), [
+    'pending',
+    'running',
+  ]);
+});

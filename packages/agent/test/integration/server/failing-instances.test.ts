@@ -58,7 +58,12 @@ const standby = { Status: 'critical', Readiness: true };
 
 async function start(t: TestContext, group: Partial<TaskGroup> = {}) {
   const cluster = await TestCluster.start(t);
-  const Attributes = { ...mockNode().Attributes, 'serai.version': '0.4.0' };
+  const Attributes = {
+    ...mockNode().Attributes,
+    'serai.version': '0.4.0',
+    'driver.docker': '1',
+    'driver.docker.volumes.enabled': 'true',
+  };
   for (let added = 0; added < 4; added++) await cluster.addNode({ Attributes });
   await cluster.run(version('1', group));
   await cluster.advance(5_000);
@@ -325,3 +330,33 @@ test('a drain does not count an instance that awaits its manual health report', 
   await drain(1);
   assert.deepEqual(await replaced(), [0]);
 });
+
+for (const [what, Config, versions] of [
+  ['repairs the broken instance of a failed update', { image: 'db' }, [0, 0, 0]],
+  [
+    'leaves the Docker volume of a failed update alone',
+    { image: 'db', mount: [{ type: 'volume', source: 'data', target: '/data' }] },
+    [1, 0, 0],
+  ],
+] as const)
+  test(`a drain ${what}`, async (t) => {
+    const group = (VERSION: string) => ({
+      Tasks: [mockTask({ Driver: 'docker', Config, Env: { VERSION } })],
+    });
+    const { cluster, instance, drain } = await start(t, group('1'));
+    for (const node of cluster.nodes)
+      node.outcome = ({ Job }) => ({ status: 'running', healthy: Job?.Version === 0 });
+    await cluster.run(version('2', group('2')));
+    await cluster.until(
+      () => cluster.state.latestDeployment('default', 'db')?.Status === 'failed',
+      700_000,
+      5_000,
+    );
+
+    await drain(1);
+    await cluster.advance(10_000, 1_000);
+    assert.deepEqual(
+      [0, 1, 2].map((index) => instance(index).Job?.Version),
+      versions,
+    );
+  });

@@ -172,8 +172,7 @@ class Planner {
     const needed = neededDuringDrain(group);
     for (const alloc of worstFirst) {
       // An instance finishes its start first, unless the group can spare one more.
-      const isStarting = reportedHealth(alloc) === undefined || isAllocRestarting(alloc);
-      if (isStarting ? serving.atLeast(servingLevel.full) <= needed : !serving.mayStop(alloc, needed))
+      if (isStarting(alloc) ? serving.atLeast(servingLevel.full) <= needed : !serving.mayStop(alloc, needed))
         continue;
       serving.remove(alloc);
       this.#move([alloc]);
@@ -283,7 +282,7 @@ function obstaclesInGroup(state: StateReader, onNode: readonly Allocation[]): [s
   const serving = new ServingCount(state, staying, group.Migrate);
   // An instance that is starting, or that this drain replaces, only delays the drain.
   const recovering = staying.filter(
-    (each) => !isTerminal(each) && (each.NodeID === first.NodeID || reportedHealth(each) === undefined),
+    (each) => !isTerminal(each) && (each.NodeID === first.NodeID || isStarting(each)),
   );
   const recoveringCount = new ServingCount(state, recovering, group.Migrate);
   return onNode.flatMap((alloc): [string, number][] => {
@@ -298,3 +297,7 @@ const groupKey = (alloc: Allocation): string =>
   `${alloc.Namespace}\u0000${alloc.JobID}\u0000${alloc.TaskGroup}`;
 
 const isBroken = (alloc: Allocation): boolean => reportedHealth(alloc) === false;
+
+/** Whether an allocation is in a start or restart that its client will report on. */
+const isStarting = (alloc: Allocation): boolean =>
+  reportedHealth(alloc) === undefined || isAllocRestarting(alloc);

@@ -33,7 +33,7 @@ export function isInterruptedByDrain(state: StateReader, alloc: Allocation): boo
   const job = state.job(alloc.Namespace, alloc.JobID);
   const group = findTaskGroup(job, alloc.TaskGroup);
   if (job?.Type !== 'service' || group?.Count !== 1 || runsOnce(group)) return false;
-  return migrateSurge(group) === 0 && !inheritsSurge(state, alloc);
+  return migrateSurge(group) === 0 && !inheritsSurge(state, alloc) && !awaitsUpdate(state, alloc, group);
 }
 
 /** Returns the replacements that were started beside an allocation, including failed ones that await rescheduling. */

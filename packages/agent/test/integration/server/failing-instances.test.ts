@@ -9,6 +9,7 @@ import {
   Deployment_Fail,
   DisconnectStrategy,
   DrainStrategy,
+  Job_Restart,
   MigrateStrategy,
   make,
   NetworkResource,
@@ -35,6 +36,7 @@ import {
   testHttp,
 } from '#testing';
 import { dispatch } from '../../../src/cli/run.ts';
+import { isInterruptedByDrain } from '../../../src/server/drain/start-first.ts';
 
 const timing = { MaxParallel: 1, HealthCheck: 'checks', MinHealthyTime: 1e9, HealthyDeadline: 300e9 };
 const version = (VERSION: string, group: Partial<TaskGroup> = {}) =>
@@ -61,6 +63,7 @@ async function start(t: TestContext, group: Partial<TaskGroup> = {}) {
   const Attributes = {
     ...mockNode().Attributes,
     'serai.version': '0.4.0',
+    'serai.rolling_restart': 'true',
     'driver.docker': '1',
     'driver.docker.volumes.enabled': 'true',
   };
@@ -360,3 +363,25 @@ for (const [what, Config, versions] of [
       versions,
     );
   });
+
+test('the preview of a drain does not take a restarting instance for a failing one', async (t) => {
+  const { cluster, instance } = await start(t);
+  await cluster.call(Job_Restart, { JobID: 'db', AllocIDs: [instance(1).ID] });
+  await cluster.until(() => instance(1).DesiredTransition.Restart?.Status === 'restarting', 10_000);
+  const { Impact } = await cluster.call(Overview_Impact, {
+    Action: 'drain-waits',
+    NodeID: instance(0).NodeID,
+  });
+  assert.deepEqual(Impact?.Allocations ?? [], []);
+});
+
+test('a drain does not announce an outage of an instance that awaits its start-first update', async (t) => {
+  const group = { Count: 1, Update: make(UpdateStrategy, { ...timing, Stagger: 30e9, Surge: 1 }) };
+  const { cluster, instance } = await start(t, group);
+  const old = instance(0);
+  assert.equal(isInterruptedByDrain(cluster.state, old), true);
+
+  for (const node of cluster.nodes) node.outcome = () => ({ status: 'running' });
+  await cluster.run(version('2', group));
+  assert.equal(isInterruptedByDrain(cluster.state, old), false);
+});

@@ -42,6 +42,7 @@ function verdict({ stamp }: World, alloc: Allocation, Healthy: boolean): Partial
 }
 
 export function exit(world: World, alloc: Allocation, ClientStatus: 'complete' | 'failed'): void {
+  if (world.processes.get(alloc.ID) === 'failing') world.forced.add(alloc.ID);
   world.processes.delete(alloc.ID);
   const TaskStates = {
     web: make(TaskState, { ...alloc.TaskStates?.['web'], State: 'dead', FinishedAt: world.stamp.nowIso }),

@@ -38,7 +38,7 @@ export class World {
   state: Tx;
   /** By allocation ID. A process stays here from its start until it has exited. */
   readonly processes: Map<string, Phase>;
-  /** IDs of the allocations that a drain's deadline has forced off their node. */
+  /** IDs of the allocations that a drain's deadline has forced off their node, or that stopped while failing. */
   readonly forced: Set<string>;
   /** The deployment that the leader's watcher has yet to advance. */
   dueDeployment: string | undefined;

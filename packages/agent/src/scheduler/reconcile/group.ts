@@ -209,7 +209,9 @@ function placeAndReplace(context: GroupContext, sets: Updated, missing: readonly
   const pace = { group, progress, running: sets.untainted, changing, isCanarying: isCanarying(context) };
   // A member that waits for its node must not hold up the repair of the others.
   const limit = ready ? updateLimit(pace) - (isReplicated ? 0 : placing.length) : 0;
-  const replaced = limit > 0 && sets.destructive.length > 0 ? replaceOutdated(context, sets, limit) : [];
+  const deferred = missing.length - placing.length;
+  const replaced =
+    limit > 0 && sets.destructive.length > 0 ? replaceOutdated(context, sets, { limit, deferred }) : [];
   counts.destructive += replaced.length;
   counts.ignore += sets.destructive.length - replaced.length;
   return replaced;

@@ -22,15 +22,22 @@ import { inVersion } from './versions.ts';
 /** A group's allocations, and those among them that only a replacement can update. */
 type WithOutdated = GroupAllocs & { readonly destructive: readonly Allocation[] };
 
-/** Replaces up to `limit` outdated allocations, as far as enough others serve. Returns them. */
-export function replaceOutdated(context: GroupContext, sets: WithOutdated, limit: number): Allocation[] {
+/**
+ * Replaces up to `limit` outdated allocations, as far as enough others serve, and returns them. `deferred` counts the new
+ * instances that can only be placed afterward.
+ */
+export function replaceOutdated(
+  context: GroupContext,
+  sets: WithOutdated,
+  { limit, deferred }: { readonly limit: number; readonly deferred: number },
+): Allocation[] {
   const { collected, group, allocs } = context;
   const { checks = {} } = context.input;
   const isReplicated = replicatedVolume(group) !== undefined;
   const surge = updateSurge(group);
   const leaving = allocs.filter((alloc) => alloc.DesiredTransition.Surge);
   const serving = new ServingCount(checks, [...new Set([...sets.untainted, ...leaving])], group.Update);
-  const needed = isReplicated ? 0 : neededDuringUpdate(context, sets);
+  const needed = isReplicated ? 0 : neededDuringUpdate(context, sets) - deferred;
 
   // A replicated group goes by its majority instead, and pauses while a member that it has updated is unavailable.
   const isUnavailable = (alloc: Allocation): boolean =>

@@ -181,7 +181,10 @@ export class DeploymentWatcher {
 }
 
 /** Id of the deployment whose allocation became healthy or unhealthy, or failed to complete its run. */
-export function healthChanged(before: Allocation | undefined, after: Allocation | undefined): string | undefined {
+export function healthChanged(
+  before: Allocation | undefined,
+  after: Allocation | undefined,
+): string | undefined {
   if (!after || after.DeploymentID === '') return undefined;
   if (isFailedRun(after) || hasRelapsedOrReturned(before, after)) return after.DeploymentID;
   const health = after.DeploymentStatus?.Healthy ?? null;

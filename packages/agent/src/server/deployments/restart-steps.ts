@@ -31,7 +31,7 @@ import {
   spareReplicas,
   updateSurge,
 } from '#model';
-import { failingFirst, stopReason } from '#scheduler';
+import { failingFirst } from '#scheduler';
 import { type StateReader, stopAllocs, type Tx, updateAllocDesiredTransition } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';

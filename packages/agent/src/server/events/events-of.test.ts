@@ -246,7 +246,7 @@ test('service registration and deregistration events have the same types, whiche
 
 test("every operation name with an event type appears in the server's source", () => {
   const server = new URL('../', import.meta.url);
-  const text = globSync('{allocs,deployments,evals,jobs,leader,node-pools,nodes,services}/**/*.ts', {
+  const text = globSync('{allocs,deployments,drain,evals,jobs,leader,node-pools,nodes,services}/**/*.ts', {
     cwd: server,
   })
     .map((path) => readFileSync(new URL(path, server), 'utf8'))

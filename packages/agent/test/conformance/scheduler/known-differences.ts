@@ -166,10 +166,6 @@ export const sequenceDifferences: readonly KnownDifference<StepDivergence>[] = [
         (has(of.serai, 'description', /promotion/) && more(of, 'runs') < 0)),
   },
   {
-    row: 'node drains',
-    when: (of) => of.step === 'drain' && has(of.serai, 'running', /unhealthy/) && more(of, 'runs') < 0,
-  },
-  {
     row: 'replacements after a failed update',
     when: ({ step, before, nomad, serai }) =>
       step === 'drain' &&

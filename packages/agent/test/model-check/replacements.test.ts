@@ -45,9 +45,13 @@ check('two instances', 'bad-update, fail, drain crash lose, deadline return');
 check('two instances with a canary', 'update, promote, any');
 check('two instances with a canary', 'update, promote, fail, lose drain');
 check('two instances with auto_revert', 'bad-update, fail, drain');
+check('two instances with auto_revert', 'update, fail, crash, crash');
 check('three instances', 'update, drain');
 check('surge in drains', 'drain, any');
 check('surge in drains', 'update, restart, drain');
+check('surge in drains', 'bad-update, fail, drain');
+check('two instances', 'bad-update, fail, lose relapse, drain');
+check('one instance with a canary', 'update, fail, drain, lose');
 check('a Compose service', 'any, any');
 
 test('every setting holds for any three events, and for some of four', {

@@ -3,9 +3,9 @@
 
 import type { Allocation, Deployment, Job } from '@serai/api';
 import { clientStatus, isTerminal } from '#model';
-import type { ReconcileCollector } from './collector.ts';
+import type { ReconcileCollector, ReconcileInput } from './collector.ts';
 import { type DesiredCounts, lostStop, stopReason } from './result.ts';
-import { sortByTaint, type TaintedNodes } from './taint.ts';
+import { sortByTaint, type TaintedNodes, taintKind } from './taint.ts';
 
 /**
  * Stops the unpromoted canary allocations of an older deployment, or of the current one if it failed. Returns the
@@ -13,7 +13,7 @@ import { sortByTaint, type TaintedNodes } from './taint.ts';
  */
 export function stopOldCanaries(
   allocs: readonly Allocation[],
-  collected: ReconcileCollector,
+  { collected, input }: { readonly collected: ReconcileCollector; readonly input: ReconcileInput },
   counts: DesiredCounts,
 ): Allocation[] {
   if (allocs.length === 0) return [];
@@ -27,7 +27,13 @@ export function stopOldCanaries(
   for (const alloc of allocs) {
     if (!ids.has(alloc.ID)) kept.push(alloc);
     else if (!isTerminal(alloc)) {
-      collected.stop({ alloc, description: stopReason.notNeeded });
+      // A node that is down never confirms the stop.
+      const isLost = taintKind(alloc, input.tainted, input.nowNs) === 'lost';
+      collected.stop({
+        alloc,
+        description: stopReason.notNeeded,
+        ...(isLost && { clientStatus: clientStatus.lost }),
+      });
       counts.stop++;
     }
   }

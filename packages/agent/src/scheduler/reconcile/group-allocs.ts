@@ -115,7 +115,7 @@ function findCanaries(
   { collected, counts, input, group, state }: GroupContext,
   allocs: readonly Allocation[],
 ): ReturnType<typeof currentCanaries> {
-  const kept = stopOldCanaries(allocs, collected, counts);
+  const kept = stopOldCanaries(allocs, { collected, input }, counts);
   // With surge, promoted canaries are ordinary allocations, which a drain must not stop early.
   if (state.Promoted && groupSurge(group) > 0) return { canaries: [], rest: kept };
   return currentCanaries(kept, {

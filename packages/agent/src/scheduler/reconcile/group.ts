@@ -62,8 +62,17 @@ export function reconcileGroup(from: Omit<GroupContext, 'state' | 'counts'>): bo
   if (!known) startDeployment(context, { considered, changes: sets.changes, missing: missing.length });
   collected.want(group.Name, context.counts);
   const busy = missing.length + sets.changes + sets.migrate.length + (sets.surge?.used ?? 0) + delayed.length;
-  return busy + DesiredCanaries === 0 && isHealthy(context);
+  return busy + DesiredCanaries === 0 && isHealthy(context) && !awaitsReschedule(context, sets);
 }
+
+/** Whether the deployment has yet to replace a failed allocation. Once it has succeeded, nothing would. */
+const awaitsReschedule = ({ collected }: GroupContext, { untainted }: GroupAllocs): boolean =>
+  untainted.some(
+    ({ ClientStatus, DeploymentID, DeploymentStatus }) =>
+      ClientStatus === 'failed' &&
+      DeploymentID === collected.progress.activeId &&
+      DeploymentStatus?.Healthy === false,
+  );
 
 /** Updates what can be updated in place. Canaries that await their promotion then leave `untainted`. */
 function updateInPlace(context: GroupContext, sets: GroupAllocs): Updated {

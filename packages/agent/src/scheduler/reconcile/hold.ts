@@ -15,7 +15,7 @@ import { unreplacedAllocs } from './standing.ts';
 /** Reconciles a group against the job version that it runs, instead of the current one. */
 export function holdGroup(name: string, from: Omit<GroupContext, 'group' | 'state' | 'counts'>): void {
   const { job, collected } = from;
-  const allocs = stopOldCanaries(from.allocs, collected, new DesiredCounts());
+  const allocs = stopOldCanaries(from.allocs, from, new DesiredCounts());
   const instances = wantedInstances(allocs, job);
   const version = servingVersion(instances);
   const stored = findTaskGroup(version, name);

@@ -2,7 +2,17 @@
 // Which job version a replacement gets. One that is unpromoted, unproven or failed does not take a working one's place.
 
 import type { Allocation, Job, TaskGroup } from '@serai/api';
-import { isProven, migrateSurge, mountsFromNode, ServingCount, updateSurge } from '#model';
+import {
+  isProven,
+  isTerminal,
+  migrateSurge,
+  mountsFromNode,
+  reportedHealth,
+  ServingCount,
+  servingLevel,
+  updateSurge,
+} from '#model';
+import { without } from './alloc-lists.ts';
 import { olderVersion } from './canaries.ts';
 import { dropped, type GroupAllocs, type GroupContext, isCanarying } from './group-allocs.ts';
 import { stopReason } from './result.ts';
@@ -37,24 +47,29 @@ export function repairForDrain(context: GroupContext, sets: GroupAllocs): GroupA
 
   const serving = new ServingCount(input.checks ?? {}, sets.untainted, group.Migrate);
   const needed = group.Count - (group.Migrate?.MaxParallel ?? 1);
+  if (needed <= 0 || serving.atLeast(servingLevel.full) > needed) return sets;
+
+  // This includes an instance whose check fails right now, because its recovery would not wake the scheduler.
   const waiting = sets.untainted.filter(
-    (alloc) => input.tainted.get(alloc.NodeID)?.DrainStrategy && !serving.mayStop(alloc, needed),
+    (alloc) =>
+      input.tainted.get(alloc.NodeID)?.DrainStrategy && !isTerminal(alloc) && reportedHealth(alloc) !== false,
   );
   const working = olderVersion(job, waiting);
   if (!working) return sets;
 
-  const broken = [...sets.untainted, ...sets.migrate, ...sets.rescheduleNow].filter(
+  const broken = [...sets.untainted, ...sets.migrate, ...sets.rescheduleNow, ...sets.lost].filter(
     (alloc) => alloc.Job?.Version === job.Version && !isProven(alloc) && !alloc.DeploymentStatus?.Canary,
   );
+  const alreadyStopped = new Set(sets.lost);
   for (const previous of broken)
     collected.place({
       name: previous.Name,
       previous,
-      stopPrevious: stopReason.repaired,
+      ...(!alreadyStopped.has(previous) && { stopPrevious: stopReason.repaired }),
       ...inVersion(context, working),
     });
   counts.destructive += broken.length;
-  return { ...dropped(sets, broken), absent: [...sets.absent, ...broken] };
+  return { ...dropped(sets, broken), lost: without(sets.lost, broken), absent: [...sets.absent, ...broken] };
 }
 
 /** Whether an instance has data of its own, which the failed version may have converted. */

@@ -139,7 +139,7 @@ class Planner {
     // The allocations of a stopped or removed job or group are stopped anyway.
     if (!job || job.Stop || !group) return;
     for (const alloc of onNodes.filter(isSurging))
-      if (waitsInVain(this.#state, alloc, group)) this.#migrate.set(alloc.ID, alloc);
+      if (isBroken(alloc) || waitsInVain(this.#state, alloc, group)) this.#migrate.set(alloc.ID, alloc);
     const movable = onNodes.filter(isMovable);
     if (replicatedVolume(group)) this.#moveReplicas(movable, job, group);
     else this.#moveInstances(movable, job, group);

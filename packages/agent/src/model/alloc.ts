@@ -72,6 +72,6 @@ export function findTaskGroup(job: Job | null | undefined, name: string): TaskGr
   return byName.get(name);
 }
 
-/** Whether an allocation should run although it was once lost, because its node returned before it was replaced. */
+/** Whether an allocation should run although it was once lost, because its node returned before a replacement served. */
 export const wasResumed = ({ DesiredStatus, AllocStates }: Allocation): boolean =>
   DesiredStatus === desiredStatus.run && AllocStates?.at(-1)?.Value === clientStatus.lost;

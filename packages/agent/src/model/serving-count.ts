@@ -2,7 +2,7 @@
 // The one count that decides whether an instance may stop. Updates, drains, rolling restarts and rebalancing all use it,
 // each with its own limit, so that two of them never spend the same spare instance.
 
-import { type Allocation, allocRestartStatus } from '@serai/api';
+import { type Allocation, allocRestartStatus, type TaskGroup } from '@serai/api';
 import { findTaskGroup, isTerminal } from './alloc.ts';
 import { availabilityOf, type CheckSource } from './availability.ts';
 import { instanceKey, isAllocBrokenByRestart, isAllocRestarting } from './rollout.ts';
@@ -66,6 +66,10 @@ function isSuperseded(alloc: Allocation, namesakes: readonly Allocation[]): bool
     (alloc.DesiredTransition.Surge === true && each.CreateIndex > alloc.CreateIndex);
   return namesakes.some((each) => each.DeploymentStatus?.Healthy && replacesIt(each));
 }
+
+/** Returns how many instances of a task group must serve while a drain stops another. */
+export const neededDuringDrain = (group: TaskGroup): number =>
+  group.Count - (group.Migrate?.MaxParallel ?? 1);
 
 /** Counts the serving instances of one task group. Unpromoted canaries and superseded allocations don't count. */
 export class ServingCount {

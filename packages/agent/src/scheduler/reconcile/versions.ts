@@ -7,6 +7,7 @@ import {
   isTerminal,
   migrateSurge,
   mountsFromNode,
+  neededDuringDrain,
   reportedHealth,
   ServingCount,
   servingLevel,
@@ -46,7 +47,7 @@ export function repairForDrain(context: GroupContext, sets: GroupAllocs): GroupA
   if (!collected.progress.failed || migrateSurge(group) > 0 || keepsData(group)) return sets;
 
   const serving = new ServingCount(input.checks ?? {}, sets.untainted, group.Migrate);
-  const needed = group.Count - (group.Migrate?.MaxParallel ?? 1);
+  const needed = neededDuringDrain(group);
   if (needed <= 0 || serving.atLeast(servingLevel.full) > needed) return sets;
 
   // This includes an instance whose check fails right now, because its recovery would not wake the scheduler.

@@ -21,6 +21,7 @@ import {
   isSystemLike,
   isTerminal,
   migrateSurge,
+  neededDuringDrain,
   replicatedVolume,
   reportedHealth,
   runsOnce,
@@ -194,8 +195,6 @@ function allocsOf(state: StateReader, job: Job, group: TaskGroup): Allocation[] 
     .allocsByJob(job.Namespace, job.ID)
     .filter((alloc) => alloc.TaskGroup === group.Name && alloc.Job?.CreateIndex === job.CreateIndex);
 }
-
-const neededDuringDrain = (group: TaskGroup): number => group.Count - (group.Migrate?.MaxParallel ?? 1);
 
 function typeOf(alloc: Allocation): string {
   return alloc.Job?.Type ?? '';

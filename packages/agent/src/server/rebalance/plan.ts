@@ -162,7 +162,7 @@ function whyTied(group: TaskGroup): string | undefined {
   return batchSize(group) === 0 ? 'its migrate block has max_parallel = 0' : undefined;
 }
 
-/** A replacement gets the newest version, so a move must not become part of an update, nor retry a failed one. */
+/** A replacement may get the newest version, so a move must not become part of an update, nor retry a failed one. */
 function whyUpdating(state: StateReader, { job, live }: GroupView): string | undefined {
   const deployment = state.latestDeployment(job.Namespace, job.ID);
   const isUnfinished =

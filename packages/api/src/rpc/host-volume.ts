@@ -3,6 +3,7 @@
 
 import { HostVolume, HostVolumeStub, TaskGroupHostVolumeClaim } from '../objects/volume.ts';
 import {
+  betweenServers,
   clientOnly,
   lists,
   reads,
@@ -112,4 +113,9 @@ export const ClientHostVolume_Create = method('ClientHostVolume.Create', toNode(
 export const ClientHostVolume_Delete = method('ClientHostVolume.Delete', toNode(writesBetweenServers), {
   request: struct('NodeVolumeDelete', { NodeID: str, ID: str, ...queryOptions }),
   reply: struct('NodeVolumeDeleted', {}),
+});
+/** RPC that asks a node whether a dynamic host volume holds nothing but what its seeds have put there. */
+export const ClientHostVolume_CheckSeed = method('ClientHostVolume.CheckSeed', toNode(betweenServers), {
+  request: struct('NodeVolumeCheckSeed', { NodeID: str, ID: str, ...queryOptions }),
+  reply: struct('NodeVolumeSeedChecked', { IsUnwritten: bool }),
 });

@@ -103,6 +103,8 @@ export const Project_Down = method(
       Volumes: bool,
       /** The names of host volumes that stay. */
       KeptVolumes: list(str),
+      /** Whether those of them are deleted after all that hold only the project's uploaded files. */
+      DeleteUnwritten: bool,
       ...writeRequest,
     }),
     reply: OperationResponse,

@@ -16,7 +16,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { SafeDir } from '#base';
-import { linkSeededFile, seedVolume } from './seed.ts';
+import { isUnwritten, linkSeededFile, seedVolume } from './seed.ts';
 
 type Files = Readonly<Record<string, string>>;
 
@@ -188,4 +188,20 @@ test('a volume that only runs use gets their changes, until a release has it', a
   await release({ code: '2' });
   await release({ code: '3' }, { job });
   assert.deepEqual(content(), { code: '2' });
+});
+
+test('a volume is unwritten only while it holds exactly its seed, apart from mount points', async (t) => {
+  const isUnwrittenAfter = async (change: (volume: string) => unknown): Promise<boolean> => {
+    const { volume, release } = scene(t);
+    await release({ 'd/page': '1' });
+    await release({ 'd/page': '2' });
+    change(volume);
+    return await isUnwritten(new SafeDir(volume), t.signal);
+  };
+
+  assert.equal(await isUnwrittenAfter((volume) => mkdirSync(join(volume, 'node_modules'))), true);
+  for (const [name, text] of Object.entries({ 'd/page': '3', 'd/upload': 'x', installed: '' }))
+    assert.equal(await isUnwrittenAfter((volume) => writeFileSync(join(volume, name), text)), false, name);
+  for (const name of ['d/page', '.serai-seed'])
+    assert.equal(await isUnwrittenAfter((volume) => rmSync(join(volume, name))), false, name);
 });

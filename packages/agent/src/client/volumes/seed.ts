@@ -201,6 +201,25 @@ function ownFiles({ Files, Pending }: SeedRecord, volume: Contents): Contents {
   return own;
 }
 
+/** Whether a volume holds exactly what seeding has written. @throws AppError `limit` if it is too large to compare */
+export async function isUnwritten(volume: SafeDir, signal: AbortSignal): Promise<boolean> {
+  const record = await readRecord(volume);
+  if (record.IsWritten) return false;
+
+  const found = await readVolume(
+    volume,
+    new Set(Object.keys({ ...record.Files, ...record.Pending })),
+    signal,
+  );
+  const own = ownFiles(record, found);
+  for (const path of new Set([...own.keys(), ...found.keys()])) {
+    // Docker leaves mount points behind. An empty file may be a task's marker instead.
+    const isMountPoint = found.get(path) === 'empty' && (await volume.stat(path)).kind === 'directory';
+    if (found.get(path) !== own.get(path) && !isMountPoint) return false;
+  }
+  return true;
+}
+
 async function writeRecord(volume: SafeDir, record: SeedRecord): Promise<void> {
   const options = { ...attributesOf(await volume.stat('')), mode: 0o600, sync: true };
   await volume.writeFile(recordName, JSON.stringify(record), options);

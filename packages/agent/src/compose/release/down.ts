@@ -3,7 +3,14 @@
 
 import { type HostVolumeStub, type Job, routes } from '@serai/api';
 import { AppError } from '#base';
-import { isPurgedVolume, projectVariablePath, selectedVolumes, tasksOf, whyVolumeOutlastsDown } from '#model';
+import {
+  isPurgedVolume,
+  isSeededVolume,
+  projectVariablePath,
+  selectedVolumes,
+  tasksOf,
+  whyVolumeOutlastsDown,
+} from '#model';
 import { type ComposeProject, convertCompose } from '../convert/convert.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
 import { LocalComposeProject } from '../docker/local-docker.ts';
@@ -14,7 +21,7 @@ import { otherJobContainers } from './other-jobs.ts';
 import { containersToRestart, rivalOfContainers } from './restart-containers.ts';
 import { type ComposeSession, checkComposeOwner, checkServersRelease, findComposeJob } from './session.ts';
 import { checkNoTaskRuns, stopComposeJob } from './stop.ts';
-import { purgedHostVolumes } from './volumes.ts';
+import { listHostVolumes, purgedHostVolumes } from './volumes.ts';
 
 interface DownRequest {
   readonly project: string;
@@ -57,7 +64,8 @@ export async function composeDown(session: ComposeSession, request: DownRequest)
   if (local) await startContainers(session, request, { job, local });
   if (!purge) return;
   if (local) await stopComposeJob(session, id, { Purge: true, KeptVolumes });
-  for (const { ID, Name } of kept)
+  const left = kept.length > 0 ? await listHostVolumes(session) : [];
+  for (const { ID, Name } of kept.filter((volume) => left?.some((each) => each.ID === volume.ID)))
     session.note(
       `kept host volume ${Name}, which is for a directory or for none of the selected services. To delete it: serai volume delete -type host -namespace ${session.namespace} ${ID}`,
     );
@@ -109,12 +117,19 @@ async function confirmPurge(
   const stack = own?.length && !request.volumes ? await stackOf(session, request) : undefined;
   const selected = stack && selectedVolumes(stack.hostVolumes, job);
   const volumes = (own ?? []).filter(({ Name }) => !selected || isPurgedVolume(Name, selected));
+  const kept = (own ?? []).filter((each) => !volumes.includes(each));
+  const lines = [
+    ...volumes.map(({ Name }) => `  host volume ${Name}`),
+    ...kept.flatMap(({ Name }) =>
+      job && isSeededVolume(Name) ? `  host volume ${Name}, if it holds only uploaded files` : [],
+    ),
+  ];
   if (job || volumes.length > 0)
     await confirm([
-      `This permanently deletes project "${id}" in namespace "${session.namespace}" with its releases, images and secrets${volumes.length > 0 ? ', and the data of these volumes' : ''}.`,
-      ...volumes.map(({ Name }) => `  host volume ${Name}`),
+      `This permanently deletes project "${id}" in namespace "${session.namespace}" with its releases, images and secrets${lines.length > 0 ? ', and the data of these volumes' : ''}.`,
+      ...lines,
     ]);
-  return { volumes, kept: (own ?? []).filter((each) => !volumes.includes(each)) };
+  return { volumes, kept };
 }
 
 async function stackOf(

@@ -155,6 +155,9 @@ export const isPurgedVolume = (name: string, own: readonly string[]): boolean =>
 
 const isDirectoryVolume = (name: string): boolean => /--(path|files)\.[\w-]*-[0-9a-f]{8}$/.test(name);
 
+/** Whether a host volume was created to be filled with a project's files. */
+export const isSeededVolume = (name: string): boolean => /--files\.[\w-]*-[0-9a-f]{8}$/.test(name);
+
 /** Returns the volumes that `compose down -purge` deletes, given those of the selected services under the project's name. */
 export const selectedVolumes = (inFiles: readonly string[], job: Job | undefined): string[] =>
   [...inFiles.filter((name) => !isDirectoryVolume(name)), ...anonymousHostVolumes(job)].flatMap((name) => [

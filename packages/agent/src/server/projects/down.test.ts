@@ -2,17 +2,17 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { ClientHostVolume_Delete, Node_Register, Project_Down } from '@serai/api';
+import { ClientHostVolume_CheckSeed, ClientHostVolume_Delete, Node_Register, Project_Down } from '@serai/api';
 import { must } from '#base';
 import { connectionError } from '#rpc';
 import { deleteHostVolume } from '#state';
 import { FakeRpc, mockProjectJob, TestCluster, TestProject } from '#testing';
 
 /** Runs a project with a volume, on a node that the server can't call yet. */
-async function start(t: TestContext) {
+async function start(t: TestContext, Source = 'shop--data') {
   const cluster = await TestCluster.start(t);
   const project = await new TestProject(cluster).addNode();
-  const data = { Name: 'data', Type: 'host', Source: 'shop--data', Create: true };
+  const data = { Name: 'data', Type: 'host', Source, Create: true };
   await project.ends(project.submit(mockProjectJob('one', { web: { Volumes: { data } } })));
   const waitingPurge = async () => {
     const started = cluster.call(Project_Down, { JobID: 'shop', Purge: true });
@@ -21,7 +21,12 @@ async function start(t: TestContext) {
     assert.equal(cluster.state.get('operations', ID)?.Status, 'running');
     return { ends: (status?: string) => project.ends(started, status) };
   };
-  return { cluster, waitingPurge, volume: must(cluster.state.hostVolumesOf('default')[0], 'volume') };
+  return {
+    cluster,
+    project,
+    waitingPurge,
+    volume: must(cluster.state.hostVolumesOf('default')[0], 'volume'),
+  };
 }
 
 test('a purge waits for a ready node to connect, also after a lost call', async (t) => {
@@ -54,4 +59,26 @@ test('a purge waits until the node stops offering a volume that an earlier leade
   const purge = await waitingPurge();
   await cluster.call(Node_Register, { Node: node });
   assert.doesNotMatch(await purge.ends(), /has not reported/);
+});
+
+test('a purge deletes a kept volume only on request, and if its node confirms that it is unwritten', async (t) => {
+  for (const [DeleteUnwritten, IsUnwritten, left] of [
+    [true, true, 0],
+    [true, false, 1],
+    [true, undefined, 1],
+    [false, true, 1],
+  ] as const) {
+    const { cluster, project, volume } = await start(t, 'shop--files.site-0123abcd');
+    const client = new FakeRpc();
+    client.on(ClientHostVolume_Delete, () => ({}));
+    client.on(ClientHostVolume_CheckSeed, () =>
+      IsUnwritten === undefined ? Promise.reject(new Error('unknown method')) : { IsUnwritten },
+    );
+    cluster.server.context.nodes.bind(volume.NodeID, client, () => true);
+
+    await project.ends(
+      cluster.call(Project_Down, { JobID: 'shop', Purge: true, KeptVolumes: [volume.Name], DeleteUnwritten }),
+    );
+    assert.equal(cluster.state.hostVolumesOf('default').length, left);
+  }
 });

@@ -2,6 +2,7 @@
 // Stops a project, and for a purge deletes its volumes, variable, images, job and record.
 
 import {
+  ClientHostVolume_CheckSeed,
   type HostVolume,
   HostVolume_Delete,
   type Job,
@@ -17,6 +18,7 @@ import {
   isProjectJob,
   isProjectVolume,
   isPurgedVolume,
+  isSeededVolume,
   projectVariablePath,
   pushedNameOf,
   tasksOf,
@@ -34,6 +36,8 @@ import {
   type Tx,
   unnameImage,
 } from '#state';
+import { callNode } from '../cluster/to-node.ts';
+import type { Reply } from '../core/endpoint.ts';
 import type { OperationKind, OperationRun } from '../operations/kind.ts';
 import type { ProjectContext, ProjectName } from './context.ts';
 import {
@@ -49,11 +53,15 @@ import { otherUser } from './shared-volumes.ts';
 const withdrawalWait = { everyMs: 250, retries: 240 };
 /** A node that is ready gets two minutes to connect again, as it must after a server has stopped. Then the operation fails. */
 const reconnectWait = { everyMs: 3_000, retries: 40 };
+/** Milliseconds that a node has to compare a volume with its seed. After that, the volume is kept. */
+const seedCheckTimeoutMs = 30_000;
 
 interface DownArgs extends ProjectName {
   /** Whether the data that Docker Compose would keep outside the project's volumes remains. */
   readonly OnlyVolumes?: boolean;
   readonly KeptVolumes?: readonly string[];
+  /** Whether those of them are deleted after all that hold only the project's uploaded files. */
+  readonly DeleteUnwritten?: boolean;
 }
 
 type Run = OperationRun<ProjectContext, DownArgs, unknown>;
@@ -104,7 +112,8 @@ async function deleteVolumes(run: Run): Promise<void> {
   if (!project) return;
   const own = ownVolumes(project, job);
   for (const { ID, Name, NodeID } of state.hostVolumesOf(args.Namespace)) {
-    if (args.KeptVolumes?.includes(Name)) continue;
+    const isKept = args.KeptVolumes?.includes(Name);
+    if (isKept && !(args.DeleteUnwritten && isSeededVolume(Name))) continue;
     if (!isPurgedVolume(Name, own)) {
       if (isProjectVolume(Name, args, job))
         await log(`Kept host volume ${Name}, which the project is not known to have created`);
@@ -116,12 +125,45 @@ async function deleteVolumes(run: Run): Promise<void> {
       await log(`Kept host volume ${Name}, which ${why}`);
       continue;
     }
+    if (isKept) {
+      await deleteIfUnwritten(run, { ID, Name, NodeID });
+      continue;
+    }
     // The load of a dump ends once it notices the stop.
     await untilJob(run, (now) => !activeRelocation(now, ID));
     await deleteVolume(run, { ID, NodeID });
     await log(`Deleted host volume ${Name}`);
   }
   await awaitWithdrawal(run, (name) => isPurgedVolume(name, own));
+}
+
+/** Deletes a seeded volume if its node confirms that no task has written to it. A failure only keeps the volume. */
+async function deleteIfUnwritten(
+  run: Run,
+  { ID, Name, NodeID }: Pick<HostVolume, 'ID' | 'Name' | 'NodeID'>,
+): Promise<void> {
+  const { context } = run;
+  if (activeRelocation(context.store.snapshot(), ID)) return;
+
+  const method = ClientHostVolume_CheckSeed;
+  const args = make(method.request, { NodeID, ID, Region: context.options.region });
+  const late = new AbortController();
+  const timer = context.clock.after(seedCheckTimeoutMs, () =>
+    late.abort(new AppError('timeout', 'its node did not respond')),
+  );
+  const rpc = { signal: AbortSignal.any([run.signal, late.signal]) };
+  try {
+    const reply = await callNode(context, { nodeId: NodeID, from: method, to: method, args, rpc });
+    if (!(reply as Reply<typeof method>).IsUnwritten) return;
+
+    await deleteVolume(run, { ID, NodeID });
+    await run.log(`Deleted host volume ${Name}, which held only uploaded files`);
+  } catch (error) {
+    run.signal.throwIfAborted();
+    await run.log(`Could not check or delete host volume ${Name}: ${AppError.from(error).message}`);
+  } finally {
+    timer.cancel();
+  }
 }
 
 /** While a node offers a deleted volume, a release can't create one of that name. An earlier leader may have deleted it. */

@@ -244,7 +244,7 @@ function down(context: ProjectContext, request: Args<typeof Project_Down>, guard
       {
         ...onProject(tx, args, what),
         kind: downKind,
-        args: { ...args, OnlyVolumes: !request.Purge, KeptVolumes },
+        args: { ...args, OnlyVolumes: !request.Purge, KeptVolumes, DeleteUnwritten: request.DeleteUnwritten },
         steps,
         by: guard.caller,
       },

@@ -148,6 +148,7 @@ export * from './rollback.ts';
 export * from './rollout.ts';
 export * from './secret-plugins.ts';
 export { secretReferences } from './secret-references.ts';
+export * from './service-schedule.ts';
 export * from './serving-count.ts';
 export { hasTaskEnded } from './task-ended.ts';
 export * from './tasks-updated.ts';

@@ -15,6 +15,7 @@ import {
   withDependencies,
 } from './release/release.ts';
 import { seedSourcesOf } from './release/volume-seed.ts';
+import { isScheduledGroup } from './service-schedule.ts';
 import { tasksUpdated } from './tasks-updated.ts';
 
 /**
@@ -159,8 +160,9 @@ function keptPins(group: TaskGroup, current: Job | undefined, isPulled: boolean)
 }
 
 /** A group without instances gets its pins when it is scaled up. */
-function needsPull({ Count }: TaskGroup, images: GroupRelease['Images'], before?: GroupRelease): boolean {
-  return Object.entries(Count > 0 ? (images ?? {}) : {}).some(
+function needsPull(group: TaskGroup, images: GroupRelease['Images'], before?: GroupRelease): boolean {
+  const runs = group.Count > 0 || (isScheduledGroup(group) && !group.StoppedCount);
+  return Object.entries(runs ? (images ?? {}) : {}).some(
     ([task, { Reference }]) =>
       Reference === '' || Boolean(before?.Pull) || Reference !== before?.Images?.[task]?.Reference,
   );

@@ -66,6 +66,7 @@ export {
   type ScalingEventInput,
   syncScalingPolicies,
 } from './operations/job/scaling.ts';
+export * from './operations/job/scheduled-runs.ts';
 export { serviceTarget } from './operations/last-instances.ts';
 export * from './operations/leader.ts';
 export * from './operations/mesh/intention.ts';
@@ -128,6 +129,7 @@ export type { NotifyMessageRow, NotifyTargetRow } from './tables/notify-rows.ts'
 export type * from './tables/operation-rows.ts';
 export type * from './tables/pki-rows.ts';
 export * from './tables/project-rows.ts';
+export type { NextRun } from './tables/rows.ts';
 export * from './tables/rows.ts';
 export type * from './tables/secret-rows.ts';
 export { type RowChange, type RowChanges, Tx } from './tx.ts';

@@ -162,7 +162,7 @@ export abstract class StateReader {
   jobsByParent(namespace: string, parentId: string): readonly Job[] {
     return this.byIndex('jobs', 'parent', jobKey(namespace, parentId));
   }
-  /** Returns the enabled periodic jobs, including stopped ones. */
+  /** Returns the enabled periodic jobs and the projects with scheduled services, including stopped ones. */
   periodicJobs(): readonly Job[] {
     return this.byIndex('jobs', 'periodic', 'yes');
   }

@@ -8,6 +8,7 @@ import { after, describe, test } from 'node:test';
 import { skipUnlessNightly } from '#testing';
 import { oldProgram } from '../released/old-program.ts';
 import { checkPortSwitch, checkSwitchAcrossRestart } from './compose-ports.ts';
+import { checkSchedule } from './compose-schedule.ts';
 import { checkSecrets } from './compose-secrets.ts';
 import { ComposeMachine } from './stage/compose-machine.ts';
 import { peerProgram } from './stage/peers.ts';
@@ -117,6 +118,8 @@ describe('projects of one name in two namespaces', { concurrency: true }, () => 
   });
 
   test('a published port moves to a new instance only if that is healthy', () => checkPortSwitch(machine, b));
+
+  test('a service runs on its schedule', () => checkSchedule(machine, b));
 
   test('a viewer reads no secret', { concurrency: false }, (t) => checkSecrets(t, machine, a));
 

@@ -30,6 +30,29 @@ export const ProjectRelease = struct('ProjectRelease', {
 });
 export interface ProjectRelease extends Static<typeof ProjectRelease> {}
 
+/** A run that a service's schedule has started. */
+const ScheduledRun = struct('ScheduledRun', {
+  JobID: str,
+  /** In Unix nanoseconds. */
+  Time: int,
+  /** `pending`, `running`, `succeeded`, `failed` or `stopped`. */
+  Status: str,
+  Allocation: str,
+  Node: str,
+});
+
+/** The `x-serai-schedule` of a service, with its last and next run. */
+export const ServiceSchedule = struct('ServiceSchedule', {
+  Cron: str,
+  TimeZone: str,
+  LastRun: opt(ScheduledRun),
+  /** In Unix nanoseconds, or 0 if there is none. */
+  NextRun: int,
+  /** Why the next run has not started although it is due, or ''. */
+  Waiting: str,
+});
+export interface ServiceSchedule extends Static<typeof ServiceSchedule> {}
+
 /** A service of a project. */
 export const ProjectService = struct('ProjectService', {
   Name: str,
@@ -47,6 +70,7 @@ export const ProjectService = struct('ProjectService', {
   RunsOnce: bool,
   /** Whether `compose stop` has stopped it. Its count is 0 then. */
   IsStopped: opt(bool),
+  Schedule: opt(ServiceSchedule),
   /** Why it can't have several instances, or ''. */
   ScalingProblem: str,
   /** Its published ports, as `ip:port`. */

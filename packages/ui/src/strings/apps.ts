@@ -26,6 +26,7 @@ export const appStrings = {
   stopped: 'Stopped',
   completed: 'Completed',
   running: 'Running',
+  scheduled: 'On a schedule',
   runsOnce: 'Once per release',
   crashing: (count: number): string => `${count} crashing`,
   ready: (ready: number, count: number): string => `${ready} of ${count} ready`,

@@ -8,6 +8,7 @@ import { hasStaticPorts, pinBlocks, reasonToPin } from './host-constraint.ts';
 import { composeGroupNetwork } from './network.ts';
 import { inService } from './read-services.ts';
 import { dependenciesOf, dependencyBlocks } from './restart.ts';
+import { composeSchedule, scheduleBlock, scheduleKey } from './schedule.ts';
 import { convertService } from './service.ts';
 import type { ComposeService, GroupData, ProjectContext } from './service-context.ts';
 import { volumeBlock } from './volumes.ts';
@@ -27,6 +28,11 @@ export function groupBlock(owner: ComposeService, context: ProjectContext): HclN
   const { name } = owner;
   const remark = remarkFor(owner, context);
   const members = [owner, ...context.services.filter((each) => each !== owner && each.group === name)];
+  // Only the owner can have a valid one.
+  const [schedule] = members.map((each) => inService(each.name, () => composeSchedule(each, context)));
+  if (schedule)
+    remark(`does not start now, but runs on the schedule "${schedule.Cron}" in ${schedule.TimeZone}`);
+
   const network = inService(name, () => composeGroupNetwork(owner, { ...context, remark }));
   const data: GroupData = {
     volumes: new Map(),
@@ -58,6 +64,7 @@ export function groupBlock(owner: ComposeService, context: ProjectContext): HclN
     [name],
     [
       ...body,
+      ...(schedule ? [scheduleBlock(schedule)] : []),
       ...inService(name, () => groupPlacement(owner.section, remark)),
       ...[...data.volumes].map(volumeBlock),
       network.block,
@@ -113,7 +120,7 @@ function releaseBlocks(
 
   const givesUp = restart.attempts !== undefined && !runsOnce;
   return [
-    ...attribute('count', count),
+    ...attribute('count', owner.section[scheduleKey] ? 0 : count),
     ...attribute('run', runsOnce ? 'once' : restart.kind === 'always' ? undefined : 'until_success'),
     ...attribute('keep_image_volumes', context.createsVolumes || undefined),
     ...attribute('shutdown_delay', update.surges ? shutdownDelay : undefined),

@@ -22,6 +22,7 @@ import {
 } from './network.ts';
 import { inService, readComposeServices } from './read-services.ts';
 import { awaitedServices } from './restart.ts';
+import { scheduleKey } from './schedule.ts';
 import { type ComposeSecretSource, ComposeSecrets } from './secrets.ts';
 import { processSettingsOf } from './service.ts';
 import type {
@@ -240,6 +241,7 @@ function projectFindings({ services, awaited, limited, unpinned }: ProjectContex
       restart.kind === 'never' &&
       section['restart'] === undefined &&
       !awaited.has(name) &&
+      !section[scheduleKey] &&
       Boolean(listens.length > 0 || routes?.length || section['healthcheck'] || section['volumes']),
   );
   return [

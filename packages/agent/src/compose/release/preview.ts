@@ -2,7 +2,15 @@
 // `compose up -dry-run`: says what a release would do, without building or storing anything.
 
 import { type AllocMetric, type Job, routes } from '@serai/api';
-import { findTaskGroup, isStoppedGroup, itemUses, pushedImageOf, runsOnce, tasksOf } from '#model';
+import {
+  findTaskGroup,
+  isScheduledGroup,
+  isStoppedGroup,
+  itemUses,
+  pushedImageOf,
+  runsOnce,
+  tasksOf,
+} from '#model';
 import type { ComposeProject } from '../convert/convert.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
 import type { UpRequest } from './existing-project.ts';
@@ -63,6 +71,7 @@ export async function previewRelease(
     const { Name, Tasks } = group;
     const before = findTaskGroup(running, Name);
     const { DestructiveUpdate, Place } = planned?.Annotations?.DesiredTGUpdates?.[Name] ?? {};
+    if (isScheduledGroup(group)) return 'would run on its schedule';
     if (group.Count === 0) return 'would have no replicas';
     if (runsOnce(group))
       return before ? 'would run if it or a service that waits for it is replaced' : 'would run';

@@ -3,7 +3,7 @@
 
 import type { Job, TaskGroup } from '@serai/api';
 import { AppError, UsageError } from '#base';
-import { bindingsOf, findTaskGroup, tasksOf, withStop } from '#model';
+import { bindingsOf, findTaskGroup, isStoppedGroup, tasksOf, withStop } from '#model';
 import { type ComposeProject, resolveCompose } from '../convert/convert.ts';
 import { networkOwnerOf } from '../convert/network.ts';
 import { dependenciesOf } from '../convert/restart.ts';
@@ -91,7 +91,7 @@ export function narrowedPlan(
   const declared = selection.keeps === 'declared' ? declaredServices(source) : undefined;
   const kept = ((selection.keeps !== 'none' && previous?.TaskGroups) || [])
     // A run before the first release leaves a group that was never released.
-    .filter((group) => !previous?.Stop || withStop(group, false).Count > 0)
+    .filter((group) => !previous?.Stop || isStoppedGroup(withStop(group, true)))
     .filter(({ Name }) => !findTaskGroup(own, Name) && (!declared || Object.hasOwn(declared, Name)))
     .map((group) => (previous?.Stop ? withStop(group, true) : group));
   const names = [...own.TaskGroups, ...kept].map(({ Name }) => Name);

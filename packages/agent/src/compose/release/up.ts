@@ -19,6 +19,7 @@ import { filesOmittedByMigration } from './migration-changes.ts';
 import { readableNodes } from './nodes.ts';
 import { planRelease, type ReleasePlan } from './plan.ts';
 import { checkImagePlatforms, type PushSession, pushProject } from './push.ts';
+import { checkScheduleSupport } from './schedule-support.ts';
 import { narrowedPlan, releasedPart } from './selection.ts';
 import type { ComposeSession } from './session.ts';
 import { uploadedSecretNotes } from './uploaded-secrets.ts';
@@ -66,6 +67,7 @@ export async function draftRelease(session: UpSession, source: ComposeProject, r
   const draft = planSelected(seen);
   const findings = [...(await checkRelease(session, seen, draft)), ...draft.findings];
   session.report(rankedFindings(await findingsForIngress(session, findings)));
+  await checkScheduleSupport(session, draft.job);
   await checkAdmission(session, seen, draft);
   return { seen, draft };
 }

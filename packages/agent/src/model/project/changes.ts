@@ -29,8 +29,10 @@ export function isSameRelease(a: Job, b: Job): boolean {
 
 /** Whether a job version does nothing but stop services of the one before it. */
 export function onlyStops(previous: Job, next: Job): boolean {
-  const changed =
-    next.TaskGroups?.filter(({ Name, Count }) => Count !== findTaskGroup(previous, Name)?.Count) ?? [];
+  const changed = (next.TaskGroups ?? []).filter((group) => {
+    const before = findTaskGroup(previous, group.Name);
+    return group.Count !== before?.Count || isStoppedGroup(group) !== isStoppedGroup(before);
+  });
   return (
     !previous.Stop && changed.length > 0 && changed.every(isStoppedGroup) && isSameRelease(previous, next)
   );

@@ -6,6 +6,7 @@ import { findTaskGroup, isTerminal } from '../alloc.ts';
 import { isComposeJob } from '../healthcheck.ts';
 import { runsOnce } from '../release/release.ts';
 import { noMemoryLimit } from '../resources.ts';
+import { isScheduledGroup } from '../service-schedule.ts';
 import { dataChangingGroup } from './mounts.ts';
 import { withSharedFiles } from './shared-data.ts';
 import { withStop } from './stops.ts';
@@ -50,6 +51,8 @@ export function scalingProblem(job: Job, service: string, count: number): string
   if (hasSharedGroups(job))
     return 'the project is from Serai 0.3.0: convert it with "serai compose up" first';
   if (group.Name !== service) return `${service} shares the network of ${group.Name}: scale that service`;
+  if (isScheduledGroup(group))
+    return `${service} runs on a schedule: pause that with "serai compose stop ${service}"`;
   if (count > 1 && runsOnce(group)) return `${service} runs once per release`;
   return count > (group.Scaling?.Max ?? Infinity)
     ? `${service} writes to a volume, which a second instance could corrupt. If that is safe, set "deploy.replicas" in the Compose file`
@@ -61,7 +64,9 @@ export const withCounts = (job: Job, countOf: (group: TaskGroup) => number | und
   ...job,
   TaskGroups: (job.TaskGroups ?? []).map((group) => {
     const Count = countOf(group);
-    return Count === undefined ? group : withSharedFiles({ ...withStop(group, false), Count });
+    if (Count === undefined) return group;
+    const started = withStop(group, false);
+    return isScheduledGroup(group) ? started : withSharedFiles({ ...started, Count });
   }),
 });
 

@@ -11,7 +11,7 @@ import { groupCountError, validateListLengths } from './list-lengths.ts';
 import { hasNulCharacter } from './path.ts';
 import { validateLaunch } from './periodic.ts';
 import { validateAffinities, validateConstraints, validateSpreads } from './placement.ts';
-import { validateGroupOrder } from './release.ts';
+import { validateGroupOrder, validateSchedules } from './release.ts';
 import { jobWarnings, type WarningOptions } from './warnings/warnings.ts';
 
 /** The cluster settings that job validation depends on, such as the highest allowed priority. */
@@ -67,6 +67,7 @@ export function* validateInSlices(job: Job, options: ValidateOptions = {}): Slic
   }
   yield* validateGroups(errors, job);
   validateGroupOrder(errors, job);
+  validateSchedules(errors, job);
   validateLaunch(errors, job);
   validateUi(errors, job);
   validateDependencies(errors, job);

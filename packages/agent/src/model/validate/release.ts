@@ -4,6 +4,7 @@
 import type { Job, TaskGroup } from '@serai/api';
 import { findTaskGroup } from '../alloc.ts';
 import { hasReleaseStep, isContainerTask, isPinnable, runsOnce } from '../release/release.ts';
+import { scheduledGroups, scheduleError, scheduleOfGroup } from '../service-schedule.ts';
 import { type ErrorList, quote } from './error-list.ts';
 
 /** Maximum number of `depends_on` blocks in one group. Jobs with more are rejected. */
@@ -49,6 +50,14 @@ function validateRun(errors: ErrorList, { Run, Count, Update, ReschedulePolicy }
   } else if (Run === 'until_success')
     errors.addIf(Boolean(Update?.Canary), 'A group with run = "until_success" cannot have canaries');
   else if (Run) errors.add(`Invalid run ${quote(Run)}; must be once or until_success`);
+}
+
+/** Checks the groups of scheduled Compose services. */
+export function validateSchedules(errors: ErrorList, job: Job): void {
+  for (const group of scheduledGroups(job)) {
+    const problem = group.Count > 0 ? 'needs count = 0' : scheduleError(scheduleOfGroup(group));
+    if (problem) errors.add(`The schedule of task group ${group.Name} ${problem}`);
+  }
 }
 
 /** Checks that the order of a job's groups has no cycle, and that all groups take part in its deployments. */

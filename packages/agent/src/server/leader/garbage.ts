@@ -20,6 +20,7 @@ import {
   isTerminalEval,
   mayFinish,
   runsOnce,
+  scheduledGroups,
 } from '#model';
 import { stopReason } from '#scheduler';
 import {
@@ -28,6 +29,7 @@ import {
   ingressSettingsRow,
   isTerminalDeployment,
   jobKey,
+  lastRuns,
   type StateReader,
   stableDependencies,
 } from '#state';
@@ -125,9 +127,22 @@ class Found {
 /** Finds stopped jobs and completed batch jobs whose related objects are all finished too. */
 function* deadJobs(state: StateReader, cutoff: number, found: Found): SlicedWork<DeadJob[]> {
   const holders = yield* ingressRouteHolders(state, found);
-  const stopped = yield* deadJobsExcept(state, { cutoff, isStopped: true, kept: holders }, found);
-  const required = yield* dependedOn(state, stopped, found);
+  const runs = yield* lastScheduledRuns(state, found);
+  const stopped = yield* deadJobsExcept(state, { cutoff, isStopped: true, kept: holders.union(runs) }, found);
+  const required = runs.union(yield* dependedOn(state, stopped, found));
   return [...stopped, ...(yield* deadJobsExcept(state, { cutoff, isStopped: false, kept: required }, found))];
+}
+
+/** Finds the keys of the runs that `compose ps` shows. Deleting one that has failed would resolve its alert. */
+function* lastScheduledRuns(state: StateReader, found: Found): SlicedWork<Set<string>> {
+  const keys = new Set<string>();
+  for (const job of state.periodicJobs())
+    for (const { Name } of scheduledGroups(job)) {
+      if (found.look(state.countByIndex('jobs', 'parent', jobKey(job.Namespace, job.ID)))) yield;
+      for (const run of Object.values(lastRuns(state, job, Name)))
+        if (run) keys.add(jobKey(run.Namespace, run.ID));
+    }
+  return keys;
 }
 
 /** Finds either the stopped or the completed collectable jobs, except those whose keys are in `kept`. */

@@ -40,6 +40,7 @@ import { NotificationService } from '../notify/notifier.ts';
 import type { Activity } from '../operations/context.ts';
 import { OperationDriver } from '../operations/driver.ts';
 import { followUpProjects } from '../projects/follow-up.ts';
+import { serviceSchedules } from '../projects/schedule.ts';
 import { replaceGossipKey } from '../stolen/server-keys.ts';
 import { expireVariableLock } from '../variables/variable-endpoints.ts';
 import type { LostLock } from '../variables/variable-locks.ts';
@@ -122,7 +123,7 @@ export class Leader {
       images: new ImagePuller(this.#context, tasks),
       restarts: new RestartWatcher(this.#context, tasks),
       drainer: new Drainer(this.#context, tasks),
-      periodic: new PeriodicDispatcher(this.#context, tasks),
+      periodic: new PeriodicDispatcher(this.#context, tasks, serviceSchedules),
       revoker: new VaultRevoker(this.#context, tasks),
       vaultKeys: new VaultKeyPublisher(this.#context),
       catalog: new CatalogMirror(this.#context, tasks),

@@ -5,6 +5,7 @@ import { type Job, Project_Control, type TaskGroup } from '@serai/api';
 import { AppError, must } from '#base';
 import {
   hasSharedGroups,
+  isScheduledGroup,
   isServerTerminal,
   isStoppedGroup,
   isTerminal,
@@ -101,7 +102,7 @@ function affectedGroups(state: StateReader, job: Job, args: ControlArgs): TaskGr
   const live = state.allocsByJob(job.Namespace, job.ID).filter((alloc) => !isTerminal(alloc));
   return (job.TaskGroups ?? []).filter((group) => {
     if (named.length > 0 && !selected.has(group.Name)) return false;
-    if (Action === 'stop') return group.Count > 0;
+    if (Action === 'stop') return group.Count > 0 || (isScheduledGroup(group) && !isStoppedGroup(group));
     if (group.Count === 0) return isStoppedGroup(group);
     return (
       runsAgain(group, args) &&

@@ -17,7 +17,7 @@ import {
   Project_Scale,
 } from '@serai/api';
 import { AppError } from '#base';
-import { interpolatedItems, isProjectJob, projectVariablePath } from '#model';
+import { interpolatedItems, isProjectJob, projectVariablePath, scheduledGroups } from '#model';
 import { findProject, findVariable, jobKey, knownServices, type Tx, updateProject } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
@@ -29,7 +29,7 @@ import { keptSubmission } from '../jobs/job-writes.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { releaseDraftPurpose } from '../keyring/sealed-fields.ts';
 import { startOperation } from '../operations/start.ts';
-import { withConcealedRoutes } from './conceal.ts';
+import { versionObstacle, withConcealedRoutes } from './conceal.ts';
 import { onProject, type ProjectContext, type ProjectName } from './context.ts';
 import { controlActions, controlKind } from './control.ts';
 import { admitConvertedFiles } from './converted-files.ts';
@@ -137,6 +137,10 @@ async function release(
 ): Started {
   const { Options } = request;
   const admitted = await admitConvertedFiles(context, request, guard);
+  const obstacle = scheduledGroups(admitted).length > 0 && versionObstacle(context);
+  if (obstacle)
+    throw new AppError('invalid', `"x-serai-schedule" needs Serai 0.6.0 on all servers, but ${obstacle}`);
+
   if (
     Buffer.byteLength(JSON.stringify([Options.Commit, Options.Profiles, Options.Variables])) >
     maxReleaseNoteBytes

@@ -11,7 +11,7 @@ import {
   runningMigration,
   runsOnce,
 } from '#model';
-import { findProject, jobKey, type StateReader, type Tx, upsertJob } from '#state';
+import { findProject, jobKey, type StateReader, scheduledAllocs, type Tx, upsertJob } from '#state';
 import { dumpRetryLines } from '../backup/dump-waits.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
@@ -39,6 +39,7 @@ export function untilJob<T>(
       .index('allocs', 'job', key)
       .index('evals', 'job', key)
       .index('deployments', 'job', key);
+    for (const { ID } of scheduledAllocs(state, args)) watch.row('allocs', ID);
     return look(state);
   });
 }
@@ -124,7 +125,7 @@ export async function awaitStopped(run: Run): Promise<void> {
   const warningsAtExit = exitWatch();
   const stopped = untilJob(run, (state) => {
     if (state.job(Namespace, ID)?.Stop === false) return [];
-    return warningsAtExit(state, state.allocsByJob(Namespace, ID));
+    return warningsAtExit(state, [...state.allocsByJob(Namespace, ID), ...scheduledAllocs(state, run.args)]);
   });
   await run.warn(...(await stopped));
 }
@@ -164,7 +165,10 @@ export async function awaitOldInstances(run: Run, sinceIndex: number): Promise<b
       const group = findTaskGroup(job, alloc.TaskGroup);
       return isServerTerminal(alloc) && (isStoppedGroup(group) || (handsOver(group) && isRecent(alloc)));
     });
-    return warningsAtExit(state, old);
+    const runs = scheduledAllocs(state, run.args).filter(({ TaskGroup }) =>
+      isStoppedGroup(findTaskGroup(job, TaskGroup)),
+    );
+    return runs.every(isServerTerminal) && warningsAtExit(state, [...old, ...runs]);
   });
   const warnings = await awaitExit(run, exited);
   await run.warn(

@@ -8,6 +8,7 @@ import {
   findTaskGroup,
   hasSharedGroups,
   isSameRelease,
+  isScheduledGroup,
   isStoppedGroup,
   movesOffNewerVolumes,
   runsOnce,
@@ -144,7 +145,10 @@ function plan(state: StateReader, run: Rollout<RollbackArgs>): Change {
     );
   const started = withoutStops(current);
   const counted = withCounts(withoutStops(target.job), (group) =>
-    hasSharedGroups(target.job) || group.Scaling || runsOnce(group)
+    hasSharedGroups(target.job) ||
+    group.Scaling ||
+    runsOnce(group) ||
+    isScheduledGroup(findTaskGroup(current, group.Name))
       ? undefined
       : findTaskGroup(started, group.Name)?.Count,
   );

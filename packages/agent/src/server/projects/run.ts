@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Project.Run: runs a Compose service once, as its release or the caller's files define it.
 
-import { allocAddressKeyword, type Job, make, Project_Run } from '@serai/api';
+import { allocAddressKeyword, type Job, make, Project_Run, ServiceRun } from '@serai/api';
 import { AppError } from '#base';
 import {
   attachAttribute,
@@ -94,6 +94,23 @@ export async function runService(
     },
   });
   return { ...reply, IsAttached };
+}
+
+/** Returns the job that runs a service without instances once, as its release defines it. */
+export function plainRun(
+  state: StateReader,
+  parent: Job,
+  { id, service }: Record<'id' | 'service', string>,
+): Job {
+  const run = make(ServiceRun, { Service: service });
+  const mode = modeOf(state, parent, { SharesVolumes: 'others', IsAttached: false });
+  return oneOffJob(parent, id, {
+    ...run,
+    Group: '',
+    Task: service,
+    mode,
+    config: configOf(parent, run, false),
+  }).job;
 }
 
 /** Returns undefined while the project's nodes are from Serai 0.4.0, where a second writer would wait forever. */

@@ -11,9 +11,12 @@ import {
   type ProjectService,
   type ProjectStub,
   routeUrls,
+  type ServiceSchedule,
+  type TaskGroup,
 } from '@serai/api';
 import {
   hasFinished,
+  isScheduledGroup,
   isServerTerminal,
   isServing,
   isStoppedGroup,
@@ -24,6 +27,7 @@ import {
   readinessOf,
   runsOnce,
   scalingProblem,
+  scheduleOfGroup,
   withoutReplicaIndex,
 } from '#model';
 import {
@@ -31,8 +35,11 @@ import {
   deploymentOfVersion,
   isTerminalDeployment,
   knownServices,
+  lastRuns,
+  nextRuns,
   ownVolumes,
   type ProjectRow,
+  runOutcome,
   type StateReader,
 } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
@@ -57,7 +64,7 @@ export function projectStub(
   const isStopped =
     job.Stop ||
     (Services.some(({ IsStopped }) => IsStopped) &&
-      Services.every(({ Count, RunsOnce }) => RunsOnce || Count === 0));
+      Services.every(({ Count, RunsOnce, Schedule }) => RunsOnce || (Count === 0 && !Schedule?.NextRun)));
   const health = isHealthy ? 'healthy' : 'unhealthy';
   return {
     Namespace: job.Namespace,
@@ -104,11 +111,27 @@ function servicesOf(state: StateReader, job: Job): ProjectService[] {
         Crashing: allocs.filter((alloc) => isCrashing(alloc, Name)).length,
         RunsOnce: runsOnce(group),
         ...(isStoppedGroup(group) && { IsStopped: true }),
+        ...(isScheduledGroup(group) && { Schedule: scheduleView(state, job, group) }),
         ScalingProblem: scalingProblem(job, Name, 2) ?? '',
         Addresses: [...new Set(ports.map(({ HostIP, Value }) => `${HostIP}:${Value}`))],
       };
     });
   });
+}
+
+function scheduleView(state: StateReader, job: Job, group: TaskGroup): ServiceSchedule {
+  const next = nextRuns(state, job).find(({ Service }) => Service === group.Name);
+  const schedule = {
+    ...scheduleOfGroup(group),
+    NextRun: (next?.DueMs ?? 0) * 1e6,
+    Waiting: next?.Waiting ?? '',
+  };
+  const { newest } = lastRuns(state, job, group.Name);
+  if (!newest) return schedule;
+
+  const { status, alloc } = runOutcome(state, newest);
+  const place = { Allocation: alloc?.ID ?? '', Node: alloc?.NodeName ?? '' };
+  return { ...schedule, LastRun: { JobID: newest.ID, Time: newest.SubmitTime, Status: status, ...place } };
 }
 
 interface Reading {

@@ -26,6 +26,7 @@ import {
   hasUnlistedVolumes,
   isAllocRestartPending,
   runsCsiPlugins,
+  scheduledGroups,
 } from '#model';
 import type { IndexDefinition } from '../tree/table.ts';
 import type { AclTokenRow, DeletionRow, OneTimeTokenRow, SessionRow } from './acl-rows.ts';
@@ -109,8 +110,8 @@ const tableDefinitions = {
     key: (job: Job) => jobKey(job.Namespace, job.ID),
     indexes: {
       parent: (job: Job) => (job.ParentID === '' ? undefined : jobKey(job.Namespace, job.ParentID)),
-      /** value `yes` for enabled periodic jobs */
-      periodic: (job: Job) => (job.Periodic?.Enabled ? 'yes' : undefined),
+      /** value `yes` for enabled periodic jobs, and for projects with scheduled services */
+      periodic: (job: Job) => (job.Periodic?.Enabled || scheduledGroups(job).length > 0 ? 'yes' : undefined),
       pool: (job: Job) => text(job.NodePool),
       /** value `yes` for those whose tasks are volume plugins */
       csi: (job: Job) => (hasCsiPlugin(job) ? 'yes' : undefined),

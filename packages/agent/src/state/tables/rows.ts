@@ -87,6 +87,17 @@ export interface JobScalingEvents {
   readonly ModifyIndex: number;
 }
 
+/** The next run of a scheduled Compose service. */
+export interface NextRun {
+  readonly Service: string;
+  readonly Cron: string;
+  readonly TimeZone: string;
+  /** In Unix milliseconds, or null if the schedule has no further time. */
+  readonly DueMs: number | null;
+  /** Why it has not started although it is due, or ''. */
+  readonly Waiting: string;
+}
+
 /** Records how far a periodic job's launches have been handled. It exists while the job's schedule is active. */
 export interface PeriodicLaunch {
   readonly Namespace: string;
@@ -94,6 +105,8 @@ export interface PeriodicLaunch {
   readonly ID: string;
   /** the last launch, or when its schedule was registered; RFC 3339 */
   readonly Launch: string;
+  /** Only for the job of a Compose project. */
+  readonly NextRuns?: readonly NextRun[];
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }

@@ -36,7 +36,8 @@ export function Services({ app }: AppProps): JSX.Element {
       title: '',
       end: true,
       cell: (service) =>
-        !service.RunsOnce && (
+        !service.RunsOnce &&
+        !service.Schedule && (
           <GuardedButton
             small
             icon="scale"
@@ -64,9 +65,10 @@ export function Services({ app }: AppProps): JSX.Element {
 }
 
 function healthOf(
-  { Count, Running, Ready, Completed, Crashing, RunsOnce }: ProjectService,
+  { Count, Running, Ready, Completed, Crashing, RunsOnce, Schedule }: ProjectService,
   status: string,
 ): { readonly tone: Tone; readonly label: string } {
+  if (Schedule?.NextRun) return { tone: 'off', label: strings.scheduled };
   if (Running === 0 && (status === 'stopped' || Count === 0)) return { tone: 'off', label: strings.stopped };
   if (RunsOnce && Running > 0) return { tone: 'busy', label: strings.running };
   if (Running === 0 && Completed >= Count) return { tone: 'good', label: strings.completed };

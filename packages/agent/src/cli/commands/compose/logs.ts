@@ -6,6 +6,7 @@ import { defineCommand } from '../../command.ts';
 import { formatJobLogLine, jobLogFlags, linesBeforeTail, printJobLogs } from '../../output/job-logs.ts';
 import { searchServiceLogs } from './log-search.ts';
 import { composeGlobalFlags, selectedComposeJob } from './project.ts';
+import { scheduledServices } from './schedules.ts';
 
 const { alias: _, ...fileFlag } = composeGlobalFlags.file;
 
@@ -23,7 +24,7 @@ export const command = defineCommand({
   usage: 'compose logs [options] [<service>...]',
   help: `
 Merges the output of the services of a Compose project, or of those named, into one stream. Each line is prefixed with
-its allocation and service.`,
+its allocation and service. A scheduled service shows its last run.`,
   flags: {
     ...composeGlobalFlags,
     file: fileFlag,
@@ -51,7 +52,6 @@ its allocation and service.`,
     if (flags.has('until') && flags.bool('follow'))
       throw new UsageError('-until cannot be combined with -follow');
     const { api, job } = await selectedComposeJob(context, flags);
-    const id = job.ID;
     const services = (job.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []).map(({ Name }) => Name);
     const unknown = args.find((name) => !services.includes(name));
     if (unknown !== undefined)
@@ -60,7 +60,7 @@ its allocation and service.`,
       task: args.length === 1 ? (args[0] ?? '') : '',
       bytes: tail === undefined || flags.has('bytes') ? flags.int('bytes') : bytesFor(tail),
     };
-    const read = async (follow: boolean): Promise<AsyncIterable<string>> => {
+    const read = async (id: string, follow: boolean): Promise<AsyncIterable<string>> => {
       const response = await api.client.open(routes.overview.logs, {
         params: { id },
         query: { ...query, follow },
@@ -77,15 +77,23 @@ its allocation and service.`,
     const searches = flags.has('since') || flags.has('until') || flags.bool('timestamps');
     const streams = follow || !searches;
     const past = searches ? 0 : (tail ?? Infinity);
-    // A followed log does not say where its past ends, so the lines are counted first.
-    const skip =
-      streams && Number.isFinite(past) ? await linesBeforeTail(await read(false), past) : undefined;
-    const chunks = streams && (await read(follow));
-    const range = { id, services: args, since: flags.text('since'), until: flags.text('until'), tail };
-    const { lines, problem } = searches ? await searchServiceLogs(api, range) : { lines: [], problem: '' };
-    for (const line of lines) context.ui.output(json ? JSON.stringify(line) : format(line));
-    if (problem !== '') context.ui.warn(problem);
-    if (chunks) await printJobLogs(context, chunks, { json, tasks: args, skip, format });
-    return problem === '' ? 0 : 2;
+    const print = async (id: string): Promise<number> => {
+      // A followed log does not say where its past ends, so the lines are counted first.
+      const skip =
+        streams && Number.isFinite(past) ? await linesBeforeTail(await read(id, false), past) : undefined;
+      const chunks = streams && (await read(id, follow));
+      const range = { id, services: args, since: flags.text('since'), until: flags.text('until'), tail };
+      const { lines, problem } = searches ? await searchServiceLogs(api, range) : { lines: [], problem: '' };
+      for (const line of lines) context.ui.output(json ? JSON.stringify(line) : format(line));
+      if (problem !== '') context.ui.warn(problem);
+      if (chunks) await printJobLogs(context, chunks, { json, tasks: args, skip, format });
+      return problem === '' ? 0 : 2;
+    };
+
+    const scheduled = (await scheduledServices(api, job)).filter(
+      ({ Service }) => args.length === 0 || args.includes(Service),
+    );
+    const runs = scheduled.flatMap(({ Schedule }) => Schedule?.LastRun?.JobID ?? []);
+    return Math.max(...(await Promise.all([job.ID, ...runs].map(print))));
   },
 });

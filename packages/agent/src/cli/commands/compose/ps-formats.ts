@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Prints the instances of a project's services as "docker compose ps" does for scripts.
 
+import type { ServiceSchedule } from '@serai/api';
 import { UsageError } from '#base';
 import type { CommandContext } from '../../command.ts';
 import type { Flags } from '../../flags.ts';
@@ -20,6 +21,7 @@ export interface ServiceInstance {
   readonly Health: string;
   readonly Restarts: number;
   readonly Ports: readonly string[];
+  readonly Schedule?: ServiceSchedule;
 }
 
 /** The flags of `compose ps` that use the terms of Docker Compose. */
@@ -49,7 +51,7 @@ export const hasDockerFormat = (flags: PsFlags): boolean =>
 function dockerState({ State, Restarts }: ServiceInstance): string {
   if (State === 'running') return State;
   if (State === 'pending' && Restarts > 0) return 'restarting';
-  return ['pending', 'not placed', 'not started'].includes(State) ? 'created' : 'exited';
+  return ['pending', 'not placed', 'not started', 'scheduled'].includes(State) ? 'created' : 'exited';
 }
 
 /** Returns a filter for the states that the flags select. */

@@ -9,7 +9,7 @@ import {
   type TaskState,
 } from '@serai/api';
 import { findComposeJob, groupOfService, requireComposeJob } from '#compose';
-import { allocIndex, errorExitCode, groupRelease, isStoppedGroup, tasksOf } from '#model';
+import { allocIndex, errorExitCode, groupRelease, isScheduledGroup, isStoppedGroup, tasksOf } from '#model';
 import { defineCommand } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { dataFlags, printData } from '../../output/data.ts';
@@ -24,6 +24,7 @@ import {
   type ServiceInstance,
   stateFilter,
 } from './ps-formats.ts';
+import { describeSchedule, scheduledServices } from './schedules.ts';
 
 /** The `serai compose ps` command. */
 export const command = defineCommand({
@@ -55,6 +56,7 @@ export const command = defineCommand({
     const deployment = await api.client.value(routes.jobs.deployment, ofJob);
     const evals = (await api.client.value(routes.jobs.evaluations, ofJob)) ?? [];
     found.push(...unplacedServices(job, allocs, (group) => whyUnplaced(group, deployment, evals)));
+    if (!job.Stop) found.push(...(await scheduledServices(api, job)));
     const instances = found.filter(
       (each) => isWanted(each) && (args.length === 0 || args.includes(each.Service)),
     );
@@ -82,6 +84,8 @@ export const command = defineCommand({
     context.ui.output(rows.length === 0 ? 'No services are running' : formatList([header, ...rows]));
     for (const { Service, Reason } of instances)
       if (Reason) context.ui.output(`${Service} is not placed: ${Reason}`);
+    for (const { Service, Schedule } of instances)
+      if (Schedule) context.ui.output(`${Service}: ${describeSchedule(Schedule)}`);
     if (!job.Stop && deployment?.Status === 'running') context.ui.warn('A release is in progress');
     if (!job.Stop && deployment?.Status === 'failed')
       context.ui.warn(`The latest release did not succeed: ${deployment.StatusDescription}`);
@@ -129,7 +133,7 @@ export function unplacedServices(
 ): ServiceInstance[] {
   if (job.Stop || job.Type.endsWith('batch')) return [];
   return (job.TaskGroups ?? [])
-    .filter((group) => group.Count > 0 || isStoppedGroup(group))
+    .filter((group) => group.Count > 0 || (isStoppedGroup(group) && !isScheduledGroup(group)))
     .filter(({ Name }) => !allocs.some(({ TaskGroup }) => TaskGroup === Name))
     .filter(({ Name }) => !groupRelease(job, Name)?.HasRun)
     .flatMap(({ Name: group, Tasks, Count }) => (Tasks ?? []).map(({ Name }) => ({ Name, group, Count })))

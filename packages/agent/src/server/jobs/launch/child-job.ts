@@ -27,8 +27,8 @@ export function periodicChild(parent: Job, atMs: number, stamp: Stamp): Job {
 }
 
 /** Returns the ID of the child job that runs one of a job's tasks once. */
-export function oneOffId(parent: Job, stamp: Stamp): string {
-  return `${parent.ID}/run-${Math.floor(stamp.nowMs / 1000)}-${stamp.uuid().slice(0, randomIdLength)}`;
+export function oneOffId(parent: Job, stamp: Stamp, kind: 'run' | 'scheduled' = 'run'): string {
+  return `${parent.ID}/${kind}-${Math.floor(stamp.nowMs / 1000)}-${stamp.uuid().slice(0, randomIdLength)}`;
 }
 
 /** The parameters of a request to dispatch a parameterized job. */

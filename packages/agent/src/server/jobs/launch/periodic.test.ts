@@ -14,6 +14,7 @@ import {
   WriteLoop,
 } from '#state';
 import { GatedEngine, mockBatchJob, VirtualClock } from '#testing';
+import { serviceSchedules } from '../../projects/schedule.ts';
 import { PeriodicDispatcher } from './periodic.ts';
 
 const second = 1_000;
@@ -61,7 +62,7 @@ class Harness {
       log: this.#hub.logger('periodic'),
       options: { jobTrackedVersions: 6 },
     };
-    return new PeriodicDispatcher(context, this.#tasks);
+    return new PeriodicDispatcher(context, this.#tasks, serviceSchedules);
   }
 
   async start(): Promise<void> {

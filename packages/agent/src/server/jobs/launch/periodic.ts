@@ -3,11 +3,12 @@
 
 import type { Job } from '@serai/api';
 import { AppError, type TaskSet, type Timer } from '#base';
-import { jobKey, type RowChange, type StateSnapshot } from '#state';
+import { isProjectJob } from '#model';
+import { jobKey, type RowChange, type StateReader, type StateSnapshot, type Tx } from '#state';
 import type { CoreContext } from '../../core/context.ts';
-import { stampFor } from '../../core/stamp.ts';
+import { type Stamp, stampFor } from '../../core/stamp.ts';
 import { PriorityQueue } from '../../evals/queues/priority-queue.ts';
-import { launchDue } from './periodic-launch.ts';
+import { type LaunchOptions, launchDue } from './periodic-launch.ts';
 import { handledUntilMs, nextLaunchMs } from './periodic-schedule.ts';
 
 /** Longest sleep of the periodic dispatcher, so that it notices clock changes, in milliseconds. */
@@ -24,6 +25,14 @@ type PeriodicContext = Pick<CoreContext, 'store' | 'writes' | 'clock' | 'random'
   readonly options: Pick<CoreContext['options'], 'jobTrackedVersions'>;
 };
 
+/** The schedules of a Compose project's services. */
+export interface ServiceSchedules {
+  /** Returns when `advance` has something to do, in Unix milliseconds. */
+  dueMs(state: StateReader, job: Job, nowMs: number): number | undefined;
+  /** Starts the runs that are due, and stops those of stopped services. */
+  advance(tx: Tx, job: Job, writing: LaunchOptions & { readonly stamp: Stamp }): void;
+}
+
 interface Tracked {
   readonly key: string;
   readonly namespace: string;
@@ -31,10 +40,11 @@ interface Tracked {
   readonly dueMs: number;
 }
 
-/** Launches periodic jobs when they are due. Runs on the leader. */
+/** Launches periodic jobs and scheduled Compose services when they are due. Runs on the leader. */
 export class PeriodicDispatcher {
   readonly #context: PeriodicContext;
   readonly #tasks: TaskSet;
+  readonly #services: ServiceSchedules;
   /** job key → its next launch */
   readonly #tracked = new Map<string, Tracked>();
   /** Launches ordered by time. An entry that differs from its job's entry in `#tracked` is stale. */
@@ -42,9 +52,10 @@ export class PeriodicDispatcher {
   #timer: Timer | undefined;
   #launching = 0;
 
-  constructor(context: PeriodicContext, tasks: TaskSet) {
+  constructor(context: PeriodicContext, tasks: TaskSet, services: ServiceSchedules) {
     this.#context = context;
     this.#tasks = tasks;
+    this.#services = services;
   }
 
   /** The number of periodic jobs with an upcoming launch. */
@@ -59,7 +70,8 @@ export class PeriodicDispatcher {
 
   restore(snapshot: StateSnapshot): void {
     this.stop();
-    for (const job of snapshot.periodicJobs()) this.#track(job, snapshot);
+    // A project that has no schedule any longer may still have a run to stop.
+    for (const job of snapshot.jobs()) if (job.Periodic || isProjectJob(job)) this.#track(job, snapshot);
     this.#arm();
   }
 
@@ -93,6 +105,8 @@ export class PeriodicDispatcher {
   /** Returns a job's next launch time. Runs inside a commit, so it must not throw, even for an unknown time zone. */
   #dueMs(job: Job, snapshot: StateSnapshot): number | undefined {
     try {
+      if (isProjectJob(job) && !job.Periodic)
+        return this.#services.dueMs(snapshot, job, this.#context.clock.nowMs());
       return nextLaunchMs(job, handledUntilMs(snapshot, job));
     } catch (error) {
       const fields = { namespace: job.Namespace, job_id: job.ID, error: AppError.from(error) };
@@ -154,9 +168,12 @@ export class PeriodicDispatcher {
     const { namespace, id } = due;
     const stamp = stampFor(this.#context);
     try {
-      const { result } = await writes.write('launch periodic job', (tx) =>
-        launchDue(tx, { namespace, id, stamp: stamp(), trackedVersions: options.jobTrackedVersions }),
-      );
+      const { result } = await writes.write('launch periodic job', (tx) => {
+        const writing = { stamp: stamp(), trackedVersions: options.jobTrackedVersions };
+        const job = tx.job(namespace, id);
+        if (job && !job.Periodic) this.#services.advance(tx, job, writing);
+        return launchDue(tx, { namespace, id, ...writing });
+      });
       if (result.kind === 'launch') log.debug('periodic job launched', { namespace, job_id: id });
       if (result.kind === 'denied') {
         const fields = { namespace, job_id: id, error: result.errors.join('; ') };
@@ -176,5 +193,7 @@ export class PeriodicDispatcher {
 function concernsLaunches({ table, before, after }: RowChange): boolean {
   if (table === 'periodicLaunches') return true;
   if (table !== 'jobs') return false;
-  return [before, after].some((job) => job !== undefined && (job as Job).Periodic !== null);
+  return [before, after].some(
+    (job) => job !== undefined && ((job as Job).Periodic !== null || isProjectJob(job as Job)),
+  );
 }

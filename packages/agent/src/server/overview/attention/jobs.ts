@@ -7,6 +7,7 @@ import {
   isAllocRestartPending,
   isAllocRestartRetried,
   isOneOffJob,
+  isScheduledRun,
   isSystemLike,
   isVolumeHeld,
 } from '#model';
@@ -44,7 +45,7 @@ export function jobIssues(state: StateReader, job: Job, view = jobView(state, jo
   const found = [
     unplaced,
     crashIssue(view) ?? outageIssue(view),
-    unplaced ? undefined : failedAllocIssue(view),
+    unplaced || isScheduledRun(job) ? undefined : failedAllocIssue(view),
     failingCheckIssue(view),
     failedRestartIssue(view),
     slowStartIssue(view),

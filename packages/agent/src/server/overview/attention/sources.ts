@@ -25,6 +25,7 @@ import { heldVolumes } from './machines.ts';
 import { brokenLinkIssues, silentNodeIssue } from './nodes.ts';
 import { operationIssues, unfinishedIssue } from './operations.ts';
 import { PlacementExplainer } from './placement-explainer.ts';
+import { hangingRunIssues, scheduleIssues } from './schedules.ts';
 import { leaderChangeIssues, replicationIssues, serverIssues, unreplicatingServerIssues } from './servers.ts';
 import {
   notServingIssues,
@@ -80,6 +81,7 @@ export class IssueSources {
   );
   /** The problems of operations. Those of the whole cluster have no namespace. */
   readonly ofOperations = cachedByTables(operationIssues, 'operations');
+  readonly #ofSchedules = cachedByTables(scheduleIssues, 'jobs', 'allocs', 'periodicLaunches');
   readonly #ofNames = cachedByTables(
     unservedNameIssues,
     ...backendTables,
@@ -145,6 +147,7 @@ export class IssueSources {
     const explained = new Set(causes.filter(isOutage).map(jobOf));
     return [
       ...causes,
+      ...this.#ofSchedules(state),
       ...this.#ofNames(state).filter((issue) => !explained.has(jobOf(issue))),
       ...this.#concentration.issues(state, groups),
     ];
@@ -178,7 +181,12 @@ function findingsOf(state: StateSnapshot, job: Job): JobFindings | undefined {
   const view = jobView(state, job);
   const running = runningGroups(view);
   const named = jobIssues(state, job, view);
-  const issues = [...named, ...notServingIssues(view, running, named), ...flappingCheckIssues(view)];
+  const issues = [
+    ...named,
+    ...notServingIssues(view, running, named),
+    ...flappingCheckIssues(view),
+    ...hangingRunIssues(state, job),
+  ];
   return issues.length + running.length > 0 ? { issues, running } : undefined;
 }
 

@@ -6,6 +6,7 @@ import { cronSpecs, isPeriodicActive } from '#model';
 import { jobKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
 import { nsToIso } from '../timestamp.ts';
+import { nextRuns, recordNextRuns } from './scheduled-runs.ts';
 
 /** Records that all launches of a periodic job due up to `launch` (RFC 3339) were made or deliberately skipped. */
 export function recordPeriodicLaunch(tx: Tx, job: Pick<Job, 'Namespace' | 'ID'>, launch: string): void {
@@ -25,7 +26,9 @@ export function recordPeriodicLaunch(tx: Tx, job: Pick<Job, 'Namespace' | 'ID'>,
  */
 export function syncPeriodicLaunch(tx: Tx, existing: Job | undefined, job: Job): void {
   if (!isPeriodicActive(job)) {
-    forgetPeriodicLaunch(tx, job);
+    const runs = nextRuns(tx, job);
+    if (runs.length > 0) recordNextRuns(tx, job, runs);
+    else forgetPeriodicLaunch(tx, job);
     return;
   }
   const known = tx.periodicLaunch(job.Namespace, job.ID) !== undefined;

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: MPL-2.0
+// Attention issues for the runs of scheduled Compose services: those that fail, don't start or don't end.
+
+import type { Job } from '@serai/api';
+import { shellQuote } from '#base';
+import { isScheduledRun, nextRunMs, scheduleOfGroup } from '#model';
+import { isRunLive, lastRuns, type NextRun, nextRuns, runOutcome, type StateReader } from '#state';
+import { lastFailure } from './failures.ts';
+import type { Issue } from './issue.ts';
+import { jobCommand, jobIssueSubject } from './job-view.ts';
+
+/** How long a scheduled run may wait, or run, in any case before it is reported, in milliseconds. */
+const graceMs = 10 * 60_000;
+/** How long a scheduled run may take before it is reported, even if the next is not due yet, in milliseconds. */
+const longestRunMs = 24 * 3_600_000;
+
+const subjectOf = (job: Job, part: string) => ({
+  ...jobIssueSubject(job),
+  part,
+  severity: 'medium' as const,
+});
+
+const composeCommand = ({ Namespace, ID }: Job, words: string): string =>
+  `serai compose -namespace=${shellQuote(Namespace)} -p ${shellQuote(ID)} ${words}`;
+
+/** Reports the services whose last run has failed, or whose next one is late. */
+export const scheduleIssues = (state: StateReader): Issue[] =>
+  state
+    .periodicJobs()
+    .flatMap((job) =>
+      nextRuns(state, job).flatMap((next) => [...failed(state, job, next), ...late(job, next)]),
+    );
+
+function* failed(state: StateReader, job: Job, { Service }: NextRun): Generator<Issue> {
+  const { ended } = lastRuns(state, job, Service);
+  if (!ended) return;
+  const { status, alloc } = runOutcome(state, ended);
+  if (status !== 'failed') return;
+
+  yield {
+    ...subjectOf(job, Service),
+    kind: 'scheduled-run-failed',
+    what: `The scheduled run of ${Service} in ${job.ID} failed`,
+    why: (alloc && lastFailure(alloc)?.text) ?? 'it was interrupted',
+    next: 'check its logs and fix the error; the next successful scheduled run resolves this',
+    command: jobCommand('job logs', ended),
+    sinceMs: (alloc?.ModifyTime ?? ended.SubmitTime) / 1e6,
+  };
+}
+
+function* late(job: Job, { Service, DueMs, Waiting }: NextRun): Generator<Issue> {
+  if (DueMs === null) return;
+  yield {
+    ...subjectOf(job, Service),
+    kind: 'scheduled-run-late',
+    what: `The scheduled run of ${Service} in ${job.ID} has not started`,
+    why: Waiting || 'the leader has not started it, and may run a release before 0.6.0',
+    next: 'fix the cause; the run then starts by itself',
+    command: composeCommand(job, 'ps'),
+    sinceMs: DueMs,
+    fromMs: DueMs + graceMs,
+  };
+}
+
+/** Reports a job that is a scheduled run, and has not ended when the next one is due. */
+export function* hangingRunIssues(state: StateReader, run: Job): Generator<Issue> {
+  const group = run.TaskGroups?.[0];
+  if (!group || !isScheduledRun(run) || !isRunLive(state, run)) return;
+
+  const sinceMs = run.SubmitTime / 1e6;
+  const nextMs = nextRunMs(scheduleOfGroup(group), sinceMs) ?? Infinity;
+  yield {
+    ...subjectOf(run, group.Name),
+    kind: 'scheduled-run-hanging',
+    what: `The scheduled run of ${group.Name} in ${run.ParentID} has not ended`,
+    why: 'further runs are skipped until it does',
+    next: 'check its logs, and stop it if it hangs',
+    command: jobCommand('job stop', run),
+    sinceMs,
+    fromMs: Math.max(sinceMs + graceMs, Math.min(nextMs, sinceMs + longestRunMs)),
+  };
+}

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: MPL-2.0
+// Starts and stops the runs of scheduled Compose services for the periodic dispatcher. A run and the time of the next one
+// are one write, so a change of leader neither repeats nor loses it.
+
+import { isDeepStrictEqual } from 'node:util';
+import type { GroupDependency, Job } from '@serai/api';
+import { AppError } from '#base';
+import {
+  findTaskGroup,
+  hasFinished,
+  isScheduledRun,
+  isServing,
+  isStoppedGroup,
+  isTerminal,
+  nextRunMs,
+  readinessOf,
+  runningMigration,
+  runsOnce,
+} from '#model';
+import {
+  currentRelease,
+  findProject,
+  isGoodRelease,
+  isRunLive,
+  type NextRun,
+  nextRuns,
+  recordNextRuns,
+  runsOfService,
+  type StateReader,
+  stopJob,
+  type Tx,
+  upsertJob,
+} from '#state';
+import { rerunErrors } from '../admission/rerun.ts';
+import { requireNoDeferredDump } from '../backup/dump-waits.ts';
+import { jobEvaluation } from '../evals/evaluations.ts';
+import { oneOffId } from '../jobs/launch/child-job.ts';
+import type { ServiceSchedules } from '../jobs/launch/periodic.ts';
+import { plainRun } from './run.ts';
+import { awaitsVolume } from './volume-turns.ts';
+
+/** Interval at which a run that is due but has to wait is tried again, in milliseconds. */
+const recheckMs = 5_000;
+
+type Writing = Parameters<ServiceSchedules['advance']>[2];
+
+/** The schedules of Compose services, for the periodic dispatcher. */
+export const serviceSchedules: ServiceSchedules = { dueMs, advance };
+
+function dueMs(state: StateReader, job: Job, nowMs: number): number | undefined {
+  if (runsToStop(state, job).length > 0) return nowMs;
+
+  const recheckAtMs = nowMs - (nowMs % recheckMs) + recheckMs;
+  const times = nextRuns(state, job).flatMap(({ DueMs, Waiting }) => (Waiting ? recheckAtMs : (DueMs ?? [])));
+  return times.length > 0 ? Math.min(...times) : undefined;
+}
+
+function advance(tx: Tx, job: Job, writing: Writing): void {
+  const { stamp, trackedVersions } = writing;
+  for (const run of runsToStop(tx, job)) {
+    const evals = [jobEvaluation(run, { triggeredBy: 'job-deregister' }, stamp)];
+    stopJob(tx, { namespace: run.Namespace, jobId: run.ID, evals, nowNs: stamp.nowNs, trackedVersions });
+  }
+
+  const before = nextRuns(tx, job);
+  const after = before.map((next) =>
+    (next.DueMs ?? Infinity) <= stamp.nowMs ? launch(tx, job, next, writing) : next,
+  );
+  if (!isDeepStrictEqual(before, after)) recordNextRuns(tx, job, after);
+}
+
+const runsToStop = (state: StateReader, job: Job): Job[] =>
+  state
+    .jobsByParent(job.Namespace, job.ID)
+    .filter((run) => isScheduledRun(run) && !run.Stop && run.Status !== 'dead')
+    .filter((run) => job.Stop || isStoppedGroup(findTaskGroup(job, run.TaskGroups?.[0]?.Name ?? '')));
+
+/** Starts, skips or postpones a run that is due, and returns the next one. Several missed times make one run. */
+function launch(tx: Tx, job: Job, due: NextRun, { stamp, trackedVersions }: Writing): NextRun {
+  const following = { ...due, DueMs: nextRunMs(due, stamp.nowMs) ?? null, Waiting: '' };
+  const live = runsOfService(tx, job, due.Service).find((run) => isRunLive(tx, run));
+  if (live && isScheduledRun(live)) return following;
+
+  const Waiting = live ? `the manual run ${live.ID} has not ended` : obstacleOf(tx, job, due.Service);
+  if (Waiting) return { ...due, Waiting };
+
+  let run: Job;
+  try {
+    // It is not submitted again, so it keeps the confinement with which its release was admitted.
+    run = plainRun(tx, job, { id: oneOffId(job, stamp, 'scheduled'), service: due.Service });
+    requireNoDeferredDump(tx, run);
+  } catch (error) {
+    return { ...due, Waiting: AppError.from(error).message };
+  }
+  const errors = rerunErrors(tx, { job: run, accessorId: job.NomadTokenID, nowMs: stamp.nowMs });
+  if (errors.length > 0) return { ...due, Waiting: `it is no longer allowed: ${errors.join('; ')}` };
+
+  const evals = [jobEvaluation(run, { triggeredBy: 'periodic-job' }, stamp)];
+  upsertJob(tx, { job: { ...run, SubmitTime: stamp.nowNs }, evals, trackedVersions });
+  return following;
+}
+
+/** Returns what in its project keeps a service from running now. */
+function obstacleOf(state: StateReader, job: Job, service: string): string | undefined {
+  const release = currentRelease(findProject(state, job.Namespace, job.ID));
+  if (release?.Status === 'running') return 'a release is in progress';
+  if (!release || !isGoodRelease(release)) return 'the current release has not succeeded';
+  if (runningMigration(state.allocsByJob(job.Namespace, job.ID))) return 'a migration is running';
+  if (awaitsVolume(state, job, service)) return 'one of its volumes is being moved or restored';
+
+  const unmet = findTaskGroup(job, service)?.DependsOn?.find((each) => !isMet(state, job, each));
+  return (
+    unmet && `its dependency ${unmet.Name} is not ${unmet.Condition === 'started' ? 'running' : 'healthy'}`
+  );
+}
+
+function isMet(state: StateReader, job: Job, { Name, Condition }: GroupDependency): boolean {
+  // The release has succeeded, and so have its migrations.
+  if (runsOnce(findTaskGroup(job, Name))) return true;
+
+  const allocs = state.allocsByJob(job.Namespace, job.ID).filter(({ TaskGroup }) => TaskGroup === Name);
+  const running = allocs.filter((alloc) => alloc.ClientStatus === 'running' && !isTerminal(alloc));
+  if (Condition === 'started') return running.length > 0 || allocs.some(hasFinished);
+  return running.some(({ ID }) =>
+    isServing(readinessOf({ Checks: state.checksOfAlloc(ID).map(({ check }) => check) })),
+  );
+}

@@ -35,7 +35,7 @@ export const isComposeJob = (job: Job | null | undefined): boolean =>
 export const hasDockerHealth = (job: Job | null | undefined, task: Task): boolean =>
   task.Driver === 'docker' && (Boolean(task.Healthcheck) || isComposeJob(job));
 
-/** Whether a task may never pass its image's `HEALTHCHECK`: it has no `healthcheck`, and its project is from Serai 0.4.0. */
+/** Whether a task may never pass its image's `HEALTHCHECK`: it has no `healthcheck`, and the defaults of Serai 0.4.0. */
 export const mayFailImageCheck = (job: Job | null | undefined, task: Task): boolean =>
   !task.Healthcheck && job?.Type === 'service' && Boolean(job.Release) && !job.Release?.ChecksImages;
 

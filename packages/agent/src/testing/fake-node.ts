@@ -11,6 +11,7 @@ import {
   Node_Register,
   Node_UpdateAlloc,
   Node_UpdateStatus,
+  ServiceCheckState,
   TaskEvent,
 } from '@serai/api';
 import type { Clock, Timer } from '#base';
@@ -23,6 +24,8 @@ export interface FakeOutcome {
   readonly healthy?: boolean | null;
   /** The type of a task event to report. */
   readonly event?: string;
+  /** The verdict of the container's health check. */
+  readonly check?: Partial<ServiceCheckState>;
 }
 
 /** The status that a fake client node in server tests reports for its allocations by default: running and healthy. */
@@ -164,7 +167,7 @@ export class FakeNode {
   }
 
   #reportOf(alloc: Allocation): Allocation {
-    const { status, healthy = null, event } = this.#outcomeOf(alloc);
+    const { status, healthy = null, event, check } = this.#outcomeOf(alloc);
     const finished = status === 'complete' || status === 'failed';
     const health: AllocDeploymentStatus | null =
       healthy === null
@@ -187,6 +190,7 @@ export class FakeNode {
           FinishedAt: finished ? this.#clock.nowIso() : '0001-01-01T00:00:00Z',
           Events: event === undefined ? null : [make(TaskEvent, { Type: event })],
           TaskHandle: null,
+          ...(check && { Healthcheck: make(ServiceCheckState, check) }),
         },
       },
     });

@@ -774,6 +774,8 @@ export const GroupRelease = struct('GroupRelease', {
   HeldVersion: opt(uint),
   /** For a Compose service with published ports: the node that it last ran on, which the scheduler prefers. */
   NodeID: opt(str),
+  /** Whether a Compose service last became healthy in the time that its check allows. Only then can it fail early. */
+  StartsInTime: opt(ptr(bool)),
 });
 export interface GroupRelease extends Static<typeof GroupRelease> {}
 
@@ -783,9 +785,9 @@ export const JobRelease = struct('JobRelease', {
   StartVersion: uint,
   /** Set if this version brings back one that was stable. */
   IsRollback: opt(bool),
-  /** Set for a Compose project from Serai 0.4.0 or earlier, whose checks may fail until the healthy deadline. */
+  /** Whether checks may fail until the healthy deadline. Nodes after 0.5.0 prefer a group's `StartsInTime`. */
   KeepsDeadline: opt(bool),
-  /** Set for any later Compose project, whose services must pass the `HEALTHCHECK` of their images. */
+  /** Set for a Compose project whose services must pass the `HEALTHCHECK` of their images. */
   ChecksImages: opt(bool),
   /** Set if this version only stops Compose services. It has no deployment, since others may fail without them. */
   OnlyStops: opt(bool),

@@ -144,10 +144,12 @@ export const Project = struct('Project', {
   Volumes: list(ProjectVolume),
   /** The host volumes that it has created or adopted and shares with no other job, without the index of a replica. A purge deletes them. */
   OwnVolumes: list(str),
+  /** The namespace's shared volumes that it has mounted, other than external ones. */
+  SharedVolumes: opt(list(str)),
   Places: list(ProjectPlace),
   /** Whether services without `restart` are restarted after a crash, as they were in Serai 0.3.0. */
   RestartsByDefault: bool,
-  /** Whether Serai 0.4.0 or earlier created it. Commands then keep the defaults of that release. */
+  /** Whether commands have the defaults of Serai 0.4.0: by the cluster's setting, or else because that release created it. */
   IsAdopted: opt(bool),
   /** The variable that has the values of `Environment`. A write to it rolls the changed ones out. */
   VariablePath: str,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Services that clients have registered, and the results of their checks.
 
-import { bool, int, list, map, opt, type Static, str, struct, time, uint } from '../schema.ts';
+import { bool, int, list, map, opt, ptr, type Static, str, struct, time, uint } from '../schema.ts';
 
 /** The state of one check of a service instance, as the catalog shows it. Not in Nomad. */
 export const ServiceCheckState = struct('ServiceCheckState', {
@@ -19,6 +19,8 @@ export const ServiceCheckState = struct('ServiceCheckState', {
   Starting: opt(bool),
   /** In a task's state, a digest of the settings of the container's check that gave this verdict. */
   SettingsDigest: opt(str),
+  /** In a task's state, whether the container was healthy before it was ever unhealthy. Absent until it has passed. */
+  InTime: opt(ptr(bool)),
   /** Set for a check with `on_update = "ignore"`, which decides about traffic but not about its job's health. */
   Readiness: opt(bool),
   /** Set with `Readiness` if the service names a role: the instance has it while this check passes. */

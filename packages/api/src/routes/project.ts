@@ -5,6 +5,7 @@ import { Operation } from '../objects/operation.ts';
 import { Project, ProjectStub, ReleaseOptions } from '../objects/project.ts';
 import {
   Project_Control,
+  Project_Defaults,
   Project_Down,
   Project_Get,
   Project_List,
@@ -27,6 +28,12 @@ export const projectRoutes = routeGroup('project', {
     path: '/v1/projects',
     response: json(list(ProjectStub)),
     result: (reply) => reply.Projects ?? [],
+  }),
+  defaults: forward({
+    by: Project_Defaults,
+    path: '/v1/projects/defaults',
+    response: json(struct('', { ComposeDefaults: str })),
+    result: ({ ComposeDefaults }) => ({ ComposeDefaults }),
   }),
   get: forward({
     by: Project_Get,

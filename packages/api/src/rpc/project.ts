@@ -19,6 +19,11 @@ export const Project_Get = method('Project.Get', reads('read-job'), {
   request: struct('ProjectRequest', { JobID: str, ...queryOptions }),
   reply: struct('SingleProjectResponse', { Project: ptr(Project), ...queryMeta }),
 });
+/** RPC that returns the scheduler setting `ComposeDefaults`, which deployers need before a project exists. */
+export const Project_Defaults = method('Project.Defaults', reads('read-job'), {
+  request: GenericRequest,
+  reply: struct('ProjectDefaultsResponse', { ComposeDefaults: str, ...queryMeta }),
+});
 /** RPC that releases a converted Compose file. With `Items`, the caller must be able to read and write the job's variable. */
 export const Project_Release = method('Project.Release', writes(anyOf('submit-job', 'register-job')), {
   request: struct('ProjectReleaseRequest', {

@@ -72,8 +72,8 @@ export const explain = defineCommand({
 Resolves a name as the allocation's task does, opens a TCP connection from its network, and explains the result: which
 instances are ready, whether they accept the caller, and how their nodes are linked. No data is sent. Without a port, it
 uses the service's. Any other port, or an outside address, is tried only with the alloc-exec capability. Append /udp for
-a UDP service. If no connection was tried, the last line says why, and the verdict follows from the rules alone. Exits
-with 2 if something blocks the connection.`,
+a UDP service, or to check only the rules. If no connection was tried, the last line says why, and the verdict follows
+from the rules alone. Exits with 2 if something blocks the connection.`,
   flags: { ...dataFlags, ...jobFlag },
   usesApi: true,
   flagsAnywhere: true,

@@ -2,7 +2,7 @@
 // Decides when a crashing or unhealthy container fails its deployment, ahead of the healthy deadline. Pure.
 
 import { type Allocation, crashRestarts, type Job, rootCauseEvent, type TaskGroup } from '@serai/api';
-import { groupSurge, handsOver, isComposeJob, isPlacedForVersion, keepsCrashing } from '#model';
+import { groupRelease, groupSurge, handsOver, isComposeJob, isPlacedForVersion, keepsCrashing } from '#model';
 import type { CheckHealth } from '../checks/check-runner.ts';
 import type { HookedTask } from './alloc-hook.ts';
 
@@ -18,7 +18,7 @@ export interface FailurePolicy {
   readonly limitsCrashes: boolean;
   /** Whether its predecessor was stopped for it. */
   readonly isOutage: boolean;
-  /** Whether only the limit on crashes applies, as in Serai 0.4.0. */
+  /** Whether only the limit on crashes applies, because the service may just be slow to start. */
   readonly keepsDeadline?: boolean;
 }
 
@@ -28,10 +28,11 @@ export function failurePolicyOf(alloc: Allocation, job: Job, group: TaskGroup): 
   const isUpdate = isPlacedForVersion(alloc) && job.Version > (job.Release?.StartVersion ?? 0);
   const isOutage =
     isUpdate && alloc.PreviousAllocation !== '' && (groupSurge(group) === 0 || handsOver(group));
+  const startsInTime = groupRelease(job, group.Name)?.StartsInTime ?? !job.Release?.KeepsDeadline;
   return {
     limitsCrashes: isUpdate && isComposeJob(job),
     isOutage,
-    ...(job.Release?.KeepsDeadline && { keepsDeadline: true }),
+    ...(!startsInTime && { keepsDeadline: true }),
   };
 }
 

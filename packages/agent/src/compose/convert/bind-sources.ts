@@ -170,6 +170,7 @@ function newSource(mount: ComposeMount, context: ServiceContext): BindSource {
   // Each replica then needs a node of its own, and a volume is on one.
   if (services.some((each) => each.name === serviceName && each.count > 1 && hasStaticPorts(each)))
     return { kind: 'copy' };
+  if (context.defaults?.seedsPaths === false) return { kind: 'older' };
   if (!readOnly)
     remark(
       `${source} is writable, so it becomes a volume on one node, filled from this machine. If the service only reads it, add ":ro"`,

@@ -14,7 +14,7 @@ export const bindOptions = /^(z|Z|r?(shared|slave|private))$/;
 
 /** Mounts a copy of a file or directory, which each instance has for itself. */
 export function addCopy({ source, target, readOnly }: ComposeMount, isOlder: boolean, mounts: Mounts): void {
-  const { absolute, remark } = mounts.context;
+  const { absolute, remark, defaults } = mounts.context;
   const directory = isOlder ? olderFilesDirectory : filesDirectory;
   const path = mountTaskFile(directory, { target, readOnly: readOnly || isOlder }, mounts);
   const upload = { source: absolute(source), target: path.slice(directory.length + 1) };
@@ -22,7 +22,7 @@ export function addCopy({ source, target, readOnly }: ComposeMount, isOlder: boo
   if (readOnly) remark(`${source} is copied to the cluster`, 'detail');
   else if (isOlder)
     remark(
-      `${source} is still read-only, as Serai 0.4.0 mounted it: add ":ro", or make it writable with --force-recreate`,
+      `${source} is still read-only, as Serai 0.4.0 mounted it: add ":ro", or make it writable with --force-recreate${defaults?.seedsPaths === false ? ' and SERAI_COMPOSE_DEFAULTS=0.5.0' : ''}`,
       'risk',
     );
   else

@@ -3,7 +3,7 @@
 
 import type { Task } from '@serai/api';
 import type { BuildDefinition, PushedPath } from '#images';
-import type { SharedWriter } from '#model';
+import type { ComposeDefaults, SharedWriter } from '#model';
 import type { ComposeFile } from '../read/document.ts';
 import type { ComposeFileAccess } from '../read/file-access.ts';
 import type { PortMapping, YamlMapping } from '../read/values.ts';
@@ -91,6 +91,10 @@ export interface StackOptions {
   readonly existingVolumes?: ReadonlySet<string>;
   /** The names of all host volumes of the namespace. Without them, no volume is shared with other projects. */
   readonly namespaceVolumes?: readonly string[] | undefined;
+  /** The volumes that the project mounts, and the shared ones that it has mounted before. */
+  readonly usedVolumes?: readonly string[];
+  /** Without them, those of a new project apply. The job stores the `recorded` selection. */
+  readonly defaults?: ComposeDefaults & { readonly recorded: string };
   /** The services of the namespace's other projects that write to shared volumes. */
   readonly otherWriters?: readonly SharedWriter[] | undefined;
   /** Set if the nodes can't fill a volume with files. */

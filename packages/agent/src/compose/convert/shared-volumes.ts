@@ -34,7 +34,7 @@ export function externalLabelOf(name: string, context: ServiceContext): string |
 /** Returns the source of the namespace's volume with this `name`, or undefined if the project has its own. */
 export function sharedVolumeOf(
   name: string,
-  writers: readonly string[],
+  { label, writers }: { readonly label: string; readonly writers: readonly string[] },
   context: ServiceContext,
 ): string | undefined {
   const { namespace, namespaceVolumes, otherWriters, remark } = context;
@@ -44,12 +44,24 @@ export function sharedVolumeOf(
     );
     return undefined;
   }
+
+  const isExternal = label.startsWith(externalLabelPrefix);
+  const isUsed = context.usedVolumes?.includes(`${namespace}/${sharedVolumePrefix}${name}`);
+  if (context.defaults?.sharesNames === false && !isUsed && !isExternal && !context.sharesData) {
+    if (exists(name, context))
+      remark(
+        `the volume ${name} starts empty and is this project's own, as in Serai 0.4.0. For the data of the shared one, create this project with -share-data`,
+        'risk',
+      );
+    return undefined;
+  }
+
   const isNew = !hasMounted(`name.${name}`, context) && !hasMounted(externalLabelPrefix + name, context);
   const twin = otherWriters?.find(
     ({ service, source }) =>
       source === `${namespace}/${sharedVolumePrefix}${name}` && writers.includes(service),
   );
-  if (isNew && twin) {
+  if (isNew && twin && !isExternal) {
     remark(
       `the volume ${name} starts empty and is this project's own, since ${twin.service} of the project ${twin.project} writes to the shared one. If both can safely write there, create this project with -share-data`,
       'risk',

@@ -3,6 +3,7 @@
 
 import type { ReleaseOptions } from '@serai/api';
 import { shellQuote } from '#base';
+import { composeDefaultsKey } from '#model';
 import type { ComposeFile } from '../read/document.ts';
 import { mergeCompose } from '../read/merge.ts';
 import { scalarString } from '../read/values.ts';
@@ -276,6 +277,8 @@ function jobMetaOf(context: ProjectContext): Record<string, string> {
     ...(context.prefersBuild && { compose_build: 'true' }),
     ...(context.swarm && { compose_swarm: 'true' }),
     ...(context.portHost && { compose_port_host: context.portHost }),
+    // Only this key replaces none.
+    ...(context.defaults?.recorded && { [composeDefaultsKey]: context.defaults.recorded }),
   };
 }
 

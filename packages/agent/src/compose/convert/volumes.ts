@@ -186,7 +186,7 @@ export function hostVolumeMount(mount: ComposeMount, context: ServiceContext): H
   const name = dockerNameOf(source, context);
   reportParts(label, mount, context);
   const shared = [`name.${name}`, externalLabelPrefix + name].includes(label)
-    ? sharedVolumeOf(name, label.startsWith(externalLabelPrefix) ? [] : writersOf(mount, context), context)
+    ? sharedVolumeOf(name, { label, writers: writersOf(mount, context) }, context)
     : undefined;
   return mountHostVolume(
     mount,

@@ -15,6 +15,7 @@ import { type ComposeProject, composeNames, convertCompose } from '../convert/co
 import { LocalComposeProject } from '../docker/local-docker.ts';
 import { composeJobOf } from './converted-job.ts';
 import { dockerVolumesOf } from './data-mounts.ts';
+import { type CommandDefaults, findComposeDefaults } from './defaults.ts';
 import { type ExistingProject, isMigrated, type UpRequest, volumeMode } from './existing-project.ts';
 import { findTargetNode, type TargetNode } from './nodes.ts';
 import { otherSharedWriters } from './other-jobs.ts';
@@ -29,8 +30,12 @@ export interface Inspection extends ExistingProject {
   readonly project: string;
   readonly namespace: string;
   readonly record:
-    | Pick<Project, 'Profiles' | 'Variables' | 'Basis' | 'Places' | 'RestartsByDefault' | 'NewImages'>
+    | Pick<
+        Project,
+        'Profiles' | 'Variables' | 'Basis' | 'Places' | 'RestartsByDefault' | 'NewImages' | 'SharedVolumes'
+      >
     | undefined;
+  readonly defaults: CommandDefaults;
   readonly allocs: readonly Pick<AllocListStub, 'TaskGroup' | 'NodeID' | 'CreateIndex'>[];
   /** With the values that the files had, by which the conversion recognizes the passwords among them. */
   readonly variable: Pick<Variable, 'Items'> | undefined;
@@ -101,6 +106,7 @@ export async function inspectProject(
     namespace,
     node,
     record,
+    defaults: await findComposeDefaults(session, id),
     namespaceVolumes: allVolumes?.map(({ Name }) => Name),
     otherWriters: await otherSharedWriters(session, id, allVolumes),
     allocs: (job && (await client.value(routes.jobs.allocations, ofJob))) ?? [],

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { scalingProblem, tasksOf, withCounts } from '#model';
+import { composeDefaults, scalingProblem, tasksOf, withCounts } from '#model';
 import { shownFindings } from '../convert/findings.ts';
 import { planRelease, type ReleasePlan } from './plan.ts';
 import { uploadedSecretNotes } from './uploaded-secrets.ts';
@@ -97,6 +97,29 @@ test('a new service shares the directory that another has on its node', () => {
     { mounts },
   );
   assert.deepEqual(tasksOf(job)[1]?.Config?.['volumes'], ['/old/data:/data']);
+});
+
+test('the defaults of 0.4.0 apply to new mounts, and switching moves no data', () => {
+  const web = { volumes: ['./data:/data', 'media:/media'] };
+  const defaults = composeDefaults('0.4.0', undefined);
+  const namespaceVolumes = ['a/shared.media'];
+  const older = plan(web, { defaults, namespaceVolumes });
+  assert.deepEqual(older.stack.hostVolumes, ['a/shop--name.media']);
+  assert.match(notes(older), /data is still read-only.*SERAI_COMPOSE_DEFAULTS/);
+  assert.match(notes(older), /media starts empty/);
+
+  const after = ({ job, stack }: ReleasePlan) => ({
+    job,
+    namespaceVolumes,
+    hostVolumes: stack.hostVolumes.map((Name) => ({ Name })),
+  });
+  const newer = plan(web);
+  const record = { SharedVolumes: namespaceVolumes };
+  assert.equal(plan(web, after(older)).hcl, older.hcl);
+  assert.equal(plan(web, { ...after(newer), record, defaults }).hcl, newer.hcl);
+
+  const external = plan({ volumes: ['theirs:/media'] }, { defaults, namespaceVolumes });
+  assert.deepEqual(external.stack.hostVolumes, namespaceVolumes);
 });
 
 test("a volume with a name is the namespace's, unless the project has its own already", () => {

@@ -210,6 +210,8 @@ function optionsOf(seen: Inspection): ComposeProject {
     createsVolumes: seen.hostVolumes !== undefined,
     existingVolumes: new Set(seen.hostVolumes?.map(({ Name }) => Name)).difference(strays),
     isRecreated: (name) => request.recreated?.length === 0 || Boolean(request.recreated?.includes(name)),
+    defaults: seen.defaults,
+    usedVolumes: [...projectMounts(job).map(({ Source }) => Source), ...(seen.record?.SharedVolumes ?? [])],
     otherWriters: seen.otherWriters,
     withoutSeeds: request.withoutSeeds,
     namespaceVolumes: seen.namespaceVolumes,

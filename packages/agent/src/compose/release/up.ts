@@ -2,7 +2,7 @@
 // `compose up`: inspects a project, plans its release, checks that no data is at stake, builds, and applies the plan.
 
 import { allowListAttribute, routes } from '@serai/api';
-import { noSeedsReason, tasksOf } from '#model';
+import { type ComposeDefaults, noSeedsReason, tasksOf } from '#model';
 import type { ComposeProject } from '../convert/convert.ts';
 import { type Finding, findingsOf, rankedFindings } from '../convert/findings.ts';
 import { readLocalDockerSettings } from '../docker/local-settings.ts';
@@ -86,7 +86,11 @@ export async function composeUp(
   session: UpSession,
   source: ComposeProject,
   request: UpRequest,
-): Promise<{ readonly plan: ReleasePlan; readonly outcome: ReleaseOutcome }> {
+): Promise<{
+  readonly plan: ReleasePlan;
+  readonly outcome: ReleaseOutcome;
+  readonly defaults: ComposeDefaults;
+}> {
   const { seen, pushed, plan } = await prepareRelease(session, source, request);
   const outcome = await applyRelease(session, seen, plan);
   const unplaced = Object.entries('unplaced' in outcome ? outcome.unplaced : {});
@@ -103,11 +107,11 @@ export async function composeUp(
     Surge && NodesExhausted > 0 ? name : [],
   );
   const smaller = stopsFirst.length > 0 ? planSelected({ ...seen, stopsFirst }, pushed) : plan;
-  if (smaller.hcl === plan.hcl) return { plan, outcome };
+  if (smaller.hcl === plan.hcl) return { plan, outcome, defaults: seen.defaults };
   session.note(
     `${stopsFirst.join(', ')}: stops before it is replaced, since no node has capacity for a second instance`,
   );
-  return { plan: smaller, outcome: await applyRelease(session, seen, smaller) };
+  return { plan: smaller, outcome: await applyRelease(session, seen, smaller), defaults: seen.defaults };
 }
 
 /** Compares a plan with what Docker and other jobs do with the project's data. Throws if any could be lost. */

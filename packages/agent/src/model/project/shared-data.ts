@@ -45,6 +45,20 @@ export const sharedWriters = ({ ID, TaskGroups }: Job): SharedWriter[] =>
     ),
   );
 
+/** Returns the shared volumes that a running project writes to only because of their `name`. */
+export function implicitlySharedVolumes(job: Job): string[] {
+  if (job.Stop) return [];
+  const writers = sharedWriters({
+    ...job,
+    TaskGroups: (job.TaskGroups ?? []).filter(({ Count }) => Count > 0),
+  });
+  return [...new Set(writers.map(({ source }) => source)).difference(new Set(externalVolumes(job)))];
+}
+
+/** What to do about two projects that write to one such volume. */
+export const sharedWriteAdvice =
+  'give it another "name" in one project, which then starts empty. If both can safely write there, declare it "external" in one';
+
 /** Lets the instances of a scaled service share the project's files, as in Compose. */
 export function withSharedFiles(group: TaskGroup): TaskGroup {
   if (group.Count <= 1 || !group.Volumes) return group;

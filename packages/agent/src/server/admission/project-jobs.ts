@@ -11,6 +11,7 @@ import {
   isProjectJob,
   movesOffNewerVolumes,
   projectLock,
+  projectVariablePath,
   runningMigration,
   unversionedKey,
   withBindings,
@@ -81,13 +82,13 @@ export function dropAddedItems(
   });
   touchProjectVariable(tx, job);
   return added.flatMap(([name, key]) =>
-    bound.get(unversionedKey(name)) === key ? [] : keptEditNote(unversionedKey(name)),
+    bound.get(unversionedKey(name)) === key ? [] : keptEditWarning(job, unversionedKey(name)),
   );
 }
 
 /** Says that a release has not applied the files' value of an item. */
-export const keptEditNote = (name: string): string =>
-  `${name} keeps the value that was set in the cluster, which differs from the files`;
+export const keptEditWarning = ({ Namespace, ID }: Job, name: string): string =>
+  `${name} keeps the value that was set in the cluster, which differs from the files. To reset it: serai var patch -namespace=${Namespace} ${projectVariablePath(ID)} ${name}=VALUE`;
 
 /** @throws AppError `conflict` if a project's migration is running, unless `next` lets that run go on */
 export function checkMigrationSurvives(state: StateReader, current: Job | undefined, next?: Job): void {

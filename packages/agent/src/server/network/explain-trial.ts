@@ -70,7 +70,7 @@ export function planTrial(
 const failures = new Map([
   [
     'ECONNREFUSED',
-    'was refused: a rule rejects it, or nothing listens there on 0.0.0.0 (for a UDP service, append /udp)',
+    'was refused: a rule rejects it, or nothing listens there on 0.0.0.0 (for a UDP service, or to check only the rules, append /udp)',
   ],
   ['ETIMEDOUT', 'got no response: see "serai network status" and "serai attention"'],
 ]);

@@ -13,7 +13,7 @@ import {
   System_ReconcileJobSummaries,
 } from '@serai/api';
 import { AppError } from '#base';
-import { confinesNetwork, jobListStub, vaultIdentityName } from '#model';
+import { checkComposeDefaults, confinesNetwork, jobListStub, vaultIdentityName } from '#model';
 import { reconcileSummaries, setSchedulerConfig } from '#state';
 import type { CoreContext } from '../core/context.ts';
 import {
@@ -108,6 +108,7 @@ async function setConfiguration(
   if (!['', 'binpack', 'spread'].includes(algorithm)) {
     throw new AppError('invalid', `invalid scheduler algorithm: ${algorithm}: use binpack or spread`);
   }
+  checkComposeDefaults('the Compose defaults', args.Config.ComposeDefaults ?? '');
   const config = { ...args.Config, SchedulerAlgorithm: algorithm === '' ? 'binpack' : algorithm };
   const check = args.CAS ? { checkIndex: args.Config.ModifyIndex } : {};
   const { index, result } = await context.writes.write('scheduler configuration', (tx) =>

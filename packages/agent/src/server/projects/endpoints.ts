@@ -7,6 +7,7 @@ import {
   make,
   type Operation,
   Project_Control,
+  Project_Defaults,
   Project_Down,
   Project_Get,
   Project_List,
@@ -58,10 +59,17 @@ const nameOf = (args: { readonly Namespace: string; readonly JobID: string }): P
   ID: args.JobID,
 });
 
+const defaultsEndpoint = ({ store }: ProjectContext): Endpoint =>
+  endpoint(Project_Defaults, () => ({
+    ...queryMetaAt(store.index),
+    ComposeDefaults: store.snapshot().schedulerConfig().ComposeDefaults ?? '',
+  }));
+
 /** Returns the `Project.*` endpoints. */
 export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
   const { store, keyring } = context;
   return [
+    defaultsEndpoint(context),
     endpoint(Project_List, (_, { guard }) => {
       const [state, isListed] = [store.snapshot(), guard.listFilter()];
       const routes = ingressStatus(context, guard).Routes ?? [];

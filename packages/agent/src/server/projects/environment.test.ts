@@ -105,7 +105,10 @@ test('a handwritten template sees an edit, which the next release keeps', async 
   );
   await project.patch({ web__KEY: 'b' });
   assert.equal((await project.items('task'))['web__KEY'], 'b');
-  assert.match(await project.release('two'), /web__KEY keeps the value/);
+  assert.match(
+    await project.release('two'),
+    /web__KEY keeps the value.* var patch .* nomad\/jobs\/shop web__KEY=/,
+  );
   assert.equal(await project.running(), 'two:b');
 });
 

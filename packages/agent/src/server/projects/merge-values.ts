@@ -15,7 +15,7 @@ import {
   type ProjectRow,
   type StateReader,
 } from '#state';
-import { keptEditNote } from '../admission/project-jobs.ts';
+import { keptEditWarning } from '../admission/project-jobs.ts';
 import type { ProjectValues } from '../jobs/project-values.ts';
 
 /** Returns the key that a release reads for each name, and adds the files' values to `values`. */
@@ -23,12 +23,18 @@ export function mergeValues(
   state: StateReader,
   job: Job,
   { files, values }: { readonly files: ReadonlyMap<string, string>; readonly values: ProjectValues },
-): { readonly keys: ReadonlyMap<string, string>; readonly Files: FileValues; readonly notes: string[] } {
+): {
+  readonly keys: ReadonlyMap<string, string>;
+  readonly Files: FileValues;
+  readonly notes: string[];
+  readonly warnings: string[];
+} {
   const project = findProject(state, job.Namespace, job.ID);
   const [set, before] = [clusterKeys(project), new Map(project?.FileKeys)];
   const external = new Set(currentRelease(project)?.Inputs.External);
   const [keys, ofFiles] = [new Map<string, string>(), new Map<string, string>()];
   const notes: string[] = [];
+  const warnings: string[] = [];
   for (const name of bindingsOf(job).keys()) {
     const [value, live, base] = [
       files.get(name),
@@ -43,7 +49,7 @@ export function mergeValues(
     if (live === undefined || live === key) continue;
     if (set.has(name) && values.stored.get(base) === value) {
       keys.set(name, live);
-      notes.push(keptEditNote(name));
+      warnings.push(keptEditWarning(job, name));
     } else if (live !== base && (set.has(name) || external.has(name) || !values.owns(name)))
       notes.push(
         `${name} was changed both in the cluster and in the files: the files' value replaces the other`,
@@ -52,7 +58,8 @@ export function mergeValues(
     else notes.push(...returnNotes(state, project, [name, key]));
   }
   const Replaced = (project?.Edits ?? []).filter(([name, key]) => (keys.get(name) ?? key) !== key);
-  return { keys, Files: { Keys: [...ofFiles], Replaced }, notes: [...notes, ...unusedNotes(values, keys)] };
+  notes.push(...unusedNotes(values, keys));
+  return { keys, Files: { Keys: [...ofFiles], Replaced }, notes, warnings };
 }
 
 /** Serai 0.4.0 overwrote the files' value with an edit. Its releases wrote the variable first, so a later write may be one. */

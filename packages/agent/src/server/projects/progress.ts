@@ -27,6 +27,7 @@ import { dumpFailure } from '../backup/dump-waits.ts';
 import { withFailureCause } from '../deployments/failure-cause.ts';
 import { ingressNodeDenial } from '../ingress/nodes.ts';
 import { hasRunningTask, mayStillRun } from '../nodes/lost-allocs.ts';
+import { failingCheckLines } from './failing-check.ts';
 import { awaitsVolume } from './volume-turns.ts';
 
 /** A `blocked` rollout goes on when a node has capacity, or when its dump is loaded. */
@@ -140,6 +141,7 @@ function* stepsOf(
     yield 'is down meanwhile, since it writes to a volume. If two instances can share that (a database cannot), set "deploy.update_config.order: start-first"';
   for (const [name, task] of started.flatMap(({ TaskStates }) => Object.entries(TaskStates ?? {}))) {
     for (const { Type, Message } of task.Events ?? []) if (Type === unseededEventType) yield Message;
+    yield* failingCheckLines(group, name, task);
     const code = errorExitCode(task);
     if (code !== undefined) yield `exited with code ${code}: see "serai compose logs ${name}"`;
   }

@@ -218,7 +218,6 @@ test("a project of 0.4.0 is adopted without a restart, and that release's CLI ke
   await project.patch({ web__KEY: 'a', web__KEY__v2: 'b' });
   for (const key of ['web__KEY', 'web__KEY__v2'])
     await cluster.run(mockProjectJob('one', { key })).then(() => project.idle());
-  assert.equal(cluster.job(JobID).Release?.KeepsDeadline, undefined);
   for (const { Release } of cluster.state.jobVersions('default', JobID)) assert.ok(Release?.ChecksImages);
   await cluster.server.context.writes.write('forget project', (tx) =>
     tx.delete('projects', jobKey('default', JobID)),

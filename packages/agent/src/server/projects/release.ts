@@ -43,7 +43,7 @@ import { withKeptImages } from './kept-images.ts';
 import { mergeValues } from './merge-values.ts';
 import { isStopping } from './progress.ts';
 import { awaitOthers, type Change, type Rollout, type RolloutKind, rolloutKind } from './rollout.ts';
-import { checkSharedWriters } from './shared-volumes.ts';
+import { checkSharedWriters, sharedWriteWarnings } from './shared-volumes.ts';
 import { awaitsVolume } from './volume-turns.ts';
 
 /** The operation behind `compose up`. Its job and values wait in a row of their own, so that its record has no secret. */
@@ -100,14 +100,18 @@ async function unplacedServices(run: Rollout<ProjectName>): Promise<string[]> {
   const index = state.job(run.args.Namespace, run.args.ID)?.JobModifyIndex ?? 0;
   if ((state.get('releaseDrafts', run.id)?.Options.JobModifyIndex ?? index) !== index)
     throw new AppError('conflict', 'the project has changed since the plan: plan it again');
-  const { job } = plan(state, run);
+  const { job, warnings } = plan(state, run);
+  await run.warn(...warnings, ...sharedWriteWarnings(state, job));
   const { FailedTGAllocs } = await run.call(Job_Plan, { Job: job });
   return Object.keys(FailedTGAllocs ?? {}).filter(
     (name) => !awaitsVolume(run.context.store.snapshot(), job, name),
   );
 }
 
-function plan(state: StateReader, { id, context }: Rollout<ProjectName>): Change {
+function plan(
+  state: StateReader,
+  { id, context }: Rollout<ProjectName>,
+): Change & { readonly warnings: string[] } {
   const draft = state.get('releaseDrafts', id);
   if (!draft) throw new AppError('conflict', 'a snapshot was restored after it was submitted');
   const { Job: given, Options, Sealed } = draft;
@@ -122,7 +126,7 @@ function plan(state: StateReader, { id, context }: Rollout<ProjectName>): Change
     Object.entries<string>(JSON.parse(context.keyring.open(Sealed, releaseDraftPurpose))),
   );
   const kept = keptGroupsOf(given, current, Options);
-  const { keys, Files, notes } = mergeValues(state, withoutGroups(given, kept), { files, values });
+  const { keys, Files, notes, warnings } = mergeValues(state, withoutGroups(given, kept), { files, values });
   for (const [key, value] of files) if (isInterpolatedKey(key)) values.add(interpolatedName, value);
   const counted = withKeptCounts(withKeptImages(given, current, Options.KeptImages ?? []), {
     current: current && withoutStops(current),
@@ -178,7 +182,7 @@ function plan(state: StateReader, { id, context }: Rollout<ProjectName>): Change
     if (files.size > 0) values.save(tx);
     return stored;
   };
-  return { job, notes, store };
+  return { job, notes, warnings, store };
 }
 
 /** A service keeps a higher count that it was scaled to, unless the files set its count. */

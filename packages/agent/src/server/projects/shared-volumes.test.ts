@@ -6,6 +6,7 @@ import {
   type Job,
   Job_Register,
   make,
+  Overview_Attention,
   Project_Down,
   Project_Rollback,
   Project_Run,
@@ -40,6 +41,25 @@ test("a copy of a service joins another project's volume only as an external one
   await cluster.call(Job_Register, { Job: { ...job, ID: 'live', Name: 'live' } });
   assert.match(await release(job, 'failed'), /web of another project writes to/);
   await release(mounting('external.pg', 'shared.pg'));
+});
+
+test('two projects that write to one volume get a warning and an issue, unless one has asked for that', async (t) => {
+  const { cluster, project, release } = await start(t);
+  const severities = async () => {
+    const { Attention } = await cluster.call(Overview_Attention, { Namespace: 'default' });
+    return Attention?.Items?.flatMap(({ Kind, Severity }) => (Kind === 'volume-shared' ? Severity : []));
+  };
+  const job = mounting('name.pg', 'shared.pg');
+  assert.doesNotMatch(await release(job), /also writes/);
+  assert.deepEqual((await project.get()).SharedVolumes, ['default/shared.pg']);
+
+  await cluster.run({ ...job, ID: 'blog', Name: 'blog' });
+  await project.idle();
+  assert.match(await release(job), /Another project also writes to the volume default\/shared.pg/);
+  assert.deepEqual(await severities(), ['low']);
+
+  assert.doesNotMatch(await release(mounting('external.pg', 'shared.pg')), /also writes/);
+  assert.deepEqual(await severities(), []);
 });
 
 test('a purge deletes neither an external volume nor one that a stopped job uses', async (t) => {

@@ -3,7 +3,15 @@
 
 import type { Job } from '@serai/api';
 import { AppError } from '#base';
-import { externalVolumes, isProjectJob, isSharedVolume, projectMounts, sharedWriters } from '#model';
+import {
+  externalVolumes,
+  implicitlySharedVolumes,
+  isProjectJob,
+  isSharedVolume,
+  projectMounts,
+  sharedWriteAdvice,
+  sharedWriters,
+} from '#model';
 import { findProject, ownVolumes, type StateReader } from '#state';
 import type { ProjectName } from './context.ts';
 
@@ -40,4 +48,14 @@ export function checkSharedWriters(state: StateReader, job: Job): void {
       'conflict',
       `${twin.service} of another project writes to the volume ${twin.source}: give the volume another "name", or pass -share-data if both can safely write there`,
     );
+}
+
+/** Warns of each volume that a project and another one would write to at once, although neither has asked for that. */
+export function sharedWriteWarnings(state: StateReader, job: Job): string[] {
+  const own = implicitlySharedVolumes(job);
+  const theirs =
+    own.length > 0 ? otherJobs(state, job).filter(isProjectJob).flatMap(implicitlySharedVolumes) : [];
+  return own
+    .filter((volume) => theirs.includes(volume))
+    .map((volume) => `Another project also writes to the volume ${volume}: ${sharedWriteAdvice}`);
 }

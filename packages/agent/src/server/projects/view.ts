@@ -15,10 +15,12 @@ import {
   type TaskGroup,
 } from '@serai/api';
 import {
+  composeDefaults,
   hasFinished,
   isScheduledGroup,
   isServerTerminal,
   isServing,
+  isSharedVolume,
   isStoppedGroup,
   itemUses,
   projectMounts,
@@ -164,6 +166,7 @@ export function projectView(state: StateReader, project: ProjectRow, reading: Re
       ),
     })),
     OwnVolumes: ownVolumes(project, job).filter((name) => !otherUser(state, job, name)),
+    SharedVolumes: ownVolumes(project, job).filter(isSharedVolume),
     Places: knownServices(project, job).map(({ Service, Host, NodeID, Paths, AnonymousVolumes = null }) => ({
       Service,
       Host,
@@ -172,7 +175,7 @@ export function projectView(state: StateReader, project: ProjectRow, reading: Re
       AnonymousVolumes,
     })),
     RestartsByDefault: project.RestartsByDefault === true,
-    IsAdopted: project.IsAdopted,
+    IsAdopted: !composeDefaults(state.schedulerConfig().ComposeDefaults, project).detachWaits,
     VariablePath: projectVariablePath(job.ID),
     Environment: itemsOf(job, project, reading),
     Profiles: inputs?.Profiles ?? null,

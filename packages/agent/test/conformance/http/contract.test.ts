@@ -67,6 +67,7 @@ const ours = new Set([
   'GET /v1/acl/who',
   'GET /v1/nodes/map',
   'GET /v1/projects',
+  'GET /v1/projects/defaults',
   'GET /v1/project/:x',
   'PUT /v1/projects',
   'POST /v1/projects',

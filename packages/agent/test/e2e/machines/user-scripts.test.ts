@@ -11,7 +11,7 @@ import { userScripts } from '../../released/user-scripts/scripts.ts';
 
 /** The slowest scripts come first. */
 const sample: readonly (readonly [script: string, cell: CellName])[] = [
-  ['deploy-mounted-directory', 'new/current'],
+  ['deploy-mounted-directory', 'variable/current'],
   ['deploy-maintenance-flag', '0.4.0/current'],
   ['deploy-rollback', 'new/0.5.0'],
   ['deploy-detach-and-test', 'new/current'],

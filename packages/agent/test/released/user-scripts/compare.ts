@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { differences } from './differences.ts';
-import { type CellName, cells, comparedReleases, faultOf } from './matrix.ts';
+import { type Cell, type CellName, cells, comparedReleases, faultOf } from './matrix.ts';
 import { type Played, play } from './play.ts';
 import { recordedOutcomes, type UserScript } from './scripts.ts';
 
@@ -30,8 +30,8 @@ function assertOutcome({ script, cell, outcome, log }: Case & Played): void {
 /** Runs all cases on one cluster, so their upgraded projects must be from the same release. */
 export async function compareWithRecordings(t: TestContext, cases: readonly Case[]): Promise<void> {
   const runs = cases.map((each) => {
-    const { from, cli } = cells[each.cell];
-    return { ...each, from, cli, isUpgraded: from !== 'current' };
+    const { from, cli, olderDefaults }: Cell = cells[each.cell];
+    return { ...each, from, cli, olderDefaults, isUpgraded: from !== 'current' };
   });
   const [from = 'current', ...others] = new Set(runs.filter((run) => run.isUpgraded).map((run) => run.from));
   assert.deepEqual(others, [], `the cluster starts with ${from}`);

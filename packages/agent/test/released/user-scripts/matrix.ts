@@ -4,19 +4,24 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Outcome, RecordedRelease, UserScript } from './scripts.ts';
 
-interface Cell {
+export interface Cell {
   /** The release whose servers the project was created on. */
   readonly from: RecordedRelease | 'current';
   readonly cli: RecordedRelease | 'current';
+  /** What selects the Compose defaults of 0.4.0: the cluster's setting, or SERAI_COMPOSE_DEFAULTS. */
+  readonly olderDefaults?: 'setting' | 'variable';
   /** The releases whose recorded outcomes apply. */
   readonly like: readonly RecordedRelease[];
 }
 
-/** The cells, each named PROJECT/CLI. */
+/** The cells, each named PROJECT/CLI. A new project with the defaults of 0.4.0 is named after what selects them. */
 export const cells = {
-  'new/current': { from: 'current', cli: 'current', like: ['0.4.0', '0.5.0'] },
+  'new/current': { from: 'current', cli: 'current', like: ['0.5.0'] },
   'new/0.4.0': { from: 'current', cli: '0.4.0', like: ['0.4.0'] },
   'new/0.5.0': { from: 'current', cli: '0.5.0', like: ['0.5.0'] },
+  'setting/current': { from: 'current', cli: 'current', like: ['0.4.0'], olderDefaults: 'setting' },
+  'setting/0.4.0': { from: 'current', cli: '0.4.0', like: ['0.4.0'], olderDefaults: 'setting' },
+  'variable/current': { from: 'current', cli: 'current', like: ['0.4.0'], olderDefaults: 'variable' },
   '0.4.0/current': { from: '0.4.0', cli: 'current', like: ['0.4.0'] },
   '0.4.0/0.4.0': { from: '0.4.0', cli: '0.4.0', like: ['0.4.0'] },
   '0.5.0/current': { from: '0.5.0', cli: 'current', like: ['0.5.0'] },

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { skipWithoutTutorialMachines } from '../../e2e/machines/stage/tutorial.ts';
 import { directoryOf, type Release, ReleaseCluster } from '../../e2e/machines/workloads/cluster.ts';
+import type { Cell } from './matrix.ts';
 import type { Outcome, UserScript } from './scripts.ts';
 
 /** Maximum number of scripts that run at once. */
@@ -39,6 +40,8 @@ export interface ScriptRun {
   readonly cli: Release;
   /** Whether the cluster's first release runs the script's setup, with its own CLI. */
   readonly isUpgraded: boolean;
+  /** The setting applies to all runs on the cluster. */
+  readonly olderDefaults?: Cell['olderDefaults'];
 }
 
 export interface Played {
@@ -97,6 +100,7 @@ class Workspace<Run extends ScriptRun> {
     writeFileSync(join(this.#directory, 'part.sh'), part);
     const command = `cd ${this.#directory}/shop
       export PATH=${directoryOf(cli)}:$PATH NOMAD_NAMESPACE=${this.#namespace} SITE=${this.#namespace}.test
+      export SERAI_COMPOSE_DEFAULTS=${this.run.olderDefaults === 'variable' ? '0.4.0' : ''}
       timeout -k 10 ${scriptTimeoutSeconds} bash -ex ../part.sh >>../stdout 2>>../stderr && echo 0 || echo $?`;
     const user = needsOperator(this.run) ? 'operator' : 'deployer';
     this.#exitCode = Number(await this.#cluster[user](command));
@@ -129,6 +133,8 @@ export async function play<Run extends ScriptRun>(
   await sideBySide(upgraded, (workspace) => workspace.setUp(from));
 
   if (to !== from) for (const node of nodes) await cluster.install(node, to);
+  if (runs.some(({ olderDefaults }) => olderDefaults === 'setting'))
+    await cluster.operator('serai operator scheduler set-config -compose-defaults=0.4.0');
 
   const finish = async (workspace: Workspace<Run>): Promise<void> => {
     await report(await workspace.finish());

@@ -24,9 +24,19 @@ interface ProjectChange {
   readonly waitSeconds?: number | undefined;
   /** Whether a stored change that only waits for capacity counts as a success. */
   readonly mayLackCapacity?: boolean | undefined;
+  /** Whether the evaluation's ID is printed, which scripts read from a detached command. */
+  readonly showsEvaluation?: boolean | undefined;
 }
 
 const hasStoredJob = ({ Position, Steps }: Operation): boolean => Position >= (Steps?.length ?? 0) - 1;
+
+async function evaluationLine({ client }: Api, { id, operation }: ProjectChange): Promise<string> {
+  const evals = await client.value(routes.jobs.evaluations, { params: { id } });
+  const own = evals?.find(
+    ({ TriggeredBy, CreateIndex }) => TriggeredBy === 'job-register' && CreateIndex > operation.ModifyIndex,
+  );
+  return `Evaluation ID: ${own?.ID ?? ''}`;
+}
 
 /** Prints the problems and the output of the tasks that an operation has started, each once. */
 class TaskReporter {
@@ -107,6 +117,7 @@ export async function awaitProject(
 ): Promise<number> {
   const { id, operation, verb } = change;
   const ended = isOperationOpen(operation) ? await followProject(context, api, change) : operation;
+  if (change.showsEvaluation && hasStoredJob(ended)) context.ui.output(await evaluationLine(api, change));
   if (ended.Status === 'succeeded') {
     await change.onSuccess?.();
     return monitorExit.ok;
@@ -148,13 +159,8 @@ export async function detachFromProject(
   });
   if (now.Error !== '') return await awaitProject(context, api, change);
   for (const { Text, IsWarning } of now.Log ?? []) context.ui[IsWarning ? 'warn' : 'output'](`    ${Text}`);
-  if (isStored()) {
-    const evals = await api.client.value(routes.jobs.evaluations, { params: { id } });
-    const own = evals?.find(
-      ({ TriggeredBy, CreateIndex }) => TriggeredBy === 'job-register' && CreateIndex > operation.ModifyIndex,
-    );
-    context.ui.output(`==> Registered job "${id}"\nEvaluation ID: ${own?.ID ?? ''}`);
-  } else context.ui.output(`==> The ${now.Description} is waiting for ${now.WaitingFor}`);
+  if (isStored()) context.ui.output(`==> Registered job "${id}"\n${await evaluationLine(api, change)}`);
+  else context.ui.output(`==> The ${now.Description} is waiting for ${now.WaitingFor}`);
   context.ui.warn(`Whether it succeeds is not known yet: see "serai operation follow ${shortId(now.ID)}".`);
   return monitorExit.ok;
 }

@@ -39,7 +39,7 @@ test('only a project of 0.4.0 leaves piped input unread, with a warning, unless 
     [false, false, true, false],
   ] as const) {
     const ui = new FakeTerminal();
-    const leaves = await leavesInput({ ui, stdinIsPiped }, { isAsked, isAdopted: async () => isOld });
+    const leaves = await leavesInput({ ui, stdinIsPiped }, { isAsked, readsPipe: async () => !isOld });
     assert.deepEqual([leaves, /gets no input/.test(ui.all)], [expected, expected]);
   }
 });

@@ -48,11 +48,11 @@ export async function runWithInput(
 /** Whether a run leaves piped input unread, as Serai 0.4.0 did. It may belong to a `while read` loop around the command. */
 export async function leavesInput(
   { ui, stdinIsPiped }: Pick<CommandContext, 'ui' | 'stdinIsPiped'>,
-  { isAsked, isAdopted }: { readonly isAsked: boolean; readonly isAdopted: () => Promise<boolean> },
+  { isAsked, readsPipe }: { readonly isAsked: boolean; readonly readsPipe: () => Promise<boolean> },
 ): Promise<boolean> {
-  if (!stdinIsPiped || isAsked || !(await isAdopted())) return false;
+  if (!stdinIsPiped || isAsked || (await readsPipe())) return false;
   ui.warn(
-    'The command gets no input, because its project is from Serai 0.4.0 or earlier: pass -interactive to send it, or -interactive=false to hide this warning.',
+    'The command gets no input, because its project has the defaults of Serai 0.4.0: pass -interactive to send it, or -interactive=false to hide this warning.',
   );
   return true;
 }

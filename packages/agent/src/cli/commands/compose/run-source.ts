@@ -66,6 +66,9 @@ export async function prepareRun(context: CommandContext, flags: RunFlags, targe
       } as const;
       check(await release(context, api, { session, source, request }));
     }
+    const started = [...stopped, ...missing].join(' ');
+    if (started)
+      session.note(`its dependencies stay up after the run: stop them with "serai compose stop ${started}"`);
   }
   if (!mounted || why === undefined) return { files: undefined, pulls: flags.bool('pull') };
   session.step(`Running ${service} from the files, because ${why}`);

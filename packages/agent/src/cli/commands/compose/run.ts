@@ -2,14 +2,13 @@
 
 import { routes, type ServiceRun, type Static } from '@serai/api';
 import { AppError, UsageError } from '#base';
-import { checkServersRelease, commandWords } from '#compose';
+import { checkServersRelease, commandWords, findComposeDefaults } from '#compose';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { attachToRun, NoSessionError } from '../../exec/attach.ts';
 import { processTerminal } from '../../exec/local-terminal.ts';
 import { sessionTarget } from '../alloc/exec.ts';
 import { parseEnv, runOneOff, command as runTask } from '../job/run-task.ts';
-import { isAdoptedProject } from './adopted.ts';
 import { containerFlags } from './instances.ts';
 import {
   composeEnvPairs,
@@ -32,7 +31,7 @@ export const command = defineCommand({
 Runs a command once in a new container of a service, connected to this terminal. Services that it depends on are started
 first. It has the image, environment, networks and volumes of the current release. It is taken from the files instead if
 it is in no release, or if "compose build" or "compose pull" has run in this directory since its release.
-In a project that Serai 0.4.0 or earlier created, it reads piped input only with -interactive.
+With the Compose defaults of Serai 0.4.0, it reads piped input only with -interactive.
 
 Exits with the command's exit code, or with 125 if it could not be run or followed.`,
   flags: {
@@ -72,8 +71,9 @@ Exits with the command's exit code, or with 125 if it could not be run or follow
     const { files, pulls = false } = isUpgraded
       ? await prepareRun(withOutputOnStderr(context), flags, { api, id, service })
       : {};
-    const isAdopted = async (): Promise<boolean> => !isUpgraded || (await isAdoptedProject(api, id));
-    const attaches = wanted.Attach && !(await leavesInput(context, { isAsked: flags.has('i'), isAdopted }));
+    const readsPipe = async (): Promise<boolean> =>
+      isUpgraded && (await findComposeDefaults(composeSession(api, context), id)).readsPipe;
+    const attaches = wanted.Attach && !(await leavesInput(context, { isAsked: flags.has('i'), readsPipe }));
     const Run = { ...wanted, Attach: attaches, Pull: pulls };
     const attach = async (allocId: string): ReturnType<typeof attachToRun> => {
       const path = routes.client.allocContainer.path.replace(':id', allocId);

@@ -2,8 +2,15 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { Allocations_Signal, ClientAllocations_PullImage, make, Node_UpdateStatus } from '@serai/api';
-import { releasesAttribute } from '#model';
+import {
+  Allocations_Signal,
+  ClientAllocations_PullImage,
+  make,
+  Node_UpdateStatus,
+  Operator_SchedulerSetConfiguration,
+  Project_Get,
+} from '@serai/api';
+import { groupRelease, releasesAttribute } from '#model';
 import { jobKey } from '#state';
 import { FakeRpc, FakeTerminal, healthyOutcome, mockNode, TestCluster, testHttp } from '#testing';
 import { apiFlags } from '../../api-flags.ts';
@@ -41,7 +48,7 @@ async function scene(t: TestContext, keys = '') {
     make(Node_UpdateStatus.request, { Region: 'global', NodeID: node.id, Status: 'ready' }),
   );
   const { port } = await testHttp(t, { dependencies: { rpc: cluster.rpc } });
-  const compose = async (line: string, tag = '1'): Promise<string> => {
+  const compose = async (line: string, tag = '1', defaults = ''): Promise<string> => {
     const [verb, ...words] = line.split(' ');
     const command = commands[verb as keyof typeof commands];
     const { flags, args } = parseFlags({ ...apiFlags, ...command.flags }, ['-file=-', ...words]);
@@ -56,6 +63,7 @@ async function scene(t: TestContext, keys = '') {
       `{ name: shop, services: { web: { image: "app:${tag}", network_mode: none, ${keys} } } }`;
     const env = {
       NOMAD_ADDR: `http://127.0.0.1:${port}`,
+      SERAI_COMPOSE_DEFAULTS: defaults,
       PATH: '/nonexistent',
       DOCKER_HOST: 'unix:///nonexistent',
     };
@@ -116,5 +124,62 @@ test('up -d does not wait for the release of a project of 0.4.0, unless it is to
     tx.delete('projects', jobKey('default', 'shop')),
   );
   assert.match(await compose('up -d --wait', '2'), /^0 .*Released/s);
-  assert.match(await compose('up -d', '3'), /^0 .*not known yet/s);
+  assert.match(await compose('up -d', '3', '0.5.0'), /^0 .*Released/s);
+  assert.equal(cluster.job('shop').Release?.ChecksImages, true);
+  assert.match(await compose('up -d', '4'), /^0 .*not known yet/s);
+});
+
+test('up -d prints the ID of its evaluation also when it waits', async (t) => {
+  const { cluster, compose } = await scene(t);
+  const [, id] = /^Evaluation ID: (\S+)\n.*Released/ms.exec(await compose('up -d')) ?? [];
+  const own = cluster.state.evalsByJob('default', 'shop').find(({ ID }) => ID === id);
+  assert.equal(own?.TriggeredBy, 'job-register');
+});
+
+test("the variable selects defaults before the cluster's setting, and switching restarts nothing", async (t) => {
+  const { cluster, compose } = await scene(t);
+  const configure = (ComposeDefaults: string | null) =>
+    cluster.call(Operator_SchedulerSetConfiguration, {
+      Config: { ...cluster.state.schedulerConfig(), ComposeDefaults },
+    });
+  const checksImages = () => cluster.job('shop').Release?.ChecksImages === true;
+  const isAdopted = async () => (await cluster.call(Project_Get, { JobID: 'shop' })).Project?.IsAdopted;
+  const instances = () => cluster.live('shop').map(({ ID }) => ID);
+  await assert.rejects(configure('0.4'), /must be 0.4.0, 0.5.0 or empty/);
+  assert.match(await compose('up', '1', 'old'), /^1 SERAI_COMPOSE_DEFAULTS must be/);
+
+  await configure('0.4.0');
+  // A client that doesn't know the setting keeps it.
+  await configure(null);
+  assert.match(await compose('up -d'), /^0 .*not known yet/s);
+  assert.match(await compose('up'), /^0 /);
+  assert.deepEqual([checksImages(), await isAdopted()], [false, true]);
+
+  const before = instances();
+  assert.match(await compose('up -d', '1', '0.5.0'), /^0 .*Released/s);
+  assert.deepEqual([checksImages(), instances()], [true, before]);
+
+  await configure('');
+  assert.match(await compose('up', '1', '0.4.0'), /^0 /);
+  assert.match(await compose('rm -f -s'), /^0 /);
+  assert.match(await compose('start'), /^0 /);
+  assert.deepEqual([checksImages(), await isAdopted()], [false, false]);
+});
+
+test('a release shows a failing check, and may fail early only if the service last started in time', async (t) => {
+  const { cluster, node, compose } = await scene(t);
+  const failsEarly = () => groupRelease(cluster.job('shop'), 'web')?.StartsInTime;
+  node.outcome = () => ({ status: 'running', check: { Status: 'critical', Output: 'no\ntable' } });
+  assert.match(await compose('up --wait-timeout 10'), /web: has not passed .*disable: true.*"no table"/);
+  assert.equal(failsEarly(), false);
+
+  node.outcome = () => healthyOutcome;
+  await cluster.advance(1_000);
+  const seen = [];
+  for (const [index, InTime] of [true, null, false, null].entries()) {
+    node.outcome = () => ({ ...healthyOutcome, check: { Status: 'passing', InTime } });
+    assert.match(await compose('up', `2.${index}`), /^0 /);
+    seen.push(failsEarly());
+  }
+  assert.deepEqual(seen, [false, true, true, false]);
 });

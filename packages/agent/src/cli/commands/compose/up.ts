@@ -14,6 +14,7 @@ import {
   type UpRequest,
   type UpSession,
 } from '#compose';
+import type { ComposeDefaults } from '#model';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
 import { verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
@@ -24,7 +25,6 @@ import { withHangupAsInterrupt } from '../../hangup.ts';
 import { monitorExit } from '../../monitor/evaluation-monitor.ts';
 import { withPushProgress } from '../../output/push-progress.ts';
 import { failedGroups } from '../../sections/placement-failures.ts';
-import { isAdoptedProject } from './adopted.ts';
 import { awaitProject, detachFromProject, followProject } from './follow.ts';
 import {
   composeConversionFlags,
@@ -94,7 +94,7 @@ an option that no node allows.`,
     detach: {
       kind: 'bool',
       alias: 'd',
-      help: 'Exit with 0 if the job is registered and only waits for capacity, unless -wait is set. For a project that Serai 0.4.0 or earlier created, the same as -wait=false.',
+      help: 'Exit with 0 if the job is registered and only waits for capacity, unless -wait is set. With the Compose defaults of Serai 0.4.0, the same as -wait=false.',
     },
     wait: {
       kind: 'bool',
@@ -164,7 +164,7 @@ async function up(
       session,
       source,
       request,
-      returnsAtOnce: async () => detaches(flags) && (flags.has('wait') || (await isAdoptedProject(api, id))),
+      returnsAtOnce: ({ detachWaits }) => detaches(flags) && (flags.has('wait') || !detachWaits),
       mayLackCapacity: detaches(flags),
       waitSeconds: flags.int('wait-timeout'),
     });
@@ -205,7 +205,7 @@ interface Release {
   readonly session: UpSession;
   readonly source: ComposeProject;
   readonly request: UpRequest;
-  readonly returnsAtOnce?: () => Promise<boolean>;
+  readonly returnsAtOnce?: (defaults: ComposeDefaults) => boolean;
   readonly mayLackCapacity?: boolean;
   readonly waitSeconds?: number;
 }
@@ -217,7 +217,7 @@ export async function release(
   { session, source, request, returnsAtOnce, mayLackCapacity, waitSeconds }: Release,
 ): Promise<number> {
   const { ui } = context;
-  const { plan, outcome } = await composeUp(session, source, request);
+  const { plan, outcome, defaults } = await composeUp(session, source, request);
   const { ID: id } = plan.job;
   if ('unplaced' in outcome) {
     const groups = Object.keys(outcome.unplaced).join(', ');
@@ -233,11 +233,11 @@ export async function release(
     return monitorExit.placementFailure;
   }
   const change = { id, operation: outcome.operation, verb: 'release', mayLackCapacity, waitSeconds };
-  if (await returnsAtOnce?.()) return await detachFromProject(context, api, change);
+  if (returnsAtOnce?.(defaults)) return await detachFromProject(context, api, change);
   if (isOperationOpen(change.operation)) session.step(`Releasing "${id}"`);
   const onSuccess = async (): Promise<void> =>
     ui.output([`==> Released "${id}"`, ...(await composeAddresses(session, id))].join('\n    '));
-  return await awaitProject(context, api, { ...change, onSuccess });
+  return await awaitProject(context, api, { ...change, onSuccess, showsEvaluation: mayLackCapacity });
 }
 
 /** Milliseconds that Git has to name the project's commit. Then the release records none. */

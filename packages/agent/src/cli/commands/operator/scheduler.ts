@@ -36,12 +36,19 @@ function text(config: SchedulerConfiguration): string {
     ['Confine Tenants', formatBool(config.ConfineTenants === true)],
     ['Confine Network', formatBool(confinesNetwork(config))],
     ['Auto Rebalance', formatBool(config.AutoRebalance === true)],
+    ['Compose Defaults', config.ComposeDefaults ?? '<none>'],
     ['Modify Index', String(config.ModifyIndex)],
   ]);
 }
 
 /** Declares a boolean flag that requires a value, as in Nomad: `-pause-eval-broker=true`. */
 const setting = (help: string): FlagSpec => ({ kind: 'text', hint: 'true|false', help });
+
+/** The settings that older agents drop without an error. */
+const newerSettings = [
+  { flag: 'confine-network', field: 'ConfineNetwork', since: '0.5.0' },
+  { flag: 'compose-defaults', field: 'ComposeDefaults', since: '0.6.0' },
+] as const;
 
 /** The `serai operator scheduler set-config` command. */
 export const setConfig = defineCommand({
@@ -67,6 +74,11 @@ export const setConfig = defineCommand({
     'auto-rebalance': setting(
       'Move allocations onto a node that has returned or joined, as "operator rebalance" does.',
     ),
+    'compose-defaults': {
+      kind: 'text',
+      hint: '0.4.0|0.5.0',
+      help: 'Give all Compose projects the defaults of this release of Serai, unless SERAI_COMPOSE_DEFAULTS is set. An empty value removes the setting.',
+    },
     'pause-eval-broker': setting('Pause the processing of evaluations.'),
     'preempt-batch-scheduler': setting('Allow batch jobs to preempt allocations of lower priority.'),
     'preempt-service-scheduler': setting('Allow service jobs to preempt allocations of lower priority.'),
@@ -91,15 +103,13 @@ export const setConfig = defineCommand({
       context.ui.error('Scheduler configuration could not be atomically updated, please try again');
       return 1;
     }
-    if (flags.has('confine-network')) {
-      // Older agents drop the field without an error.
+    for (const { flag, field, since } of newerSettings.filter((each) => flags.has(each.flag))) {
       const { SchedulerConfig: stored } = await client.value(routes.operator.schedulerConfiguration, {});
-      if (stored?.ConfineNetwork !== (flags.text('confine-network') === 'true')) {
-        context.ui.error(
-          '-confine-network was not stored: upgrade this agent and all servers to Serai 0.5.0 or later, and run the command again',
-        );
-        return 1;
-      }
+      if (String(stored?.[field] ?? '') === flags.text(flag)) continue;
+      context.ui.error(
+        `-${flag} was not stored: upgrade this agent and all servers to Serai ${since} or later, and run the command again`,
+      );
+      return 1;
     }
     context.ui.output('Scheduler configuration updated!');
     return 0;
@@ -134,6 +144,7 @@ function changed(now: SchedulerConfiguration, flags: FlagsOf<typeof setConfig>):
     ...(flags.has('confine-tenants') && { ConfineTenants: bool('confine-tenants', false) }),
     ...(flags.has('confine-network') && { ConfineNetwork: bool('confine-network', false) }),
     ...(flags.has('auto-rebalance') && { AutoRebalance: bool('auto-rebalance', false) }),
+    ...(flags.has('compose-defaults') && { ComposeDefaults: flags.text('compose-defaults') }),
     PreemptionConfig: {
       SystemSchedulerEnabled: bool('preempt-system-scheduler', preemption.SystemSchedulerEnabled),
       ServiceSchedulerEnabled: bool('preempt-service-scheduler', preemption.ServiceSchedulerEnabled),

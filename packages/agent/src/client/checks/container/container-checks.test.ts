@@ -290,3 +290,20 @@ test("Docker keeps running the image's check only in a project of 0.4.0", async 
     assert.equal(bench.tasks.of('web').request.isCheckedByClient === true, ChecksImages);
   }
 });
+
+test('a container reports whether it became healthy in time, also after a failure and an agent restart', async (t) => {
+  for (const isInTime of [true, false]) {
+    const alloc = web('/check', { job: { Release: { StartVersion: 0, Groups: {}, KeepsDeadline: true } } });
+    const { bench, probes, until, shown, state, verdict } = await run(t, alloc);
+    await until(() => shown() === (isInTime ? 'starting' : 'failing'));
+    assert.equal(state().Healthcheck?.InTime, undefined);
+
+    probes.passing = ['/check'];
+    await until(() => verdict() === true);
+    await bench.restart(() => {
+      probes.passing = [];
+    });
+    await until(() => state().Healthcheck?.Status === 'critical');
+    assert.equal(state().Healthcheck?.InTime, isInTime);
+  }
+});

@@ -150,6 +150,7 @@ export class ContainerChecks {
         Since: new Date(monitor.sinceMs).toISOString(),
         SettingsDigest: this.#monitored.get(task)?.definition ?? '',
         ...(monitor.status === 'starting' && { Pending: true }),
+        ...(monitor.isInTime !== undefined && { InTime: monitor.isInTime }),
       }
     );
   }
@@ -175,7 +176,8 @@ export class ContainerChecks {
     else if (known) this.#restarting.set(task, known.current);
     if (!settings) return;
     const startedMs = Date.parse(startedAt);
-    const current = new ContainerMonitor(container, { settings, startedMs, stored }, this.#deps);
+    const seesStart = stored ? stored.Pending === true : startedMs >= this.#createdMs;
+    const current = new ContainerMonitor(container, { settings, startedMs, stored, seesStart }, this.#deps);
     const isOlder = startedMs < this.#createdMs || this.#excused.has(task);
     const isAdopted = stored ? stored.Status === 'warning' : isOlder;
     const definition = stored?.SettingsDigest ?? checkId(settings);

@@ -38,6 +38,8 @@ interface MonitorOptions {
   /** When the start period began, in Unix milliseconds. */
   readonly startedMs: number;
   readonly stored: ServiceCheckState | undefined;
+  /** Whether the container has been monitored since it started. */
+  readonly seesStart?: boolean;
 }
 
 /** The clock, concurrency limit and callbacks with which the containers of an allocation are probed. */
@@ -63,6 +65,9 @@ export class ContainerMonitor {
   longestStartMs = 0;
   /** The same if its probes fail at once. */
   allowedMs = Infinity;
+  /** Whether it was healthy before it was ever unhealthy. Undefined until it passes, or if its start was not seen. */
+  isInTime: boolean | undefined;
+  readonly #seesStart: boolean;
   readonly #container: CheckedContainer;
   readonly #startedMs: number;
   readonly #deps: MonitorDependencies;
@@ -70,12 +75,14 @@ export class ContainerMonitor {
 
   constructor(
     container: CheckedContainer,
-    { settings, startedMs, stored }: MonitorOptions,
+    { settings, startedMs, stored, seesStart = false }: MonitorOptions,
     deps: MonitorDependencies,
   ) {
     this.#container = container;
     this.#startedMs = startedMs;
     this.#deps = deps;
+    this.#seesStart = seesStart;
+    this.isInTime = stored?.InTime ?? undefined;
     this.settings = settings;
     this.status =
       !stored || stored.Pending ? 'starting' : stored.Status === 'passing' ? 'healthy' : 'unhealthy';
@@ -187,6 +194,7 @@ export class ContainerMonitor {
     const isNews = status !== this.status || status !== 'healthy';
     this.resultMs = this.#deps.clock.nowMs();
     if (status !== this.status) this.sinceMs = this.resultMs;
+    if (status === 'healthy' && this.#seesStart) this.isInTime ??= this.status === 'starting';
     this.status = status;
     this.output = output;
     if (isNews) this.#deps.onChange();

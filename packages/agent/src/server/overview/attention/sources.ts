@@ -34,6 +34,7 @@ import {
   runningGroups,
   unreachableGroupIssues,
 } from './serving.ts';
+import { sharedWriteIssues } from './shared-writes.ts';
 import { ingressOutageIssues, unservedNameIssues, unservedRouteIssues } from './unserved.ts';
 
 /** The tables that decide which instances get traffic. */
@@ -150,6 +151,7 @@ export class IssueSources {
       ...this.#ofSchedules(state),
       ...this.#ofNames(state).filter((issue) => !explained.has(jobOf(issue))),
       ...this.#concentration.issues(state, groups),
+      ...sharedWriteIssues(groups),
     ];
   }
 

@@ -9,6 +9,7 @@ import type { Tx } from '../../tx.ts';
 import { endSessionsOfJob } from '../consul/session.ts';
 import { upsertDeployment } from '../deployment-row.ts';
 import { upsertEvals } from '../evaluation.ts';
+import { withHealthRules } from '../project/health-rules.ts';
 import { recordProjectVersion, withProjectPast } from '../project/project.ts';
 import { deleteVolumeClaims } from '../volumes/host-volume.ts';
 import { computeJobStatus, countChild } from './job-status.ts';
@@ -41,7 +42,7 @@ export function upsertJob(tx: Tx, input: UpsertJob): Job {
   // One version of a job per index: JobModifyIndex is what check-and-set compares.
   if (existing?.JobModifyIndex === tx.index) tx.defer();
   checkIndex(existing, input.enforceIndex);
-  const job = withProjectPast(tx, numbered(tx, existing, input), existing);
+  const job = withHealthRules(tx, withProjectPast(tx, numbered(tx, existing, input), existing), existing);
   const stored = { ...job, Status: computeJobStatus(tx, job) };
   tx.put('jobs', stored);
   if (!existing || !input.keepVersion) tx.put('jobVersions', jobVersionOf(stored));

@@ -69,8 +69,7 @@ export function pendingEdits(project: ProjectRow | undefined, job: Job): ItemKey
 export function withProjectPast(state: StateReader, job: Job, previous: Job | undefined): Job {
   if (!job.Release) return job;
   const project = findProject(state, job.Namespace, job.ID);
-  if (!project)
-    return isProjectJob(job) && !previous ? { ...job, Release: { ...job.Release, ChecksImages: true } } : job;
+  if (!project) return job;
   const allocs = state.allocsByJob(job.Namespace, job.ID).toSorted((a, b) => b.CreateIndex - a.CreateIndex);
   const Groups: Record<string, GroupRelease> = { ...job.Release.Groups };
   for (const group of job.TaskGroups ?? []) {
@@ -83,15 +82,7 @@ export function withProjectPast(state: StateReader, job: Job, previous: Job | un
       allocs.find(({ TaskGroup }) => TaskGroup === Name)?.NodeID ?? groupRelease(previous, Name)?.NodeID;
     if (NodeID) Groups[Name] = { ...Groups[Name], NodeID };
   }
-  const { OnlyStops: was, ChecksImages: _, ...release } = job.Release;
+  const { OnlyStops: was, ...release } = job.Release;
   const OnlyStops = previous?.Version === job.Version ? was : previous && onlyStops(previous, job);
-  return {
-    ...job,
-    Release: {
-      ...release,
-      Groups,
-      ...(OnlyStops && { OnlyStops }),
-      ...(project.IsAdopted ? { KeepsDeadline: true } : { ChecksImages: true }),
-    },
-  };
+  return { ...job, Release: { ...release, Groups, ...(OnlyStops && { OnlyStops }) } };
 }

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: MPL-2.0
+// Finds the defaults that a Compose command has: those of its environment, its cluster or its project, in that order.
+
+import { hasApiReason, routes, unlessStatus } from '@serai/api';
+import { type ComposeDefaults, checkComposeDefaults, composeDefaults } from '#model';
+import type { ComposeSession } from './session.ts';
+
+const variable = 'SERAI_COMPOSE_DEFAULTS';
+
+/** The defaults of a command. */
+export interface CommandDefaults extends ComposeDefaults {
+  /** The selection that a release stores in its job, or ''. */
+  readonly recorded: string;
+}
+
+/** Returns the defaults for a project, which need not exist. */
+export async function findComposeDefaults(
+  { client, env, warn }: ComposeSession,
+  id: string,
+): Promise<CommandDefaults> {
+  const own = env[variable] ?? '';
+  checkComposeDefaults(variable, own);
+
+  const [project, cluster] = await Promise.all([
+    unlessStatus([403, 404], client.value(routes.project.get, { params: { id } })),
+    unlessStatus([403, 404], client.value(routes.project.defaults, {})).catch((error: unknown) => {
+      if (!hasApiReason(error, 'unknown-method')) throw error;
+      return undefined;
+    }),
+  ]);
+  if (own && !cluster)
+    warn(`${variable} applies to health checks only with servers of Serai 0.6.0 or later.`);
+
+  // Earlier servers would restart all services for the changed metadata.
+  return { ...composeDefaults(own || cluster?.ComposeDefaults, project), recorded: cluster ? own : '' };
+}

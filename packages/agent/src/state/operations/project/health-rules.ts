@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: MPL-2.0
+// Decides how nodes judge the health of a Compose project's next job version.
+
+import type { Allocation, Job } from '@serai/api';
+import { composeDefaults, composeDefaultsKey, containerChecksOf, groupRelease, isProjectJob } from '#model';
+import type { StateReader } from '../../reader.ts';
+import { findProject } from './history.ts';
+
+/** Whether a group's newest instance that passed its checks did so in time. Without one, the last verdict stands. */
+function startsInTime(group: string, allocs: readonly Allocation[], previous: Job | undefined): boolean {
+  const checked = allocs.filter((alloc) => alloc.TaskGroup === group && containerChecksOf(alloc).length > 0);
+  const passed = checked
+    .map(containerChecksOf)
+    .find((checks) => checks.every(({ InTime }) => typeof InTime === 'boolean'));
+  if (passed) return passed.every(({ InTime }) => InTime);
+
+  // Serai 0.5.0 recorded no verdict, but let no late instance of its own projects become healthy.
+  const wasHealthy = checked.some(({ DeploymentStatus }) => DeploymentStatus?.Healthy);
+  return (
+    groupRelease(previous, group)?.StartsInTime ?? (wasHealthy && previous?.Release?.ChecksImages === true)
+  );
+}
+
+/** Records whether a project's services must pass their images' checks, and which may fail before their deadline. */
+export function withHealthRules(state: StateReader, job: Job, previous: Job | undefined): Job {
+  if (!job.Release || !isProjectJob(job)) return job;
+  const selected = job.Meta?.[composeDefaultsKey] ?? state.schedulerConfig().ComposeDefaults;
+  const { checksImages } = composeDefaults(selected, findProject(state, job.Namespace, job.ID));
+
+  const allocs = state
+    .allocsByJob(job.Namespace, job.ID)
+    .filter(({ CreateIndex }) => CreateIndex >= job.CreateIndex)
+    .sort((a, b) => b.CreateIndex - a.CreateIndex);
+  const Groups = { ...job.Release.Groups };
+  for (const { Name } of job.TaskGroups ?? [])
+    Groups[Name] = { ...Groups[Name], StartsInTime: startsInTime(Name, allocs, previous) };
+
+  // Nodes of Serai 0.5.0 have one rule for the whole job.
+  const KeepsDeadline = !checksImages || !Object.values(Groups).some(({ StartsInTime }) => StartsInTime);
+  const { ChecksImages: _images, KeepsDeadline: _deadline, ...rest } = job.Release;
+  const rules = { ...(checksImages && { ChecksImages: true }), ...(KeepsDeadline && { KeepsDeadline }) };
+  return { ...job, Release: { ...rest, ...rules, Groups } };
+}

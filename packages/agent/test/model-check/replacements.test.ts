@@ -53,6 +53,7 @@ check('surge in drains', 'bad-update, fail, drain');
 check('two instances', 'bad-update, fail, lose relapse, drain');
 check('one instance with a canary', 'update, fail, drain, lose');
 check('a Compose service', 'any, any');
+check('a Compose service', 'drain, lose, lose');
 
 test('every setting holds for any three events, and for some of four', {
   skip: skipUnlessNightly(),

@@ -7,7 +7,9 @@ import {
   contestedVolume,
   groupSurge,
   isClientTerminal,
+  neededDuringDrain,
   replicatedVolume,
+  ServingCount,
   tasksUpdated,
   writerOf,
 } from '#model';
@@ -253,7 +255,9 @@ function delayReschedules(
 }
 
 function migrate(context: GroupContext, sets: GroupAllocs): void {
-  const { collected, counts, group, job } = context;
+  if (sets.migrate.length === 0) return;
+  const { collected, counts, group, job, input } = context;
+  const serving = new ServingCount(input.checks ?? {}, [...sets.untainted, ...sets.migrate], group.Migrate);
   for (const alloc of sets.migrate.toSorted(byIndex)) {
     if (runsOnlyOnce(alloc) && alloc.Job?.Version === job.Version) {
       stopInGroup(context, { alloc, description: stopReason.notReplaced });
@@ -263,7 +267,13 @@ function migrate(context: GroupContext, sets: GroupAllocs): void {
       collected.stop({ alloc, description: stopReason.migrating });
       collected.place(replacement(context, alloc));
     } else if (sets.surge.take(groupSurge(group))) {
-      placeBeside(context, alloc, versionBefore(context, alloc));
+      placeBeside(
+        context,
+        alloc,
+        versionBefore(context, alloc),
+        serving.mayStop(alloc, neededDuringDrain(group)),
+      );
+      serving.remove(alloc);
     } else {
       counts.ignore++;
       continue;

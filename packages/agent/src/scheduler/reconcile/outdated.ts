@@ -74,11 +74,19 @@ function neededDuringUpdate({ group }: GroupContext, sets: WithOutdated): number
   return group.Count - sets.absent.length - ended.length - limit;
 }
 
-/** Places a surge replacement. It has no `previous`, for whose exit its client would wait. */
-export function placeBeside(context: GroupContext, alloc: Allocation, job: Job | undefined): void {
+/**
+ * Places a surge replacement. It has no `previous`, for whose exit its client would wait.
+ * `isSpare` is whether the group can do without the allocation.
+ */
+export function placeBeside(
+  context: GroupContext,
+  alloc: Allocation,
+  job: Job | undefined,
+  isSpare = true,
+): void {
   const version = inVersion(context, job);
   const isDrained = alloc.DesiredTransition.Migrate && context.input.tainted.get(alloc.NodeID)?.DrainStrategy;
-  const mayStopFirst = isDrained && drainsLikeUpdate(context.job, version.group);
+  const mayStopFirst = isSpare && isDrained && drainsLikeUpdate(context.job, version.group);
   context.collected.place({
     name: alloc.Name,
     surge: alloc,

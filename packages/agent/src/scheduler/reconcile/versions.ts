@@ -58,7 +58,8 @@ export function repairForDrain(context: GroupContext, sets: GroupAllocs): GroupA
   const working = olderVersion(job, waiting);
   if (!working) return sets;
 
-  const broken = [...sets.untainted, ...sets.migrate, ...sets.rescheduleNow, ...sets.lost].filter(
+  const lost = sets.lost.filter(({ NextAllocation }) => NextAllocation === '');
+  const broken = [...sets.untainted, ...sets.migrate, ...sets.rescheduleNow, ...lost].filter(
     (alloc) => alloc.Job?.Version === job.Version && !isProven(alloc) && !alloc.DeploymentStatus?.Canary,
   );
   const alreadyStopped = new Set(sets.lost);

@@ -3,7 +3,7 @@
 // the product's own counting. Each function returns a description of the violation, or undefined.
 
 import type { Allocation, TaskGroup } from '@serai/api';
-import { findTaskGroup } from '#model';
+import { findTaskGroup, isTerminal } from '#model';
 import { stopReason } from '#scheduler';
 import type { StateReader } from '#state';
 
@@ -94,7 +94,7 @@ export function spreadVersion(before: StateReader, placed: Allocation): string |
         (each) =>
           each.Name === placed.Name && each.DesiredTransition.Migrate && !each.DeploymentStatus?.Canary,
       )
-      .sort((a, b) => b.CreateIndex - a.CreateIndex)[0];
+      .sort((a, b) => Number(isTerminal(a)) - Number(isTerminal(b)) || b.CreateIndex - a.CreateIndex)[0];
   if (!previous || previous.Job?.Version === deployment.JobVersion) return undefined;
   if (previous.DesiredTransition.UseCurrentVersion && !isUnpromoted) return undefined;
   return `${describeAlloc(previous)} was replaced with the ${isUnpromoted ? 'unpromoted' : 'failed'} version`;

@@ -42,6 +42,13 @@ export function reportedHealth(alloc: Allocation): boolean | undefined {
   return isReported || alloc.ClientStatus === 'pending' ? undefined : true;
 }
 
+/** Whether an allocation was reported as unhealthy, and has not recovered. Its client reports that only once. */
+export function isBrokenAlloc(source: CheckSource, alloc: Allocation): boolean {
+  if (reportedHealth(alloc) !== false) return false;
+  const hasChecks = source.reportedChecks?.(alloc).byService.some((checks) => checks.length > 0);
+  return isAllocBrokenByRestart(alloc) || !hasChecks || availabilityOf(source, alloc) !== 'available';
+}
+
 /** Returns how well an allocation serves now. */
 export function servingLevelOf(source: CheckSource, alloc: Allocation, strategy: Strategy): ServingLevel {
   const { Migrate, Surge, Restart } = alloc.DesiredTransition;
@@ -50,7 +57,7 @@ export function servingLevelOf(source: CheckSource, alloc: Allocation, strategy:
 
   const health = reportedHealth(alloc);
   const availability = availabilityOf(source, alloc, strategy);
-  if (health === false || availability === 'down') return servingLevel.none;
+  if (isBrokenAlloc(source, alloc) || availability === 'down') return servingLevel.none;
 
   const nodeStatus = source.node?.(alloc.NodeID)?.Status;
   if (availability === 'starting' || nodeStatus === 'down' || nodeStatus === 'disconnected')

@@ -15,6 +15,7 @@ import {
   findTaskGroup,
   hasFinished,
   isAllocRestarting,
+  isBrokenAlloc,
   isClientTerminal,
   isHealthyReplica,
   isServerTerminal,
@@ -140,7 +141,8 @@ class Planner {
     // The allocations of a stopped or removed job or group are stopped anyway.
     if (!job || job.Stop || !group) return;
     for (const alloc of onNodes.filter(isSurging))
-      if (isBroken(alloc) || waitsInVain(this.#state, alloc, group)) this.#migrate.set(alloc.ID, alloc);
+      if (isBrokenAlloc(this.#state, alloc) || waitsInVain(this.#state, alloc, group))
+        this.#migrate.set(alloc.ID, alloc);
     const movable = onNodes.filter(isMovable);
     if (replicatedVolume(group)) this.#moveReplicas(movable, job, group);
     else this.#moveInstances(movable, job, group);
@@ -220,7 +222,7 @@ function isMovable(alloc: Allocation): boolean {
 
 /** Whether an allocation never became healthy, or serves nothing any more, as opposed to one that is still starting. */
 const isDown = (state: StateReader, alloc: Allocation, group: TaskGroup): boolean =>
-  isBroken(alloc) ||
+  isBrokenAlloc(state, alloc) ||
   (alloc.DeploymentStatus?.Healthy === true && availabilityOf(state, alloc, group.Migrate) === 'down');
 
 /** Whether a Compose service has stopped serving, the drain has taken one of its dependencies down, or its replacement has finished. */
@@ -258,7 +260,11 @@ export function drainObstacles(state: StateReader, onNode: readonly Allocation[]
   const groups = Map.groupBy(onNode.filter(isMovable), groupKey);
   const obstacles = new Map([...groups.values()].flatMap((allocs) => obstaclesInGroup(state, allocs)));
   for (const alloc of onNode.filter(isSurging))
-    if (replacementsOf(state, alloc).some((each) => isBroken(each) || each.ClientStatus === 'failed'))
+    if (
+      replacementsOf(state, alloc).some(
+        (each) => reportedHealth(each) === false || each.ClientStatus === 'failed',
+      )
+    )
       obstacles.set(alloc.ID, 1);
   return obstacles;
 }
@@ -294,8 +300,6 @@ function obstaclesInGroup(state: StateReader, onNode: readonly Allocation[]): [s
 
 const groupKey = (alloc: Allocation): string =>
   `${alloc.Namespace}\u0000${alloc.JobID}\u0000${alloc.TaskGroup}`;
-
-const isBroken = (alloc: Allocation): boolean => reportedHealth(alloc) === false;
 
 /** Whether an allocation is in a start or restart that its client will report on. */
 const isStarting = (alloc: Allocation): boolean =>

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // Which allocations may run side by side on one node, with the same static ports or single-writer volumes. Pure.
 
-import type { Allocation, Node, TaskGroup } from '@serai/api';
+import { type Allocation, type Node, type TaskGroup, type WrittenVolume, writtenVolumes } from '@serai/api';
 import { findTaskGroup } from '../alloc.ts';
 import { usesClusterNetwork } from '../cluster-network.ts';
 import { hasImageVolume } from './created-volumes.ts';
 import { runsOnce } from './release.ts';
+import { multiWriterMode } from './volume-writers.ts';
 
 /** The node attribute of clients that move ports between allocations, and let them share single-writer volumes. */
 export const handoverAttribute = 'serai.handover';
@@ -45,7 +46,37 @@ export function takesOverFrom(next: Instance, old: Instance, node: Node | undefi
 /** Whether `next` may write to the single-writer volumes that `other` has on a node. */
 export function sharesVolumesWith(next: Instance, other: Instance): boolean {
   if (isRunBeside(next, other) || isRunBeside(other, next)) return true;
-  return isSameInstance(next, other) && handsOverVolumes(groupOf(next));
+  return (
+    (isSameInstance(next, other) && handsOverVolumes(groupOf(next))) || isSharedInOneVersion(next, other)
+  );
+}
+
+/**
+ * Whether a job's update begins or ends the sharing of volumes between two of its allocations. One of the two versions
+ * declares them safe side by side, so the other version's exclusive claim does not keep its successor out.
+ */
+function isSharedInOneVersion(next: Instance, other: Instance): boolean {
+  if (next.Job?.ID !== other.Job?.ID || next.Job?.Namespace !== other.Job?.Namespace) return false;
+  const group = groupOf(next);
+  if (next.TaskGroup === other.TaskGroup && !group?.Update?.Surge && !handsOver(group)) return false;
+
+  const written = (job: Instance['Job'], { TaskGroup: name }: Instance): readonly WrittenVolume[] => {
+    const found = findTaskGroup(job, name);
+    return found ? writtenVolumes(found) : [];
+  };
+  const isSame = (a: WrittenVolume, b: WrittenVolume): boolean => a.kind === b.kind && a.name === b.name;
+  const isSharedIn = (job: Instance['Job'], volume: WrittenVolume): boolean =>
+    [next, other].every((each) =>
+      written(job, each).some((use) => isSame(use, volume) && use.mode === multiWriterMode),
+    );
+
+  const common = written(next.Job, next).filter((own) =>
+    written(other.Job, other).some((use) => isSame(use, own)),
+  );
+  return (
+    common.length > 0 &&
+    common.every((volume) => isSharedIn(next.Job, volume) || isSharedIn(other.Job, volume))
+  );
 }
 
 function isRunBeside({ Job: run, TaskGroup: service }: Instance, other: Instance): boolean {

@@ -102,6 +102,7 @@ export * from './project/interpolated.ts';
 export * from './project/mounts.ts';
 export * from './project/project.ts';
 export { concealRoutes, isSecretMiddlewareOption, routeItemKey } from './project/route-items.ts';
+export * from './project/scope.ts';
 export * from './project/shared-data.ts';
 export * from './project/stops.ts';
 export * from './pushed-images.ts';

@@ -52,14 +52,16 @@ function withRuns(pinned: Job, current: Job | undefined): Job {
 export function withRevertedRelease(target: Job, current: Job): Job {
   if (!target.Release) return target;
   const reverted = withGroups(target, current, (group) => {
-    const { Images, RunID, HasRun } = groupRelease(target, group.Name) ?? {};
+    const { Images, RunID, HasRun, IsUnfinished } = groupRelease(target, group.Name) ?? {};
     const hasRun = (!current.Stop || isComposeJob(target)) && (target.Stable || HasRun === true);
+    // A stable version may have held a migration that had failed.
+    const run = hasRun && RunID ? { RunID, ...(!IsUnfinished && { HasRun: true }) } : newRun(current);
     return {
       ...(Images && { Images }),
       ...(mustSeedAgain(group, current) && { RecreateVersion: current.Version + 1 }),
       // The nodes may have removed the images since.
       ...(needsPull(group, Images, groupRelease(current, group.Name)) && { Pull: 'missing' }),
-      ...(runsOnce(group) && (hasRun && RunID ? { RunID, HasRun: true } : newRun(current))),
+      ...(runsOnce(group) && run),
     };
   });
   return target.Stable && reverted.Release
@@ -75,24 +77,21 @@ function mustSeedAgain(group: TaskGroup, current: Job): boolean {
   return overlaps && groupsToPull(current).length === 0 && seeds !== '' && seeds !== seedSourcesOf(newer);
 }
 
-/** Makes the version after `current` replace the `recreated` groups, run no `kept` one again, and deploy no `held` one. */
+/** Makes the version after `current` replace the `recreated` groups, and run no `kept` one again. */
 export function withSelection(
   job: Job,
   current: Job | undefined,
   {
     recreated = [],
     kept = [],
-    held = [],
   }: {
     readonly recreated?: readonly string[];
-    readonly held?: readonly string[];
     readonly kept?: readonly string[];
   },
 ): Job {
   if (!job.Release || !current || current.Stop) return job;
   return withGroups(job, current, (group) => {
     const own = groupRelease(job, group.Name) ?? {};
-    if (held.includes(group.Name)) return { ...own, HeldVersion: current.Version + 1 };
     if (recreated.includes(group.Name)) {
       const { HasRun: _, ...rest } = own;
       return { ...rest, ...(runsOnce(group) && newRun(current)), RecreateVersion: current.Version + 1 };

@@ -86,6 +86,7 @@ export {
   updateProject,
   visibleKeys,
 } from './operations/project/project.ts';
+export * from './operations/project/scope.ts';
 export { knownServices, ownVolumes, withServicesOf } from './operations/project/services.ts';
 export * from './operations/project/values.ts';
 export { deleteQuotas, upsertQuotas } from './operations/quota.ts';

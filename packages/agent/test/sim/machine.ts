@@ -29,7 +29,7 @@ export interface Container {
   readonly secret: string;
   /** The directory of its volume. */
   readonly rows: number[] | undefined;
-  readonly isHealthy: boolean;
+  isHealthy: boolean;
   /** How it exits soon after its start, if it does. */
   readonly exit: Process['exit'];
 }

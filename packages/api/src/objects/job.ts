@@ -770,8 +770,10 @@ export const GroupRelease = struct('GroupRelease', {
   HasRun: opt(bool),
   /** The allocations of job versions before this one are replaced, even if their tasks are the same. */
   RecreateVersion: opt(uint),
-  /** The job version that only starts or restarts other Compose services, and leaves this one out of its deployment. */
+  /** The job version that only changes other Compose services, and leaves this one out of its deployment. */
   HeldVersion: opt(uint),
+  /** Set if it is held although its last release has not succeeded, so that its instances may differ from this version. */
+  IsUnfinished: opt(bool),
   /** For a Compose service with published ports: the node that it last ran on, which the scheduler prefers. */
   NodeID: opt(str),
   /** Whether a Compose service last became healthy in the time that its check allows. Only then can it fail early. */

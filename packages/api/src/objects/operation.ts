@@ -38,7 +38,10 @@ export const Operation = struct('Operation', {
   Cancelable: bool,
   /** Why it failed, or who canceled it. */
   Error: str,
-  /** The reason for a failure, for programs: `unplaced` if no node can run a service, or `unplaced-undone` if it then went back. */
+  /**
+   * The reason for a failure, for programs: `unplaced` if no node can run a service, `unplaced-undone` if it then went back,
+   * or `others-unhealthy` if a release is in effect, but a service that it did not change is in trouble.
+   */
   Cause: opt(str),
   /** Why its effects could not be undone. */
   UndoError: str,
@@ -46,6 +49,8 @@ export const Operation = struct('Operation', {
   Needs: opt(str),
   /** What it waits for, such as another operation. This and `Progress` are not stored. */
   WaitingFor: str,
+  /** While it is queued: what the operation before it is doing, and how to end that. */
+  Advice: opt(str),
   Progress: list(OperationProgress),
   /** Only when it is read by ID. */
   Log: list(OperationLine),

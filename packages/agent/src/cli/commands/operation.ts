@@ -89,8 +89,11 @@ async function watch(
   { operation, expected }: { operation: Operation; expected: string },
 ): Promise<number> {
   const ended = await followOperation(context, api, { operation, isWatching: true });
-  context.ui[ended.Status === expected ? 'output' : 'error'](`==> ${outcomeOf(ended)}`);
-  return ended.Status === expected ? 0 : 1;
+  // An operation whose undo is canceled may have failed before.
+  const isUndoEnded = expected === 'canceled' && operation.Status === 'undoing' && ended.UndoError === '';
+  const isExpected = ended.Status === expected || isUndoEnded;
+  context.ui[isExpected ? 'output' : 'error'](`==> ${outcomeOf(ended)}`);
+  return isExpected ? 0 : 1;
 }
 
 /** The `serai operation follow` command. */
@@ -115,7 +118,10 @@ export const cancel = defineCommand({
   help: `
 Cancels an operation, and waits until the servers have undone it. It needs the permissions that starting it needs.
 
-An operation that has begun a step that cannot be undone, such as replacing a volume's data, finishes instead.`,
+An operation that has begun a step that cannot be undone, such as replacing a volume's data, finishes instead.
+
+If a Compose release is already being undone, this ends the waiting: a running migration is interrupted, and the next
+command need not wait until the previous release is healthy.`,
   flags: { detach: { kind: 'bool', help: 'Return without waiting for the operation to be undone.' } },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -135,7 +141,9 @@ export const resolve = changeCommand({
   usage: 'operation resolve [options] <id>',
   help: `
 Reports that you have done by other means what a lockout waits for, such as revoking Vault tokens, or what a failed one
-has left undone. The servers do not verify it. Usually, run the command that "serai attention" names instead.`,
+has left undone. The servers do not verify it. Usually, run the command that "serai attention" names instead.
+
+For any other operation, it dismisses the issue about a failure that nobody was following.`,
   argument: idArgument,
   change: async ({ api, argument }) => {
     const request = requestFor(await findOperation(api, argument));

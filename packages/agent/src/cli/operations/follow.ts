@@ -52,6 +52,7 @@ export async function followOperation(
         now.WaitingFor !== seen?.WaitingFor
       )
         await display.print('output', `    Waiting for ${now.WaitingFor}`);
+      if (now.Advice && now.Advice !== seen?.Advice) await display.print('output', `    ${now.Advice}`);
       await display.show(now.Progress ?? [], ID, activityOf(now));
       seen = now;
     }

@@ -40,7 +40,7 @@ export async function applyRelease(
     await stopComposeJob(session, id);
     await session.client.value(routes.jobs.deregister, { params: { id }, query: { purge: true } });
   }
-  const unplaced = await dryRun(session, seen, plan);
+  const unplaced = withoutKnownShortages(await dryRun(session, seen, plan), seen, plan);
   const isStopping = previous && Object.keys(unplaced).length > 0 && (await hasStoppingAllocs(session, id));
   // The release waits for a move, a restore or its volume's old writer, and the servers plan again then.
   const isTemporary = (reason: string): boolean =>
@@ -51,6 +51,20 @@ export async function applyRelease(
   if (seen.isMigration && local) return { operation: await migrate(session, { seen, plan, local }) };
   if (local && plan.stack.usesLocalData) await keepStopped(session, local);
   return { operation: await submit(session, seen, plan) };
+}
+
+/** Drops the groups that a release keeps, or that lack instances already. The servers know whether it must place them. */
+export function withoutKnownShortages(
+  unplaced: Readonly<Record<string, AllocMetric>>,
+  { job, record }: Pick<Inspection, 'job' | 'record'>,
+  { kept = [] }: ReleasePlan,
+): Readonly<Record<string, AllocMetric>> {
+  const services = (job?.Stop === false && record?.Services) || [];
+  const short = services.filter(
+    ({ RunsOnce, Running, Completed, Count }) => !RunsOnce && Running + Completed < Count,
+  );
+  const known = new Set([...kept, ...short.map(({ Group }) => Group)]);
+  return Object.fromEntries(Object.entries(unplaced).filter(([name]) => !known.has(name)));
 }
 
 async function hasStoppingAllocs({ client }: ComposeSession, id: string): Promise<boolean> {

@@ -30,10 +30,11 @@ export interface Inspection extends ExistingProject {
   readonly project: string;
   readonly namespace: string;
   readonly record:
-    | Pick<
+    | (Pick<
         Project,
         'Profiles' | 'Variables' | 'Basis' | 'Places' | 'RestartsByDefault' | 'NewImages' | 'SharedVolumes'
-      >
+      > &
+        Partial<Pick<Project, 'Services'>>)
     | undefined;
   readonly defaults: CommandDefaults;
   readonly allocs: readonly Pick<AllocListStub, 'TaskGroup' | 'NodeID' | 'CreateIndex'>[];

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `compose up -dry-run`: says what a release would do, without building or storing anything.
 
-import { type AllocMetric, type Job, routes } from '@serai/api';
+import { type AllocMetric, type Job, routes, type TaskGroup } from '@serai/api';
 import {
   findTaskGroup,
   isScheduledGroup,
@@ -13,6 +13,7 @@ import {
 } from '#model';
 import type { ComposeProject } from '../convert/convert.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
+import { withoutKnownShortages } from './apply.ts';
 import type { UpRequest } from './existing-project.ts';
 import { type ImageSources, standsFor } from './image-sources.ts';
 import { narrowedPlan, recreatedGroups, releasedPart } from './selection.ts';
@@ -67,33 +68,35 @@ export async function previewRelease(
     ({ name }) => draft.items.has(name) && draft.items.get(name) !== seen.variable?.Items?.[name],
   );
   const recreated = recreatedGroups(draft.job, request);
+  const isReplaced = ({ Name, Tasks }: TaskGroup): boolean =>
+    Boolean(planned?.Annotations?.DesiredTGUpdates?.[Name]?.DestructiveUpdate) ||
+    !services.includes(Name) ||
+    recreated.includes(Name) ||
+    edited.some(({ service }) => Tasks?.some((task) => task.Name === service));
   const outcomeOf = (group: (typeof groups)[number]): string => {
     const { Name, Tasks } = group;
     const before = findTaskGroup(running, Name);
-    const { DestructiveUpdate, Place } = planned?.Annotations?.DesiredTGUpdates?.[Name] ?? {};
+    const { Place } = planned?.Annotations?.DesiredTGUpdates?.[Name] ?? {};
     if (isScheduledGroup(group)) return 'would run on its schedule';
     if (group.Count === 0) return 'would have no replicas';
     if (runsOnce(group))
       return before ? 'would run if it or a service that waits for it is replaced' : 'would run';
     if (!before || isStoppedGroup(before)) return 'would start';
-    if (
-      DestructiveUpdate ||
-      !services.includes(Name) ||
-      recreated.includes(Name) ||
-      edited.some(({ service }) => Tasks?.some((task) => task.Name === service))
-    )
-      return 'would be replaced';
+    if (isReplaced(group)) return 'would be replaced';
     const condition = Tasks?.map((task) => conditions.get(task.Name)).find(Boolean);
     if (condition) return `would be replaced only if ${condition}`;
     if (draft.pulled.includes(Name)) return 'would be replaced if there is a newer image';
     return Place ? 'would start its missing replicas' : 'would keep its containers';
   };
   const removed = (running?.TaskGroups ?? []).filter(({ Name }) => !findTaskGroup(draft.job, Name));
+  // Beside a change, a release does not depend on the unchanged services that are missing already.
+  const unplaced = planned?.FailedTGAllocs ?? {};
+  const isChange = groups.some((group) => !Object.hasOwn(unplaced, group.Name) && isReplaced(group));
   return {
     lines: [
       ...groups.map((group) => `${group.Name}: ${outcomeOf(group)}`),
       ...removed.map(({ Name }) => `${Name}: would be removed`),
     ],
-    unplaced: planned?.FailedTGAllocs ?? {},
+    unplaced: isChange ? withoutKnownShortages(unplaced, seen, draft) : unplaced,
   };
 }

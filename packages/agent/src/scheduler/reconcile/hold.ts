@@ -1,9 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
-// Keeps a group running at the job version that it has, while it waits in a deployment or after that has failed. Nothing
-// is updated, but failed, lost and drained allocations are replaced as usual.
+// Keeps a group running at the job version that it has, while a deployment leaves it out or makes it wait, or after that
+// has failed. Nothing is updated, but failed, lost and drained allocations are replaced as usual.
 
 import type { Allocation, Job } from '@serai/api';
-import { findTaskGroup, isServerTerminal, isSinceStart, runsOnce } from '#model';
+import {
+  findTaskGroup,
+  groupRelease,
+  groupsToPull,
+  isServerTerminal,
+  isSinceStart,
+  runsOnce,
+  tasksUpdated,
+} from '#model';
 import { stopOldCanaries } from './canaries.ts';
 import { ReconcileCollector, type ReconcileInput } from './collector.ts';
 import { DeploymentProgress } from './deployment-progress.ts';
@@ -17,11 +25,17 @@ export function holdGroup(name: string, from: Omit<GroupContext, 'group' | 'stat
   const { job, collected } = from;
   const allocs = stopOldCanaries(from.allocs, from, new DesiredCounts());
   const instances = wantedInstances(allocs, job);
-  const version = servingVersion(instances);
+  // A group that is the same in the current version also gets the instances of which no allocation is left.
+  const { HeldVersion, IsUnfinished } = groupRelease(job, name) ?? {};
+  const same = HeldVersion === job.Version && !IsUnfinished ? findTaskGroup(job, name) : undefined;
+  const models = same ? instances.filter(({ Job }) => Job && !tasksUpdated(job, Job, name)) : instances;
+  const version = servingVersion(models) ?? (same && groupsToPull(job).length === 0 ? job : undefined);
   const stored = findTaskGroup(version, name);
   if (!version || !stored || runsOnce(stored)) return;
+
   // A finished allocation is not updated, so its version may have a count from before the group was scaled down.
-  const group = { ...stored, Count: Math.min(stored.Count, new Set(instances.map(({ Name }) => Name)).size) };
+  const Count = same?.Count ?? Math.min(stored.Count, new Set(instances.map(({ Name }) => Name)).size);
+  const group = { ...stored, Count };
   const input: ReconcileInput = { ...from.input, updateVerdict: () => ({ kind: 'ignore' }) };
   const held = new ReconcileCollector(input, new DeploymentProgress(undefined, version));
   reconcileGroup({ input, job: version, group, allocs, collected: held });

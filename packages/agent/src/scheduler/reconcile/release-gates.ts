@@ -10,6 +10,7 @@ import {
   groupsToPull,
   hasFinished,
   hasRunOnce,
+  isHeldGroup,
   isOfSameRun,
   isRecreated,
   isSinceStart,
@@ -121,6 +122,7 @@ export class ReleaseGates {
 
   #waitFor(group: TaskGroup, { Condition }: GroupDependency): string | undefined {
     const { job } = this.#of;
+    if (isHeldGroup(job, group.Name)) return undefined;
     const allocs = this.#allocsOf(group);
     const waiting = `waiting for group ${JSON.stringify(group.Name)} to`;
     if (runsOnce(group)) {

@@ -3,7 +3,7 @@
 
 import { isOperationOpen, type Job } from '@serai/api';
 import { AppError, shellQuote } from '#base';
-import { findTaskGroup, isTerminal, isUseOf, volumeUses } from '#model';
+import { findTaskGroup, isHeldGroup, isTerminal, isUseOf, volumeUses } from '#model';
 import {
   activeRelocation,
   type BackupSourceRow,
@@ -27,7 +27,10 @@ export const restoreAgainCommand = ({ ID, Namespace, DeferredDump }: BackupSourc
 const awaitedVolumes = (state: StateReader, job: Job): BackupSourceRow[] =>
   state
     .allocsByJob(job.Namespace, job.ID)
-    .filter((alloc) => alloc.DesiredTransition.AwaitsDump && !isTerminal(alloc))
+    .filter(
+      (alloc) =>
+        alloc.DesiredTransition.AwaitsDump && !isTerminal(alloc) && !isHeldGroup(job, alloc.TaskGroup),
+    )
     .flatMap(({ TaskGroup, Name, NodeID }) => {
       const group = findTaskGroup(job, TaskGroup);
       return (group?.Count ? volumeUses(job, group, Name) : [])

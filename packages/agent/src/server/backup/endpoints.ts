@@ -16,6 +16,7 @@ import { pipeStreams } from '../cluster/pipe.ts';
 import { streamNode } from '../cluster/to-node.ts';
 import { type Endpoint, endpoint, type StreamEndpoint, streamEndpoint } from '../core/endpoint.ts';
 import { namespaceOf, queryMetaAt } from '../core/query.ts';
+import { noteReader } from '../operations/unseen.ts';
 import { keeperOf, siblingsOf } from '../volumes/replicas/replica-set.ts';
 import { isBackedUp, labelOf, volumeSources } from '../volumes/sources.ts';
 import type { BackupContext } from './context.ts';
@@ -34,9 +35,10 @@ export function backupEndpoints(context: BackupContext): readonly Endpoint[] {
       Overview: overviewOf(context, guard, namespaceOf(args)),
       ...queryMetaAt(store.index),
     })),
-    endpoint(Backup_GetOperation, ({ ID }, { guard }) => {
+    endpoint(Backup_GetOperation, async ({ ID }, { guard }) => {
       const found = findOperation(context, ID);
       const isReadable = found && (mayRead(guard, found.Namespace) || mayRead(guard, ''));
+      if (isReadable) await noteReader(context, ID, guard.caller);
       return {
         Operation: guard.ifVisible(isReadable ? found : undefined) ?? null,
         ...queryMetaAt(store.index),

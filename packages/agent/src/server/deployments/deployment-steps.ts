@@ -32,6 +32,7 @@ import {
   updateDeploymentStatus,
   upsertEvals,
   upsertJob,
+  withScope,
 } from '#state';
 import { rerunErrors } from '../admission/rerun.ts';
 import type { Stamp } from '../core/stamp.ts';
@@ -219,7 +220,7 @@ export function failDeployment(
     return undefined;
   }
   if (job) holdRolledBackJob(tx, job);
-  const target = withRevertedRelease(back.to, registered);
+  const target = withScope(tx, withRevertedRelease(back.to, registered), { kind: 'rollback' });
   upsertJob(tx, {
     job: { ...target, Stable: false, VersionTag: null, SubmitTime: stamp.nowNs, NomadTokenID: '' },
     submission: tx.jobSubmission(back.to.Namespace, back.to.ID, back.to.Version) ?? null,

@@ -3,14 +3,17 @@
 
 import type { Deployment, Job } from '@serai/api';
 import { AppError, type TaskSet } from '#base';
-import { groupsToPull, volumeWriterErrors, withPulledImages } from '#model';
+import { groupsToPull, type ScopeRequest, volumeWriterErrors, withPulledImages } from '#model';
 import {
   amendVersion,
+  currentRelease,
+  findProject,
   isTerminalDeployment,
   type RowChange,
   type StateSnapshot,
   type Tx,
   upsertEvals,
+  withScope,
 } from '#state';
 import { stampFor } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
@@ -116,14 +119,27 @@ function recordPulls(
     failDeployment(tx, { deployment, description: result }, options);
     return;
   }
-  const pinned = withPulledImages(job, result, tx.jobVersion(job.Namespace, job.ID, job.Version - 1));
+  const previous = tx.jobVersion(job.Namespace, job.ID, job.Version - 1);
+  const pinned = withPulledImages(job, result, previous);
   // The volumes of its images were unknown when the job was admitted.
   const [error] = volumeWriterErrors(pinned);
   if (error !== undefined) {
     failDeployment(tx, { deployment, description: `Failed because ${error}` }, options);
     return;
   }
-  amendVersion(tx, pinned);
+
+  // A release leaves out the services whose tags turn out not to have moved.
+  const request = refreshingRelease(tx, job);
+  const scoped = previous && request ? withScope(tx, pinned, request, previous) : pinned;
+  amendVersion(tx, scoped);
   const of = { triggeredBy: 'deployment-watcher', priority: deployment.EvalPriority, deploymentId };
   upsertEvals(tx, [jobEvaluation(job, of, options.stamp)]);
+}
+
+/** Returns what a project's release has asked for, if this version is one that pulls pinned tags again. */
+function refreshingRelease(tx: Tx, job: Job): ScopeRequest | undefined {
+  const isRefreshed = Object.values(job.Release?.Groups ?? {}).some(({ Pull }) => Pull === 'always');
+  const release = isRefreshed ? currentRelease(findProject(tx, job.Namespace, job.ID)) : undefined;
+  const draft = release && tx.get('releaseDrafts', release.OperationID);
+  return draft && { kind: 'release', kept: draft.Options.KeptGroups ?? [] };
 }

@@ -4,7 +4,7 @@
 import { type Job, Job_Evaluate, Job_Revert, Job_Stable } from '@serai/api';
 import { AppError } from '#base';
 import { isParameterized, isPeriodic, withRevertedRelease } from '#model';
-import { type StateReader, setStable, upsertEvals, upsertJob } from '#state';
+import { type StateReader, setStable, upsertEvals, upsertJob, withDirectScope } from '#state';
 import { admitDerivedJob, withVaultLogins } from '../admission/admission.ts';
 import { checkMigrationSurvives, keptValueNotes, withLiveSecrets } from '../admission/project-jobs.ts';
 import { checkRegistrationAllowed } from '../admission/requests.ts';
@@ -84,9 +84,8 @@ async function revert(
     const warnings = keptValueNotes(tx, target, args.JobVersion);
     const job = upsertJob(tx, {
       job: {
-        ...target,
+        ...withDirectScope(tx, { ...target, Stop: false }, 'rollback'),
         Stable: false,
-        Stop: false,
         VersionTag: null,
         SubmitTime: at.nowNs,
         NomadTokenID: tokenIdOf(submitter),

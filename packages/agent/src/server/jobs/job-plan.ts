@@ -7,6 +7,7 @@ import {
   annotateDiff,
   diffInSlices,
   formatWarnings,
+  heldGroups,
   isProjectJob,
   jobSpecChanged,
   mustStopBetween,
@@ -106,6 +107,8 @@ function plannedVersion(existing: Job | undefined, job: Job, index: number): Job
   const changed = !existing || jobSpecChanged(existing, own);
   return {
     ...own,
+    // An unchanged project keeps the services that it holds out of the plan.
+    ...(!changed && existing.Release && heldGroups(existing).length > 0 && { Release: existing.Release }),
     Version: existing ? existing.Version + (changed ? 1 : 0) : 0,
     CreateIndex: existing?.CreateIndex ?? index,
     ModifyIndex: index,

@@ -17,6 +17,7 @@ import {
   formatWarnings,
   groupRelease,
   groupsToPull,
+  heldGroups,
   isComposeJob,
   isHeldGroup,
   isParameterized,
@@ -35,6 +36,7 @@ import {
   updateAllocDesiredTransition,
   upsertEvals,
   upsertJob,
+  withScope,
 } from '#state';
 import { admitSpecification, checkJob } from '../admission/admission.ts';
 import {
@@ -177,11 +179,29 @@ interface JobRegistration {
   readonly pulled: readonly string[];
   /** Those of them that keep their pins if that fails. */
   readonly optionallyPulled?: readonly string[];
-  /** The groups that are replaced even if they are unchanged, and those that must not run again. */
+  /** The groups that are replaced even if they are unchanged. */
   readonly recreated?: readonly string[];
+  /** For the release of a Compose project, which deploys only what it must: the groups that it leaves alone. */
   readonly kept?: readonly string[];
   readonly trackedVersions: number;
   readonly enforceIndex?: number;
+}
+
+/** Returns the version that a registration would store. */
+export function nextVersion(state: StateReader, of: JobRegistration): Job {
+  const existing = state.job(of.job.Namespace, of.job.ID);
+  const counted = of.preserveCounts ? withCountsOf(existing, of.job) : of.job;
+  const selected = withSelection(withServerFields(counted, existing, of.pulled), existing, of);
+  const job = withPullFallbacks(selected, existing, of.optionallyPulled ?? []);
+  return of.kept ? withScope(state, job, { kind: 'release', kept: of.kept }) : job;
+}
+
+/** Whether the current version holds a group that a release of the same job has to deploy, such as a missing one. */
+function holdsDueGroup(state: StateReader, existing: Job, kept: readonly string[]): boolean {
+  const held = (existing.TaskGroups ?? []).filter(({ Name }) => isHeldGroup(existing, Name));
+  if (held.length === 0) return false;
+  const stillHeld = heldGroups(withScope(state, existing, { kind: 'release', kept }));
+  return held.some(({ Name }) => !stillHeld.includes(Name));
 }
 
 /** State operation that stores a job, unless its specification is unchanged, and creates an evaluation. */
@@ -191,26 +211,19 @@ export function registerJob(
   stamp: Stamp,
 ): { readonly job: Job; readonly evalId: string } {
   const existing = tx.job(of.job.Namespace, of.job.ID);
-  const counted = of.preserveCounts ? withCountsOf(existing, of.job) : of.job;
-  const selected = withSelection(withServerFields(counted, existing, of.pulled), existing, of);
-  const job = {
-    ...withPullFallbacks(selected, existing, of.optionallyPulled ?? []),
-    SubmitTime: stamp.nowNs,
-    ...(of.origin && { Origin: of.origin }),
-  };
+  const { kept = [], recreated = [] } = of;
+  const job = { ...nextVersion(tx, of), SubmitTime: stamp.nowNs, ...(of.origin && { Origin: of.origin }) };
   const evals = jobNeedsEvaluation(job)
     ? [jobEvaluation(job, { triggeredBy: 'job-register', priority: of.evalPriority }, stamp)]
     : [];
   const evalId = evals[0]?.ID ?? '';
   const indexMatches = of.enforceIndex === undefined || of.enforceIndex === existing?.JobModifyIndex;
   const isPulled = groupsToPull(job).some(({ Name }) => of.pulled.includes(Name));
-  // A version that only stops or starts some services starts no other that is missing.
-  const isPartial = existing?.TaskGroups?.some(({ Name }) => isHeldGroup(existing, Name));
-  const isForced = isPulled || Boolean(of.recreated?.length || isPartial);
+  const isForced = isPulled || recreated.length > 0 || (existing && holdsDueGroup(tx, existing, kept));
   const isUnchanged = existing !== undefined && indexMatches && !isForced && !jobSpecChanged(existing, job);
   // A pull or a migration may have failed for a reason outside the job.
   const retries = of.retryFailed || Boolean(existing?.Release && hasFailedDeployment(tx, existing));
-  const isRetried = isUnchanged && retries && prepareRetry(tx, existing, stamp);
+  const isRetried = isUnchanged && retries && prepareRetry(tx, existing, kept, stamp);
   // Resubmitting an unchanged job creates no new version, only a new evaluation.
   if (isUnchanged && !isRetried) {
     upsertEvals(
@@ -234,8 +247,8 @@ export function registerJob(
  * Marks a job's failed allocations for rescheduling. Returns whether the job has failed, and so needs a new version:
  * the scheduler does not deploy a failed one again.
  */
-function prepareRetry(tx: Tx, job: Job, stamp: Stamp): boolean {
-  return forceReschedule(tx, job, stamp) > 0 || hasFailedDeployment(tx, job);
+function prepareRetry(tx: Tx, job: Job, kept: readonly string[], stamp: Stamp): boolean {
+  return forceReschedule(tx, job, stamp, (name) => !kept.includes(name)) > 0 || hasFailedDeployment(tx, job);
 }
 
 /** Whether the deployment of a job's current version has failed. */
@@ -245,10 +258,16 @@ export function hasFailedDeployment(state: StateReader, job: Job): boolean {
 }
 
 /** Marks a job's failed allocations without a replacement for rescheduling, regardless of their reschedule policy. Returns their number. */
-export function forceReschedule(tx: Tx, job: Job, stamp: Stamp): number {
+export function forceReschedule(
+  tx: Tx,
+  job: Job,
+  stamp: Stamp,
+  includes = (_group: string): boolean => true,
+): number {
   const transition = { Migrate: null, Reschedule: null, ForceReschedule: true, NoShutdownDelay: null };
   const failed = tx
     .allocsByJob(job.Namespace, job.ID)
+    .filter(({ TaskGroup }) => includes(TaskGroup))
     .filter(
       (alloc) =>
         alloc.ClientStatus === 'failed' && alloc.DesiredStatus === 'run' && alloc.NextAllocation === '',

@@ -15,7 +15,16 @@ import {
   type TaskGroupScaleStatus,
 } from '@serai/api';
 import { AppError } from '#base';
-import { groupsToPull, hasRunOnce, isTerminal, runsOnce, volumeWriterWarnings, withRelease } from '#model';
+import {
+  groupsToPull,
+  hasRunOnce,
+  isProjectJob,
+  isTerminal,
+  runsOnce,
+  volumeWriterWarnings,
+  withDependencies,
+  withRelease,
+} from '#model';
 import {
   addScalingEvent,
   isTerminalDeployment,
@@ -23,6 +32,7 @@ import {
   type StateSnapshot,
   type Tx,
   upsertJob,
+  withDirectScope,
 } from '#state';
 import { admitDerivedJob } from '../admission/admission.ts';
 import { checkRegistrationAllowed } from '../admission/requests.ts';
@@ -147,7 +157,11 @@ function scaleGroup(
       : [];
     evalId = evals[0]?.ID ?? '';
     stored = upsertJob(tx, {
-      job: { ...scaled, SubmitTime: stamp.nowNs, NomadTokenID: options.accessorId },
+      job: {
+        ...withDirectScope(tx, scaled, 'change'),
+        SubmitTime: stamp.nowNs,
+        NomadTokenID: options.accessorId,
+      },
       submission: tx.jobSubmission(namespace, job.ID, job.Version) ?? null,
       evals,
       ...(args.JobModifyIndex ? { enforceIndex: args.JobModifyIndex } : {}),
@@ -198,17 +212,20 @@ export function checkCount(state: StateReader, of: { job: Job; group: TaskGroup;
     throw invalid(`group count was less than scaling policy minimum: ${count} < ${policy.Min}`);
   if (policy && count > policy.Max)
     throw invalid(`group count was greater than scaling policy maximum: ${count} > ${policy.Max}`);
-  if (hasFailedStep(state, job))
+  if (hasFailedStep(state, job, group))
     throw invalid(
       `job scaling blocked because the deployment of version ${job.Version} failed before its images were pulled or its groups with run = "once" completed: revert the job or run it again`,
     );
 }
 
 /** A new count is a new version, whose deployment would try the pull or the migration again. */
-function hasFailedStep(state: StateReader, job: Job): boolean {
+function hasFailedStep(state: StateReader, job: Job, scaled: TaskGroup): boolean {
   if (!job.Release || !hasFailedDeployment(state, job)) return false;
   const allocs = state.allocsByJob(job.Namespace, job.ID);
-  const isDue = (group: TaskGroup): boolean => runsOnce(group) && !hasRunOnce(job, group, allocs);
+  // A Compose project leaves the migrations of its other services out.
+  const needed = isProjectJob(job) ? withDependencies(job, [scaled.Name]) : undefined;
+  const isDue = (group: TaskGroup): boolean =>
+    runsOnce(group) && needed?.has(group.Name) !== false && !hasRunOnce(job, group, allocs);
   return groupsToPull(job).length > 0 || (job.TaskGroups ?? []).some(isDue);
 }
 

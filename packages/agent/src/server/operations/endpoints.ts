@@ -13,13 +13,21 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { projectLock } from '#model';
-import { cancelOperation, type OperationRow, type StateReader, type Tx, updateOperation } from '#state';
+import {
+  blockerOf,
+  cancelOperation,
+  type OperationRow,
+  type StateReader,
+  type Tx,
+  updateOperation,
+} from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { namespaceOf, query } from '../core/query.ts';
 import { hasPendingSteps } from '../keyring/unfinished-lockouts.ts';
 import { kindOf, type OperationContext } from './context.ts';
 import { callerName, operationView } from './start.ts';
+import { isUnseenFailure, markSeen, noteReader } from './unseen.ts';
 
 /** A caller without any of these is denied, instead of getting an empty result. */
 const somePermission = anyOf('any', 'operator:read', 'operator:snapshot-save', 'node:read');
@@ -36,8 +44,7 @@ export function operationEndpoints(context: OperationContext): readonly Endpoint
     const row = state.get('operations', id);
     return row && isVisible(guard, row) ? row : undefined;
   };
-  const view = (state: StateReader, row: OperationRow): Operation =>
-    operationView(state, row, context.operationActivity(row.ID));
+  const view = (state: StateReader, row: OperationRow): Operation => liveView(context, state, row);
   return [
     endpoint(Operation_List, (args, rpc) =>
       query(context, { args, rpc }, (state, watch) => {
@@ -57,16 +64,18 @@ export function operationEndpoints(context: OperationContext): readonly Endpoint
         return { index: state.tableIndexes.operations ?? 0, value: { Operations } };
       }),
     ),
-    endpoint(Operation_Get, (args, rpc) =>
-      query(context, { args, rpc }, (state, watch) => {
+    endpoint(Operation_Get, async (args, rpc) => {
+      const reply = await query(context, { args, rpc }, (state, watch) => {
         watch.row('operations', args.OperationID);
         const row = find(state, rpc.guard, args.OperationID);
         return {
           index: row?.ModifyIndex ?? state.index,
           value: { Operation: row ? view(state, row) : null },
         };
-      }),
-    ),
+      });
+      if (reply.Operation?.Status === 'failed') await noteReader(context, args.OperationID, rpc.guard.caller);
+      return reply;
+    }),
     endpoint(Operation_Resolve, async ({ OperationID }, { guard }) => {
       const { index, result } = await context.writes.write('resolve operation', (tx) => {
         const row = find(tx, guard, OperationID);
@@ -82,14 +91,41 @@ export function operationEndpoints(context: OperationContext): readonly Endpoint
         const row = find(tx, guard, OperationID);
         if (!row) throw new AppError('not-found', 'operation not found');
         guard.require(needs(row, 'write'), row.Namespace);
-        const isLeftAlone = row.IsCanceled || (IfQueued && row.Status !== 'queued');
-        if (!isLeftAlone && !cancelOperation(tx, row.ID, `${callerName(guard.caller)} canceled it`))
-          throw new AppError('conflict', `the ${row.Description} ${whyTooLate(row)}`);
+        if (!IfQueued || row.Status === 'queued') cancel(context, tx, row, callerName(guard.caller));
         return view(tx, tx.get('operations', row.ID) ?? row);
       });
       return { Operation: result, Index: index };
     }),
   ];
+}
+
+const isUndoCancelable = (context: OperationContext, row: OperationRow): boolean =>
+  row.Status === 'undoing' && !row.IsUndoCanceled && kindOf(context, row)?.hasCancelableUndo === true;
+
+/** Adds to an operation's record what only the leader and its kind know. */
+function liveView(context: OperationContext, state: StateReader, row: OperationRow): Operation {
+  const blocker = blockerOf(state, row);
+  return {
+    ...operationView(state, row, context.operationActivity(row.ID)),
+    Cancelable: row.Cancelable || isUndoCancelable(context, row),
+    ...(blocker?.Namespace === row.Namespace && { Advice: adviceAbout(context, blocker) }),
+  };
+}
+
+function adviceAbout(context: OperationContext, blocker: OperationRow): string {
+  const awaited = context.operationActivity(blocker.ID)?.WaitingFor;
+  const id = `${blocker.Namespace && `-namespace=${blocker.Namespace} `}${blocker.ID.slice(0, 8)}`;
+  const next =
+    blocker.Cancelable || isUndoCancelable(context, blocker)
+      ? `To end it, run "serai operation cancel ${id}"`
+      : `It can no longer be canceled: see "serai operation status ${id}"`;
+  return awaited ? `That waits for ${awaited}. ${next}` : next;
+}
+
+function cancel(context: OperationContext, tx: Tx, row: OperationRow, caller: string): void {
+  if (isUndoCancelable(context, row)) updateOperation(tx, row.ID, { IsUndoCanceled: true, IsUnseen: false });
+  else if (!row.IsCanceled && !row.IsUndoCanceled && !cancelOperation(tx, row.ID, `${caller} canceled it`))
+    throw new AppError('conflict', `the ${row.Description} ${whyTooLate(row)}`);
 }
 
 function resolve(tx: Tx, row: OperationRow): void {
@@ -100,6 +136,7 @@ function resolve(tx: Tx, row: OperationRow): void {
     );
   if (row.Needs) updateOperation(tx, row.ID, { Needs: '', ResolvedAt: row.Position });
   else if (row.Status === 'failed' && row.FinishWith) updateOperation(tx, row.ID, { FinishWith: '' });
+  else if (isUnseenFailure(row)) markSeen(tx, row.ID);
   else if (row.ResolvedAt === undefined)
     throw new AppError('conflict', `the ${row.Description} needs nothing from you`);
 }

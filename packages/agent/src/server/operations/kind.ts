@@ -72,6 +72,8 @@ export interface OperationKind<Context, Args = unknown, Data = unknown> {
    * fails, and must not depend on `call`: the starter may have lost its permissions.
    */
   undo?(run: OperationRun<Context, Args, Data>): Promise<void>;
+  /** Whether `undo` stops waiting once the record has `IsUndoCanceled`. */
+  readonly hasCancelableUndo?: true;
   /** Runs in the commit that ends the operation with any outcome, even if it never began. It must not throw. */
   onEnd?(tx: Tx, ended: OperationRow<Args, Data>, stamp: Stamp): void;
 }

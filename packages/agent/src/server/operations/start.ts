@@ -43,9 +43,10 @@ export const callerName = ({ kind, name, id }: Principal): string => name || `${
 function starterOf({
   by,
   causedBy = '',
-}: OperationRequest<unknown>): Pick<OperationRow, 'Starter' | 'StartedBy'> {
-  if (by && 'acl' in by) return { Starter: referenceTo(by), StartedBy: callerName(by) };
-  return { Starter: by?.Starter ?? null, StartedBy: by?.StartedBy ?? causedBy };
+}: OperationRequest<unknown>): Pick<OperationRow, 'Starter' | 'StartedBy' | 'IsUnseen'> {
+  if (by && 'acl' in by) return { Starter: referenceTo(by), StartedBy: callerName(by), IsUnseen: true };
+  if (by) return { Starter: by.Starter, StartedBy: by.StartedBy };
+  return { Starter: null, StartedBy: causedBy, IsUnseen: causedBy !== '' };
 }
 
 /** Stores a new operation. The leader begins it when it has its turn. */
@@ -71,7 +72,8 @@ export function startOperation<Context, Args, Data>(
     })),
     Position: 0,
     Cancelable: !FinishWith,
-    ...(FinishWith && { FinishWith }),
+    // An unfinished lockout has an issue of its own.
+    ...(FinishWith && { FinishWith, IsUnseen: false }),
     Error: '',
     UndoError: '',
     Log: [],
@@ -131,6 +133,8 @@ export function operationView(state: StateReader, row: OperationRow, activity?: 
     Sequence: _sequence,
     Resumptions: _resumptions,
     IsCanceled: _canceled,
+    IsUndoCanceled: _undoCanceled,
+    IsUnseen: _unseen,
     IsRewound: _rewound,
     ResolvedAt: _resolved,
     FinishWith: _finish,

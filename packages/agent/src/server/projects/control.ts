@@ -6,7 +6,6 @@ import { AppError, must } from '#base';
 import {
   hasSharedGroups,
   isScheduledGroup,
-  isServerTerminal,
   isStoppedGroup,
   isTerminal,
   projectMounts,
@@ -16,12 +15,13 @@ import {
   withSelection,
   withStops,
 } from '#model';
-import { currentRelease, findProject, type StateReader } from '#state';
+import type { StateReader } from '#state';
 import { admitDerivedJob } from '../admission/admission.ts';
 import { submitterOf } from '../jobs/job-permissions.ts';
 import type { ProjectName } from './context.ts';
 import { storeVersion } from './job-steps.ts';
-import { type Change, checkNotPaused, projectJob, type Rollout, rolloutKind } from './rollout.ts';
+import { type Change, checkNotPaused, projectJob, rolloutKind } from './rollout.ts';
+import type { Rollout } from './rollout-data.ts';
 
 /** What `Project.Control` can do. */
 export const controlActions = ['stop', 'start', 'restart'] as const;
@@ -62,8 +62,7 @@ function plan(state: StateReader, run: Rollout<ControlArgs>): Change | undefined
   checkNotPaused(state, current);
   const changed = withStops(base, (group) => (groups.includes(group) ? stops : isStoppedGroup(group)));
   const recreated = stops ? [] : groups.filter((group) => runsAgain(group, args)).map(({ Name }) => Name);
-  const held = stops ? [] : heldGroups(state, base, groups);
-  const job = withSelection(withRelease(changed, current), current, { recreated, held });
+  const job = withSelection(withRelease(changed, current), current, { recreated });
   const caller = context.authorizer.byReference(must(run.stored().Starter, 'starter'));
   // What the cluster no longer admits can still be stopped.
   if (!stops) admitDerivedJob(context, state, { job, submitter: submitterOf({ caller }) });
@@ -72,23 +71,6 @@ function plan(state: StateReader, run: Rollout<ControlArgs>): Change | undefined
     notes: stops ? groups.filter((group) => !runsOnce(group)).map(({ Name }) => `${Name}: stopping`) : [],
     store: (tx, stamp) => storeVersion(tx, run, { job, stamp }),
   };
-}
-
-/** Returns the groups that stay out of the deployment, so that their health can't undo the start of others. */
-function heldGroups(state: StateReader, job: Job, affected: readonly TaskGroup[]): string[] {
-  // The success of a part must not make a good release of one that has failed.
-  if (currentRelease(findProject(state, job.Namespace, job.ID))?.Status !== 'successful') return [];
-  const wanted = state.allocsByJob(job.Namespace, job.ID).filter((alloc) => !isServerTerminal(alloc));
-  const groups = (job.TaskGroups ?? []).filter(({ Count }) => Count > 0);
-  const unplaced = groups.filter(
-    (group) =>
-      !runsOnce(group) && wanted.filter((alloc) => alloc.TaskGroup === group.Name).length < group.Count,
-  );
-  const deployed = withDependencies(
-    job,
-    [...affected, ...unplaced].map(({ Name }) => Name),
-  );
-  return groups.map(({ Name }) => Name).filter((name) => !deployed.has(name));
 }
 
 /** A migration that has succeeded runs again only if it is named. */

@@ -40,13 +40,8 @@ import { callNode } from '../cluster/to-node.ts';
 import type { Reply } from '../core/endpoint.ts';
 import type { OperationKind, OperationRun } from '../operations/kind.ts';
 import type { ProjectContext, ProjectName } from './context.ts';
-import {
-  awaitMigration,
-  awaitStopped,
-  checkNotOvertaken,
-  projectStopTimeoutMs,
-  untilJob,
-} from './job-steps.ts';
+import { awaitStopped, checkNotOvertaken, projectStopTimeoutMs, untilJob } from './job-steps.ts';
+import { awaitMigration } from './migrations.ts';
 import { otherUser } from './shared-volumes.ts';
 
 /** A node gets a minute, which covers a retry, to report that a deleted volume is gone. After that, the operation warns and goes on. */

@@ -33,7 +33,8 @@ import { callerName, startOperation } from '../operations/start.ts';
 import { withoutAliases } from './aliases.ts';
 import { onProject, type ProjectName } from './context.ts';
 import { storeVersion } from './job-steps.ts';
-import { type Change, isPaused, projectJob, type Rollout, type RolloutKind, rolloutKind } from './rollout.ts';
+import { type Change, isPaused, projectJob, type RolloutKind, rolloutKind } from './rollout.ts';
+import type { Rollout } from './rollout-data.ts';
 
 interface EnvironmentArgs extends ProjectName {
   readonly Edits: ItemKeys;

@@ -3,15 +3,18 @@
 
 import type { Allocation, Job } from '@serai/api';
 import { AppError } from '#base';
+import { findTaskGroup, handsOver, isServerTerminal, isStoppedGroup, runningMigration } from '#model';
 import {
-  findTaskGroup,
-  handsOver,
-  isServerTerminal,
-  isStoppedGroup,
-  runningMigration,
-  runsOnce,
-} from '#model';
-import { findProject, jobKey, type StateReader, scheduledAllocs, type Tx, upsertJob } from '#state';
+  findProject,
+  jobKey,
+  type StateReader,
+  scheduledAllocs,
+  setStable,
+  type Tx,
+  updateProject,
+  upsertJob,
+  withScope,
+} from '#state';
 import { dumpRetryLines } from '../backup/dump-waits.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
@@ -24,7 +27,8 @@ import { isActive, lostTaskWarnings, type RolloutStatus, rolloutLines, rolloutSt
 /** Milliseconds for which a service must stay unplaced. The scheduler tries again when an allocation has stopped. */
 const blockedForMs = 3_000;
 
-type Run = Omit<OperationRun<ProjectContext, ProjectName, unknown>, 'save'>;
+/** An operation on a project, whatever it saves. */
+export type Run = Omit<OperationRun<ProjectContext, ProjectName, unknown>, 'save'>;
 
 /** Resolves with the first result of `look`, which runs whenever something changes about the project's job or an operation. */
 export function untilJob<T>(
@@ -65,16 +69,16 @@ export function checkNotOvertaken(state: StateReader, run: Run): void {
 export function storeVersion(
   tx: Tx,
   { context, stored }: Run,
-  of: { readonly job: Job; readonly stamp: Stamp },
+  of: { readonly job: Job; readonly stamp: Stamp; readonly kind?: 'change' | 'rollback' },
 ): Job {
-  const { job, stamp } = of;
+  const { job, stamp, kind = 'change' } = of;
   const { Starter } = stored();
   const triggeredBy = job.Stop ? 'job-deregister' : 'job-register';
   // The servers act for the job's submitter, whom policies must still see in the next step.
   const inherited = Starter ? '' : (tx.job(job.Namespace, job.ID)?.NomadTokenID ?? '');
   return upsertJob(tx, {
     job: {
-      ...job,
+      ...withScope(tx, job, { kind }),
       SubmitTime: stamp.nowNs,
       NomadTokenID: Starter?.Kind === 'token' ? Starter.ID : inherited,
     },
@@ -84,39 +88,10 @@ export function storeVersion(
   });
 }
 
-/** Waits for a migration that no operation is in charge of, such as that of an earlier CLI's release. */
-export async function awaitMigration(run: Run): Promise<void> {
-  const running = (state: StateReader): string | undefined =>
-    runningMigration(state.allocsByJob(run.args.Namespace, run.args.ID));
-  const name = running(run.context.store.snapshot());
-  if (name === undefined) return;
-  await run.log(`Waiting for the migration "${name}" to end`);
-  await run.waitFor(
-    `the migration "${name}"`,
-    untilJob(run, (state) => running(state) === undefined),
-  );
-}
-
-/** Waits until the migrations of a canceled job version have exited, which they may do long after the signal. */
-export async function awaitCanceledMigrations(
-  run: Run,
-  { version, sinceIndex }: { readonly version: number; readonly sinceIndex: number },
-): Promise<void> {
-  const ended = untilJob(run, (state) => {
-    const runs = state
-      .allocsByJob(run.args.Namespace, run.args.ID)
-      .filter(
-        ({ Job: job, TaskGroup, CreateIndex }) =>
-          CreateIndex > sinceIndex && job?.Version === version && runsOnce(findTaskGroup(job, TaskGroup)),
-      );
-    return !runs.some(isActive) && runs;
-  });
-  for (const { TaskGroup, TaskStates } of await run.waitFor('the migration to exit', ended)) {
-    const exit = TaskStates?.[TaskGroup]?.Events?.findLast(({ Type }) => Type === 'Terminated');
-    await run.log(
-      `The migration "${TaskGroup}" ${exit ? `exited with code ${exit.ExitCode}` : 'was stopped'}. Any changes that it made to the data remain`,
-    );
-  }
+/** Records whether a version of a project's job has succeeded. */
+export function markStable(tx: Tx, job: Job, isStable: boolean): void {
+  setStable(tx, { namespace: job.Namespace, jobId: job.ID, version: job.Version }, isStable);
+  updateProject(tx, job);
 }
 
 /** If the job is stopped, waits until none of its tasks runs, so that its volumes and ports are free. */
@@ -194,6 +169,8 @@ export async function followVersion(
   ): { readonly status: RolloutStatus; readonly lines: readonly string[] } => {
     const job = state.jobVersion(run.args.Namespace, run.args.ID, version);
     if (!job) return { status: { kind: 'superseded', reason: 'its job was purged' }, lines: [] };
+    if (run.stored().IsUndoCanceled)
+      return { status: { kind: 'superseded', reason: 'it was canceled' }, lines: [] };
     const steps = job.JobModifyIndex < sinceIndex ? [] : rolloutLines(state, job);
     const lines = [...new Set([...steps, ...dumpRetryLines(state, job)]).difference(logged)];
     return { status: rolloutStatus(state, job, sinceIndex), lines };
@@ -203,7 +180,13 @@ export async function followVersion(
       const seen = look(state);
       return (seen.status.kind !== 'running' || seen.lines.length > 0) && seen;
     });
-    const { status, lines } = await run.waitFor('the services', news);
+    const migration = runningMigration(
+      run.context.store.snapshot().allocsByJob(run.args.Namespace, run.args.ID),
+    );
+    const { status, lines } = await run.waitFor(
+      migration ? `the migration "${migration}"` : 'the services',
+      news,
+    );
     for (const line of lines) logged.add(line);
     await run.log(...lines.map((line) => line + suffix));
     if (status.kind === 'running') continue;

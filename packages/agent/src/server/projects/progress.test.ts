@@ -46,7 +46,7 @@ test('without a deployment, a service that may exit and has failed is a line, an
 });
 
 test('a service that several evaluations could not place is named once', () => {
-  const job = {} as never;
+  const job = { Version: 0 } as never;
   const blocked = { Status: 'blocked', FailedTGAllocs: { db: {} } };
   const rows = { job: () => job, evalsByJob: () => [blocked, blocked] };
   const state = new Proxy(rows, { get: (own, name) => Reflect.get(own, name) ?? (() => []) });
@@ -60,6 +60,7 @@ test('a service that several evaluations could not place is named once', () => {
 test('a service that stops first for its volume names the setting that avoids that', () => {
   const linesWith = (ReadOnly: boolean): string => {
     const job = {
+      Version: 0,
       JobModifyIndex: 1,
       TaskGroups: [{ Name: 'web', Count: 1, Volumes: { media: { ReadOnly } } }],
     };

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Reads from the state how far a version of a project's job has been rolled out.
 
-import type { Allocation, Deployment, Job, TaskGroup } from '@serai/api';
+import type { Allocation, AllocMetric, Deployment, Job, TaskGroup } from '@serai/api';
 import { allRoutesOfJob } from '#ingress';
 import {
   errorExitCode,
@@ -9,6 +9,7 @@ import {
   groupsToPull,
   hasFinished,
   isClientTerminal,
+  isHeldGroup,
   isServerTerminal,
   keepsCrashing,
   runsOnce,
@@ -42,6 +43,14 @@ const startingTriggers: readonly string[] = ['job-register', 'job-scaling', 'dep
 /** Whether an allocation was told to stop, and still holds its volumes, ports and capacity. */
 export const isStopping = (alloc: Allocation): boolean => isServerTerminal(alloc) && !isClientTerminal(alloc);
 
+/** Returns the groups of a job that wait to be placed, with the reasons. */
+export const placementFailures = (state: StateReader, { Namespace, ID }: Job): [string, AllocMetric][] =>
+  state
+    .evalsByJob(Namespace, ID)
+    .flatMap(({ Status, FailedTGAllocs }) =>
+      Status === 'blocked' ? Object.entries(FailedTGAllocs ?? {}) : [],
+    );
+
 /** Returns the status of a job version. A deployment that succeeded before `sinceIndex` proves nothing about it now. */
 export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): RolloutStatus {
   const deployment = deploymentOfVersion(state, job);
@@ -61,10 +70,10 @@ export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): Rol
   const evals = state.evalsByJob(job.Namespace, job.ID);
   if (evals.some(({ Status, TriggeredBy }) => Status === 'pending' && startingTriggers.includes(TriggeredBy)))
     return { kind: 'running' };
-  const allocs = state.allocsByJob(job.Namespace, job.ID);
-  const waiting = evals.flatMap(({ Status, FailedTGAllocs }) =>
-    Status === 'blocked' ? Object.entries(FailedTGAllocs ?? {}) : [],
-  );
+  const allocs = state
+    .allocsByJob(job.Namespace, job.ID)
+    .filter(({ TaskGroup }) => !isHeldGroup(job, TaskGroup));
+  const waiting = placementFailures(state, job).filter(([name]) => !isHeldGroup(job, name));
   const unplaced = waiting.flatMap(([name, { WaitingFor }]) =>
     WaitingFor || awaitsVolume(state, job, name) ? [] : name,
   );
@@ -132,7 +141,7 @@ function* stepsOf(
   const started = allocs.filter(
     (each) => each.CreateIndex > job.JobModifyIndex && each.Job?.Version === job.Version,
   );
-  if (started.length === 0) return;
+  if (started.length === 0 || isHeldGroup(job, group.Name)) return;
   const stopsFirst =
     !group.Update?.Surge && started.some(({ PreviousAllocation }) => PreviousAllocation !== '');
   if (runsOnce(group)) yield 'running';

@@ -7,6 +7,7 @@ import {
   bindingsOf,
   findTaskGroup,
   hasSharedGroups,
+  heldGroups,
   interpolatedName,
   isInterpolatedKey,
   isProjectJob,
@@ -33,7 +34,7 @@ import {
   withSettledValues,
 } from '#state';
 import { withConfinement } from '../admission/confinement.ts';
-import { registerJob } from '../jobs/job-writes.ts';
+import { nextVersion, registerJob } from '../jobs/job-writes.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { releaseDraftPurpose } from '../keyring/sealed-fields.ts';
 import type { ProjectName } from './context.ts';
@@ -41,8 +42,9 @@ import { awaitExit, untilJob } from './job-steps.ts';
 import { keptGroupsOf, withKeptGroups, withoutGroups } from './kept-groups.ts';
 import { withKeptImages } from './kept-images.ts';
 import { mergeValues } from './merge-values.ts';
-import { isStopping } from './progress.ts';
-import { awaitOthers, type Change, type Rollout, type RolloutKind, rolloutKind } from './rollout.ts';
+import { isStopping, placementFailures } from './progress.ts';
+import { awaitOthers, type Change, type RolloutKind, rolloutKind } from './rollout.ts';
+import type { Rollout } from './rollout-data.ts';
 import { checkSharedWriters, sharedWriteWarnings } from './shared-volumes.ts';
 import { awaitsVolume } from './volume-turns.ts';
 
@@ -100,18 +102,18 @@ async function unplacedServices(run: Rollout<ProjectName>): Promise<string[]> {
   const index = state.job(run.args.Namespace, run.args.ID)?.JobModifyIndex ?? 0;
   if ((state.get('releaseDrafts', run.id)?.Options.JobModifyIndex ?? index) !== index)
     throw new AppError('conflict', 'the project has changed since the plan: plan it again');
-  const { job, warnings } = plan(state, run);
+  const { job, held, warnings } = plan(state, run);
   await run.warn(...warnings, ...sharedWriteWarnings(state, job));
   const { FailedTGAllocs } = await run.call(Job_Plan, { Job: job });
   return Object.keys(FailedTGAllocs ?? {}).filter(
-    (name) => !awaitsVolume(run.context.store.snapshot(), job, name),
+    (name) => !held.includes(name) && !awaitsVolume(run.context.store.snapshot(), job, name),
   );
 }
 
 function plan(
   state: StateReader,
   { id, context }: Rollout<ProjectName>,
-): Change & { readonly warnings: string[] } {
+): Change & { readonly held: readonly string[]; readonly warnings: readonly string[] } {
   const draft = state.get('releaseDrafts', id);
   if (!draft) throw new AppError('conflict', 'a snapshot was restored after it was submitted');
   const { Job: given, Options, Sealed } = draft;
@@ -158,7 +160,7 @@ function plan(
     preserveCounts: false,
     // A secret or an image may have been fixed since a failure, although the job is unchanged.
     retryFailed: true,
-    pulled: Options.PullGroups ?? [],
+    pulled: pulledGroups(state, given, Options),
     optionallyPulled: Options.OptionalPullGroups ?? [],
     recreated: Options.RecreatedGroups ?? [],
     kept,
@@ -182,7 +184,17 @@ function plan(
     if (files.size > 0) values.save(tx);
     return stored;
   };
-  return { job, notes, warnings, store };
+  return { job, notes, warnings, store, kept, held: heldGroups(nextVersion(state, registration)) };
+}
+
+/** A service that no node can run skips an optional pull, which would make the release wait for it. */
+function pulledGroups(
+  state: StateReader,
+  job: Job,
+  { PullGroups, OptionalPullGroups }: ReleaseOptions,
+): string[] {
+  const unplaced = new Map(placementFailures(state, job));
+  return (PullGroups ?? []).filter((name) => !(unplaced.has(name) && OptionalPullGroups?.includes(name)));
 }
 
 /** A service keeps a higher count that it was scaled to, unless the files set its count. */

@@ -33,15 +33,9 @@ import { requireJobPermissions, submitterOf } from '../jobs/job-permissions.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import type { ProjectName } from './context.ts';
 import { storeVersion } from './job-steps.ts';
-import {
-  type Change,
-  checkNotPaused,
-  projectJob,
-  type Rollout,
-  type RolloutKind,
-  restoredJob,
-  rolloutKind,
-} from './rollout.ts';
+import { type Change, checkNotPaused, projectJob, type RolloutKind, rolloutKind } from './rollout.ts';
+import type { Rollout } from './rollout-data.ts';
+import { restoredJob } from './undo.ts';
 
 interface RollbackArgs extends ProjectName {
   /** 0 for the latest. */
@@ -165,7 +159,7 @@ function plan(state: StateReader, run: Rollout<RollbackArgs>): Change {
       ...movesOffNewerVolumes(current, job),
       ...keptValueNotes(state, current, target.release.JobVersion),
     ],
-    store: (tx, stamp) => storeVersion(tx, run, { job, stamp }),
+    store: (tx, stamp) => storeVersion(tx, run, { job, stamp, kind: 'rollback' }),
   };
 }
 

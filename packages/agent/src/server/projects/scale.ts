@@ -11,7 +11,8 @@ import { submitterOf } from '../jobs/job-permissions.ts';
 import { checkCount } from '../jobs/scaling.ts';
 import type { ProjectName } from './context.ts';
 import { storeVersion } from './job-steps.ts';
-import { type Change, checkNotPaused, projectJob, type Rollout, rolloutKind } from './rollout.ts';
+import { type Change, checkNotPaused, projectJob, rolloutKind } from './rollout.ts';
+import type { Rollout } from './rollout-data.ts';
 
 interface ScaleArgs extends ProjectName {
   readonly Counts: readonly (readonly [service: string, count: number])[];

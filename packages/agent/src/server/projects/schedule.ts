@@ -7,6 +7,7 @@ import type { GroupDependency, Job } from '@serai/api';
 import { AppError } from '#base';
 import {
   findTaskGroup,
+  groupRelease,
   hasFinished,
   isScheduledRun,
   isServing,
@@ -115,8 +116,8 @@ function obstacleOf(state: StateReader, job: Job, service: string): string | und
 }
 
 function isMet(state: StateReader, job: Job, { Name, Condition }: GroupDependency): boolean {
-  // The release has succeeded, and so have its migrations.
-  if (runsOnce(findTaskGroup(job, Name))) return true;
+  // The release has succeeded, and so have the migrations that it has not left out.
+  if (runsOnce(findTaskGroup(job, Name))) return !groupRelease(job, Name)?.IsUnfinished;
 
   const allocs = state.allocsByJob(job.Namespace, job.ID).filter(({ TaskGroup }) => TaskGroup === Name);
   const running = allocs.filter((alloc) => alloc.ClientStatus === 'running' && !isTerminal(alloc));

@@ -20,6 +20,7 @@ import { upsertEvals } from './evaluation.ts';
 import { upsertJob } from './job/job.ts';
 import { setStable } from './job/job-version.ts';
 import { updateProject } from './project/project.ts';
+import { mayBecomeStable } from './project/scope.ts';
 
 function changeable(tx: Tx, id: string): Deployment {
   const deployment = tx.deployment(id);
@@ -40,7 +41,8 @@ export function writeDeploymentStatus(tx: Tx, update: DeploymentStatusUpdate): v
     ModifyIndex: tx.index,
   });
   const { Namespace: namespace, JobID: jobId, JobVersion: version } = deployment;
-  if (update.Status === 'successful') setStable(tx, { namespace, jobId, version }, true);
+  const job = update.Status === 'successful' ? tx.jobVersion(namespace, jobId, version) : undefined;
+  if (job && mayBecomeStable(tx, job)) setStable(tx, { namespace, jobId, version }, true);
   updateProject(tx, { Namespace: namespace, ID: jobId });
 }
 

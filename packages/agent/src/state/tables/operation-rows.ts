@@ -12,7 +12,7 @@ export type CallerReference =
 
 /** An operation as it is stored. It holds no secret. */
 export interface OperationRow<Args = unknown, Data = unknown>
-  extends Omit<Operation, 'Cause' | 'WaitingFor' | 'Progress'> {
+  extends Omit<Operation, 'Cause' | 'WaitingFor' | 'Advice' | 'Progress'> {
   readonly CreateIndex: number;
   readonly Args: Args;
   /** What its steps have saved. The API shows only the `Cause`. */
@@ -34,6 +34,10 @@ export interface OperationRow<Args = unknown, Data = unknown>
   /** How often the current step was begun again, usually by a new leader. */
   readonly Resumptions: number;
   readonly IsCanceled: boolean;
+  /** Whether a person has told its undo to stop waiting. */
+  readonly IsUndoCanceled?: true;
+  /** Whether the person who started it has yet to learn of a failure. */
+  readonly IsUnseen?: boolean;
   /** Whether a snapshot has replaced the state since it was started. */
   readonly IsRewound?: true;
   /** The position of the step that a person has reported as done. */

@@ -4,7 +4,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Allocation, Job, Node, TaskGroup, TaskGroupSummary } from '@serai/api';
-import { summaryCounter } from '#model';
+import { isHeldGroup, summaryCounter, tasksUpdated } from '#model';
 import type { ServerContext } from '#server';
 import type { StateSnapshot } from '#state';
 import type { Machine } from '../machine.ts';
@@ -118,7 +118,9 @@ function* serviceCount(state: StateSnapshot, job: Job, group: TaskGroup): Genera
   const live = liveOf(state, job, group.Name);
   const what = `${job.ID} v${job.Version} group ${group.Name}`;
   if (live.length > group.Count) yield `${what}: ${live.length} run, count is ${group.Count}`;
-  const old = live.filter((alloc) => alloc.Job?.Version !== job.Version);
+  const old = live.filter(({ Job }) =>
+    Job && isHeldGroup(job, group.Name) ? tasksUpdated(job, Job, group.Name) : Job?.Version !== job.Version,
+  );
   // Without free capacity, an update is blocked.
   const waits = state.evalsByJob(job.Namespace, job.ID).some((evaluation) => evaluation.Status === 'blocked');
   if (old.length > 0 && !waits)

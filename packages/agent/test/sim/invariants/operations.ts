@@ -23,7 +23,9 @@ interface Request {
 /** Takes an operation that has ended, and returns what it has failed to do. */
 type Verdict = (ended: OperationRow) => string | undefined | false;
 
-const succeeded = ({ Status }: OperationRow): boolean => Status === 'succeeded';
+/** A release that only reports another service's trouble must have had its whole effect. */
+const succeeded = ({ Status, Data }: OperationRow): boolean =>
+  Status === 'succeeded' || (Status === 'failed' && Data.Cause === 'others-unhealthy');
 
 /** Returns the commit of the release that a rollback has named to its user. */
 function announcedCommit(project: ProjectRow | undefined, { Log }: OperationRow): string | undefined {

@@ -5,6 +5,7 @@ import type { AttentionItem, VolumeDrain } from '@serai/api';
 import type { OperationRow } from '#state';
 import type { Machine, Process } from '../machine.ts';
 import { actionSpecs } from '../projects/actions.ts';
+import { mailNamespace } from '../projects/files.ts';
 import type { Step } from '../projects/steps.ts';
 import type { World } from '../projects/world.ts';
 import { short } from '../trace.ts';
@@ -22,6 +23,8 @@ export function* differences(world: World, operations: readonly OperationRow[]):
     const running = world.running(namespace);
     if (!model.matches(running))
       yield { rule: 'settled', detail: `${namespace}: ${model.describe(running)}` };
+    if (namespace === mailNamespace && world.mailers.length !== Math.min(1, running.length))
+      yield { rule: 'settled', detail: `${namespace}: ${world.mailers.length} instances of mail run` };
     const copies = world.copies(namespace);
     if (copies.length > 1)
       yield { rule: 'copies', detail: `${namespace}: ${copies.length} machines offer the volume` };
@@ -81,7 +84,7 @@ export function* needlessStops(
         Namespace === namespace &&
         (Args as { readonly Counts?: [string, number][] }).Counts?.some(([, count]) => index >= count),
     );
-    if (!isChanged && !isSurplus && world.project(namespace).model.expects(process))
+    if (!isChanged && !isSurplus && (group === 'mail' || world.project(namespace).model.expects(process)))
       yield {
         rule: 'needless-stop',
         detail: `${namespace}: alloc ${short(allocId)} of ${group} has stopped`,

@@ -22,7 +22,7 @@ type Started = Promise<{ readonly Operation: { readonly ID: string } | undefined
 
 interface ActionSpec {
   readonly start: (actor: Actor) => Started;
-  readonly stops: readonly ('web' | 'db')[];
+  readonly stops: readonly ('web' | 'db' | 'mail')[];
   /** What the project must have for the action to succeed. */
   readonly needs?: 'project' | 'backup' | 'history';
   /** Whether it must fail. */
@@ -48,10 +48,14 @@ export const actionSpecs: Readonly<Record<Action, ActionSpec>> = {
   },
   rollback: { start: rollback, stops: ['web', 'db'], needs: 'history' },
   'rollback-plain': { start: plainRollback, stops: ['web', 'db'], needs: 'history' },
-  down: { start: ({ call }) => call(api.Project_Down, { JobID }), stops: ['web', 'db'], needs: 'project' },
+  down: {
+    start: ({ call }) => call(api.Project_Down, { JobID }),
+    stops: ['web', 'db', 'mail'],
+    needs: 'project',
+  },
   purge: {
     start: ({ call }) => call(api.Project_Down, { JobID, Purge: true }),
-    stops: ['web', 'db'],
+    stops: ['web', 'db', 'mail'],
     needs: 'project',
   },
   secret: { start: editSecret, stops: ['web'], needs: 'project' },

@@ -25,10 +25,14 @@ export const isUnhealthy = (image: string): boolean => image.startsWith('unhealt
 export const isGood = ({ web, migrate }: Files): boolean =>
   !crashes(web) && !isUnhealthy(web) && !crashes(migrate);
 
-const textOf = ({ web, db, migrate }: Files): string => `
+/** The namespace whose project also has `mail`, a service that no commit changes and no other depends on. */
+export const mailNamespace = 'red';
+
+const textOf = ({ web, db, migrate }: Files, hasMail: boolean): string => `
 services:
   db: { image: '${db}', restart: always, volumes: ['data:/data'] }
   ${migrate ? `migrate: { image: '${migrate}', depends_on: [db] }` : ''}
+  ${hasMail ? `mail: { image: 'mail:0', restart: always }` : ''}
   web:
     image: '${web}'
     restart: always
@@ -53,7 +57,7 @@ const converted = new Map<string, ReturnType<typeof convert>>();
 
 /** Returns the request of `compose up`. The secret is unique, so it also serves as the commit's name. */
 export function releaseOf(files: Files, Namespace: string): Partial<RequestOf<typeof Project_Release>> {
-  const text = textOf(files);
+  const text = textOf(files, Namespace === mailNamespace);
   const { job, options } = converted.get(text) ?? convert(text);
   converted.set(text, { job, options });
   return {

@@ -102,6 +102,15 @@ export function isExplained(step: Step, own: Taken, result: Result): boolean {
     others.some(
       (other) => beside.includes(other.action) && (inAnyNamespace || other.namespace === namespace),
     );
+  // A bad release that waits for a lost node stays in the job, and fails the next change of the same service.
+  const followsBadRelease =
+    ['secret', 'scale'].includes(action) &&
+    result.error.includes('unhealthy allocations') &&
+    step.disturbances.some((kind) => kind === 'client' || kind === 'partition') &&
+    others.some(
+      (other) =>
+        other.namespace === namespace && ['release-crashing', 'release-unhealthy'].includes(other.action),
+    );
   // A scheduled backup is not repeated, unlike a requested one.
   const gaveWay = !step.actions.includes(own) && action === 'backup' && result.error.includes('gave way to');
   return (
@@ -109,6 +118,7 @@ export function isExplained(step: Step, own: Taken, result: Result): boolean {
     // It cuts off a machine, which both projects use.
     (others.some((other) => other.action === 'failover') && lostNodeExplains(action, result)) ||
     (gaveWay && others.some((other) => relocations.includes(other.action))) ||
+    followsBadRelease ||
     collisions.some(applies)
   );
 }

@@ -95,6 +95,9 @@ export class ProjectScenario {
     trace.add(describeStep(step));
     for (const { model } of world.projects) model.beginStep();
     for (const { action, namespace } of step.actions) await this.#provideFor(action, namespace);
+    // With every second seed, the unrelated service is unhealthy at the start of each step.
+    for (const { container } of this.#seed % 2 === 0 ? world.mailers : [])
+      if (container) container.isHealthy = false;
     const before = machines.flatMap(({ running }) => running);
     const earlier = this.#operations.ended.size;
     world.exitedEarlier = new Set(
@@ -344,8 +347,13 @@ export class ProjectScenario {
 
   async #settle(findings: () => Iterable<Finding>): Promise<void> {
     const { world } = this;
+    // A node reports a deletion a moment after the servers have recorded it.
+    const offersDeletedVolume = ({ Status, HostVolumes }: api.Node): boolean =>
+      Status === 'ready' &&
+      Object.values(HostVolumes ?? {}).some(({ ID }) => ID && !world.state.hostVolume(ID));
     const isChanging = (): boolean =>
       world.state.list('hostVolumes').some(isBeingDeleted) ||
+      [...world.state.nodes()].some(offersDeletedVolume) ||
       world.state.list('deployments').some(({ Status }) => isOpen(Status)) ||
       world.state
         .list('allocs')

@@ -9,7 +9,7 @@ import { ReleaseModel } from '../invariants/releases.ts';
 import { RowLedger } from '../invariants/rows.ts';
 import type { Machine, Process } from '../machine.ts';
 import { DockerHost } from './docker-host.ts';
-import { volumeName } from './files.ts';
+import { mailNamespace, volumeName } from './files.ts';
 import { namespaces } from './steps.ts';
 import { Target } from './target.ts';
 
@@ -82,7 +82,16 @@ export class World {
     );
   }
 
+  /** Returns the containers of the services that releases change. */
   running(namespace: string): Process[] {
+    return this.#all(namespace).filter(({ group }) => group !== 'mail');
+  }
+
+  get mailers(): Process[] {
+    return this.#all(mailNamespace).filter(({ group }) => group === 'mail');
+  }
+
+  #all(namespace: string): Process[] {
     return this.deps.machines
       .flatMap(({ running }) => running)
       .filter((each) => each.namespace === namespace);

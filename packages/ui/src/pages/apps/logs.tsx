@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The logs of one release.
 
-import { type Project, routes } from '@serai/api';
+import { type AllocListStub, type Project, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { setQuery } from '../../app/index.ts';
 import { EmptyState, Select } from '../../design/index.ts';
@@ -24,8 +24,12 @@ const releaseOfVersion = ({ Releases, Release }: Project, version: number): numb
 /** Streams the logs of the instances that run a release, or that ended with it. */
 export function ReleaseLogs({ app, number }: AppProps & { readonly number: number }): JSX.Element {
   const result = useLive(routes.jobs.allocations, appRouteInput(app));
+  // A service that the current release has not changed keeps its instances, with their job version.
+  const isShown = ({ JobVersion, DesiredStatus, ClientStatus }: AllocListStub): boolean =>
+    releaseOfVersion(app, JobVersion) === number ||
+    (number === app.Release && DesiredStatus === 'run' && ClientStatus !== 'complete');
   const allocations = (result.value ?? [])
-    .filter(({ JobVersion }) => releaseOfVersion(app, JobVersion) === number)
+    .filter(isShown)
     .sort((a, b) => b.CreateIndex - a.CreateIndex)
     .slice(0, shownInstances)
     .map(({ ID }) => ID);

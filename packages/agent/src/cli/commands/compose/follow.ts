@@ -118,9 +118,13 @@ export async function awaitProject(
   const { id, operation, verb } = change;
   const ended = isOperationOpen(operation) ? await followProject(context, api, change) : operation;
   if (change.showsEvaluation && hasStoredJob(ended)) context.ui.output(await evaluationLine(api, change));
-  if (ended.Status === 'succeeded') {
+  if (ended.Status === 'succeeded' || (ended.Status === 'failed' && ended.Cause === 'others-unhealthy')) {
     await change.onSuccess?.();
-    return monitorExit.ok;
+    // "up -d" has always succeeded if nothing has changed.
+    if (ended.Cause !== 'others-unhealthy' || (ended.Status === 'succeeded' && change.mayLackCapacity))
+      return monitorExit.ok;
+    context.ui.error(`==> Not all services of "${id}" are healthy${ended.Error && `: ${ended.Error}`}`);
+    return monitorExit.error;
   }
   if (isOperationOpen(ended)) {
     context.ui.error(
@@ -157,10 +161,11 @@ export async function detachFromProject(
     now = await api.client.value(routes.operation.get, { params: { id: operation.ID } });
     return isStored() || now.WaitingFor !== '' || now.Error !== '';
   });
-  if (now.Error !== '') return await awaitProject(context, api, change);
+  if (now.Error !== '' && now.Cause !== 'others-unhealthy') return await awaitProject(context, api, change);
   for (const { Text, IsWarning } of now.Log ?? []) context.ui[IsWarning ? 'warn' : 'output'](`    ${Text}`);
   if (isStored()) context.ui.output(`==> Registered job "${id}"\n${await evaluationLine(api, change)}`);
   else context.ui.output(`==> The ${now.Description} is waiting for ${now.WaitingFor}`);
+  if (now.Advice) context.ui.warn(now.Advice);
   context.ui.warn(`Whether it succeeds is not known yet: see "serai operation follow ${shortId(now.ID)}".`);
   return monitorExit.ok;
 }

@@ -24,9 +24,11 @@ export async function projectEditNotes(
   const all = await client.value(routes.operation.list, { query: { project: id }, options }).catch(() => []);
   const rollout = all?.find((each) => each.Kind === 'project-environment' && isOperationOpen(each));
   if (!rollout) return notes;
+  if (rollout.Advice)
+    return [...notes, `The change is queued behind ${rollout.WaitingFor}. ${rollout.Advice}.`];
   const scope = ` -namespace ${project.Namespace}`;
   return [
     ...notes,
-    `The change is being rolled out, and is undone if a service fails: see "serai operation follow${scope} ${shortId(rollout.ID)}".`,
+    `The change is being rolled out, and is undone if a service that reads it fails: see "serai operation follow${scope} ${shortId(rollout.ID)}".`,
   ];
 }

@@ -6,6 +6,7 @@ import { shellQuote } from '#base';
 import {
   isAllocRestartPending,
   isAllocRestartRetried,
+  isHeldGroup,
   isOneOffJob,
   isScheduledRun,
   isSystemLike,
@@ -113,13 +114,11 @@ function unplacedIssue(view: JobView): Issue | undefined {
   };
 }
 
-/** Whether a later version of the job became healthy, which ends the crashes of this one. */
-function hasStableSuccessor(state: StateReader, job: Job, version: number): boolean {
+/** Whether a later version of the job became healthy with a group, which ends the group's crashes in this one. */
+function hasStableSuccessor(state: StateReader, job: Job, version: number, group: string): boolean {
   if (version >= job.Version) return false;
-  return (
-    job.Stable ||
-    state.jobVersions(job.Namespace, job.ID).some((each) => each.Stable && each.Version > version)
-  );
+  const ends = (each: Job): boolean => each.Stable && each.Version > version && !isHeldGroup(each, group);
+  return ends(job) || state.jobVersions(job.Namespace, job.ID).some(ends);
 }
 
 /**
@@ -158,12 +157,12 @@ function crashIssue(view: JobView): Issue | undefined {
     waits ||= states.some(({ State, Restarts }) => State === 'pending' && Restarts > 0);
   }
   const replaced = allocs.filter(
-    ({ ClientStatus, NextAllocation, FollowupEvalID, DesiredDescription, Job: ran }) =>
+    ({ ClientStatus, NextAllocation, FollowupEvalID, DesiredDescription, Job: ran, TaskGroup }) =>
       ClientStatus === 'failed' &&
       // It was replaced because its node was down, and failed only when that tried to start it again.
       DesiredDescription !== stopReason.lost &&
       (NextAllocation !== '' || FollowupEvalID !== '') &&
-      !(ran && hasStableSuccessor(state, job, ran.Version)),
+      !(ran && hasStableSuccessor(state, job, ran.Version, TaskGroup)),
   );
   for (const alloc of replaced) {
     const failure = lastFailure(alloc);

@@ -1,38 +1,100 @@
 // SPDX-License-Identifier: MPL-2.0
 // The problems of operations.
 
-import { type OperationRow, operationsOf, type StateReader, sharesLock } from '#state';
+import { counted } from '#base';
+import {
+  blockerOf,
+  type OperationRow,
+  openOperations,
+  operationsOf,
+  type StateReader,
+  sharesLock,
+} from '#state';
 import type { Unfinished } from '../../keyring/unfinished-lockouts.ts';
+import { isUnseenFailure, unseenFailureMs } from '../../operations/unseen.ts';
 import type { Issue } from './issue.ts';
 
-const weekMs = 7 * 86_400_000;
+const dayMs = 86_400_000;
+/** Milliseconds for which a project's operation may be queued before the one that it waits for is an issue. */
+const queuedNoticeMs = 300_000;
+/** Milliseconds after which a project's unfinished operation is an issue, even if nothing waits for it. */
+const openNoticeMs = 1_800_000;
 
-/** Reports each operation that could not be undone, for a week or until it has been repeated with success. */
+type Subject = Pick<Issue, 'object' | 'namespace' | 'id' | 'name' | 'command'>;
+
+const subjectOf = ({ ID, Namespace, Description }: OperationRow): Subject => ({
+  object: 'operation',
+  ...(Namespace !== '' && { namespace: Namespace }),
+  id: ID,
+  name: Description,
+  command: `serai operation status ${ID.slice(0, 8)}`,
+});
+
+/** Reports the operations that have failed and were not repeated with success, and those that hold up a project. */
 export function operationIssues(state: StateReader): readonly Issue[] {
   const isRepeated = (row: OperationRow): boolean =>
     operationsOf(state, row.Namespace).some(
       (other) =>
         other.Kind === row.Kind &&
-        other.Status === 'succeeded' &&
+        (other.Status === 'succeeded' || other.Data.Cause === 'others-unhealthy') &&
         other.ModifyIndex > row.ModifyIndex &&
         sharesLock(row, other),
     );
-  return [...state.list('operations')]
-    .filter((row) => row.UndoError !== '' && !isRepeated(row))
-    .map(({ ID, Namespace, Description, UndoError, Ended }) => ({
-      kind: 'operation-not-undone',
-      severity: 'high',
-      object: 'operation',
-      ...(Namespace !== '' && { namespace: Namespace }),
-      id: ID,
-      name: Description,
-      what: `The ${Description} ended half way, and could not be undone`,
-      why: UndoError,
-      next: 'see how far it got, fix the cause, and start it again',
-      command: `serai operation status ${ID.slice(0, 8)}`,
-      sinceMs: Date.parse(Ended),
-      goneMs: Date.parse(Ended) + weekMs,
-    }));
+  const failures = [...state.list('operations')]
+    .filter((row) => (row.UndoError !== '' || isUnreported(row)) && !isRepeated(row))
+    .map((row) => (row.UndoError === '' ? unseenIssue(row) : notUndoneIssue(row)));
+  return [...failures, ...waitingIssues(state)];
+}
+
+/** A failed deployment and an unhealthy service have issues of their own. Those don't say that a secret was set back. */
+function isUnreported(row: OperationRow): boolean {
+  const hasFailedDeployment = 'Outcome' in row.Data && row.Data.Outcome === 'failed';
+  const hasOwnIssue =
+    row.Data.Cause === 'others-unhealthy' || (hasFailedDeployment && row.Kind !== 'project-environment');
+  return isUnseenFailure(row) && !hasOwnIssue;
+}
+
+const notUndoneIssue = (row: OperationRow): Issue => ({
+  ...subjectOf(row),
+  kind: 'operation-not-undone',
+  severity: 'high',
+  what: `The ${row.Description} ended half way, and could not be undone`,
+  why: row.UndoError,
+  next: 'see how far it got, fix the cause, and start it again',
+  sinceMs: Date.parse(row.Ended),
+  goneMs: Date.parse(row.Ended) + 7 * dayMs,
+});
+
+const unseenIssue = (row: OperationRow): Issue => ({
+  ...subjectOf(row),
+  kind: 'operation-failed',
+  severity: 'medium',
+  what: `The ${row.Description} failed while ${row.StartedBy} was not following it`,
+  why: row.Error,
+  next: `fix the cause and start it again, or dismiss this with "serai operation resolve ${row.ID.slice(0, 8)}"`,
+  sinceMs: Date.parse(row.Ended),
+  fromMs: Date.parse(row.Ended) + unseenFailureMs,
+  goneMs: Date.parse(row.Ended) + dayMs,
+});
+
+/** Returns one issue for each operation that keeps a project from taking commands. */
+function waitingIssues(state: StateReader): Issue[] {
+  const ofProjects = openOperations(state).filter(({ Kind }) => Kind.startsWith('project-'));
+  return [...Map.groupBy(ofProjects, (row) => blockerOf(state, row) ?? row)].map(([head, rows]) => {
+    const queued = rows.filter((row) => row !== head);
+    const dueMs = (row: OperationRow): number =>
+      Date.parse(row.Created) + (row === head ? openNoticeMs : queuedNoticeMs);
+    return {
+      ...subjectOf(head),
+      kind: 'operation-waiting',
+      severity: 'medium',
+      what: `The ${head.Description} ${queued.length > 0 ? `holds up ${counted(queued.length, 'command')}` : 'has not ended'}`,
+      why: head.Log?.at(-1)?.Text ?? head.Steps?.[head.Position]?.Description ?? '',
+      next: `see what it waits for. If that hangs, run "serai operation cancel ${head.ID.slice(0, 8)}"`,
+      sinceMs: Date.parse(head.Created),
+      fromMs: Math.min(...rows.map(dueMs)),
+    };
+  });
 }
 
 /** Milliseconds for which the person who began a lockout is left to finish it, before others are notified. */

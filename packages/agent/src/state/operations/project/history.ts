@@ -7,6 +7,7 @@ import {
   bindingsOf,
   isProjectJob,
   isSameRelease,
+  mayHoldFailure,
   releaseChanges,
   unversionedKey,
   variablesComment,
@@ -125,6 +126,7 @@ function withVersion(state: StateReader, project: ProjectRow, job: Job): Project
   // A scaling, a start after a stop, or the way back from a failure.
   if (same && same === good.at(-1)) return { ...ended, Current: same.Number };
   if (job.Stop || job.Release?.OnlyStops) return project;
+  if (current && mayHoldFailure(job) && matches(current)) return project;
   const restores = (release: ReleaseRow): boolean => {
     const other = jobOfRelease(state, project, release);
     return other !== undefined && isSameRelease(withKeys(other, clusterKeys(project)), job);

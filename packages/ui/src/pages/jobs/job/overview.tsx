@@ -98,10 +98,14 @@ function Newest(props: {
   if (value.length === 0) return null;
   const running = value.find(({ ClientStatus }) => ClientStatus === 'running');
   const pending = value.find(({ ClientStatus }) => ClientStatus === 'pending');
-  // Failures of earlier versions are history once a later one has been healthy.
+  // Failures of earlier versions are history once a later one has been healthy, unless that has left their group out.
   const healthy = value.filter(({ DeploymentStatus }) => DeploymentStatus?.Healthy === true);
   const since = Math.max(stableVersion, ...healthy.map(({ JobVersion }) => JobVersion));
-  const current = value.filter(({ JobVersion }) => JobVersion >= since);
+  const current = value.filter(
+    ({ JobVersion, TaskGroup, DesiredStatus }) =>
+      JobVersion >= since ||
+      (DesiredStatus === 'run' && job.Release?.Groups?.[TaskGroup]?.HeldVersion === job.Version),
+  );
   const failed = current.find(({ ClientStatus }) => ClientStatus === 'failed');
   const troubled = failed ?? current.find((alloc) => allocationState(alloc).tone === 'bad');
   return (

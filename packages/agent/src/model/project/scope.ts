@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: MPL-2.0
+// Decides which services a new version of a Compose project deploys. The others are held: they keep their instances, and
+// their health neither delays nor fails the deployment. Pure.
+
+import type { GroupRelease, Job } from '@serai/api';
+import { findTaskGroup, isTerminal } from '../alloc.ts';
+import { jobSpecChanged } from '../job-changed.ts';
+import { groupRelease, isHeldGroup, runsOnce, withDependencies } from '../release/release.ts';
+import { type GroupStanding, groupStandings, type ProjectBefore } from './standing.ts';
+
+/**
+ * What a version deploys besides the groups that it changes.
+ *
+ * release    their dependencies and what earlier releases have left unfinished, except the `kept` groups
+ * change     their dependencies
+ * rollback   what the current version has left unfinished
+ */
+export type ScopeRequest =
+  | { readonly kind: 'release'; readonly kept: readonly string[] }
+  | { readonly kind: 'change' | 'rollback' };
+
+type Standings = ReadonlyMap<string, GroupStanding>;
+
+const keptBy = (request: ScopeRequest): readonly string[] => (request.kind === 'release' ? request.kept : []);
+
+/** Returns the groups that a version deploys for their own sake. */
+function dueGroups(job: Job, standings: Standings, before: ProjectBefore, request: ScopeRequest): string[] {
+  const { current, deployment, stable } = before;
+  const isAmong = (name: string, ...wanted: GroupStanding[]): boolean =>
+    wanted.some((each) => each === standings.get(name));
+  const followsChange = (name: string): boolean =>
+    withDependencies(job, [name])
+      .values()
+      .some((each) => isAmong(each, 'changed'));
+  // Without a stable version, a failure undoes nothing.
+  const risksUndo = (name: string): boolean =>
+    stable !== undefined &&
+    withDependencies(job, [name])
+      .values()
+      .some((each) => isAmong(each, 'failed', 'short') && !followsChange(each));
+
+  const changesNothing =
+    !jobSpecChanged(current, job) && !standings.values().some((each) => each === 'changed');
+  // The new version cancels a deployment that is still open, such as one that waits for capacity, and takes its work over.
+  const takesOver = request.kind === 'rollback' || ['running', 'paused'].includes(deployment?.Status ?? '');
+
+  return [...standings.keys()].filter((name) => {
+    const isNamed = request.kind === 'release' && !request.kept.includes(name);
+    if (isAmong(name, 'changed', 'scaled')) return true;
+    if (isAmong(name, 'settled')) return false;
+    if (isNamed && changesNothing) return true;
+    if (isAmong(name, 'short')) return false;
+    if (takesOver && !isHeldGroup(current, name)) return true;
+    if (isAmong(name, 'outdated')) return isNamed;
+
+    const hasYetToRun = isAmong(name, 'unstarted') || runsOnce(findTaskGroup(job, name));
+    return hasYetToRun && (isNamed || (request.kind === 'change' && followsChange(name))) && !risksUndo(name);
+  });
+}
+
+/** Returns the groups that these must wait for. One that only has to start, and has started, is not among them. */
+function awaitedGroups(job: Job, names: readonly string[], { allocs }: ProjectBefore): string[] {
+  const live = new Set(allocs.filter((alloc) => !isTerminal(alloc)).map(({ TaskGroup }) => TaskGroup));
+  return [...withDependencies(job, names)]
+    .flatMap((name) => findTaskGroup(job, name)?.DependsOn ?? [])
+    .filter(({ Name, Condition }) => Condition !== 'started' || !live.has(Name))
+    .map(({ Name }) => Name);
+}
+
+/** Returns the next version of a running project with the groups that it does not deploy marked as held. */
+export function withHeldGroups(job: Job, before: ProjectBefore, request: ScopeRequest): Job {
+  if (!job.Release) return job;
+  const standings = groupStandings(job, before);
+  const due = dueGroups(job, standings, before, request);
+  const starting = due.filter((name) => standings.get(name) !== 'scaled' && findTaskGroup(job, name)?.Count);
+  const awaited = request.kind === 'rollback' ? [] : awaitedGroups(job, starting, before);
+  const deployed = new Set([...due, ...awaited.filter((name) => !keptBy(request).includes(name))]);
+
+  const marked = [...standings].map(([name, standing]): [string, GroupRelease] => {
+    const { HeldVersion: _held, IsUnfinished: _unfinished, ...own } = groupRelease(job, name) ?? {};
+    const isFinished = standing === 'settled' || standing === 'short';
+    // The scheduler must still stop another version's run of a migration.
+    if (deployed.has(name) || (isFinished && runsOnce(findTaskGroup(job, name)))) return [name, own];
+    const { Pull: _pull, ...held } = own;
+    return [
+      name,
+      { ...held, HeldVersion: before.current.Version + 1, ...(!isFinished && { IsUnfinished: true }) },
+    ];
+  });
+  return { ...job, Release: { ...job.Release, Groups: Object.fromEntries(marked) } };
+}
+
+/** Returns the groups that `withHeldGroups` has held, also before the job has its version number. */
+export const heldGroups = (job: Job): string[] =>
+  Object.entries(job.Release?.Groups ?? {}).flatMap(([name, { HeldVersion }]) => (HeldVersion ? name : []));
+
+/** Whether a version may hold a service that has failed, so that its success says nothing about a failed release. */
+export const mayHoldFailure = ({ Release }: Job): boolean =>
+  Release?.OnlyStops === true ||
+  Object.values(Release?.Groups ?? {}).some(({ IsUnfinished }) => IsUnfinished);

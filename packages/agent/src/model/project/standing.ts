@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: MPL-2.0
+// Compares each service in the next version of a Compose project with what runs, and with what has succeeded. Pure.
+
+import type { Allocation, Deployment, Job, TaskGroup } from '@serai/api';
+import { findTaskGroup, isTerminal } from '../alloc.ts';
+import { usesClusterNetwork } from '../cluster-network.ts';
+import { jobSpecChanged } from '../job-changed.ts';
+import {
+  groupRelease,
+  hasFinished,
+  hasRunOnce,
+  isOfSameRun,
+  isRecreated,
+  isSinceStart,
+  runsOnce,
+} from '../release/release.ts';
+import { tasksUpdated } from '../tasks-updated.ts';
+
+/** A project before its next version. */
+export interface ProjectBefore {
+  readonly current: Job;
+  /** The newest version that has succeeded. */
+  readonly stable: Job | undefined;
+  /** That of the current version. */
+  readonly deployment: Deployment | undefined;
+  readonly allocs: readonly Allocation[];
+}
+
+/**
+ * changed     the version changes, starts or restarts it, or it is a migration with a new or running run
+ * scaled      the version changes only its count
+ * outdated    an earlier release has not replaced all of its instances
+ * unstarted   an earlier release has not got as far as starting it
+ * failed      it has never worked in this form
+ * unproven    it works, but only in releases that have not succeeded
+ * short       it has succeeded, but lacks an instance now, or has one that did not become healthy
+ * settled     none of these
+ */
+export type GroupStanding =
+  | 'changed'
+  | 'scaled'
+  | 'outdated'
+  | 'unstarted'
+  | 'failed'
+  | 'unproven'
+  | 'short'
+  | 'settled';
+
+/** Whether a group's instances are the same in two job versions. Its count and its dependencies may differ. */
+function isSameGroup(a: Job, b: Job | null | undefined, name: string): boolean {
+  const narrowed = (job: Job): Job => ({
+    ...job,
+    // `tasksUpdated` compares the metadata that matters.
+    Meta: null,
+    TaskGroups: (job.TaskGroups ?? [])
+      .filter(({ Name }) => Name === name)
+      .map((group) => ({ ...group, Count: 0, StoppedCount: 0, DependsOn: null })),
+  });
+  if (!b || tasksUpdated(a, b, name) || jobSpecChanged(narrowed(a), narrowed(b))) return false;
+  // Confinement also limits what a task reaches from the host's network.
+  return (a.ConfinedAs ?? 0) === (b.ConfinedAs ?? 0) || usesClusterNetwork(findTaskGroup(a, name));
+}
+
+function migrationStanding(job: Job, group: TaskGroup, { current, allocs }: ProjectBefore): GroupStanding {
+  if (hasRunOnce(job, group, allocs)) return 'settled';
+  const { RunID, Pull } = groupRelease(job, group.Name) ?? {};
+  const isNew =
+    Pull || RunID !== groupRelease(current, group.Name)?.RunID || !isSameGroup(job, current, group.Name);
+  if (isNew || !allocs.every(isTerminal)) return 'changed';
+  return allocs.some((alloc) => isOfSameRun(alloc, job)) ? 'failed' : 'unstarted';
+}
+
+function isChanged(job: Job, name: string, { current, stable }: ProjectBefore): boolean {
+  const { Pull, RecreateVersion = 0 } = groupRelease(job, name) ?? {};
+  if (Pull === 'always' || RecreateVersion > current.Version) return true;
+  // The current version had only begun to pull the group's tag again, so the stable image still runs.
+  if (groupRelease(current, name)?.Fallbacks && isSameGroup(job, stable, name)) return false;
+  return Boolean(Pull) || !isSameGroup(job, current, name);
+}
+
+function serviceStanding(job: Job, { Name: name, Count }: TaskGroup, before: ProjectBefore): GroupStanding {
+  const { current, stable, deployment, allocs } = before;
+  const countBefore = findTaskGroup(current, name)?.Count;
+  if (isChanged(job, name, before)) return 'changed';
+  if (Count !== countBefore) return countBefore === 0 ? 'changed' : 'scaled';
+  if (Count === 0) return 'settled';
+
+  const live = allocs.filter((alloc) => !isTerminal(alloc));
+  if (live.some((alloc) => isRecreated(alloc, current) || !isSameGroup(job, alloc.Job, name)))
+    return 'outdated';
+
+  const working = live.filter(({ DeploymentStatus }) => DeploymentStatus?.Healthy !== false);
+  const hasSucceeded = isSameGroup(job, stable, name);
+  if (working.length + allocs.filter(hasFinished).length >= Count)
+    return hasSucceeded ? 'settled' : 'unproven';
+
+  const wasLeftOut = groupRelease(current, name)?.IsUnfinished === true;
+  const wasStarted = allocs.some((alloc) => isSinceStart(alloc, job) && isSameGroup(job, alloc.Job, name));
+  if (wasStarted) return hasSucceeded && !wasLeftOut ? 'short' : 'failed';
+  return hasSucceeded && !wasLeftOut && !Object.hasOwn(deployment?.Waiting ?? {}, name)
+    ? 'short'
+    : 'unstarted';
+}
+
+/** Returns the standing of each of a job's groups, by name. */
+export function groupStandings(job: Job, before: ProjectBefore): Map<string, GroupStanding> {
+  const allocs = Map.groupBy(before.allocs, (alloc) => alloc.TaskGroup);
+  return new Map(
+    (job.TaskGroups ?? []).map((group) => {
+      const standingOf = runsOnce(group) ? migrationStanding : serviceStanding;
+      return [group.Name, standingOf(job, group, { ...before, allocs: allocs.get(group.Name) ?? [] })];
+    }),
+  );
+}

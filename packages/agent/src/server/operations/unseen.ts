@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: MPL-2.0
+// Tells a failure that its command has reported from one that nobody was following.
+
+import type { OperationRow, Tx } from '#state';
+import type { Principal } from '../authz/principal.ts';
+import type { CoreContext } from '../core/context.ts';
+import { callerName } from './start.ts';
+
+/** Milliseconds within which a command that follows an operation reads its failure. Then the failure is an issue. */
+export const unseenFailureMs = 15_000;
+
+/** Whether an operation has failed without its starter's knowledge. */
+export const isUnseenFailure = ({ Status, IsUnseen }: OperationRow): boolean =>
+  Status === 'failed' && IsUnseen === true;
+
+/** Records that a caller has read an operation. Only its starter's reading of a recent failure counts. */
+export async function noteReader(context: CoreContext, id: string, caller: Principal): Promise<void> {
+  const row = context.store.snapshot().get('operations', id);
+  if (!row || !isUnseenFailure(row) || row.StartedBy !== callerName(caller)) return;
+  if (context.clock.nowMs() - Date.parse(row.Ended) >= unseenFailureMs) return;
+  await context.writes
+    .write('note operation reader', (tx) => markSeen(tx, id))
+    .catch((error: unknown) =>
+      context.log.debug('a failed operation stays unseen', { operation_id: id, error }),
+    );
+}
+
+/** Ends the issue about a failure. It keeps `ModifyIndex`, which orders the operations by their ends. */
+export function markSeen(tx: Tx, id: string): void {
+  const row = tx.get('operations', id);
+  if (row) tx.put('operations', { ...row, IsUnseen: false });
+}

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: MPL-2.0
+// How the operations on a project wait for a migration. Only its deadline or a person interrupts it.
+
+import type { Allocation } from '@serai/api';
+import { findTaskGroup, isTerminal, runsOnce } from '#model';
+import { type StateReader, updateAllocDesiredTransition } from '#state';
+import { jobEvaluation } from '../evals/evaluations.ts';
+import type { OperationRun } from '../operations/kind.ts';
+import type { ProjectContext, ProjectName } from './context.ts';
+import { type Run, untilJob } from './job-steps.ts';
+import { isActive } from './progress.ts';
+
+type WritingRun = Run & Pick<OperationRun<ProjectContext, ProjectName, never>, 'save'>;
+
+const migrationsOf = (state: StateReader, { Namespace, ID }: ProjectName): Allocation[] =>
+  state
+    .allocsByJob(Namespace, ID)
+    .filter((alloc) => !isTerminal(alloc) && runsOnce(findTaskGroup(alloc.Job, alloc.TaskGroup)));
+
+const isOverdue = ({ DeploymentStatus }: Allocation): boolean => DeploymentStatus?.Healthy === false;
+
+/** Waits until the running migrations have ended or missed their deadline, or the operation's undo is canceled. */
+export async function awaitMigrationDeadline(run: Run): Promise<void> {
+  const awaited = (state: StateReader): Allocation | undefined =>
+    run.stored().IsUndoCanceled
+      ? undefined
+      : migrationsOf(state, run.args).find((alloc) => !isOverdue(alloc));
+  const migration = awaited(run.context.store.snapshot());
+  if (!migration) return;
+
+  const scope = `-namespace=${run.args.Namespace}`;
+  const command =
+    run.stored().Status === 'undoing'
+      ? `serai operation cancel ${scope} ${run.id.slice(0, 8)}`
+      : `serai alloc stop ${scope} ${migration.ID.slice(0, 8)}`;
+  const what = `the migration "${migration.TaskGroup}"`;
+  await run.log(`Waiting for ${what} to end. To interrupt it, run "${command}"`);
+  await run.waitFor(
+    what,
+    untilJob(run, (state) => !awaited(state)),
+  );
+}
+
+/** Has the scheduler stop the running migrations, without repeating them. */
+export async function interruptMigrations(run: WritingRun): Promise<void> {
+  const running = migrationsOf(run.context.store.snapshot(), run.args);
+  if (running.length === 0) return;
+  await run.warn(
+    ...running.map(
+      ({ TaskGroup }) =>
+        `Interrupting the migration "${TaskGroup}". Any changes that it made to the data remain`,
+    ),
+  );
+
+  const stop = { Migrate: true, Reschedule: null, ForceReschedule: null, NoShutdownDelay: null };
+  await run.save((tx, stamp) => {
+    const job = tx.job(run.args.Namespace, run.args.ID);
+    updateAllocDesiredTransition(tx, {
+      transitions: new Map(running.map(({ ID }) => [ID, stop])),
+      evals: job ? [jobEvaluation(job, { triggeredBy: 'alloc-stop' }, stamp)] : [],
+      nowNs: stamp.nowNs,
+    });
+  });
+  await untilJob(run, (state) => migrationsOf(state, run.args).length === 0);
+}
+
+/** Waits for a migration that no operation is in charge of, such as that of an earlier CLI's release. */
+export async function awaitMigration(run: WritingRun): Promise<void> {
+  await awaitMigrationDeadline(run);
+  if (migrationsOf(run.context.store.snapshot(), run.args).every(isOverdue)) await interruptMigrations(run);
+}
+
+/** Waits until the migrations of a canceled job version have exited, which they may do long after the signal. */
+export async function awaitCanceledMigrations(
+  run: Run,
+  { version, sinceIndex }: { readonly version: number; readonly sinceIndex: number },
+): Promise<void> {
+  const ended = untilJob(run, (state) => {
+    const runs = state
+      .allocsByJob(run.args.Namespace, run.args.ID)
+      .filter(
+        ({ Job: job, TaskGroup, CreateIndex }) =>
+          CreateIndex > sinceIndex && job?.Version === version && runsOnce(findTaskGroup(job, TaskGroup)),
+      );
+    return runs.some(isActive) ? run.stored().IsUndoCanceled && [] : runs;
+  });
+  for (const { TaskGroup, TaskStates } of await run.waitFor('the migration to exit', ended)) {
+    const exit = TaskStates?.[TaskGroup]?.Events?.findLast(({ Type }) => Type === 'Terminated');
+    await run.log(
+      `The migration "${TaskGroup}" ${exit ? `exited with code ${exit.ExitCode}` : 'was stopped'}. Any changes that it made to the data remain`,
+    );
+  }
+}

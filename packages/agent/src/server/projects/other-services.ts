@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: MPL-2.0
+// After a rollout has succeeded, starts and reports the services that it has left out. Nothing is undone for them.
+
+import type { Allocation, Job, TaskGroup } from '@serai/api';
+import { AppError, shellQuote } from '#base';
+import {
+  availabilityOf,
+  hasFinished,
+  isFailing,
+  isHeldGroup,
+  isServerTerminal,
+  isTerminal,
+  projectLock,
+  reportedHealth,
+  runsOnce,
+  tasksUpdated,
+  withDependencies,
+} from '#model';
+import { openOperations, type StateReader, upsertEvals } from '#state';
+import { jobEvaluation } from '../evals/evaluations.ts';
+import { forceReschedule } from '../jobs/job-writes.ts';
+import type { ProjectName } from './context.ts';
+import { untilJob } from './job-steps.ts';
+import type { Rollout, RolloutData } from './rollout-data.ts';
+
+/** Milliseconds for which a release waits for another service to start or recover. Then that counts as unhealthy. */
+const otherStartTimeoutMs = 300_000;
+/** Milliseconds between two looks at such a service. */
+const lookEveryMs = 250;
+
+const descriptions = {
+  unhealthy: 'is unhealthy',
+  missing: 'is not running all of its instances',
+  starting: 'is still starting',
+  outdated: 'still runs an earlier release',
+} as const;
+
+type Run = Rollout<ProjectName>;
+type Trouble = keyof typeof descriptions;
+
+function troubleOf(
+  state: StateReader,
+  job: Job,
+  group: TaskGroup,
+  allocs: readonly Allocation[],
+): Trouble | undefined {
+  const live = allocs.filter((alloc) => !isTerminal(alloc) && alloc.ClientStatus !== 'unknown');
+  const wanted = group.Count - allocs.filter(hasFinished).length;
+  const availability = (alloc: Allocation) => availabilityOf(state, alloc, group.Update);
+
+  if (live.length < wanted) return 'missing';
+  const failing = live.filter((alloc) => isFailing(availability(alloc)));
+  if (live.length - failing.length < wanted) return 'unhealthy';
+  if (live.filter((alloc) => availability(alloc) === 'available').length < wanted)
+    return live.some((alloc) => reportedHealth(alloc) === undefined) ? 'starting' : 'unhealthy';
+  return live.some(({ Job }) => Job && tasksUpdated(job, Job, group.Name)) ? 'outdated' : undefined;
+}
+
+/** Returns what is wrong with a job's services, by group. */
+function troublesOf(state: StateReader, job: Job): Map<string, Trouble> {
+  const wanted = state.allocsByJob(job.Namespace, job.ID).filter((alloc) => !isServerTerminal(alloc));
+  const allocs = Map.groupBy(wanted, (alloc) => alloc.TaskGroup);
+  return new Map(
+    (job.TaskGroups ?? []).flatMap((group) => {
+      const trouble = !runsOnce(group) && troubleOf(state, job, group, allocs.get(group.Name) ?? []);
+      return trouble ? [[group.Name, trouble] as const] : [];
+    }),
+  );
+}
+
+/** Returns the groups of a job that are stopped or in trouble. */
+export const downGroups = (state: StateReader, job: Job): string[] => [
+  ...troublesOf(state, job).keys(),
+  ...(job.TaskGroups ?? []).filter(({ Count }) => Count === 0).map(({ Name }) => Name),
+];
+
+/** Returns the troubles of the groups that a rollout has not judged. */
+function otherTroubles(run: Run, job: Job): [string, Trouble][] {
+  const isUnchanged = run.stored().Data.Written === undefined;
+  return [...troublesOf(run.context.store.snapshot(), job)].filter(
+    ([name]) => isUnchanged || isHeldGroup(job, name),
+  );
+}
+
+/** Has the failed allocations of these groups replaced, outside any deployment, and waits for the scheduler. */
+async function restart(run: Run, job: Job, names: readonly string[]): Promise<void> {
+  let evalId = '';
+  await run.save((tx, stamp) => {
+    if (forceReschedule(tx, job, stamp, (name) => names.includes(name)) === 0) return;
+    const evaluation = jobEvaluation(job, { triggeredBy: 'job-register' }, stamp);
+    upsertEvals(tx, [evaluation]);
+    evalId = evaluation.ID;
+  });
+  await untilJob(run, (state) => state.get('evals', evalId)?.Status !== 'pending');
+}
+
+/** Restarts the failed services that a release names, after their dependencies, and waits for those that may recover. */
+async function awaitNamedServices(
+  run: Run,
+  job: Job,
+  { kept = [], down = [] }: RolloutData['Target'],
+): Promise<void> {
+  const { store, clock } = run.context;
+  const dependenciesOf = (name: string): string[] => [...withDependencies(job, [name])].slice(1);
+  const restarted = new Set<string>();
+
+  for (let waitedMs = 0; waitedMs < otherStartTimeoutMs; waitedMs += lookEveryMs) {
+    const troubles = new Map(otherTroubles(run, job).filter(([name]) => !kept.includes(name)));
+    const missing = [...troubles.keys()].filter(
+      (name) => troubles.get(name) === 'missing' && !restarted.has(name),
+    );
+    const due = missing.filter((name) => !dependenciesOf(name).some((each) => troubles.has(each)));
+    for (const name of due) restarted.add(name);
+    if (due.length > 0) {
+      await restart(run, job, due);
+      continue;
+    }
+
+    // A service needs a moment if the release has interrupted it, or has brought its dependency back.
+    const mayRecover = (name: string): boolean =>
+      !down.includes(name) || dependenciesOf(name).some((each) => down.includes(each) && !troubles.has(each));
+    const awaited = [...troubles].filter(
+      ([name, trouble]) => trouble === 'starting' || (trouble === 'unhealthy' && mayRecover(name)),
+    );
+    const holdsUpNext = openOperations(store.snapshot(), projectLock(job)).length > 1;
+    if (awaited.length === 0 || holdsUpNext) return;
+
+    await run.log(...awaited.map(([name]) => `${name}: waiting until it is healthy`));
+    await run.waitFor('the other services', clock.sleep(lookEveryMs, run.signal));
+  }
+}
+
+/** Warns about each service in trouble. @throws AppError `unavailable` if a release that changed something names one */
+export async function reportOtherServices(run: Run, target: RolloutData['Target']): Promise<void> {
+  const job = run.context.store.snapshot().job(run.args.Namespace, run.args.ID);
+  if (job?.Type !== 'service' || job.Stop) return;
+  const { kept } = target;
+  if (kept) await awaitNamedServices(run, job, target);
+
+  const found = otherTroubles(run, job);
+  for (const [name, trouble] of found)
+    await run.warn(
+      `${name}: ${descriptions[trouble]}, and was not changed. See "serai compose ps -all ${shellQuote(name)}"`,
+    );
+
+  const failed = found.filter(([name]) => kept && !kept.includes(name));
+  if (failed.length === 0) return;
+  await run.save(() => ({ Cause: 'others-unhealthy' }));
+  const reasons = failed.map(([name, trouble]) => `${name} ${descriptions[trouble]}`);
+  if (run.stored().Data.Written !== undefined)
+    throw new AppError('unavailable', `the change is in effect, but ${reasons.join(', and ')}`);
+}

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: MPL-2.0
+// Applies the rules for which services a project's job version deploys to the stored project.
+
+import type { Job, TaskGroup } from '@serai/api';
+import {
+  heldGroups,
+  isProjectJob,
+  mayHoldFailure,
+  runsOnce,
+  type ScopeRequest,
+  withHeldGroups,
+} from '#model';
+import type { StateReader } from '../../reader.ts';
+import { currentRelease, deploymentOfVersion, findProject } from './history.ts';
+
+/** Marks the groups that the version after `current` holds. One that starts a stopped project deploys them all. */
+export function withScope(
+  state: StateReader,
+  job: Job,
+  request: ScopeRequest,
+  current = state.job(job.Namespace, job.ID),
+): Job {
+  if (!current || current.Stop || job.Stop || !isProjectJob(job)) return job;
+  const before = {
+    current,
+    stable: state.jobVersions(job.Namespace, job.ID).find(({ Stable, Stop }) => Stable && !Stop),
+    deployment: deploymentOfVersion(state, current),
+    allocs: state.allocsByJob(job.Namespace, job.ID),
+  };
+  return withHeldGroups({ ...job, CreateIndex: current.CreateIndex }, before, request);
+}
+
+/** Like `withScope`, for a change without an operation. Only a deployment can make that stable, so it must have one. */
+export function withDirectScope(state: StateReader, job: Job, kind: 'change' | 'rollback'): Job {
+  const scoped = withScope(state, job, { kind });
+  const held = heldGroups(scoped);
+  const isDeployed = (group: TaskGroup): boolean =>
+    group.Count > 0 && !runsOnce(group) && !held.includes(group.Name);
+  return scoped.TaskGroups?.some(isDeployed) ? scoped : job;
+}
+
+/** Whether a version's success makes it stable. Stopping, starting or scaling other services repairs no failed release. */
+export function mayBecomeStable(state: StateReader, job: Job): boolean {
+  if (!mayHoldFailure(job)) return true;
+  const status = currentRelease(findProject(state, job.Namespace, job.ID))?.Status;
+  return status === 'successful' || (status === 'running' && !job.Release?.OnlyStops);
+}

@@ -28,6 +28,8 @@ export async function prepareAction(
   if (part.kind === 'drain')
     return drain(scene, await machineOf(scene, part.argument), interruptionOf(part, step));
   if (part.kind === 'upgrade') return upgrade(scene);
+  // The CLI of 0.4.0 registers the job directly, which judges all services.
+  if (part.laptop === 'old' && part.team && scene.teams[part.team].files.mail === 'broken') return undefined;
   return new TeamActions(scene, part, step)[part.kind]();
 }
 
@@ -126,7 +128,13 @@ class TeamActions {
 
   #up(files: Files): Prepared | undefined {
     checkOut(this.#user.directory, this.#team.name, files);
-    const run = this.#command('compose up');
+    const run = async (): Promise<Exit> => {
+      const exit = await this.#command('compose up')();
+      // The release must have its effect all the same.
+      const onlyReportsMail =
+        files.mail === 'broken' && /Not all services .*(healthy|but mail is unhealthy)$/m.test(exit.output);
+      return onlyReportsMail ? { ...exit, code: 0 } : exit;
+    };
     const { site, setup, exposed } = this.#scene;
     // The CLI of 0.4.0 uploads a binary secret like any file, and takes each build for a new image.
     const isOldCli =
@@ -149,14 +157,15 @@ class TeamActions {
   }
 
   #built(includesFront: boolean): (container: Container) => boolean {
-    return (each) => this.#own('web')(each) || (includesFront && this.#own('front')(each));
+    return (each) =>
+      this.#own('web')(each) || (includesFront && ['front', 'mail'].some((name) => this.#own(name)(each)));
   }
 
   release(secrets = this.#team.files.secrets): Prepared | undefined {
     // A project from 0.4.0 keeps that release's rules for unhealthy instances.
     const isAdopted = this.#team.apps.some(({ releases }) => releases[0]?.isByOldCli);
     const flaw = isAdopted && this.#argument.startsWith('unhealthy') ? 'crash' : this.#argument;
-    return this.#up({ code: this.#scene.nextNumber(), flaw, secrets });
+    return this.#up({ ...this.#team.files, code: this.#scene.nextNumber(), flaw, secrets });
   }
 
   rotate(): Prepared | undefined {

@@ -19,7 +19,10 @@ const staleMs = 180_000;
 /** Returns the command that repairs a problem, if its advice has one. The kept data was given up on purpose. */
 function repairOf({ Command, Next }: AttentionItem): string | undefined {
   const repairs = /^serai (backup (run|verify)|operator rebalance|job (eval|restart))\b/;
-  return /"(serai backup dismiss [^"]+)"/.exec(Next)?.[1] ?? (repairs.test(Command) ? Command : undefined);
+  return (
+    /"(serai (?:backup dismiss|operation resolve) [^"]+)"/.exec(Next)?.[1] ??
+    (repairs.test(Command) ? Command : undefined)
+  );
 }
 
 export class AttentionCheck {
@@ -164,7 +167,13 @@ export class AttentionCheck {
   }
 
   /** Whether an item reports something that did happen, and that is documented to stay listed. */
-  #isTrueHistory({ Kind, Namespace }: AttentionItem): boolean {
+  #isTrueHistory({ Kind, Namespace, What, Why }: AttentionItem): boolean {
+    if (
+      Namespace === 'blue' &&
+      this.#scene.teams.blue.files.mail === 'broken' &&
+      /\bmail\b/.test(`${What} ${Why}`)
+    )
+      return true;
     const count = (...kinds: string[]): number =>
       this.#happened.filter((kind) => kinds.includes(kind)).length;
     if (Kind === 'leader-flapping') return count('agent', 'power', 'cut', 'rescue', 'upgrade') > 1;

@@ -26,6 +26,8 @@ export interface Files {
   readonly code: number;
   readonly flaw: string;
   readonly secrets: number;
+  /** Blue's service that no commit changes. A `broken` one fails its check from half a minute after each start. */
+  readonly mail?: 'healthy' | 'broken';
 }
 
 /** The app's base image is pushed after each purge, so it has only what the app needs. `pg_isready` brings libpq. */
@@ -51,7 +53,7 @@ if [ ! -e ready ]; then
 fi
 exec postgres -D ready -h 0.0.0.0`;
 
-function composeFile(team: Team, flaw: string): object {
+function composeFile(team: Team, { flaw, mail: health }: Files): object {
   const route = {
     'traefik.enable': 'true',
     'traefik.http.routers.shop.rule': `Host(\`${team}.example.com\`)`,
@@ -96,19 +98,32 @@ function composeFile(team: Team, flaw: string): object {
     labels: labels('db'),
   };
   const front = { build: 'front', restart: 'always', depends_on: ['web'], labels: labels('front') };
+  const mail = {
+    build: 'mail',
+    restart: 'always',
+    init: true,
+    command: [
+      'sh',
+      '-c',
+      `: >/ok; busybox sleep 30; ${health === 'broken' ? 'busybox rm /ok;' : ''} exec busybox sleep 999999`,
+    ],
+    healthcheck: { test: 'test -e /ok', ...timing },
+    labels: labels('mail'),
+  };
   return {
     name: 'shop',
-    services: team === 'red' ? { web, migrate, db } : { front, web, migrate, db },
+    services: team === 'red' ? { web, migrate, db } : { front, web, migrate, db, ...(health && { mail }) },
     volumes: { data: team === 'red' ? { 'x-serai-backup': 'postgres' } : {} },
     secrets: { keystore: { file: './keystore' } },
   };
 }
 
 /** Writes a fresh checkout, as a pipeline has one. */
-export function checkOut(directory: string, team: Team, { code, flaw, secrets }: Files): void {
+export function checkOut(directory: string, team: Team, files: Files): void {
+  const { code, flaw, secrets } = files;
   cpSync(join(import.meta.dirname, 'project'), directory, { recursive: true });
   const write = (name: string, text: string): void => writeFileSync(join(directory, name), text, 'latin1');
-  write('compose.yaml', JSON.stringify(composeFile(team, flaw), undefined, 2));
+  write('compose.yaml', JSON.stringify(composeFile(team, files), undefined, 2));
   write('web/code', `${code} ${flaw || 'none'}`);
   write('.env', `DB_PASSWORD=${secretMark}${team}\nAPI_KEY=${keyOf(secrets)}\n`);
   write('keystore', `\x30\x82\xff\x00${keystoreOf(secrets)}`);

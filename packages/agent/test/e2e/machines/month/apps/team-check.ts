@@ -101,7 +101,7 @@ export class TeamCheck {
     if (services.length === 0) return { isRunning: false, replicas: 0, releases: [], writes: [] };
     const others = services.filter((service) => service !== 'web').sort();
     assert.ok(
-      others.join() === (name === 'red' ? 'db' : 'db,front'),
+      others.join() === (name === 'red' ? 'db' : `db,front${this.#team.files.mail ? ',mail' : ''}`),
       `its containers are ${services.join(', ')}`,
     );
     const releases: Version[] = [];

@@ -61,11 +61,14 @@ class AppsStage implements Stage {
   constructor(site: Site, setup: StageSetup) {
     const observer = new Observer(site);
     let number = 0;
+    // Servers of 0.4.0 judge all services in each release.
+    const mail =
+      site.releaseOn('m1') === 'current' && ([false, 'broken', 'healthy'] as const)[setup.seed % 3];
     const record = (name: Team): TeamRecord => ({
       name,
       ledger: new Ledger(observer, name),
       apps: [noApp],
-      files: { code: 0, flaw: '', secrets: 0 },
+      files: { code: 0, flaw: '', secrets: 0, ...(name === 'blue' && mail && { mail }) },
       contents: undefined,
       hasFailedRelease: false,
       contractors: [],

@@ -6,6 +6,7 @@ export { type ComposeProject, composeNames, convertCompose } from './convert/con
 export { type Finding, findingsOf, shownFindings } from './convert/findings.ts';
 export { type ComposeKeyRule, composeKeys } from './convert/key-table.ts';
 export { convertPastedCompose } from './convert/pasted.ts';
+export { defaultCpuMhz } from './convert/service.ts';
 export type { ConvertedStack } from './convert/stack.ts';
 export { copyFromContainer, copyIntoContainer } from './copy/copy.ts';
 export { readLocalDockerSettings } from './docker/local-settings.ts';

@@ -135,7 +135,7 @@ export {
   runsOnce,
   withDependencies,
 } from './release/release.ts';
-export { noSeedsReason, seedSourcesOf, seedsAttribute, unseededEventType } from './release/volume-seed.ts';
+export * from './release/volume-seed.ts';
 export {
   contestedVolume,
   singleWriterMode,

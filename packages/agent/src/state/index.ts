@@ -87,7 +87,7 @@ export {
   visibleKeys,
 } from './operations/project/project.ts';
 export * from './operations/project/scope.ts';
-export { knownServices, ownVolumes, withServicesOf } from './operations/project/services.ts';
+export { knownServices, ownVolumes, pathSourcesOf, withServicesOf } from './operations/project/services.ts';
 export * from './operations/project/values.ts';
 export { deleteQuotas, upsertQuotas } from './operations/quota.ts';
 export * from './operations/references/deletion.ts';

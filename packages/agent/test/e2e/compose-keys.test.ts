@@ -4,6 +4,7 @@ import { after, describe, test } from 'node:test';
 import { skipUnlessNightly } from '#testing';
 import { isInDockerBox } from '../integration/docker/docker-box.ts';
 import {
+  checkDeclaredMounts,
   checkFullNode,
   checkOlderProject,
   checkPrivateInputs,
@@ -22,6 +23,8 @@ if (isInDockerBox(import.meta.filename)) {
   describe('on a default node', { concurrency: true }, () => {
     test('writable mounts keep their data and get changes, and projects share a named volume', () =>
       checkWritableMounts(machine));
+    test('a release names the files that it withholds, and its advice delivers them', () =>
+      checkDeclaredMounts(machine));
     test("a private image and build secrets work with the deployer's login alone", { skip }, () =>
       checkPrivateInputs(machine),
     );

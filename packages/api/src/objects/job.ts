@@ -220,6 +220,8 @@ export const VolumeMount = struct('VolumeMount', {
   SELinuxLabel: opt(str),
   /** A file or directory of the task, with which a created volume is filled and updated. */
   Seed: opt(str),
+  /** Which later changes of the seed are applied: all that no task has preempted (`files`), or none (`data`). */
+  SeedMode: opt(str),
 });
 export interface VolumeMount extends Static<typeof VolumeMount> {}
 

@@ -158,6 +158,8 @@ export const Project = struct('Project', {
   Profiles: list(str),
   /** The interpolated variables that have a value. */
   Variables: list(str),
+  /** The relative sources of bind mounts that each path of a node stands for. Null from servers before 0.6.0. */
+  PathSources: map(list(str)),
   /** The `pull` and `build` commands since the last release of their services, and the checkouts that ran them. */
   NewImages: opt(list(struct('NewImage', { Service: str, Source: str, Checkout: str }))),
   /** What a conversion of the project's files depends on. Pass it on with the release. */
@@ -173,6 +175,8 @@ export const ReleaseOptions = struct('ReleaseOptions', {
   Profiles: opt(list(str)),
   /** The interpolated variables that have a value. */
   Variables: opt(list(str)),
+  /** The relative sources of bind mounts that each path of a node stands for. */
+  PathSources: opt(map(list(str))),
   /** Values that were interpolated into the release's items. They are stored encrypted, so that nodes redact them. */
   Interpolated: opt(list(str)),
   /** The variables that are unset and have no default. The release fails if the project has a value for one. */

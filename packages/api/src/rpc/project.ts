@@ -78,6 +78,8 @@ export const ServiceRun = struct('ServiceRun', {
   MustAttach: bool,
   /** Whether the image's tag is pulled again. */
   Pull: bool,
+  /** `rw` or `ro`. Without it, only the service's own command gets a running instance's volumes read-only. */
+  VolumeAccess: str,
 });
 /** RPC that runs a service once: that of the current release, or else of `Job` and `Items`, which are as for a release. */
 export const Project_Run = method('Project.Run', writes(allOf('submit-job', 'read-job')), {

@@ -169,7 +169,8 @@ export const taskEvents = {
       FailsTask: true,
       Details: { kill_reason: reason, fails_task: 'true' },
     }),
-  unseeded: (message: string) => draft(unseededEventType, message, { Message: message }),
+  unseeded: (message: string, Details: Readonly<Record<string, string>> = {}) =>
+    draft(unseededEventType, message, { Message: message, Details }),
   hookMessage: (message: string) =>
     draft('Task hook message', message, { Message: message, Details: { message } }),
   runningPreStop: (command: string, once: boolean) => {

@@ -17,6 +17,10 @@ interface Versions {
   readonly wasWritten: boolean;
   /** Whether a running task can write to the volume. */
   readonly isInUse: boolean;
+  /** Whether the volume is declared to hold files, and so no database. */
+  readonly isFiles: boolean;
+  /** Whether it was also declared so when `own` was written. */
+  readonly wasFiles: boolean;
 }
 
 interface SeedChanges {
@@ -36,7 +40,15 @@ const journalFile = /-(wal|shm|journal)$/;
 const stemOf = (path: string): string => path.replace(/\.[^/]*$/, '');
 
 /** Decides which changes of a seed are applied. */
-export function mergeSeed({ own, seed, volume, wasWritten, isInUse }: Versions): SeedChanges {
+export function mergeSeed({
+  own,
+  seed,
+  volume,
+  wasWritten,
+  isInUse,
+  isFiles,
+  wasFiles,
+}: Versions): SeedChanges {
   const isForeign = (path: string): boolean =>
     volume.get(path) !== own.get(path) &&
     !(volume.get(path) === 'directory' && seed.get(path) === 'directory');
@@ -54,10 +66,10 @@ export function mergeSeed({ own, seed, volume, wasWritten, isInUse }: Versions):
     .filter((path) => !path.includes('__pycache__'))
     .some((path) => own.has(path) || seed.has(path) || journalFile.test(path) || stems.has(stemOf(path)));
   // A database is corrupted by any file of another, even by its text files.
-  if (isWritten ? isInUse || (bringsBinary && mayBeDatabase) : isInUse && replacesBinary)
-    return { applied: [], held: changed, isWritten };
+  const isRisky = isWritten ? isInUse || (bringsBinary && mayBeDatabase) : isInUse && replacesBinary;
+  if (isRisky && !isFiles) return { applied: [], held: changed, isWritten };
   // Another checkout lacks the data that Git ignores.
-  const kept = changed.filter(
+  const kept = (isFiles && wasFiles ? [] : changed).filter(
     (path) => !seed.has(path) && (isWritten || (isBinary(own.get(path)) && !journalFile.test(path))),
   );
   const fixed = new Set([...foreign, ...kept]);

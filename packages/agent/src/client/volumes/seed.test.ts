@@ -31,7 +31,13 @@ function scene(t: TestContext) {
       writeFileSync(join(into, name), text);
     }
   };
-  const usual = { job: { CreateIndex: 1, Version: 1 }, isRestart: false, isInUse: false, signal: t.signal };
+  const usual = {
+    job: { CreateIndex: 1, Version: 1 },
+    mode: '',
+    isRestart: false,
+    isInUse: false,
+    signal: t.signal,
+  };
   const start = async (how: Partial<typeof usual> = {}) =>
     (await seedVolume(new SafeDir(volume), { dir: new SafeDir(root), path: 'seed' }, { ...usual, ...how }))
       .held;
@@ -204,4 +210,30 @@ test('a volume is unwritten only while it holds exactly its seed, apart from mou
     assert.equal(await isUnwrittenAfter((volume) => writeFileSync(join(volume, name), text)), false, name);
   for (const name of ['d/page', '.serai-seed'])
     assert.equal(await isUnwrittenAfter((volume) => rmSync(join(volume, name))), false, name);
+});
+
+test("declared files follow their seed beside a writer, and keep the service's changes", async (t) => {
+  const { write, release, content } = scene(t);
+  const how = { mode: 'files', isInUse: true };
+  await release({ page: '1', count: '0', 'd/old': '\0' }, how);
+  write({ count: '9', 'd/upload': 'x' });
+  assert.deepEqual(await release({ page: '2', count: '1', logo: '\0' }, how), ['count', 'd']);
+  assert.deepEqual(content(), { page: '2', count: '9', logo: '\0', 'd/upload': 'x' });
+});
+
+test('declaring files never deletes the media that an earlier checkout has uploaded', async (t) => {
+  const { release, content } = scene(t);
+  await release({ page: '1', photo: '\0' });
+  assert.deepEqual(await release({ page: '2' }, { mode: 'files' }), ['photo']);
+  assert.deepEqual(await release({ page: '3' }, { mode: 'files' }), []);
+  assert.deepEqual(content(), { page: '3', photo: '\0' });
+});
+
+test('declared data is seeded once, also if that is interrupted', async (t) => {
+  const { start, release, content } = scene(t);
+  const signal = { throwIfAborted: () => assert.deepEqual(content(), {}) } as AbortSignal;
+  await assert.rejects(release({ a: '1', b: '1' }, { mode: 'data', signal }));
+  await start({ mode: 'data' });
+  assert.deepEqual(await release({ a: '2' }, { mode: 'data' }), []);
+  assert.deepEqual(content(), { a: '1', b: '1' });
 });

@@ -32,6 +32,8 @@ const SeedRecord = struct('SeedRecord', {
   IsWritten: bool,
   /** Whether only one-off runs have used the volume. */
   IsOfRuns: bool,
+  /** Whether all of `Files` is from seeds with the mode `files`, so that a later one may delete it. */
+  IsFiles: bool,
   JobCreateIndex: uint,
   JobVersion: uint,
 });
@@ -158,6 +160,8 @@ interface SeedingStart {
     readonly Version: number;
     readonly OneOff?: boolean | undefined;
   };
+  /** The mount's `seed_mode`. */
+  readonly mode?: string | undefined;
   readonly isRestart: boolean;
   /** Whether another task that can write to the volume is running. */
   readonly isInUse: boolean;
@@ -172,6 +176,9 @@ interface SeedOutcome {
 
 const unchanged: SeedOutcome = { held: [], deleted: [] };
 
+const isHalfSeeded = async (volume: SafeDir): Promise<boolean> =>
+  Object.keys((await readRecord(volume)).Pending ?? {}).length > 0;
+
 /** Brings a seed's changes into a volume. @throws AppError `invalid` if there is neither a seed nor data */
 export async function seedVolume(
   volume: SafeDir,
@@ -184,6 +191,9 @@ export async function seedVolume(
       throw new AppError('invalid', `the volume is empty, and its seed ${from.path} does not exist`);
     return { ...unchanged, isFile: await volume.exists(fileName) };
   }
+  if (start.mode === 'data' && !isEmpty && !(await isHalfSeeded(volume)))
+    return { ...unchanged, isFile: await volume.exists(fileName) };
+
   const top = await from.dir.stat(from.path);
   const entries = await readSeed(from, top);
   // It gets no record, since PostgreSQL initializes only an empty directory.
@@ -193,7 +203,7 @@ export async function seedVolume(
 }
 
 /** Returns what seeding has written, including the pending changes that a volume has got. */
-function ownFiles({ Files, Pending }: SeedRecord, volume: Contents): Contents {
+function ownFiles({ Files, Pending }: SeedRecord, volume: Contents): Map<string, string> {
   const own = new Map(Object.entries(Files ?? {}));
   for (const [path, content] of Object.entries(Pending ?? {}))
     if (!volume.has(path)) own.delete(path);
@@ -229,7 +239,7 @@ async function writeRecord(volume: SafeDir, record: SeedRecord): Promise<void> {
 async function update(
   volume: SafeDir,
   { top, entries }: { readonly top: SafeStat; readonly entries: ReadonlyMap<string, SeedEntry> },
-  { job, isRestart, isInUse, signal }: SeedingStart,
+  { job, mode, isRestart, isInUse, signal }: SeedingStart,
 ): Promise<SeedOutcome> {
   const seed = new Map([...entries].map(([path, { content }]) => [path, content]));
   const stats = new Map([...entries].map(([path, { stat }]) => [path, stat]));
@@ -243,7 +253,9 @@ async function update(
   // A run must not change the files that a release serves.
   const IsOfRuns = job.OneOff === true && (before.JobCreateIndex === 0 || before.IsOfRuns);
   const isGuest = job.OneOff && !IsOfRuns && Object.keys(before.Pending ?? {}).length === 0;
-  if ((before.Seed === hash && before.IsOfRuns === IsOfRuns) || isOutdated || isGuest) return unchanged;
+  const isFiles = mode === 'files';
+  const isCurrent = before.Seed === hash && before.IsOfRuns === IsOfRuns && before.IsFiles === isFiles;
+  if (isCurrent || isOutdated || isGuest) return unchanged;
 
   const known = new Set([...Object.keys({ ...before.Files, ...before.Pending }), ...seed.keys()]);
   const found = await readVolume(volume, known, signal).catch((error: unknown) => {
@@ -258,13 +270,18 @@ async function update(
     volume: found,
     wasWritten: before.IsWritten,
     isInUse,
+    isFiles,
+    wasFiles: before.IsFiles,
   });
+  // What stays although the seed lacks it is the tasks' from now on.
+  if (isFiles) for (const path of held) if (!seed.has(path)) own.delete(path);
   const record: SeedRecord = {
     Files: Object.fromEntries(own),
     Pending: Object.fromEntries(applied.map((path) => [path, seed.get(path) ?? ''])),
     Seed: '',
     IsWritten: isWritten,
     IsOfRuns,
+    IsFiles: isFiles,
     JobCreateIndex: job.CreateIndex,
     JobVersion: job.Version,
   };

@@ -3,30 +3,37 @@
 
 import { posix } from 'node:path';
 import { AppError } from '#base';
-import { isSystemPath, isTimeZonePath, olderFilesDirectory } from '#model';
+import { isSystemPath, isTimeZonePath, mountModeKey, olderFilesDirectory } from '#model';
 import type { LocalFile } from '../read/file-access.ts';
 import { type ComposeMount, normalizedTarget } from '../read/values.ts';
 import { hasStaticPorts } from './host-constraint.ts';
 import type { ServiceContext } from './service-context.ts';
-import { dataKeyOf, declaredMounts, hasPathVolume } from './volumes.ts';
+import { seedsDirectory } from './task-mounts.ts';
+import { dataKeyOf, declaredMounts, hasPathVolume, pathLabel } from './volumes.ts';
 
 /** Maximum size in bytes of a mounted file that `import compose` puts into the job's variable. Larger ones stay on the node. */
 const maxImportedFileBytes = 16 * 1024;
 
 /**
- * A `path` of the node, a `volume` that starts empty, one that is `seeded` with the project's files, a `copy` that is
- * pushed, an `older` copy that is always read-only, an `empty` directory, or an `item` of the job's variable.
+ * A `path` of the node, a `volume` that starts empty, one that is `seeded` with the project's files, one that started
+ * empty and gets them `late`, a `copy` that is pushed, an `older` copy that is always read-only, an `empty` directory, or
+ * an `item` of the job's variable.
  */
 type BindSource =
   | { readonly kind: 'path'; readonly path: string }
-  | { readonly kind: 'volume' | 'seeded' | 'copy' | 'older' | 'empty' | 'item' };
+  | { readonly kind: 'volume' | 'seeded' | 'late' | 'copy' | 'older' | 'empty' | 'item' };
 
 /** The directory of a task into which the project's files are unpacked. */
 export const filesDirectory = 'local/project';
 
+/** Returns the directory of a task into which the files for a mount's volume are unpacked. */
+export const filesSeedOf = (mount: ComposeMount, context: ServiceContext): string =>
+  `${seedsDirectory}/${pathLabel('files', mount, context)}`;
+
 /** Logs grow, and certificates are renewed, between two releases. A copy would miss that. */
 const changingFile = /\.(log|pem|crt|cer|key)$/i;
 
+const normalized = (source: string): string => normalizedTarget(source.replaceAll('\\', '/'));
 const slashed = (path: string): string => `${path.replaceAll('\\', '/').replace(/\/$/, '')}/`;
 
 /** Whether a service writes to a path of the project, by mounting it or a directory above it. */
@@ -40,10 +47,20 @@ function isWritten(source: string, { writers, absolute }: ServiceContext): boole
 }
 
 /** Whether a path that the node has mounted so far is this source, although the project may be in another directory now. */
-function isSamePath(earlier: string, source: string, { absolute }: ServiceContext): boolean {
+function isSamePath(
+  earlier: string,
+  source: string,
+  { absolute, earlierPathSources }: ServiceContext,
+): boolean {
   if (source.startsWith('/')) return posix.resolve(earlier) === posix.resolve(source);
-  const tail = normalizedTarget(source.replaceAll('\\', '/')).replace(/^(~|(\.\.?(\/|$))+)\/?/, '');
-  return earlier === absolute(source) || slashed(earlier).endsWith(tail === '' ? '/' : `/${tail}/`);
+  if (earlier === absolute(source)) return true;
+
+  const recorded = earlierPathSources?.[earlier];
+  if (recorded) return recorded.includes(normalized(source));
+
+  // Serai 0.5.0 and earlier recorded no sources.
+  const tail = normalized(source).replace(/^(~|(\.\.?(\/|$))+)\/?/, '');
+  return slashed(earlier).endsWith(tail === '' ? '/' : `/${tail}/`);
 }
 
 /** A job file that is run by hand can't upload anything. */
@@ -91,13 +108,41 @@ export function bindSourceOf(mount: ComposeMount, context: ServiceContext): Bind
   const isOfNode = source.startsWith('/') && !slashed(source).startsWith(slashed(context.absolute('.')));
   if (isOfNode && !wasCopied) return { kind: 'path', path: source };
   const found = context.localFile(source);
-  if (found && isOlderCopy(target, context) && !hasPathVolume('path', mount, context))
+  const isDeclared = mount.holds && context.writers.has(dataKeyOf(mount, context));
+  if (found && !isDeclared && isOlderCopy(target, context) && !hasPathVolume('path', mount, context))
     return { kind: 'older' };
   const volume = existingVolume(mount, context);
   if (volume) return volume;
   if (isOfNode && !found) return { kind: 'path', path: source };
   const path = wasCopied ? undefined : (sharedPath(mount, context) ?? pathOnThisNode(mount, context));
   return path === undefined ? newSource(mount, context) : { kind: 'path', path };
+}
+
+/** Records which source a path of the node stands for, and warns if a mount is not where its file suggests. */
+export function recordSource(
+  { source, target, holds }: ComposeMount,
+  place: BindSource,
+  context: ServiceContext,
+): void {
+  const { absolute, remark, pathSources, earlierPathSources } = context;
+  const before = earlierSourceOf(target, context);
+  if (earlierPathSources?.[before] && !isSamePath(before, source, context))
+    remark(
+      `${target} is ${source} from now on, and what it had stays behind in ${before} on its node`,
+      'risk',
+    );
+  if (holds === 'data' && place.kind === 'copy')
+    remark(`${source} has no volume, so each release replaces it despite "${mountModeKey}: data"`, 'risk');
+  if (place.kind !== 'path' || source.startsWith('/')) return;
+
+  const { path } = place;
+  pathSources.set(path, [...new Set(pathSources.get(path)).add(normalized(source))]);
+  const isGuessed = !earlierPathSources?.[path] && isDataOnThisNode(context);
+  if (path !== absolute(source) && (isGuessed || holds === 'files'))
+    remark(
+      `${source} stays ${path} on its node, and gets no files from here. To change that, give an absolute path`,
+      'risk',
+    );
 }
 
 function existingVolume(mount: ComposeMount, context: ServiceContext): BindSource | undefined {
@@ -112,9 +157,15 @@ function existingVolume(mount: ComposeMount, context: ServiceContext): BindSourc
   }
   // A file that was missing at first has become a directory, as in Compose.
   if (!hasPathVolume('path', mount, context) || (found && !found.directory)) return undefined;
-  if (found?.directory === 'filled')
+
+  const isFilled = found?.directory === 'filled';
+  const artifacts = context.earlier?.get(context.serviceName)?.task?.Artifacts;
+  const hadFiles = artifacts?.some(({ RelativeDest }) => RelativeDest === filesSeedOf(mount, context));
+  if (mount.holds === 'files' && (isFilled || hadFiles)) return { kind: 'late' };
+  if (isFilled && !mount.holds)
     remark(
-      `the files in ${source} are not uploaded, since its volume started empty and has its own data: copy them with "serai compose cp"`,
+      `the files in ${source} are not uploaded, since its volume started empty. To deliver them, add "${mountModeKey}: files" to that mount, in the long syntax. For the service's own data, add "${mountModeKey}: data"`,
+      'withheld',
     );
   return { kind: 'volume' };
 }
@@ -170,8 +221,8 @@ function newSource(mount: ComposeMount, context: ServiceContext): BindSource {
   // Each replica then needs a node of its own, and a volume is on one.
   if (services.some((each) => each.name === serviceName && each.count > 1 && hasStaticPorts(each)))
     return { kind: 'copy' };
-  if (context.defaults?.seedsPaths === false) return { kind: 'older' };
-  if (!readOnly)
+  if (context.defaults?.seedsPaths === false && !mount.holds) return { kind: 'older' };
+  if (!readOnly && !mount.holds)
     remark(
       `${source} is writable, so it becomes a volume on one node, filled from this machine. If the service only reads it, add ":ro"`,
       'risk',

@@ -4,10 +4,10 @@
 import { AppError } from '#base';
 import { isSystemPath, isTimeZonePath, olderFilesDirectory } from '#model';
 import type { ComposeMount } from '../read/values.ts';
-import { bindSourceOf, filesDirectory, isOwnerChosen } from './bind-sources.ts';
+import { bindSourceOf, filesDirectory, filesSeedOf, isOwnerChosen, recordSource } from './bind-sources.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
 import { type Mounts, mountItem, mountTaskFile, permissionsOf, seedsDirectory } from './task-mounts.ts';
-import { hasPathVolume, pathLabel, pathVolumeMount, seededVolumeMount } from './volumes.ts';
+import { dataKeyOf, hasPathVolume, pathLabel, pathVolumeMount, seededVolumeMount } from './volumes.ts';
 
 /** Matches the options of a bind mount that have an effect on a path of the node. */
 export const bindOptions = /^(z|Z|r?(shared|slave|private))$/;
@@ -32,14 +32,16 @@ export function addCopy({ source, target, readOnly }: ComposeMount, isOlder: boo
     );
 }
 
-function addSeeded(mount: ComposeMount, { context, uploads, templates }: Mounts): void {
-  const destination = `${seedsDirectory}/${pathLabel('files', mount, context)}`;
+/** Uploads the files that fill a mount's volume, and returns where the task has them. */
+function addSeed(mount: ComposeMount, { context, uploads, contents }: Mounts): string {
+  const destination = filesSeedOf(mount, context);
   const found = context.localFile(mount.source);
-  const isHere =
-    found !== undefined && (found.directory !== 'empty' || !hasPathVolume('files', mount, context));
-  if (!found) context.remark(`${mount.source} is missing here, so its volume stays as it is`);
+  const isHere = found !== undefined && found.directory !== 'empty';
+  if (!found && mount.holds !== 'data')
+    context.remark(`${mount.source} is missing here, so its volume stays as it is`);
   uploads.set(destination, isHere ? [{ source: context.absolute(mount.source), target: 'seed' }] : []);
-  templates.push(seededVolumeMount(mount, `${destination}/seed`, context));
+  contents.set(destination, mount.holds);
+  return `${destination}/seed`;
 }
 
 /** A new volume gets the owner and mode that were chosen for its directory. Later releases keep that seed. */
@@ -60,12 +62,16 @@ function addEmptyVolume(mount: ComposeMount, { context, user, uploads, templates
 }
 
 /** Adds a bind mount, wherever its source is in the cluster. */
-export function addBind(mount: ComposeMount, mounts: Mounts): void {
-  const { context } = mounts;
+export function addBind(given: ComposeMount, mounts: Mounts): void {
+  const { context, templates } = mounts;
+  const mount = { ...given, holds: context.contents.get(dataKeyOf(given, context)) };
   const place = bindSourceOf(mount, context);
+  recordSource(mount, place, context);
+
   if (place.kind === 'path') addHostPath({ ...mount, source: place.path }, mounts);
   else if (place.kind === 'volume') addEmptyVolume(mount, mounts);
-  else if (place.kind === 'seeded') addSeeded(mount, mounts);
+  else if (place.kind === 'seeded') templates.push(seededVolumeMount(mount, addSeed(mount, mounts), context));
+  else if (place.kind === 'late') templates.push(pathVolumeMount(mount, addSeed(mount, mounts), context));
   else if (place.kind === 'copy' || place.kind === 'older') addCopy(mount, place.kind === 'older', mounts);
   else if (place.kind === 'empty') {
     mountTaskFile('local/empty', mount, mounts);
@@ -102,8 +108,8 @@ function addHostPath(mount: ComposeMount, { context, binds, blocks }: Mounts): v
   if (isSystemPath(source) || (isTimeZonePath(source) && !context.earlier?.get(context.serviceName)?.node))
     return;
   context.data.isLocal = true;
-  context.data.isWritten ||= !readOnly;
-  context.data.hasOwnData ||= !readOnly;
+  context.data.isWritten ||= !readOnly && mount.holds !== 'files';
+  context.data.hasOwnData ||= !readOnly && mount.holds !== 'files';
   if (mount.mustExist && !isStrict)
     context.remark(
       `"create_host_path: false" of ${target} is left out: it cannot be combined with "selinux"`,

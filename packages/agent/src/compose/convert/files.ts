@@ -23,7 +23,15 @@ export function mountedFiles(service: ComposeService, context: ServiceContext): 
   const { section } = service;
   const declared = mountsOf(service, context);
   const user = scalarString(section['user']) ?? '';
-  const mounts: Mounts = { context, user, uploads: new Map(), binds: [], blocks: [], templates: [] };
+  const mounts: Mounts = {
+    context,
+    user,
+    uploads: new Map(),
+    contents: new Map(),
+    binds: [],
+    blocks: [],
+    templates: [],
+  };
   for (const mount of declared) {
     for (const option of mount.options.filter((each) => !carriedOptions[mount.type].test(each)))
       context.remark(`the option "${option}" of ${mount.target} is left out`);

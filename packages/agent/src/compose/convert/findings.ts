@@ -3,12 +3,15 @@
 
 /** A note about a Compose project. */
 export interface Finding {
-  /** A `risk` can cost data or open access. A `difference` behaves unlike Compose. A `detail` says how something is done. */
-  readonly kind: 'risk' | 'difference' | 'detail';
+  /**
+   * A `risk` can cost data or open access. `withheld` files are named again when the release ends. A `difference` behaves
+   * unlike Compose. A `detail` says how something is done.
+   */
+  readonly kind: 'risk' | 'withheld' | 'difference' | 'detail';
   readonly text: string;
 }
 
-const kinds: readonly Finding['kind'][] = ['risk', 'difference', 'detail'];
+const kinds: readonly Finding['kind'][] = ['risk', 'withheld', 'difference', 'detail'];
 
 /** Makes findings of one kind. */
 export const findingsOf = (kind: Finding['kind'], texts: readonly string[]): Finding[] =>

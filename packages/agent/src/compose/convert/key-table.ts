@@ -85,7 +85,7 @@ export const composeKeys: readonly ComposeKeyRule[] = [
       ),
       ...top('volumes.*.{name,driver,driver_opts,external.name}'),
     ],
-    'See [volumes and paths](#volumes-and-paths)',
+    'See [volumes and paths](#volumes-and-paths). A bind mount also takes [`x-serai-mount`](#files-or-data)',
   ),
   honored(
     [
@@ -120,7 +120,7 @@ export const composeKeys: readonly ComposeKeyRule[] = [
     service(
       'mem_limit mem_reservation cpus pids_limit deploy.resources.limits.{cpus,memory,pids} deploy.resources.reservations.memory',
     ),
-    'A service reserves 128 MB unless it has a reservation. Without memory oversubscription, and in an imported job, it reserves its limit, by default 512 MB',
+    'A service reserves 100 MHz and 128 MB unless it has a reservation. Without memory oversubscription, and in an imported job, it reserves its limit, by default 512 MB',
   ),
   honored(
     [...top('version'), ...service('expose attach ports.[].{name,app_protocol} volumes.[].consistency')],

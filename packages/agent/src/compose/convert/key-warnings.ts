@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Warns about the keys of a Compose file that the table of keys does not list as honored. Pure.
 
+import { mountModeKey } from '#model';
 import type { ComposeFile } from '../read/document.ts';
 import { isYamlMapping, scalarString } from '../read/values.ts';
 import { composeKeys } from './key-table.ts';
@@ -24,6 +25,8 @@ function warningsIn(value: unknown, path: string, shown: readonly string[]): str
   if (!isYamlMapping(value)) return [];
   return Object.entries(value).flatMap(([name, item]) => {
     if (parents.has(`${path}.*`)) return warningsIn(item, `${path}.*`, [...shown, name]);
+    if (/^x-serai.?mount/.test(name) && !(name === mountModeKey && path.startsWith('services.*.volumes.[]')))
+      return `"${[...shown, name].join('.')}" is left out: write "${mountModeKey}" in a bind mount of a service's "volumes"`;
     return name.startsWith('x-') ? [] : warningsIn(item, `${path}.${name}`, [...shown, name]);
   });
 }

@@ -18,7 +18,7 @@ import { buildDefinitionOf } from './build-definition.ts';
 import { buildOf, isBuilt } from './builds.ts';
 import { serviceVariables } from './environment.ts';
 import { networkOwnerOf } from './network.ts';
-import { awaitedServices, composeRestart } from './restart.ts';
+import { awaitedServices, composeRestart, restartWarnings } from './restart.ts';
 import type { ComposeService, StackOptions } from './service-context.ts';
 
 /** Maximum number of services in a Compose project. Larger projects are rejected. */
@@ -91,6 +91,7 @@ function serviceOf(name: string, section: YamlMapping, reading: Reading): Compos
   // `expose` opens nothing, so the ends of a range stand for it.
   const exposed = stringList(section['expose']).flatMap((each) => each.split('-'));
   const remark = (text: string): void => void remarks.push(`${name}: ${text}`);
+  for (const warning of restartWarnings(section)) remark(warning);
   return {
     name,
     group: owner ?? name,

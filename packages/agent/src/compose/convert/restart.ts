@@ -36,6 +36,18 @@ export function composeRestart(service: YamlMapping, byDefault: 'no' | 'on-failu
   return isLimited ? { kind: 'on-failure', attempts } : { kind: 'always', attempts: undefined };
 }
 
+/** Returns a warning if a service has a restart policy that Docker would reject. */
+export function restartWarnings(service: YamlMapping): string[] {
+  const condition = scalarString(mappingOf(mappingOf(service['deploy'])['restart_policy'])['condition']);
+  const given = condition || scalarString(service['restart']);
+  if (!given || /^(no|none|false|always|any|unless-stopped|on-failure)(:|$)/.test(given)) return [];
+
+  const known = condition ? 'none, on-failure or any' : '"no", on-failure, unless-stopped or always';
+  return [
+    `the restart policy ${JSON.stringify(given)} is unknown, so the service always restarts: use ${known}`,
+  ];
+}
+
 /** Returns the services that a Compose service waits for, with their conditions. A link implies a dependency. */
 export function dependenciesOf({ depends_on: needs, links }: YamlMapping): Map<string, string> {
   const linked = stringList(links).map((link) => [link.split(':')[0] ?? '', ''] as const);

@@ -3,7 +3,7 @@
 
 import type { Task } from '@serai/api';
 import type { BuildDefinition, PushedPath } from '#images';
-import type { ComposeDefaults, SharedWriter } from '#model';
+import type { ComposeDefaults, SeedMode, SharedWriter } from '#model';
 import type { ComposeFile } from '../read/document.ts';
 import type { ComposeFileAccess } from '../read/file-access.ts';
 import type { PortMapping, YamlMapping } from '../read/values.ts';
@@ -52,6 +52,8 @@ export interface Upload {
   readonly paths: readonly PushedPath[];
   /** Whether they fill a volume. */
   readonly isSeed: boolean;
+  /** What their mount is declared to hold. */
+  readonly holds?: SeedMode | undefined;
   /** Whether the volume gets only their directory's owner and mode. */
   readonly isOwnerOnly: boolean;
   /** Whether the service is replaced even if they are unchanged. */
@@ -116,6 +118,8 @@ export interface StackOptions {
   /** The values for interpolation: the project's `.env`, overridden by the environment. */
   readonly variables?: Readonly<Record<string, string | undefined>>;
   readonly earlier?: ReadonlyMap<string, EarlierService>;
+  /** The `pathSources` of earlier releases. */
+  readonly earlierPathSources?: Readonly<Record<string, readonly string[] | null>> | null | undefined;
   /** Whether a service is replaced on request, so that it need not keep the mounts that Serai 0.4.0 gave it. */
   readonly isRecreated?: (service: string) => boolean;
   /** The services whose files have changed since Serai 0.4.0 uploaded them. */
@@ -236,6 +240,9 @@ export interface ProjectContext extends StackOptions {
   readonly awaited: ReadonlySet<string>;
   /** How many instances write to each volume and path, by `dataKeyOf`. */
   readonly writers: ReadonlyMap<string, number>;
+  /** What any service declares a path to hold, by `dataKeyOf`. */
+  readonly contents: ReadonlyMap<string, SeedMode>;
+  readonly pathSources: Map<string, readonly string[]>;
   readonly secrets: ComposeSecrets;
   readonly findings: Finding[];
   /** The names that are taken in service discovery. */

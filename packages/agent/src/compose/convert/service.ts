@@ -29,7 +29,8 @@ import type { ComposeService, ProcessSettings, ServiceContext } from './service-
 const reservedMemoryMb = 128;
 /** Its limit in MB on a cluster that lets no task use more than it reserves. */
 const fallbackMemoryMb = 512;
-const defaultCpuMhz = 100;
+/** The MHz that a service reserves unless its file has a reservation. */
+export const defaultCpuMhz = 100;
 /** The MHz that the reservation of one Compose CPU corresponds to. */
 const cpuMhz = 1_000;
 /** The Docker driver's default `cpu_cfs_period`, in microseconds. */

@@ -35,7 +35,7 @@ import type {
   Upload,
 } from './service-context.ts';
 import { applyTraefikLabels } from './traefik.ts';
-import { dataKeyOf, declaredMounts } from './volumes.ts';
+import { dataKeyOf, declaredContents, declaredMounts } from './volumes.ts';
 
 /** The job file converted from a Compose file, with what it needs and notes for the user. */
 export interface ConvertedStack {
@@ -71,6 +71,8 @@ export interface ConvertedStack {
   readonly hostVolumes: readonly string[];
   /** The Docker volumes that must exist, since Docker would create them empty. */
   readonly requiredVolumes: readonly string[];
+  /** The relative sources of bind mounts that each path of a node stands for. */
+  readonly pathSources: ReadonlyMap<string, readonly string[]>;
   /** Whether the job mounts Docker volumes or data directories of a node. */
   readonly usesLocalData: boolean;
   /** The services that must stay on one node, although none was chosen. */
@@ -91,11 +93,13 @@ export const releaseOptionsOf = ({
   variableNames,
   fixedCounts,
   interpolated,
+  pathSources,
 }: ConvertedStack): ReleaseOptions => ({
   Profiles: profiles,
   Variables: variableNames.filled,
   UnsetVariables: variableNames.unset,
   FixedCounts: fixedCounts,
+  ...(pathSources.size > 0 && { PathSources: Object.fromEntries(pathSources) }),
   ...(interpolated.length > 0 && { Interpolated: interpolated }),
 });
 
@@ -166,6 +170,7 @@ export function convertStack(
     hostNetworks: context.hostNetworks,
     hostVolumes: [...context.hostVolumes],
     requiredVolumes: [...context.requiredVolumes],
+    pathSources: context.pathSources,
     usesLocalData: context.local.size > 0,
     unpinned: [...context.unpinned],
     environments: new Map(services.map(({ name, variables }) => [name, variables])),
@@ -202,6 +207,8 @@ function projectContext(
     createsVolumes: isService && (options.createsVolumes ?? true),
     secrets: new ComposeSecrets(options.job, declared, options.stored),
     writers: writersOf(parts.services, { ...options, file: parts.file }),
+    contents: declaredContents(parts.services, { ...options, file: parts.file }),
+    pathSources: new Map(),
     awaited: isService ? awaitedServices(parts.services) : new Set(),
     serviceNames: new Set(),
     hostNetworks: new Map(),

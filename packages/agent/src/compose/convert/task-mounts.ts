@@ -2,7 +2,7 @@
 // The mounts of one task, and the templates and artifacts that put their files into its directory. Pure.
 
 import type { PushedPath } from '#images';
-import { pushedNameOf, pushedReference } from '#model';
+import { pushedNameOf, pushedReference, type SeedMode } from '#model';
 import type { LocalFile } from '../read/file-access.ts';
 import { fileMode, scalarString, type YamlMapping } from '../read/values.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
@@ -18,6 +18,8 @@ export interface Mounts {
   readonly user: string;
   /** The files that travel with the service, by their destination. Without any, it keeps what it has there. */
   readonly uploads: Map<string, readonly PushedPath[]>;
+  /** What those that fill a volume are declared to hold. */
+  readonly contents: Map<string, SeedMode | undefined>;
   readonly binds: string[];
   readonly blocks: HclNode[];
   /** Blocks of the task: templates and volume mounts. */
@@ -25,7 +27,7 @@ export interface Mounts {
 }
 
 /** Returns the `artifact` blocks that fetch a service's pushed files, and records what must be pushed for them. */
-export function artifactsOf({ uploads, user, context }: Mounts): HclNode[] {
+export function artifactsOf({ uploads, contents, user, context }: Mounts): HclNode[] {
   const { job, serviceName, pushed } = context;
   const before = context.earlier?.get(serviceName)?.task?.Artifacts;
   const all = [...uploads].map(([destination, paths]) => ({
@@ -33,6 +35,7 @@ export function artifactsOf({ uploads, user, context }: Mounts): HclNode[] {
     paths,
     user,
     isSeed: destination.startsWith(seedsDirectory),
+    holds: contents.get(destination),
     isOwnerOnly: destination.startsWith(`${seedsDirectory}/path.`),
     isRecreated: context.isRecreated?.(serviceName) === true,
     earlier: before?.find(({ RelativeDest }) => RelativeDest === destination)?.GetterSource,

@@ -4,7 +4,14 @@
 import { createHash } from 'node:crypto';
 import { posix } from 'node:path';
 import { AppError } from '#base';
-import { externalLabelPrefix, hostVolumePrefixes, mountSources, singleWriterMode } from '#model';
+import {
+  externalLabelPrefix,
+  hostVolumePrefixes,
+  mountModeKey,
+  mountSources,
+  type SeedMode,
+  singleWriterMode,
+} from '#model';
 import type { ComposeFile } from '../read/document.ts';
 import {
   type ComposeMount,
@@ -21,7 +28,7 @@ import {
   type YamlMapping,
 } from '../read/values.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
-import type { GroupVolume, ServiceContext } from './service-context.ts';
+import type { ComposeService, GroupVolume, ServiceContext } from './service-context.ts';
 import { externalLabelOf, isBorrowed, sharedVolumeOf } from './shared-volumes.ts';
 
 const multiWriterMode = 'single-node-multi-writer';
@@ -61,9 +68,28 @@ export function dataKeyOf({ type, source }: Pick<ComposeMount, 'type' | 'source'
     : `volume ${dockerNameOf(source, of)}`;
 }
 
+/** Returns what the mounts of services declare their paths to hold. @throws AppError `invalid` if they disagree */
+export function declaredContents(services: readonly ComposeService[], of: Project): Map<string, SeedMode> {
+  const contents = new Map<string, SeedMode>();
+  for (const mount of services.flatMap(({ section }) => volumeMounts(section['volumes']))) {
+    if (!mount.holds) continue;
+
+    const key = dataKeyOf(mount, of);
+    if ((contents.get(key) ?? mount.holds) !== mount.holds)
+      throw new AppError(
+        'invalid',
+        `"${mountModeKey}" declares ${mount.source} as both files and data: choose one`,
+      );
+    contents.set(key, mount.holds);
+  }
+  return contents;
+}
+
 /** A volume has one writer unless the Compose file itself gives it several. */
 const accessModeOf = (mount: ComposeMount, context: ServiceContext): string =>
-  (context.writers.get(dataKeyOf(mount, context)) ?? 0) > 1 ? multiWriterMode : singleWriterMode;
+  mount.holds === 'files' || (context.writers.get(dataKeyOf(mount, context)) ?? 0) > 1
+    ? multiWriterMode
+    : singleWriterMode;
 
 /** Returns a readable part of a volume's name for a path. Its hash keeps similar paths apart. */
 function labelOfPath(owner: string, path: string): string {
@@ -98,7 +124,7 @@ interface VolumeUse extends Pick<GroupVolume, 'accessMode' | 'perAlloc'> {
 
 /** Adds a host volume of the project to the group, and returns the task's `volume_mount` block. */
 function mountHostVolume(
-  { target, readOnly, options }: ComposeMount,
+  { target, readOnly, options, holds }: ComposeMount,
   { label, shared, seed, mayOverlap, ...volume }: VolumeUse,
   context: ServiceContext,
 ): HclNode {
@@ -115,8 +141,9 @@ function mountHostVolume(
     : { name: `${namespace}/${source}`, source, isCreated: true };
   const isRead = readOnly && (data.volumes.get(label)?.readOnly ?? true);
   data.volumes.set(label, { ...volume, ...place, readOnly: isRead });
-  data.isWritten ||= !readOnly && !volume.perAlloc && !mayOverlap;
-  data.hasOwnData ||= !readOnly && !volume.perAlloc && !(seed && label.startsWith('files.'));
+  const mayBeData = !readOnly && !volume.perAlloc && holds !== 'files';
+  data.isWritten ||= mayBeData && !mayOverlap;
+  data.hasOwnData ||= mayBeData && (holds === 'data' || !(seed && label.startsWith('files.')));
   return block(
     'volume_mount',
     [],
@@ -125,6 +152,7 @@ function mountHostVolume(
       ...attribute('destination', target),
       ...attribute('read_only', readOnly ? true : undefined),
       ...attribute('seed', seed),
+      ...attribute('seed_mode', seed && holds),
     ],
   );
 }
@@ -149,7 +177,8 @@ const configFile = /(\.(conf|cnf|cfg|ini|toml|ya?ml|env|properties|template|sh)|
 
 /** Returns the `volume_mount` block for writable files of the project, which the task has at `seed`. */
 export function seededVolumeMount(mount: ComposeMount, seed: string, context: ServiceContext): HclNode {
-  const mayOverlap = configFile.test(mount.source) && !context.localFile(mount.source)?.directory;
+  const mayOverlap =
+    !mount.holds && configFile.test(mount.source) && !context.localFile(mount.source)?.directory;
   const label = pathLabel('files', mount, context);
   return mountHostVolume(
     mount,

@@ -3,6 +3,7 @@
 
 import { posix } from 'node:path';
 import { AppError } from '#base';
+import { isSeedMode, mountModeKey, type SeedMode } from '#model';
 
 /** A YAML mapping from a Compose file. */
 export type YamlMapping = Readonly<Record<string, unknown>>;
@@ -186,6 +187,8 @@ export interface ComposeMount {
   readonly mustExist?: boolean;
   /** The part of a named volume that is mounted. */
   readonly subpath?: string;
+  /** What `x-serai-mount` declares a bind mount's source to hold. */
+  readonly holds?: SeedMode | undefined;
 }
 
 const otherOptions = (text: string): string[] =>
@@ -234,6 +237,16 @@ function longOptions(type: ComposeMount['type'], item: YamlMapping): string[] {
   return isYamlTrue(options['nocopy']) ? ['nocopy'] : [];
 }
 
+/** Reads the `x-serai-mount` of a mount in the long syntax. */
+function declaredContent(item: YamlMapping): Pick<ComposeMount, 'holds'> {
+  const holds = item[mountModeKey] ?? mappingOf(item['bind'])[mountModeKey];
+  if (holds === undefined) return {};
+  if (isSeedMode(holds) && item['type'] === 'bind') return { holds };
+
+  const problem = isSeedMode(holds) ? 'needs "type: bind"' : 'must be "files" or "data"';
+  throw new AppError('invalid', `"${mountModeKey}" of ${scalarString(item['target'])} ${problem}`);
+}
+
 /** Reads a Compose service's `volumes`, in the short or long syntax. */
 export function volumeMounts(value: unknown): ComposeMount[] {
   const list: readonly unknown[] = [value ?? []].flat();
@@ -247,6 +260,7 @@ export function volumeMounts(value: unknown): ComposeMount[] {
         type === 'tmpfs' ? sizeInBytes(mappingOf(item['tmpfs'])['size'], 'the size of a tmpfs') : undefined;
       const subpath = scalarString(mappingOf(item['volume'])['subpath']);
       return {
+        ...declaredContent(item),
         ...(subpath && { subpath: normalizedTarget(subpath) }),
         type,
         source,

@@ -21,6 +21,7 @@ import { checkSameDaemon } from './same-daemon.ts';
 import { recreatedGroups } from './selection.ts';
 import type { ComposeSession } from './session.ts';
 import { checkNoTaskRuns, stopComposeJob } from './stop.ts';
+import { adviceAfterMigration } from './writable-layer.ts';
 
 /** The operation of a release, which has ended only for a migration, or the groups for whose sake nothing was submitted. */
 export type ReleaseOutcome =
@@ -168,7 +169,7 @@ async function keepStopped({ note, warn }: ComposeSession, local: LocalComposePr
       );
   } catch (error) {
     warn(
-      `${AppError.from(error).message}\nDocker starts containers with "restart: always" or "on-failure" at its next start, on the job's data. Remove them with "docker compose down", without -v.`,
+      `${AppError.from(error).message}\nDocker starts containers with "restart: always" or "on-failure" at its next start, on the job's data. Save any files outside their volumes, and remove them with "docker compose down", without -v.`,
     );
   }
 }
@@ -200,7 +201,7 @@ async function migrate(
     if (operation.Status !== 'succeeded') return operation;
     await checkSameDaemon(session, plan.job, local);
     isMigrated = true;
-    session.step('Migrated. Remove the stopped containers with "docker compose down", without -v.');
+    session.step(`Migrated. ${await adviceAfterMigration(local, tasksOf(plan.job))}`);
     return operation;
   } finally {
     // The user's interrupt must not cancel the wait for the tasks.

@@ -29,6 +29,12 @@ const argsFile = (
 ): string | undefined =>
   configDirectory && join(configDirectory, 'build-args', hashOf(address, namespace, name, context));
 
+/** Names the file with the `build.args` that the saved arguments have overridden. Serai 0.5.0 wrote none. */
+const overriddenFile = (path: string): string => `${path}.overridden`;
+
+const readArgs = async (path: string): Promise<ComposeBuild['args'] | null> =>
+  existsSync(path) ? decode(map(str), JSON.parse(await readFile(path, 'utf8'))) : null;
+
 /** Replaces the arguments that later builds get. Docker Compose would keep the image, but a release builds again. */
 export async function saveBuildArgs(
   session: Session,
@@ -38,9 +44,12 @@ export async function saveBuildArgs(
   for (const build of builds.values()) {
     const path = argsFile(session, build);
     if (Object.keys(args).length === 0) {
-      if (path && existsSync(path)) await rm(path);
-    } else if (path) await writeFileAtomic(path, JSON.stringify(args), { directoryMode: 0o700 });
-    else
+      for (const file of path ? [path, overriddenFile(path)].filter(existsSync) : []) await rm(file);
+    } else if (path) {
+      const overridden = JSON.stringify(build.args, Object.keys(args));
+      await writeFileAtomic(overriddenFile(path), overridden, { directoryMode: 0o700 });
+      await writeFileAtomic(path, JSON.stringify(args));
+    } else
       throw new AppError(
         'invalid',
         'without a home directory, -build-arg cannot be kept for "compose up": set "build.args" in the Compose file',
@@ -48,13 +57,27 @@ export async function saveBuildArgs(
   }
 }
 
-/** Adds the saved arguments to builds. */
+/** Adds the saved arguments to builds, and forgets those to which the files have given a new value since. */
 export async function withSavedBuildArgs(session: Session, builds: Builds): Promise<Builds> {
   const result = new Map(builds);
   for (const [service, build] of builds) {
     const path = argsFile(session, build);
     if (!path || !existsSync(path)) continue;
-    const saved = decode(map(str), JSON.parse(await readFile(path, 'utf8'))) ?? {};
+
+    const saved = { ...(await readArgs(path)) };
+    const overridden = await readArgs(overriddenFile(path));
+    const changed = Object.keys(saved).filter(
+      (name) => overridden && name in build.args && build.args[name] !== overridden[name],
+    );
+    for (const name of changed) {
+      session.note(
+        `${service}: ${name} has changed in the files, which replaces its value from "compose build"`,
+      );
+      delete saved[name];
+    }
+    if (changed.length > 0 || !overridden) await saveBuildArgs(session, new Map([[service, build]]), saved);
+    if (Object.keys(saved).length === 0) continue;
+
     session.note(`${service}: is built with ${Object.keys(saved).join(', ')} from the last "compose build"`);
     result.set(service, { ...build, args: { ...build.args, ...saved } });
   }

@@ -32,7 +32,14 @@ export interface Inspection extends ExistingProject {
   readonly record:
     | (Pick<
         Project,
-        'Profiles' | 'Variables' | 'Basis' | 'Places' | 'RestartsByDefault' | 'NewImages' | 'SharedVolumes'
+        | 'Profiles'
+        | 'Variables'
+        | 'Basis'
+        | 'Places'
+        | 'PathSources'
+        | 'RestartsByDefault'
+        | 'NewImages'
+        | 'SharedVolumes'
       > &
         Partial<Pick<Project, 'Services'>>)
     | undefined;

@@ -2,8 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { must } from '#base';
 import { composeDefaults, scalingProblem, tasksOf, withCounts } from '#model';
 import { shownFindings } from '../convert/findings.ts';
+import { isDownWhileReplaced } from './downtime.ts';
 import { planRelease, type ReleasePlan } from './plan.ts';
 import { uploadedSecretNotes } from './uploaded-secrets.ts';
 import { withOwner } from './uploads.ts';
@@ -287,4 +289,88 @@ test('a tmpfs volume needs no Docker volume, unless the project has one', () => 
 
 test('the request for -hostname names the host paths and their setting', () => {
   assert.throws(() => plan({ volumes: ['/srv/a:/a'] }), /-hostname.*allow_paths = \["a:\/srv\/a"\]/s);
+});
+
+const declaring = (holds: string | undefined, source = './data') => ({
+  image: 'a:1',
+  volumes: [{ type: 'bind', source, target: '/data', 'x-serai-mount': holds }],
+});
+const after = ({ job, stack }: ReleasePlan) => ({
+  job,
+  hostVolumes: stack.hostVolumes.map((Name) => ({ Name })),
+});
+
+test('a declaration keeps the volume, applies to its readers, and decides whether instances overlap', () => {
+  for (const source of ['./data', './app.conf'])
+    for (const holds of ['files', 'data']) {
+      const first = plan(declaring(undefined, source));
+      const reader = { image: 'b:1', volumes: [`${source}:/srv:ro`] };
+      const { job, stack } = plan(declaring(holds, source), after(first), { reader });
+      assert.deepEqual(stack.hostVolumes, first.stack.hostVolumes);
+      assert.deepEqual(
+        tasksOf(job).map(({ VolumeMounts }) => VolumeMounts?.[0]?.SeedMode),
+        [holds, holds],
+      );
+      assert.equal(stack.uploads.get('reader')?.[0]?.holds, holds);
+      assert.equal(Boolean(job.TaskGroups?.[0]?.Update?.Surge), holds === 'files');
+      assert.equal(scalingProblem(job, 'web', 2) === undefined, holds === 'files');
+    }
+});
+
+test('a wrong, contradictory or misplaced declaration is reported', () => {
+  assert.throws(() => plan(declaring('file')), /of \/data must be "files" or "data"/);
+  assert.throws(() => plan(declaring('files'), {}, { other: declaring('data') }), /both files and data/);
+  assert.throws(
+    () => plan({ volumes: [{ source: 'data', target: '/a', 'x-serai-mount': 'files' }] }),
+    /type: bind/,
+  );
+  assert.match(notes(plan({ 'x-serai-mount': 'files' })), /"x-serai-mount" is left out/);
+  assert.equal(notes(plan(declaring('files'))), '');
+});
+
+test('a volume that started empty gets late files only while it is declared as files', () => {
+  const withoutDirectory = (web: object, seen: object = {}): ReleasePlan => {
+    const text = JSON.stringify({ name: 'shop', services: { web: { restart: 'always', ...web } } });
+    return plan({}, { ...seen, source: { text, files: { ...files, localFile: () => undefined } } });
+  };
+  const first = withoutDirectory(declaring(undefined));
+  assert.match(notes(plan(declaring(undefined), after(first))), /not uploaded.*x-serai-mount: files/);
+  assert.equal(plan(declaring('data'), after(first)).hcl, first.hcl);
+
+  const late = plan(declaring('files'), after(first));
+  assert.deepEqual(late.stack.hostVolumes, first.stack.hostVolumes);
+  assert.equal(late.stack.uploads.get('web')?.[0]?.isOwnerOnly, false);
+  assert.equal(withoutDirectory(declaring('files'), after(late)).hcl, late.hcl);
+  assert.equal(plan(declaring(undefined), after(late)).hcl, first.hcl);
+});
+
+test("a node's path stays until its recorded source changes", () => {
+  const path = '/old/test/data';
+  const node = { pin: { hostname: 'm1' }, isThisMachine: true, allowsPaths: true };
+  const planned = (source: string, PathSources: object | null): ReleasePlan =>
+    plan({ volumes: [`${source}:/data`] }, { ...mounting(`${path}:/data`), node, record: { PathSources } });
+  const recorded = { [path]: ['test/data'] };
+
+  assert.deepEqual(Object.fromEntries(planned('./test//data/', recorded).stack.pathSources), recorded);
+  assert.deepEqual(tasksOf(planned('./data', recorded).job)[0]?.Config?.['volumes'], ['/shop/data:/data']);
+  assert.match(notes(planned('./data', recorded)), /stays behind in \/old\/test\/data/);
+  assert.match(notes(planned('./data', null)), /\.\/data stays \/old\/test\/data/);
+});
+
+test('an unknown restart policy still means always, with a warning', () => {
+  assert.equal(plan({ restart: 'No' }).hcl, plan({}).hcl);
+  assert.match(notes(plan({ restart: 'No' })), /"No" is unknown, so the service always restarts/);
+  for (const restart of ['no', 'on-failure:3', 'unless-stopped']) assert.equal(notes(plan({ restart })), '');
+});
+
+test('a service is down during its replacement if it has data', () => {
+  const groupOf = (web: object) => must(plan(web).job.TaskGroups?.[0], 'group');
+  const isDown = (before: object, next = before): boolean =>
+    isDownWhileReplaced(groupOf(before), groupOf(next));
+  const data = declaring('data');
+  const startsFirst = { ...data, deploy: { update_config: { order: 'start-first' } } };
+
+  assert.deepEqual([isDown(data), isDown(data, declaring('files'))], [true, false]);
+  for (const web of [{}, { ports: ['81:80'] }, declaring('files'), startsFirst])
+    assert.equal(isDown(web), false);
 });

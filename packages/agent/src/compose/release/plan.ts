@@ -196,6 +196,7 @@ function optionsOf(seen: Inspection): ComposeProject {
     namespace: seen.namespace,
     volumes,
     earlier,
+    earlierPathSources: seen.record?.PathSources,
     oversubscribes: seen.oversubscribes,
     allowEgress: request.allowEgress,
     sharesData: request.sharesData,

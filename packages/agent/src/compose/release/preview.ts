@@ -14,6 +14,7 @@ import {
 import type { ComposeProject } from '../convert/convert.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
 import { withoutKnownShortages } from './apply.ts';
+import { isDownWhileReplaced } from './downtime.ts';
 import type { UpRequest } from './existing-project.ts';
 import { type ImageSources, standsFor } from './image-sources.ts';
 import { narrowedPlan, recreatedGroups, releasedPart } from './selection.ts';
@@ -45,6 +46,8 @@ export async function comparePushed(
   }
   return { pushed, changed, conditions };
 }
+
+const replaced = 'would be replaced';
 
 /** Returns a line for each service of a release, and the groups that no node could run. */
 export async function previewRelease(
@@ -82,12 +85,18 @@ export async function previewRelease(
     if (runsOnce(group))
       return before ? 'would run if it or a service that waits for it is replaced' : 'would run';
     if (!before || isStoppedGroup(before)) return 'would start';
-    if (isReplaced(group)) return 'would be replaced';
+    if (isReplaced(group)) return replaced;
     const condition = Tasks?.map((task) => conditions.get(task.Name)).find(Boolean);
-    if (condition) return `would be replaced only if ${condition}`;
-    if (draft.pulled.includes(Name)) return 'would be replaced if there is a newer image';
+    if (condition) return `${replaced} only if ${condition}`;
+    if (draft.pulled.includes(Name)) return `${replaced} if there is a newer image`;
     return Place ? 'would start its missing replicas' : 'would keep its containers';
   };
+  const down = groups.flatMap((group) => {
+    const before = findTaskGroup(running, group.Name);
+    return before && outcomeOf(group).startsWith(replaced) && isDownWhileReplaced(before, group)
+      ? group.Name
+      : [];
+  });
   const removed = (running?.TaskGroups ?? []).filter(({ Name }) => !findTaskGroup(draft.job, Name));
   // Beside a change, a release does not depend on the unchanged services that are missing already.
   const unplaced = planned?.FailedTGAllocs ?? {};
@@ -96,6 +105,9 @@ export async function previewRelease(
     lines: [
       ...groups.map((group) => `${group.Name}: ${outcomeOf(group)}`),
       ...removed.map(({ Name }) => `${Name}: would be removed`),
+      ...(down.length > 0
+        ? [`Down while being replaced, since the old instance stops first: ${down.join(', ')}`]
+        : []),
     ],
     unplaced: isChange ? withoutKnownShortages(unplaced, seen, draft) : unplaced,
   };

@@ -18,11 +18,11 @@ import type { ReleasePlan } from './plan.ts';
 const declaredServices = (source: ComposeProject): ComposeFile['services'] =>
   resolveCompose({ ...source, profiles: ['*'] }).file.services;
 
-/** Whether a service can write to a named volume or a path, which all its instances would share. */
+/** Whether a service can write to a named volume or a path, which all its instances would share, and which may hold data. */
 export function writesSharedData(source: ComposeProject, name: string): boolean {
   const all = declaredServices(source);
   return declaredMounts(mappingOf(all[name]), all).some(
-    (mount) => mount.type !== 'tmpfs' && mount.source !== '' && !mount.readOnly,
+    (mount) => mount.type !== 'tmpfs' && mount.source !== '' && !mount.readOnly && mount.holds !== 'files',
   );
 }
 

@@ -2,7 +2,7 @@
 // `compose up`: inspects a project, plans its release, checks that no data is at stake, builds, and applies the plan.
 
 import { allowListAttribute, routes } from '@serai/api';
-import { type ComposeDefaults, noSeedsReason, tasksOf } from '#model';
+import { type ComposeDefaults, noSeedsReason, tasksOf, volumeWriterReason } from '#model';
 import type { ComposeProject } from '../convert/convert.ts';
 import { type Finding, findingsOf, rankedFindings } from '../convert/findings.ts';
 import { readLocalDockerSettings } from '../docker/local-settings.ts';
@@ -28,7 +28,7 @@ import { checkWritableLayers } from './writable-layer.ts';
 
 /** A session for `compose up`. */
 export interface UpSession extends PushSession {
-  /** Receives all findings once, before anything is built or changed. */
+  /** Receives all findings before anything is built or changed. */
   readonly report: (findings: readonly Finding[]) => void;
 }
 
@@ -103,13 +103,15 @@ export async function composeUp(
     );
     return await composeUp(session, source, { ...request, withoutSeeds: true });
   }
-  const stopsFirst = unplaced.flatMap(([name, { Surge, NodesExhausted }]) =>
-    Surge && NodesExhausted > 0 ? name : [],
-  );
+  // The running instance is still the single writer of a volume that has just been declared as files.
+  const stopsFirst = unplaced.flatMap(([name, { Surge, NodesExhausted, ConstraintFiltered }]) => {
+    const hasWriter = Object.keys(ConstraintFiltered ?? {}).some((why) => why.endsWith(volumeWriterReason));
+    return Surge && (NodesExhausted > 0 || hasWriter) ? name : [];
+  });
   const smaller = stopsFirst.length > 0 ? planSelected({ ...seen, stopsFirst }, pushed) : plan;
   if (smaller.hcl === plan.hcl) return { plan, outcome, defaults: seen.defaults };
   session.note(
-    `${stopsFirst.join(', ')}: stops before it is replaced, since no node has capacity for a second instance`,
+    `${stopsFirst.join(', ')}: stops before it is replaced, since no node can run a second instance now`,
   );
   return { plan: smaller, outcome: await applyRelease(session, seen, smaller), defaults: seen.defaults };
 }

@@ -78,3 +78,14 @@ test('a rejected upload names the file that was written to meanwhile', async (t)
   edit('pg/17/table');
   await assert.rejects(push(), /table changed during the push: stop the program/);
 });
+
+test('a declaration overrides the guess whether a directory is data, which is uploaded once', async (t) => {
+  const source = mkdtempSync(join(tmpdir(), 'serai-uploads-'));
+  t.after(() => rmSync(source, { recursive: true }));
+  const upload = { paths: [{ source, target: 'seed' }], isSeed: true, user: '', earlier: 'first' };
+  const keptAs = async (holds?: string) => (await listUpload({ ...upload, holds } as never)).kept;
+
+  assert.deepEqual([await keptAs(), await keptAs('data')], [undefined, 'first']);
+  writeFileSync(join(source, 'PG_VERSION'), '17');
+  assert.deepEqual([await keptAs(), await keptAs('files')], ['first', undefined]);
+});

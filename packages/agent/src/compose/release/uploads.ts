@@ -5,7 +5,13 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError, localPlatform } from '#base';
 import { filesId, listFiles, type PackedEntry, type PushResult } from '#images';
-import { olderFilesDirectory, parsePushedReference, pushedReference, shortDigest } from '#model';
+import {
+  mountModeKey,
+  olderFilesDirectory,
+  parsePushedReference,
+  pushedReference,
+  shortDigest,
+} from '#model';
 import type { Upload } from '../convert/service-context.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
 
@@ -48,9 +54,19 @@ async function isDatabase(path: string): Promise<boolean> {
   return only?.isDirectory() === true && !other && (await isDatabase(join(path, only.name)));
 }
 
-/** A database server writes to its volume when it starts. From then on, a node applies no other version of its data. */
-const isSpentSeed = async ({ isSeed, earlier, isRecreated, paths: [path] }: Upload): Promise<boolean> =>
-  isSeed && !isRecreated && earlier !== undefined && path !== undefined && (await isDatabase(path.source));
+/** Data is uploaded once. Without a declaration, only a database server's directory counts as data. */
+const isSpentSeed = async ({
+  isSeed,
+  holds,
+  earlier,
+  isRecreated,
+  paths: [path],
+}: Upload): Promise<boolean> =>
+  isSeed &&
+  !isRecreated &&
+  earlier !== undefined &&
+  path !== undefined &&
+  (holds ? holds === 'data' : await isDatabase(path.source));
 
 /** Maximum size in bytes of an upload that `compose exec` and `restart` compare with the release. A larger one gets no warning. */
 const maxComparedUploadBytes = 16 * 1024 * 1024;
@@ -72,7 +88,10 @@ export async function listUpload(
 ): Promise<ListedUpload> {
   const { paths, earlier, isSeed } = upload;
   if (await isSpentSeed(upload)) {
-    warn(`${paths[0]?.source} is a database, so it is not uploaded again: its volume has its own data`);
+    if (!upload.holds)
+      warn(
+        `${paths[0]?.source} is a database, so it is not uploaded again: its volume has its own data. To say so, add "${mountModeKey}: data" to its mount`,
+      );
     return { entries: [], suffix: '', kept: earlier };
   }
   try {

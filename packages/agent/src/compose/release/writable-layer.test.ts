@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkWritableLayers } from './writable-layer.ts';
+import { adviceAfterMigration, checkWritableLayers } from './writable-layer.ts';
 
 const check = (paths: readonly string[] | undefined, isRunning = true): Promise<string[]> =>
   checkWritableLayers(
@@ -26,4 +26,18 @@ test('a database outside volumes stops the migration while its container runs', 
   const paths = ['/data', '/data/app.sqlite'];
   await assert.rejects(check(paths), /app has the database \/data\/app.sqlite/);
   assert.equal((await check(paths, false)).length, 1);
+});
+
+test('a migration advises removing the containers only if no file stays behind', async () => {
+  const adviceWith = (path: string): Promise<string> =>
+    adviceAfterMigration(
+      {
+        containers: [{ id: 'abc', service: 'app', isRunning: true } as never],
+        writtenPaths: async () => [path],
+      },
+      [{ Name: 'app', Config: {}, VolumeMounts: null }],
+    );
+  assert.match(await adviceWith('/tmp/a'), /^Remove/);
+  for (const path of ['/app/app.db', '/app/app.sqlite'])
+    assert.match(await adviceWith(path), /^Keep .*\/app\/app\./s);
 });

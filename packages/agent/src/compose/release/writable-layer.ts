@@ -4,6 +4,7 @@
 import type { Task } from '@serai/api';
 import { AppError } from '#base';
 import { mountTargets } from '#model';
+import type { LocalComposeProject } from '../docker/local-docker.ts';
 
 /** Temporary files, and what Docker itself adds. */
 const disposable =
@@ -53,6 +54,19 @@ export async function checkWritableLayers<
     );
   }
   return notes;
+}
+
+/** Returns what to do with the stopped containers after a migration. A service may write files as it stops. */
+export async function adviceAfterMigration(
+  local: Pick<LocalComposeProject, 'containers' | 'writtenPaths'>,
+  tasks: Parameters<typeof checkWritableLayers>[1],
+): Promise<string> {
+  const stopped = local.containers.map((each) => ({ ...each, isRunning: false }));
+  const notes = await checkWritableLayers(stopped, tasks, (each) => local.writtenPaths(each));
+  if (notes.length === 0) return 'Remove the stopped containers with "docker compose down", without -v.';
+  return ['Keep the stopped containers until you have saved what you need with "docker cp":', ...notes].join(
+    '\n    ',
+  );
 }
 
 /** Docker also lists mount points, and every directory above a change. */

@@ -34,6 +34,7 @@ export const volumeMountSpec: BlockSpec = blockSpec(VolumeMount, {
     propagation_mode: 'PropagationMode',
     selinux_label: 'SELinuxLabel',
     seed: 'Seed',
+    seed_mode: 'SeedMode',
   },
 });
 

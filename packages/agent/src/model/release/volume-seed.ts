@@ -9,6 +9,18 @@ export const seedsAttribute = 'serai.volume_seeds';
 /** The type of the task event that names the changes of a seed that a volume did not get. */
 export const unseededEventType = 'Volume not updated';
 
+/** The key in the details of that event which names the files that were withheld, and their mount. */
+export const withheldDetail = 'withheld';
+
+/** What a seeded volume holds: `files` that follow their seed, or `data` that is seeded once. */
+export type SeedMode = 'files' | 'data';
+
+/** Whether a value is a `seed_mode`. */
+export const isSeedMode = (value: unknown): value is SeedMode => value === 'files' || value === 'data';
+
+/** The key of a Compose bind mount that declares its `SeedMode`. */
+export const mountModeKey = 'x-serai-mount';
+
 /** Why the scheduler rejects a node without `seedsAttribute`. */
 export const noSeedsReason =
   "client can't fill a volume with files: upgrade it to Serai 0.5.0, or mount them read-only";

@@ -13,6 +13,13 @@ test("a service's own command is recognized with other options, from its task or
     [{}, ['python', 'app.py'], 'python -m alembic upgrade head', false],
     [{}, ['python', 'app.py'], 'python3 -u app.py', true],
     [{}, ['python', 'manage.py', 'runserver'], 'python manage.py migrate', false],
+    [{ command: '/bin/server' }, [], '/bin/server migrate', false],
+    [{}, ['node', 'app.js'], 'node app.js db:migrate', false],
+    [{}, ['redis-server'], 'redis-server redis.conf', true],
+    [{}, ['python', '-m', 'app'], 'python -m alembic upgrade head', false],
+    [{}, ['python', '-m', 'app'], 'python3 -u -m app --debug', true],
+    [{}, ['java', '-jar', '/app.jar'], 'java -jar tool.jar', false],
+    [{}, ['java', '-jar', '/app.jar'], 'java -Xmx1g -jar app.jar', true],
     [{}, [], 'psql', undefined],
     [
       { command: 'sh', args: ['-c', 'prepare && exec redis-server /conf'] },

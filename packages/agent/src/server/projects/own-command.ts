@@ -26,6 +26,15 @@ function normalized([path = '', ...args]: Words): Words {
   return [posix.basename(last), ...rest];
 }
 
+/** Returns a command from the Python module or Java archive on that it runs, if it names one. */
+function fromModule(words: Words): Words | undefined {
+  const at = words.indexOf(words[0]?.startsWith('python') ? '-m' : '-jar');
+  return at < 0 ? undefined : [posix.basename(words[at + 1] ?? ''), ...words.slice(at + 2)];
+}
+
+/** Matches a subcommand, unlike an option, a file or an address. */
+const subcommand = /^[a-z][\w-]*(:[a-z][\w-]*)*$/i;
+
 /** Whether a run has its service's own command, apart from options. Undefined if that command is unknown. */
 export function isOwnCommand(
   job: Job,
@@ -45,7 +54,12 @@ export function isOwnCommand(
   if (own[1] && /\.(py|[cm]?js|ts|rb|php|pl)$/.test(own[1])) {
     if (!given.includes(own[1])) return false;
     [own, given] = [own.slice(1), given.slice(given.indexOf(own[1]))];
+  } else if (fromModule(given)) {
+    own = fromModule(own) ?? own;
+    given = fromModule(given) ?? given;
   }
+  if (startsWith(given, own)) return !subcommand.test(given[own.length] ?? '');
+
   const option = given.findIndex((word) => word.startsWith('-'));
-  return startsWith(given, own) || startsWith(own, option < 0 ? given : given.slice(0, option));
+  return startsWith(own, option < 0 ? given : given.slice(0, option));
 }

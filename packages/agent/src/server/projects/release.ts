@@ -27,6 +27,7 @@ import {
   findProject,
   isGoodRelease,
   type ProjectRow,
+  pathSourcesOf,
   type StateReader,
   type Tx,
   updateProject,
@@ -148,6 +149,7 @@ function plan(
     Profiles: Options.Profiles ?? [],
     Variables: Options.Variables ?? [],
     External,
+    ...pathSourcesOf(project, { current, job }, Options.PathSources),
   };
   const comment = Inputs.Variables.length > 0 ? `${variablesComment}${Inputs.Variables.join(' ')}\n` : '';
   const registration = {

@@ -35,6 +35,7 @@ import { downGroups, reportOtherServices } from './other-services.ts';
 import { rolloutStatus, staleIngressWarnings } from './progress.ts';
 import { hasStoppedFirst, type Rollout, type RolloutData } from './rollout-data.ts';
 import { undoRollout } from './undo.ts';
+import { withheldFileWarnings } from './withheld-files.ts';
 
 /** The change that a rollout would make now. */
 export interface Change {
@@ -198,6 +199,10 @@ async function deploy(run: Rollout<ProjectName>): Promise<void> {
   const isLate = status.kind === 'done' && !(await awaitOldInstances(run, Target.sinceIndex));
   const state = run.context.store.snapshot();
   const current = state.job(run.args.Namespace, run.args.ID);
+  if (status.kind === 'done')
+    await run.warn(
+      ...withheldFileWarnings(state.allocsByJob(run.args.Namespace, run.args.ID), Target.sinceIndex),
+    );
   if (current) await run.warn(...staleIngressWarnings(state, current, Target.sinceIndex));
   await run.save((tx) => {
     const job = tx.jobVersion(run.args.Namespace, run.args.ID, Target.version);

@@ -28,8 +28,8 @@ import { concealedRunEnv, withConcealedRoutes } from './conceal.ts';
 import type { ProjectContext } from './context.ts';
 import { admitConvertedFiles } from './converted-files.ts';
 import { mergeValues } from './merge-values.ts';
-import { isOwnCommand } from './own-command.ts';
 import { projectJob } from './rollout.ts';
+import { sharedVolumesOf, volumeAccessAdvice, withVolumeAccess } from './run-volumes.ts';
 
 type Request = Args<typeof Project_Run>;
 
@@ -51,14 +51,14 @@ export async function runService(
     .allocsByJob(Namespace, ID)
     .some((alloc) => alloc.TaskGroup === Run.Service && !isTerminal(alloc));
   const mode = modeOf(state, parent, {
-    SharesVolumes: (isOwnCommand(parent, Run) ?? isRunning) ? 'others' : 'all',
+    SharesVolumes: sharedVolumesOf(parent, Run, isRunning),
     IsAttached: Run.Attach && guard.has('alloc-exec'),
   });
   const IsAttached = mode?.IsAttached === true;
   if (Run.MustAttach && !IsAttached) return make(Project_Run.reply, { Index: state.index });
 
   const env = concealedRunEnv(context, guard, { parent, env: Run.Env });
-  const run = oneOffJob(parent, oneOffId(parent, stampNow(context)), {
+  const run = oneOffJob(withVolumeAccess(parent, Run), oneOffId(parent, stampNow(context)), {
     ...Run,
     Group: '',
     Task: Run.Service,
@@ -67,6 +67,7 @@ export async function runService(
     isRunning,
     envProject: env.items.size > 0 ? ID : undefined,
   });
+  const advice = run.warnings.length > 0 ? volumeAccessAdvice(parent, Run, mode) : [];
   const files = {
     job: source,
     source: '',
@@ -77,7 +78,7 @@ export async function runService(
   const converted = state.job(Namespace, ID) ? files : withConcealedRoutes(context, guard, files);
 
   const reply = await startOneOff(context, guard, {
-    run: { ...run, warnings: [...run.warnings, ...env.warnings, ...converted.warnings] },
+    run: { ...run, warnings: [...run.warnings, ...advice, ...env.warnings, ...converted.warnings] },
     args: { PolicyOverride: false, VaultToken: '' },
     around: (tx, unbound, store) => {
       if (!given && env.items.size === 0) return store(unbound);

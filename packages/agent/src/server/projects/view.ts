@@ -180,6 +180,7 @@ export function projectView(state: StateReader, project: ProjectRow, reading: Re
     Environment: itemsOf(job, project, reading),
     Profiles: inputs?.Profiles ?? null,
     Variables: inputs?.Variables ?? [],
+    PathSources: inputs?.PathSources ?? {},
     NewImages: project.NewImages?.map(({ Index: _, ...image }) => image) ?? [],
     Basis: Object.fromEntries(basisOf(job, inputs?.Profiles)),
   };

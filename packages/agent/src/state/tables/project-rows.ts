@@ -14,6 +14,8 @@ export interface ReleaseInputs {
   readonly Variables: readonly string[];
   /** The items that the files have no value for, as far as they are known. */
   readonly External?: readonly string[];
+  /** The relative sources of bind mounts that each path of a node stands for. */
+  readonly PathSources?: ReleaseOptions['PathSources'];
 }
 
 /** The values in the files of a release. */

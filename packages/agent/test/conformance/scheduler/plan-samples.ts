@@ -19,6 +19,7 @@ export const notCompared: ReadonlySet<string> = new Set([
   ...['UpdateStrategy.Surge', 'MigrateStrategy.Surge', 'Task.PreStop', 'Task.WaitForHealthy', 'Task.Backup'],
   ...['Job.ConfinedUsers', 'Service.Role'],
   'VolumeMount.Seed',
+  'VolumeMount.SeedMode',
   'Job.OneOffMode',
   'TaskGroup.StoppedCount',
   'UpdateStrategy.Handover',

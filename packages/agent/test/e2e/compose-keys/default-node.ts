@@ -99,6 +99,36 @@ export async function checkWritableMounts(machine: ComposeMachine): Promise<void
   assert.match(await compose('down -purge -p shop2'), /Deleted host volume mounts\/shared\.media/);
 }
 
+export async function checkDeclaredMounts(machine: ComposeMachine): Promise<void> {
+  const { write, define, compose, sh } = await deployer(machine, 'declared');
+  const declare = (holds?: string): void => {
+    const volumes = ['/site', '/late'].map((target) => ({
+      type: 'bind',
+      source: `.${target}`,
+      target,
+      'x-serai-mount': holds,
+    }));
+    define({ cms: { ...base, volumes } });
+  };
+  write({ 'site/page': 'one\n', 'site/count': '0\n' });
+  declare();
+  await compose('up');
+  sh('cms', 'echo 9 >/site/count; echo own >/late/own');
+
+  write({ 'site/page': 'two\n', 'site/logo': '\0', 'late/conf': 'late\n' });
+  const withheld = await compose('up');
+  assert.match(withheld, /without your changes to logo, page in \/site.*x-serai-mount: files/);
+  assert.match(withheld, /\.\/late are not uploaded.*\n==> Released/);
+
+  declare('files');
+  assert.doesNotMatch(await compose('up'), /x-serai-mount/);
+  assert.equal(sh('cms', 'echo $(cat /site/page /site/count /late/*)'), 'two 9 late own');
+  await assert.rejects(
+    compose('run -i=false -volume-access=ro cms touch /site/run'),
+    /Read-only file system/,
+  );
+}
+
 export async function checkPrivateInputs(machine: ComposeMachine): Promise<void> {
   const { daemon } = machine;
   const { write, define, compose, sh, container } = await deployer(machine, 'private');

@@ -684,6 +684,7 @@ job "everything" {
         propagation_mode = "host-to-task"
         selinux_label    = "Z"
         seed             = "local/seed"
+        seed_mode        = "files"
       }
       csi_plugin {
         id                     = "plug"

@@ -33,7 +33,7 @@ from the cache.`,
     'build-arg': {
       kind: 'list',
       hint: 'key=value',
-      help: 'Build argument. This machine keeps it until the next "build" or "up -build".',
+      help: 'Build argument. This machine keeps it until the next "build" or "up -build", or until the files change it.',
     },
     'no-cache': { kind: 'bool', help: 'Do not use the build cache.' },
   },

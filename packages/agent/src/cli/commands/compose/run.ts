@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { routes, type ServiceRun, type Static } from '@serai/api';
+import { routes, type ServiceRun, type Static, unlessStatus } from '@serai/api';
 import { AppError, UsageError } from '#base';
 import { checkServersRelease, commandWords, findComposeDefaults } from '#compose';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
@@ -49,6 +49,11 @@ Exits with the command's exit code, or with 125 if it could not be run or follow
       hint: 'source:target',
       help: 'Also mount a volume of the project, or a path with ":ro".',
     },
+    'volume-access': {
+      kind: 'text',
+      hint: 'rw|ro',
+      help: 'With "rw", even the command of a running service can write to its volumes. With "ro", all are read-only.',
+    },
     detach: { ...detach, alias: 'd' },
     rm: { kind: 'bool', help: 'As in Docker Compose. The container is always removed.' },
     'no-deps': { kind: 'bool', help: 'Start no other service.' },
@@ -68,6 +73,7 @@ Exits with the command's exit code, or with 125 if it could not be run or follow
     const api = connect(context, flags);
     const wanted = requestOf(context, flags, { service, words, isTty: terminal.isTty });
     const isUpgraded = await runsServices(context, api, flags);
+    await checkVolumeAccess(api, id, wanted);
     const { files, pulls = false } = isUpgraded
       ? await prepareRun(withOutputOnStderr(context), flags, { api, id, service })
       : {};
@@ -127,11 +133,27 @@ function requestOf(
     Command: (words[0] === '--' ? words.slice(1) : words).map(literal),
     Entrypoint: given.length === 1 && given[0]?.includes(' ') ? commandWords(given[0]).map(literal) : given,
     Env: parseEnv(composeEnvPairs(flags.list('env'), context.env)),
+    VolumeAccess: flags.text('volume-access'),
     User: flags.text('user'),
     WorkDir: literal(flags.text('workdir')),
     Attach: flags.bool('i') && !flags.bool('detach'),
     Tty: wantsTty && !flags.bool('no-tty') && !flags.bool('no-TTY'),
   };
+}
+
+/** Throws if `-volume-access` is invalid, or if the servers would ignore it. */
+async function checkVolumeAccess(
+  { client }: Api,
+  id: string,
+  { VolumeAccess }: Pick<Request, 'VolumeAccess'>,
+): Promise<void> {
+  if (VolumeAccess === '') return;
+  if (!['rw', 'ro'].includes(VolumeAccess)) throw new UsageError('-volume-access takes rw or ro');
+
+  // Both fields came with the same version.
+  const project = await unlessStatus([404], client.value(routes.project.get, { params: { id } }));
+  if (project && !project.PathSources)
+    throw new AppError('unsupported', '-volume-access needs servers with Serai 0.6.0: upgrade them first');
 }
 
 /** Whether the servers are newer than 0.4.0. Throws if they aren't, and would ignore part of the request. */
@@ -144,7 +166,9 @@ async function runsServices(
     await checkServersRelease(composeSession(api, context));
     return true;
   } catch (error) {
-    const needsThem = (['workdir', 'pull', 'build', 'volume'] as const).some((name) => flags.has(name));
+    const needsThem = (['workdir', 'pull', 'build', 'volume', 'volume-access'] as const).some((name) =>
+      flags.has(name),
+    );
     if (AppError.from(error).code !== 'unsupported' || needsThem) throw error;
     return false;
   }

@@ -24,7 +24,6 @@ import { confirmNewLoss } from '../../guard.ts';
 import { withHangupAsInterrupt } from '../../hangup.ts';
 import { monitorExit } from '../../monitor/evaluation-monitor.ts';
 import { withPushProgress } from '../../output/push-progress.ts';
-import { failedGroups } from '../../sections/placement-failures.ts';
 import { awaitProject, detachFromProject, followProject } from './follow.ts';
 import {
   composeConversionFlags,
@@ -39,6 +38,7 @@ import {
   warnAboutTimeouts,
 } from './project.ts';
 import { secondWriterLines, withReplicas } from './scale.ts';
+import { unplacedLines } from './unplaced.ts';
 
 /** The `serai compose up` command. */
 export const command = defineCommand({
@@ -170,7 +170,7 @@ async function up(
     });
   const { lines, unplaced } = await previewRelease(session, source, request);
   session.step([`Dry run of "${id}": nothing was changed`, ...lines].join('\n    '));
-  for (const { title, reasons } of failedGroups(unplaced)) context.ui.error([title, ...reasons].join('\n  '));
+  for (const line of unplacedLines(unplaced)) context.ui.error(line);
   return Object.keys(unplaced).length > 0 ? monitorExit.placementFailure : monitorExit.ok;
 }
 
@@ -222,8 +222,7 @@ export async function release(
   if ('unplaced' in outcome) {
     const groups = Object.keys(outcome.unplaced).join(', ');
     ui.error(`==> Failed to release "${id}": no node can run ${groups} now. The release was not submitted`);
-    for (const { title, reasons } of failedGroups(outcome.unplaced, plan.spec))
-      ui.error([title, ...reasons].join('\n  '));
+    for (const line of unplacedLines(outcome.unplaced, plan.spec)) ui.error(line);
     // If a node was only short of resources, its settings are fine.
     if (
       plan.requirements !== '' &&
@@ -235,8 +234,10 @@ export async function release(
   const change = { id, operation: outcome.operation, verb: 'release', mayLackCapacity, waitSeconds };
   if (returnsAtOnce?.(defaults)) return await detachFromProject(context, api, change);
   if (isOperationOpen(change.operation)) session.step(`Releasing "${id}"`);
-  const onSuccess = async (): Promise<void> =>
+  const onSuccess = async (): Promise<void> => {
+    session.report(plan.findings.filter(({ kind }) => kind === 'withheld'));
     ui.output([`==> Released "${id}"`, ...(await composeAddresses(session, id))].join('\n    '));
+  };
   return await awaitProject(context, api, { ...change, onSuccess, showsEvaluation: mayLackCapacity });
 }
 

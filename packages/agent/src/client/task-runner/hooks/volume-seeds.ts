@@ -7,6 +7,7 @@ import { dirname, join } from 'node:path';
 import type { VolumeMount } from '@serai/api';
 import { KeyedSemaphore, SafeDir } from '#base';
 import type { Mount } from '#drivers';
+import { withheldDetail } from '#model';
 import { taskEnv } from '../../task/env-builder.ts';
 import { taskEvents } from '../../task/task-events.ts';
 import type { TaskContext, TaskHook } from '../../task/task-hook.ts';
@@ -29,19 +30,31 @@ function linkPath({ alloc, task }: TaskContext, volume: string): string {
 const named = (paths: readonly string[]): string =>
   `${paths.slice(0, namedFiles).join(', ')}${paths.length > namedFiles ? ', …' : ''}`;
 
-function notesOf(
+/** Reports the files that seeding has deleted or withheld. */
+function report(
+  context: TaskContext,
   { isFile, held, deleted }: Awaited<ReturnType<typeof seedVolume>>,
-  { target, readOnly }: Mount,
-  isInUse: boolean,
-): string[] {
-  const notes =
-    deleted.length > 0 ? [`deleted ${named(deleted)} in ${target}, which your files no longer have`] : [];
+  { target, readOnly, mode, isInUse }: Mount & { readonly mode: string; readonly isInUse: boolean },
+): void {
+  if (deleted.length > 0)
+    context.emit(
+      taskEvents.unseeded(`deleted ${named(deleted)} in ${target}, which your files no longer have`),
+    );
+
+  const awaitsWriter = isInUse && mode !== 'files';
   // The writer applies or reports them when it is replaced.
-  if (held.length === 0 || (readOnly && isInUse)) return notes;
-  const why = isInUse
+  if (held.length === 0 || (readOnly && awaitsWriter)) return;
+
+  const what = isFile ? target : `${named(held)} in ${target}`;
+  const why = awaitsWriter
     ? 'since another instance can write there: stop all its writers and start them again, or mount it read-only'
     : "to keep the service's data there: make them in the container";
-  return [...notes, `your changes to ${isFile ? '' : `${named(held)} in `}${target} are not applied, ${why}`];
+  context.emit(
+    taskEvents.unseeded(`your changes to ${what} are not applied, ${why}`, {
+      [withheldDetail]: what,
+      seed_mode: mode,
+    }),
+  );
 }
 
 const taskKey = ({ alloc, task }: TaskContext): string => `${alloc.ID} ${task.Name}`;
@@ -74,13 +87,15 @@ export const volumeSeedsHook = ({ csi }: { readonly csi: Pick<CsiVolumes, 'mount
           const isInUse = [...writers].some(
             ([key, paths]) => key !== taskKey(context) && paths.includes(mount.source),
           );
+          const mode = asked.SeedMode ?? '';
           const outcome = await seedVolume(new SafeDir(mount.source), seed, {
             job,
+            mode,
             isRestart: !first,
             isInUse,
             signal,
           });
-          for (const note of notesOf(outcome, mount, isInUse)) context.emit(taskEvents.unseeded(note));
+          report(context, outcome, { ...mount, mode, isInUse });
           return outcome.isFile;
         });
         const source = isFile ? linkPath(context, mount.source) : mount.source;

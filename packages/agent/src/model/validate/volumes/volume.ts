@@ -5,6 +5,7 @@ import type { Job, Static, Task, TaskCSIPluginConfig, TaskGroup, VolumeRequest }
 import { hasHealthCheck } from '../../availability.ts';
 import { isSystemLike } from '../../job-status.ts';
 import { unqualifiedVolumeName } from '../../release/created-volumes.ts';
+import { isSeedMode } from '../../release/volume-seed.ts';
 import { type ErrorList, quote } from '../error-list.ts';
 
 /** The valid values of a CSI volume's `access_mode`, which says how many nodes may read and write it. */
@@ -121,6 +122,10 @@ export function validateMounts(errors: ErrorList, task: Task, group: TaskGroup):
     errors.addIf(
       !['private', 'host-to-task', 'bidirectional'].includes(mount.PropagationMode),
       `Volume Mount (${i}) has an invalid propagation mode: ${quote(mount.PropagationMode)}`,
+    );
+    errors.addIf(
+      Boolean(mount.SeedMode) && !(mount.Seed && isSeedMode(mount.SeedMode)),
+      `Volume Mount (${i}) has a seed_mode, which needs a seed and must be "files" or "data"`,
     );
     if (!mount.Seed) continue;
     const volume = group.Volumes?.[mount.Volume];

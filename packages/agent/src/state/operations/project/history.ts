@@ -161,6 +161,7 @@ function inputsOf(state: StateReader, project: ProjectRow, job: Job): ReleaseInp
   const [first = ''] = state.jobSubmission(job.Namespace, job.ID, job.Version)?.Source.split('\n', 1) ?? [];
   return {
     Profiles: null,
+    ...(current?.Inputs.PathSources && { PathSources: current.Inputs.PathSources }),
     Variables: first.startsWith(variablesComment)
       ? first.slice(variablesComment.length).split(' ')
       : (current?.Inputs.Variables ?? []),

@@ -16,7 +16,7 @@ import {
   sharedVolumePrefix,
   writableSources,
 } from '#model';
-import type { ProjectRow, ServiceRow } from '../../tables/project-rows.ts';
+import type { ProjectRow, ReleaseInputs, ServiceRow } from '../../tables/project-rows.ts';
 
 /** Number of services that a project remembers. Those that were left out first are forgotten. */
 const keptServices = 200;
@@ -58,6 +58,20 @@ export const knownServices = ({ Services }: ProjectRow, job: Job | undefined): r
 export const ownVolumes = (project: ProjectRow, job: Job | undefined): string[] => [
   ...new Set(knownServices(project, job).flatMap(({ OwnVolumes }) => OwnVolumes)),
 ];
+
+/** Returns the sources of a release's host paths, and the earlier ones of the services that it keeps or leaves out. */
+export function pathSourcesOf(
+  project: ProjectRow | undefined,
+  { current, job }: { readonly current: Job | undefined; readonly job: Job },
+  given: ReleaseInputs['PathSources'],
+): Pick<ReleaseInputs, 'PathSources'> {
+  const earlier = project?.Releases.find(({ Number: number }) => number === project.Current)?.Inputs
+    .PathSources;
+  const services = withServicesOf(project && knownServices(project, current), job);
+  const paths = new Set(services.flatMap(({ Paths }) => Object.values(Paths ?? {})));
+  const known = Object.entries({ ...earlier, ...given }).filter(([path]) => paths.has(path));
+  return known.length > 0 ? { PathSources: Object.fromEntries(known) } : {};
+}
 
 /** Adds a task's mounts to those that are remembered. One is forgotten when something else is mounted in its place. */
 function withMounts(

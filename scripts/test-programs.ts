@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Installs the external programs that tests need, where possible. Otherwise those tests are skipped.
-// `npm run test:system` runs this script first.
+// `npm run test:system` runs this script first. An argument selects one source, so that CI can use them side by side.
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -208,8 +208,12 @@ async function installPackages(): Promise<void> {
 }
 
 const peersDirectory = join(import.meta.dirname, '../.cache/peers');
-await installPackages();
-await installPatroni(join(peersDirectory, 'patroni'));
-await installPeers(peersDirectory);
-await buildShipped(join(peersDirectory, 'shipped'));
-await fetchDocker(join(peersDirectory, 'docker'));
+const uses = (source: 'apt' | 'conda' | 'go'): boolean => (process.argv[2] ?? source) === source;
+
+if (uses('apt')) {
+  await installPackages();
+  await installPatroni(join(peersDirectory, 'patroni'));
+  await fetchDocker(join(peersDirectory, 'docker'));
+}
+if (uses('conda')) await installPeers(peersDirectory);
+if (uses('go')) await buildShipped(join(peersDirectory, 'shipped'));

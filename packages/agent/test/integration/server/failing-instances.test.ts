@@ -385,3 +385,16 @@ test('a drain does not announce an outage of an instance that awaits its start-f
   await cluster.run(version('2', group));
   assert.equal(isInterruptedByDrain(cluster.state, old), false);
 });
+
+test('a drain keeps an instance that has recovered from an unhealthy verdict, while another fails', async (t) => {
+  const { cluster, instance, report, replaced, drain } = await start(t);
+  cluster.nodeOf(instance(0)).force(instance(0).ID, { status: 'running', healthy: false });
+  await cluster.advance(2_000);
+  assert.equal(instance(0).DeploymentStatus?.Healthy, false);
+  await report(0, passing);
+  await report(1, failing);
+  await drain(0);
+  assert.deepEqual(await replaced(), []);
+  await report(1, passing);
+  assert.deepEqual(await replaced(), [0]);
+});

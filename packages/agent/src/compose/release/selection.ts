@@ -3,7 +3,7 @@
 
 import type { Job, TaskGroup } from '@serai/api';
 import { AppError, UsageError } from '#base';
-import { bindingsOf, findTaskGroup, isStoppedGroup, tasksOf, withStop } from '#model';
+import { bindingsOf, composeDefaultsKey, findTaskGroup, isStoppedGroup, tasksOf, withStop } from '#model';
 import { type ComposeProject, resolveCompose } from '../convert/convert.ts';
 import { networkOwnerOf } from '../convert/network.ts';
 import { dependenciesOf } from '../convert/restart.ts';
@@ -71,9 +71,15 @@ export const releasedPart = ({ job, kept = [] }: ReleasePlan): Job => ({
 /** Every task has the job's metadata, so a change of it would replace the kept services too. */
 function keptMeta(previous: Job, next: Job): Job['Meta'] {
   const changed = Object.keys({ ...previous.Meta, ...next.Meta }).find(
-    (key) => key !== 'compose_build' && previous.Meta?.[key] !== next.Meta?.[key],
+    (key) =>
+      key !== 'compose_build' && key !== composeDefaultsKey && previous.Meta?.[key] !== next.Meta?.[key],
   );
-  if (changed === undefined) return previous.Meta;
+  if (changed === undefined) {
+    // Selecting other defaults replaces nothing.
+    const { [composeDefaultsKey]: _, ...kept } = previous.Meta ?? {};
+    const defaults = next.Meta?.[composeDefaultsKey];
+    return { ...kept, ...(defaults && { [composeDefaultsKey]: defaults }) };
+  }
   throw new AppError(
     'conflict',
     `the setting ${changed} changes for all services: run "serai compose up" without naming any`,

@@ -15,7 +15,15 @@ import {
   withKeys,
   withRelease,
 } from '#model';
-import { knownServices, type StateReader, type Tx, updateProject, upsertJob, withServicesOf } from '#state';
+import {
+  knownServices,
+  type StateReader,
+  scheduledAllocs,
+  type Tx,
+  updateProject,
+  upsertJob,
+  withServicesOf,
+} from '#state';
 import { checkRegistrationAllowed, withServerFields } from '../admission/requests.ts';
 import type { AccessGuard } from '../authz/guard.ts';
 import type { Args, Reply } from '../core/endpoint.ts';
@@ -28,6 +36,7 @@ import { concealedRunEnv, withConcealedRoutes } from './conceal.ts';
 import type { ProjectContext } from './context.ts';
 import { admitConvertedFiles } from './converted-files.ts';
 import { mergeValues } from './merge-values.ts';
+import { isOwnCommand } from './own-command.ts';
 import { projectJob } from './rollout.ts';
 import { sharedVolumesOf, volumeAccessAdvice, withVolumeAccess } from './run-volumes.ts';
 
@@ -45,6 +54,7 @@ export async function runService(
   const [state, Namespace] = [context.store.snapshot(), namespaceOf(request)];
   checkRegistrationAllowed(state);
   const source = given ?? projectJob(state, { Namespace, ID });
+  checkNoScheduledRun(state, source, Run);
   const pulled = Run.Pull ? [Run.Service] : [];
   const parent = given || Run.Pull ? withRelease(source, state.job(Namespace, ID), pulled) : source;
   const isRunning = state
@@ -194,4 +204,14 @@ function storeWithValues(
     ];
     return { ...project, Services, Unread };
   });
+}
+
+/** @throws AppError `conflict` if a run would repeat the work of a scheduled run that has not ended */
+function checkNoScheduledRun(state: StateReader, job: Job, run: Request['Run']): void {
+  const live = scheduledAllocs(state, job).find(({ TaskGroup }) => TaskGroup === run.Service);
+  if (live && isOwnCommand(job, run))
+    throw new AppError(
+      'conflict',
+      `the scheduled run of ${run.Service} has not ended: try again when it has`,
+    );
 }

@@ -5,11 +5,14 @@ import { type TestContext, test } from 'node:test';
 import {
   type Job,
   Job_Validate,
+  make,
   Overview_Attention,
   Project_Control,
   Project_Down,
   Project_Rollback,
+  Project_Run,
   Project_Scale,
+  ServiceRun,
   System_GarbageCollect,
 } from '@serai/api';
 import { must } from '#base';
@@ -103,6 +106,10 @@ test('a run that hangs has no successor and is reported, until it is stopped', a
   assert.deepEqual(await issues(), []);
   await pass(6);
   assert.deepEqual([runs().length, await issues()], [1, ['scheduled-run-hanging']]);
+  await assert.rejects(
+    cluster.call(Project_Run, { JobID, Run: make(ServiceRun, { Service: 'report' }) }),
+    /has not ended/,
+  );
 
   await cluster.stopJob(must(runs()[0], 'run').ID);
   await pass(5);
@@ -194,4 +201,12 @@ test('a schedule follows its time zone, and needs a valid one and upgraded serve
     version: '0.5.0',
   });
   await assert.rejects(project.submit(jobOf('two')), /the server b runs Serai 0\.5\.0/);
+});
+
+test("another service's hung migration holds up no schedule", async (t) => {
+  const { project, runs, pass } = await start(t);
+  project.holdsMigrations = true;
+  await project.submit(jobOf('one'), 'a', { RecreatedGroups: ['migrate'] });
+  await pass(6);
+  assert.equal(runs().length, 1);
 });

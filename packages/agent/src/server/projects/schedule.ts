@@ -9,20 +9,23 @@ import {
   findTaskGroup,
   groupRelease,
   hasFinished,
+  hasRunOnce,
   isScheduledRun,
   isServing,
   isStoppedGroup,
   isTerminal,
   nextRunMs,
   readinessOf,
-  runningMigration,
   runsOnce,
+  tasksUpdated,
+  withDependencies,
 } from '#model';
 import {
   currentRelease,
   findProject,
   isGoodRelease,
   isRunLive,
+  jobOfRelease,
   type NextRun,
   nextRuns,
   recordNextRuns,
@@ -103,10 +106,20 @@ function launch(tx: Tx, job: Job, due: NextRun, { stamp, trackedVersions }: Writ
 
 /** Returns what in its project keeps a service from running now. */
 function obstacleOf(state: StateReader, job: Job, service: string): string | undefined {
-  const release = currentRelease(findProject(state, job.Namespace, job.ID));
-  if (release?.Status === 'running') return 'a release is in progress';
-  if (!release || !isGoodRelease(release)) return 'the current release has not succeeded';
-  if (runningMigration(state.allocsByJob(job.Namespace, job.ID))) return 'a migration is running';
+  // A release that does not change the service has no effect on it, and a first release has no other version to offer.
+  const project = findProject(state, job.Namespace, job.ID);
+  const status = currentRelease(project)?.Status;
+  const good = project && jobOfRelease(state, project, project.Releases.findLast(isGoodRelease));
+  const isProven = good !== undefined && !tasksUpdated(good, job, service);
+  if (!isProven && status === 'running') return 'a release is in progress';
+  if ((!isProven && good) || groupRelease(job, service)?.Pull) return 'the current release has not succeeded';
+
+  const needed = withDependencies(job, [service]);
+  const allocs = state.allocsByJob(job.Namespace, job.ID);
+  const migration = job.TaskGroups?.find(
+    (group) => needed.has(group.Name) && runsOnce(group) && !hasRunOnce(job, group, allocs),
+  );
+  if (migration) return `the migration "${migration.Name}" has not completed`;
   if (awaitsVolume(state, job, service)) return 'one of its volumes is being moved or restored';
 
   const unmet = findTaskGroup(job, service)?.DependsOn?.find((each) => !isMet(state, job, each));
@@ -116,8 +129,7 @@ function obstacleOf(state: StateReader, job: Job, service: string): string | und
 }
 
 function isMet(state: StateReader, job: Job, { Name, Condition }: GroupDependency): boolean {
-  // The release has succeeded, and so have the migrations that it has not left out.
-  if (runsOnce(findTaskGroup(job, Name))) return !groupRelease(job, Name)?.IsUnfinished;
+  if (runsOnce(findTaskGroup(job, Name))) return true;
 
   const allocs = state.allocsByJob(job.Namespace, job.ID).filter(({ TaskGroup }) => TaskGroup === Name);
   const running = allocs.filter((alloc) => alloc.ClientStatus === 'running' && !isTerminal(alloc));

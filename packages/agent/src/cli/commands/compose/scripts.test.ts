@@ -183,3 +183,19 @@ test('a release shows a failing check, and may fail early only if the service la
   }
   assert.deepEqual(seen, [false, true, true, false]);
 });
+
+test('a release of one service may select other defaults', async (t) => {
+  const { cluster, compose } = await scene(t, '}, mail: { image: "mail:1", network_mode: none');
+  assert.match(await compose('up'), /^0 /);
+  assert.match(await compose('up web', '2', '0.4.0'), /^0 /);
+  assert.equal(cluster.job('shop').Release?.ChecksImages, undefined);
+});
+
+test('the start of a stopped project has its whole deadline', async (t) => {
+  const { cluster, node, compose } = await scene(t);
+  node.outcome = () => ({ ...healthyOutcome, check: { Status: 'passing', InTime: true } });
+  assert.match(await compose('up'), /^0 /);
+  await cluster.stopJob('shop');
+  assert.match(await compose('up'), /^0 /);
+  assert.equal(groupRelease(cluster.job('shop'), 'web')?.StartsInTime, false);
+});

@@ -32,8 +32,9 @@ export function withHealthRules(state: StateReader, job: Job, previous: Job | un
     .filter(({ CreateIndex }) => CreateIndex >= job.CreateIndex)
     .sort((a, b) => b.CreateIndex - a.CreateIndex);
   const Groups = { ...job.Release.Groups };
+  // After a stop, a service may start on an empty volume, and no running release needs a quick rollback.
   for (const { Name } of job.TaskGroups ?? [])
-    Groups[Name] = { ...Groups[Name], StartsInTime: startsInTime(Name, allocs, previous) };
+    Groups[Name] = { ...Groups[Name], StartsInTime: !previous?.Stop && startsInTime(Name, allocs, previous) };
 
   // Nodes of Serai 0.5.0 have one rule for the whole job.
   const KeepsDeadline = !checksImages || !Object.values(Groups).some(({ StartsInTime }) => StartsInTime);

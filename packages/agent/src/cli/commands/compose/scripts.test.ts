@@ -199,3 +199,19 @@ test('the start of a stopped project has its whole deadline', async (t) => {
   assert.match(await compose('up'), /^0 /);
   assert.equal(groupRelease(cluster.job('shop'), 'web')?.StartsInTime, false);
 });
+
+for (const [release, rules, expected] of [
+  ['0.4.0', {}, false],
+  ['0.5.0', { ChecksImages: true }, true],
+] as const)
+  test(`a healthy instance from ${release} ${expected ? 'has started in time' : 'may be slow to start'}`, async (t) => {
+    const { cluster, node, compose } = await scene(t);
+    node.outcome = () => ({ ...healthyOutcome, check: { Status: 'passing' } });
+    assert.match(await compose('up'), /^0 /);
+    await cluster.server.context.writes.write('as that release left it', (tx) =>
+      tx.put('jobs', { ...cluster.job('shop'), Release: { StartVersion: 0, Groups: {}, ...rules } }),
+    );
+
+    assert.match(await compose('up', '2'), /^0 /);
+    assert.equal(groupRelease(cluster.job('shop'), 'web')?.StartsInTime, expected);
+  });

@@ -40,6 +40,16 @@ export function tooFewServing(
       each.DeploymentStatus?.Healthy &&
       !isOrderedDown(each),
   );
+  // A rollback withdraws a start-first replacement whose predecessor still runs, whatever that one's checks say now.
+  const isWithdrawn = others.some(
+    (each) =>
+      each.Name === stopped.Name &&
+      each.CreateIndex < stopped.CreateIndex &&
+      (each.Job?.Version ?? 0) > (stopped.Job?.Version ?? 0) &&
+      !isOrderedDown(each),
+  );
+  if (isWithdrawn) return undefined;
+
   const serving = new Set(others.filter(serves).map(({ Name }) => Name));
   if (hasHandedOver || serving.has(stopped.Name) || serving.size >= count - limit) return undefined;
   return `${describeAlloc(stopped)} was taken down, which leaves ${serving.size} of ${count} instances serving`;

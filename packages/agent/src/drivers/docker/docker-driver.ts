@@ -296,7 +296,7 @@ export class DockerDriver implements TaskDriver {
   }
 
   async imageHealthcheck(taskId: string): Promise<ImageHealthcheck> {
-    return imageHealthcheckOf((await this.#images.store.find(this.#get(taskId).image.id))?.Config);
+    return imageHealthcheckOf(await this.#images.store.settings(this.#get(taskId).image.id));
   }
 
   async daemonVerdict(taskId: string): Promise<HealthcheckVerdict | undefined> {
@@ -350,7 +350,7 @@ export class DockerDriver implements TaskDriver {
   async #launch(task: TaskStart, image: UsedImage, context: StartContext): Promise<DockerTask> {
     const config = task.config as DockerTaskConfig;
     const shown = usesLauncher(task)
-      ? await withLauncher(task, (await this.#images.store.find(image.id))?.Config ?? {})
+      ? await withLauncher(task, (await this.#images.store.settings(image.id)) ?? {})
       : task;
     const containerId = await this.#containers.create(shown, image, (text) => context.report(text));
     const running = this.#running(task, { containerId, tty: config.tty, image, reach: addressingOf(config) });

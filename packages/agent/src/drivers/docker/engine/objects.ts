@@ -59,7 +59,8 @@ const Healthcheck = struct('Healthcheck', {
   StartInterval: opt(float),
   Retries: opt(float),
 });
-const ImageConfig = struct('ImageConfig', {
+/** The settings that an image gives its containers. */
+export const ImageConfig = struct('ImageConfig', {
   Volumes: opt(map(any)),
   Entrypoint: opt(list(str)),
   Cmd: opt(list(str)),
@@ -70,6 +71,7 @@ const ImageConfig = struct('ImageConfig', {
 /** Docker's response to `GET /images/{name}/json`. */
 export const ImageInspect = struct('ImageInspect', {
   Id: str,
+  Os: opt(str),
   RepoTags: list(str),
   RepoDigests: opt(list(str)),
   Metadata: opt(struct('Metadata', { LastTagTime: opt(str) })),

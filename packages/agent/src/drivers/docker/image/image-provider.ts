@@ -127,7 +127,8 @@ export class ImageProvider {
     const task = { id: `pull/${++this.#pullsAhead}`, owner: { namespace, jobId }, pinnedImage };
     const image = await this.provide({ task, config, refreshes, context: { signal, report: () => {} } });
     this.#clock.after(pulledAheadMs, () => this.store.release(image, task.id), { unref: true });
-    const { RepoDigests, Config } = (await this.store.find(image.id)) ?? {};
+    const { RepoDigests } = (await this.store.find(image.id)) ?? {};
+    const Config = await this.store.settings(image.id);
     const own = parseImage(config.image);
     const command = Config?.Cmd?.[0]?.startsWith('-') === false ? Config.Cmd : Config?.Entrypoint;
     const declared = { volumes: Object.keys(Config?.Volumes ?? {}), ...(command && { command }) };

@@ -4,16 +4,18 @@
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { decode, list, map, str } from '@serai/api';
+import { decode, list, map, str, struct } from '@serai/api';
 import { AppError, type Clock, type Logger, writeFileAtomic } from '#base';
 import { splitDockerImage } from '#model';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { hasErrorCode } from '../engine/engine-error.ts';
-import { ImageInspect } from '../engine/objects.ts';
+import { ImageConfig, ImageInspect } from '../engine/objects.ts';
 import type { ImageOwners } from './image-owners.ts';
 
 /** Maximum number of a repository's local images that a node tags to keep them. The oldest unused ones lose that tag. */
 const maxProtectedImages = 10;
+
+const Container = struct('Container', { Id: str, Config: ImageConfig });
 
 /** The Docker image that a task's container runs from. */
 export interface UsedImage {
@@ -82,6 +84,33 @@ export class ImageStore {
       if (hasErrorCode(error, 'not-found')) return undefined;
       throw error;
     }
+  }
+
+  /**
+   * Returns an image's settings. The containerd store skips a layer that it has in another compression, and Docker
+   * before 29.1.2 then reports neither platform nor settings. A container of the image still gets them.
+   */
+  async settings(Image: string): Promise<ImageInspect['Config']> {
+    const found = await this.find(Image);
+    if (found?.Os !== '') return found?.Config;
+
+    const what = `reading the settings of the image ${Image}`;
+    const read = async (Cmd?: string[]): Promise<ImageInspect['Config']> => {
+      const { Id } = await this.#engine.read(Container, 'POST', '/containers/create', {
+        what,
+        body: { Image, Cmd },
+      });
+      try {
+        return (await this.#engine.read(Container, 'GET', `/containers/${Id}/json`, { what })).Config;
+      } finally {
+        await this.#engine.call('DELETE', `/containers/${Id}`, { what, query: { v: 1 } });
+      }
+    };
+    return await read().catch(async (error: unknown) => {
+      if (!hasErrorCode(error, 'invalid')) throw error;
+      // The image has no command.
+      return { ...(await read(['/never-started'])), Cmd: null };
+    });
   }
 
   /** IDs of all images on the node. */

@@ -177,6 +177,16 @@ async function fetchDocker(directory: string): Promise<void> {
   attempt("Debian 14's Docker", () => run('bash', ['scripts/test/fetch-docker.sh', directory]));
 }
 
+/** Installs a package from npm's registry into a directory of its own. */
+async function installFromNpm(directory: string, name: string, version: string): Promise<void> {
+  const manifest = join(directory, 'node_modules', name, 'package.json');
+  if (existsSync(manifest) && JSON.parse(readFileSync(manifest, 'utf8')).version === version) return;
+  if (!(await mayInstall(`${name} ${version} from npm, in ${directory}`))) return;
+  attempt(`${name} ${version}`, () =>
+    run('npm', ['install', `--prefix=${directory}`, '--no-audit', `${name}@${version}`]),
+  );
+}
+
 /**
  * Installs missing packages when run as root on Debian or Ubuntu. Elsewhere, the tests that need them are skipped with
  * a message.
@@ -215,5 +225,10 @@ if (uses('apt')) {
   await installPatroni(join(peersDirectory, 'patroni'));
   await fetchDocker(join(peersDirectory, 'docker'));
 }
-if (uses('conda')) await installPeers(peersDirectory);
+if (uses('conda')) {
+  await installPeers(peersDirectory);
+  await installFromNpm(join(peersDirectory, 'oldest-node'), `node-linux-${process.arch}`, '22.18.0');
+  if (process.env['SERAI_TEST_FULL'] === '1')
+    await installFromNpm(join(peersDirectory, 'npm'), 'npm', '12.2.3');
+}
 if (uses('go')) await buildShipped(join(peersDirectory, 'shipped'));

@@ -31,13 +31,11 @@ export function npmPackage(release: Release): string {
   return join(release.out, `serai-${release.version}.tgz`);
 }
 
-/** Packs the bundle, without what only an agent uses, with a launcher for the user's own Node. */
-export function cliPackage({ version, work, out }: Release): string {
-  const folder = join(work, 'cli');
+/** Writes the files of the CLI's package: the bundle, without what only an agent uses, and a launcher for the user's Node. */
+export function cliTree(bundle: string, folder: string, version: string): void {
   const dist = join(folder, 'dist');
-  cpSync(join(work, 'bundle'), dist, { recursive: true });
-  for (const name of ['compile-cache', 'native', 'ui'])
-    rmSync(join(dist, name), { recursive: true, force: true });
+  const leftOut = ['compile-cache', 'native', 'ui'].map((name) => join(bundle, name));
+  cpSync(bundle, dist, { recursive: true, filter: (path) => !leftOut.includes(path) });
   const build = JSON.parse(readFileSync(join(dist, 'build.json'), 'utf8'));
   writeFileSync(join(dist, 'build.json'), JSON.stringify({ ...build, installed: 'CLI package' }));
   const manifest = {
@@ -54,6 +52,11 @@ export function cliPackage({ version, work, out }: Release): string {
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest, undefined, 2)}\n`);
   writeFileSync(join(folder, 'serai'), packageFile('cli-launcher'), { mode: 0o755 });
   cpSync(join(root, 'LICENSE'), join(folder, 'LICENSE'));
+}
+
+export function cliPackage({ version, work, out }: Release): string {
+  const folder = join(work, 'cli');
+  cliTree(join(work, 'bundle'), folder, version);
   run('npm', ['pack', folder, `--pack-destination=${out}`]);
   return join(out, `serai-cli-${version}.tgz`);
 }

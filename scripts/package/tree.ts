@@ -27,22 +27,21 @@ const files = join(root, 'scripts/package/files');
 export const packageFile = (name: string): string => readFileSync(join(files, name), 'utf8');
 
 /** Returns the directory of the pinned Node for an architecture, from this checkout or else from the registry. */
-export function nodeFolder({ work }: Release, arch: Arch): string {
+export function nodeFolder({ work }: Pick<Release, 'work'>, arch: Arch): string {
   const name = `node-linux-${arch}`;
   const installed = join(root, 'node_modules', name);
   if (existsSync(join(installed, 'bin/node'))) return installed;
   const version = manifest().optionalDependencies[name] ?? '';
   const kept = join(dirname(work), `${name}-${version}`);
   if (existsSync(kept)) return kept;
-  const [{ filename, integrity }] = JSON.parse(
-    run('npm', ['pack', `${name}@${version}`, '--json', `--pack-destination=${work}`]),
-  );
+  run('npm', ['pack', `${name}@${version}`, `--pack-destination=${work}`]);
+  const filename = `${name}-${version}.tgz`;
   const lock = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8'));
   const wanted = lock.packages[`node_modules/${name}`].integrity;
   const found = `sha512-${createHash('sha512')
     .update(readFileSync(join(work, filename)))
     .digest('base64')}`;
-  if (found !== wanted) throw new Error(`${filename} is not what the lockfile names: ${integrity}`);
+  if (found !== wanted) throw new Error(`${filename} is not what the lockfile names: ${found}`);
   const fresh = join(work, name);
   mkdirSync(fresh);
   run('tar', ['xzf', join(work, filename), '--strip-components=1', '-C', fresh]);

@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import {
+  existsSync,
   globSync,
   mkdirSync,
   mkdtempSync,
@@ -16,9 +17,11 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { after, before, type TestContext, test } from 'node:test';
 import { skipUnlessNightly } from '#testing';
+import { run } from '../../../../../scripts/package/release.ts';
+import { nodeFolder } from '../../../../../scripts/package/tree.ts';
 import { root } from '../stage/program.ts';
 import { CleanRoot } from './stage/clean-root.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
@@ -37,7 +40,7 @@ const debian = join(directory, 'debian');
 /** A larger archive would take too long to download over a slow connection. etcd and restic add 30 MB. */
 const maxArchiveBytes = all ? 90e6 : 60e6;
 
-function makePackages(only: string, out: string): void {
+function makePackages(only: string, out: string, env = process.env): void {
   const args = [
     join(root, 'scripts/package.mjs'),
     `--arch=${process.arch}`,
@@ -45,7 +48,7 @@ function makePackages(only: string, out: string): void {
     `--out=${out}`,
   ];
   if (!all) args.push('--fast', '--no-go');
-  execFileSync(process.execPath, args, { cwd: root, stdio: ['ignore', 'ignore', 'pipe'] });
+  execFileSync(process.execPath, args, { cwd: root, env, stdio: ['ignore', 'ignore', 'pipe'] });
 }
 
 const file = (pattern: RegExp): string => {
@@ -159,23 +162,42 @@ test('the build names everything that it lacks, before it does anything', () => 
   assert.doesNotMatch(withoutGo.stderr, /too old/);
 });
 
-for (const source of ['a Git URL', 'the npm package'])
-  test(`npm installs ${source} without warnings, and with the pinned Node`, {
-    skip: skipUnlessNightly(),
-  }, () => {
-    const prefix = mkdtempSync(join(directory, 'npm-'));
-    const out = join(prefix, 'release');
-    if (source === 'the npm package') makePackages('npm', out);
-    const [from = `git+file://${root}`] = globSync(join(out, '*.tgz'));
-    const args = ['install', '--global', '--loglevel=warn', `--prefix=${prefix}`, from];
-    const { status, stderr } = spawnSync('npm', args, { cwd: prefix, encoding: 'utf8' });
-    assert.equal(status, 0, stderr);
-    // Recent versions of npm mention that the package is built by a script.
-    assert.doesNotMatch(stderr, /npm warn (?!install-scripts)/i);
-    const launcher = join(prefix, 'lib/node_modules/serai/serai');
-    const env = { PATH: '/nonexistent' };
-    assert.match(execFileSync(launcher, ['version'], { env, encoding: 'utf8' }), /Installed as npm package/);
-  });
+const npm12 = join(root, '.cache/peers/npm/node_modules/.bin');
+const withNpm12 = { ...process.env, PATH: `${npm12}:${dirname(process.execPath)}:${process.env['PATH']}` };
+const skipWithoutNpm12 = skipUnlessNightly() || (!existsSync(npm12) && 'needs npm 12');
+
+test('npm 12 fetches the Node of another architecture', { skip: skipWithoutNpm12 }, (t) => {
+  t.mock.property(process, 'env', withNpm12);
+  assert.match(run('npm', ['--version']), /^12\./);
+
+  const work = mkdtempSync(join(directory, 'work-'));
+  const node = nodeFolder({ work }, process.arch === 'x64' ? 'arm64' : 'x64');
+  assert.ok(existsSync(join(node, 'bin/node')));
+});
+
+for (const npm of ['npm', 'npm 12'])
+  for (const source of ['a Git URL', 'the npm package'])
+    test(`${npm} installs ${source} without warnings, and with the pinned Node`, {
+      skip: npm === 'npm' ? skipUnlessNightly() : skipWithoutNpm12,
+    }, () => {
+      const withNpm = npm === 'npm' ? process.env : withNpm12;
+      const prefix = mkdtempSync(join(directory, 'npm-'));
+      const out = join(prefix, 'release');
+      if (source === 'the npm package') makePackages('npm', out, withNpm);
+      const [from = `git+file://${root}`] = globSync(join(out, '*.tgz'));
+      const args = ['install', '--global', '--loglevel=warn', `--prefix=${prefix}`, from];
+      if (npm === 'npm 12' && source === 'a Git URL') args.push('--allow-git=root');
+      const { status, stderr } = spawnSync('npm', args, { cwd: prefix, env: withNpm, encoding: 'utf8' });
+      assert.equal(status, 0, stderr);
+      // Recent versions of npm mention that the package is built by a script, and the user's own unknown settings.
+      assert.doesNotMatch(stderr, /npm warn (?!install-scripts|Unknown \w+ config)/i);
+      const launcher = join(prefix, 'lib/node_modules/serai/serai');
+      const env = { PATH: '/nonexistent' };
+      assert.match(
+        execFileSync(launcher, ['version'], { env, encoding: 'utf8' }),
+        /Installed as npm package/,
+      );
+    });
 
 test('--out never empties a directory with other files', () => {
   const out = join(directory, 'foreign');

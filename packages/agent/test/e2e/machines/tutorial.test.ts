@@ -8,6 +8,7 @@ import { test } from 'node:test';
 import { newestPrograms, pinnedVersion } from '../../../../../scripts/package/go-programs.ts';
 import { root } from '../stage/program.ts';
 import { curlOn, type Load, startLoad } from './stage/ingress.ts';
+import { installLaptopCli, skipWithoutOldestNode } from './stage/laptop-cli.ts';
 import { holds } from './stage/mesh.ts';
 import type { Newcomer } from './stage/newcomer.ts';
 import {
@@ -18,7 +19,9 @@ import {
 } from './stage/tutorial.ts';
 import { images, startDocker } from './stage/tutorial-docker.ts';
 
-const skip = skipWithoutTutorialMachines('dockerd', 'redis-server', 'redis-cli', 'python3', 'openssl');
+const skip =
+  skipWithoutTutorialMachines('dockerd', 'redis-server', 'redis-cli', 'python3', 'openssl') ||
+  skipWithoutOldestNode();
 const host = 'shop.example.com';
 const example = join(root, 'examples/shop');
 const { steps } = appTutorial;
@@ -42,6 +45,7 @@ test('the app is live and backed up after 10 commands and 40 lines of configurat
 test('the main tutorial works as written', { skip, timeout: 1_800_000 }, async (t) => {
   const machines = await TutorialMachines.boot(t);
   cpSync(example, join(machines.visitor.home, 'shop'), { recursive: true });
+  await installLaptopCli(machines);
   const spare = await machines.add();
   await startDocker(t, machines, images(), { containerd: ['laptop', 'm2', 'm4'] });
   await machines.withLogs(t, async () => {

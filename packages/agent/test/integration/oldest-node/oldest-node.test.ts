@@ -24,11 +24,12 @@ test('the product uses no API that its oldest Node.js lacks', () => {
   assert.match(stdout, /mkdtempDisposable.*AsyncDisposableStack/s);
 });
 
-test("those declarations and the bundle's syntax are for the version that the CLI's package requires", () => {
+test("those declarations, the bundle's syntax and the tested Node.js are for the version that the CLI's package requires", () => {
   const versionIn = (path: string, pattern: RegExp): string =>
     pattern.exec(readFileSync(join(root, path), 'utf8'))?.[1] ?? assert.fail(`${path} lacks ${pattern}`);
   const required = versionIn('scripts/package/plain.ts', /node: '>=([\d.]+)'/);
 
   assert.equal(versionIn('package.json', /"npm:@types\/node@(\d+\.\d+)/), required);
+  assert.equal(versionIn('scripts/test-programs.ts', /'oldest-node'.*'(\d+\.\d+)\.0'/), required);
   assert.equal(versionIn('scripts/bundle.mjs', /nodeTarget = 'node([\d.]+)'/), required);
 });

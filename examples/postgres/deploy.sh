@@ -3,7 +3,10 @@
 set -eu
 cd "$(dirname "$0")"
 
-docker build -t patroni .
+# This machine may have another architecture than the nodes. Their most common platform is listed first.
+platforms=$(serai operator api -X GET /v1/images/platforms) || { echo "$platforms" >&2; exit 1; }
+platform=$(echo "$platforms" | cut -s -d '"' -f 2)
+docker build ${platform:+"--platform=$platform"} -t patroni .
 serai image push patroni
 
 # The first run generates the passwords. -check-index=0 never replaces existing ones.

@@ -33,6 +33,7 @@ export {
   type LocalImage,
   runningEngine,
 } from './push/engine.ts';
+export { imageUserId } from './push/image-user.ts';
 export { needsOwnLogin, pullImage } from './push/private-image.ts';
 export { nodePlatforms, type PushOptions, type PushProgress, type PushResult } from './push/push.ts';
 export { filesId, pushArchive, pushEntries, pushFiles, pushLocalImage } from './push/sources.ts';

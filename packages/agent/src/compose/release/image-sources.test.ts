@@ -26,7 +26,14 @@ function jobOf(image: string, Reference = ''): Job {
 async function choose(
   job: Job | undefined,
   images: readonly LocalImage[],
-  { onNode = '', pull = false, inRegistry = false, isDown = false, isPrivate = false } = {},
+  {
+    onNode = '',
+    pull = false,
+    inRegistry = false,
+    isDown = false,
+    isPrivate = false,
+    isLimited = false,
+  } = {},
 ): Promise<string> {
   const node = { isThisMachine: onNode !== '', pin: { id: onNode } };
   const seen = { job, node, request: { pull }, allocs: [{ TaskGroup: 'app', NodeID: 'own' }] };
@@ -37,7 +44,7 @@ async function choose(
       find: async (name) => (name === 'app:1' ? images[0] : images.find(({ id }) => id === name)),
       isLocalOnly: async ({ digests }) => digests.length === 0,
       isInRegistry: async () => (isDown ? undefined : inRegistry),
-      needsOwnLogin: async () => isPrivate,
+      needsOwnLogin: async () => (isLimited ? undefined : isPrivate),
       fitsNodes: async ({ platform }) => platform === 'linux/amd64',
     },
   );
@@ -93,4 +100,11 @@ test('without the login, -pull does not keep a private image', async () => {
   assert.equal(await choose(stored, []), 'stored');
   assert.equal(await choose(stored, [], { pull: true }), 'private');
   assert.equal(await choose(stored, [], { pull: true, inRegistry: true }), 'nodes');
+});
+
+test('a failed probe makes no image private, and no private image public', async () => {
+  const limited = { isLimited: true, inRegistry: true, pull: true };
+  const stored = jobOf(`serai.invalid/shop/app:${storedTagOf('app:1', true)}@${digestOf('one')}`);
+  assert.equal(await choose(undefined, [], limited), 'nodes');
+  assert.equal(await choose(stored, [], limited), 'private');
 });

@@ -17,7 +17,8 @@ export interface LocalImages {
   /** Undefined if the registry did not respond. False without an engine to ask it. */
   isInRegistry(tag: string): Promise<boolean | undefined>;
   fitsNodes(image: LocalImage): Promise<boolean>;
-  needsOwnLogin(tag: string): Promise<boolean>;
+  /** Undefined if the registry neither served nor denied it. */
+  needsOwnLogin(tag: string): Promise<boolean | undefined>;
 }
 
 /** An image that this machine pulls with its login, and pushes. */
@@ -99,7 +100,7 @@ async function isPulledHere(
   { job }: Seen,
   local: LocalImages,
 ): Promise<boolean> {
-  if (await local.needsOwnLogin(tag)) return true;
+  if ((await local.needsOwnLogin(tag)) ?? isStoredPrivate(tag, job)) return true;
   return isRequired && isStoredPrivate(tag, job) && !(await local.isInRegistry(tag));
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // What the Docker or Podman of this machine knows about the images that a Compose project names.
 
+import { AppError } from '#base';
 import {
   type EngineOptions,
   type ImageEngine,
@@ -65,10 +66,13 @@ export function localImages(session: ComposeSession): LocalImages {
     },
     needsOwnLogin: async (tag) => {
       const engine = await engineOf();
-      return (
-        (engine &&
-          (await attempt(`the registry of ${tag}`, (options) => needsOwnLogin(engine, tag, options)))) ??
-        false
+      if (!engine) return false;
+      return await attempt(`the registry of ${tag}`, (options) =>
+        needsOwnLogin(engine, tag, options).catch((error: unknown) => {
+          options.signal.throwIfAborted();
+          session.warn(`Can't tell whether ${tag} needs your login: ${AppError.from(error).message}`);
+          return undefined;
+        }),
       );
     },
     fitsNodes: async ({ platform }) => (await nodePlatforms(session)).includes(platform),

@@ -26,6 +26,7 @@ import type { ComposeBuild, PushedContent } from '../convert/service-context.ts'
 import type { ConvertedStack } from '../convert/stack.ts';
 import { type ImageSources, isStoredPrivate, type PrivateSource, storedTagOf } from './image-sources.ts';
 import type { ComposeSession } from './session.ts';
+import { uploadOwners } from './upload-owners.ts';
 import { listUpload, uploadReference } from './uploads.ts';
 
 /** A session that can show builds and uploads. */
@@ -96,28 +97,23 @@ class TemporaryImages {
 
 async function buildAndPush(
   session: PushSession,
-  { job, builds, uploads, imagePlatforms }: ConvertedStack,
+  stack: ConvertedStack,
   { job: previous, imageSources, node }: PushBasis,
 ): Promise<PushedContent> {
   const { client, signal, env } = session;
+  const { job, builds, imagePlatforms } = stack;
   const platforms = builds.size > 0 ? await nodePlatforms(session) : [];
   for (const [service, build] of builds) checkPlatform(service, build, platforms);
   const storedId = (service: string): string | undefined => {
     const task = tasksOf(previous).find(({ Name }) => Name === service);
     return task && parsePushedReference(pushedImageOf(task) ?? '')?.id;
   };
-  const push = (service: string, name: string, { id, engine }: LocalImage): Promise<PushResult> =>
-    session.pushing(name, (onProgress) =>
-      pushLocalImage(id, {
-        client,
-        name,
-        prefer: storedId(service) ?? name,
-        signal,
-        env,
-        engine,
-        onProgress,
-      }),
-    );
+  const localIds = new Map<string, string>();
+  const push = (service: string, name: string, { id, engine }: LocalImage): Promise<PushResult> => {
+    localIds.set(service, id);
+    const options = { client, name, prefer: storedId(service) ?? name, signal, env, engine };
+    return session.pushing(name, (onProgress) => pushLocalImage(id, { ...options, onProgress }));
+  };
   await using results = new TemporaryImages();
   const built = new Map<string, BuiltImage>();
   const images = new Map<string, string>();
@@ -158,26 +154,31 @@ async function buildAndPush(
       images.set(service, source.image.id);
     }
   }
-  return { images, files: await pushUploads(session, { job, uploads }) };
+  return { images, files: await pushUploads(session, stack, localIds) };
 }
 
 async function pushUploads(
   session: PushSession,
-  { job, uploads }: Pick<ConvertedStack, 'job' | 'uploads'>,
+  stack: ConvertedStack,
+  localIds: ReadonlyMap<string, string>,
 ): Promise<Map<string, string>> {
   const { client, signal } = session;
+  const withImageUser = uploadOwners(session, stack, localIds);
   const files = new Map<string, string>();
-  for (const [service, own] of uploads)
+  for (const [service, own] of stack.uploads)
     for (const upload of own) {
-      const name = pushedNameOf(job, service, 'files');
+      const name = pushedNameOf(stack.job, service, 'files');
       const listed = await listUpload(upload, session.warn);
+      // An image's user is no part of the comparison, so unchanged files restart nothing.
+      const owned =
+        listed.kept && !upload.isRecreated ? undefined : await withImageUser(upload, listed.entries);
       const push = (): Promise<PushResult> =>
         session.pushing(name, (onProgress) =>
-          pushEntries(listed.entries, { client, name, signal, onProgress }),
+          pushEntries(owned ?? listed.entries, { client, name, signal, onProgress }),
         );
       files.set(
         `${service}/${upload.destination}`,
-        listed.kept ?? uploadReference(name, listed, await push()),
+        listed.kept && !owned ? listed.kept : uploadReference(name, listed, await push()),
       );
     }
   return files;

@@ -142,11 +142,22 @@ export function inspectImage(image: string, options: EngineOptions): Promise<Loc
   });
 }
 
+/**
+ * Calls `save` with the arguments that export an image. If Docker's containerd store has pulled only a foreign platform of
+ * it, that must be named. Other engines lack the flag, and it leaves out further platforms, so it is the second attempt.
+ */
+export function exporting<T>(
+  { id, platform }: LocalImage,
+  save: (words: string[]) => Promise<T>,
+): Promise<T> {
+  return save(['save', '--', id]).catch((error: unknown) =>
+    save(['save', `--platform=${platform}`, '--', id]).catch(() => Promise.reject(error)),
+  );
+}
+
 /** Whether the engine has neither pulled an image from a registry nor pushed it to one. */
-export async function isLocalOnly(
-  { engine, id, digests }: LocalImage,
-  options: EngineOptions,
-): Promise<boolean> {
+export async function isLocalOnly(image: LocalImage, options: EngineOptions): Promise<boolean> {
+  const { engine, id, digests } = image;
   // Podman gives every image a digest, and puts the names without a registry below `localhost`.
   if (engine === 'podman') return digests.every((each) => each.startsWith('localhost/'));
   if (!digests.some((each) => each.endsWith(`@${id}`))) return digests.length === 0;
@@ -159,13 +170,7 @@ export async function isLocalOnly(
     await discard(output);
     return isLocal;
   };
-  return await run(engine, ['save', '--', id], { ...options, read });
-}
-
-/** Returns the arguments that ask an image's registry for it. The daemon needs no TLS on loopback, but this command does. */
-export function manifestArguments(image: string): string[] {
-  const flags = /^(localhost|127(\.\d+){3})[:/]/.test(image) ? ['--insecure'] : [];
-  return ['manifest', 'inspect', ...flags, '--', image];
+  return await exporting(image, (words) => run(engine, words, { ...options, read }));
 }
 
 /** Asks an image's registry for it, with the user's login. @throws AppError if it can't be reached */
@@ -174,8 +179,10 @@ export async function isInRegistry(
   image: string,
   options: EngineOptions,
 ): Promise<boolean> {
+  // The daemon needs no TLS on loopback, but this command does.
+  const flags = /^(localhost|127(\.\d+){3})[:/]/.test(image) ? ['--insecure'] : [];
   try {
-    await run(engine, manifestArguments(image), { ...options, read: discard });
+    await run(engine, ['manifest', 'inspect', ...flags, '--', image], { ...options, read: discard });
     return true;
   } catch (error) {
     // The command prints only text. Docker Hub denies access to a repository that does not exist.

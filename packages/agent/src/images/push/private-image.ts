@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Pulls a private image with this user's `docker login`, so that it can be pushed. The login never leaves this machine.
 
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { any, decode, map, struct } from '@serai/api';
 import { localPlatform } from '#base';
@@ -12,10 +11,10 @@ import {
   type ImageEngine,
   inspectImage,
   type LocalImage,
-  manifestArguments,
   run,
   runningEngine,
 } from './engine.ts';
+import { isPublic, manifestUrl } from './registry-probe.ts';
 
 /** A registry whose login is in a credential store has an empty entry in `auths`. */
 const DockerConfig = struct('DockerConfig', { auths: map(any), credHelpers: map(any) });
@@ -47,27 +46,15 @@ async function hasLogin(engine: ImageEngine, registry: string, options: EngineOp
   return Object.keys({ ...auths, ...credHelpers }).some((address) => hostOf(address) === registry);
 }
 
-/** Whether this user is logged in to an image's registry, and can't get the image without that. */
+/** Whether this user is logged in to an image's registry, and can't get the image without that. @throws if that is unknown */
 export async function needsOwnLogin(
   engine: ImageEngine,
   image: string,
   options: EngineOptions,
 ): Promise<boolean> {
-  if (!(await hasLogin(engine, registryOf(image), options))) return false;
-
-  const directory = await mkdtemp(join(tmpdir(), 'serai-anonymous-'));
-  await using _removal = { [Symbol.asyncDispose]: () => rm(directory, { recursive: true, force: true }) };
-  const path = join(directory, 'config.json');
-  // Without any entry, Docker would use the system's credential store.
-  await writeFile(path, JSON.stringify({ auths: { 'serai.invalid': {} } }));
-  const env = {
-    ...options.env,
-    DOCKER_CONFIG: directory,
-    REGISTRY_AUTH_FILE: path,
-    DOCKER_CONTEXT: undefined,
-    DOCKER_AUTH_CONFIG: undefined,
-  };
-  return !(await succeeds(engine, manifestArguments(image), { ...options, env }));
+  const registry = registryOf(image);
+  if (!(await hasLogin(engine, registry, options))) return false;
+  return !(await isPublic(manifestUrl(registry, image), options.signal));
 }
 
 /** Pulls an image. Disposing of the result removes its name again, unless the engine had that before. */

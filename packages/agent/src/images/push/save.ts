@@ -13,12 +13,11 @@ const pipeBufferBytes = 4 * 1024 * 1024;
 /** Time in milliseconds between reports of the archive's size. */
 const reportEveryMs = 50;
 
-/** Saves a local image as an archive. `onBytes` receives the size so far. */
+/** Runs an engine's `save` command into a file. `onBytes` receives the size so far. */
 export async function saveImage(
-  { engine, image, path }: { readonly engine: ImageEngine; readonly image: string; readonly path: string },
+  { engine, words, path }: { readonly engine: ImageEngine; readonly words: string[]; readonly path: string },
   options: EngineOptions & { readonly onBytes: (bytes: number) => void },
 ): Promise<void> {
-  const words = ['save', '--', image];
   await using file = await open(path, 'w', 0o600);
   const savedBytes = (): number => fstatSync(file.fd).size;
   const timer = systemClock.every(reportEveryMs, () => {

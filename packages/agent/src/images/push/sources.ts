@@ -9,7 +9,7 @@ import { imagePlatformError, isImageDigest, pushedImageName, shortDigest } from 
 import { type ArchivedImage, ImageArchive, unreadableArchive } from '../archive/image-archive.ts';
 import { filesConfig, parseImageConfig } from '../archive/image-config.ts';
 import { checkUnchanged, listFiles, type PackedEntry, type PushedPath, packFiles } from '../files.ts';
-import { type EngineOptions, inspectImage } from './engine.ts';
+import { type EngineOptions, exporting, inspectImage } from './engine.ts';
 import {
   commitImage,
   missingBlobs,
@@ -37,7 +37,8 @@ type Prepared = Awaited<ReturnType<typeof prepare>>;
 /** Pushes an image of the local Docker or Podman. It is saved to a temporary file unless the servers have all of it. */
 export async function pushLocalImage(image: string, given: PushOptions & EngineOptions): Promise<PushResult> {
   const options = await prepare(given);
-  const { engine, id, layers } = await inspectImage(image, given);
+  const local = await inspectImage(image, given);
+  const { engine, id, layers } = local;
   const digests = [...new Set([id, ...layers])];
   if (digests.every(isImageDigest) && (await missingBlobs(digests, options)).size === 0)
     return await commitImage(id, options);
@@ -46,7 +47,7 @@ export async function pushLocalImage(image: string, given: PushOptions & EngineO
     const path = join(directory, 'image.tar');
     const onBytes = (bytes: number): void => given.onProgress?.({ step: 'save', bytes });
     // A name may have moved by now, and one without a tag would save all tags.
-    await saveImage({ engine, image: id, path }, { ...given, onBytes });
+    await exporting(local, (words) => saveImage({ engine, words, path }, { ...given, onBytes }));
     return await pushSaved({ path, what: `the output of "${engine} save"` }, options);
   } finally {
     await rm(directory, { recursive: true, force: true, maxRetries: 3 });

@@ -23,6 +23,7 @@ import { systemClock } from '#base';
 import { adoptedContainer, type TaskStart } from '#drivers';
 import { DockerDaemon } from './docker-box.ts';
 import { type Config, DockerFixture, never, openDriver, testImage } from './docker-fixture.ts';
+import { checkForeignPlatform, checkSkippedLayer } from './incomplete-images.ts';
 import { checkPartialLoads } from './partial-load.ts';
 import { registryUser, startRegistry } from './registry.ts';
 
@@ -519,3 +520,10 @@ test('a container with secret variables runs the command line that Docker would 
 test('the classic store loads only the changed layers of a pushed image, and gets all if it lacks others', async (t) => {
   assert.equal(await checkPartialLoads(t, daemon), isClassic());
 });
+
+if (!isClassic()) {
+  test('the containerd store exports a private image of another architecture', (t) =>
+    checkForeignPlatform(t, daemon));
+  test('an image keeps its settings if the containerd store has skipped a layer', (t) =>
+    checkSkippedLayer(t, daemon));
+}

@@ -11,8 +11,8 @@ import { systemClock } from '#base';
 export const registryUser = { username: 'ann', password: 'correct horse' };
 
 /** Starts the registry and resolves with its address once it responds. It exits with the sandbox. */
-export async function startRegistry(home: string): Promise<string> {
-  const address = '127.0.0.1:5000';
+export async function startRegistry(home: string, port = 5000): Promise<string> {
+  const address = `127.0.0.1:${port}`;
   mkdirSync(home, { recursive: true });
   const users = join(home, 'htpasswd');
   writeFileSync(users, `${registryUser.username}:${hashSync(registryUser.password, 4)}\n`);

@@ -3,11 +3,13 @@
 
 import { AppError } from '#base';
 import {
+  canPull,
   type EngineOptions,
   type ImageEngine,
   inspectImage,
   isInRegistry,
   isLocalOnly,
+  isUnreachable,
   needsOwnLogin,
   nodePlatforms,
   runningEngine,
@@ -17,13 +19,13 @@ import type { ComposeSession } from './session.ts';
 
 /** Milliseconds that `compose up` waits for the local engine or a registry to respond. Then it goes on without. */
 const imageLookupTimeoutMs = 15_000;
-/** The same, for a question that makes the engine export the whole image. */
+/** The same, for a question that makes the engine export or pull the whole image. */
 const imageExportTimeoutMs = 600_000;
 
-/** Returns the images of this machine. One without a running engine has none. */
-export function localImages(session: ComposeSession): LocalImages {
+/** Returns a function that asks the engine or a registry, and gives undefined if that fails or takes too long. */
+function attemptsOf(session: ComposeSession) {
   const { env, signal, clock } = session;
-  const attempt = async <T>(
+  return async <T>(
     what: string,
     ask: (options: EngineOptions) => Promise<T>,
     timeoutMs = imageLookupTimeoutMs,
@@ -40,6 +42,34 @@ export function localImages(session: ComposeSession): LocalImages {
       timer.cancel();
     }
   };
+}
+
+/** Whether an image must be pulled on this machine, or undefined if that is unknown. */
+async function askForLogin(
+  session: ComposeSession,
+  engine: ImageEngine,
+  tag: string,
+): Promise<boolean | undefined> {
+  const attempt = attemptsOf(session);
+  const what = `the registry of ${tag}`;
+  const answer = await attempt(what, (options) =>
+    needsOwnLogin(engine, tag, options).catch((error: unknown) => {
+      options.signal.throwIfAborted();
+      return { error };
+    }),
+  );
+  if (typeof answer !== 'object') return answer;
+
+  // A registry may need a CA, a client certificate or a route that only the engine has.
+  const pull = (options: EngineOptions): Promise<boolean> => canPull(engine, tag, options);
+  if (isUnreachable(answer.error) && (await attempt(what, pull, imageExportTimeoutMs))) return true;
+  session.warn(`Can't tell whether ${tag} needs your login: ${AppError.from(answer.error).message}`);
+  return undefined;
+}
+
+/** Returns the images of this machine. One without a running engine has none. */
+export function localImages(session: ComposeSession): LocalImages {
+  const attempt = attemptsOf(session);
   const own = "this machine's container engine";
   let running: Promise<ImageEngine | undefined> | undefined;
   const engineOf = (): Promise<ImageEngine | undefined> => {
@@ -67,13 +97,7 @@ export function localImages(session: ComposeSession): LocalImages {
     needsOwnLogin: async (tag) => {
       const engine = await engineOf();
       if (!engine) return false;
-      return await attempt(`the registry of ${tag}`, (options) =>
-        needsOwnLogin(engine, tag, options).catch((error: unknown) => {
-          options.signal.throwIfAborted();
-          session.warn(`Can't tell whether ${tag} needs your login: ${AppError.from(error).message}`);
-          return undefined;
-        }),
-      );
+      return await askForLogin(session, engine, tag);
     },
     fitsNodes: async ({ platform }) => (await nodePlatforms(session)).includes(platform),
   };

@@ -57,6 +57,10 @@ export async function needsOwnLogin(
   return !(await isPublic(manifestUrl(registry, image), options.signal));
 }
 
+/** Whether the engine can pull an image, which it then keeps. */
+export const canPull = (engine: ImageEngine, image: string, options: EngineOptions): Promise<boolean> =>
+  succeeds(engine, ['pull', '--quiet', '--', image], options);
+
 /** Pulls an image. Disposing of the result removes its name again, unless the engine had that before. */
 export async function pullImage(
   name: string,

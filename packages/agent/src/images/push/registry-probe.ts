@@ -2,7 +2,7 @@
 // Asks a registry whether an image needs a login. It uses HEAD, which Docker Hub does not count as a pull.
 
 import { decode, str, struct } from '@serai/api';
-import { type HttpResponse, OutboundClient, OutboundError, systemClock } from '#base';
+import { type HttpResponse, isLoopbackHost, OutboundClient, OutboundError, systemClock } from '#base';
 import { splitDockerImage } from '#model';
 
 /** Maximum size in bytes of a registry's response with an anonymous token. A larger one fails the probe. */
@@ -29,15 +29,20 @@ export function manifestUrl(registry: string, image: string): string {
   return `https://${registry === 'docker.io' ? hub : `${registry}/v2`}/${path}/manifests/${digest || tag || 'latest'}`;
 }
 
+/** Whether a probe has failed without any response. */
+export const isUnreachable = (error: unknown): boolean =>
+  error instanceof OutboundError && error.httpStatus === 0;
+
 /** Whether a registry serves a manifest without a login. @throws if it neither serves nor denies it */
 export async function isPublic(manifest: string, signal: AbortSignal): Promise<boolean> {
-  // Only the engine knows a registry's CA, or that it has no TLS. No login is sent here, and no content is used.
-  const client = new OutboundClient({ peer: 'the registry', insecure: true }, systemClock);
   const url = new URL(manifest);
+  // Like Docker, it needs no TLS on loopback.
+  const insecure = isLoopbackHost(url.hostname);
+  const client = new OutboundClient({ peer: 'the registry', insecure }, systemClock);
   const head = (headers = {}): Promise<HttpResponse> =>
     client.send({ method: 'HEAD', url, headers: { accept, ...headers }, accepts, signal }, 0);
   const { status, headers } = await head().catch((error: unknown) => {
-    if (!(error instanceof OutboundError) || error.httpStatus !== 0) throw error;
+    if (!insecure || !isUnreachable(error)) throw error;
     url.protocol = 'http:';
     return head();
   });

@@ -51,7 +51,7 @@ test('a laptop that differs from the nodes', { skip, timeout: 600_000 }, async (
   }
   const laptop = (script: string): Promise<string> => machines.shell(`cd shop; ${script}`, 'laptop');
 
-  await installLaptopCli(machines);
+  await installLaptopCli(machines, { asMac: true });
   await startDocker(t, machines, [], { containerd: ['laptop'] });
   const invited = await machines.shell(
     'serai up; serai namespace apply shop; serai context invite -deployer=shop laptop',

@@ -2,7 +2,7 @@
 // Gives a tutorial's laptop the CLI's own package, on the oldest Node.js that it supports.
 
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { cliTree } from '../../../../../../scripts/package/plain.ts';
 import { manifest } from '../../../../../../scripts/package/release.ts';
@@ -18,13 +18,14 @@ export function skipWithoutOldestNode(): string | false {
   return !existsSync(node) && 'needs the oldest supported Node.js';
 }
 
-/** Installs the package as the laptop's `serai`. It takes the system for macOS, so it runs the code that a Mac does. */
-export async function installLaptopCli(machines: TutorialMachines): Promise<void> {
+/** Installs the package as the laptop's `serai`. With `asMac`, that copy is edited to take the branches that a Mac takes. */
+export async function installLaptopCli(machines: TutorialMachines, { asMac = false } = {}): Promise<void> {
   const local = join(machines.visitor.home, '.local');
   cliTree(join(root, 'dist'), join(local, 'cli'), manifest().version);
-  writeFileSync(join(local, 'mac.cjs'), "Object.defineProperty(process, 'platform', { value: 'darwin' });");
+  for (const file of asMac ? globSync(join(local, 'cli/dist/**/*.mjs')) : [])
+    writeFileSync(file, readFileSync(file, 'utf8').replaceAll('process.platform', '"darwin"'));
   mkdirSync(join(local, 'bin'), { recursive: true });
-  const script = `#!/bin/sh\nexec '${node}' --require '${local}/mac.cjs' '${local}/cli/serai' "$@"\n`;
+  const script = `#!/bin/sh\nexec '${node}' '${local}/cli/serai' "$@"\n`;
   writeFileSync(join(local, 'bin/serai'), script, { mode: 0o755 });
 
   assert.match(await machines.shell('serai version', 'laptop'), /Installed as CLI package/);

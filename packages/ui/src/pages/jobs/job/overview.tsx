@@ -54,6 +54,7 @@ export function Overview({ job, overview }: JobTabProps): JSX.Element {
           job={job}
           title={strings.recentAllocations}
           stableVersion={job.Stable ? job.Version : 0}
+          isHeld={(group) => job.Release?.Groups?.[group]?.HeldVersion === job.Version}
           explained={failing}
         />
       )}
@@ -77,10 +78,11 @@ function Newest(props: {
   readonly job: JobTarget;
   readonly title: string;
   readonly stableVersion?: number;
+  readonly isHeld?: (group: string) => boolean;
   /** The allocations whose output is shown above. */
   readonly explained?: readonly AllocListStub[];
 }): JSX.Element | null {
-  const { job, title, stableVersion = 0, explained = [] } = props;
+  const { job, title, stableVersion = 0, isHeld, explained = [] } = props;
   const result = useLive(
     routes.allocations.list,
     {
@@ -103,8 +105,7 @@ function Newest(props: {
   const since = Math.max(stableVersion, ...healthy.map(({ JobVersion }) => JobVersion));
   const current = value.filter(
     ({ JobVersion, TaskGroup, DesiredStatus }) =>
-      JobVersion >= since ||
-      (DesiredStatus === 'run' && job.Release?.Groups?.[TaskGroup]?.HeldVersion === job.Version),
+      JobVersion >= since || (DesiredStatus === 'run' && isHeld?.(TaskGroup)),
   );
   const failed = current.find(({ ClientStatus }) => ClientStatus === 'failed');
   const troubled = failed ?? current.find((alloc) => allocationState(alloc).tone === 'bad');

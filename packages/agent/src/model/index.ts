@@ -138,6 +138,7 @@ export {
 export * from './release/volume-seed.ts';
 export {
   contestedVolume,
+  multiWriterMode,
   singleWriterMode,
   volumeWriterErrors,
   volumeWriterWarnings,

@@ -28,7 +28,7 @@ export const scheduledGroups = (job: Job | undefined): TaskGroup[] =>
   job?.Type === 'service' ? (job.TaskGroups ?? []).filter(isScheduledGroup) : [];
 
 /** Whether a job is a one-off run that a schedule has started. */
-export const isScheduledRun = ({ OneOff, ID, ParentID }: Job): boolean =>
+export const isScheduledRun = ({ OneOff, ID, ParentID }: Pick<Job, 'OneOff' | 'ID' | 'ParentID'>): boolean =>
   OneOff === true && ID.startsWith(`${ParentID}/scheduled-`);
 
 /** Returns what is wrong with a schedule and how to fix it, as the predicate of a sentence. */

@@ -20,6 +20,8 @@ import { isUnwritten, linkSeededFile, seedVolume } from './seed.ts';
 
 type Files = Readonly<Record<string, string>>;
 
+const names = { ID: 'shop', ParentID: '' };
+
 function scene(t: TestContext) {
   const root = mkdtempSync(join(tmpdir(), 'serai-seed-'));
   t.after(() => rmSync(root, { recursive: true }));
@@ -32,7 +34,7 @@ function scene(t: TestContext) {
     }
   };
   const usual = {
-    job: { CreateIndex: 1, Version: 1 },
+    job: { ...names, CreateIndex: 1, Version: 1 },
     mode: '',
     isRestart: false,
     isInUse: false,
@@ -146,7 +148,7 @@ test('changes wait for a running writer, and a restart does not bring an older s
   assert.deepEqual(await release({ conf: '1' }, { isInUse: true }), []);
   write({ rows: 'live' });
   assert.deepEqual(await release({ conf: '2' }, { isInUse: true }), ['conf']);
-  await start({ job: { CreateIndex: 1, Version: 2 } });
+  await start({ job: { ...names, CreateIndex: 1, Version: 2 } });
   await release({ conf: '1' }, { isRestart: true });
   assert.deepEqual(content(), { conf: '2', rows: 'live' });
 });
@@ -181,14 +183,14 @@ test('a log does not keep a new image and code out, and a run changes nothing', 
   await release({ code: '1' });
   write({ log: 'live' });
   await release({ code: '2', logo: '\0' });
-  const job = { CreateIndex: 2, Version: 0, OneOff: true };
+  const job = { ...names, CreateIndex: 2, Version: 0, OneOff: true };
   await release({ code: 'branch', logo: '\0' }, { job });
   assert.deepEqual(content(), { code: '2', logo: '\0', log: 'live' });
 });
 
 test('a volume that only runs use gets their changes, until a release has it', async (t) => {
   const { release, content } = scene(t);
-  const job = { CreateIndex: 2, Version: 0, OneOff: true };
+  const job = { ...names, CreateIndex: 2, Version: 0, OneOff: true };
   for (const code of ['1', '2']) await release({ code }, { job });
   assert.deepEqual(content(), { code: '2' });
   await release({ code: '2' });
@@ -236,4 +238,31 @@ test('declared data is seeded once, also if that is interrupted', async (t) => {
   await start({ mode: 'data' });
   assert.deepEqual(await release({ a: '2' }, { mode: 'data' }), []);
   assert.deepEqual(content(), { a: '1', b: '1' });
+});
+
+test("a scheduled run brings its release's files, unless a running writer has brought its own", async (t) => {
+  const { release, content } = scene(t);
+  const job = { ID: 'shop/scheduled-1', ParentID: 'shop', CreateIndex: 2, Version: 0, OneOff: true };
+  await release({ code: '1' });
+  await release({ code: '0' }, { job, isInUse: true });
+  assert.deepEqual(content(), { code: '1' });
+  await release({ code: '2' }, { job });
+  assert.deepEqual(content(), { code: '2' });
+});
+
+test('the last file is deleted only from declared files', async (t) => {
+  const { root, start, release, content } = scene(t);
+  await release({ page: '1' }, { mode: 'files' });
+  rmSync(join(root, 'seed/page'));
+  await start();
+  assert.deepEqual(content(), { page: '1' });
+  await start({ mode: 'files' });
+  assert.deepEqual(content(), {});
+});
+
+test('a volume without a seed is unwritten only while it has no file', async (t) => {
+  const { volume, write } = scene(t);
+  assert.equal(await isUnwritten(new SafeDir(volume), t.signal), true);
+  write({ 'd/marker': '' });
+  assert.equal(await isUnwritten(new SafeDir(volume), t.signal), false);
 });

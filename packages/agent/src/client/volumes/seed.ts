@@ -4,9 +4,10 @@
 import { createHash } from 'node:crypto';
 import { link, lstat, mkdir, rm } from 'node:fs/promises';
 import { dirname, join, posix } from 'node:path';
-import { bool, decode, map, type Static, str, struct, uint, zero } from '@serai/api';
+import { bool, decode, type Job, map, type Static, str, struct, uint, zero } from '@serai/api';
 import { AppError, type SafeDir, type SafeOwner, type SafeStat } from '#base';
 import { maxPushedFiles, maxPushedFilesBytes } from '#images';
+import { isScheduledRun } from '#model';
 import { type Contents, mergeSeed } from './seed-merge.ts';
 
 /** Lists what seeds have put into a volume. It is in the volume, so that backups and moves keep it. */
@@ -155,11 +156,7 @@ async function apply(
 
 /** The start of a task that has a seed. */
 interface SeedingStart {
-  readonly job: {
-    readonly CreateIndex: number;
-    readonly Version: number;
-    readonly OneOff?: boolean | undefined;
-  };
+  readonly job: Pick<Job, 'ID' | 'ParentID' | 'CreateIndex' | 'Version' | 'OneOff'>;
   /** The mount's `seed_mode`. */
   readonly mode?: string | undefined;
   readonly isRestart: boolean;
@@ -198,7 +195,8 @@ export async function seedVolume(
   const entries = await readSeed(from, top);
   // It gets no record, since PostgreSQL initializes only an empty directory.
   if (entries.size === 0 && isEmpty) await volume.setAttributes('', attributesOf(top));
-  const outcome = entries.size === 0 ? unchanged : await update(volume, { top, entries }, start);
+  const isApplied = entries.size > 0 || (start.mode === 'files' && (await volume.exists(recordName)));
+  const outcome = isApplied ? await update(volume, { top, entries }, start) : unchanged;
   return { ...outcome, isFile: top.kind !== 'directory' };
 }
 
@@ -252,7 +250,9 @@ async function update(
     isRestart && before.JobCreateIndex === job.CreateIndex && before.JobVersion > job.Version;
   // A run must not change the files that a release serves.
   const IsOfRuns = job.OneOff === true && (before.JobCreateIndex === 0 || before.IsOfRuns);
-  const isGuest = job.OneOff && !IsOfRuns && Object.keys(before.Pending ?? {}).length === 0;
+  // A scheduled run has its release's files, but a running writer may have newer ones from a release of its own.
+  const isOfRelease = !job.OneOff || (isScheduledRun(job) && !isInUse);
+  const isGuest = !isOfRelease && !IsOfRuns && Object.keys(before.Pending ?? {}).length === 0;
   const isFiles = mode === 'files';
   const isCurrent = before.Seed === hash && before.IsOfRuns === IsOfRuns && before.IsFiles === isFiles;
   if (isCurrent || isOutdated || isGuest) return unchanged;

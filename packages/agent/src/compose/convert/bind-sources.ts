@@ -34,6 +34,7 @@ export const filesSeedOf = (mount: ComposeMount, context: ServiceContext): strin
 const changingFile = /\.(log|pem|crt|cer|key)$/i;
 
 const normalized = (source: string): string => normalizedTarget(source.replaceAll('\\', '/'));
+const withoutDots = (source: string): string => source.replace(/^(\.\.?(\/|$))+/, '');
 const slashed = (path: string): string => `${path.replaceAll('\\', '/').replace(/\/$/, '')}/`;
 
 /** Whether a service writes to a path of the project, by mounting it or a directory above it. */
@@ -47,19 +48,18 @@ function isWritten(source: string, { writers, absolute }: ServiceContext): boole
 }
 
 /** Whether a path that the node has mounted so far is this source, although the project may be in another directory now. */
-function isSamePath(
-  earlier: string,
-  source: string,
-  { absolute, earlierPathSources }: ServiceContext,
-): boolean {
+function isSamePath(earlier: string, source: string, context: ServiceContext): boolean {
+  const { absolute, earlierPathSources } = context;
   if (source.startsWith('/')) return posix.resolve(earlier) === posix.resolve(source);
   if (earlier === absolute(source)) return true;
 
   const recorded = earlierPathSources?.[earlier];
-  if (recorded) return recorded.includes(normalized(source));
+  if (recorded && isDataOnThisNode(context)) return recorded.includes(normalized(source));
+  // Only the node can tell another directory from a Compose file that has moved.
+  if (recorded) return recorded.map(withoutDots).includes(withoutDots(normalized(source)));
 
   // Serai 0.5.0 and earlier recorded no sources.
-  const tail = normalized(source).replace(/^(~|(\.\.?(\/|$))+)\/?/, '');
+  const tail = withoutDots(normalized(source)).replace(/^~\/?/, '');
   return slashed(earlier).endsWith(tail === '' ? '/' : `/${tail}/`);
 }
 
@@ -137,7 +137,8 @@ export function recordSource(
 
   const { path } = place;
   pathSources.set(path, [...new Set(pathSources.get(path)).add(normalized(source))]);
-  const isGuessed = !earlierPathSources?.[path] && isDataOnThisNode(context);
+  const recorded = earlierPathSources?.[path];
+  const isGuessed = recorded ? !recorded.includes(normalized(source)) : isDataOnThisNode(context);
   if (path !== absolute(source) && (isGuessed || holds === 'files'))
     remark(
       `${source} stays ${path} on its node, and gets no files from here. To change that, give an absolute path`,

@@ -36,9 +36,18 @@ export function addCopy({ source, target, readOnly }: ComposeMount, isOlder: boo
 function addSeed(mount: ComposeMount, { context, uploads, contents }: Mounts): string {
   const destination = filesSeedOf(mount, context);
   const found = context.localFile(mount.source);
-  const isHere = found !== undefined && found.directory !== 'empty';
+  const isHere = found !== undefined && (found.directory !== 'empty' || mount.holds === 'files');
   if (!found && mount.holds !== 'data')
     context.remark(`${mount.source} is missing here, so its volume stays as it is`);
+
+  const earlier = context.earlier?.get(context.serviceName)?.task?.VolumeMounts;
+  const before = earlier?.find(({ Destination }) => Destination === mount.target);
+  if (isHere && mount.holds === 'files' && before && before.SeedMode !== 'files')
+    context.remark(
+      `${mount.source} is first released as files, so undoing this release may not restore its old files: to get them back, release them again`,
+      'risk',
+    );
+
   uploads.set(destination, isHere ? [{ source: context.absolute(mount.source), target: 'seed' }] : []);
   contents.set(destination, mount.holds);
   return `${destination}/seed`;

@@ -65,7 +65,7 @@ export function composeNames(source: ComposeProject): { readonly project: string
 }
 
 /** Reads a project's files. It also returns the profiles that were chosen, and the variables without and with a value. */
-export function resolveCompose(source: ComposeProject) {
+export function resolveCompose(source: ComposeProject, verbatimKey?: string) {
   const values = { ...source.variables, COMPOSE_PROJECT_NAME: composeNames(source).project };
   const [missing, filled] = [new Set<string>(), new Set<string>()];
   const chosen = source.profiles?.length
@@ -85,6 +85,7 @@ export function resolveCompose(source: ComposeProject) {
     },
     profiles: chosen ?? source.earlierProfiles ?? [],
     named: source.named,
+    verbatimKey,
     readFile: (source.files ?? withoutFiles(values)).readFile,
   });
   return { file, chosen, missing, filled };

@@ -9,6 +9,7 @@ import {
   hostVolumePrefixes,
   mountModeKey,
   mountSources,
+  multiWriterMode,
   type SeedMode,
   singleWriterMode,
 } from '#model';
@@ -30,8 +31,6 @@ import {
 import { attribute, block, type HclNode } from './hcl.ts';
 import type { ComposeService, GroupVolume, ServiceContext } from './service-context.ts';
 import { externalLabelOf, isBorrowed, sharedVolumeOf } from './shared-volumes.ts';
-
-const multiWriterMode = 'single-node-multi-writer';
 
 /** Matches the options of a tmpfs that have an effect in the job. */
 export const carriedTmpfsOptions = /^(mode=[0-7]+|[ug]id=\d+|(no)?exec|nosuid|nodev)$/;

@@ -86,12 +86,14 @@ interface ComposeInput extends ComposeText {
   readonly profiles: ProfileChoice;
   /** Services that are included whatever their profiles. Each is then selected as the profile `service:<name>`. */
   readonly named?: readonly string[] | undefined;
+  /** A key below which nothing is interpolated. */
+  readonly verbatimKey?: string | undefined;
   /** Reads a file that `extends` or `include` names. Throws AppError `not-found` if it does not exist. */
   readonly readFile: (path: string) => string;
 }
 
 /** The file that is being loaded, and the state that all files of one `readCompose` call share. */
-interface Loading extends Pick<ComposeInput, 'filename' | 'scope' | 'readFile'> {
+interface Loading extends Pick<ComposeInput, 'filename' | 'scope' | 'readFile' | 'verbatimKey'> {
   /** The base of its relative paths, relative to the project's directory. */
   readonly directory: string;
   readonly depth: number;
@@ -299,7 +301,7 @@ function copied(
   loading: Loading,
   change: (text: string) => string = (text) => text,
 ): YamlMapping {
-  const { charge } = loading;
+  const { charge, verbatimKey } = loading;
   const copy = (item: unknown): unknown => {
     charge(sizePerValue);
     if (typeof item === 'string') {
@@ -310,7 +312,9 @@ function copied(
     if (Array.isArray(item)) return item.map(copy);
     if (!isYamlMapping(item)) return item;
     for (const key of Object.keys(item)) charge(key.length);
-    return Object.fromEntries(Object.entries(item).map(([key, part]) => [key, copy(part)]));
+    return Object.fromEntries(
+      Object.entries(item).map(([key, part]) => [key, key === verbatimKey ? part : copy(part)]),
+    );
   };
   try {
     return copy(value) as YamlMapping;

@@ -8,8 +8,10 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { decode, map, str } from '@serai/api';
 import { AppError, writeFileAtomic } from '#base';
-import type { ComposeProject } from '../convert/convert.ts';
+import { pushedNameOf } from '#model';
+import { type ComposeProject, composeNames, resolveCompose } from '../convert/convert.ts';
 import type { ComposeBuild } from '../convert/service-context.ts';
+import { mappingOf, stringMap } from '../read/values.ts';
 import type { PushSession } from './push.ts';
 
 const hashOf = (...parts: readonly string[]): string =>
@@ -35,9 +37,18 @@ const overriddenFile = (path: string): string => `${path}.overridden`;
 const readArgs = async (path: string): Promise<ComposeBuild['args'] | null> =>
   existsSync(path) ? decode(map(str), JSON.parse(await readFile(path, 'utf8'))) : null;
 
+/** Returns the `build.args` of a build before interpolation, since each command may have other variables. */
+function writtenArgs(source: ComposeProject, { name }: ComposeBuild): ComposeBuild['args'] {
+  const { job } = composeNames(source);
+  const services = Object.entries(resolveCompose(source, 'args').file.allServices);
+  const [, section] = services.find(([service]) => pushedNameOf(job, service, 'image') === name) ?? [];
+  return stringMap(mappingOf(mappingOf(section)['build'])['args']);
+}
+
 /** Replaces the arguments that later builds get. Docker Compose would keep the image, but a release builds again. */
 export async function saveBuildArgs(
   session: Session,
+  source: ComposeProject,
   builds: Builds,
   args: Readonly<Record<string, string>>,
 ): Promise<void> {
@@ -46,7 +57,7 @@ export async function saveBuildArgs(
     if (Object.keys(args).length === 0) {
       for (const file of path ? [path, overriddenFile(path)].filter(existsSync) : []) await rm(file);
     } else if (path) {
-      const overridden = JSON.stringify(build.args, Object.keys(args));
+      const overridden = JSON.stringify(writtenArgs(source, build), Object.keys(args));
       await writeFileAtomic(overriddenFile(path), overridden, { directoryMode: 0o700 });
       await writeFileAtomic(path, JSON.stringify(args));
     } else
@@ -58,7 +69,11 @@ export async function saveBuildArgs(
 }
 
 /** Adds the saved arguments to builds, and forgets those to which the files have given a new value since. */
-export async function withSavedBuildArgs(session: Session, builds: Builds): Promise<Builds> {
+export async function withSavedBuildArgs(
+  session: Session,
+  source: ComposeProject,
+  builds: Builds,
+): Promise<Builds> {
   const result = new Map(builds);
   for (const [service, build] of builds) {
     const path = argsFile(session, build);
@@ -66,8 +81,9 @@ export async function withSavedBuildArgs(session: Session, builds: Builds): Prom
 
     const saved = { ...(await readArgs(path)) };
     const overridden = await readArgs(overriddenFile(path));
+    const written = writtenArgs(source, build);
     const changed = Object.keys(saved).filter(
-      (name) => overridden && name in build.args && build.args[name] !== overridden[name],
+      (name) => overridden && name in written && written[name] !== overridden[name],
     );
     for (const name of changed) {
       session.note(
@@ -75,7 +91,8 @@ export async function withSavedBuildArgs(session: Session, builds: Builds): Prom
       );
       delete saved[name];
     }
-    if (changed.length > 0 || !overridden) await saveBuildArgs(session, new Map([[service, build]]), saved);
+    if (changed.length > 0 || !overridden)
+      await saveBuildArgs(session, source, new Map([[service, build]]), saved);
     if (Object.keys(saved).length === 0) continue;
 
     session.note(`${service}: is built with ${Object.keys(saved).join(', ')} from the last "compose build"`);

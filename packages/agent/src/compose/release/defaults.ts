@@ -2,6 +2,7 @@
 // Finds the defaults that a Compose command has: those of its environment, its cluster or its project, in that order.
 
 import { hasApiReason, routes, unlessStatus } from '@serai/api';
+import { AppError } from '#base';
 import { type ComposeDefaults, checkComposeDefaults, composeDefaults } from '#model';
 import type { ComposeSession } from './session.ts';
 
@@ -11,6 +12,8 @@ const variable = 'SERAI_COMPOSE_DEFAULTS';
 export interface CommandDefaults extends ComposeDefaults {
   /** The selection that a release stores in its job, or ''. */
   readonly recorded: string;
+  /** Whether the servers are older than Serai 0.6.0. A deployer's token can't read their version. */
+  readonly hasOlderServers: boolean;
 }
 
 /** Returns the defaults for a project, which need not exist. */
@@ -32,5 +35,16 @@ export async function findComposeDefaults(
     warn(`${variable} applies to health checks only with servers of Serai 0.6.0 or later.`);
 
   // Earlier servers would restart all services for the changed metadata.
-  return { ...composeDefaults(own || cluster?.ComposeDefaults, project), recorded: cluster ? own : '' };
+  const recorded = cluster ? own : '';
+  return {
+    ...composeDefaults(own || cluster?.ComposeDefaults, project),
+    recorded,
+    hasOlderServers: !cluster,
+  };
+}
+
+/** Throws if the servers would ignore a key or flag that came with Serai 0.6.0. */
+export function checkServersKnow(name: string, { hasOlderServers }: CommandDefaults): void {
+  if (hasOlderServers)
+    throw new AppError('unsupported', `"${name}" needs servers with Serai 0.6.0: upgrade them first`);
 }

@@ -4,8 +4,8 @@
 import { type HostVolumeStub, type Job, routes } from '@serai/api';
 import { AppError } from '#base';
 import {
+  isPurgedIfUnwritten,
   isPurgedVolume,
-  isSeededVolume,
   projectVariablePath,
   selectedVolumes,
   tasksOf,
@@ -121,7 +121,7 @@ async function confirmPurge(
   const lines = [
     ...volumes.map(({ Name }) => `  host volume ${Name}`),
     ...kept.flatMap(({ Name }) =>
-      job && isSeededVolume(Name) ? `  host volume ${Name}, if it holds only uploaded files` : [],
+      job && isPurgedIfUnwritten(Name, [job]) ? `  host volume ${Name}, if it holds only uploaded files` : [],
     ),
   ];
   if (job || volumes.length > 0)

@@ -374,3 +374,40 @@ test('a service is down during its replacement if it has data', () => {
   for (const web of [{}, { ports: ['81:80'] }, declaring('files'), startsFirst])
     assert.equal(isDown(web), false);
 });
+
+test('away from its node, a path stays with a warning if the Compose file may only have moved', () => {
+  const planned = (source: string, recorded: string, more: object = {}): ReleasePlan =>
+    plan(
+      { volumes: [`${source}:/data`] },
+      {
+        ...mounting('/old/data:/data'),
+        node: { pin: { hostname: 'm1' }, ...more },
+        record: { PathSources: { '/old/data': [recorded] } },
+      },
+    );
+
+  const moved = planned('../data', 'data');
+  assert.deepEqual(tasksOf(moved.job)[0]?.Config?.['volumes'], ['/old/data:/data']);
+  assert.match(notes(moved), /\.\.\/data stays \/old\/data/);
+  assert.doesNotMatch(notes(planned('../data', '../data')), /stays/);
+  assert.match(notes(planned('./data', 'old/data')), /stays behind/);
+  assert.match(
+    notes(planned('./data', '../data', { isThisMachine: true, allowsPaths: true })),
+    /stays behind/,
+  );
+});
+
+test('an emptied directory is uploaded only if it is declared as files', () => {
+  const uploadsOf = (holds?: string): number => {
+    const text = JSON.stringify({ name: 'shop', services: { web: declaring(holds) } });
+    const source = { text, files: { ...files, localFile: () => local['./pg'] } };
+    return plan({}, { ...after(plan(declaring(holds))), source }).stack.uploads.size;
+  };
+  assert.deepEqual(['files', 'data', undefined].map(uploadsOf), [1, 0, 0]);
+});
+
+test('only the release that first declares files warns about its undo', () => {
+  const first = plan(declaring('files'), after(plan(declaring(undefined))));
+  assert.match(notes(first), /undoing this release may not restore/);
+  assert.equal(notes(plan(declaring('files'), after(first))), '');
+});

@@ -74,7 +74,7 @@ export async function composeBuild(
     wanted.map(([name, build]) => [name, { ...build, ...options, args: { ...build.args, ...args } }]),
   );
   await pushProject(session, { ...stack, builds, uploads: new Map() }, { job });
-  await saveBuildArgs(session, new Map(wanted), args);
+  await saveBuildArgs(session, source, new Map(wanted), args);
   await mark('build', [...builds.keys()]);
   return [...builds.keys()];
 }

@@ -2,7 +2,14 @@
 // `compose up`: inspects a project, plans its release, checks that no data is at stake, builds, and applies the plan.
 
 import { allowListAttribute, routes } from '@serai/api';
-import { type ComposeDefaults, noSeedsReason, tasksOf, volumeWriterReason } from '#model';
+import {
+  type ComposeDefaults,
+  hasSeedMode,
+  mountModeKey,
+  noSeedsReason,
+  scheduledGroups,
+  tasksOf,
+} from '#model';
 import type { ComposeProject } from '../convert/convert.ts';
 import { type Finding, findingsOf, rankedFindings } from '../convert/findings.ts';
 import { readLocalDockerSettings } from '../docker/local-settings.ts';
@@ -10,6 +17,7 @@ import { applyRelease, checkAdmission, type ReleaseOutcome } from './apply.ts';
 import { findingsForIngress } from './certificates.ts';
 import { saveBuildArgs, withSavedBuildArgs } from './checkout.ts';
 import { checkJobType, checkProjectData } from './data-checks.ts';
+import { checkServersKnow } from './defaults.ts';
 import { checkSameProject, type UpRequest } from './existing-project.ts';
 import { checkDockerFirewall, hostSettingNotes } from './host-settings.ts';
 import { chooseImageSources, type ImageSources, isPullRequested } from './image-sources.ts';
@@ -19,7 +27,6 @@ import { filesOmittedByMigration } from './migration-changes.ts';
 import { readableNodes } from './nodes.ts';
 import { planRelease, type ReleasePlan } from './plan.ts';
 import { checkImagePlatforms, type PushSession, pushProject } from './push.ts';
-import { checkScheduleSupport } from './schedule-support.ts';
 import { narrowedPlan, releasedPart } from './selection.ts';
 import type { ComposeSession } from './session.ts';
 import { uploadedSecretNotes } from './uploaded-secrets.ts';
@@ -67,7 +74,8 @@ export async function draftRelease(session: UpSession, source: ComposeProject, r
   const draft = planSelected(seen);
   const findings = [...(await checkRelease(session, seen, draft)), ...draft.findings];
   session.report(rankedFindings(await findingsForIngress(session, findings)));
-  await checkScheduleSupport(session, draft.job);
+  if (scheduledGroups(draft.job).length > 0) checkServersKnow('x-serai-schedule', seen.defaults);
+  if (draft.job.TaskGroups?.some(hasSeedMode)) checkServersKnow(mountModeKey, seen.defaults);
   await checkAdmission(session, seen, draft);
   return { seen, draft };
 }
@@ -75,8 +83,8 @@ export async function draftRelease(session: UpSession, source: ComposeProject, r
 /** Like `draftRelease`, and then builds and pushes what the plan needs. */
 export async function prepareRelease(session: UpSession, source: ComposeProject, request: UpRequest) {
   const { seen, draft } = await draftRelease(session, source, request);
-  if (request.build) await saveBuildArgs(session, draft.stack.builds, {});
-  const builds = await withSavedBuildArgs(session, draft.stack.builds);
+  if (request.build) await saveBuildArgs(session, source, draft.stack.builds, {});
+  const builds = await withSavedBuildArgs(session, source, draft.stack.builds);
   const pushed = await pushProject(session, { ...draft.stack, builds }, seen);
   return { seen, pushed, plan: planSelected(seen, pushed) };
 }
@@ -103,15 +111,13 @@ export async function composeUp(
     );
     return await composeUp(session, source, { ...request, withoutSeeds: true });
   }
-  // The running instance is still the single writer of a volume that has just been declared as files.
-  const stopsFirst = unplaced.flatMap(([name, { Surge, NodesExhausted, ConstraintFiltered }]) => {
-    const hasWriter = Object.keys(ConstraintFiltered ?? {}).some((why) => why.endsWith(volumeWriterReason));
-    return Surge && (NodesExhausted > 0 || hasWriter) ? name : [];
-  });
+  const stopsFirst = unplaced.flatMap(([name, { Surge, NodesExhausted }]) =>
+    Surge && NodesExhausted > 0 ? name : [],
+  );
   const smaller = stopsFirst.length > 0 ? planSelected({ ...seen, stopsFirst }, pushed) : plan;
   if (smaller.hcl === plan.hcl) return { plan, outcome, defaults: seen.defaults };
   session.note(
-    `${stopsFirst.join(', ')}: stops before it is replaced, since no node can run a second instance now`,
+    `${stopsFirst.join(', ')}: stops before it is replaced, since no node has capacity for a second instance`,
   );
   return { plan: smaller, outcome: await applyRelease(session, seen, smaller), defaults: seen.defaults };
 }

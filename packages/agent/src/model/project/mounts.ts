@@ -155,8 +155,17 @@ export const isPurgedVolume = (name: string, own: readonly string[]): boolean =>
 
 const isDirectoryVolume = (name: string): boolean => /--(path|files)\.[\w-]*-[0-9a-f]{8}$/.test(name);
 
-/** Whether a host volume was created to be filled with a project's files. */
-export const isSeededVolume = (name: string): boolean => /--files\.[\w-]*-[0-9a-f]{8}$/.test(name);
+/** Whether a purge deletes a directory's volume that no task has written to: not if a version of its job declares data. */
+export function isPurgedIfUnwritten(name: string, versions: readonly Job[]): boolean {
+  const mounts = versions
+    .flatMap(({ TaskGroups }) => TaskGroups ?? [])
+    .flatMap(({ Tasks, Volumes }) =>
+      (Tasks ?? [])
+        .flatMap((task) => task.VolumeMounts ?? [])
+        .filter(({ Volume }) => Volumes?.[Volume]?.Source === name),
+    );
+  return isDirectoryVolume(name) && mounts.every(({ SeedMode }) => SeedMode !== 'data');
+}
 
 /** Returns the volumes that `compose down -purge` deletes, given those of the selected services under the project's name. */
 export const selectedVolumes = (inFiles: readonly string[], job: Job | undefined): string[] =>

@@ -6,6 +6,9 @@ import type { TaskGroup } from '@serai/api';
 /** The node attribute of clients that fill a volume from a `seed`. */
 export const seedsAttribute = 'serai.volume_seeds';
 
+/** The node attribute of clients that honor a `seed_mode`. */
+export const seedModesAttribute = 'serai.volume_seed_modes';
+
 /** The type of the task event that names the changes of a seed that a volume did not get. */
 export const unseededEventType = 'Volume not updated';
 
@@ -17,6 +20,10 @@ export type SeedMode = 'files' | 'data';
 
 /** Whether a value is a `seed_mode`. */
 export const isSeedMode = (value: unknown): value is SeedMode => value === 'files' || value === 'data';
+
+/** Whether a group has a mount with a `seed_mode`, which agents before Serai 0.6.0 ignore. */
+export const hasSeedMode = ({ Tasks }: TaskGroup): boolean =>
+  (Tasks ?? []).some(({ VolumeMounts }) => VolumeMounts?.some(({ SeedMode }) => SeedMode));
 
 /** The key of a Compose bind mount that declares its `SeedMode`. */
 export const mountModeKey = 'x-serai-mount';

@@ -13,6 +13,7 @@ import {
 import {
   attachAttribute,
   deniedPrivilegeRequest,
+  hasSeedMode,
   isDriverUsable,
   keepsUser,
   mayFinish,
@@ -21,6 +22,7 @@ import {
   predatesConfinement,
   privilegeRequests,
   releasesAttribute,
+  seedModesAttribute,
   seedsAttribute,
   usesNodeAccess,
 } from '#model';
@@ -84,12 +86,14 @@ function versionChecks(group: TaskGroup): readonly NodeCheck[] {
   return [{ unique: false, refuse: (node) => (node.Attributes?.[releasesAttribute] ? undefined : reason) }];
 }
 
-/** A client before Serai 0.5.0 would start the task on an empty volume. */
-function seedChecks({ Tasks }: TaskGroup): readonly NodeCheck[] {
-  if (!Tasks?.some(({ VolumeMounts }) => VolumeMounts?.some(({ Seed }) => Seed))) return [];
-  return [
-    { unique: false, refuse: (node) => (node.Attributes?.[seedsAttribute] ? undefined : noSeedsReason) },
-  ];
+/** A client before Serai 0.5.0 would start the task on an empty volume, and one before 0.6.0 would ignore its mode. */
+function seedChecks(group: TaskGroup): readonly NodeCheck[] {
+  if (!group.Tasks?.some(({ VolumeMounts }) => VolumeMounts?.some(({ Seed }) => Seed))) return [];
+  const attribute = hasSeedMode(group) ? seedModesAttribute : seedsAttribute;
+  const reason = hasSeedMode(group)
+    ? 'missing support for x-serai-mount or seed_mode: upgrade the node to Serai 0.6.0, or remove the key'
+    : noSeedsReason;
+  return [{ unique: false, refuse: (node) => (node.Attributes?.[attribute] ? undefined : reason) }];
 }
 
 function attachChecks({ OneOffMode }: Job): readonly NodeCheck[] {

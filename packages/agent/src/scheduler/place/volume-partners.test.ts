@@ -2,7 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { canonicalizeJob, releasesAttribute, seedsAttribute } from '#model';
+import {
+  canonicalizeJob,
+  handoverAttribute,
+  releasesAttribute,
+  seedModesAttribute,
+  seedsAttribute,
+} from '#model';
 import { mockNode, mockTask, SchedulerHarness } from '#testing';
 
 const { Driver, Config } = mockTask();
@@ -52,4 +58,35 @@ test('a client that would ignore a seed does not get its group', () => {
     { Name: 'app', Driver, Config, VolumeMounts: [{ Volume: 'a', Destination: '/a', Seed: 'local/a' }] },
   ];
   assert.deepEqual(nodesOf(group('app', ['a'], { Tasks })), ['free']);
+});
+
+test('a mount that becomes files needs a client that knows modes, and starts beside its single writer', () => {
+  const harness = new SchedulerHarness();
+  const putNode = (...more: string[]): void => {
+    const offered = [releasesAttribute, seedsAttribute, handoverAttribute, ...more].map((name) => [
+      name,
+      'true',
+    ]);
+    harness.putNodes(
+      mockNode({ ID: 'one', Attributes: { ...mockNode().Attributes, ...Object.fromEntries(offered) } }),
+    );
+  };
+  const release = (SeedMode: string, more: object): string[] => {
+    const VolumeMounts = [{ Volume: 'a', Destination: '/a', Seed: 'local/a', SeedMode }];
+    const app = group('app', ['a'], { Tasks: [{ Name: 'app', Driver, Config, VolumeMounts }], ...more });
+    harness.evaluate(harness.putJob(canonicalizeJob({ ID: 'shop', TaskGroups: [app] })));
+    return harness.allocsByJob('default', 'shop').map(({ DesiredStatus }) => DesiredStatus);
+  };
+
+  putNode();
+  assert.deepEqual(release('data', {}), []);
+  const a = { Type: 'host', Source: 'default/a', Create: true, AccessMode: 'single-node-single-writer' };
+  assert.deepEqual(release('', { Volumes: { a } }), ['run']);
+  for (const { ID } of harness.allocsByJob('default', 'shop')) {
+    harness.updateAlloc(ID, { ClientStatus: 'running' });
+    harness.setHealth(ID, true);
+  }
+
+  putNode(seedModesAttribute);
+  assert.deepEqual(release('files', { Update: { Surge: 1 } }), ['run', 'run']);
 });

@@ -4,16 +4,19 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { ClientHostVolume_CheckSeed, ClientHostVolume_Delete, Node_Register, Project_Down } from '@serai/api';
 import { must } from '#base';
+import { seedModesAttribute, tasksOf } from '#model';
 import { connectionError } from '#rpc';
 import { deleteHostVolume } from '#state';
 import { FakeRpc, mockProjectJob, TestCluster, TestProject } from '#testing';
 
 /** Runs a project with a volume, on a node that the server can't call yet. */
-async function start(t: TestContext, Source = 'shop--data') {
+async function start(t: TestContext, Source = 'shop--data', SeedMode = '') {
   const cluster = await TestCluster.start(t);
-  const project = await new TestProject(cluster).addNode();
+  const project = await new TestProject(cluster).addNode({ [seedModesAttribute]: 'true' });
   const data = { Name: 'data', Type: 'host', Source, Create: true };
-  await project.ends(project.submit(mockProjectJob('one', { web: { Volumes: { data } } })));
+  const VolumeMounts = SeedMode ? [{ Volume: 'data', Destination: '/data', Seed: 'local/a', SeedMode }] : [];
+  const Tasks = tasksOf(mockProjectJob('one')).map((task) => ({ ...task, VolumeMounts }));
+  await project.ends(project.submit(mockProjectJob('one', { web: { Volumes: { data }, Tasks } })));
   const waitingPurge = async () => {
     const started = cluster.call(Project_Down, { JobID: 'shop', Purge: true });
     const { ID } = (await started).Operation;
@@ -61,14 +64,19 @@ test('a purge waits until the node stops offering a volume that an earlier leade
   assert.doesNotMatch(await purge.ends(), /has not reported/);
 });
 
-test('a purge deletes a kept volume only on request, and if its node confirms that it is unwritten', async (t) => {
-  for (const [DeleteUnwritten, IsUnwritten, left] of [
+test('a purge deletes a kept volume only on request, and if its node confirms that it is unwritten, unless it is data', async (t) => {
+  for (const [DeleteUnwritten, IsUnwritten, left, kind = 'files', mode = ''] of [
     [true, true, 0],
     [true, false, 1],
     [true, undefined, 1],
     [false, true, 1],
+    [true, true, 0, 'path'],
+    [true, true, 0, 'files', 'files'],
+    [true, true, 1, 'files', 'data'],
   ] as const) {
-    const { cluster, project, volume } = await start(t, 'shop--files.site-0123abcd');
+    const { cluster, project, volume } = await start(t, `shop--${kind}.site-0123abcd`, mode);
+    // A declaration outlasts a release that leaves its mount out.
+    if (mode) await project.ends(project.submit(mockProjectJob('two')));
     const client = new FakeRpc();
     client.on(ClientHostVolume_Delete, () => ({}));
     client.on(ClientHostVolume_CheckSeed, () =>

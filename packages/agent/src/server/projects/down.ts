@@ -17,8 +17,8 @@ import {
   isOneOffJob,
   isProjectJob,
   isProjectVolume,
+  isPurgedIfUnwritten,
   isPurgedVolume,
-  isSeededVolume,
   projectVariablePath,
   pushedNameOf,
   tasksOf,
@@ -106,9 +106,10 @@ async function deleteVolumes(run: Run): Promise<void> {
   const [project, job] = [findProject(state, args.Namespace, args.ID), state.job(args.Namespace, args.ID)];
   if (!project) return;
   const own = ownVolumes(project, job);
+  const versions = state.jobVersions(args.Namespace, args.ID);
   for (const { ID, Name, NodeID } of state.hostVolumesOf(args.Namespace)) {
     const isKept = args.KeptVolumes?.includes(Name);
-    if (isKept && !(args.DeleteUnwritten && isSeededVolume(Name))) continue;
+    if (isKept && !(args.DeleteUnwritten && isPurgedIfUnwritten(Name, versions))) continue;
     if (!isPurgedVolume(Name, own)) {
       if (isProjectVolume(Name, args, job))
         await log(`Kept host volume ${Name}, which the project is not known to have created`);
@@ -132,7 +133,7 @@ async function deleteVolumes(run: Run): Promise<void> {
   await awaitWithdrawal(run, (name) => isPurgedVolume(name, own));
 }
 
-/** Deletes a seeded volume if its node confirms that no task has written to it. A failure only keeps the volume. */
+/** Deletes a directory's volume if its node confirms that no task has written to it. A failure only keeps the volume. */
 async function deleteIfUnwritten(
   run: Run,
   { ID, Name, NodeID }: Pick<HostVolume, 'ID' | 'Name' | 'NodeID'>,

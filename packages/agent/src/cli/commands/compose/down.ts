@@ -25,8 +25,8 @@ Stops the job of a Compose project and waits until its tasks have stopped. Its v
 "compose up", unless -volumes or -purge deletes them. Docker volumes are never deleted.
 
 -purge deletes the named and anonymous volumes that the services of the selected files and profiles use, and the volumes
-of uploaded files that no service has written to. With -volumes, or with -project-name and no Compose file, it deletes all
-of the project's, also those for its directories.`,
+of directories that no service has written to, except uploads that are declared as data. With -volumes, or with
+-project-name and no Compose file, it deletes all of the project's, also those for its directories.`,
   flags: {
     ...composeGlobalFlags,
     ...composeProfileFlag,

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { routes, type ServiceRun, type Static, unlessStatus } from '@serai/api';
+import { routes, type ServiceRun, type Static } from '@serai/api';
 import { AppError, UsageError } from '#base';
-import { checkServersRelease, commandWords, findComposeDefaults } from '#compose';
+import { checkServersKnow, checkServersRelease, commandWords, findComposeDefaults } from '#compose';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { attachToRun, NoSessionError } from '../../exec/attach.ts';
@@ -73,7 +73,8 @@ Exits with the command's exit code, or with 125 if it could not be run or follow
     const api = connect(context, flags);
     const wanted = requestOf(context, flags, { service, words, isTty: terminal.isTty });
     const isUpgraded = await runsServices(context, api, flags);
-    await checkVolumeAccess(api, id, wanted);
+    if (wanted.VolumeAccess)
+      checkServersKnow('-volume-access', await findComposeDefaults(composeSession(api, context), id));
     const { files, pulls = false } = isUpgraded
       ? await prepareRun(withOutputOnStderr(context), flags, { api, id, service })
       : {};
@@ -124,6 +125,9 @@ function requestOf(
     isTty,
   }: { readonly service: string; readonly words: readonly string[]; readonly isTty: boolean },
 ): Omit<Request, 'Pull'> {
+  const VolumeAccess = flags.text('volume-access');
+  if (!['', 'rw', 'ro'].includes(VolumeAccess)) throw new UsageError('-volume-access takes rw or ro');
+
   // The node would expand it.
   const literal = (word: string): string => word.replaceAll('${', () => '$${');
   const given = flags.list('entrypoint');
@@ -133,27 +137,12 @@ function requestOf(
     Command: (words[0] === '--' ? words.slice(1) : words).map(literal),
     Entrypoint: given.length === 1 && given[0]?.includes(' ') ? commandWords(given[0]).map(literal) : given,
     Env: parseEnv(composeEnvPairs(flags.list('env'), context.env)),
-    VolumeAccess: flags.text('volume-access'),
+    VolumeAccess,
     User: flags.text('user'),
     WorkDir: literal(flags.text('workdir')),
     Attach: flags.bool('i') && !flags.bool('detach'),
     Tty: wantsTty && !flags.bool('no-tty') && !flags.bool('no-TTY'),
   };
-}
-
-/** Throws if `-volume-access` is invalid, or if the servers would ignore it. */
-async function checkVolumeAccess(
-  { client }: Api,
-  id: string,
-  { VolumeAccess }: Pick<Request, 'VolumeAccess'>,
-): Promise<void> {
-  if (VolumeAccess === '') return;
-  if (!['rw', 'ro'].includes(VolumeAccess)) throw new UsageError('-volume-access takes rw or ro');
-
-  // Both fields came with the same version.
-  const project = await unlessStatus([404], client.value(routes.project.get, { params: { id } }));
-  if (project && !project.PathSources)
-    throw new AppError('unsupported', '-volume-access needs servers with Serai 0.6.0: upgrade them first');
 }
 
 /** Whether the servers are newer than 0.4.0. Throws if they aren't, and would ignore part of the request. */

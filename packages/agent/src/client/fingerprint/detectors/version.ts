@@ -8,6 +8,7 @@ import {
   releasesAttribute,
   rollingRestartAttribute,
   secretPluginAttribute,
+  seedModesAttribute,
   seedsAttribute,
 } from '#model';
 import { readBootId } from '#supervisor';
@@ -34,6 +35,7 @@ export const versionFingerprinter: Fingerprinter = {
       [rollingRestartAttribute]: 'true',
       [releasesAttribute]: 'true',
       [seedsAttribute]: 'true',
+      [seedModesAttribute]: 'true',
       [handoverAttribute]: 'true',
       ...(!options.disableRemoteExec && { [attachAttribute]: 'true' }),
     },

@@ -70,6 +70,9 @@ test('a wait for a variable names the command that creates it', () => {
     const Events = [make(TaskEvent, { Type: 'Template', DisplayMessage })];
     return taskProblems([{ ID: 'a1', TaskStates: { web: make(TaskState, { Events }) } }]).join();
   };
-  assert.match(line('default'), /serai var put -namespace=default nomad\/jobs\/shop KEY=VALUE$/);
-  assert.match(line('prod'), /serai var put -namespace=prod nomad\/jobs\/shop /);
+  assert.match(
+    line('default'),
+    /serai var put -namespace=default -check-index=0 nomad\/jobs\/shop KEY=VALUE$/,
+  );
+  assert.match(line('prod'), /serai var put -namespace=prod -check-index=0 nomad\/jobs\/shop /);
 });

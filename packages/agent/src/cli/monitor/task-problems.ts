@@ -25,12 +25,12 @@ function withoutEndedWaits(events: readonly TaskEvent[]): TaskEvent[] {
   return events.filter(({ Type }, i) => !waits.includes(Type) || i > started);
 }
 
-/** Adds the command that creates a variable for which a template waits. */
+/** Adds the command that creates a variable for which a template waits. It can't replace one that exists. */
 function withFix(message: string): string {
   const [, path, namespace] = /^Missing: .*?nomad\.var\.block\(([^@()]+)@([^.()]+)\./.exec(message) ?? [];
   // A denied read has its own advice.
   if (!path || !namespace || message.includes('Permission denied')) return message;
-  const flag = ` -namespace=${shellQuote(namespace)}`;
+  const flag = ` -namespace=${shellQuote(namespace)} -check-index=0`;
   return `${message}. If the variable does not exist, create it: serai var put${flag} ${shellQuote(path)} KEY=VALUE`;
 }
 

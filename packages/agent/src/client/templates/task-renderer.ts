@@ -139,6 +139,13 @@ export class TaskRenderer {
     return this.#entries.some((entry) => entry.missing.length > 0 && this.#canRender(entry));
   }
 
+  /** True if a variable's first read has neither returned nor failed, so that it may well exist. */
+  get awaitsVariable(): boolean {
+    const isPending = ([key, { kind }]: [string, Dependency]): boolean =>
+      kind === 'nomad.var' && !this.#watcher.isKnown(key) && !this.#watcher.errorOf(key);
+    return this.#entries.some(({ used }) => used.entries().some(isPending));
+  }
+
   /** True if a template reads a local file, which may be the output of another template. */
   get readsFiles(): boolean {
     return this.#entries.some(({ used }) => used.values().some(({ kind }) => kind === 'local.file'));

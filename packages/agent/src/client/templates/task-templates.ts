@@ -421,8 +421,9 @@ export class TaskTemplates {
         const missing =
           this.#renderer.missingText() ||
           `a replacement for an expired secret${sourceError ? ` (${sourceError.message})` : ''}`;
-        if (missing !== reported) context.emit(taskEvents.template(`Missing: ${missing}`));
-        reported = missing;
+        const text = `${this.#renderer.awaitsVariable ? 'Still reading' : 'Missing'}: ${missing}`;
+        if (text !== reported) context.emit(taskEvents.template(text));
+        reported = text;
         nextEventMs = nowMs + missingEventMs;
       }
       await this.#changedWithin(nextEventMs - nowMs, signal);

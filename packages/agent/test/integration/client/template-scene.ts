@@ -160,7 +160,7 @@ export async function scene(t: TestContext, options: Options) {
       clock,
       random: seededRandom(1),
       templates: { ...defaultTemplateSettings, ...options.settings },
-      sources: { vault: () => vault },
+      sources: { vault: () => vault, nomad: () => vault },
       evaluator: options.evaluator ?? inlineEvaluator,
       stopping: stopping.signal,
     });

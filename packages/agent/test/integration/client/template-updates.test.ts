@@ -24,6 +24,25 @@ test('a task waits for missing data and reports what is missing', async (t) => {
   assert.equal(await read('local/a.conf'), 'p=one');
 });
 
+test('a variable is reported as missing only once its read has returned', async (t) => {
+  const {
+    vault: source,
+    events,
+    prestart,
+    until,
+  } = await scene(t, {
+    templates: [{ EmbeddedTmpl: '{{ nomadVar "shop" }}', DestPath: 'local/a' }],
+  });
+  prestart().catch(() => {});
+  await until(() => events.length > 0);
+  source.deleted.add('none');
+  source.set('shop', 'none');
+  await until(() => events.length > 1);
+
+  const label = 'nomad.var.block(shop@default.global)';
+  assert.deepEqual(events, [`Still reading: ${label}`, `Missing: ${label}`]);
+});
+
 test('a changed value is written and signals the task, and an unchanged one does not', async (t) => {
   const { vault, told, prestart, run, read, until, pass } = await scene(t, {
     templates: [

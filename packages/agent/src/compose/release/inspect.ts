@@ -41,10 +41,13 @@ export interface Inspection extends ExistingProject {
         | 'NewImages'
         | 'SharedVolumes'
       > &
-        Partial<Pick<Project, 'Services'>>)
+        Partial<Pick<Project, 'Services' | 'Releases'>>)
     | undefined;
   readonly defaults: CommandDefaults;
-  readonly allocs: readonly Pick<AllocListStub, 'TaskGroup' | 'NodeID' | 'CreateIndex'>[];
+  readonly allocs: readonly Pick<
+    AllocListStub,
+    'TaskGroup' | 'NodeID' | 'CreateIndex' | 'DeploymentStatus'
+  >[];
   /** With the values that the files had, by which the conversion recognizes the passwords among them. */
   readonly variable: Pick<Variable, 'Items'> | undefined;
   /** Whether the token may not read that variable. */

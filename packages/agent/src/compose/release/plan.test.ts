@@ -82,6 +82,18 @@ test('only a pull that somebody asked for must succeed', () => {
   assert.deepEqual([pulled, optionallyPulled], [['b', 'a'], ['a']]);
 });
 
+test('after a failed first release, the tags of the services that were never healthy are resolved again', () => {
+  const services = { web: { image: 'web:1' }, db: { image: 'db:1' } };
+  const allocs = [{ TaskGroup: 'db', DeploymentStatus: { Healthy: true } }];
+  const pulledAfter = (...statuses: string[]): readonly string[] => {
+    const record = { Releases: statuses.map((Status) => ({ Status })) };
+    return plan(services, { ...after(plan(services)), allocs, record }).optionallyPulled;
+  };
+  assert.deepEqual(pulledAfter('failed'), ['web']);
+  assert.deepEqual(pulledAfter('failed', 'successful'), []);
+  assert.deepEqual(pulledAfter('running'), []);
+});
+
 test('a release is refused if it would empty a variable of the project by accident', () => {
   for (const environment of [
     { A: '${PW}', B: '${OPTIONAL}', C: '${OPTIONAL:-x}', D: '${MODE:-live}' },

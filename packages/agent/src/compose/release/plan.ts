@@ -152,11 +152,17 @@ function convertWithinVariable(project: ComposeProject): ConvertedStack {
 
 /** Decides which tags are pulled again. The `held` tasks keep a `latest` image. */
 function planPulls(
-  { job: previous, request, imageSources, record }: Parameters<typeof planRelease>[0],
+  { job: previous, request, imageSources, record, allocs }: Parameters<typeof planRelease>[0],
   { job, stack }: Pick<ReleasePlan, 'job' | 'stack'>,
 ): Pick<ReleasePlan, 'pulled' | 'optionallyPulled'> & { readonly held: readonly Task[] } {
   const [asked, latest] = [new Set<string>(), new Set<string>()];
   const held: Task[] = [];
+  // After a failed first release, the pin of a service that was never healthy may be what has to be fixed.
+  const hasOnlyFailed = record?.Releases?.every(({ Status }) => ['failed', 'canceled'].includes(Status));
+  const hasNeverWorked = (group: string): boolean =>
+    hasOnlyFailed === true &&
+    !allocs.some((each) => each.TaskGroup === group && each.DeploymentStatus?.Healthy);
+
   for (const { Name: group, Update, Tasks } of job.TaskGroups ?? [])
     for (const task of Update?.PinImages ? (Tasks ?? []) : []) {
       const image = String(task.Config?.['image']);
@@ -166,9 +172,9 @@ function planPulls(
       if (isPushedImage(image) || source === 'push' || source === 'stored') continue;
       const isRequested = request.pull || isPullRequested(record, task.Name);
       if (isRequested || policy === 'always' || source === 'pull') asked.add(group);
-      else if (!before || !isLatestTag(image) || policy === 'never') continue;
-      else if (hasData(before)) held.push(task);
-      else latest.add(group);
+      else if (!before || policy === 'never') continue;
+      else if (isLatestTag(image) && hasData(before)) held.push(task);
+      else if (isLatestTag(image) || hasNeverWorked(group)) latest.add(group);
     }
   return { pulled: [...asked.union(latest)], optionallyPulled: [...latest.difference(asked)], held };
 }

@@ -662,3 +662,9 @@ test("emptying a removed machine's volume names the alternative, and needs a con
     assert.equal(transport.requests.length, isSent ? 2 : 1);
   }
 });
+
+test('a suggested Compose command has the flags that selected the project, and no token', async () => {
+  const { ui } = await run('compose -p shop -f a$&.yaml kill -namespace=prod -token=secret');
+  assert.match(ui.all, /"serai compose -project-name=shop -file='a\$&\.yaml' -namespace=prod stop"/);
+  assert.match((await run('compose kill')).ui.all, /"serai compose stop"/);
+});

@@ -6,6 +6,7 @@ import { installPaths, localPlatform, stripEnvCarriageReturns, systemClock, Usag
 import { apiFlags } from './api-flags.ts';
 import type { Command, CommandContext } from './command.ts';
 import { type CommandEntry, commandTable, resolveCommand } from './command-table.ts';
+import { withProjectInAdvice } from './compose-advice.ts';
 import { composeFlagEquivalent } from './compose-line.ts';
 import { FlagError, type FlagSpecs, type Flags, parseFlags } from './flags.ts';
 import { commandHelp, groupHelp, mainHelp } from './help.ts';
@@ -145,6 +146,7 @@ async function runCommand(
   if (entry.deprecated !== undefined) context.ui.warn(entry.deprecated);
   let positional: readonly string[] = [];
   let parsed: Flags<string> | undefined;
+  let scoped = context;
   let hasAddress = Boolean(context.env['NOMAD_ADDR']);
   try {
     const { flags, args } = parseFlags(specs, argv, {
@@ -154,12 +156,14 @@ async function runCommand(
     });
     positional = args;
     parsed = flags;
+    scoped = { ...context, ui: withProjectInAdvice(context.ui, entry.name, flags) };
     hasAddress ||= flags.has('address');
     if (command.rejectsLateFlags) rejectLateFlags(argv, args);
     if (command.flags['t']?.kind === 'text') await checkDataFlags(flags);
-    return await command.run(context, flags, args);
+    return await command.run(scoped, flags, args);
   } catch (error) {
-    return await reportError(error, { entry, command, args: positional, flags: parsed, hasAddress, context });
+    const at = { entry, command, args: positional, flags: parsed, hasAddress, context: scoped };
+    return await reportError(error, at);
   }
 }
 

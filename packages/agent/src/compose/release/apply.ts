@@ -100,7 +100,7 @@ export async function checkAdmission(
 function explainDenial({ warn }: ComposeSession, { job, requirements }: ReleasePlan, error: unknown): void {
   if (!hasApiReason(error, 'privilege-denied')) return;
   if (requirements !== '') warn(requirements);
-  if (dockerVolumesOf(tasksOf(job)).length > 0)
+  if (job.Type === 'service' && dockerVolumesOf(tasksOf(job)).length > 0)
     warn('With -volumes=host, named volumes need no node setting, but start empty.');
 }
 

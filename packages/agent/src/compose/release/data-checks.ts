@@ -4,7 +4,7 @@
 import { hostname } from 'node:os';
 import type { Job } from '@serai/api';
 import { AppError } from '#base';
-import { isAnonymousVolume, tasksOf } from '#model';
+import { isAnonymousVolume, projectMounts, tasksOf } from '#model';
 import type { ConvertedStack } from '../convert/stack.ts';
 import { canonicalSource, checkMigration } from './container-checks.ts';
 import {
@@ -54,11 +54,16 @@ export async function checkProjectData(
 
 /** Throws if a Compose project now needs another type of job, which an update cannot change. */
 export function checkJobType(previous: Job | undefined, next: Job): void {
-  if (previous && previous.Type !== next.Type)
-    throw new AppError(
-      'conflict',
-      `the project runs as a ${previous.Type} job, but its "deploy.mode" now makes it a ${next.Type} job. To change that, ${purgeAdvice(previous)}`,
-    );
+  if (!previous || previous.Type === next.Type) return;
+
+  const leavesData = next.Type !== 'service' && projectMounts(previous).some(({ Kind }) => Kind === 'host');
+  const choice = leavesData
+    ? 'Global services cannot use its host volumes: to keep that data, remove "deploy.mode". To start with empty Docker volumes, which the nodes must allow'
+    : 'To change that';
+  throw new AppError(
+    'conflict',
+    `the project runs as a ${previous.Type} job, but its "deploy.mode" now makes it a ${next.Type} job. ${choice}, ${purgeAdvice(previous)}`,
+  );
 }
 
 /** Explains how to purge a job without losing the anonymous volumes that only it remembers, other than `unwanted`. */

@@ -97,10 +97,11 @@ export const isPaused = (state: StateReader, job: Job): boolean =>
 
 /** @throws AppError `conflict` if the job's deployment is paused */
 export function checkNotPaused(state: StateReader, job: Job): void {
+  const target = `-namespace=${job.Namespace} ${deploymentOfVersion(state, job)?.ID.slice(0, 8)}`;
   if (isPaused(state, job))
     throw new AppError(
       'conflict',
-      'its deployment is paused: end that with "serai deployment resume" or "serai deployment fail"',
+      `its deployment is paused: end that with "serai deployment resume ${target}" or "serai deployment fail ${target}"`,
     );
 }
 

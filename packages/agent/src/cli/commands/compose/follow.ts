@@ -166,6 +166,8 @@ export async function detachFromProject(
   if (isStored()) context.ui.output(`==> Registered job "${id}"\n${await evaluationLine(api, change)}`);
   else context.ui.output(`==> The ${now.Description} is waiting for ${now.WaitingFor}`);
   if (now.Advice) context.ui.warn(now.Advice);
-  context.ui.warn(`Whether it succeeds is not known yet: see "serai operation follow ${shortId(now.ID)}".`);
+  context.ui.warn(
+    `Whether it succeeds is not known yet: see "serai operation follow -namespace=${now.Namespace} ${shortId(now.ID)}".`,
+  );
   return monitorExit.ok;
 }

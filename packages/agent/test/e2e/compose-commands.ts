@@ -7,6 +7,8 @@ import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { skipUnlessNightly } from '#testing';
 import { oldProgram } from '../released/old-program.ts';
+import { scalingAdvice } from './compose-advice/data.ts';
+import { AdvisedProject } from './compose-advice/project.ts';
 import { checkPortSwitch, checkSwitchAcrossRestart } from './compose-ports.ts';
 import { checkSchedule } from './compose-schedule.ts';
 import { checkSecrets } from './compose-secrets.ts';
@@ -17,14 +19,7 @@ import { type Result, root, runProgram, waitTimeoutMs } from './stage/program.ts
 const machine = await ComposeMachine.start({ isDefault: true });
 after(() => machine.stop());
 
-async function deployer(namespace: string): Promise<Record<string, string>> {
-  await machine.ok(`namespace apply ${namespace}`);
-  await machine.ok(`context invite -deployer=${namespace} ${namespace}`);
-  const { stdout } = await machine.serai(`acl token create -policy=serai-deployer-${namespace} -json`);
-  return { NOMAD_NAMESPACE: namespace, NOMAD_TOKEN: (JSON.parse(stdout) as { SecretID: string }).SecretID };
-}
-
-const [a, b] = await Promise.all([deployer('a'), deployer('b')]);
+const [a, b] = await Promise.all([machine.deployer('a'), machine.deployer('b')]);
 
 const stack = `
 x-base: &base
@@ -120,6 +115,9 @@ describe('projects of one name in two namespaces', { concurrency: true }, () => 
   test('a published port moves to a new instance only if that is healthy', () => checkPortSwitch(machine, b));
 
   test('a service runs on its schedule', () => checkSchedule(machine, b));
+
+  test('the advice of a refused scaling works', () =>
+    new AdvisedProject(machine, 'scaled', b).check(scalingAdvice));
 
   test('a viewer reads no secret', { concurrency: false }, (t) => checkSecrets(t, machine, a));
 

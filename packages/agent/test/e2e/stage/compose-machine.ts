@@ -109,6 +109,14 @@ export class ComposeMachine {
     return { NOMAD_NAMESPACE: namespace, NOMAD_TOKEN: (JSON.parse(stdout) as { SecretID: string }).SecretID };
   }
 
+  /** Creates a namespace and a token with its deployer role. Returns the deployer's environment. */
+  async deployer(namespace: string): Promise<Record<string, string>> {
+    await this.ok(`namespace apply ${namespace}`);
+    await this.ok(`context invite -deployer=${namespace} ${namespace}`);
+    const { stdout } = await this.serai(`acl token create -policy=serai-deployer-${namespace} -json`);
+    return { NOMAD_NAMESPACE: namespace, NOMAD_TOKEN: (JSON.parse(stdout) as { SecretID: string }).SecretID };
+  }
+
   async stop(): Promise<void> {
     await this.serai('down');
     await this.daemon.stop();

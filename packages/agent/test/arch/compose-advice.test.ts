@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: MPL-2.0
+// A message of the Compose commands that names a `serai` command needs a test that runs that command.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { adviceByProject } from '../e2e/compose-advice/table.ts';
+import { sources } from './sources.ts';
+
+const places =
+  /^(cli\/commands\/compose\/|compose\/(release|convert)\/|server\/projects\/|model\/project\/|server\/admission\/project-jobs|cli\/monitor\/task-problems)/;
+
+/** Parts of the messages that have no row, by reason. */
+const exemptions: Readonly<Record<string, readonly string[]>> = {
+  'e2e/compose-migration.test.ts runs this command after a migration': ['serai compose down -rollback'],
+  'e2e/compose-stack.ts converts such a project': ['is from Serai 0.3.0'],
+  'only "import compose" and the web UI print it': [
+    "'serai var put'",
+    'is pulled again only by',
+    'left out of the build command',
+    'in the directory of the project',
+    'serai import compose',
+    '&& serai image push',
+    'Run it with:',
+    'with memory oversubscription',
+  ],
+  'it names no step on this project': [
+    "Message: 'serai compose scale'",
+    'change scripts to',
+    'serai ingress configure',
+    'serai up -ingress',
+  ],
+  'it only asks to repeat the command': ['another release has', 'try again when it has ended'],
+  'it needs a broken node or restore, and the command only reads': [
+    'check its Docker driver',
+    'Old instances are still running',
+    'waits for its dump',
+  ],
+  'it needs a second machine, daemon or owner of the data': [
+    'is already running on',
+    'uses another Docker daemon',
+    'of another job or namespace',
+    'Docker Swarm is running',
+  ],
+  'it needs Vault, or data of Serai 0.4.0': ['its Vault policies', 'before the upgrade'],
+};
+
+const rows = Object.values(adviceByProject).flat();
+const exempt = Object.values(exemptions).flat();
+const messages = sources()
+  .filter(({ path, isTest }) => !isTest && places.test(path))
+  .flatMap(({ path, code }) =>
+    (code.match(/^.*\bserai [a-z$].*$/gm) ?? []).map((line) => ({ path, line: line.trim() })),
+  );
+
+test('each command that a Compose message suggests has a row in e2e/compose-advice', () => {
+  const unfollowed = messages
+    .filter(({ path, line }) => !rows.some(({ file, says }) => file === path && line.includes(says)))
+    .filter(({ line }) => !exempt.some((part) => line.includes(part)));
+  assert.deepEqual(unfollowed, []);
+});
+
+test('no row or exemption outlives its message', () => {
+  const isInSource = (file: string, says: string): boolean =>
+    sources().some(({ path, code }) => path === file && code.includes(says));
+  assert.deepEqual(
+    rows.filter(({ file, says }) => !isInSource(file, says)),
+    [],
+  );
+  assert.deepEqual(
+    exempt.filter((part) => !messages.some(({ line }) => line.includes(part))),
+    [],
+  );
+});

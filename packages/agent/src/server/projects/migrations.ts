@@ -32,7 +32,7 @@ export async function awaitMigrationDeadline(run: Run): Promise<void> {
   const command =
     run.stored().Status === 'undoing'
       ? `serai operation cancel ${scope} ${run.id.slice(0, 8)}`
-      : `serai alloc stop ${scope} ${migration.ID.slice(0, 8)}`;
+      : `serai alloc stop -detach ${scope} ${migration.ID.slice(0, 8)}`;
   const what = `the migration "${migration.TaskGroup}"`;
   await run.log(`Waiting for ${what} to end. To interrupt it, run "${command}"`);
   await run.waitFor(

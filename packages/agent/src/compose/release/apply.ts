@@ -135,7 +135,7 @@ async function dryRun(
 }
 
 function submit(
-  { client }: ComposeSession,
+  { client, namespace }: ComposeSession,
   { request, record, imageSources, job: previous }: Parameters<typeof planRelease>[0],
   { spec, job, hcl, stack, items, pulled, optionallyPulled, kept = [] }: ReleasePlan,
 ): Promise<Operation> {
@@ -145,7 +145,7 @@ function submit(
     KeptGroups: kept,
     KeepsOtherGroups: request.selection !== undefined,
     RemovedGroups: (previous?.TaskGroups ?? []).flatMap(({ Name }) => (findTaskGroup(job, Name) ? [] : Name)),
-    RecreatedGroups: recreatedGroups(job, request),
+    RecreatedGroups: recreatedGroups(job, request, namespace),
     Commit: request.commit,
     ...releaseOptionsOf(stack),
     PullGroups: pulled,

@@ -70,7 +70,7 @@ export async function previewRelease(
   const edited = itemUses(draft.job).filter(
     ({ name }) => draft.items.has(name) && draft.items.get(name) !== seen.variable?.Items?.[name],
   );
-  const recreated = recreatedGroups(draft.job, request);
+  const recreated = recreatedGroups(draft.job, request, session.namespace);
   const isReplaced = ({ Name, Tasks }: TaskGroup): boolean =>
     Boolean(planned?.Annotations?.DesiredTGUpdates?.[Name]?.DestructiveUpdate) ||
     !services.includes(Name) ||

@@ -53,10 +53,10 @@ const groupsOf = (job: Job, services: readonly string[]): TaskGroup[] =>
   (job.TaskGroups ?? []).filter(({ Tasks }) => Tasks?.some(({ Name }) => services.includes(Name)));
 
 /** Returns the groups that a release replaces even if they are unchanged. */
-export function recreatedGroups(job: Job, { recreated }: Pick<UpRequest, 'recreated'>): string[] {
+export function recreatedGroups(job: Job, { recreated }: UpRequest, namespace: string): string[] {
   if (recreated && job.Type !== 'service')
     throw new UsageError(
-      `restart global services with "serai job restart -namespace=${job.Namespace} ${job.ID}"`,
+      `restart global services with "serai job restart -on-error=fail -namespace=${namespace} ${job.ID}"`,
     );
   const groups = recreated?.length === 0 ? job.TaskGroups : groupsOf(job, recreated ?? []);
   return (groups ?? []).map(({ Name }) => Name);

@@ -57,7 +57,7 @@ function plan(state: StateReader, run: Rollout<ControlArgs>): Change | undefined
   if (!current.Release && args.Action === 'restart')
     throw new AppError(
       'unsupported',
-      `restart its services with "serai job restart -namespace=${args.Namespace} ${args.ID}"`,
+      `restart its services with "serai job restart -on-error=fail -namespace=${args.Namespace} ${args.ID}"`,
     );
   checkNotPaused(state, current);
   const changed = withStops(base, (group) => (groups.includes(group) ? stops : isStoppedGroup(group)));

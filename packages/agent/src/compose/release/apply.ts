@@ -62,7 +62,8 @@ export function withoutKnownShortages(
 ): Readonly<Record<string, AllocMetric>> {
   const services = (job?.Stop === false && record?.Services) || [];
   const short = services.filter(
-    ({ RunsOnce, Running, Completed, Count }) => !RunsOnce && Running + Completed < Count,
+    ({ RunsOnce, Running, Completed, Count, IsStopped }) =>
+      !RunsOnce && (IsStopped || Running + Completed < Count),
   );
   const known = new Set([...kept, ...short.map(({ Group }) => Group)]);
   return Object.fromEntries(Object.entries(unplaced).filter(([name]) => !known.has(name)));

@@ -12,7 +12,7 @@ import { type GroupStanding, groupStandings, type ProjectBefore } from './standi
  * What a version deploys besides the groups that it changes.
  *
  * release    their dependencies and what earlier releases have left unfinished, except the `kept` groups
- * change     their dependencies
+ * change     the dependencies of those that are not running
  * rollback   what the current version has left unfinished
  */
 export type ScopeRequest =
@@ -31,7 +31,7 @@ function dueGroups(job: Job, standings: Standings, before: ProjectBefore, reques
   const followsChange = (name: string): boolean =>
     withDependencies(job, [name])
       .values()
-      .some((each) => isAmong(each, 'changed'));
+      .some((each) => isAmong(each, 'changed', 'resumed'));
   // Without a stable version, a failure undoes nothing.
   const risksUndo = (name: string): boolean =>
     stable !== undefined &&
@@ -39,14 +39,16 @@ function dueGroups(job: Job, standings: Standings, before: ProjectBefore, reques
       .values()
       .some((each) => isAmong(each, 'failed', 'short') && !followsChange(each));
 
-  const changesNothing =
-    !jobSpecChanged(current, job) && !standings.values().some((each) => each === 'changed');
+  const changesService = standings.keys().some((name) => isAmong(name, 'changed', 'scaled'));
+  const changesNothing = !changesService && !jobSpecChanged(current, job);
   // The new version cancels a deployment that is still open, such as one that waits for capacity, and takes its work over.
   const takesOver = request.kind === 'rollback' || ['running', 'paused'].includes(deployment?.Status ?? '');
 
   return [...standings.keys()].filter((name) => {
     const isNamed = request.kind === 'release' && !request.kept.includes(name);
     if (isAmong(name, 'changed', 'scaled')) return true;
+    // It may have been stopped because it was broken, so beside a change it starts outside the deployment.
+    if (isAmong(name, 'resumed')) return !(isNamed && changesService);
     if (isAmong(name, 'settled')) return false;
     if (isNamed && changesNothing) return true;
     if (isAmong(name, 'short')) return false;
@@ -59,8 +61,7 @@ function dueGroups(job: Job, standings: Standings, before: ProjectBefore, reques
 }
 
 /** Returns the groups that these must wait for. One that only has to start, and has started, is not among them. */
-function awaitedGroups(job: Job, names: readonly string[], { allocs }: ProjectBefore): string[] {
-  const live = new Set(allocs.filter((alloc) => !isTerminal(alloc)).map(({ TaskGroup }) => TaskGroup));
+function awaitedGroups(job: Job, names: readonly string[], live: ReadonlySet<string>): string[] {
   return [...withDependencies(job, names)]
     .flatMap((name) => findTaskGroup(job, name)?.DependsOn ?? [])
     .filter(({ Name, Condition }) => Condition !== 'started' || !live.has(Name))
@@ -72,13 +73,21 @@ export function withHeldGroups(job: Job, before: ProjectBefore, request: ScopeRe
   if (!job.Release) return job;
   const standings = groupStandings(job, before);
   const due = dueGroups(job, standings, before, request);
-  const starting = due.filter((name) => standings.get(name) !== 'scaled' && findTaskGroup(job, name)?.Count);
-  const awaited = request.kind === 'rollback' ? [] : awaitedGroups(job, starting, before);
+
+  const live = new Set(before.allocs.filter((alloc) => !isTerminal(alloc)).map(({ TaskGroup }) => TaskGroup));
+  const waits = (name: string): boolean =>
+    standings.get(name) !== 'scaled' &&
+    Boolean(findTaskGroup(job, name)?.Count) &&
+    (request.kind === 'release' || (request.kind === 'change' && !live.has(name)));
+  // Only a deployment can start resumed groups in their order.
+  const resumed = [...standings.keys()].filter((name) => standings.get(name) === 'resumed');
+  const ordered = awaitedGroups(job, resumed, live).filter((name) => resumed.includes(name));
+  const awaited = [...awaitedGroups(job, due.filter(waits), live), ...ordered];
   const deployed = new Set([...due, ...awaited.filter((name) => !keptBy(request).includes(name))]);
 
   const marked = [...standings].map(([name, standing]): [string, GroupRelease] => {
     const { HeldVersion: _held, IsUnfinished: _unfinished, ...own } = groupRelease(job, name) ?? {};
-    const isFinished = standing === 'settled' || standing === 'short';
+    const isFinished = ['settled', 'short', 'resumed'].includes(standing);
     // The scheduler must still stop another version's run of a migration.
     if (deployed.has(name) || (isFinished && runsOnce(findTaskGroup(job, name)))) return [name, own];
     const { Pull: _pull, ...held } = own;

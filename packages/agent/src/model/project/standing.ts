@@ -27,7 +27,8 @@ export interface ProjectBefore {
 }
 
 /**
- * changed     the version changes, starts or restarts it, or it is a migration with a new or running run
+ * changed     the version changes or restarts it, or it is a migration with a new or running run
+ * resumed     the version starts it again as it was
  * scaled      the version changes only its count
  * outdated    an earlier release has not replaced all of its instances
  * unstarted   an earlier release has not got as far as starting it
@@ -38,6 +39,7 @@ export interface ProjectBefore {
  */
 export type GroupStanding =
   | 'changed'
+  | 'resumed'
   | 'scaled'
   | 'outdated'
   | 'unstarted'
@@ -82,7 +84,7 @@ function serviceStanding(job: Job, { Name: name, Count }: TaskGroup, before: Pro
   const { current, stable, deployment, allocs } = before;
   const countBefore = findTaskGroup(current, name)?.Count;
   if (isChanged(job, name, before)) return 'changed';
-  if (Count !== countBefore) return countBefore === 0 ? 'changed' : 'scaled';
+  if (Count !== countBefore) return countBefore === 0 ? 'resumed' : 'scaled';
   if (Count === 0) return 'settled';
 
   const live = allocs.filter((alloc) => !isTerminal(alloc));

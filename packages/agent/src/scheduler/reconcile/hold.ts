@@ -3,15 +3,7 @@
 // has failed. Nothing is updated, but failed, lost and drained allocations are replaced as usual.
 
 import type { Allocation, Job } from '@serai/api';
-import {
-  findTaskGroup,
-  groupRelease,
-  groupsToPull,
-  isServerTerminal,
-  isSinceStart,
-  runsOnce,
-  tasksUpdated,
-} from '#model';
+import { findTaskGroup, groupRelease, isServerTerminal, isSinceStart, runsOnce, tasksUpdated } from '#model';
 import { stopOldCanaries } from './canaries.ts';
 import { ReconcileCollector, type ReconcileInput } from './collector.ts';
 import { DeploymentProgress } from './deployment-progress.ts';
@@ -21,7 +13,11 @@ import { DesiredCounts } from './result.ts';
 import { unreplacedAllocs } from './standing.ts';
 
 /** Reconciles a group against the job version that it runs, instead of the current one. */
-export function holdGroup(name: string, from: Omit<GroupContext, 'group' | 'state' | 'counts'>): void {
+export function holdGroup(
+  name: string,
+  from: Omit<GroupContext, 'group' | 'state' | 'counts'>,
+  mayStart = (): boolean => false,
+): void {
   const { job, collected } = from;
   const allocs = stopOldCanaries(from.allocs, from, new DesiredCounts());
   const instances = wantedInstances(allocs, job);
@@ -29,7 +25,7 @@ export function holdGroup(name: string, from: Omit<GroupContext, 'group' | 'stat
   const { HeldVersion, IsUnfinished } = groupRelease(job, name) ?? {};
   const same = HeldVersion === job.Version && !IsUnfinished ? findTaskGroup(job, name) : undefined;
   const models = same ? instances.filter(({ Job }) => Job && !tasksUpdated(job, Job, name)) : instances;
-  const version = servingVersion(models) ?? (same && groupsToPull(job).length === 0 ? job : undefined);
+  const version = servingVersion(models) ?? (same && mayStart() ? job : undefined);
   const stored = findTaskGroup(version, name);
   if (!version || !stored || runsOnce(stored)) return;
 

@@ -34,7 +34,8 @@ export function reconcile(input: ReconcileInput): ReconcileResult {
   let complete = true;
   for (const [name, allocs] of groups) {
     const group = findTaskGroup(job, name);
-    if (isHeldGroup(job, name)) holdGroup(name, { input, job, allocs, collected });
+    if (group && isHeldGroup(job, name))
+      holdGroup(name, { input, job, allocs, collected }, () => gates.mayStart(group));
     else if (group) {
       const outcome = reconcileInOrder({ input, job, group, allocs, collected }, gates);
       if (typeof outcome === 'string') waiting[name] = outcome;

@@ -62,6 +62,11 @@ export class ReleaseGates {
     return group.DependsOn?.length && this.#startsTasks(group) ? this.#firstUnmet(group) : undefined;
   }
 
+  /** Whether a held group without instances may start: the images are pinned, and its dependencies are met. */
+  mayStart(group: TaskGroup): boolean {
+    return this.#isOpen || (this.#pulling === undefined && this.#firstUnmet(group) === undefined);
+  }
+
   /**
    * Whether a group that the job no longer has must keep running, because the old version of the others may need it. It
    * stops when they are all done, or at the turn of one that needs its port or volume.

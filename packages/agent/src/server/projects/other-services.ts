@@ -1,27 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 // After a rollout has succeeded, starts and reports the services that it has left out. Nothing is undone for them.
 
-import type { Allocation, Job, TaskGroup } from '@serai/api';
+import type { Job } from '@serai/api';
 import { AppError, shellQuote } from '#base';
-import {
-  availabilityOf,
-  hasFinished,
-  isFailing,
-  isHeldGroup,
-  isServerTerminal,
-  isTerminal,
-  projectLock,
-  reportedHealth,
-  runsOnce,
-  tasksUpdated,
-  withDependencies,
-} from '#model';
-import { openOperations, type StateReader, upsertEvals } from '#state';
+import { isHeldGroup, projectLock, withDependencies } from '#model';
+import { openOperations, upsertEvals } from '#state';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import { forceReschedule } from '../jobs/job-writes.ts';
 import type { ProjectName } from './context.ts';
 import { untilJob } from './job-steps.ts';
 import type { Rollout, RolloutData } from './rollout-data.ts';
+import { type Trouble, troublesOf } from './troubles.ts';
 
 /** Milliseconds for which a release waits for another service to start or recover. Then that counts as unhealthy. */
 const otherStartTimeoutMs = 300_000;
@@ -36,48 +25,11 @@ const descriptions = {
 } as const;
 
 type Run = Rollout<ProjectName>;
-type Trouble = keyof typeof descriptions;
-
-function troubleOf(
-  state: StateReader,
-  job: Job,
-  group: TaskGroup,
-  allocs: readonly Allocation[],
-): Trouble | undefined {
-  const live = allocs.filter((alloc) => !isTerminal(alloc) && alloc.ClientStatus !== 'unknown');
-  const wanted = group.Count - allocs.filter(hasFinished).length;
-  const availability = (alloc: Allocation) => availabilityOf(state, alloc, group.Update);
-
-  if (live.length < wanted) return 'missing';
-  const failing = live.filter((alloc) => isFailing(availability(alloc)));
-  if (live.length - failing.length < wanted) return 'unhealthy';
-  if (live.filter((alloc) => availability(alloc) === 'available').length < wanted)
-    return live.some((alloc) => reportedHealth(alloc) === undefined) ? 'starting' : 'unhealthy';
-  return live.some(({ Job }) => Job && tasksUpdated(job, Job, group.Name)) ? 'outdated' : undefined;
-}
-
-/** Returns what is wrong with a job's services, by group. */
-function troublesOf(state: StateReader, job: Job): Map<string, Trouble> {
-  const wanted = state.allocsByJob(job.Namespace, job.ID).filter((alloc) => !isServerTerminal(alloc));
-  const allocs = Map.groupBy(wanted, (alloc) => alloc.TaskGroup);
-  return new Map(
-    (job.TaskGroups ?? []).flatMap((group) => {
-      const trouble = !runsOnce(group) && troubleOf(state, job, group, allocs.get(group.Name) ?? []);
-      return trouble ? [[group.Name, trouble] as const] : [];
-    }),
-  );
-}
-
-/** Returns the groups of a job that are stopped or in trouble. */
-export const downGroups = (state: StateReader, job: Job): string[] => [
-  ...troublesOf(state, job).keys(),
-  ...(job.TaskGroups ?? []).filter(({ Count }) => Count === 0).map(({ Name }) => Name),
-];
 
 /** Returns the troubles of the groups that a rollout has not judged. */
 function otherTroubles(run: Run, job: Job): [string, Trouble][] {
   const isUnchanged = run.stored().Data.Written === undefined;
-  return [...troublesOf(run.context.store.snapshot(), job)].filter(
+  return [...troublesOf(run.context.store.snapshot(), job, run.context.clock.nowMs())].filter(
     ([name]) => isUnchanged || isHeldGroup(job, name),
   );
 }

@@ -31,9 +31,10 @@ import {
   untilJob,
 } from './job-steps.ts';
 import { awaitMigration } from './migrations.ts';
-import { downGroups, reportOtherServices } from './other-services.ts';
+import { reportOtherServices } from './other-services.ts';
 import { rolloutStatus, staleIngressWarnings } from './progress.ts';
 import { hasStoppedFirst, type Rollout, type RolloutData } from './rollout-data.ts';
+import { downGroups } from './troubles.ts';
 import { undoRollout } from './undo.ts';
 import { withheldFileWarnings } from './withheld-files.ts';
 
@@ -177,7 +178,7 @@ async function store<Args extends ProjectName>(
       const Target = {
         version: job.Version,
         sinceIndex: tx.index,
-        ...(change.kept && { kept: change.kept, down: current ? downGroups(tx, current) : [] }),
+        ...(change.kept && { kept: change.kept, down: current ? downGroups(tx, current, stamp.nowMs) : [] }),
       };
       const Notes = change.notes ?? [];
       if (job.Version === current?.Version) return { Target, Notes: [...Notes, 'Nothing has changed'] };

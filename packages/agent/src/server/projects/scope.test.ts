@@ -244,3 +244,29 @@ test('an unhealthy dependency undoes no scaling, and neither "job scale" nor "jo
   await project.idle();
   assert.equal(await project.running(), 'one:a');
 });
+
+test('a release starts a stopped service after its dependency, and is not undone if that service is still broken', async (t) => {
+  const { cluster, project, release, setMail, mails } = await start(t);
+  await release(jobOf('one', {}, needs('web')));
+  await project.ends(cluster.call(Project_Control, { JobID, Action: 'stop', Services: ['mail'] }));
+  await setMail({ status: 'pending', healthy: false });
+
+  const node = must(cluster.nodes[0], 'node');
+  node.outcome = () => ({ status: 'running' });
+  const started = project.submit(jobOf('two', {}, needs('web')));
+  await cluster.advance(3_000, 500);
+  assert.equal(mails().length, 0);
+
+  node.outcome = () => ({ status: 'running', healthy: true });
+  assert.match(await project.ends(started, 'failed'), /the change is in effect/);
+  assert.deepEqual([await project.running(), mails().length], ['two:a', 1]);
+});
+
+test('an unhealthy dependency does not bring an old secret back', async (t) => {
+  const { project, release, setMail } = await start(t);
+  await release(jobOf('one', needs('mail')));
+  await setMail({ status: 'pending', healthy: false });
+  await project.patch({ web__KEY: 'b' });
+  await project.idle();
+  assert.equal(await project.running(), 'one:b');
+});

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: MPL-2.0
+// Says what is wrong with the services of a project that no deployment judges. Pure.
+
+import { type Allocation, type Job, millisecond, type TaskGroup, type TaskState } from '@serai/api';
+import {
+  availabilityOf,
+  hasFinished,
+  isFailing,
+  isServerTerminal,
+  isTerminal,
+  reportedHealth,
+  runsOnce,
+  tasksUpdated,
+} from '#model';
+import type { StateReader } from '#state';
+
+/** A task that has crashed twice in a row within this many milliseconds of its start is in a crash loop. */
+const shortRunMs = 60_000;
+
+/** Why a service does not work as its job says. */
+export type Trouble = 'missing' | 'unhealthy' | 'starting' | 'outdated';
+
+/** Returns for how many milliseconds a task has run since its last start. */
+const uptimeMs = ({ Events }: TaskState, nowMs: number): number =>
+  nowMs - (Events?.findLast(({ Type }) => Type === 'Started')?.Time ?? 0) / millisecond;
+
+/** Whether a task is only between two crashes. It has recovered once it has run twice as long as the last time. */
+export function isInCrashLoop(task: TaskState, nowMs: number): boolean {
+  const events = (task.Events ?? []).filter(({ Type }) => Type === 'Started' || Type === 'Terminated');
+  const runsMs = events.flatMap(({ Type, ExitCode, Time }, at) => {
+    if (Type !== 'Terminated') return [];
+    return ExitCode === 0 ? Infinity : (Time - (events[at - 1]?.Time ?? 0)) / millisecond;
+  });
+  const [lastMs = Infinity, earlierMs = Infinity] = runsMs.toReversed();
+  return Math.max(lastMs, earlierMs) < shortRunMs && uptimeMs(task, nowMs) < 2 * lastMs;
+}
+
+function troubleOfInstance(
+  state: StateReader,
+  alloc: Allocation,
+  { Update }: TaskGroup,
+  nowMs: number,
+): Trouble | undefined {
+  const tasks = Object.values(alloc.TaskStates ?? {});
+  const availability = availabilityOf(state, alloc, Update);
+  if (isFailing(availability) || tasks.some((task) => isInCrashLoop(task, nowMs))) return 'unhealthy';
+  if (reportedHealth(alloc) !== undefined) return availability === 'available' ? undefined : 'unhealthy';
+
+  const isNew = tasks.some((task) => uptimeMs(task, nowMs) < (Update?.MinHealthyTime ?? 0) / millisecond);
+  return isNew || availability === 'starting' ? 'starting' : undefined;
+}
+
+/** Returns what is wrong with a job's services, by group. */
+export function troublesOf(state: StateReader, job: Job, nowMs: number): Map<string, Trouble> {
+  const all = state.allocsByJob(job.Namespace, job.ID).filter((alloc) => !isServerTerminal(alloc));
+  const byGroup = Map.groupBy(all, (alloc) => alloc.TaskGroup);
+
+  const troubleOf = (group: TaskGroup): Trouble | undefined => {
+    const allocs = byGroup.get(group.Name) ?? [];
+    const live = allocs.filter((alloc) => !isTerminal(alloc) && alloc.ClientStatus !== 'unknown');
+    const spare = live.length + allocs.filter(hasFinished).length - group.Count;
+    const troubles = live.flatMap((alloc) => troubleOfInstance(state, alloc, group, nowMs) ?? []);
+
+    if (spare < 0) return 'missing';
+    if (troubles.filter((each) => each === 'unhealthy').length > spare) return 'unhealthy';
+    if (troubles.length > spare) return 'starting';
+    return live.some(({ Job }) => Job && tasksUpdated(job, Job, group.Name)) ? 'outdated' : undefined;
+  };
+
+  return new Map(
+    (job.TaskGroups ?? []).flatMap((group) => {
+      const trouble = !runsOnce(group) && troubleOf(group);
+      return trouble ? [[group.Name, trouble] as const] : [];
+    }),
+  );
+}
+
+/** Returns the groups of a job that are stopped or in trouble. */
+export const downGroups = (state: StateReader, job: Job, nowMs: number): string[] => [
+  ...troublesOf(state, job, nowMs).keys(),
+  ...(job.TaskGroups ?? []).filter(({ Count }) => Count === 0).map(({ Name }) => Name),
+];

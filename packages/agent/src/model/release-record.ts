@@ -55,7 +55,8 @@ export function withRevertedRelease(target: Job, current: Job): Job {
     const { Images, RunID, HasRun, IsUnfinished } = groupRelease(target, group.Name) ?? {};
     const hasRun = (!current.Stop || isComposeJob(target)) && (target.Stable || HasRun === true);
     // A stable version may have held a migration that had failed.
-    const run = hasRun && RunID ? { RunID, ...(!IsUnfinished && { HasRun: true }) } : newRun(current);
+    const run =
+      hasRun && RunID ? { RunID, ...(IsUnfinished ? { IsUnfinished } : { HasRun: true }) } : newRun(current);
     return {
       ...(Images && { Images }),
       ...(mustSeedAgain(group, current) && { RecreateVersion: current.Version + 1 }),

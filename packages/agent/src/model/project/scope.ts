@@ -23,6 +23,9 @@ type Standings = ReadonlyMap<string, GroupStanding>;
 
 const keptBy = (request: ScopeRequest): readonly string[] => (request.kind === 'release' ? request.kept : []);
 
+const isNamedBy = (request: ScopeRequest, name: string): boolean =>
+  request.kind === 'release' && !request.kept.includes(name);
+
 /** Returns the groups that a version deploys for their own sake. */
 function dueGroups(job: Job, standings: Standings, before: ProjectBefore, request: ScopeRequest): string[] {
   const { current, deployment, stable } = before;
@@ -45,13 +48,14 @@ function dueGroups(job: Job, standings: Standings, before: ProjectBefore, reques
   const takesOver = request.kind === 'rollback' || ['running', 'paused'].includes(deployment?.Status ?? '');
 
   return [...standings.keys()].filter((name) => {
-    const isNamed = request.kind === 'release' && !request.kept.includes(name);
+    const isNamed = isNamedBy(request, name);
     if (isAmong(name, 'changed', 'scaled')) return true;
     // It may have been stopped because it was broken, so beside a change it starts outside the deployment.
     if (isAmong(name, 'resumed')) return !(isNamed && changesService);
     if (isAmong(name, 'settled')) return false;
     if (isNamed && changesNothing) return true;
     if (isAmong(name, 'short')) return false;
+    if (request.kind === 'rollback' && runsOnce(findTaskGroup(job, name))) return false;
     if (takesOver && !isHeldGroup(current, name)) return true;
     if (isAmong(name, 'outdated')) return isNamed;
 
@@ -85,11 +89,22 @@ export function withHeldGroups(job: Job, before: ProjectBefore, request: ScopeRe
   const awaited = [...awaitedGroups(job, due.filter(waits), live), ...ordered];
   const deployed = new Set([...due, ...awaited.filter((name) => !keptBy(request).includes(name))]);
 
+  // Only a release that names a service without its dependencies starts it before its migration.
+  const isSkipped = (name: string): boolean =>
+    runsOnce(findTaskGroup(job, name)) && standings.get(name) !== 'settled' && !deployed.has(name);
+  const mustWait = (name: string): boolean =>
+    !live.has(name) &&
+    !(deployed.has(name) && isNamedBy(request, name)) &&
+    withDependencies(job, [name]).values().some(isSkipped);
+
   const marked = [...standings].map(([name, standing]): [string, GroupRelease] => {
     const { HeldVersion: _held, IsUnfinished: _unfinished, ...own } = groupRelease(job, name) ?? {};
-    const isFinished = ['settled', 'short', 'resumed'].includes(standing);
-    // The scheduler must still stop another version's run of a migration.
-    if (deployed.has(name) || (isFinished && runsOnce(findTaskGroup(job, name)))) return [name, own];
+    const isFinished = ['settled', 'short', 'resumed'].includes(standing) && !mustWait(name);
+    if (
+      (deployed.has(name) && !mustWait(name)) ||
+      (standing === 'settled' && runsOnce(findTaskGroup(job, name)))
+    )
+      return [name, own];
     const { Pull: _pull, ...held } = own;
     return [
       name,

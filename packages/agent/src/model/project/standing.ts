@@ -65,9 +65,12 @@ function isSameGroup(a: Job, b: Job | null | undefined, name: string): boolean {
 
 function migrationStanding(job: Job, group: TaskGroup, { current, allocs }: ProjectBefore): GroupStanding {
   if (hasRunOnce(job, group, allocs)) return 'settled';
-  const { RunID, Pull } = groupRelease(job, group.Name) ?? {};
+  const { RunID, Pull, IsUnfinished } = groupRelease(job, group.Name) ?? {};
+  if (IsUnfinished) return 'failed';
   const isNew =
-    Pull || RunID !== groupRelease(current, group.Name)?.RunID || !isSameGroup(job, current, group.Name);
+    Pull === 'always' ||
+    RunID !== groupRelease(current, group.Name)?.RunID ||
+    !isSameGroup(job, current, group.Name);
   if (isNew || !allocs.every(isTerminal)) return 'changed';
   return allocs.some((alloc) => isOfSameRun(alloc, job)) ? 'failed' : 'unstarted';
 }
@@ -77,13 +80,17 @@ function isChanged(job: Job, name: string, { current, stable }: ProjectBefore): 
   if (Pull === 'always' || RecreateVersion > current.Version) return true;
   // The current version had only begun to pull the group's tag again, so the stable image still runs.
   if (groupRelease(current, name)?.Fallbacks && isSameGroup(job, stable, name)) return false;
-  return Boolean(Pull) || !isSameGroup(job, current, name);
+  return !isSameGroup(job, current, name);
 }
 
 function serviceStanding(job: Job, { Name: name, Count }: TaskGroup, before: ProjectBefore): GroupStanding {
   const { current, stable, deployment, allocs } = before;
   const countBefore = findTaskGroup(current, name)?.Count;
   if (isChanged(job, name, before)) return 'changed';
+  const isUnpinned = Object.values(groupRelease(job, name)?.Images ?? {}).some(
+    ({ Reference }) => Reference === '',
+  );
+  if (isUnpinned && groupRelease(job, name)?.Pull) return Count === countBefore ? 'unstarted' : 'changed';
   if (Count !== countBefore) return countBefore === 0 ? 'resumed' : 'scaled';
   if (Count === 0) return 'settled';
 

@@ -34,7 +34,9 @@ export function reconcile(input: ReconcileInput): ReconcileResult {
   let complete = true;
   for (const [name, allocs] of groups) {
     const group = findTaskGroup(job, name);
-    if (group && isHeldGroup(job, name))
+    // A rollback to a version that holds a migration ends the newer version's run.
+    if (runsOnce(group) && isHeldGroup(job, name)) collected.stopGroup(name, allocs);
+    else if (group && isHeldGroup(job, name))
       holdGroup(name, { input, job, allocs, collected }, () => gates.mayStart(group));
     else if (group) {
       const outcome = reconcileInOrder({ input, job, group, allocs, collected }, gates);

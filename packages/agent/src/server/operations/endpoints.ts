@@ -16,6 +16,7 @@ import { projectLock } from '#model';
 import {
   blockerOf,
   cancelOperation,
+  isProjectOperation,
   type OperationRow,
   type StateReader,
   type Tx,
@@ -113,7 +114,7 @@ function liveView(context: OperationContext, state: StateReader, row: OperationR
 }
 
 function adviceAbout(context: OperationContext, blocker: OperationRow): string {
-  const awaited = context.operationActivity(blocker.ID)?.WaitingFor;
+  const awaited = isProjectOperation(blocker) && context.operationActivity(blocker.ID)?.WaitingFor;
   const id = `${blocker.Namespace && `-namespace=${blocker.Namespace} `}${blocker.ID.slice(0, 8)}`;
   const next =
     blocker.Cancelable || isUndoCancelable(context, blocker)

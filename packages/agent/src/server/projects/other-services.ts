@@ -21,6 +21,7 @@ const descriptions = {
   unhealthy: 'is unhealthy',
   missing: 'is not running all of its instances',
   starting: 'is still starting',
+  incomplete: 'has not completed',
   outdated: 'still runs an earlier release',
 } as const;
 

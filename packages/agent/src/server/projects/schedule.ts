@@ -112,7 +112,8 @@ function obstacleOf(state: StateReader, job: Job, service: string): string | und
   const good = project && jobOfRelease(state, project, project.Releases.findLast(isGoodRelease));
   const isProven = good !== undefined && !tasksUpdated(good, job, service);
   if (!isProven && status === 'running') return 'a release is in progress';
-  if ((!isProven && good) || groupRelease(job, service)?.Pull) return 'the current release has not succeeded';
+  const { Pull, IsUnfinished } = groupRelease(job, service) ?? {};
+  if ((!isProven && good) || Pull || IsUnfinished) return 'the current release has not succeeded';
 
   const needed = withDependencies(job, [service]);
   const allocs = state.allocsByJob(job.Namespace, job.ID);

@@ -207,13 +207,24 @@ test('a failed migration and the service behind it stop no other, and a rollback
   await release(migrating('one'), {}, 'failed');
 
   await release(migrating('two'), { KeptGroups: ['mail', 'migrate'] });
-  assert.match(await release(migrating('three'), {}, 'failed'), /the change is in effect, but mail/);
+  assert.match(
+    await release(migrating('three'), {}, 'failed'),
+    /the change is in effect, but mail.*migrate has not completed/,
+  );
   await project.ends(cluster.call(Project_Rollback, { JobID }));
+  for (const mail of [2, 1]) await project.ends(cluster.call(Project_Scale, { JobID, Counts: { mail } }));
   assert.deepEqual([await project.running(), runs(), mails().length], ['two:a', 1, 0]);
 
   mailNode.outcome = outcome;
   await release(migrating('two'));
   assert.deepEqual([runs(), mails().length], [2, 1]);
+
+  await release(migrating('four'), { RecreatedGroups: ['migrate'] });
+  await cluster.call(System_GarbageCollect, {});
+  await project.idle();
+  const before = runs();
+  await project.ends(cluster.call(Project_Rollback, { JobID }));
+  assert.equal(runs(), before);
 });
 
 test('a release waits for a service that it has interrupted', async (t) => {

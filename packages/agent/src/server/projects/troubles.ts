@@ -5,6 +5,7 @@ import { type Allocation, type Job, millisecond, type TaskGroup, type TaskState 
 import {
   availabilityOf,
   hasFinished,
+  hasRunOnce,
   isFailing,
   isServerTerminal,
   isTerminal,
@@ -18,7 +19,7 @@ import type { StateReader } from '#state';
 const shortRunMs = 60_000;
 
 /** Why a service does not work as its job says. */
-export type Trouble = 'missing' | 'unhealthy' | 'starting' | 'outdated';
+export type Trouble = 'missing' | 'unhealthy' | 'starting' | 'outdated' | 'incomplete';
 
 /** Returns for how many milliseconds a task has run since its last start. */
 const uptimeMs = ({ Events }: TaskState, nowMs: number): number =>
@@ -57,6 +58,8 @@ export function troublesOf(state: StateReader, job: Job, nowMs: number): Map<str
 
   const troubleOf = (group: TaskGroup): Trouble | undefined => {
     const allocs = byGroup.get(group.Name) ?? [];
+    if (runsOnce(group)) return hasRunOnce(job, group, allocs) ? undefined : 'incomplete';
+
     const live = allocs.filter((alloc) => !isTerminal(alloc) && alloc.ClientStatus !== 'unknown');
     const spare = live.length + allocs.filter(hasFinished).length - group.Count;
     const troubles = live.flatMap((alloc) => troubleOfInstance(state, alloc, group, nowMs) ?? []);
@@ -69,7 +72,7 @@ export function troublesOf(state: StateReader, job: Job, nowMs: number): Map<str
 
   return new Map(
     (job.TaskGroups ?? []).flatMap((group) => {
-      const trouble = !runsOnce(group) && troubleOf(group);
+      const trouble = troubleOf(group);
       return trouble ? [[group.Name, trouble] as const] : [];
     }),
   );

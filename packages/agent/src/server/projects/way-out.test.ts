@@ -13,7 +13,9 @@ import {
   Project_Scale,
 } from '@serai/api';
 import { must } from '#base';
+import { updateOperation } from '#state';
 import { mockProjectJob, TestCluster, TestProject } from '#testing';
+import { operationIssues } from '../overview/attention/operations.ts';
 
 const JobID = 'shop';
 
@@ -102,4 +104,21 @@ test('a failure is an issue unless its starter has read it, until it is dismisse
   await cluster.call(Operation_Resolve, unseen);
   await project.ends(cluster.call(Project_Scale, { JobID, Counts: { web: 2 } }));
   assert.deepEqual(await issues(), []);
+});
+
+test('the issue about any other operation hides its error, which needs more permissions', async (t) => {
+  const { cluster, project } = await start(t);
+  await project.release('one');
+  const started = cluster.call(Project_Rollback, { JobID });
+  await project.ends(started, 'failed');
+  assert.match(JSON.stringify(operationIssues(cluster.state)), /no earlier release/);
+
+  const { ID } = (await started).Operation;
+  await cluster.server.context.writes.write('change kind', (tx) =>
+    updateOperation(tx, ID, { Kind: 'volume-drain' }),
+  );
+  assert.deepEqual(
+    operationIssues(cluster.state).map(({ why }) => why),
+    ['its last step is "Stop what must stop first"'],
+  );
 });

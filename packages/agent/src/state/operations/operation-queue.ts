@@ -40,6 +40,9 @@ export const latestOperation = (state: StateReader, lock: string): OperationRow 
 export const isUnfinishedLockout = ({ FinishWith, Status }: OperationRow): boolean =>
   Boolean(FinishWith) && Status !== 'succeeded';
 
+/** Whether an operation is on a Compose project. Whoever may read its job may then read all of its record. */
+export const isProjectOperation = ({ Kind }: OperationRow): boolean => Kind.startsWith('project-');
+
 /** Whether two operations work on the same object. */
 export const sharesLock = (a: OperationRow, b: OperationRow): boolean =>
   a.Locks.some((lock) => b.Locks.includes(lock));

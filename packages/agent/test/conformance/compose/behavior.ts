@@ -114,7 +114,11 @@ async function compare(machine: ComposeMachine, name: string, stack: Stack, t: T
   assert.equal(expected === 'seen .', unreachable.includes(name), 'a broken probe sees nothing under both');
   await peer('down -v');
   await machine.ok('compose up -wait=false', { cwd });
-  t.after(() => machine.ok('compose down -purge', { cwd }));
+  t.after(async () => {
+    // Otherwise the purge waits for the release's deadline.
+    if (name === 'unhealthy') await machine.ok(`job stop -detach ${name}`);
+    await machine.ok('compose down -purge', { cwd });
+  });
   assert.equal(await seen(() => machine.ok('compose logs probe', { cwd })), expected);
 }
 

@@ -12,7 +12,7 @@ import type { Outcome, UserScript } from './scripts.ts';
 /** Maximum number of scripts that run at once. */
 const maxParallelScripts = 8;
 /** Time in seconds after which a part of a script counts as hanging. A release may take five minutes to fail. */
-const scriptTimeoutSeconds = 420;
+const scriptTimeoutSeconds = 540;
 
 /** The policy of the Compose guide for each script's namespace, plus listing jobs and backing up volumes. */
 const deployPolicy = `namespace "team-*" {

@@ -215,3 +215,13 @@ for (const [release, rules, expected] of [
     assert.match(await compose('up', '2'), /^0 /);
     assert.equal(groupRelease(cluster.job('shop'), 'web')?.StartsInTime, expected);
   });
+
+test("another service's missing image does not stop a named release", async (t) => {
+  const { cluster, compose } = await scene(t, '}, mail: { image: "app:nope", network_mode: none');
+  assert.match(await compose('up'), /^1 /);
+  assert.match(await compose('up web'), /^0 .*mail: is not running/s);
+  assert.deepEqual(
+    cluster.live('shop').map(({ TaskGroup }) => TaskGroup),
+    ['web'],
+  );
+});

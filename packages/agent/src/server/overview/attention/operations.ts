@@ -4,6 +4,7 @@
 import { counted } from '#base';
 import {
   blockerOf,
+  isProjectOperation,
   type OperationRow,
   openOperations,
   operationsOf,
@@ -29,6 +30,10 @@ const subjectOf = ({ ID, Namespace, Description }: OperationRow): Subject => ({
   name: Description,
   command: `serai operation status ${ID.slice(0, 8)}`,
 });
+
+/** Other operations need more permissions than the list of issues, which therefore names only their step. */
+const detailOf = (row: OperationRow, text: string | undefined): string =>
+  (isProjectOperation(row) && text) || `its last step is "${row.Steps?.[row.Position]?.Description ?? ''}"`;
 
 /** Reports the operations that have failed and were not repeated with success, and those that hold up a project. */
 export function operationIssues(state: StateReader): readonly Issue[] {
@@ -69,8 +74,8 @@ const unseenIssue = (row: OperationRow): Issue => ({
   ...subjectOf(row),
   kind: 'operation-failed',
   severity: 'medium',
-  what: `The ${row.Description} failed while ${row.StartedBy} was not following it`,
-  why: row.Error,
+  what: `The ${row.Description} failed while nobody was following it`,
+  why: detailOf(row, row.Error),
   next: `fix the cause and start it again, or dismiss this with "serai operation resolve ${row.ID.slice(0, 8)}"`,
   sinceMs: Date.parse(row.Ended),
   fromMs: Date.parse(row.Ended) + unseenFailureMs,
@@ -79,7 +84,7 @@ const unseenIssue = (row: OperationRow): Issue => ({
 
 /** Returns one issue for each operation that keeps a project from taking commands. */
 function waitingIssues(state: StateReader): Issue[] {
-  const ofProjects = openOperations(state).filter(({ Kind }) => Kind.startsWith('project-'));
+  const ofProjects = openOperations(state).filter(isProjectOperation);
   return [...Map.groupBy(ofProjects, (row) => blockerOf(state, row) ?? row)].map(([head, rows]) => {
     const queued = rows.filter((row) => row !== head);
     const dueMs = (row: OperationRow): number =>
@@ -89,7 +94,7 @@ function waitingIssues(state: StateReader): Issue[] {
       kind: 'operation-waiting',
       severity: 'medium',
       what: `The ${head.Description} ${queued.length > 0 ? `holds up ${counted(queued.length, 'command')}` : 'has not ended'}`,
-      why: head.Log?.at(-1)?.Text ?? head.Steps?.[head.Position]?.Description ?? '',
+      why: detailOf(head, head.Log?.at(-1)?.Text),
       next: `see what it waits for. If that hangs, run "serai operation cancel ${head.ID.slice(0, 8)}"`,
       sinceMs: Date.parse(head.Created),
       fromMs: Math.min(...rows.map(dueMs)),

@@ -118,7 +118,8 @@ function withVersion(state: StateReader, project: ProjectRow, job: Job): Project
     const other = jobOfRelease(state, project, release);
     return other !== undefined && isSameRelease(other, job);
   };
-  if (job.Stop && isRunning) return withCurrentRelease(project, { Status: 'canceled' });
+  if ((job.Stop || job.Release?.OnlyStops) && isRunning)
+    return withCurrentRelease(project, { Status: 'canceled' });
   if (isRunning && matches(current)) return withCurrentRelease(project, { JobVersion: job.Version });
   const ended = isRunning ? withCurrentRelease(project, { Status: 'superseded' }) : project;
   const good = project.Releases.filter(isGoodRelease);

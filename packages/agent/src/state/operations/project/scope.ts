@@ -43,5 +43,5 @@ export function withDirectScope(state: StateReader, job: Job, kind: 'change' | '
 export function mayBecomeStable(state: StateReader, job: Job): boolean {
   if (!mayHoldFailure(job)) return true;
   const status = currentRelease(findProject(state, job.Namespace, job.ID))?.Status;
-  return status === 'successful' || (status === 'running' && !job.Release?.OnlyStops);
+  return status === 'successful' || status === 'running';
 }

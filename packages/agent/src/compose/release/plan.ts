@@ -174,7 +174,7 @@ function planPulls(
       if (isRequested || policy === 'always' || source === 'pull') asked.add(group);
       else if (!before || policy === 'never') continue;
       else if (isLatestTag(image) && hasData(before)) held.push(task);
-      else if (isLatestTag(image) || hasNeverWorked(group)) latest.add(group);
+      else if (isLatestTag(image) || (hasNeverWorked(group) && !hasData(before))) latest.add(group);
     }
   return { pulled: [...asked.union(latest)], optionallyPulled: [...latest.difference(asked)], held };
 }

@@ -8,4 +8,5 @@ export const lostNodeErrors: readonly RegExp[] = [
   /No path to node|node \S+ does not respond|node \S+ rpc error: |is being deleted on node /,
   /allocation \w+ still uses the volume/,
   /group "migrate" did not complete/,
+  /did not become ready after its move/,
 ];

@@ -3,6 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { skipUnlessNightly } from '#testing';
 import { appsTrack } from './month/apps/track.ts';
 import { Results } from './month/results.ts';
 import { runTrack } from './month/run.ts';
@@ -19,7 +20,7 @@ const steps = [
 ];
 
 test("two teams' apps keep every promise through concurrent and interrupted commands", {
-  skip: skipWithoutMachines() || appsTrack.missing?.(steps) || false,
+  skip: skipUnlessNightly() || skipWithoutMachines() || appsTrack.missing?.(steps) || false,
   timeout: 1_500_000,
 }, async (t) => {
   const [said, results] = [[] as string[], new Results()];

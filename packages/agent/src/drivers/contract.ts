@@ -380,6 +380,8 @@ export interface TaskDriver {
   stats(taskId: string): Promise<TaskResourceUsage>;
   /** Returns where a task occupies the file system with this device number outside its allocation's directory. */
   diskFootprint?(taskId: string, device: number): Promise<DiskFootprint>;
+  /** Returns the directory in which the driver's daemon keeps images, containers and volumes. */
+  dataRoot?(): Promise<string | undefined>;
   /** Returns the cgroup file (`cgroup.freeze` or `freezer.state`) that freezes all of a task's processes, if it has one. */
   freezer?(taskId: string): Promise<string | undefined>;
   /** Returns the health check of the image that a task runs. */

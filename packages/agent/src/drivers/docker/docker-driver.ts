@@ -43,6 +43,7 @@ import { launchedExec, usesLauncher, withLauncher } from './container/secret-env
 import { ContainerSweeper } from './container/sweeper.ts';
 import { DockerFingerprint } from './docker-fingerprint.ts';
 import { type DockerHandle, dockerHandleOf, parseDockerHandle } from './docker-handle.ts';
+import { dataRootOf } from './engine/data-root.ts';
 import { localEndpoint, parseDockerEndpoint } from './engine/endpoint.ts';
 import { EngineClient } from './engine/engine-client.ts';
 import { hasErrorCode } from './engine/engine-error.ts';
@@ -285,6 +286,10 @@ export class DockerDriver implements TaskDriver {
 
   async stats(taskId: string): Promise<TaskResourceUsage> {
     return await this.#get(taskId).stats();
+  }
+
+  async dataRoot(): Promise<string | undefined> {
+    return await dataRootOf(this.#engine);
   }
 
   async diskFootprint(taskId: string, device: number): Promise<DiskFootprint> {

@@ -6,8 +6,11 @@ import { type DockerTaskConfig, parsePushedReference } from '#model';
 import type { StartContext, TaskStart } from '../../contract.ts';
 import type { PushedImages } from '../../driver-factory.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
+import { hasErrorCode } from '../engine/engine-error.ts';
+import { ImageInspect } from '../engine/objects.ts';
 import { loadImage } from './image-archive.ts';
 import type { ImageOwners } from './image-owners.ts';
+import { UnfinishedLoads } from './unfinished-loads.ts';
 
 /** Maximum number of pushed images that a driver downloads and loads at once. Further ones wait. */
 const maxPushedImageLoads = 8;
@@ -16,6 +19,8 @@ interface LoaderDependencies {
   readonly engine: EngineClient;
   readonly clock: Clock;
   readonly pushedImages?: PushedImages | undefined;
+  readonly stateDir?: string | undefined;
+  readonly statePrefix?: string;
   readonly owners: ImageOwners;
   /** Returns the ID again if the daemon has that image, and the namespace may use it. */
   readonly cached: (id: string, namespace: string) => Promise<string | undefined>;
@@ -38,22 +43,51 @@ export class PushedImageLoader {
   readonly #loads = new KeyedSemaphore({ total: maxPushedImageLoads, perKey: 1 });
   /** The daemon's IDs for the images whose ID it does not use, as with Docker's containerd store. */
   readonly #daemonIds = new Map<string, string>();
+  readonly #unfinished: UnfinishedLoads;
 
   constructor(dependencies: LoaderDependencies) {
     this.#deps = dependencies;
+    this.#unfinished = new UnfinishedLoads(
+      dependencies.engine,
+      dependencies.stateDir,
+      dependencies.statePrefix,
+    );
   }
 
   /** Returns the daemon's ID of a task's image, which it loads unless the task's namespace has it there already. */
   async provide(request: LoadRequest): Promise<string> {
     const id = parsePushedReference(request.config.image)?.id ?? '';
     const find = async (): Promise<string | undefined> =>
-      id === '' ? undefined : this.#deps.cached(this.#daemonIds.get(id) ?? id, request.task.owner.namespace);
+      id === '' || this.#unfinished.has(id)
+        ? undefined
+        : this.#deps.cached(this.#daemonIds.get(id) ?? id, request.task.owner.namespace);
     return (
       (await find()) ??
       (await this.#loads
         .for(id)
-        .run(request.context.signal, async () => (await find()) ?? this.#load(id, request)))
+        .run(request.context.signal, async () => (await find()) ?? this.#loadDurably(id, request)))
     );
+  }
+
+  async #loadDurably(id: string, request: LoadRequest): Promise<string> {
+    // A load reuses the layers that an interrupted one has left. They can be deleted only with a complete image.
+    if (this.#unfinished.has(id)) await this.#discard(await this.#load(id, request));
+
+    const loaded = await this.#load(id, request);
+    await this.#unfinished.finish(id, request.context.signal);
+    return loaded;
+  }
+
+  /** Deletes an image, unless a tag or a container shows that it did not come from the interrupted load. */
+  async #discard(daemonId: string): Promise<void> {
+    const { engine } = this.#deps;
+    const call = { what: 'removing an image whose load was interrupted' };
+    const { RepoTags } = await engine.read(ImageInspect, 'GET', `/images/${daemonId}/json`, call);
+    if (RepoTags?.length) return;
+
+    await engine.call('DELETE', `/images/${daemonId}`, call).catch((error: unknown) => {
+      if (!hasErrorCode(error, 'conflict')) throw error;
+    });
   }
 
   async #load(id: string, { task, config, context }: LoadRequest): Promise<string> {
@@ -69,6 +103,7 @@ export class PushedImageLoader {
       const request = { ...user, reference, signal, report: context.report };
       return await pushedImages.withArchive(request, async (archive, partial) => {
         const preloaded = await this.#deps.preloaded();
+        await this.#unfinished.begin(id);
         context.report('Loading image', { image: reference });
         const call = { what: `loading the image ${reference}`, signal };
         // Docker's classic store opens only the files of the layers that it lacks. Other stores need them all.

@@ -249,8 +249,16 @@ async function buildFor(session: PushSession, service: string, build: ComposeBui
   session.step(`Building ${service} for ${platform}`);
   // The developer's own image of the service may be for another platform.
   const tag = `serai-build/${build.name}`;
+  // Rollbacks and stopped services get their images from the servers.
+  const superseded = `serai-superseded/${build.name}`;
   return await buildImage(
     { ...build, platform, tag },
-    { env, signal, onOutput: session.buildOutput, warn: (text) => session.warn(`${service}: ${text}`) },
+    {
+      env,
+      signal,
+      superseded,
+      onOutput: session.buildOutput,
+      warn: (text) => session.warn(`${service}: ${text}`),
+    },
   );
 }

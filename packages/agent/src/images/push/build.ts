@@ -32,12 +32,33 @@ async function untagAbandonedBuilds(engine: ImageEngine, options: EngineOptions)
       await run(engine, ['rmi', '--', `${buildRepository}:${tag}`], { ...options, read: discard });
 }
 
+/**
+ * Gives the build that is about to lose `tag` a tag in `repository`, and removes the earlier ones there. The engine keeps
+ * an image that has a container, which the next build tries again, or a tag of the user's.
+ */
+async function removeSupersededBuilds(
+  tag: string,
+  repository: string,
+  options: EngineOptions & { readonly engine: ImageEngine },
+): Promise<void> {
+  const call = (...words: string[]): Promise<string> =>
+    run(options.engine, words, { ...options, read: readText });
+  const last = (await inspectImage(tag, options)).id.replace('sha256:', '');
+  await call('tag', last, `${repository}:${last}`);
+
+  const tags = (await call('images', '--format={{.Tag}}', repository)).match(/^[\da-f]{64}$/gm) ?? [];
+  const earlier = tags.filter((each) => each !== last).map((each) => `${repository}:${each}`);
+  if (earlier.length > 0) await call('rmi', '--', ...earlier);
+}
+
 /** The result of a build. The engine keeps it until it is disposed of, even if another build takes its tag. */
 export type BuiltImage = LocalImage & AsyncDisposable;
 
 interface BuildOptions extends EngineOptions {
   /** Receives everything that the build prints. */
   readonly onOutput: (chunk: Buffer) => void;
+  /** The repository that tracks the tag's earlier builds, so that all but the last are deleted. Without it, they stay. */
+  readonly superseded?: string;
   readonly warn?: (text: string) => void;
 }
 
@@ -136,11 +157,16 @@ async function engineCommand(
 
 /** Builds an image. @throws AppError if no engine is running or the build fails */
 export async function buildImage(request: BuildRequest, options: BuildOptions): Promise<BuiltImage> {
-  const { onOutput } = options;
+  const { onOutput, superseded } = options;
   const engine = await runningEngine(options);
   // Unlike `--iidfile`, a tag also works with a sandboxed command, and keeps the image.
   const ownTag = `${buildRepository}:${systemClock.nowMs()}-${systemRandom.uuid()}`;
   await untagAbandonedBuilds(engine, options).catch(() => options.signal.throwIfAborted());
+  if (superseded)
+    await removeSupersededBuilds(request.tag, superseded, { ...options, engine }).catch(() =>
+      options.signal.throwIfAborted(),
+    );
+
   const tags = [request.tag, ownTag];
   const baking = engine === 'docker' ? await bakeCommand(request, tags, options) : undefined;
   const { words, input, env } = baking ?? (await engineCommand(request, tags, { ...options, engine }));

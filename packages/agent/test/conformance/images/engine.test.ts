@@ -68,6 +68,20 @@ test('an image is built by the first engine that runs, for the given platform', 
   ]);
 });
 
+test('superseded builds lose only the tags that Serai gave them, and one in use fails nothing', async () => {
+  await using directory = await mkdtempDisposable(join(tmpdir(), 'serai-engine-'));
+  const last = 'a'.repeat(64);
+  const earlier = 'b'.repeat(64);
+  const { options, calls } = await engines(directory.path, {
+    docker: `case $1 in images) printf '${last}\\n${earlier}\\nmine\\n';; image) echo '[{"Id":"${last}"}]';; rmi) exit 1;; esac`,
+  });
+  await buildImage(request, { ...options, superseded: 'old/web', onOutput: () => {} });
+  assert.deepEqual(
+    (await calls()).filter((call) => /^docker (tag|rmi)/.test(call)),
+    [`docker tag ${last} old/web:${last}`, `docker rmi -- old/web:${earlier}`],
+  );
+});
+
 test('a missing engine and a failed build are reported', async () => {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'serai-engine-'));
   const { options } = await engines(directory.path, { docker: 'test "$1" = version' });

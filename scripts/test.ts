@@ -18,6 +18,9 @@ import { batches, filesByPhase, longFiles, type Phase, phaseNames, selects } fro
 import { type Job, runJobs } from './test/pool.ts';
 import { Progress } from './test/progress.ts';
 
+// No test may depend on how full this machine's disk is.
+process.env['SERAI_TEST_NO_DISK_ALERTS'] = '1';
+
 const usage = `Usage: npm test -- [options] [file | directory | glob]...
        npm run test:system -- [options] [file | directory | glob]...
 

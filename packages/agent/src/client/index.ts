@@ -15,7 +15,7 @@ export { type ClientConsulOptions, ConsulAgent } from './consul/consul-agent.ts'
 export { coreMhzOf, parseCpuInfo } from './fingerprint/detectors/cpu.ts';
 export { nomadCompatVersion } from './fingerprint/detectors/version.ts';
 export { nameFilter } from './fingerprint/name-filter.ts';
-export type { FileSystemUsage, HostAddress, HostReader } from './host/host-reader.ts';
+export type { HostAddress, HostReader } from './host/host-reader.ts';
 export { defaultHostname, servicePorts } from './networks/group-network.ts';
 export { announceStop, deregisterCatalogOnlyNode, type StopReason } from './node/departure.ts';
 export { nodeIdOf } from './node/node-identity.ts';

@@ -39,4 +39,4 @@ export { nodePlatforms, type PushOptions, type PushProgress, type PushResult } f
 export { isUnreachable } from './push/registry-probe.ts';
 export { filesId, pushArchive, pushEntries, pushFiles, pushLocalImage } from './push/sources.ts';
 export { type BlobPosition, blobReadTimeoutMs, downloadBlob } from './store/blob-download.ts';
-export { BlobFiles, type BlobKey, type BlobPart, type DiskSpace } from './store/blob-files.ts';
+export { BlobFiles, type BlobKey, type BlobPart } from './store/blob-files.ts';

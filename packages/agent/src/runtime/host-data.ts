@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Host diagnostics for /v1/agent/host and `operator debug`.
 
-import { readFile, statfs } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { arch, networkInterfaces, platform, release, version } from 'node:os';
 import type { HostData } from '@serai/api';
+import { fileSystemUsage } from '#base';
 
 /** Maximum number of bytes of a file in /etc that host diagnostics include. The rest is cut off. */
 const maxHostFileBytes = 64 * 1024;
@@ -84,10 +85,10 @@ async function disks(): Promise<NonNullable<HostData['Disk']>> {
     .slice(0, maxHostMounts);
   const found: Record<string, { DiskMB: number; UsedMB: number }> = {};
   for (const [, path = ''] of mounts) {
-    const usage = await statfs(path).catch(() => undefined);
-    if (!usage || usage.blocks === 0) continue;
-    const megabytes = (blocks: number): number => Math.floor((blocks * usage.bsize) / (1024 * 1024));
-    found[path] = { DiskMB: megabytes(usage.blocks), UsedMB: megabytes(usage.blocks - usage.bfree) };
+    const usage = await fileSystemUsage(path).catch(() => undefined);
+    if (!usage || usage.size === 0) continue;
+    const megabytes = (bytes: number): number => Math.floor(bytes / (1024 * 1024));
+    found[path] = { DiskMB: megabytes(usage.size), UsedMB: megabytes(usage.size - usage.free) };
   }
   return found;
 }

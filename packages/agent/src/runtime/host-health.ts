@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // Detects host conditions that impair a server: a full disk, an unwritable audit log or low memory.
 
-import { statfs } from 'node:fs/promises';
 import { freemem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 import {
   type Clock,
   type Condition,
   type Conditions,
+  fileSystemUsage,
   type Logger,
   Notifier,
   nextCheckMs,
@@ -144,9 +144,9 @@ interface FreeSpace {
 /** Returns the free disk space. For root, that includes the reserved blocks. */
 async function freeSpace(directory: string): Promise<FreeSpace | undefined> {
   try {
-    const { bsize, bfree, bavail, files, ffree } = await statfs(directory);
-    const inodes = files > 0 ? ffree : Infinity;
-    return { bytes: inodes === 0 ? 0 : bsize * (process.getuid?.() === 0 ? bfree : bavail), inodes };
+    const disk = await fileSystemUsage(directory);
+    const inodes = disk.inodes > 0 ? disk.inodesFree : Infinity;
+    return { bytes: inodes === 0 ? 0 : process.getuid?.() === 0 ? disk.free : disk.available, inodes };
   } catch {
     return undefined;
   }

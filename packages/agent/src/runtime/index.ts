@@ -2,6 +2,8 @@
 // The Node process and its host: profiles, runtime metrics, the log file and monitor, host diagnostics and health, and
 // returning idle memory. Must not know about clusters.
 
+export { DiskMonitor } from './disk-monitor.ts';
+export type { DiskUser } from './disk-report.ts';
 export { hostData } from './host-data.ts';
 export { HostHealthMonitor } from './host-health.ts';
 export { releaseMemoryWhenIdle } from './idle-memory.ts';

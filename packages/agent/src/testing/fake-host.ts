@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // A fake host for fingerprinting and statistics.
 
-import type { FileSystemUsage, HostAddress, HostReader } from '#client';
+import type { FileSystemUsage } from '#base';
+import type { HostAddress, HostReader } from '#client';
 
 const gib = 1024 ** 3;
 

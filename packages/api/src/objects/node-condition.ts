@@ -2,12 +2,12 @@
 // The problems that an agent reports about itself. A node's travel as its attributes, so that servers of any version store
 // them. A server sends its own to the other servers in the same form.
 
-const kinds = ['failure', 'pressure', 'warning', 'protection', 'operation', 'exposure'] as const;
+const kinds = ['failure', 'pressure', 'warning', 'notice', 'protection', 'operation', 'exposure'] as const;
 
 /** A problem of an agent or its host that an operator can fix. */
 export interface NodeCondition {
   /**
-   * The agent can't do its work, is running out of a resource, or has a feature that fails. Or, from the host check: a
+   * The agent can't do its work, is running out of a resource, or has a feature that fails or will. Or, from the host check: a
    * protection of tasks is not in effect, something can't work on this host, or ports are open in spite of the firewall.
    */
   readonly kind: (typeof kinds)[number];

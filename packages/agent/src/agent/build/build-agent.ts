@@ -42,6 +42,7 @@ import { HttpPorts } from './http-ports.ts';
 import type { Late } from './late.ts';
 import { createReloader, type ReloadAgent } from './reload.ts';
 import { startRemoteServers } from './remote-servers.ts';
+import { watchDisks } from './watch-disks.ts';
 
 /**
  * Why an agent must restart its components within the running process. `move`: another server wants to join, so this
@@ -154,6 +155,7 @@ export async function buildAgent(
   });
   late.http = http;
   late.ports = ports;
+  watchDisks(base, late);
   return { side, client, rpc, http, reload, ...stopSwitches(late, side) };
 }
 

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Reports a full or almost full allocation directory as a condition, so that the scheduler avoids the node.
 
-import { type Conditions, shellQuote } from '#base';
-import type { FileSystemUsage } from '../host/host-reader.ts';
+import { type Conditions, type FileSystemUsage, shellQuote } from '#base';
 import { pressuresOf } from './eviction-plan.ts';
 
 /** Available bytes below which no allocation can start. */

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { FileSystemUsage } from '../host/host-reader.ts';
+import type { FileSystemUsage } from '#base';
 import { type AllocUsage, evictionMessage, planEvictions, pressuresOf } from './eviction-plan.ts';
 
 const mib = 1024 * 1024;

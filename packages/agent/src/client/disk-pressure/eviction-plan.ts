@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // Decides whether a file system is under pressure, and which allocations to evict. Pure.
 
-import type { FileSystemUsage } from '../host/host-reader.ts';
+import { diskReserves, type FileSystemUsage } from '#base';
 
 const mib = 1024 * 1024;
 /**
  * Upper bound in bytes of the disk pressure threshold, which is otherwise 10% of the file system. With more available,
  * there is no pressure.
  */
-export const maxThresholdBytes = 1024 * mib;
+export const maxThresholdBytes = diskReserves(Infinity).allocations;
 /**
  * Upper bound of the disk pressure threshold for free inodes, which is otherwise 5% of all inodes. With more free,
  * there is no pressure.
@@ -77,7 +77,7 @@ export function headroomOf(disk: FileSystemUsage): { readonly diskBytes: number;
 
 function levelsOf(disk: FileSystemUsage): Pressure[] {
   return [
-    { resource: 'bytes', free: disk.available, threshold: Math.min(disk.size * 0.1, maxThresholdBytes) },
+    { resource: 'bytes', free: disk.available, threshold: diskReserves(disk.size).allocations },
     {
       resource: 'inodes',
       free: disk.inodesFree,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The client's garbage collector: removes what finished allocations left behind, when space runs low or on request.
 
-import { type Clock, type Logger, TaskSet } from '#base';
+import { type Clock, type Logger, TaskSet, usedPercent } from '#base';
 import type { Allocs } from '../allocs/allocs.ts';
 import type { HostReader } from '../host/host-reader.ts';
 import type { GcOptions } from '../options.ts';
@@ -114,11 +114,8 @@ export class AllocCollector {
   async #disk(): Promise<{ diskUsedPercent: number; inodesUsedPercent: number }> {
     const usage = await this.#deps.host.usage(this.#options.allocDir);
     if (!usage || usage.size === 0) return { diskUsedPercent: 0, inodesUsedPercent: 0 };
-    const used = usage.size - usage.free;
-    return {
-      diskUsedPercent: (used / Math.max(1, used + usage.available)) * 100,
-      inodesUsedPercent: usage.inodes > 0 ? ((usage.inodes - usage.inodesFree) / usage.inodes) * 100 : 0,
-    };
+    const { bytes, inodes } = usedPercent(usage);
+    return { diskUsedPercent: bytes, inodesUsedPercent: inodes };
   }
 
   /** Removes allocations in parallel. Returns whether any was removed. */

@@ -2,6 +2,8 @@
 // The client's read-only view of its host. Fingerprinting and statistics go through it, so that tests can use
 // fixtures.
 
+import type { FileSystemUsage } from '#base';
+
 /** An IP address of one of the host's network interfaces. */
 export interface HostAddress {
   readonly interface: string;
@@ -12,16 +14,6 @@ export interface HostAddress {
   readonly mac: string;
   /** Whether it is a loopback address. */
   readonly internal: boolean;
-}
-
-/** A file system's capacity and usage. Sizes are in bytes. */
-export interface FileSystemUsage {
-  readonly size: number;
-  readonly free: number;
-  /** The space available to non-root users. */
-  readonly available: number;
-  readonly inodes: number;
-  readonly inodesFree: number;
 }
 
 /** Read-only access to the host's files, file systems, addresses and kernel information. */

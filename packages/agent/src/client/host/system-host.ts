@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // The HostReader implementation for the real machine.
 
-import { open, readdir, stat, statfs } from 'node:fs/promises';
+import { open, readdir, stat } from 'node:fs/promises';
 import { hostname, machine, networkInterfaces, release, type } from 'node:os';
-import type { FileSystemUsage, HostAddress, HostReader } from './host-reader.ts';
+import { type FileSystemUsage, fileSystemUsage } from '#base';
+import type { HostAddress, HostReader } from './host-reader.ts';
 
 /**
  * Maximum number of bytes read from one host file for fingerprinting. The rest is ignored. /proc/cpuinfo on a large
@@ -58,18 +59,7 @@ async function readText(path: string): Promise<string | undefined> {
 }
 
 async function usage(path: string): Promise<FileSystemUsage | undefined> {
-  try {
-    const s = await statfs(path);
-    return {
-      size: s.blocks * s.bsize,
-      free: s.bfree * s.bsize,
-      available: s.bavail * s.bsize,
-      inodes: s.files,
-      inodesFree: s.ffree,
-    };
-  } catch {
-    return undefined;
-  }
+  return await fileSystemUsage(path).catch(() => undefined);
 }
 
 function addresses(): readonly HostAddress[] {

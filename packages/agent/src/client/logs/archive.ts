@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { decode, int, list, str, struct } from '@serai/api';
-import { type Clock, type Metrics, Semaphore } from '#base';
+import { type Clock, diskReserves, type Metrics, Semaphore } from '#base';
 import type { HostReader } from '../host/host-reader.ts';
 import {
   type LogRetentionOptions,
@@ -30,8 +30,6 @@ import {
 const allocOverheadBytes = 64 * 1024;
 /** Bytes that each retained file counts for besides its content. */
 const fileOverheadBytes = 4096;
-/** Retained logs yield to keep this many bytes of their disk free, or a tenth of it if that is less. */
-const reservedDiskBytes = 2 ** 30;
 const copyChunkBytes = 256 * 1024;
 
 const file = struct('RetainedLogFile', { name: str, index: int, start: int, end: int, modifiedMs: int });
@@ -152,7 +150,7 @@ export class LogArchive {
     const all = added ? [added, ...stored] : stored;
     if (all.length === 0) return false;
     const disk = await host.usage(this.#path);
-    const spareBytes = disk ? disk.available - Math.min(reservedDiskBytes, disk.size / 10) : Infinity;
+    const spareBytes = disk ? disk.available - diskReserves(disk.size).logs : Infinity;
     const maxSizeBytes = Math.min(this.#limits.maxSizeBytes, retainedBytesOf(stored) + spareBytes);
     const plan = planLogRemoval(all, { ...this.#limits, maxSizeBytes }, clock.nowMs());
     for (const { logs, reason } of plan) {

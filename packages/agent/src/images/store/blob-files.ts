@@ -4,18 +4,26 @@
 // synced, and never changes.
 
 import { createReadStream } from 'node:fs';
-import { open, readdir, rm, stat, statfs } from 'node:fs/promises';
+import { open, readdir, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { createGunzip } from 'node:zlib';
 import { maxImageLayerBytes } from '@serai/api';
-import { AppError, makeDurableDirectory, readBody, tarFileHeader, tarPadding, writeFileAtomic } from '#base';
+import {
+  AppError,
+  type DiskSpace,
+  diskReserves,
+  fileSystemUsage,
+  makeDurableDirectory,
+  readBody,
+  tarFileHeader,
+  tarPadding,
+  writeFileAtomic,
+} from '#base';
 import { isImageDigest, shortDigest } from '#model';
 import { archiveEnd, tarFile } from '../archive/image-archive.ts';
 import { type ImageConfig, maxImageConfigBytes, parseImageConfig } from '../archive/image-config.ts';
 import { digested, isGzip, through } from '../archive/layer-digests.ts';
 
-/** Free space in bytes that pushed images leave on a disk, or a tenth of a smaller disk. A write that needs it fails. */
-const reservedBytes = 2 * 1024 * 1024 * 1024;
 /** Bytes that are written between two checks of the free space. */
 const checkEveryBytes = 8 * 1024 * 1024;
 /** Bytes of a blob in one RPC reply. */
@@ -31,17 +39,6 @@ export interface BlobKey {
 export interface BlobPart {
   readonly Data: Uint8Array | null;
   readonly SizeBytes: number;
-}
-
-/** The size of a file system, and how much of it is available. */
-export interface DiskSpace {
-  readonly totalBytes: number;
-  readonly freeBytes: number;
-}
-
-async function diskSpaceOf(directory: string): Promise<DiskSpace> {
-  const { bsize, blocks, bavail } = await statfs(directory);
-  return { totalBytes: bsize * blocks, freeBytes: bsize * bavail };
 }
 
 /** Whether an error says that a blob's content does not match its digest. */
@@ -81,7 +78,7 @@ export class BlobFiles {
   readonly #diskSpace: (directory: string) => Promise<DiskSpace>;
 
   /** The directory is created with the first blob. */
-  constructor(directory: string, diskSpace = diskSpaceOf) {
+  constructor(directory: string, diskSpace: (directory: string) => Promise<DiskSpace> = fileSystemUsage) {
     this.#directory = directory;
     this.#diskSpace = diskSpace;
   }
@@ -201,9 +198,9 @@ export class BlobFiles {
       uncheckedBytes += piece.length;
       if (uncheckedBytes >= checkEveryBytes) {
         uncheckedBytes = 0;
-        const { totalBytes, freeBytes } = await this.#diskSpace(this.#directory);
-        const floorBytes = Math.min(reservedBytes, totalBytes / 10);
-        if (freeBytes < floorBytes)
+        const { size, available } = await this.#diskSpace(this.#directory);
+        const floorBytes = diskReserves(size).images;
+        if (available < floorBytes)
           throw new AppError(
             'unavailable',
             `the disk for images is full, apart from the ${Math.round(floorBytes / 2 ** 20)} MiB that stay free for other data: delete images or add space`,

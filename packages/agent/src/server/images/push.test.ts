@@ -17,7 +17,7 @@ import { commitImage } from './push.ts';
 
 async function start(t: TestContext) {
   const directory = mkdtempSync(join(tmpdir(), 'serai-push-'));
-  const files = new BlobFiles(directory, async () => ({ totalBytes: 1, freeBytes: 1 }));
+  const files = new BlobFiles(directory, async () => ({ size: 1, available: 1 }));
   const cluster = await TestCluster.start(t, { dependencies: { imageFiles: files } });
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   const { context } = cluster.server;

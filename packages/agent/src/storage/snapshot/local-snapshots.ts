@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // The snapshots that every server keeps of its state, without being asked.
 
-import { mkdir, readdir, rm, stat, statfs } from 'node:fs/promises';
+import { mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
-import { type Clock, type Logger, writeFileAtomic } from '#base';
+import { type Clock, diskReserves, fileSystemUsage, type Logger, writeFileAtomic } from '#base';
 import { expiredSnapshots } from './schedule.ts';
 
 /** How often a server saves a snapshot of its state, and how many it keeps. */
@@ -26,8 +26,6 @@ interface LocalSnapshotDependencies {
 const prefix = 'state';
 /** Maximum size in bytes of a server's own snapshots together. Beyond it the oldest are deleted, but never the newest. */
 const maxLocalSnapshotBytes = 2 * 2 ** 30;
-/** Bytes that must be free for a snapshot, besides the space that it takes. The state's own writes come first. */
-const reservedBytes = 2 ** 30;
 /** A snapshot is compressed, and is made from an uncompressed copy that is about this many times as large. */
 const spoolFactor = 10;
 
@@ -74,9 +72,10 @@ async function save(
   for (const name of await readdir(directory))
     if (name.startsWith('snapshot-') || name.endsWith('.tmp'))
       await rm(join(directory, name), { recursive: true, force: true });
-  const { bavail, bsize } = await statfs(directory);
+  const { size, available } = await fileSystemUsage(directory);
   const lastBytes = (await snapshotFiles(directory))[0]?.size ?? 0;
-  if (bavail * bsize < reservedBytes + lastBytes * spoolFactor) throw new Error('the disk is nearly full');
+  if (available < diskReserves(size).snapshots + lastBytes * spoolFactor)
+    throw new Error('the disk is nearly full');
   await writeFileAtomic(join(directory, `${prefix}-${clock.nowMs()}.snap`), (await archive(directory)).body);
   const files = await snapshotFiles(directory);
   const names = files.map(({ name }) => name);

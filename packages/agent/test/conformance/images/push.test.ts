@@ -147,10 +147,10 @@ test("images count against the namespace's quota, and deleting one frees it at o
 
 test("a push never takes the last 2 GiB of a server's disk, or the last tenth of a small one", async (t) => {
   const { shop, disk } = await scene(t);
-  disk.space = { totalBytes: 100 * 2 ** 30, freeBytes: 1.9 * 2 ** 30 };
+  disk.space = { size: 100 * 2 ** 30, available: 1.9 * 2 ** 30 };
   await assert.rejects(shop.push('web:1', first), /the disk for images is full, apart from the 2048 MiB/);
   assert.deepEqual(await shop.files(), []);
-  disk.space = { ...disk.space, totalBytes: 10 * 2 ** 30 };
+  disk.space = { ...disk.space, size: 10 * 2 ** 30 };
   await shop.push('web:1', first);
 });
 
@@ -195,7 +195,7 @@ test('a push needs a majority of the servers, and the others catch up', async (t
   t.after(() => rm(directory, { recursive: true, force: true }));
   const full = new Set<string>();
   const add = (name: string) => {
-    const space = async () => ({ totalBytes: 2 ** 30, freeBytes: full.has(name) ? 0 : 2 ** 30 });
+    const space = async () => ({ size: 2 ** 30, available: full.has(name) ? 0 : 2 ** 30 });
     return group.add({ imageFiles: new BlobFiles(join(directory, name), space) });
   };
   for (const name of ['s1', 's2', 's3']) await add(name);

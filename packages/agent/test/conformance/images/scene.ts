@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import type { TestContext } from 'node:test';
 import { ApiClient, type Job, routes, type Task } from '@serai/api';
-import { must, nullLogger } from '#base';
-import { BlobFiles, type DiskSpace, type PushResult, pushArchive } from '#images';
+import { type DiskSpace, must, nullLogger } from '#base';
+import { BlobFiles, type PushResult, pushArchive } from '#images';
 import { releasesAttribute } from '#model';
 import { aclCluster, type MockImage, mockJob, mockNode, mockTask, mockTaskGroup } from '#testing';
 import { NodeTransport } from '../../../src/cli/connection/node-transport.ts';
@@ -54,7 +54,7 @@ export async function pushMock(
 
 export async function scene(t: TestContext) {
   const directory = await mkdtemp(join(tmpdir(), 'serai-images-'));
-  const disk: { space: DiskSpace } = { space: { totalBytes: 100 * 2 ** 30, freeBytes: 50 * 2 ** 30 } };
+  const disk: { space: DiskSpace } = { space: { size: 100 * 2 ** 30, available: 50 * 2 ** 30 } };
   const imageFiles = new BlobFiles(join(directory, 'server'), async () => disk.space);
   const acl = await aclCluster(t, { dependencies: { imageFiles } });
   t.after(() => rm(directory, { recursive: true, force: true }));

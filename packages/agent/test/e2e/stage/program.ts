@@ -48,6 +48,7 @@ export class Running {
       cwd: options.cwd ?? root,
       env: {
         PATH: process.env['PATH'] ?? '',
+        SERAI_TEST_NO_DISK_ALERTS: '1',
         HOME: process.env['HOME'] ?? '/',
         TZ: 'UTC',
         ...examples,

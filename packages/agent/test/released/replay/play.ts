@@ -27,7 +27,12 @@ export async function play(checkout: string, steps: readonly Step[]): Promise<Ou
     const namespaces = ['--uts', '--net', '--pid', '--ipc', '--mount', '--mount-proc', '--kill-child'];
     const player = [process.execPath, join(import.meta.dirname, 'player.ts'), checkout, directory];
     const running = promisify(execFile)('unshare', [...namespaces, 'sh', '-ec', prepare, 'sh', ...player], {
-      env: { PATH: `${process.env['PATH']}:/usr/sbin`, HOME: '/var/lib/home', TZ: 'UTC' },
+      env: {
+        PATH: `${process.env['PATH']}:/usr/sbin`,
+        HOME: '/var/lib/home',
+        SERAI_TEST_NO_DISK_ALERTS: '1',
+        TZ: 'UTC',
+      },
     });
     running.child.stdin?.end();
     // The tasks end with the namespaces, but their cgroups don't.

@@ -48,7 +48,7 @@ export class SelfCheck {
   /** The conditions that impair this server. Mere warnings don't, and never move the leadership. */
   get conditions(): readonly HealthCondition[] {
     return this.#deps.conditions.list
-      .filter(({ kind }) => kind !== 'warning')
+      .filter(({ kind }) => kind === 'pressure' || kind === 'failure')
       .map(({ kind, what }) => ({ Stops: kind === 'failure', Text: what }));
   }
 

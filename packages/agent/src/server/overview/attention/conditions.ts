@@ -9,6 +9,7 @@ const states: Readonly<Partial<Record<NodeCondition['kind'], string>>> = {
   failure: 'is unhealthy',
   pressure: 'is degraded',
   warning: 'has a problem',
+  notice: 'needs attention soon',
 };
 
 /**
@@ -27,7 +28,7 @@ export function conditionIssue(
   return {
     ...agent,
     part: id,
-    severity: kind === 'failure' ? 'high' : 'medium',
+    severity: kind === 'failure' ? 'high' : kind === 'notice' ? 'low' : 'medium',
     what: `${role} ${agent.name} ${states[kind] ?? 'fails the host check'} (${id})`,
     why: [truncateMessage(what), effect].filter(Boolean).join('; '),
     next: `on that machine: ${fix}`,

@@ -149,6 +149,7 @@ export function daemon(name: string, command: string, args: readonly string[]): 
   const log = openSync(`${root}/${name}.log`, 'w');
   const env = {
     PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
+    SERAI_TEST_NO_DISK_ALERTS: '1',
     HOME: root,
     AGENT_ONLY: 'of the agent',
   };

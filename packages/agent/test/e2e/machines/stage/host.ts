@@ -102,7 +102,7 @@ export class Host {
       await this.disk?.mount(this.#machine);
     }
     // Allow shorter certificate lifetimes than are safe in production.
-    const env = { SERAI_TEST_MIN_LEAF_TTL: '10s', ...this.clock?.env };
+    const env = { SERAI_TEST_MIN_LEAF_TTL: '10s', SERAI_TEST_NO_DISK_ALERTS: '1', ...this.clock?.env };
     this.#agent = new Running(['agent', '-config', this.#config], {
       env,
       program: this.program,

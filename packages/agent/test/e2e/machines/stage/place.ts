@@ -94,6 +94,7 @@ export class Place {
         SHARE: join(this.#room.directory, 'share'),
         // Allow shorter certificate lifetimes than are safe in production.
         SERAI_TEST_MIN_LEAF_TTL: '10s',
+        SERAI_TEST_NO_DISK_ALERTS: '1',
       },
       timeout: 2 * waitTimeoutMs,
       killSignal: 'SIGKILL',

@@ -95,6 +95,15 @@ export function allocVolumeUses({ Job: job, TaskGroup: name, Name }: Allocation)
 export const isUseOf = (use: VolumeUse, volume: { readonly Kind: string; readonly Name: string }): boolean =>
   use.name === volume.Name && (use.kind === 'docker') === (volume.Kind === 'docker');
 
+/** Whether an allocation has started a task that may write to this volume. */
+export const hasWrittenTo = (alloc: Allocation, volume: Parameters<typeof isUseOf>[1]): boolean =>
+  allocVolumeUses(alloc).some(
+    (use) =>
+      isUseOf(use, volume) &&
+      !use.readOnly &&
+      Date.parse(alloc.TaskStates?.[use.task.Name]?.StartedAt ?? '') > 0,
+  );
+
 /** Returns the `backup` block that applies to a task's use of a volume, if any. */
 export function backupBlockOf({ task, label, readOnly }: VolumeUse): TaskBackup | undefined {
   const block = readOnly ? undefined : task.Backup;
@@ -106,11 +115,15 @@ export function backupBlockOf({ task, label, readOnly }: VolumeUse): TaskBackup 
 /** Returns how a volume is backed up, given its uses. A task without a `backup` block follows those with one. */
 export function backupPolicyOf(
   uses: readonly VolumeUse[],
-): Pick<TaskBackup, 'Mode' | 'MaxPause' | 'Interval'> {
+): Pick<TaskBackup, 'Mode' | 'MaxPause' | 'Interval' | 'MayShrink'> {
   const blocks = uses.flatMap((use) => backupBlockOf(use) ?? []);
   const Mode = backupModes.find((mode) => blocks.some((block) => block.Mode === mode)) ?? 'freeze';
   const pauses = blocks.map(({ MaxPause }) => MaxPause);
-  const policy = { Mode, MaxPause: pauses.length > 0 ? Math.min(...pauses) : defaultMaxPause };
+  const policy = {
+    Mode,
+    MaxPause: pauses.length > 0 ? Math.min(...pauses) : defaultMaxPause,
+    ...(blocks.some(({ MayShrink }) => MayShrink) && { MayShrink: true }),
+  };
   const intervals = blocks.flatMap(({ Interval }) => Interval || []);
   return intervals.length > 0 ? { ...policy, Interval: Math.min(...intervals) } : policy;
 }

@@ -49,6 +49,7 @@ export {
 } from './feasible/host-volumes.ts';
 export { targetReader } from './feasible/target.ts';
 export {
+  awaitedDockerVolume,
   isReplicaWaiting,
   volumeLocationRule,
   wantsVolumePerNode,

@@ -513,6 +513,8 @@ const backupFields = {
   Interval: opt(duration),
   /** For how long the dump command may print nothing. */
   StallTimeout: opt(duration),
+  /** Whether the volumes shrink in normal use, as a queue's do, so that this is not reported. */
+  MayShrink: opt(bool),
   /** `postgres`, `mariadb` or `mysql`. The servers fill in its commands. */
   Recipe: opt(str),
 };

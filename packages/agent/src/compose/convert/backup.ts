@@ -10,7 +10,7 @@ import type { ServiceContext } from './service-context.ts';
 import { declaredMounts, volumeLabelOf } from './volumes.ts';
 
 const extension = 'x-serai-backup';
-const scalarKeys = ['recipe', 'mode', 'max_pause', 'interval', 'stall_timeout'];
+const scalarKeys = ['recipe', 'mode', 'max_pause', 'interval', 'stall_timeout', 'may_shrink'];
 const commandKeys = ['dump_command', 'restore_command'];
 const knownKeys = [...scalarKeys, ...commandKeys, 'service'];
 

@@ -46,6 +46,7 @@ const backupAttributes = {
   dump_command: 'DumpCommand',
   restore_command: 'RestoreCommand',
   interval: 'Interval',
+  may_shrink: 'MayShrink',
   stall_timeout: 'StallTimeout',
 } as const;
 

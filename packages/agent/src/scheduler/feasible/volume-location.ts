@@ -5,8 +5,11 @@ import type { Job, Node, TaskGroup } from '@serai/api';
 import {
   allocIndex,
   backupBlockOf,
+  backupPolicyOf,
+  hasWrittenTo,
   isHealthyReplica,
   isSystemLike,
+  isTerminal,
   isUseOf,
   replicatedVolume,
   type VolumeUse,
@@ -14,7 +17,7 @@ import {
   volumeHeldReason,
   volumeUses,
 } from '#model';
-import type { StateView } from '../fleet/state-view.ts';
+import type { StateView, VolumeRecord } from '../fleet/state-view.ts';
 import type { VolumeUser } from './host-volumes.ts';
 
 type LocationState = Pick<StateView, 'allocsByJob' | 'reportedChecks' | 'hostVolume' | 'volumeRecords'>;
@@ -31,7 +34,7 @@ export const isReplicaWaiting = (reason: string): boolean => reason.endsWith(wai
 export const wantsVolumePerNode = (job: Job, group: TaskGroup): boolean =>
   isSystemLike(job.Type) || group.Count > 1;
 
-/** Returns a check for why an allocation's volumes keep it off a node, or undefined if none was moved or restored. */
+/** Returns a check for why an allocation's volumes keep it off a node, or undefined if they allow every node. */
 export function volumeLocationRule(
   state: LocationState,
   user: VolumeUser,
@@ -75,6 +78,41 @@ const writesWithoutLoader = ({ job, name }: VolumeUser, use: VolumeUse): boolean
     .flatMap((group) => (group.Count > 0 ? volumeUses(job, group, name) : []))
     .some((each) => each.kind === use.kind && each.name === use.name && backupBlockOf(each)?.Mode === 'dump');
 
+/** Returns the Docker volume that keeps a single instance on its node only because it is backed up. */
+export function awaitedDockerVolume(
+  state: LocationState,
+  { job, group, name }: VolumeUser,
+  use: VolumeUse,
+): VolumeRecord | undefined {
+  if (use.kind !== 'docker' || use.readOnly || wantsVolumePerNode(job, group)) return undefined;
+  const volume = { Kind: 'docker', Name: use.name };
+  const records = (state.volumeRecords?.(job.Namespace, use.name) ?? []).filter(
+    ({ Kind }) => Kind === 'docker',
+  );
+  const backedUp = records.filter(({ NodeID, Backups }) => NodeID !== '' && Backups?.length);
+  if (backedUp.length === 0 || records.some((record) => volumeGeneration(record) > 0)) return undefined;
+  const uses = volumeUses(job, group, name).filter((each) => isUseOf(each, volume));
+  if (backupPolicyOf(uses).Mode === 'off') return undefined;
+
+  // A record knows its user only as of the last backup, but outlives garbage collection.
+  const [writer] = state
+    .allocsByJob(job.Namespace, job.ID)
+    .filter((alloc) => alloc.Name === name && hasWrittenTo(alloc, volume))
+    .sort((a, b) => Number(isTerminal(a)) - Number(isTerminal(b)) || b.CreateIndex - a.CreateIndex);
+  if (writer) return backedUp.find(({ NodeID }) => NodeID === writer.NodeID);
+  return lastUsedBy({ job, group, name }, backedUp);
+}
+
+/** Returns the existing volume that a group used last. */
+function lastUsedBy({ job, group }: VolumeUser, records: readonly VolumeRecord[]): VolumeRecord | undefined {
+  return records
+    .filter(
+      ({ NodeID, LastUser }) =>
+        NodeID !== '' && LastUser?.JobID === job.ID && LastUser.TaskGroup === group.Name,
+    )
+    .sort((a, b) => (b.LastUser?.CreateIndex ?? 0) - (a.LastUser?.CreateIndex ?? 0))[0];
+}
+
 function locationCheck(
   state: LocationState,
   user: VolumeUser,
@@ -86,16 +124,14 @@ function locationCheck(
     ({ ID, Kind, HeldBy }) =>
       isUseOf(use, { Kind, Name: name }) && (Kind !== 'host' || HeldBy !== '' || state.hostVolume?.(ID)),
   );
-  if (!records.some((record) => volumeGeneration(record) > 0)) return undefined;
+  if (!records.some((record) => volumeGeneration(record) > 0)) {
+    const home = awaitedDockerVolume(state, user, use);
+    return home && ((node) => (node.ID === home.NodeID ? undefined : `volume ${name} is on another node`));
+  }
   const isReturning = records.some(({ ID, Kind }) => Kind === 'host' && !state.hostVolume?.(ID));
   const elsewhere = `volume ${name} ${isReturning ? volumeHeldReason : 'is on another node'}`;
   const mustFollow = !wantsVolumePerNode(job, group) || records.some(({ HeldBy }) => HeldBy !== '');
-  const [own] = records
-    .filter(
-      ({ NodeID, LastUser }) =>
-        NodeID !== '' && LastUser?.JobID === job.ID && LastUser.TaskGroup === group.Name,
-    )
-    .sort((a, b) => (b.LastUser?.CreateIndex ?? 0) - (a.LastUser?.CreateIndex ?? 0));
+  const own = lastUsedBy(user, records);
   // A leftover, or another job's volume of that name, must not stand in for one that is moved or awaits its restore.
   const needsOwn = own !== undefined && volumeGeneration(own) > 0 && !wantsVolumePerNode(job, group);
   return (node) => {

@@ -73,7 +73,7 @@ export interface QuotaState {
 }
 
 /** What the scheduler needs to know of a volume that is backed up, or was moved or restored. */
-interface VolumeRecord {
+export interface VolumeRecord {
   readonly ID: string;
   readonly Kind: string;
   readonly NodeID: string;
@@ -88,5 +88,6 @@ interface VolumeRecord {
   /** Of a replicated volume: see `BackupSourceRow`. */
   readonly HasData?: boolean;
   readonly IsOutdated?: boolean;
+  readonly Backups?: readonly object[];
   readonly LastUser?: Pick<Allocation, 'JobID' | 'TaskGroup' | 'CreateIndex'> | null;
 }

@@ -179,7 +179,7 @@ async function recordBackup(run: Run, row: BackupSourceRow, backup: RecordedBack
     releaseFromDump(tx, backup.ReadFrom ?? row.ID, stamp);
     updateBackupSource(tx, row, (stored) => {
       const source = sourceOf(tx, stored);
-      const next = withBackup(stored, { Index: tx.index, ...backup });
+      const next = withBackup(source, { Index: tx.index, ...backup });
       return {
         ...retained(next, settings, stateSourceRow(tx).Backups),
         Shrinks: next.Shrinks ?? [],

@@ -49,10 +49,10 @@ export const shrinksOf = ({
   Shrinks.filter(({ Backup }) => Backups.some(({ ID }) => ID === Backup));
 
 /** Returns a row with a new backup, and notes if that has less than half the size of the one before. */
-export function withBackup(row: BackupSourceRow, backup: RecordedBackup): BackupSourceRow {
+export function withBackup({ row, policy }: Source, backup: RecordedBackup): BackupSourceRow {
   const next = { ...row, Backups: [backup, ...row.Backups] };
   const before = row.Backups.find(({ Mode }) => (Mode === 'dump') === (backup.Mode === 'dump'));
-  if (row.Kind === 'state' || !before || before.Bytes < smallVolumeBytes) return next;
+  if (row.Kind === 'state' || policy.MayShrink || !before || before.Bytes < smallVolumeBytes) return next;
   // A restore changes the size on purpose.
   if (backup.Bytes * 2 >= before.Bytes || Date.parse(before.Time) < (row.RestoredMs ?? 0)) return next;
   const Percent = Math.floor((100 * backup.Bytes) / before.Bytes);

@@ -35,6 +35,16 @@ interface Args extends Placed {
 type Run = BackupRun<Args>;
 type Change = Partial<BackupSourceRow>;
 
+/** The next daily check repeats the work of a failed one. It proves nothing about older backups or a full verification. */
+function checkFailure(run: Run, row: BackupSourceRow, { code, message }: AppError): Change {
+  const isDaily = !run.stored().Steps?.some(({ Name }) => Name === 'verify');
+  const isRetried = isDaily && code !== 'not-found' && lastingError(row) === '';
+  return { RepositoryError: message, RetriedError: isRetried ? message : '' };
+}
+
+const lastingError = ({ RepositoryError, RetriedError }: BackupSourceRow): string =>
+  RepositoryError === RetriedError ? '' : RepositoryError;
+
 /** Returns a step that records what `work` returns, or its failure. */
 const step = (
   description: string,
@@ -47,7 +57,7 @@ const step = (
     if (!row?.Repository) return;
     run.report(labelOf(row), { Step: doing, DoneBytes: 0, TotalBytes: 0 });
     const change = await awaitWork(run, work(run, row)).catch(
-      (error: unknown): Change => ({ RepositoryError: AppError.from(error).message }),
+      (error: unknown): Change => checkFailure(run, row, AppError.from(error)),
     );
     await run.save((tx) => void updateBackupSource(tx, row, () => change));
     if (change.RepositoryError)
@@ -69,7 +79,11 @@ export const repositoryCheck: BackupKind<Args> = {
       const { Samples = 0 } = row;
       const nowMs = run.context.clock.nowMs();
       await readBack(run, row, `${(Samples % sampleParts) + 1}/${sampleParts}`);
-      return { CleanedMs: nowMs, Samples: Samples + 1 };
+      return {
+        CleanedMs: nowMs,
+        Samples: Samples + 1,
+        ...(lastingError(row) === '' && { RepositoryError: '' }),
+      };
     }),
     verify: step('Read all data back', 'reading all data back', async (run, row) => {
       await readBack(run, row, true);

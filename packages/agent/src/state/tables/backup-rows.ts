@@ -41,7 +41,7 @@ export interface RecordedBackup extends BackupEntry {
 }
 
 /** How a volume is backed up. */
-export type BackupPolicy = Pick<TaskBackup, 'Mode' | 'MaxPause' | 'Interval'>;
+export type BackupPolicy = Pick<TaskBackup, 'Mode' | 'MaxPause' | 'Interval' | 'MayShrink'>;
 
 /** The record of a volume of any kind, or of the cluster state: its place, generation, backup policy and backups. */
 export interface BackupSourceRow {
@@ -62,6 +62,8 @@ export interface BackupSourceRow {
   readonly Copies: readonly KeptCopy[];
   readonly Error: string;
   readonly RepositoryError: string;
+  /** Equals `RepositoryError` if a successful daily check clears that. */
+  readonly RetriedError?: string;
   /** This and the next two are in Unix milliseconds, or 0. */
   readonly FailingSinceMs: number;
   readonly VerifiedMs: number;

@@ -11,23 +11,25 @@ import { stampNow } from '../../../src/server/core/stamp.ts';
 import { missingVolumes, startClusterRestore } from '../../../src/server/moves/cluster-restore.ts';
 import { type Machine, Scene } from './scene.ts';
 
+const Config = { image: 'db', mount: [{ type: 'volume', source: 'files', target: '/data' }] };
+const cache = { Backup: api.make(api.TaskBackup, { Mode: 'off', MaxPause: api.minute }) };
+const groups = (task: Partial<api.Task> = {}): api.TaskGroup[] => [
+  mockTaskGroup({ Count: 1, Networks: null, Tasks: [mockTask({ Driver: 'docker', Config, ...task })] }),
+];
+
 /** Runs one job on the first machine and then one on the second. The first volume has the newest backup. */
 async function prepare(t: TestContext, jobs: readonly string[]) {
   const scene = await Scene.start(t);
   const { cluster } = scene;
-  const Config = { image: 'db', mount: [{ type: 'volume', source: 'files', target: '/data' }] };
-  const TaskGroups = [
-    mockTaskGroup({ Count: 1, Networks: null, Tasks: [mockTask({ Driver: 'docker', Config })] }),
-  ];
   await scene.setUp();
   for (const [at, ID] of jobs.entries()) {
-    await cluster.run(
-      mockJob({
-        ID,
-        TaskGroups,
-        Constraints: [{ LTarget: '${node.unique.name}', Operand: '=', RTarget: `node-${at}` }],
-      }),
-    );
+    const Constraints = [{ LTarget: '${node.unique.name}', Operand: '=', RTarget: `node-${at}` }];
+    // Only a cache leaves its volume behind.
+    if (ID === jobs[at - 1]) {
+      await cluster.run(mockJob({ ID, TaskGroups: groups(cache), Constraints }));
+      await scene.pass(30_000);
+    }
+    await cluster.run(mockJob({ ID, TaskGroups: groups(), Constraints }));
     await scene.pass(30_000);
     await scene.backUp();
   }
@@ -124,4 +126,56 @@ test('a job whose volume awaits its restore does not start on a leftover', async
   await cluster.run({ ...cluster.job('db'), Constraints: null });
   await scene.pass(30_000);
   assert.deepEqual(cluster.live('db'), []);
+});
+
+/** Runs a single instance with a Docker volume, and takes its node down. */
+async function afterOutage(t: TestContext, { isBackedUp }: { readonly isBackedUp: boolean }) {
+  const scene = await Scene.start(t);
+  const { cluster } = scene;
+  await cluster.run(mockJob({ ID: 'db', TaskGroups: groups() }));
+  await scene.pass(30_000);
+  if (isBackedUp) {
+    await scene.setUp();
+    await scene.backUp();
+  }
+
+  const { node } = must(scene.hosts[0], 'host');
+  node.goSilent();
+  await cluster.until(() => cluster.state.node(node.id)?.Status === 'down', 120_000);
+  await scene.pass(30_000);
+  return { scene, cluster };
+}
+
+const leftBehind = 'high volume-left-behind files';
+
+test('a single instance waits for its backed-up Docker volume, until that is marked as a cache', async (t) => {
+  const { scene, cluster } = await afterOutage(t, { isBackedUp: true });
+  await cluster.call(api.System_GarbageCollect, {});
+  await cluster.run({ ...cluster.job('db'), Meta: { release: '2' } });
+  await scene.pass(60_000);
+  assert.deepEqual(cluster.live('db'), []);
+  const { Attention } = await cluster.call(api.Overview_Attention, { Namespace: '*' });
+  assert.match(
+    Attention?.Items?.find(({ Kind }) => Kind === 'job-unplaced')?.Next ?? '',
+    /restore its backup.*mode = "off"/,
+  );
+
+  await cluster.run(mockJob({ ID: 'db', TaskGroups: groups(cache) }));
+  await scene.pass(30_000);
+  assert.equal(scene.hosts.length, 1);
+  assert.ok(!(await scene.attention()).includes(leftBehind));
+});
+
+test('the restore of an awaited Docker volume starts its job on another node', async (t) => {
+  const { scene, cluster } = await afterOutage(t, { isBackedUp: true });
+  await scene.restore(must(cluster.state.volumeRecords('default', 'files')[0], 'volume').ID);
+  await scene.pass(30_000);
+  assert.equal(scene.hosts.length, 1);
+  assert.ok(!(await scene.attention()).includes(leftBehind));
+});
+
+test('an instance that leaves a Docker volume without a backup behind is alerted', async (t) => {
+  const { scene } = await afterOutage(t, { isBackedUp: false });
+  assert.equal(scene.hosts.length, 1);
+  assert.ok((await scene.attention()).includes(leftBehind));
 });

@@ -18,6 +18,7 @@ import {
   Node_UpdateEligibility,
   NodeVolumeOrder,
   Overview_Attention,
+  TaskBackup,
 } from '@serai/api';
 import { must } from '#base';
 import { dependencyWaitMessage } from '#scheduler';
@@ -427,6 +428,12 @@ test('the restore of a lost Docker volume replaces the empty one on which its jo
   await scene.backUp();
   lost.node.goSilent();
   await cluster.call(Node_Remove, { Machine: lost.node.id });
+  const cache = mockTask({
+    Driver: 'docker',
+    Config,
+    Backup: make(TaskBackup, { Mode: 'off', MaxPause: 60e9 }),
+  });
+  await cluster.run(mockJob({ ID: 'db', TaskGroups: [{ ...group, Tasks: [cache] }] }));
   await scene.pass(10_000);
   assert.equal(scene.hosts.length, 1);
   scene.hosts[0]?.disk.set(ID, 'rows written since');

@@ -3,7 +3,16 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { Backup_Dismiss, KeptCopy, make, System_GarbageCollect, second, type TaskBackup } from '@serai/api';
+import {
+  Backup_Dismiss,
+  Backup_Verify,
+  KeptCopy,
+  make,
+  Node_Register,
+  System_GarbageCollect,
+  second,
+  type TaskBackup,
+} from '@serai/api';
 import { backupError } from '#backup';
 import { openOperations, updateBackupSource } from '#state';
 import { database, Scene } from './scene.ts';
@@ -113,6 +122,21 @@ test('each day reads another part of the data back, and damage is reported', asy
   ]);
 });
 
+test('a daily check clears the failure of an earlier one, but not that of a full verification', async (t) => {
+  const { scene, cluster, id } = await backedUp(t);
+  const check = t.mock.method(scene.restic, 'check', () => Promise.reject<void>(new Error('damaged')));
+  await scene.errorsOf(cluster.call(Backup_Verify, { Selection: { VolumeIDs: [id] } }));
+  const nextDay = async (): Promise<readonly string[]> => {
+    cluster.clock.set(24 * hourMs + minuteMs);
+    await scene.pass(90_000);
+    return await scene.attention();
+  };
+
+  assert.equal((await nextDay()).length, 2);
+  check.mock.restore();
+  assert.deepEqual(await nextDay(), ['high backup-unverified data']);
+});
+
 // maxBackupsAtOnce, maxRunningBackups
 test('more volumes than there may be open operations are all backed up, a few at a time', async (t) => {
   const scene = await Scene.start(t);
@@ -146,6 +170,17 @@ test('the errors of a backup and the cleanups that run at once have limits', asy
   assert.equal(scene.orders('discard').length, 8);
 });
 
+test('a volume that may shrink does so unreported', async (t) => {
+  const { scene, cluster, id, machine } = await backedUp(t);
+  await cluster.run(database({ MayShrink: true }));
+  await scene.pass(30_000);
+  for (const bytes of [5e6, 17]) {
+    machine.disk.set(id, 'x'.repeat(bytes));
+    await scene.backUp();
+  }
+  assert.deepEqual(await scene.attention(), []);
+});
+
 // maxKeptShrinks
 test('later shrinks keep their backups too, up to a limit', async (t) => {
   const { scene, id, machine } = await backedUp(t);
@@ -172,4 +207,13 @@ test('samples skip no part, even if days are skipped and backups outlast their i
     check.mock.calls.map((call) => call.arguments[1].readData),
     ['1/30', '1/30', '2/30', '2/30'],
   );
+});
+
+test('a volume that its node no longer has is reported as lost', async (t) => {
+  const { scene, cluster, machine } = await backedUp(t);
+  await cluster.run(database());
+  await cluster.call(Node_Register, { Node: { ...machine.node.node, HostVolumes: {} } });
+  await machine.node.wake();
+  await scene.pass(30_000);
+  assert.deepEqual(await scene.attention(), ['high volume-lost data']);
 });

@@ -520,6 +520,7 @@ job "everything" {
           recipe        = "postgres"
           interval      = "10m"
           stall_timeout = "30m"
+          may_shrink    = true
         }
       }
 

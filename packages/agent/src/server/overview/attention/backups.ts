@@ -27,6 +27,7 @@ import {
 } from '../../volumes/sources.ts';
 import type { Issue } from './issue.ts';
 import { keptDataIssues, strandedVolumeIssues } from './kept-data.ts';
+import { emptyStartIssues, vanishedVolumeIssues } from './missing-data.ts';
 import { replicaIssues } from './replicas.ts';
 
 const hourMs = 3_600_000;
@@ -42,6 +43,8 @@ export function backupIssues(state: StateReader): readonly Issue[] {
   const kept = all.flatMap((source) => [
     ...keptDataIssues(state, source, all),
     ...strandedVolumeIssues(state, source),
+    ...emptyStartIssues(state, source),
+    ...vanishedVolumeIssues(state, source),
     ...replicaIssues(state, source),
   ]);
   if (!settings) return [...kept, ...withoutTarget(state, volumes)];

@@ -48,7 +48,7 @@ export function keptDataIssues(
       part: shrink.Backup,
       what: `The backup of ${label} shrank to ${shrink.Percent}% of its size`,
       why: `data may have been deleted by mistake, so the earlier backup ${shrink.Backup} is kept`,
-      next: `if that was intended, run ${dismiss(shrink.Backup)}. Otherwise take what is missing from that backup`,
+      next: `if that was intended, run ${dismiss(shrink.Backup)}. Otherwise take what is missing from that backup. For a volume that often shrinks, set may_shrink in its backup policy`,
       command: inspect(shrink.Backup),
       sinceMs: shrink.SinceMs,
     });

@@ -3,12 +3,16 @@
 
 import type { Job, TaskGroup } from '@serai/api';
 import { shellQuote } from '#base';
-import { replicatedVolume } from '#model';
-import { type CapacityReport, isVolumeElsewhere, missingVolumes } from '#scheduler';
+import { replicatedVolume, volumeUses } from '#model';
+import { awaitedDockerVolume, type CapacityReport, isVolumeElsewhere, missingVolumes } from '#scheduler';
 import { isHolderRevoked, type StateReader } from '#state';
 import { isWantedMember, rebuildObstacle } from '../../volumes/replicas/replica-health.ts';
 import { awaitsRebuild, backupsOf, hasIntactSibling } from '../../volumes/replicas/replica-set.ts';
 import { groupsUsing, isPerNode, labelOf, type Source, volumeSources } from '../../volumes/sources.ts';
+
+/** Says how to declare that a volume's data may be left behind. */
+export const cacheAdvice =
+  'If the volume is only a cache, add backup { mode = "off" } to its task (in Compose, x-serai-backup: off to the volume)';
 
 interface Advice {
   readonly why: string;
@@ -31,6 +35,21 @@ export function unavailableVolume(
       !isPerNode(source) &&
       groupsUsing(state, source.row).some((each) => each.job.ID === job.ID && each.group.Name === group.Name),
   );
+
+  const user = { job, group, name: `${job.ID}.${group.Name}[0]` };
+  const awaitedIds = volumeUses(job, group, user.name).map(
+    (use) => awaitedDockerVolume(state, user, use)?.ID,
+  );
+  const awaited = own.find(({ row }) => awaitedIds.includes(row.ID));
+  if (awaited) {
+    const isUp = state.node(awaited.nodeId)?.Status === 'ready';
+    if (isUp && !room.ways.some(isOfVolume)) return undefined;
+    const advice = (isUp ? unusableNode : lostVolume)(state, awaited, showsNodes);
+    return (
+      advice && { ...advice, next: `${advice.next}. ${cacheAdvice}, so that it may start empty elsewhere` }
+    );
+  }
+
   for (const source of own) {
     const { row, nodeId } = source;
     const node = state.node(nodeId);
@@ -45,15 +64,25 @@ export function unavailableVolume(
       const advice = hasSuccessor ? undefined : lostVolume(state, source, showsNodes);
       if (advice) return advice;
     } else if (node.SchedulingEligibility !== 'eligible' && room.ways.some(isOfVolume)) {
-      const status = node.DrainStrategy || node.LastDrain?.Status === 'complete' ? 'drained' : 'ineligible';
-      return {
-        why: `${labelOf(row)} is on ${showsNodes ? `node ${node.Name}, which is` : 'a node that is'} ${status}`,
-        next: 'make that node eligible again, or move the volume',
-        command: `serai volume move -namespace=${row.Namespace} ${row.ID.slice(0, 8)}`,
-      };
+      return unusableNode(state, source, showsNodes);
     }
   }
   return undefined;
+}
+
+function unusableNode(state: StateReader, { row, nodeId }: Source, showsNodes: boolean): Advice {
+  const node = state.node(nodeId);
+  const where = `${labelOf(row)} is on ${showsNodes ? `node ${node?.Name}, which` : 'a node that'}`;
+  const command = `serai volume move -namespace=${row.Namespace} ${row.ID.slice(0, 8)}`;
+  if (node?.SchedulingEligibility === 'eligible')
+    return {
+      why: `${where} can't run the group`,
+      next: 'change its constraints or resources, or move the volume',
+      command,
+    };
+
+  const status = node?.DrainStrategy || node?.LastDrain?.Status === 'complete' ? 'drained' : 'ineligible';
+  return { why: `${where} is ${status}`, next: 'make that node eligible again, or move the volume', command };
 }
 
 /** A restore would take the other members back, so it is only the last resort while one of them has the data. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // docs/reference/compose.md: what becomes of each key of the Compose specification.
 
-import { type ComposeKeyRule, composeKeys } from '../../packages/agent/src/compose/index.ts';
+import { type ComposeKeyRule, composeKeys, publicKeys } from '../../packages/agent/src/compose/index.ts';
 import { type Sections, table } from './page.ts';
 
 const shown = (path: string): string => `\`${path.replace('services.*.', '').replaceAll('.[]', '[]')}\``;
@@ -18,6 +18,7 @@ function rowsOf(wanted: ComposeKeyRule['support']): string[][] {
 /** Returns the generated tables of Compose keys. */
 export function composeSections(): Sections {
   return {
+    public: publicKeys.map(shown).join(', '),
     honored: table(['Key', 'In the job'], rowsOf('honored')),
     swarm: table(['Key', 'In the job'], rowsOf('swarm')),
     warned: table(['Key', 'Warning'], rowsOf('warned')),

@@ -74,6 +74,6 @@ export function withComposeCommandFirst(argv: readonly string[]): readonly strin
     const flag = (rest.shift() ?? '').replace(/^-f(?==|$)/, '-file');
     flags.push(flag, ...(flag.includes('=') || switches.test(flag) ? [] : rest.splice(0, 1)));
   }
-  const [verb, ...own] = rest;
-  return verb === undefined ? argv : ['compose', verb, ...flags, ...own];
+  const command = rest.splice(0, rest[0] === 'env' ? 2 : 1);
+  return command.length === 0 ? argv : ['compose', ...command, ...flags, ...rest];
 }

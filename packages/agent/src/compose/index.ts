@@ -4,7 +4,7 @@
 
 export { type ComposeProject, composeNames, convertCompose } from './convert/convert.ts';
 export { type Finding, findingsOf, shownFindings } from './convert/findings.ts';
-export { type ComposeKeyRule, composeKeys } from './convert/key-table.ts';
+export { type ComposeKeyRule, composeKeys, concealedKeys, publicKeys } from './convert/key-table.ts';
 export { convertPastedCompose } from './convert/pasted.ts';
 export { defaultCpuMhz } from './convert/service.ts';
 export type { ConvertedStack } from './convert/stack.ts';

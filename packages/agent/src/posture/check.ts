@@ -66,6 +66,13 @@ export interface ClusterFacts {
   readonly meshBypasses?: readonly Readonly<
     Record<'job' | 'namespace' | 'service' | 'label', string> & { byAddressMode?: true }
   >[];
+  /** The route options and run variables that Compose projects show in plain text. */
+  readonly exposedValues?: readonly {
+    readonly job: string;
+    readonly namespace: string;
+    readonly place: 'tags' | 'earlier versions' | 'variables';
+    readonly names: readonly string[];
+  }[];
   /** The published groups whose instances a changed template restarts all at once. */
   readonly jointRestarts?: readonly Readonly<Record<'job' | 'namespace' | 'group', string>>[];
   /** The unfinished jobs that the current rules of their namespace would reject. */

@@ -275,6 +275,9 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
   'job-root': task({ User: 'root' }),
   'job-raw-exec': task({ Driver: 'raw_exec' }),
   'rolling-restarts': { jointRestarts: [{ job: 'shop', namespace: 'default', group: 'web' }] },
+  'compose-secrets': {
+    exposedValues: [{ job: 'shop', namespace: 'default', place: 'tags', names: ['users'] }],
+  },
   'mesh-bypass': { meshBypasses: [{ job: 'shop', namespace: 'default', service: 'api', label: 'http' }] },
   'job-rules': { sentinelPolicies: [make(SentinelPolicy, { Name: 'rule', EnforcementLevel: 'advisory' })] },
   namespaces: { jobs: Array.from({ length: 25 }, () => mockJob()) },

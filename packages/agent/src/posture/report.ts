@@ -4,6 +4,7 @@
 import type { PostureFinding, PostureReport } from '@serai/api';
 import type { ClusterFacts, SecurityCheck, Severity } from './check.ts';
 import { accessChecks } from './checks/access.ts';
+import { composeChecks } from './checks/compose-secrets.ts';
 import { hostChecks } from './checks/hosts.ts';
 import { jobChecks } from './checks/jobs.ts';
 import { machineChecks } from './checks/machines.ts';
@@ -24,6 +25,7 @@ export const postureChecks: readonly SecurityCheck[] = [
   ...sandboxChecks,
   ...runningTaskChecks,
   ...jobChecks,
+  ...composeChecks,
   ...meshChecks,
   ...unfinishedChecks,
 ];

@@ -7,8 +7,10 @@ import { get } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
+import { skipUnlessNightly } from '#testing';
+import { searchEverywhere } from './compose-marker-search.ts';
 import type { ComposeMachine } from './stage/compose-machine.ts';
-import { eventually, waitTimeoutMs } from './stage/program.ts';
+import { eventually, type RunOptions, waitTimeoutMs } from './stage/program.ts';
 
 const compose = `
 services:
@@ -104,4 +106,34 @@ export async function checkSecrets(
     const [run] = JSON.parse(await read('jobs?prefix=guarded/run', /guarded/)) as [{ ID: string }];
     await read(`job/${encodeURIComponent(run.ID)}`, /ADMIN_PASSWORD/);
   });
+
+  await t.test('after a rotation', () => checkRotation(machine, { cwd, env }, viewer));
+  await t.test('anywhere else', { skip: skipUnlessNightly() }, () => searchEverywhere(machine, viewer));
+}
+
+async function checkRotation(
+  machine: ComposeMachine,
+  deployer: RunOptions,
+  viewer: RunOptions,
+): Promise<void> {
+  const sends = (token: string): Promise<unknown> =>
+    eventually(
+      token,
+      waitTimeoutMs,
+      async () => (await page(machine, 'admin:example')) === `200 Bearer ${token}`,
+    );
+
+  assert.doesNotMatch(
+    await machine.ok('compose env set API_TOKEN', { ...deployer, input: 'HUSHnew\n' }),
+    /HUSH/,
+  );
+  await sends('HUSHnew');
+  assert.match(
+    await machine.ok('compose -p guarded env list', viewer),
+    /^API_TOKEN +web +live +true\nCHECK_PASSWORD +web +live +false\nUSERS +web +live +false$/m,
+  );
+  assert.match((await machine.serai('compose -p guarded env set API_TOKEN=x', viewer)).stderr, /403/);
+
+  await machine.ok('compose env unset API_TOKEN', deployer);
+  await sends('HUSHtoken');
 }

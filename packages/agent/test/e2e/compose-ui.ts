@@ -180,7 +180,7 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
     assert.doesNotMatch(await page.content(), /swordfish/);
     await press('Show values');
     await sees('swordfish');
-    await press('Edit web__TOKEN');
+    await press('Edit TOKEN');
     await page.getByLabel('New value').fill('rotated');
     await confirm('Save and roll out');
     await sees(/Live\s*edited in the cluster/);

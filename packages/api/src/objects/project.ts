@@ -108,6 +108,22 @@ export const ProjectItem = struct('ProjectItem', {
 });
 export interface ProjectItem extends Static<typeof ProjectItem> {}
 
+/** The part of an item's value that a name in `.env` has filled, in UTF-16 code units. */
+export const ValueSpan = struct('ValueSpan', { Name: str, Start: uint, End: uint });
+export interface ValueSpan extends Static<typeof ValueSpan> {}
+
+/** A name in a project's `.env`, or else that of a variable or secret, with all of its uses. */
+export const ProjectEnvName = struct('ProjectEnvName', {
+  Name: str,
+  Services: list(str),
+  /** As for an item, or `fixed` if the job itself depends on the value, so that only a release can change it. */
+  State: str,
+  IsEdited: bool,
+  /** Where its value is in the items of the variable. Empty unless the caller may read those. */
+  Places: list(struct('ValuePlace', { Key: str, Start: uint, End: uint })),
+});
+export interface ProjectEnvName extends Static<typeof ProjectEnvName> {}
+
 /** Where a service has had data on a node. A project remembers that while its files leave the service or the mount out. */
 export const ProjectPlace = struct('ProjectPlace', {
   Service: str,
@@ -154,6 +170,8 @@ export const Project = struct('Project', {
   /** The variable that has the values of `Environment`. A write to it rolls the changed ones out. */
   VariablePath: str,
   Environment: list(ProjectItem),
+  /** The same by name. Servers before 0.6.0 leave it out. */
+  EnvNames: opt(list(ProjectEnvName)),
   /** Null if they are unknown, because the job was registered directly. */
   Profiles: list(str),
   /** The interpolated variables that have a value. */
@@ -179,6 +197,10 @@ export const ReleaseOptions = struct('ReleaseOptions', {
   PathSources: opt(map(list(str))),
   /** Values that were interpolated into the release's items. They are stored encrypted, so that nodes redact them. */
   Interpolated: opt(list(str)),
+  /** The names that have filled each item. A route's secret option has no key yet, so `=<its value>` stands for it. */
+  Spans: opt(map(list(ValueSpan))),
+  /** The variables that the job itself depends on, such as an image's tag. */
+  FixedVariables: opt(list(str)),
   /** The variables that are unset and have no default. The release fails if the project has a value for one. */
   UnsetVariables: opt(list(str)),
   /** The groups whose count the files set. Others keep a higher count that they were scaled to. */

@@ -7,6 +7,7 @@ import {
   Project_Control,
   Project_Defaults,
   Project_Down,
+  Project_Env,
   Project_Get,
   Project_List,
   Project_MarkImages,
@@ -67,6 +68,15 @@ export const projectRoutes = routeGroup('project', {
     security: { bodyLimitBytes: smallBodyBytes },
     args: ({ params, body }) => ({ JobID: params.id, Counts: body.Counts }),
     result: (reply) => reply.Operation,
+  }),
+  env: forward({
+    by: Project_Env,
+    path: '/v1/project/:id/env',
+    request: body(struct('', { Items: map(str), Unset: list(str) })),
+    response: json(Project_Env.reply),
+    security: { bodyLimitBytes: jobBodyBytes, audit: 'critical' },
+    args: ({ params, body }) => ({ ...body, JobID: params.id }),
+    result: (reply) => reply,
   }),
   control: forward({
     by: Project_Control,

@@ -2,6 +2,7 @@
 // Project.*: Compose projects. Each change starts an operation, and those of one project take turns.
 
 import { Job } from '../objects/job.ts';
+import { Operation } from '../objects/operation.ts';
 import { Project, ProjectStub, ReleaseOptions } from '../objects/project.ts';
 import { lists, reads, writes } from '../permissions/access.ts';
 import { allOf, anyOf } from '../permissions/requirement.ts';
@@ -43,6 +44,12 @@ export const Project_Rollback = method('Project.Rollback', writes(anyOf('submit-
 export const Project_Scale = method('Project.Scale', writes(anyOf('scale-job', 'submit-job')), {
   request: struct('ProjectScaleRequest', { JobID: str, Counts: map(int), ...writeRequest }),
   reply: OperationResponse,
+});
+/** RPC that sets values by name, or returns them to those of the files. The caller must be able to read and write the job's variable. */
+export const Project_Env = method('Project.Env', writes('read-job'), {
+  request: struct('ProjectEnvRequest', { JobID: str, Items: map(str), Unset: list(str), ...writeRequest }),
+  /** There is no operation if nothing has to be rolled out. */
+  reply: struct('ProjectEnvResponse', { Operation: ptr(Operation), Warnings: list(str), ...writeMeta }),
 });
 /** RPC that does `stop`, `start` or `restart` to services, or without any to all. */
 export const Project_Control = method('Project.Control', writes('submit-job'), {

@@ -86,5 +86,5 @@ export const environmentStrings = {
   unusedImpact: 'No service reads this item.',
   save: 'Save and roll out',
   saved: (name: string): string => `Saved ${name}`,
-  conflict: 'The variable is locked, or was changed at the same moment. Try again.',
+  fixed: 'Changes only with compose up',
 } as const;

@@ -6,6 +6,7 @@ import { AppError } from '#base';
 import { maxStopGraceMs } from '#model';
 import {
   type ComposeFile,
+  type ComposeInput,
   type ComposeText,
   composeNameIn,
   type ProfileChoice,
@@ -13,8 +14,10 @@ import {
 } from '../read/document.ts';
 import type { ComposeProjectFiles } from '../read/file-access.ts';
 import { composeJobName, composeProjectName } from '../read/project.ts';
-import { keyValuePairs, scalarString } from '../read/values.ts';
+import { keyValuePairs, scalarString, stringList } from '../read/values.ts';
 import { findingsOf, rankedFindings } from './findings.ts';
+import { Marks } from './marks.ts';
+import { itemSpans } from './origins.ts';
 import type { StackOptions } from './service-context.ts';
 import { type ConvertedStack, convertStack } from './stack.ts';
 
@@ -65,7 +68,11 @@ export function composeNames(source: ComposeProject): { readonly project: string
 }
 
 /** Reads a project's files. It also returns the profiles that were chosen, and the variables without and with a value. */
-export function resolveCompose(source: ComposeProject, verbatimKey?: string) {
+export function resolveCompose(
+  source: ComposeProject,
+  verbatimKey?: string,
+  markAt?: ComposeInput['markAt'],
+) {
   const values = { ...source.variables, COMPOSE_PROJECT_NAME: composeNames(source).project };
   const [missing, filled] = [new Set<string>(), new Set<string>()];
   const chosen = source.profiles?.length
@@ -86,6 +93,7 @@ export function resolveCompose(source: ComposeProject, verbatimKey?: string) {
     profiles: chosen ?? source.earlierProfiles ?? [],
     named: source.named,
     verbatimKey,
+    markAt,
     readFile: (source.files ?? withoutFiles(values)).readFile,
   });
   return { file, chosen, missing, filled };
@@ -107,7 +115,21 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
   const { file, chosen, missing, filled } = resolveCompose(source);
   source.check?.(file);
 
-  const stack = convertStack(file, { secretsFile: `${job}.secrets.json`, ...source, job, project, files });
+  const { variable, ...stack } = convertStack(file, {
+    secretsFile: `${job}.secrets.json`,
+    ...source,
+    job,
+    project,
+    files,
+  });
+
+  const marks = new Marks();
+  const marked = resolveCompose(source, undefined, (path) => marks.at(path)).file;
+  markLabelFiles(file, files, marks);
+  const spans = itemSpans(marked, stack.environments, { marks, secrets: variable });
+  // A release without the variable has a warning of its own.
+  const exposed = source.withoutVariable ? [] : marks.exposedIn(stack.hcl);
+
   const names = [...missing].join(', ');
   const text =
     missing.size > 1
@@ -123,15 +145,23 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
     : file.profiles.map((name) => `the profile ${name} stays selected: to select none, pass -profile=`);
   return {
     ...stack,
+    spans,
+    fixedVariables: [...new Set([...marks.outside].map(({ name }) => name))],
     profiles: file.profiles,
     // An unset variable may have a default in some of its uses.
     variableNames: { filled: [...filled.difference(missing)].sort(), unset: [...missing] },
     findings: rankedFindings([
-      ...findingsOf('risk', empty),
+      ...findingsOf('risk', [...empty, ...exposed]),
       ...stack.findings,
       ...findingsOf('difference', [...kept, ...gracePeriodRemarks(file), ...swarmTemplateRemarks(file)]),
     ]),
   };
+}
+
+function markLabelFiles({ services }: ComposeFile, files: ComposeProjectFiles, marks: Marks): void {
+  const mark = marks.at('services.*.label_file');
+  for (const path of new Set(Object.values(services).flatMap((each) => stringList(each['label_file']))))
+    files.envFile(path, false, { earlier: {}, mark });
 }
 
 /** Returns the variables that services take by their name alone, as in `environment: [TOKEN]`. */

@@ -5,14 +5,14 @@ import { AppError } from '#base';
 import { uniqueItems } from '../read/merge.ts';
 import { keyValuePairs, mappingOf, scalarString, type YamlMapping } from '../read/values.ts';
 import { attribute, type HclNode, isNormalized } from './hcl.ts';
-import { isObviousSecret, minSearchedLength, obviousSecrets } from './secrets.ts';
+import { isObviousSecret, minSearchedLength, obviousSecrets, searchedPieces } from './secrets.ts';
 import type { ComposeService, ServiceContext } from './service-context.ts';
 
 /** The names that a template with `env = true` can set. */
 const templateEnvName = /^[A-Za-z_][\w./-]*$/;
 
 /** Starts the names of the variables that stand for an argument, a label or a log option. */
-const concealedPrefix = 'COMPOSE_SECRET';
+export const concealedPrefix = 'COMPOSE_SECRET';
 
 /** The variable that holds a literal `$` for fields without an escape, such as a health check's command. */
 const dollarVariable = 'COMPOSE_DOLLAR';
@@ -61,16 +61,24 @@ export class ServiceEnvironment {
    */
   conceal(words: readonly string[], written: unknown, { escapes = true } = {}): string[] {
     const interpolated = this.#context.withoutVariable ? [] : this.#interpolatedIn(written);
+    const pieces = interpolated.flatMap(searchedPieces);
     return words.map((word) => {
       // A value with spaces may have been split into several words.
       const hasValue =
         (word !== '' && interpolated.some((value) => word.includes(value) || value.includes(word))) ||
-        this.#searched.some((value) => word.includes(value));
+        this.#searched.some((value) => word.includes(value)) ||
+        (pieces.some((piece) => word.includes(piece)) && !this.#isReleased(word));
       // HCL would normalize the text.
       if (hasValue || this.#concealedBefore.has(word) || !isNormalized(word)) return `\${${this.#add(word)}}`;
       if (escapes) return word.replaceAll('${', () => '$${');
       return this.#withLiteralDollars(word);
     });
+  }
+
+  /** Whether the running task has a word in plain text. Concealing it would restart the service. */
+  #isReleased(word: string): boolean {
+    const { earlier, serviceName } = this.#context;
+    return JSON.stringify(earlier?.get(serviceName)?.task ?? {}).includes(JSON.stringify(word));
   }
 
   /** The client expands a check twice. Only the last pass has a template's variables, so the `$` must be one of those. */

@@ -41,6 +41,30 @@ export const passedBuildKeys: readonly string[] = top(
   'dockerfile_inline secrets ssh additional_contexts cache_from cache_to no_cache no_cache_filter pull labels network extra_hosts shm_size ulimits',
 );
 
+/** The keys whose interpolated values go into the job's encrypted variable. */
+export const concealedKeys: readonly string[] = [
+  ...service('environment command entrypoint healthcheck.test labels deploy.labels logging.options'),
+  ...top('configs.*.content'),
+];
+
+/** The keys that are public by nature. A variable's value that reaches the job through any other key gets a warning. */
+export const publicKeys: readonly string[] = [
+  ...top('name include networks volumes.*.{name,driver,external,driver_opts.type,driver_opts.device}'),
+  ...top('secrets.*.file configs.*.file volumes.*.x-serai-backup'),
+  ...service('image platform pull_policy build extends profiles depends_on env_file x-serai-schedule'),
+  ...service(
+    'hostname container_name ports expose networks network_mode links extra_hosts dns dns_search dns_opt',
+  ),
+  ...service('volumes volumes_from tmpfs devices secrets configs working_dir user group_add'),
+  ...service('cap_add cap_drop privileged security_opt sysctls pid ipc uts cgroup userns_mode runtime'),
+  ...service('init tty stdin_open read_only restart stop_signal stop_grace_period scale logging.driver'),
+  ...service(
+    'mem_limit mem_reservation cpus cpuset gpus pids_limit shm_size ulimits oom_score_adj storage_opt',
+  ),
+  ...service('healthcheck.{disable,interval,timeout,retries,start_period,start_interval}'),
+  ...service('deploy.{mode,replicas,resources,placement,update_config,restart_policy}'),
+];
+
 /** The keys of the Compose specification. One that is missing here is left out with a warning. */
 export const composeKeys: readonly ComposeKeyRule[] = [
   honored([

@@ -20,6 +20,13 @@ type DeclaredNames = Readonly<Record<ItemSection, readonly string[]>>;
 /** Shorter values are not searched for in other settings, where they would match by chance. */
 export const minSearchedLength = 4;
 
+/** Number of pieces of one value that are searched for. */
+const searchedPieceCount = 20;
+
+/** Returns the pieces of a value that stay intact when a command is split into words, or a string is quoted. */
+export const searchedPieces = (value: string): string[] =>
+  value.split(/[\s"'\\;&|<>]+/, searchedPieceCount).filter(({ length }) => length >= minSearchedLength);
+
 const wordOf = (name: string): string => name.replace(/\W/g, '_');
 
 /** Names such as `Keys` are methods of a variable in templates, and the servers use the suffix `__v2`. */
@@ -50,6 +57,7 @@ export class ComposeSecrets {
   readonly #items = new Map<string, ComposeSecretSource>();
   /** What each key stands for. */
   readonly #owners = new Map<string, string>();
+  readonly #keys = new Map<string, string>();
   readonly #declared: DeclaredNames;
   readonly #stored: ReadonlyMap<string, string>;
 
@@ -72,6 +80,12 @@ export class ComposeSecrets {
   /** Adds a value of one service, such as an environment variable, and returns the key of its item. */
   addOwn(service: string, name: string, source: ComposeSecretSource): string {
     return this.#add('services', `${this.#ownerName('services', service)}__${name}`, source);
+  }
+
+  /** Returns the key of the item of a secret, a config, or a service's `variable`, if it has one. */
+  find(section: ItemSection, name: string, variable?: string): string | undefined {
+    const suffix = variable === undefined ? '' : `__${variable}`;
+    return this.#keys.get(`${section}/${this.#ownerName(section, name)}${suffix}`);
   }
 
   /** Returns the stored values of a service whose names start with `prefix`. */
@@ -104,6 +118,7 @@ export class ComposeSecrets {
     for (let count = 2; (this.#owners.get(base) ?? owner) !== owner; count++)
       base = `${keyOf(name)}_${count}`;
     this.#owners.set(base, owner);
+    this.#keys.set(owner, base);
     this.#items.set(base, source);
     return base;
   }

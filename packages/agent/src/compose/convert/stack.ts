@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Converts all services of a Compose file to one job, with a group for each service. Pure.
 
-import type { ReleaseOptions } from '@serai/api';
+import type { ReleaseOptions, ValueSpan } from '@serai/api';
 import { shellQuote } from '#base';
 import { composeDefaultsKey } from '#model';
 import type { ComposeFile } from '../read/document.ts';
@@ -48,6 +48,10 @@ export interface ConvertedStack {
   readonly secretItems: ReadonlyMap<string, ComposeSecretSource>;
   /** The values that were interpolated into those items. */
   readonly interpolated: readonly string[];
+  /** The names that have filled each item. */
+  readonly spans: ReadonlyMap<string, readonly ValueSpan[]>;
+  /** The variables that the job itself depends on. */
+  readonly fixedVariables: readonly string[];
   /** What was changed or omitted, the most important first. */
   readonly findings: readonly Finding[];
   /** Why sites that the project's own proxy serves would not work. The findings include them. */
@@ -94,12 +98,16 @@ export const releaseOptionsOf = ({
   fixedCounts,
   interpolated,
   pathSources,
+  spans,
+  fixedVariables,
 }: ConvertedStack): ReleaseOptions => ({
   Profiles: profiles,
   Variables: variableNames.filled,
   UnsetVariables: variableNames.unset,
   FixedCounts: fixedCounts,
   ...(pathSources.size > 0 && { PathSources: Object.fromEntries(pathSources) }),
+  ...(spans.size > 0 && { Spans: Object.fromEntries(spans) }),
+  ...(fixedVariables.length > 0 && { FixedVariables: fixedVariables }),
   ...(interpolated.length > 0 && { Interpolated: interpolated }),
 });
 
@@ -107,7 +115,9 @@ export const releaseOptionsOf = ({
 export function convertStack(
   given: ComposeFile,
   options: StackOptions,
-): Omit<ConvertedStack, 'variableNames' | 'profiles'> {
+): Omit<ConvertedStack, 'variableNames' | 'profiles' | 'spans' | 'fixedVariables'> & {
+  readonly variable: ComposeSecrets;
+} {
   const remarks: string[] = [];
   const brokenRoutes: string[] = [];
   const findings: Finding[] = [];
@@ -142,6 +152,7 @@ export function convertStack(
       block('job', [options.job], [...head, ...groups]),
     ]),
     secrets: context.secrets.fileText(),
+    variable: context.secrets,
     secretItems: context.secrets.items,
     interpolated: context.secrets.partsAmong(
       [...given.interpolated.values()].flatMap((values) => [...values]),

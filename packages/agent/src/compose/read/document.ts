@@ -7,6 +7,7 @@ import { AppError } from '#base';
 import { parseEnvFile } from './env-file.ts';
 import { type Interpolation, interpolate } from './interpolate.ts';
 import {
+  composeOverrideKey,
   composePathIn,
   mergeCompose,
   rebaseService,
@@ -79,7 +80,7 @@ export interface ComposeText {
 }
 
 /** The source of a Compose file and what is needed to resolve it. */
-interface ComposeInput extends ComposeText {
+export interface ComposeInput extends ComposeText {
   /** Further files that are merged into it, in order. */
   readonly overrides?: readonly ComposeText[] | undefined;
   readonly scope: Interpolation;
@@ -88,12 +89,14 @@ interface ComposeInput extends ComposeText {
   readonly named?: readonly string[] | undefined;
   /** A key below which nothing is interpolated. */
   readonly verbatimKey?: string | undefined;
+  /** Returns how to mark the variables in the value at a path, such as `services.*.image`. */
+  readonly markAt?: ((path: string) => Interpolation['mark']) | undefined;
   /** Reads a file that `extends` or `include` names. Throws AppError `not-found` if it does not exist. */
   readonly readFile: (path: string) => string;
 }
 
 /** The file that is being loaded, and the state that all files of one `readCompose` call share. */
-interface Loading extends Pick<ComposeInput, 'filename' | 'scope' | 'readFile' | 'verbatimKey'> {
+interface Loading extends Pick<ComposeInput, 'filename' | 'scope' | 'readFile' | 'verbatimKey' | 'markAt'> {
   /** The base of its relative paths, relative to the project's directory. */
   readonly directory: string;
   readonly depth: number;
@@ -281,43 +284,53 @@ function read(path: string, by: string | undefined, loading: Loading): string {
 
 /** Parses a file and interpolates its values. Keys are never interpolated. */
 function parsed(text: string, loading: Loading): YamlMapping {
-  return copied(parseComposeYaml(text, loading.filename), loading, (each) => {
+  return copied(parseComposeYaml(text, loading.filename), loading, (each, path) => {
     if (!each.includes('$')) return each;
     const values = new Set<string>();
     const onExpand = (name: string, value: string): void => {
       values.add(value);
       loading.scope.onExpand?.(name, value);
     };
-    const result = interpolate(each, { ...loading.scope, onExpand });
+    const result = interpolate(each, { ...loading.scope, onExpand, mark: loading.markAt?.(path) });
     values.delete('');
     if (values.size > 0) loading.interpolated.set(result, values);
     return result;
   });
 }
 
+/** Extends a path such as `services.*.image`. It leaves out merge tags, and the names of a section's entries. */
+function pathBelow(path: string, key: string): string {
+  if (key === composeOverrideKey) return path;
+  if (path === '') return key;
+  return `${path}.${sections.some((each) => each === path) ? '*' : key}`;
+}
+
 /** Returns a deep copy with each string changed, and charges for its size: aliases share what a copy repeats. */
 function copied(
   value: YamlMapping,
   loading: Loading,
-  change: (text: string) => string = (text) => text,
+  change: (text: string, path: string) => string = (text) => text,
 ): YamlMapping {
   const { charge, verbatimKey } = loading;
-  const copy = (item: unknown): unknown => {
+  const copy = (item: unknown, path: string): unknown => {
     charge(sizePerValue);
     if (typeof item === 'string') {
-      const text = change(item);
+      const text = change(item, path);
       charge(Math.max(text.length, item.length));
       return text;
     }
-    if (Array.isArray(item)) return item.map(copy);
+    if (Array.isArray(item)) return item.map((each) => copy(each, path));
     if (!isYamlMapping(item)) return item;
     for (const key of Object.keys(item)) charge(key.length);
     return Object.fromEntries(
-      Object.entries(item).map(([key, part]) => [key, key === verbatimKey ? part : copy(part)]),
+      Object.entries(item).map(([key, part]) => [
+        key,
+        key === verbatimKey ? part : copy(part, pathBelow(path, key)),
+      ]),
     );
   };
   try {
-    return copy(value) as YamlMapping;
+    return copy(value, '') as YamlMapping;
   } catch (cause) {
     throw invalid(
       loading,

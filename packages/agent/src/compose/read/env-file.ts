@@ -35,13 +35,17 @@ export function parseEnvFile(
   {
     earlier = {},
     onIncomplete,
-  }: { readonly earlier?: Interpolation['values']; readonly onIncomplete?: (name: string) => void } = {},
+    mark,
+  }: Pick<Interpolation, 'mark'> & {
+    readonly earlier?: Interpolation['values'];
+    readonly onIncomplete?: (name: string) => void;
+  } = {},
 ): Record<string, string> {
   const values: Record<string, string> = {};
   // The environment takes precedence over the file's earlier lines.
   const visible = { ...earlier, ...known };
   const expand = (key: string, value: string): string =>
-    interpolate(value, { values: visible, onMissing: () => onIncomplete?.(key) });
+    interpolate(value, { values: visible, mark, onMissing: () => onIncomplete?.(key) });
   let length = 0;
   const set = (key: string, value: string): void => {
     length += value.length;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // How the reader and the converter reach the files and variables that a Compose file refers to.
 
+import type { Interpolation } from './interpolate.ts';
+
 /** A file or directory that a Compose file refers to. */
 export interface LocalFile {
   readonly mode: number;
@@ -21,6 +23,7 @@ interface EnvFileScope {
   readonly service?: Readonly<Record<string, string>>;
   /** The variables of the service's preceding files. */
   readonly earlier: Readonly<Record<string, string>>;
+  readonly mark?: Interpolation['mark'];
   readonly onIncomplete?: (name: string) => void;
 }
 

@@ -16,6 +16,8 @@ export interface Interpolation {
   readonly onMissing: (name: string) => void;
   /** Called with the text that each variable expands to. */
   readonly onExpand?: (name: string, text: string) => void;
+  /** Returns what stands for a variable's text. A use is indirect if it is nested, or only tests the variable. */
+  readonly mark?: ((use: { name: string; text: string; isIndirect: boolean }) => string) | undefined;
   /** The env files that the values were looked up in, for errors. */
   readonly envPaths?: readonly string[] | undefined;
 }
@@ -29,6 +31,9 @@ export function interpolate(text: string, scope: Interpolation, depth = 0): stri
   if (!text.includes('$')) return text;
   if (depth > maxDepth)
     throw new AppError('invalid', `variables nested deeper than ${maxDepth} levels: ${text}`);
+
+  const marked = (name: string, text: string, isTest = false): string =>
+    scope.mark?.({ name, text, isIndirect: isTest || depth > 0 }) ?? text;
   let out = '';
   for (let at = 0; at < text.length; ) {
     const dollar = text.indexOf('$', at);
@@ -41,11 +46,12 @@ export function interpolate(text: string, scope: Interpolation, depth = 0): stri
       at += 2;
     } else if (next === '{') {
       const end = closingBrace(text, at + 2);
-      out += braced(text.slice(at + 2, end), scope, depth);
+      const inner = text.slice(at + 2, end);
+      out += marked(inner.replace(/\W.*/s, ''), braced(inner, scope, depth), /^\w+:?\+/.test(inner));
       at = end + 1;
     } else {
       const name = /^[A-Za-z_]\w*/.exec(text.slice(at + 1))?.[0];
-      out += name === undefined ? '$' : textOf(name, scope);
+      out += name === undefined ? '$' : marked(name, textOf(name, scope));
       at += 1 + (name?.length ?? 0);
     }
     if (out.length > maxValueLength)

@@ -87,8 +87,14 @@ export function dropAddedItems(
 }
 
 /** Says that a release has not applied the files' value of an item. */
-export const keptEditWarning = ({ Namespace, ID }: Job, name: string): string =>
-  `${name} keeps the value that was set in the cluster, which differs from the files. To reset it: serai var patch -namespace=${Namespace} ${projectVariablePath(ID)} ${name}=VALUE`;
+export const keptEditWarning = (
+  { Namespace, ID }: Job,
+  name: string,
+  envNames: readonly string[] = [],
+): string =>
+  envNames.length > 0
+    ? `${envNames.join(', ')} keeps the value that was set in the cluster: update .env, or discard that value with "serai compose env unset -namespace=${Namespace} -p ${ID} ${envNames.join(' ')}"`
+    : `${name} keeps the value that was set in the cluster, which differs from the files. To reset it: serai var patch -out=none -namespace=${Namespace} ${projectVariablePath(ID)} ${name}=VALUE`;
 
 /** @throws AppError `conflict` if a project's migration is running, unless `next` lets that run go on */
 export function checkMigrationSurvives(state: StateReader, current: Job | undefined, next?: Job): void {

@@ -2,7 +2,7 @@
 // The values in a Compose project's variable. It stores those of all kept job versions, each under a key that never gets
 // another value, and the project's tasks read it that way. Everyone else sees one value for each name: the live one.
 
-import type { Job } from '@serai/api';
+import type { Job, ValueSpan } from '@serai/api';
 import { AppError } from '#base';
 import {
   bindingsOf,
@@ -37,6 +37,8 @@ type Context = Pick<JobContext, 'keyring' | 'options' | 'clock'>;
 export class ProjectValues {
   /** The values by their stored keys. */
   readonly stored: Map<string, string>;
+  /** The names that have filled each stored key. A literal has none, and a value of unknown origin has no entry. */
+  readonly spans: Map<string, readonly ValueSpan[]> = new Map();
   readonly #context: Context;
   readonly #job: Pick<Job, 'Namespace' | 'ID'>;
   readonly #text: string;
@@ -51,6 +53,9 @@ export class ProjectValues {
     this.#job = job;
     this.#text = row ? context.keyring.open(row.Sealed, variablePurpose(row)) : '{}';
     this.stored = new Map(Object.entries<string>(JSON.parse(this.#text)));
+    // A leader of Serai 0.5.0 may have used the key again.
+    for (const [key, length, spans] of project?.Spans ?? [])
+      if (this.stored.get(key)?.length === length) this.spans.set(key, spans);
     this.#keys = new Set(project?.Keys);
     // Anyone who submits the job can make it name a key.
     this.#names = new Set(project?.Keys.filter((key) => this.stored.has(key)).map(unversionedKey));
@@ -82,7 +87,7 @@ export class ProjectValues {
   }
 
   /** Returns the key that holds this value of a name, and adds one if there is none. */
-  add(name: string, value: string): string {
+  add(name: string, value: string, spans?: readonly ValueSpan[] | null): string {
     const holdsIt = (key: string): boolean => this.stored.get(key) === value && unversionedKey(key) === name;
     const live = this.keyOf(name) ?? name;
     const same = holdsIt(live) ? live : this.stored.keys().find(holdsIt);
@@ -91,6 +96,7 @@ export class ProjectValues {
       key = `${name}__v${version}`;
     this.stored.set(key, value);
     this.#keys.add(key);
+    if (spans) this.spans.set(key, spans);
     return key;
   }
 
@@ -127,7 +133,11 @@ export class ProjectValues {
       if (bytes <= maxProjectValueBytes) kept.set(key, value);
     }
     const FileKeys = (project.FileKeys ?? []).filter(([, key]) => kept.has(key));
-    tx.put('projects', { ...project, FileKeys, Keys: [...needed.union(optional)] });
+    const Spans = [...kept].flatMap(([key, { length }]) => {
+      const spans = this.spans.get(key);
+      return spans ? [[key, length, spans] as const] : [];
+    });
+    tx.put('projects', { ...project, FileKeys, Spans, Keys: [...needed.union(optional)] });
     this.#write(
       tx,
       [...this.stored].filter(([key]) => kept.has(key)),
@@ -175,8 +185,8 @@ function keysInUse(
     ...state.jobsByParent(Namespace, ID).filter(({ Status }) => Status !== 'dead'),
   ]);
   const set = clusterKeys(project);
-  const overridden = [...FileKeys, ...(currentRelease(project)?.Files?.Keys ?? [])].filter(([name]) =>
-    set.has(name),
+  const overridden = [...FileKeys, ...(currentRelease(project)?.Files?.Keys ?? [])].filter(
+    ([name]) => set.has(name) || currentRelease(project)?.Files?.Carried?.includes(name),
   );
   const named = [...Edits, ...Kept, ...Unread, ...overridden, ...OutdatedAliases].map(([, key]) => key);
   return {

@@ -19,6 +19,7 @@ import {
 } from '#state';
 import type { CatalogTokenResolver } from '../consul/acl/token-resolver.ts';
 import { versionsInUse } from '../core/versions-in-use.ts';
+import { exposedValues } from './exposed-values.ts';
 
 type OfState = Omit<ClusterFacts, 'agents' | 'silent' | 'region' | 'nowMs'>;
 
@@ -49,6 +50,7 @@ export function auditInputFromState(state: StateReader): OfState {
       .flatMap((job) =>
         meshBypasses(job).map((found) => ({ ...found, job: job.ID, namespace: job.Namespace })),
       ),
+    exposedValues: exposedValues(state),
     jointRestarts: jointRestarts(state),
     deniedJobs: deniedJobs(state),
     lingeringAllocs: lingeringAllocs(state),

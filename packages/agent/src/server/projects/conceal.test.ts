@@ -15,8 +15,11 @@ import {
 import { must } from '#base';
 import { servedIngressRoutes } from '#ingress';
 import { concealRoutes, itemUses } from '#model';
+import { postureReport } from '#posture';
 import { mockProjectJob, TestCluster, TestProject, until } from '#testing';
 import { noPeers, type Peer } from '../cluster/peers.ts';
+import { auditInputFromState } from '../posture/cluster-facts.ts';
+import { exposedValues } from '../posture/exposed-values.ts';
 
 const JobID = 'shop';
 const users = (name: string): string => `${name}:$2b$04$${'a'.repeat(53)}`;
@@ -61,8 +64,19 @@ test("a route's users leave its tags once all servers are upgraded, and no insta
   assert.match(JSON.stringify(cluster.state.job('default', JobID)), /HUSH/);
   const before = cluster.live(JobID).map(({ ID }) => ID);
 
+  const exposure = (): string | undefined =>
+    postureReport({
+      ...auditInputFromState(cluster.state),
+      agents: [],
+      silent: [],
+      region: 'global',
+      nowMs: 0,
+    }).Findings?.find(({ Check }) => Check === 'compose-secrets')?.What;
+  assert.equal(exposure(), 'its tags show login.basicauth.users');
+
   others.pop();
   await release('HUSH');
+  assert.equal(exposure(), 'its earlier versions show login.basicauth.users');
 
   assert.doesNotMatch(JSON.stringify([cluster.live(JobID), await cluster.call(Ingress_Status, {})]), /HUSH/);
   assert.deepEqual(
@@ -156,4 +170,15 @@ test('only tasks get the interpolated values, and only those that occur in an it
 
   assert.deepEqual(await project.items(), { web__KEY: 'ping -pHUSH', own: 'x' });
   assert.deepEqual(Object.values(await project.items('task')), ['ping -pHUSH', 'HUSH', 'x']);
+});
+
+test('the audit names the variables that have stayed in the job of a run', async (t) => {
+  const { cluster, project } = await start(t);
+  await project.release('one');
+  const Run = make(ServiceRun, { Service: 'web', Env: { CONCEALED: 'a', '2FA': 'b' } });
+  await cluster.call(Project_Run, { JobID, Run });
+  assert.deepEqual(
+    exposedValues(cluster.state).flatMap(({ names }) => names),
+    ['2FA'],
+  );
 });

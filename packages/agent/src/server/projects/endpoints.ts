@@ -9,6 +9,7 @@ import {
   Project_Control,
   Project_Defaults,
   Project_Down,
+  Project_Env,
   Project_Get,
   Project_List,
   Project_MarkImages,
@@ -18,7 +19,7 @@ import {
   Project_Scale,
 } from '@serai/api';
 import { AppError } from '#base';
-import { interpolatedItems, isProjectJob, projectVariablePath, scheduledGroups } from '#model';
+import { admittedSpans, interpolatedItems, isProjectJob, projectVariablePath, scheduledGroups } from '#model';
 import { findProject, findVariable, jobKey, knownServices, type Tx, updateProject } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
@@ -35,6 +36,7 @@ import { onProject, type ProjectContext, type ProjectName } from './context.ts';
 import { controlActions, controlKind } from './control.ts';
 import { admitConvertedFiles } from './converted-files.ts';
 import { downKind } from './down.ts';
+import { editNames } from './env-edit.ts';
 import { pullImages } from './pull.ts';
 import { releaseKind } from './release.ts';
 import { lastSettledRelease, rollbackKind } from './rollback.ts';
@@ -113,6 +115,7 @@ export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
         ),
       );
     }),
+    endpoint(Project_Env, (args, { guard }) => editNames(context, args, guard)),
     endpoint(Project_Control, (args, { guard }) => control(context, args, guard)),
     endpoint(Project_MarkImages, async (args, call) => {
       if (args.Job) await pullImages(context, args, call);
@@ -157,7 +160,7 @@ async function release(
       'invalid',
       `its commit, profiles and variable names exceed ${maxReleaseNoteBytes} bytes`,
     );
-  const { Source = '', Interpolated, ...settings } = Options;
+  const { Source = '', Interpolated, Spans: _, ...settings } = Options;
   if (Buffer.byteLength(JSON.stringify(settings)) > maxReleaseOptionBytes)
     throw new AppError('invalid', `its options exceed ${maxReleaseOptionBytes} bytes`);
 
@@ -179,7 +182,7 @@ async function release(
     tx.put('releaseDrafts', {
       OperationID: operation.ID,
       Job,
-      Options: submission.kept ? { ...settings, Source: source } : settings,
+      Options: { ...settings, ...admittedSpans(Options, items), ...(submission.kept && { Source: source }) },
       ConfinesChanges:
         !request.Job?.ConfinedAs && submitterOf(guard).controlsNodes?.(Job.Namespace) === false,
       Warnings: [...warnings, ...submission.warnings],

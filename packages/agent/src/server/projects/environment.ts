@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // An edit of a project's variable: stores the new values beside the old ones, and rolls them out like a release.
 
-import type { Job, Variable } from '@serai/api';
+import type { Job, Operation, Variable } from '@serai/api';
 import { AppError } from '#base';
 import {
   bindingsOf,
@@ -17,6 +17,7 @@ import {
   currentRelease,
   findProject,
   type ItemKeys,
+  openOperations,
   type ProjectRow,
   pendingEdits,
   type StateReader,
@@ -29,7 +30,7 @@ import type { Principal } from '../authz/principal.ts';
 import type { Stamp } from '../core/stamp.ts';
 import type { JobContext } from '../jobs/context.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
-import { callerName, startOperation } from '../operations/start.ts';
+import { callerName, operationView, startOperation } from '../operations/start.ts';
 import { withoutAliases } from './aliases.ts';
 import { onProject, type ProjectName } from './context.ts';
 import { storeVersion } from './job-steps.ts';
@@ -59,13 +60,30 @@ export const environmentKind: RolloutKind<EnvironmentArgs> = {
 export const takesEdits = (state: StateReader, job: Job): boolean =>
   !job.Stop && !(job.Type.endsWith('batch') && job.Status === 'dead') && !isPaused(state, job);
 
+/** Returns the unfinished rollout of an edit of one of these items, if there is one. */
+export function openEditOf(
+  state: StateReader,
+  { Namespace, ID }: ProjectName,
+  names: readonly string[],
+): Operation | null {
+  const open = openOperations(state).filter(({ Kind, Args }) => {
+    if (Kind !== environmentKind.name) return false;
+    const args = Args as EnvironmentArgs;
+    return (
+      args.Namespace === Namespace && args.ID === ID && args.Edits.some(([name]) => names.includes(name))
+    );
+  });
+  const newest = open.toSorted((a, b) => a.CreateIndex - b.CreateIndex).at(-1);
+  return newest ? operationView(state, newest) : null;
+}
+
 /** Queues the rollout of edited items. */
 export function startEdits(
   tx: Tx,
   { By, ...args }: EnvironmentArgs & { readonly By: string },
   stamp: Stamp,
-): void {
-  startOperation(
+): Operation {
+  return startOperation(
     tx,
     { ...onProject(tx, args, 'environment change'), kind: environmentKind, args, by: null, causedBy: By },
     stamp,
@@ -116,15 +134,16 @@ export function editEnvironment(
     variable,
     caller,
     stamp,
+    values = new ProjectValues(context, tx, project),
   }: {
     readonly project: ProjectRow;
-    readonly variable: Variable;
+    readonly variable: Pick<Variable, 'Items'>;
     readonly caller: Principal;
     readonly stamp: Stamp;
+    readonly values?: ProjectValues;
   },
-): void {
+): Operation | null {
   const { Namespace, ID } = project;
-  const values = new ProjectValues(context, tx, project);
   const job = projectJob(tx, project);
   const [before, bound] = [values.view(), bindingsOf(job)];
   const written = new Map(Object.entries(variable.Items ?? {}));
@@ -162,7 +181,7 @@ export function editEnvironment(
   });
   values.save(tx);
   const Edits = [...changed].filter((edit) => bound.has(edit[0]) && isOpen(edit));
-  if (Edits.length > 0) startEdits(tx, { Namespace, ID, Edits, By: callerName(caller) }, stamp);
+  return Edits.length > 0 ? startEdits(tx, { Namespace, ID, Edits, By: callerName(caller) }, stamp) : null;
 }
 
 /**
@@ -175,6 +194,7 @@ function overwrite(
   [name, value]: readonly [string, string],
 ): void {
   const old = values.stored.get(name);
+  values.spans.delete(name);
   values.stored.set(name, value);
   if (old !== undefined && ofFiles.get(name) === name) ofFiles.set(name, values.add(name, old));
 }

@@ -129,7 +129,11 @@ function plan(
     Object.entries<string>(JSON.parse(context.keyring.open(Sealed, releaseDraftPurpose))),
   );
   const kept = keptGroupsOf(given, current, Options);
-  const { keys, Files, notes, warnings } = mergeValues(state, withoutGroups(given, kept), { files, values });
+  const { keys, Files, notes, warnings } = mergeValues(state, withoutGroups(given, kept), {
+    files,
+    values,
+    spans: Options.Spans,
+  });
   for (const [key, value] of files) if (isInterpolatedKey(key)) values.add(interpolatedName, value);
   const counted = withKeptCounts(withKeptImages(given, current, Options.KeptImages ?? []), {
     current: current && withoutStops(current),
@@ -148,6 +152,7 @@ function plan(
   const Inputs = {
     Profiles: Options.Profiles ?? [],
     Variables: Options.Variables ?? [],
+    ...(Options.FixedVariables?.length ? { Fixed: Options.FixedVariables } : {}),
     External,
     ...pathSourcesOf(project, { current, job }, Options.PathSources),
   };

@@ -46,6 +46,7 @@ import {
 } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import type { ProjectValues } from '../jobs/project-values.ts';
+import { envNamesView, namedItems } from './env-names.ts';
 import { basisOf } from './release.ts';
 import { rollbackTargets } from './rollback.ts';
 import { projectJob } from './rollout.ts';
@@ -177,7 +178,7 @@ export function projectView(state: StateReader, project: ProjectRow, reading: Re
     RestartsByDefault: project.RestartsByDefault === true,
     IsAdopted: !composeDefaults(state.schedulerConfig().ComposeDefaults, project).detachWaits,
     VariablePath: projectVariablePath(job.ID),
-    Environment: itemsOf(job, project, reading),
+    ...environmentOf(job, project, reading),
     Profiles: inputs?.Profiles ?? null,
     Variables: inputs?.Variables ?? [],
     PathSources: inputs?.PathSources ?? {},
@@ -187,7 +188,11 @@ export function projectView(state: StateReader, project: ProjectRow, reading: Re
 }
 
 /** The job shows the names that it reads. Any others need the permission to read the variable. */
-function itemsOf(job: Job, project: ProjectRow, { values, guard }: Reading): ProjectItem[] {
+function environmentOf(
+  job: Job,
+  project: ProjectRow,
+  { values, guard }: Reading,
+): Pick<Project, 'Environment' | 'EnvNames'> {
   const uses = Map.groupBy(itemUses(job), ({ name }) => name);
   const [pending, kept, ofFiles] = [new Map(project.Edits), new Map(project.Kept), new Map(project.FileKeys)];
   const mayRead = guard.allows({
@@ -196,11 +201,19 @@ function itemsOf(job: Job, project: ProjectRow, { values, guard }: Reading): Pro
     path: projectVariablePath(job.ID),
     capability: 'read',
   });
-  return [...new Set([...uses.keys(), ...(mayRead ? values.view().keys() : [])])].sort().map((Key) => ({
-    Key,
-    Name: uses.get(Key)?.[0]?.variable ?? Key,
-    Services: [...new Set(uses.get(Key)?.map(({ service }) => service))],
-    State: !uses.has(Key) ? 'unused' : pending.has(Key) ? 'pending' : 'live',
-    IsEdited: uses.has(Key) && (pending.has(Key) || (kept.has(Key) && kept.get(Key) !== ofFiles.get(Key))),
-  }));
+  const visible: ProjectItem[] = [...new Set([...uses.keys(), ...(mayRead ? values.view().keys() : [])])]
+    .sort()
+    .map((Key) => ({
+      Key,
+      Name: uses.get(Key)?.[0]?.variable ?? Key,
+      Services: [...new Set(uses.get(Key)?.map(({ service }) => service))],
+      State: !uses.has(Key) ? 'unused' : pending.has(Key) ? 'pending' : 'live',
+      IsEdited: uses.has(Key) && (pending.has(Key) || (kept.has(Key) && kept.get(Key) !== ofFiles.get(Key))),
+    }));
+
+  const fixed = currentRelease(project)?.Inputs.Fixed ?? [];
+  return {
+    Environment: visible,
+    EnvNames: envNamesView(namedItems(job, project, values), { visible, fixed, mayRead }),
+  };
 }

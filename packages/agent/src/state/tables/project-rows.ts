@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The rows of Compose projects. A release's job and values are in a job version and in the project's variable.
 
-import type { Job, PinnedImage, ProjectPlace, ProjectRelease, ReleaseOptions } from '@serai/api';
+import type { Job, PinnedImage, ProjectPlace, ProjectRelease, ReleaseOptions, ValueSpan } from '@serai/api';
 
 /** Stored keys of a project's variable, by name. */
 export type ItemKeys = readonly (readonly [name: string, key: string])[];
@@ -12,6 +12,8 @@ export interface ReleaseInputs {
   readonly Profiles: readonly string[] | null;
   /** The interpolated variables that have a value. */
   readonly Variables: readonly string[];
+  /** The variables that the job itself depends on. */
+  readonly Fixed?: readonly string[];
   /** The items that the files have no value for, as far as they are known. */
   readonly External?: readonly string[];
   /** The relative sources of bind mounts that each path of a node stands for. */
@@ -23,6 +25,8 @@ export interface FileValues {
   readonly Keys: ItemKeys;
   /** The edits that they replace. */
   readonly Replaced: ItemKeys;
+  /** The new or changed items into which the release has put a value that was set in the cluster. */
+  readonly Carried?: readonly string[];
 }
 
 /** A release in the record of its project. */
@@ -70,6 +74,8 @@ export interface ProjectRow {
   readonly Unread?: ItemKeys;
   /** The stored keys of the variable that hold the project's values. Any others are the user's own. */
   readonly Keys: readonly string[];
+  /** The names in `.env` that have filled each stored key, with the length of its value. */
+  readonly Spans?: readonly (readonly [key: string, length: number, spans: readonly ValueSpan[]])[];
   /** The services of the job versions before the current one, the most recent last. */
   readonly Services?: readonly ServiceRow[];
   /** It is not in the job, where the CLI of Serai 0.4.0 would erase it. */

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
 import { AppError } from '#base';
-import { type ComposeKeyRule, composeKeys, convertCompose } from '#compose';
+import { type ComposeKeyRule, composeKeys, concealedKeys, convertCompose, publicKeys } from '#compose';
 import { projectDirectory } from './compared-project.ts';
 import { composeKeysFile } from './schema-keys.ts';
 
@@ -127,7 +127,7 @@ function resultOf(project: object): { readonly hcl: string; readonly messages: r
     } = convertCompose({
       text: JSON.stringify(project),
       prefersBuild: true,
-      variables: { N: 'one', M: 'two' },
+      variables: { N: 'one', M: 'two', MARKER: 'hushmarker' },
       files: {
         absolute: (path) => path,
         readFile: (path) =>
@@ -211,4 +211,28 @@ test('every other key changes the result, unless it has no effect in Compose eit
     );
   });
   assert.deepEqual(silent, []);
+});
+
+test('a value of .env reaches the job only through a public key, or with a warning', () => {
+  const marker = '${MARKER}';
+  const forms = [marker, `/${marker}`, [marker], [`a=${marker}`], ['CMD', marker], { a: marker }];
+  const isAmong = (keys: readonly string[], path: string): boolean =>
+    keys.some((key) => key === path || isBelow(path, key));
+
+  const warned = new Set<string>();
+  for (const path of listed.filter((each) => !isAmong(publicKeys, each))) {
+    const results = forms.map((form) => resultOf(projectWith(path, form)));
+    if (isAmong(concealedKeys, path))
+      assert.ok(
+        results.some(({ hcl, messages }) => hcl && messages.at(-1)?.includes('hushmarker')),
+        `${path} is stored`,
+      );
+
+    // The name of a label or variable is public.
+    for (const { messages } of results.filter(({ hcl }) => /hushmarker(?!"? =)/.test(hcl))) {
+      assert.match(messages.join(), /all who may read jobs can see the value of MARKER/, path);
+      warned.add(path);
+    }
+  }
+  assert.deepEqual([...warned], ['services.*.label_file', 'volumes.*.driver_opts', 'volumes.*.labels']);
 });

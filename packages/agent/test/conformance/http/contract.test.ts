@@ -75,6 +75,8 @@ const ours = new Set([
   'POST /v1/project/:x/rollback',
   'PUT /v1/project/:x/scale',
   'POST /v1/project/:x/scale',
+  'PUT /v1/project/:x/env',
+  'POST /v1/project/:x/env',
   'PUT /v1/project/:x/control',
   'POST /v1/project/:x/control',
   'PUT /v1/project/:x/images',

@@ -1,15 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // An app's environment.
 
-import {
-  ApiError,
-  make,
-  type Project,
-  type ProjectItem,
-  routes,
-  Variable,
-  type VariableResponse,
-} from '@serai/api';
+import { type Project, type ProjectEnvName, routes, type VariableResponse } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { client, GuardedButton, useClusterActions } from '../../app/index.ts';
@@ -28,15 +20,16 @@ export function Environment({ app }: AppProps): JSX.Element {
     readonly revision: string;
     readonly items: VariableResponse['Items'];
   }>();
-  const [edited, setEdited] = useState<ProjectItem>();
+  const [edited, setEdited] = useState<ProjectEnvName>();
+  const [warnings, setWarnings] = useState<readonly string[]>([]);
   const { act } = useClusterActions();
   // What was read before a rollout may no longer be live.
-  const revision = JSON.stringify([app.Release, app.Environment]);
+  const revision = JSON.stringify([app.Release, app.EnvNames]);
   const values = read?.revision === revision ? read.items : undefined;
   const show = (): Promise<void> =>
     act(async () => setRead({ revision, items: (await readValues(app)).Items }), '');
   const variable = `variable ${JSON.stringify(app.VariablePath)} of namespace ${JSON.stringify(app.Namespace)}`;
-  const columns: readonly Column<ProjectItem>[] = [
+  const columns: readonly Column<ProjectEnvName>[] = [
     {
       key: 'name',
       title: appStrings.name,
@@ -50,14 +43,18 @@ export function Environment({ app }: AppProps): JSX.Element {
     {
       key: 'value',
       title: strings.value,
-      cell: ({ Key }) => (values ? <code class="long lines">{values[Key]}</code> : strings.hidden),
+      cell: ({ Places }) => {
+        if (!values) return strings.hidden;
+        const texts = new Set(Places?.map(({ Key, Start, End }) => values[Key]?.slice(Start, End)));
+        return <code class="long lines">{[...texts].join('\n')}</code>;
+      },
     },
     {
       key: 'status',
       title: appStrings.status,
       cell: ({ State, IsEdited }) => (
         <>
-          <Badge plain {...statusBadge(State)} />
+          {State === 'fixed' ? strings.fixed : <Badge plain {...statusBadge(State)} />}
           {IsEdited && <div class="muted">{strings.edited}</div>}
         </>
       ),
@@ -66,18 +63,19 @@ export function Environment({ app }: AppProps): JSX.Element {
       key: 'edit',
       title: '',
       end: true,
-      cell: (item) => (
-        <GuardedButton
-          small
-          icon="edit"
-          permission={`variable.put on ${variable}`}
-          label={strings.edit(item.Key)}
-          onClick={() => setEdited(item)}
-        />
-      ),
+      cell: (item) =>
+        item.State !== 'fixed' && (
+          <GuardedButton
+            small
+            icon="edit"
+            permission={`variable.put on ${variable}`}
+            label={strings.edit(item.Name)}
+            onClick={() => setEdited(item)}
+          />
+        ),
     },
   ];
-  if (!app.Environment?.length) return <EmptyState title={strings.none} />;
+  if (!app.EnvNames?.length) return <EmptyState title={strings.none} />;
   return (
     <Section
       title={appStrings.tabs.environment}
@@ -90,16 +88,22 @@ export function Environment({ app }: AppProps): JSX.Element {
         </GuardedButton>
       }
     >
+      {warnings.map((text) => (
+        <p key={text} role="alert">
+          {text}
+        </p>
+      ))}
       <Table
         label={appStrings.tabs.environment}
         columns={columns}
-        rows={app.Environment}
-        keyOf={({ Key }) => Key}
+        rows={app.EnvNames}
+        keyOf={({ Name }) => Name}
       />
       {edited && (
         <EditItem
           app={app}
           item={edited}
+          onWarnings={setWarnings}
           onClose={() => {
             setEdited(undefined);
             setRead(undefined);
@@ -113,24 +117,23 @@ export function Environment({ app }: AppProps): JSX.Element {
 function EditItem({
   app,
   item,
+  onWarnings,
   onClose,
-}: AppProps & { readonly item: ProjectItem; readonly onClose: () => void }): JSX.Element {
+}: AppProps & {
+  readonly item: ProjectEnvName;
+  readonly onWarnings: (texts: readonly string[]) => void;
+  readonly onClose: () => void;
+}): JSX.Element {
   const [value, setValue] = useState<string>();
   const { change } = useClusterActions();
   const save = async (): Promise<void> => {
     if (value === undefined) throw new Error(strings.noValue);
-    const { Path, Namespace, Items, ModifyIndex } = await readValues(app);
-    const body = make(Variable, { Path, Namespace, Items: { ...Items, [item.Key]: value } });
-    await client()
-      .value(routes.variables.put, {
-        params: { path: Path },
-        options: { namespace: Namespace },
-        query: { cas: ModifyIndex },
-        body,
-      })
-      .catch((cause: unknown) => {
-        throw cause instanceof ApiError && cause.status === 409 ? new Error(strings.conflict) : cause;
-      });
+    const { Warnings } = await client().value(routes.project.env, {
+      params: { id: app.ID },
+      options: { namespace: app.Namespace },
+      body: { Items: { [item.Name]: value }, Unset: [] },
+    });
+    onWarnings(Warnings ?? []);
   };
   const impact =
     app.Status === 'stopped' ? strings.stoppedImpact : strings.impact(item.Services?.join(', ') ?? '');

@@ -25,7 +25,12 @@ export function withSettledValues(
   const [bound, replaced] = [bindingsOf(job), new Map(files?.Replaced)];
   // The other kinds inherit their inputs, which may not be those of today's files.
   const external = Kind === 'release' ? (Inputs.External ?? []) : [];
-  const setInCluster = new Set([...editedIn(project, job), ...(Edited ?? []), ...external]);
+  const setInCluster = new Set([
+    ...editedIn(project, job),
+    ...(Edited ?? []),
+    ...(files?.Carried ?? []),
+    ...external,
+  ]);
   const applied = [...bound].filter(([name]) => setInCluster.has(name));
   const kept = (project.Kept ?? []).filter(([name, key]) => (bound.get(name) ?? key) === key);
   return {

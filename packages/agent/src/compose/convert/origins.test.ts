@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { refilled } from '#model';
+import { parseEnvFile } from '../read/env-file.ts';
+import { projectFiles } from '../read/project.ts';
+import { convertCompose } from './convert.ts';
+
+/** Converts a project, and returns its items with `<NAME>` in place of each traced value. */
+function trace(text: string, variables: Record<string, string>) {
+  const stack = convertCompose({
+    text,
+    variables,
+    files: {
+      ...projectFiles('/', variables),
+      envFile: (path, _, scope) => parseEnvFile('FILED=${PW}', path, variables, scope),
+    },
+  });
+  const items = [...stack.secretItems].map(([key, item]) => {
+    const given = { value: 'value' in item ? item.value : '', spans: stack.spans.get(key) ?? [] };
+    return [key, refilled(given, (name) => `<${name}>`).value];
+  });
+  const exposed = stack.findings.flatMap((each) => /can see the value of (\w+)/.exec(each.text)?.[1] ?? []);
+  return {
+    items: Object.fromEntries(items),
+    fixed: stack.fixedVariables.toSorted(),
+    exposed,
+    hcl: stack.hcl,
+  };
+}
+
+test('names are traced by position, although all have the same value', () => {
+  const { items, fixed, exposed } = trace(
+    `
+x-env: &env ["URL=postgres://$USER:\${PW}@db", DB=postgres, PW, "MODE=\${MODE:-fast}"]
+services:
+  db:
+    image: postgres:\${TAG}
+    environment: *env
+    env_file: db.env
+    command: !override run "--password=\${PW}"
+    healthcheck: { test: "ping -U $USER" }
+    secrets: [login]
+    configs: [ini]
+    volumes: ["data:/data"]
+volumes: { data: { x-serai-backup: { dump_command: "dump -p$PW", restore_command: load } } }
+secrets: { login: { environment: PW } }
+configs: { ini: { content: "pw=$PW" } }`,
+    { USER: 'postgres', PW: 'postgres', TAG: '17' },
+  );
+  assert.deepEqual(items, {
+    db__URL: 'postgres://<USER>:<PW>@db',
+    db__DB: 'postgres',
+    db__PW: '<PW>',
+    db__MODE: '<MODE>',
+    db__FILED: '<FILED>',
+    db__COMPOSE_SECRET: '--password=<PW>',
+    db__COMPOSE_SECRET_2: 'ping -U <USER>',
+    login: '<PW>',
+    ini: 'pw=<PW>',
+  });
+  assert.deepEqual({ fixed, exposed }, { fixed: ['TAG'], exposed: [] });
+});
+
+test('a name is fixed if it is tested, nested, split into words, or shares an item', () => {
+  const text =
+    'services: { a: { image: a, command: "run $A $B $ARGS", environment: ["X=${C:+on}${D:-$E}"] } }';
+  assert.deepEqual(trace(text, { A: 'same', B: 'same', ARGS: '-x -y', E: 'e' }).fixed, [
+    'A',
+    'ARGS',
+    'B',
+    'C',
+    'E',
+  ]);
+});
+
+test('a value stays out of the job when splitting the command changes it', () => {
+  for (const PW of ['HUSH\\word', 'HUSH word', 'HUSH&word'])
+    assert.doesNotMatch(trace('services: { a: { image: a, command: run --pw=$PW } }', { PW }).hcl, /HUSH/);
+});
+
+test('a secret in a public key or a label file gets a warning', () => {
+  for (const setting of ['hostname: $PW', 'label_file: labels'])
+    assert.deepEqual(trace(`services: { a: { image: a, ${setting} } }`, { PW: 'hush' }).exposed, ['PW']);
+});
+
+test('paths, omitted keys and arguments that match by chance get no warning', () => {
+  const text =
+    'services: { a: { image: a, working_dir: $PWD, hostname: $HOST, domainname: $HOST, command: $ARGS } }';
+  assert.deepEqual(trace(text, { PWD: '/srv/shop', HOST: 'shop', ARGS: 'serve shop' }).exposed, []);
+});

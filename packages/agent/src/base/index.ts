@@ -18,6 +18,7 @@ export * from './conditions.ts';
 export * from './errors.ts';
 export * from './fs/atomic-write.ts';
 export * from './fs/disk-space.ts';
+export * from './fs/dangerous-paths.ts';
 export * from './fs/install-paths.ts';
 export * from './fs/make-directory.ts';
 export * from './fs/mounts.ts';

@@ -308,10 +308,12 @@ test('every check detects its issue and reports the location, reason and fix', (
 test('secrets in an env block are recognized by their name, or as the password of a URL', () => {
   const isReported = (Env: Readonly<Record<string, string>>): boolean =>
     found(task({ Env })).includes('job-secrets');
-  for (const env of [{ DB_PASS: 'x' }, { MYSQL_PWD: 'x' }, { DATABASE_URL: 'postgres://u:pw@db/app' }])
+  for (const env of [{ DB_PASS: 'x' }, { MYSQL_PWD: 'x' }, { RAILS_MASTER_KEY: 'x' }, { APP_KEY: 'x' }, { DATABASE_URL: 'postgres://u:pw@db/app' }])
     assert.ok(isReported(env), JSON.stringify(env));
   for (const env of [
     { PWD: '/srv' },
+    { STRIPE_PUBLIC_KEY: 'x' },
+    { TLS_KEY: 'secrets/tls.pem' },
     { PROXY_PASS: 'http://web:80/a@b' },
     { TOKEN_TTL: '3600' },
     { DATABASE_URL: 'postgres://u:${NOMAD_META_pw}@db/app' },

@@ -2,7 +2,7 @@
 // The job's variable, which holds the environment, secrets and configs of a Compose project. Pure.
 
 import { createHash } from 'node:crypto';
-import { shellQuote } from '#base';
+import { isComposeSecret, shellQuote } from '#base';
 import { attribute, block, type HclNode } from './hcl.ts';
 
 /** Where the value of an item is: known now, in a file, or in a shell variable that the user must set. */
@@ -38,9 +38,7 @@ const keyOf = (name: string): string =>
 /** Whether a value must not go into the job even if the token has no other place for it. Serai 0.3.0 rejected these too. */
 export const isObviousSecret = (name: string, value: string): boolean =>
   /PRIVATE KEY|:\/\/[^\s/:@]{0,200}:[^\s/@$][^\s/@]{0,200}@|password ?[:=] ?[^\s$"']/i.test(value) ||
-  (/PASS(WORD|WD|PHRASE)|(?<!BY|COM|PROXY_?)PASS$|PWD?$|SECRET|TOKEN|CREDENTIAL|KEY(_BASE)?$/i.test(name) &&
-    !/_(FILE|PATH|DIR)$/i.test(name) &&
-    !/^(|true|false|yes|no|0|1)$/i.test(value));
+  isComposeSecret(name, value);
 
 /** Returns the obvious secrets among variables, without those so short that other text would contain them by chance. */
 export const obviousSecrets = (variables: Iterable<readonly [string, string | undefined]>): string[] =>

@@ -3,6 +3,7 @@
 // What is below a path is not included, since a task could replace that with a link. Pure.
 
 import { posix } from 'node:path';
+import { controlsHost, exposureOfPath } from '#base';
 
 /** The node attribute with the entries of `volumes { allow_paths }`. */
 export const allowedPathsAttribute = 'driver.docker.volumes.allow_paths';
@@ -41,19 +42,16 @@ export const isAllowedPath = (entries: readonly string[], use: PathUse): boolean
 export const allowPathsSetting = (entries: readonly string[]): string =>
   `volumes { allow_paths = [${entries.map((each) => JSON.stringify(each)).join(', ')}] }`;
 
-/** A container engine's socket, or a directory above it. */
-const enginePath =
-  /^(\/|\/var|(\/var)?\/run(\/user(\/\d+)?)?(\/(docker|podman|containerd))?|.*\/(docker|podman|containerd)\.sock)$/;
-/** Where root's programs, settings and credentials are. */
-const rootPath =
-  /^\/(etc|root|home|var\/lib|(usr|s?bin|lib|boot|dev|proc|sys|root\/\.ssh|etc\/(cron[^/]*|systemd|sudoers[^/]*|serai[^/]*)|var\/lib\/(docker|containers|serai))(\/.*)?)$/;
-
-/** Whether entries amount to all paths. A task can replace an allowed path below a writable one with a link. */
-export function opensHost(entries: readonly string[]): boolean {
+/** Whether the entries of `allow_paths` give a container control of the machine, or its secrets. */
+export function opensHost(entries: readonly string[], dataDir?: string): boolean {
   const all = entries.map((entry) => entry.split(':'));
-  return all.some(
-    ([, path = '', mode]) =>
-      enginePath.test(path) ||
-      (mode !== 'ro' && (rootPath.test(path) || all.some(([, other]) => other?.startsWith(`${path}/`)))),
-  );
+  return all.some(([, path = '', mode]) => {
+    if (exposureOfPath(path.replace(/\/$/, ''), dataDir)) return true;
+
+    // A task can replace an allowed path below a writable one with a link.
+    const containsOther = all.some(([, other]) => other?.startsWith(`${path}/`));
+    // Unlike a host volume, a bind mount there is rarely a directory that was made for the task.
+    const isInSystemTree = /^\/(usr|dev)\//.test(path);
+    return mode !== 'ro' && (controlsHost(path) || isInSystemTree || containsOther);
+  });
 }

@@ -2,16 +2,14 @@
 // Security checks of jobs and of the separation between teams.
 
 import type { Task } from '@serai/api';
-import { plainSecret } from '#base';
+import { isNamedLikeSecret, namesRuntimeSocket, plainSecret } from '#base';
 import { driverOption, type SecurityCheck, stopJobCommand, type TaskInJob, taskCheck } from '../check.ts';
 
-const secretName = new RegExp(plainSecret.name, 'i');
-const harmlessName = new RegExp(plainSecret.harmlessName, 'i');
 const urlWithPassword = new RegExp(plainSecret.urlWithPassword);
 const credentialOption = new RegExp(`^(sshkey|authorization)$|${plainSecret.name}`, 'i');
 const isSecret = ([name, value]: readonly [string, string]): boolean =>
   urlWithPassword.test(value) ||
-  (secretName.test(name) && !harmlessName.test(name) && value !== '' && !value.startsWith('${'));
+  (isNamedLikeSecret(name, value) && !value.startsWith('${'));
 const isLiteral = (value: unknown): boolean =>
   typeof value === 'string' && value !== '' && !value.includes('${');
 
@@ -105,7 +103,7 @@ export const jobChecks: readonly SecurityCheck[] = [
     why: 'it can start a privileged container and take over the machine',
     find: taskCheck(
       (placed) =>
-        /docker\.sock|containerd\.sock|podman\.sock/.test(
+        namesRuntimeSocket(
           `${driverOption(placed, 'volumes')}${driverOption(placed, 'mounts')}${driverOption(placed, 'mount')}`,
         ),
       () => ({

@@ -309,8 +309,8 @@ export const machineChecks: readonly SecurityCheck[] = [
     find: agentCheck(
       ({ HostPaths }) => HostPaths,
       () => ({
-        what: 'containers may mount any directory',
-        fix: 'plugin "docker" { config { volumes { enabled = false } } } without an engine\'s socket in allow_paths, and the same for "podman"',
+        what: 'containers may mount any directory, or one that exposes the machine',
+        fix: 'plugin "docker" { config { volumes { enabled = false } } } without sockets, credentials or system directories in allow_paths, and the same for "podman"',
       }),
     ),
   },

@@ -200,7 +200,7 @@ async function bundle(outdir) {
 
   await writeFile(
     join(outdir, 'build.json'),
-    JSON.stringify({ version: versionOf(root), commit: commitOf(root) }),
+    JSON.stringify({ version: versionOf(root), ...commitOf(root) }),
   );
 
   const native = join(root, 'packages/agent/src/supervisor/native');
@@ -299,13 +299,14 @@ function versionOf(folder) {
   return JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')).version;
 }
 
-/** Returns the commit of a source directory, or '' if it has no Git history. */
+/** Returns the commit of a source directory and its day, which unlike today's date keeps builds reproducible. */
 function commitOf(folder) {
   const git = (...args) => spawnSync('git', ['-C', folder, ...args], { encoding: 'utf8' });
   // If the directory is inside another repository's work tree, that repository's commit doesn't apply.
-  if (git('rev-parse', '--show-cdup').stdout !== '\n') return '';
+  if (git('rev-parse', '--show-cdup').stdout !== '\n') return { commit: '' };
   const changed = git('status', '--porcelain', '--untracked-files=no').stdout === '' ? '' : ' with changes';
-  return git('rev-parse', 'HEAD').stdout.trim() + changed;
+  const date = git('log', '-1', '--no-show-signature', '--format=%cd', '--date=short').stdout.trim();
+  return { commit: git('rev-parse', 'HEAD').stdout.trim() + changed, date };
 }
 
 async function moveInto(from, to) {

@@ -165,6 +165,9 @@ export interface SecurityCheck {
   readonly find: (facts: ClusterFacts) => readonly CheckFinding[];
 }
 
+/** Advice of the security audit that affects no score, exit code or alert. Its title names what it reports. */
+export type SecurityNote = Omit<SecurityCheck, 'severity'>;
+
 /** One day in milliseconds. */
 export const dayMs = 86_400_000;
 

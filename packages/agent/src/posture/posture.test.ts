@@ -508,3 +508,24 @@ test('an anonymous policy that only denies is not reported', () => {
   ])
     assert.deepEqual(found(withPolicy('anonymous', rules)), ['anonymous-reads'], rules);
 });
+
+test('notes report pending reboots and old software, and change nothing else in the report', () => {
+  const reportOf = (fields: Partial<AgentFacts>) => postureReport({ ...serialized, ...agents(fields) });
+  const { Notes: few, ...current } = reportOf({ BuildDate: '2026-01-01', NodeJSVersion: '22.18.0' });
+  const { Notes: all, ...old } = reportOf({ BuildDate: '2025-11-01', NodeJSVersion: '23.1.0', PendingReboot: 'kernel' });
+
+  assert.deepEqual(few?.map(({ Check }) => Check), ['server-disk']);
+  assert.deepEqual(all?.map(({ Check }) => Check), ['server-disk', 'reboot-pending', 'build-age', 'nodejs-age']);
+  assert.deepEqual(old, current);
+  assert.deepEqual(reportOf({ Server: false }).Notes, [], 'a client of an earlier release reports none of this');
+});
+
+test("the note on a server's disk says what that server keeps there", () => {
+  const Files = [{ Kind: 'secret', Path: '/data/operator-token', Mode: 0o600, UserID: 0 }];
+  const plain = ['b', 'a'].map((Name) => agent({ Name, Files, SealingKeyInFile: true }));
+  const { Notes } = postureReport({ ...serialized, agents: [...plain, agent({ Name: 'c' })] });
+
+  const [first = '', second = ''] = (Notes ?? []).map(({ Where, What }) => `${Where}: ${What}`);
+  assert.match(first, /^agents a, b: .*a management token.*opens all variables/);
+  assert.match(second, /^agent c: .*KV values and .*stay encrypted/);
+});

@@ -2,13 +2,14 @@
 // Runs all security checks and computes the score.
 
 import type { PostureFinding, PostureReport } from '@serai/api';
-import type { ClusterFacts, SecurityCheck, Severity } from './check.ts';
+import type { ClusterFacts, SecurityCheck, SecurityNote, Severity } from './check.ts';
 import { accessChecks } from './checks/access.ts';
 import { composeChecks } from './checks/compose-secrets.ts';
 import { hostChecks } from './checks/hosts.ts';
 import { jobChecks } from './checks/jobs.ts';
 import { machineChecks } from './checks/machines.ts';
 import { meshChecks } from './checks/mesh.ts';
+import { postureNotes } from './checks/notes.ts';
 import { runningTaskChecks } from './checks/running-tasks.ts';
 import { sandboxChecks } from './checks/sandbox.ts';
 import { tenantChecks } from './checks/tenants.ts';
@@ -40,7 +41,7 @@ const maxFindings = 100;
 
 /** Runs all security checks, and returns the findings by severity with an overall score. */
 export function postureReport(facts: ClusterFacts): PostureReport {
-  const Findings = postureChecks.flatMap((check) => findingsOf(check, facts));
+  const Findings = postureChecks.flatMap((check) => findingsOf(check, check.severity, facts));
   Findings.sort(bySeverity);
   return {
     Region: facts.region,
@@ -49,6 +50,7 @@ export function postureReport(facts: ClusterFacts): PostureReport {
     Checks: postureChecks.length,
     Agents: facts.agents.length,
     Findings,
+    Notes: postureNotes.flatMap((note) => findingsOf(note, 'note', facts)),
   };
 }
 
@@ -56,10 +58,10 @@ function bySeverity(a: PostureFinding, b: PostureFinding): number {
   return severities.indexOf(a.Severity as Severity) - severities.indexOf(b.Severity as Severity);
 }
 
-function findingsOf(check: SecurityCheck, facts: ClusterFacts): PostureFinding[] {
+function findingsOf(check: SecurityNote, severity: Severity | 'note', facts: ClusterFacts): PostureFinding[] {
   const found = check.find(facts).map((weakness) => ({
     Check: check.id,
-    Severity: weakness.severity ?? check.severity,
+    Severity: weakness.severity ?? severity,
     Title: check.title,
     Where: weakness.where,
     What: weakness.what,

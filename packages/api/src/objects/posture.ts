@@ -46,6 +46,12 @@ export const AgentFacts = struct('AgentFacts', {
   NodeID: str,
   Server: bool,
   Version: str,
+  /** The day of the build's commit, such as `2027-01-02`, if it is known. */
+  BuildDate: opt(str),
+  /** The version of the Node.js that runs the agent, such as `24.1.0`. */
+  NodeJSVersion: opt(str),
+  /** Why the machine awaits a reboot: `requested` by its package manager, or a new `kernel`. Unset if it doesn't. */
+  PendingReboot: opt(str),
   /** The time on the agent's machine. */
   Now: time,
   /** The user that the agent runs as. */
@@ -84,6 +90,8 @@ export const AgentFacts = struct('AgentFacts', {
   RateLimits: bool,
   GossipKeyInFile: bool,
   RootKeyOutside: bool,
+  /** This server's data directory has a sealing key, whether or not it is the active one. */
+  SealingKeyInFile: opt(bool),
   RawExec: bool,
   Privileged: bool,
   HostPaths: bool,
@@ -123,7 +131,7 @@ export interface AgentFacts extends Static<typeof AgentFacts> {}
 export const PostureFinding = struct('PostureFinding', {
   /** The ID of the check. */
   Check: str,
-  /** `high`, `medium` or `low`. */
+  /** `high`, `medium` or `low`, or `note` among a report's notes. */
   Severity: str,
   Title: str,
   /** The kind of object, such as `agent`, `token` or `job`. */
@@ -148,6 +156,8 @@ export const PostureReport = struct('PostureReport', {
   Checks: int,
   Agents: int,
   Findings: list(PostureFinding),
+  /** Advice that counts toward neither the score nor the number of checks. */
+  Notes: opt(list(PostureFinding)),
 });
 /** A cluster's security score and the weaknesses found in its configuration. */
 export interface PostureReport extends Static<typeof PostureReport> {}

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The security-relevant settings that this agent is running with.
 
+import { existsSync } from 'node:fs';
 import { readdir, readFile, realpath, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import {
@@ -12,7 +13,7 @@ import {
   type PostureTask,
 } from '@serai/api';
 import { keyFile as auditKeyFile } from '#audit';
-import { type Clock, joinHostPort } from '#base';
+import { type Clock, joinHostPort, readBuildInfo } from '#base';
 import { configFilesOf, containsSecrets, diskFiles } from '#config';
 import { parseDockerPlugin, parsePodmanPlugin, pluginCredentialFiles } from '#drivers';
 import { opensHost } from '#model';
@@ -20,6 +21,7 @@ import type { AgentOptions } from '../options.ts';
 import type { PendingConfig } from '../pending-config.ts';
 import { runsRawExec } from '../protections/workload-settings.ts';
 import type { DefaultTokenRights } from './default-token.ts';
+import { pendingReboot } from './pending-reboot.ts';
 import { changedSandboxSettings } from './sandbox-settings.ts';
 
 /** The Linux capabilities that containers get by default. */
@@ -28,6 +30,9 @@ const defaultCapabilities = new Set(
     ' ',
   ),
 );
+
+/** Read at the start, since an upgrade replaces the file before the agent restarts. */
+const build = readBuildInfo();
 
 const isOffLoopback = ({ host }: { readonly host: string }): boolean =>
   !/^(127\.|::1$|localhost$)/.test(host);
@@ -68,7 +73,7 @@ export async function agentFacts(
     Region: options.region,
     NodeID: nodeId,
     Server: server !== null,
-    Version: options.version.serai,
+    ...(await installationFacts(options)),
     Now: new Date(clock.nowMs()).toISOString(),
     UserID: process.getuid?.() ?? -1,
     LogLevel: options.log.level,
@@ -118,6 +123,17 @@ export async function agentFacts(
     ...pendingFacts(pending),
     AllowedDowngrades: [...(options.allowedDowngrades ?? [])],
   });
+}
+
+async function installationFacts({ version, dataDir }: AgentOptions): Promise<Partial<AgentFacts>> {
+  const PendingReboot = await pendingReboot();
+  return {
+    Version: version.serai,
+    NodeJSVersion: process.versions.node,
+    SealingKeyInFile: existsSync(join(dataDir, 'server', 'pki', 'sealing.key')),
+    ...(build.date && { BuildDate: build.date }),
+    ...(PendingReboot && { PendingReboot }),
+  };
 }
 
 function pendingFacts(pending: PendingConfig | 'invalid'): Partial<AgentFacts> {

@@ -60,6 +60,8 @@ export interface BuildInfo {
   readonly version: string;
   /** Git commit of the sources, or '' if unknown. */
   readonly commit: string;
+  /** The day of that commit, such as `2027-01-02`, if it is known. */
+  readonly date?: string;
   /** How it was installed, such as `checkout` or `npm package`. */
   readonly installed: string;
 }
@@ -69,8 +71,8 @@ export function readBuildInfo({
   root,
   build,
 }: Pick<InstallPaths, 'root' | 'build'> = installPaths): BuildInfo {
-  const { version, commit = '', installed = kindOf(root) } = JSON.parse(readFileSync(build, 'utf8'));
-  return { version, commit, installed };
+  const { version, commit = '', date, installed = kindOf(root) } = JSON.parse(readFileSync(build, 'utf8'));
+  return { version, commit, installed, ...(date && { date }) };
 }
 
 function kindOf(root: string): string {

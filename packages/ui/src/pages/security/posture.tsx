@@ -18,7 +18,7 @@ import {
 import { useLive } from '../../live/index.ts';
 import { postureStrings as strings } from '../../strings/security.ts';
 
-const tones: Readonly<Record<string, Tone>> = { high: 'bad', medium: 'warn', low: 'busy' };
+const tones: Readonly<Record<string, Tone>> = { high: 'bad', medium: 'warn', low: 'busy', note: 'busy' };
 /** Maximum number of locations listed per finding. */
 const maxPlaces = 5;
 
@@ -46,7 +46,7 @@ export function Page(): JSX.Element {
       {error !== undefined && <ProblemNotice error={error} retry={retry} whole={!report} />}
       {report && <Score report={report} count={byCheck(findings).length} />}
       <ul class="findings">
-        {byCheck(findings).map((group) => (
+        {byCheck([...findings, ...(report?.Notes ?? [])]).map((group) => (
           <Finding key={group[0]?.Check} group={group} />
         ))}
       </ul>

@@ -144,7 +144,7 @@ async function checked({ env, clock }: CommandContext, finding: PostureFinding):
 
 const severities = ['high', 'medium', 'low'] as const;
 type Severity = (typeof severities)[number];
-const colors = { high: 'red', medium: 'yellow', low: 'cyan' } as const;
+const colors = { high: 'red', medium: 'yellow', low: 'cyan', note: 'cyan' } as const;
 
 /** The `serai audit posture` command. */
 export const command = defineCommand({
@@ -153,6 +153,7 @@ export const command = defineCommand({
 Reports security findings: it checks the configuration of every agent, and the cluster's tokens, policies, jobs and keys. Each finding
 says where it is, why it matters, and how to fix it. If an agent's audit log is on this machine, it also reports permissions that
 nobody has used in 30 days. If tasks log in to Vault, set VAULT_ADDR and VAULT_TOKEN so that Vault's roles can be checked.
+Notes on servers' disks, pending reboots and old builds affect neither the score nor the exit code.
 
 For CI and scheduled runs, it exits with 1 if a finding outside the baseline has at least the severity of -fail.`,
   flags: {
@@ -192,7 +193,8 @@ For CI and scheduled runs, it exits with 1 if a finding outside the baseline has
       (finding) =>
         severities.indexOf(finding.Severity as Severity) <= least && !baseline.has(lineOf(finding)),
     );
-    const report = { ...whole, Score: scoreOf(checked), Findings: findings };
+    const Notes = (whole.Notes ?? []).filter((note) => !flags.has('severity') && !baseline.has(lineOf(note)));
+    const report = { ...whole, Score: scoreOf(checked), Findings: findings, Notes };
     if (flags.bool('print-baseline')) context.ui.output(findings.map(lineOf).join('\n'));
     else if (flags.bool('sarif')) context.ui.output(JSON.stringify(toSarif(report), null, 2));
     else if (!(await printData(context, flags, { value: report, schema: schemaOf(routes.operator.posture) })))
@@ -225,8 +227,9 @@ function print(
   { accepted: count, skipped }: { readonly accepted: number; readonly skipped: string | undefined },
 ): void {
   const findings = report.Findings ?? [];
-  for (const severity of severities) {
-    const own = findings.filter(({ Severity }) => Severity === severity);
+  const shown = [...findings, ...(report.Notes ?? [])];
+  for (const severity of [...severities, 'note'] as const) {
+    const own = shown.filter(({ Severity }) => Severity === severity);
     if (own.length === 0) continue;
     ui.output(paint(ui, colors[severity], `${severity.toUpperCase()} (${own.length})`));
     for (const { Check, Where, What, Why, Fix } of own)

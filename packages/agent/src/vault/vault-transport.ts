@@ -81,6 +81,11 @@ export class VaultTransport {
     this.#pool.close();
   }
 
+  /** Closes each connection once it is idle. */
+  retire(): void {
+    this.#pool.retire();
+  }
+
   /** Sends one request. @throws AppError `unavailable` if there is no response */
   async send(call: HttpCall): Promise<RawHttpResponse> {
     const url = urlOf(this.#server.address, call.path);

@@ -18,7 +18,7 @@ export interface AutoJoin {
 }
 
 /** Registers the agent with its external Consul, if it has one, and starts to look for servers there. */
-export async function startAutoJoin({ options, hub, clock, lifecycle }: AgentBase): Promise<AutoJoin> {
+export async function startAutoJoin({ options, config, hub, clock, lifecycle }: AgentBase): Promise<AutoJoin> {
   const { consul, discovery: settings } = options;
   const log = hub.logger('consul');
   const lacksServers = !options.server && options.servers.length === 0;
@@ -27,7 +27,7 @@ export async function startAutoJoin({ options, hub, clock, lifecycle }: AgentBas
       'this client has no servers: set client.servers, or add a consul block to it and to the servers',
     );
   if (!consul || !settings) return { servers: [], followClient: () => {}, followGossip: () => {} };
-  const discovery = new ConsulDiscovery({ ...settings, consul }, { clock, log });
+  const discovery = new ConsulDiscovery({ ...settings, consul: config.consul }, { clock, log });
   await lifecycle.start('consul discovery', discovery);
   return {
     servers: lacksServers && settings.clientAutoJoin ? await discovery.servers('rpc') : [],

@@ -42,7 +42,7 @@ export function localCaller(
 
 /** Starts the client with its drivers, resolvers and template evaluator. Returns undefined if the agent has no client role. */
 export async function startClient(
-  { options, hub, clock, random, metrics, conditions, diagnostics, lifecycle }: AgentBase,
+  { options, config, hub, clock, random, metrics, conditions, diagnostics, lifecycle }: AgentBase,
   of: {
     readonly rpc: RpcCaller;
     readonly reverse: Router;
@@ -55,7 +55,7 @@ export async function startClient(
   const { server, remote } = late;
   const log = hub.logger('client');
   const ofConsul = { clock, rpc, log: hub.logger('consul'), secretId: (): string => client.node.SecretID };
-  const consul = options.consul && buildConsul(options.consul, options.client, ofConsul);
+  const consul = options.consul && buildConsul(config.consul, options.client, ofConsul);
   if (consul) await lifecycle.start('consul', consul);
   const entry = fileURLToPath(installPaths.worker('agent/build/template-evaluator'));
   const templateEvaluator = new EvaluatorPool({ entry }, { clock });

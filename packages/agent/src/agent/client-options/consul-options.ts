@@ -2,6 +2,7 @@
 // Converts the `consul` block into the client's options.
 
 import { readFileSync } from 'node:fs';
+import { createSecureContext } from 'node:tls';
 import { AppError } from '#base';
 import type { ExternalConsulOptions } from '#client';
 import type { CompiledConfig } from '#config';
@@ -37,6 +38,17 @@ export function clientConsulOptions(config: CompiledConfig): ExternalConsulOptio
       templatesUseAgentToken: config.client.template.useClientConsulToken,
     },
   };
+}
+
+/** @throws AppError if the client certificate for Consul is unusable, as when only one of its files was replaced */
+export function checkConsulCertificate({ server: { address, tls } }: ExternalConsulOptions): void {
+  if (!address.startsWith('https:') || tls.certificate === undefined) return;
+  try {
+    createSecureContext({ cert: tls.certificate, key: tls.key });
+  } catch (error) {
+    const { message } = AppError.from(error);
+    throw new AppError('invalid', `consul.cert_file and key_file must be a certificate and its key: ${message}`);
+  }
 }
 
 /** Returns the identities that servers add to jobs, or undefined without an external Consul. */

@@ -29,10 +29,11 @@ export class ConsulDiscovery implements Startable {
   readonly #work: TaskSet;
   /** The last failure of each activity, so that it is logged once. */
   readonly #failures = new Map<string, string>();
-  #isRegistered = false;
+  /** The token with which the agent's services were registered, once they are. */
+  #registeredWith: string | undefined;
 
   constructor(
-    { consul, ...options }: DiscoveryOptions & { readonly consul: ClientConsulOptions },
+    { consul, ...options }: DiscoveryOptions & { readonly consul: () => ClientConsulOptions },
     { clock, log }: { readonly clock: Clock; readonly log: Logger },
   ) {
     this.#options = options;
@@ -56,7 +57,7 @@ export class ConsulDiscovery implements Startable {
     await this.#work.stop();
     const remove = ({ ID }: { readonly ID: string }): Promise<unknown> =>
       this.#consul.call('PUT', `agent/service/deregister/${ID}`);
-    if (this.#isRegistered)
+    if (this.#registeredWith !== undefined)
       await this.#attempt('deregister this agent from Consul', () =>
         Promise.all(this.#options.services.map(remove)),
       );
@@ -98,12 +99,13 @@ export class ConsulDiscovery implements Startable {
   }
 
   async #advertise(): Promise<void> {
+    const { token } = this.#consul;
     const known = (await this.#consul.call('GET', 'agent/services')) as object;
     // An earlier process may have registered the same IDs with other tags or checks.
     for (const service of this.#options.services)
-      if (!this.#isRegistered || !Object.hasOwn(known, service.ID))
+      if (this.#registeredWith !== token || !Object.hasOwn(known, service.ID))
         await this.#consul.call('PUT', 'agent/service/register?replace-existing-checks=true', service);
-    this.#isRegistered = true;
+    this.#registeredWith = token;
   }
 
   async #attempt(what: string, work: () => Promise<unknown>): Promise<boolean> {

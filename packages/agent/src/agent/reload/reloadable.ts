@@ -33,6 +33,7 @@ export function reloadedConfig(running: CompiledConfig, next: CompiledConfig): C
       'tlsCipherSuites',
       'tlsMinVersion',
     ]),
+    consul: takeConsulCredentials(running, next),
     audit: take(running.audit, next.audit, ['filter']),
     server: take(running.server, next.server, [
       'heartbeatGraceMs',
@@ -54,6 +55,12 @@ export function reloadedConfig(running: CompiledConfig, next: CompiledConfig): C
 
 function take<T extends object>(base: T, from: T, keys: readonly (keyof T)[]): T {
   return { ...base, ...Object.fromEntries(keys.map((key) => [key, from[key]])) };
+}
+
+/** Credentials for another address, or for none, wait for the restart that applies it. */
+function takeConsulCredentials({ consul, usesConsul }: CompiledConfig, next: CompiledConfig): CompiledConfig['consul'] {
+  const isSame = next.usesConsul === usesConsul && next.consul.address === consul.address && next.consul.ssl === consul.ssl;
+  return isSame ? take(consul, next.consul, ['token', 'auth', 'caFile', 'certFile', 'keyFile']) : consul;
 }
 
 type Options = CompiledConfig['client']['options'];

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // The configuration that an agent runs with, as opposed to what its files say now.
 
-import type { AppError } from '#base';
+import { type AppError, must } from '#base';
+import type { ExternalConsulOptions } from '#client';
 import type { CompiledConfig } from '#config';
 import type { AgentOptions } from '../options.ts';
 import type { PendingChanges, PendingConfig } from '../pending-config.ts';
@@ -54,6 +55,9 @@ export class RunningConfig {
   get options(): AgentOptions {
     return this.#options;
   }
+
+  /** Returns the current settings of an agent that has an external Consul. A reload neither adds nor removes one. */
+  readonly consul = (): ExternalConsulOptions => must(this.#options.consul, 'consul block');
 
   /** Reads the files and changes nothing. @throws AppError `invalid` for mistakes in them */
   plan(): ReloadPlan {

@@ -128,6 +128,14 @@ export class HttpPool {
     return this.#agents.values().every(({ sockets }) => Object.keys(sockets).length === 0);
   }
 
+  /** Closes the idle connections now, and the others when their requests end. */
+  retire(): void {
+    for (const agent of this.#agents.values()) {
+      agent.maxFreeSockets = 0;
+      for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy();
+    }
+  }
+
   /** Closes all connections, including those in use. */
   close(): void {
     for (const agent of this.#agents.values()) agent.destroy();

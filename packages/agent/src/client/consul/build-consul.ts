@@ -35,7 +35,7 @@ export interface ConsulDependency {
 
 /** Builds a client's integration with a local Consul agent. */
 export function buildConsul(
-  options: ExternalConsulOptions,
+  options: () => ExternalConsulOptions,
   { region, stateDir }: { readonly region: string; readonly stateDir: string },
   dependencies: {
     readonly clock: Clock;
@@ -47,7 +47,7 @@ export function buildConsul(
   const agent = new ConsulAgent(options, dependencies);
   const identities = new IdentitySigner({ region, secretId: dependencies.secretId }, dependencies);
   const logins = new ConsulLogins(
-    { ...options.logins, path: join(stateDir, 'consul-tokens.json') },
+    { ...options().logins, path: join(stateDir, 'consul-tokens.json') },
     { ...dependencies, consul: agent, identities },
   );
   const services = new ConsulServices(agent, { ...dependencies, logins });

@@ -37,18 +37,31 @@ interface ConsulRequest {
 
 /** An HTTP client for the local Consul agent. */
 export class ConsulAgent {
-  readonly #options: ClientConsulOptions;
+  readonly #options: () => ClientConsulOptions;
   readonly #clock: Clock;
-  readonly #transport: VaultTransport;
+  #connection: { readonly server: VaultServer; readonly transport: VaultTransport } | undefined;
 
-  constructor(options: ClientConsulOptions, dependencies: { readonly clock: Clock }) {
+  /** @param options returns the current settings, which a reload replaces */
+  constructor(options: () => ClientConsulOptions, dependencies: { readonly clock: Clock }) {
     this.#options = options;
     this.#clock = dependencies.clock;
-    this.#transport = new VaultTransport(options.server, dependencies.clock);
+  }
+
+  /** The agent's token. Consul keeps using the one that a service was registered with, until it is registered again. */
+  get token(): string {
+    return this.#options().token?.reveal() ?? '';
   }
 
   close(): void {
-    this.#transport.close();
+    this.#connection?.transport.close();
+  }
+
+  #transportTo(server: VaultServer): VaultTransport {
+    if (this.#connection?.server !== server) {
+      this.#connection?.transport.retire();
+      this.#connection = { server, transport: new VaultTransport(server, this.#clock) };
+    }
+    return this.#connection.transport;
   }
 
   /** Sends a request and returns the JSON response. @throws AppError `unavailable`, or `invalid` or `denied` if Consul rejects it */
@@ -58,14 +71,15 @@ export class ConsulAgent {
 
   /** Like `call`, with a workload's token. An error response has its status in the error's `context.consulStatus`. */
   async send({ method, path, body, token }: ConsulRequest): Promise<unknown> {
+    const options = this.#options();
     const late = new AbortController();
-    const timer = this.#clock.after(this.#options.timeoutMs, () => late.abort());
+    const timer = this.#clock.after(options.timeoutMs, () => late.abort());
     try {
-      const { status, text } = await this.#transport.send({
+      const { status, text } = await this.#transportTo(options.server).send({
         method,
         path,
         body: body === undefined ? undefined : JSON.stringify(body),
-        headers: consulHeaders(this.#options, token),
+        headers: consulHeaders(options, token),
         signal: late.signal,
       });
       if (status < 300) return text.trim() === '' ? undefined : JSON.parse(text);

@@ -22,6 +22,7 @@ class FakeConsul {
   error: AppError | undefined;
   #logins = 0;
 
+  readonly token = 'agent';
   call: ConsulAgent['call'] = (method, path) => this.send({ method, path, token: undefined });
   send: ConsulAgent['send'] = async ({ path, body, token = 'agent' }) => {
     const { AuthMethod, BearerToken, ID = '' } = (body ?? {}) as Record<string, string>;

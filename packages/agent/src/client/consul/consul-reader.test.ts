@@ -15,7 +15,7 @@ test('a namespace is limited to its share of the Consul watches, and further loo
   const address = `http://127.0.0.1:${(consul.address() as AddressInfo).port}`;
   const server = { address, namespace: '', tls: { serverName: '', skipVerify: false } };
   const clock = new VirtualClock();
-  const reader = new ConsulReader({ server, token: null, auth: null, timeoutMs: 60_000 }, { clock });
+  const reader = new ConsulReader(() => ({ server, token: null, auth: null, timeoutMs: 60_000 }), { clock });
   t.after(() => {
     reader.close();
     consul.close();

@@ -48,26 +48,35 @@ export interface ConsulResult {
 
 /** The HTTP client with which a node's templates read from an external Consul. */
 export class ConsulReader {
-  readonly #options: ClientConsulOptions;
+  readonly #options: () => ClientConsulOptions;
   readonly #clock: Clock;
-  readonly #pool: HttpPool;
+  #connection: { readonly server: ClientConsulOptions['server']; readonly pool: HttpPool } | undefined;
   readonly #watches = new SharedSlots(maxConsulWatches);
   readonly #reads = new KeyedSemaphore({ total: maxConsulReads, perKey: maxConsulReads / 2 });
 
-  constructor(options: ClientConsulOptions, { clock }: { readonly clock: Clock }) {
-    const { ca, certificate, key, skipVerify } = options.server.tls;
+  /** @param options returns the current settings, which a reload replaces */
+  constructor(options: () => ClientConsulOptions, { clock }: { readonly clock: Clock }) {
     this.#options = options;
     this.#clock = clock;
-    this.#pool = new HttpPool({
+  }
+
+  close(): void {
+    this.#connection?.pool.close();
+  }
+
+  #poolFor(server: ClientConsulOptions['server']): HttpPool {
+    if (this.#connection?.server === server) return this.#connection.pool;
+
+    const { ca, certificate, key, skipVerify } = server.tls;
+    const pool = new HttpPool({
       ...(ca === undefined ? {} : { ca }),
       ...(certificate === undefined ? {} : { cert: certificate, key }),
       rejectUnauthorized: !skipVerify,
       maxFreeSockets: maxConsulReads,
     });
-  }
-
-  close(): void {
-    this.#pool.close();
+    this.#connection?.pool.retire();
+    this.#connection = { server, pool };
+    return pool;
   }
 
   /** Returns a lookup's result once it is newer than its index, or after a wait. @throws AppError */
@@ -83,10 +92,12 @@ export class ConsulReader {
   }
 
   async #send(
-    { path, query, index, waitMs, token }: ConsulLookup,
+    lookup: ConsulLookup,
     signal: AbortSignal,
   ): Promise<ConsulResult> {
-    const { server, timeoutMs } = this.#options;
+    const { path, query, index, waitMs, token } = lookup;
+    const options = this.#options();
+    const { server, timeoutMs } = options;
     const blocking = index > 0 ? { index: String(index), wait: `${waitMs}ms` } : {};
     const search = new URLSearchParams(
       Object.entries({ ...query, ...blocking }).filter(([, value]) => value !== ''),
@@ -96,8 +107,8 @@ export class ConsulReader {
       {
         target,
         signal,
-        connection: this.#pool,
-        headers: consulHeaders(this.#options, token),
+        connection: this.#poolFor(server),
+        headers: consulHeaders(options, token),
         retryStale: true,
         timeout: {
           clock: this.#clock,
@@ -112,6 +123,9 @@ export class ConsulReader {
       },
       { maxBytes: maxConsulResponseBytes, error: () => new Error('the response is too large') },
     );
+    // A query from before a reload may have a token that is revoked by now, for which Consul denies or omits results.
+    if (this.#options().server !== server) return await this.#send({ ...lookup, index: 0 }, signal);
+
     const newest = Number(headers['x-consul-index']) || 0;
     const isFiltered = headers['x-consul-results-filtered-by-acls'] === 'true';
     if (status === 200) return { index: newest, json: JSON.parse(body.toString()), isFiltered };

@@ -43,7 +43,7 @@ interface Owner {
 
 /** Keeps this node's services registered with the local Consul agent. */
 export class ConsulServices implements ConsulRegistry {
-  readonly #consul: Pick<ConsulAgent, 'call' | 'send'>;
+  readonly #consul: Pick<ConsulAgent, 'call' | 'send' | 'token'>;
   readonly #logins: Pick<ConsulLogins, 'login'>;
   readonly #clock: Clock;
   readonly #log: Logger;
@@ -63,7 +63,7 @@ export class ConsulServices implements ConsulRegistry {
   #checks: { readonly atMs: number; readonly all: Promise<Readonly<Record<string, KnownCheck>>> } | undefined;
 
   constructor(
-    consul: Pick<ConsulAgent, 'call' | 'send'>,
+    consul: Pick<ConsulAgent, 'call' | 'send' | 'token'>,
     dependencies: {
       readonly clock: Clock;
       readonly log: Logger;
@@ -174,7 +174,8 @@ export class ConsulServices implements ConsulRegistry {
   }
 
   #stateOf(registration: ConsulRegistration): string {
-    return JSON.stringify([registration, this.#owners.get(registration.ID)?.access]);
+    const access = this.#owners.get(registration.ID)?.access;
+    return JSON.stringify([registration, access && (access.token ?? this.#consul.token)]);
   }
 
   /** Obtains or verifies a service's token in the background, so that a slow login delays no other service. */

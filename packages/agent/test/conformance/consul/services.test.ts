@@ -77,12 +77,17 @@ test('services in a real Consul', {
     namespace: '',
     tls: { serverName: '', skipVerify: false },
   };
-  const agentOf = (token: string): ConsulAgent =>
+  const agentOf = (token: () => string): ConsulAgent =>
     new ConsulAgent(
-      { server, token: new Secret(token), auth: null, timeoutMs: 5_000 },
+      () => ({ server, token: new Secret(token()), auth: null, timeoutMs: 5_000 }),
       { clock: systemClock },
     );
-  const agent = agentOf(consul.token);
+  const first = (await consul.put('acl/token', { ServiceIdentities: [{ ServiceName: 'web' }] })) as {
+    readonly AccessorID: string;
+    readonly SecretID: string;
+  };
+  let token = first.SecretID;
+  const agent = agentOf(() => token);
   const services = new ConsulServices(agent, {
     clock: systemClock,
     log: nullLogger,
@@ -121,6 +126,17 @@ test('services in a real Consul', {
     await until(async () => (await passing()).length === 0);
   });
 
+  await t.test("keep reporting their health after the agent's token is replaced", async () => {
+    token = consul.token;
+    await consul.put(`acl/token/${first.AccessorID}`, { ServiceIdentities: [] });
+    // Starts the next comparison early.
+    services.set(allocId, offered);
+    await until(async () => {
+      await services.report(inside, { status: 'passing', output: 'fine' });
+      return (await passing()).length > 0;
+    });
+  });
+
   await t.test('are deregistered when the allocation no longer provides them', async () => {
     services.set(allocId, []);
     await services.untilRemoved(allocId, new AbortController().signal);
@@ -128,7 +144,7 @@ test('services in a real Consul', {
   });
 
   await t.test('a denied registration names the missing permission', async () => {
-    const other = agentOf('');
+    const other = agentOf(() => '');
     t.after(() => other.close());
     await assert.rejects(other.call('PUT', 'agent/service/register', { Name: 'x' }), /service:write/);
   });

@@ -31,8 +31,8 @@ export interface AuditedSubject {
 
 /** An HTTP request or RPC as the audit log records it. */
 export interface AuditedCall extends AuditedSubject {
-  /** The interface that received the call. */
-  readonly entry: 'http' | 'rpc' | 'task-api';
+  /** The interface that received the call, or `operation` for the result of work that the leader carried out. */
+  readonly entry: 'http' | 'rpc' | 'task-api' | 'operation';
   /**
    * How the call is recorded. `none`: only if denied. `critical`: flushed to disk before it runs. `rescue`: recorded
    * when possible but never rejected, because operators need it to diagnose and fix a failing audit log.
@@ -56,11 +56,14 @@ export interface AuditedCall extends AuditedSubject {
   readonly caller: AuditedCaller;
 }
 
+/** Why an audited call failed: an error code, or the later failure of the operation that it started. */
+type Failure = ErrorCode | 'operation-failed';
+
 /** The result of an audited call. */
 export interface AuditedOutcome {
   readonly status: number;
   /** The error code, or undefined on success. */
-  readonly failure?: ErrorCode;
+  readonly failure?: Failure;
   /** The ID with which `acl explain` can look up a denial. */
   readonly explanation?: string;
   /** The permissions that the caller used, in policy terms. Absent if another agent authorized the call. */
@@ -71,7 +74,7 @@ export interface AuditedOutcome {
  * The audit log's fixed description of each error code. Actual error messages are not logged, because they may echo the
  * request.
  */
-export const failureTexts: Readonly<Record<ErrorCode, string>> = {
+export const failureTexts: Readonly<Record<Failure, string>> = {
   invalid: 'invalid request',
   unauthenticated: 'authentication failed',
   denied: 'permission denied',
@@ -83,6 +86,7 @@ export const failureTexts: Readonly<Record<ErrorCode, string>> = {
   canceled: 'canceled',
   unsupported: 'unsupported',
   internal: 'internal error',
+  'operation-failed': 'operation failed',
 };
 
 /** The values of an audit event's `stage` field. */

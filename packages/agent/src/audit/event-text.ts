@@ -3,6 +3,7 @@
 // of a call is not recorded until it is added here.
 
 import { type AuditedCall, type AuditedOutcome, failureTexts, stages } from './call.ts';
+import { jobEffectOf } from './operation.ts';
 
 /**
  * Maximum length in characters of one value in an audit event, since callers control some values. Longer ones are
@@ -45,6 +46,7 @@ export function formatCall(id: string, call: AuditedCall): FormattedCall {
   const action =
     `"action":{"name":${quoted(call.operation)},"entry":"${call.entry}"` +
     `,"capability":${quoted(call.capability)}${optional('object', call.object)}${optional('job', call.job)}${optional('program', call.program)}${optional('commit', call.commit)}` +
+    optional('effect', jobEffectOf(call.operation)) +
     (call.purge ? ',"purge":true' : '');
   return { id, middle: `${auth}},${request}},${action}}` };
 }

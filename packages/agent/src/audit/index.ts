@@ -10,7 +10,7 @@ export { type ChainHead, readPublicKey } from './chain.ts';
 export { keyFile, loadHead, publicKeyFile } from './chain-files.ts';
 export { failedOutcome } from './failure.ts';
 export type { AuditFilter } from './filter.ts';
-export { operationName } from './operation.ts';
+export { operationName, searchNamesOf } from './operation.ts';
 export * from './reading/lines.ts';
 export * from './reading/search.ts';
 export * from './reading/verify.ts';

@@ -49,6 +49,31 @@ const aliases: Readonly<Record<string, string>> = {
   'client.alloc-stats': 'alloc.stats',
 };
 
+/** The operations that change a job under another name, each with the `job.*` name that searches also find it by. */
+const jobEffects: ReadonlyMap<string, string> = new Map([
+  ['project.release', 'job.register'],
+  ['project.control', 'job.register'],
+  ['project.env', 'job.register'],
+  ['project.environment', 'job.register'],
+  ['project.rollback', 'job.revert'],
+  ['project.scale', 'job.scale'],
+  ['project.run', 'job.run-task'],
+  ['project.down', 'job.deregister'],
+  ['scaling.scale-job', 'job.scale'],
+  ...['fail', 'pause', 'promote', 'unblock', 'set-health', 'set-alloc-health'].map(
+    (action) => [`deployment.${action}`, 'job.update-deployment'] as const,
+  ),
+]);
+
+/** Returns what an audited operation does to a job, such as `job.register`, if its own name doesn't say so. */
+export const jobEffectOf = (operation: string): string | undefined => jobEffects.get(operation);
+
+/** Returns the names by which a search finds an audited operation. */
+export function searchNamesOf(operation: string): readonly string[] {
+  const effect = jobEffectOf(operation);
+  return effect ? [operation, effect] : [operation];
+}
+
 const known = new Map<string, string>();
 
 /**

@@ -3,6 +3,7 @@
 
 import { any, decode, map, ptr, type Static, str, struct } from '@serai/api';
 import { glob } from '../filter.ts';
+import { searchNamesOf } from '../operation.ts';
 
 /** An API call as read back from the audit log: who made it, when, and on which object. */
 export interface LoggedCall {
@@ -126,7 +127,7 @@ export function matcher(criteria: SearchCriteria): (call: LoggedCall) => boolean
     if (sinceMs !== undefined && atMs < sinceMs) return false;
     if (untilMs !== undefined && atMs > untilMs) return false;
     if (accessor !== undefined && !call.accessorId.startsWith(accessor)) return false;
-    if (operation && !operation(call.operation)) return false;
+    if (operation && !searchNamesOf(call.operation).some(operation)) return false;
     if (namespace !== undefined && call.namespace !== namespace) return false;
     return outcome === undefined || outcome === outcomeOf(call);
   };

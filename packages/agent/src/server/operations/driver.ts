@@ -15,6 +15,7 @@ import {
 import { missingPermission } from '../authz/requirement.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { Attempt } from './attempt.ts';
+import { auditResult } from './audit-result.ts';
 import { type Activity, kindOf, type OperationContext } from './context.ts';
 import type { OperationStep } from './kind.ts';
 
@@ -87,6 +88,7 @@ export class OperationDriver {
         isResumed = false;
         const row = store.snapshot().get('operations', ID);
         if (!row) return;
+        if (!isOperationOpen(row)) auditResult(this.#context, row);
         if (row.Status === 'failed') return log.error('operation failed', { ...fields, error: row.Error });
         if (!isOperationOpen(row)) return log.info('operation ended', { ...fields, status: row.Status });
         await this.#advance(row, term);

@@ -55,6 +55,8 @@ export interface OperationKind<Context, Args = unknown, Data = unknown> {
   permissions(namespace: string, args: Args): { readonly read: Requirement; readonly write: Requirement };
   /** A further condition for seeing it, if it names objects of several namespaces. */
   isVisibleTo?(guard: AccessGuard, args: Args): boolean;
+  /** Its name and object in the audit log, if its result is recorded there. */
+  auditedAs?(args: Args): { readonly operation: string; readonly object: string };
   /** The steps by their stored names, in order. */
   readonly steps: Readonly<Record<string, OperationStep<Context, Args, Data>>>;
   /**

@@ -64,6 +64,7 @@ type Run = OperationRun<ProjectContext, DownArgs, unknown>;
 /** The operation behind `compose down`. The last two steps are taken only on request. */
 export const downKind: OperationKind<ProjectContext, DownArgs> = {
   name: 'project-down',
+  auditedAs: ({ ID }) => ({ operation: 'project.down', object: ID }),
   permissions: () => ({ read: 'read-job', write: Project_Down.access.capability }),
   steps: {
     check: { description: 'Check the project', run: awaitMigration },

@@ -63,6 +63,7 @@ export type RolloutKind<Args> = OperationKind<ProjectContext, Args, RolloutData>
 export function rolloutKind<Args extends ProjectName>(spec: RolloutSpec<Args>): RolloutKind<Args> {
   return {
     name: spec.name,
+    auditedAs: ({ ID }) => ({ operation: spec.name.replace('-', '.'), object: ID }),
     permissions: () => ({ read: 'read-job', write: spec.needs }),
     steps: {
       check: {

@@ -11,10 +11,11 @@ import { readCall } from '#audit';
 import { systemClock } from '#base';
 import { type CompiledConfig, compileConfig, loadConfig } from '#config';
 import { noAcls } from '#server';
-import { FakeTerminal, mockJob } from '#testing';
+import { FakeTerminal, mockJob, mockProjectJob } from '#testing';
 import { auditOptions } from '../../../src/agent/audit-trail.ts';
 import { dispatch } from '../../../src/cli/run.ts';
 import { testAgentOptions, testServerOptions } from '../../../src/testing/agent-options.ts';
+import { eventually, waitTimeoutMs } from '../../e2e/stage/program.ts';
 
 const guide = join(import.meta.dirname, '../../fixtures/guides/001-audit.hcl');
 const network = { hostName: 'host', addresses: [], defaultInterface: '' };
@@ -109,6 +110,21 @@ test("the guide's audit blocks work with its grep commands and a search, and a t
   const verified = await command(['audit', 'verify', ...data, 'audit.log'], directory);
   assert.equal(verified.code, 1);
   assert.match(verified.ui.out, /^audit\.log:\d+: line 2 appears after line \d+$/m);
+});
+
+test("the guide's search and grep find a project's release, and that it failed later", async (t) => {
+  const { directory, log, ask } = await start(t, () => 'audit { enabled = true }\n');
+  const release = { Job: mockProjectJob('one'), Items: { web__KEY: 'canary' } };
+  assert.equal(await ask('PUT', '/v1/projects', release), 200);
+  // There is no node to run it.
+  await eventually('the release fails', waitTimeoutMs, () => log().includes('operation failed') || undefined);
+
+  const search = ['audit', 'search', '-operation', 'job.*', 'data/audit/audit.log'];
+  const { out } = (await command(search, directory)).ui;
+  assert.match(out, /project\.release +shop +default +ok/);
+  assert.match(out, /project\.release +shop +default +operation failed/);
+  assert.match(log(), /"name":"project\.release".*"effect":"job\.register"/);
+  assert.doesNotMatch(log(), /canary/);
 });
 
 test("an agent with an unwritable audit log does not start, and Nomad's audit block is supported", async (t) => {

@@ -222,7 +222,7 @@ function nodeEvents(state: StateReader, { sinceMs }: ChangesQuery): Change[] {
 
 /** Operations that the tables already cover, or that change nothing. */
 const notChanges =
-  /^(job\.(register|revert|update|plan|validate|parse|evaluate)|scaling\.scale-job|node\.(drain|eligibility)|variable\.(read|get)|token\.(get|one-time)|agent\.keyring-list|operator\.snapshot-save|acl-sessions\.|sentinel\.test|fs\.|search\.|service\.(delete-by|upsert)|consul\.(agent|session|coordinate)\.)/;
+  /^(job\.(register|revert|update|plan|validate|parse|evaluate)|scaling\.scale-job|project\.environment|node\.(drain|eligibility)|variable\.(read|get)|token\.(get|one-time)|agent\.keyring-list|operator\.snapshot-save|acl-sessions\.|sentinel\.test|fs\.|search\.|service\.(delete-by|upsert)|consul\.(agent|session|coordinate)\.)/;
 
 const singular: Readonly<Record<string, string>> = {
   volumes: 'volume',

@@ -8,6 +8,7 @@ import {
   Overview_ServerCalls,
   type RecentCall,
 } from '@serai/api';
+import { searchNamesOf } from '#audit';
 import { AppError } from '#base';
 import type { AccessGuard } from '../../authz/guard.ts';
 import { type Args, type Endpoint, endpoint } from '../../core/endpoint.ts';
@@ -89,10 +90,10 @@ function matcher(
   if (!['', 'ok', 'denied', 'failed'].includes(Outcome))
     throw new AppError('invalid', 'outcome must be ok, denied or failed');
   const prefix = Operation.replace(/\*$/, '');
-  const isName = prefix === Operation;
+  const isWanted = (name: string): boolean => (prefix === Operation ? name === Operation : name.startsWith(prefix));
   return (call) => {
     if (Date.parse(call.Time) < sinceMs || !call.AccessorID.startsWith(Accessor)) return false;
-    if (isName ? Operation !== '' && call.Operation !== Operation : !call.Operation.startsWith(prefix))
+    if (Operation !== '' && !searchNamesOf(call.Operation).some(isWanted))
       return false;
     const isDenied = call.Status === 401 || call.Status === 403;
     const outcome = isDenied ? 'denied' : call.Error === '' ? 'ok' : 'failed';

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: MPL-2.0
+// Writes the result of an operation to the audit log, where the request that started it only shows that it was accepted.
+
+import type { OperationRow } from '#state';
+import { kindOf, type OperationContext } from './context.ts';
+
+/** Records an ended operation in its starter's name, unless it succeeded and so its request's entry says it all. */
+export function auditResult(context: OperationContext, row: OperationRow): void {
+  const { ID, Status, Starter, StartedBy } = row;
+  const subject = kindOf(context, row)?.auditedAs?.(row.Args);
+  if (!subject || (Status === 'succeeded' && Starter)) return;
+
+  const record = context.auditor.begin({
+    ...subject,
+    namespace: row.Namespace,
+    entry: 'operation',
+    weight: 'rescue',
+    capability: 'none',
+    verb: 'RESULT',
+    endpoint: `/v1/operation/${ID}`,
+    caller: { accessorId: Starter && 'ID' in Starter ? Starter.ID : '', name: StartedBy, address: '' },
+  });
+  if (Status === 'succeeded') record.end({ status: 200 });
+  else record.end({ status: 500, failure: Status === 'canceled' ? 'canceled' : 'operation-failed' });
+}

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { matcher, noAuditor, RecentCalls, type SearchCriteria } from '#audit';
+import { TestCluster, TestProject, VirtualClock } from '#testing';
+
+test('a release that fails after it was accepted is audited as failed, under both of its names', async (t) => {
+  const clock = new VirtualClock();
+  const auditor = new RecentCalls({ auditor: noAuditor, clock });
+  const cluster = await TestCluster.start(t, { clock, dependencies: { auditor } });
+  const project = await new TestProject(cluster).addNode();
+  const search = (criteria: SearchCriteria): string[] =>
+    auditor.calls.filter(matcher(criteria)).map(({ operation, object, error }) => `${operation} ${object}: ${error}`);
+
+  await project.release('one');
+  await project.release('bad');
+  await project.idle();
+
+  for (const operation of ['job.*', 'job.register', 'project.release'])
+    assert.deepEqual(search({ operation, outcome: 'failed' }), ['project.release shop: operation failed']);
+  assert.deepEqual(search({ operation: 'project.*', outcome: 'ok' }), []);
+
+  // A changed variable gives the job a new version without a request for it.
+  await project.patch({ web__KEY: 'b' });
+  await project.idle();
+  assert.deepEqual(search({ operation: 'job.register', outcome: 'ok' }), ['project.environment shop: ']);
+});

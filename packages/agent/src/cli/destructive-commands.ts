@@ -77,6 +77,7 @@ export const destructiveCommands: Readonly<Record<string, Loss | 'computed'>> = 
   'server recover-state': 'computed',
   'setup consul': 'computed',
   'setup vault': 'computed',
+  up: 'computed',
   'var purge': 'computed',
   'var put': 'computed',
   'vault setup': 'computed',

@@ -166,13 +166,25 @@ export async function guardDeletion(
   return impact;
 }
 
-/** Guards the creation or replacement of an object. */
+/**
+ * Guards the creation or replacement of an object. The servers' preview needs a management token, so `compare` lists the
+ * lifted restrictions for a token that may only write the object.
+ */
 export async function guardWrite(
   call: Guarded,
   Kind: string,
   object: { readonly Name: string },
+  compare?: () => Promise<string[]>,
 ): Promise<void> {
-  const change = { Kind, Name: object.Name, Cascade: false, Spec: JSON.stringify(object) };
-  const impact = await preview(call, change);
-  if (impact) await confirmLoss(call, impactLines(impact, change), call.flags.bool('yes'));
+  const yes = call.flags.bool('yes');
+  const body = { Kind, Name: object.Name, Cascade: false, Spec: JSON.stringify(object) };
+  const reading = call.api.client
+    .value(routes.overview.changeImpact, { body })
+    .catch(async (error: unknown): Promise<ChangeImpact> => {
+      if (!compare || !(error instanceof ApiError) || error.status !== 403) throw error;
+      return { Removed: null, Kept: null, InUse: null, Weakened: await compare(), IsNewWarning: true };
+    });
+
+  const impact = await previewLoss(call, reading, yes);
+  if (impact) await (impact.IsNewWarning ? confirmNewLoss : confirmLoss)(call, impactLines(impact, body), yes);
 }

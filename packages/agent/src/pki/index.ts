@@ -10,6 +10,7 @@ export * from './ca/signing.ts';
 export * from './files/certificates.ts';
 export * from './files/etcd-peer.ts';
 export * from './files/pem.ts';
+export * from './files/server-region.ts';
 export * from './files/tls-material.ts';
 export * from './join/join-connect.ts';
 export * from './join/join-token.ts';

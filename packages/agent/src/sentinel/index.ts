@@ -10,6 +10,7 @@ export { type BuiltinPolicy, builtinPolicies } from './nomad/builtin.ts';
 export * from './nomad/globals.ts';
 export { toPolicyValue } from './nomad/objects.ts';
 export { nomadImport, nomadImportWarning } from './nomad/tasks-import.ts';
+export { sentinelWeakenings } from './nomad/weakening.ts';
 export * from './policy.ts';
 export type { Position } from './policy-error.ts';
 export { formatTrace } from './report.ts';

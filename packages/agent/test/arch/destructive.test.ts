@@ -59,7 +59,7 @@ const harmlessCommands = list(`
   quota list, quota status, scaling policy info, scaling policy list, sentinel list, sentinel read, sentinel test,
   server force-leave, server join, server members, server migrate-state, service delete, service info, service list,
   status, system gc, system reconcile summaries, tls ca create, tls ca info, tls cert create, tls cert info,
-  tls migrate, tls status, top, ui, up, var get, var init, var list, var lock, var patch, version,
+  tls migrate, tls status, top, ui, var get, var init, var list, var lock, var patch, version,
   volume claim delete, volume claim list, volume create, volume detach, volume init, volume move, volume register,
   volume snapshot create, volume snapshot list, volume status`);
 

@@ -433,9 +433,12 @@ test('after a region is renamed, its stopped jobs start in it and its join token
   await user.ok('down');
   const config = join(user.data, 'serai.hcl');
   writeFileSync(config, readFileSync(config, 'utf8').replace('"east"', '"west"'));
-  await user.ok('up');
+  assert.match((await user.ok('up')).stderr, /renames the region "east" to "west", which lifts any quota/);
 
   await user.ok('job start -detach proof');
   assert.equal((await user.ok('job inspect -t {{.Region}},{{.Stop}} proof')).stdout.trim(), 'west,false');
   assert.match((await user.ok('join-token create')).stderr, /pass -region=west to "serai join"/);
+
+  await user.ok('down');
+  assert.doesNotMatch((await user.ok('up')).stderr, /renames the region/);
 });

@@ -2,9 +2,8 @@
 // Detects a server whose configured region has changed, which its peers would reject without a useful reason. A server
 // that is the only member adopts the new name.
 
-import { X509Certificate } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { serverRegionIn } from '#pki';
 import type { AgentOptions } from '../options.ts';
 
 /** Returns an error message if a server's configured region differs from the one that its etcd peers know. */
@@ -14,18 +13,7 @@ export function regionChangeError({
   server,
 }: Pick<AgentOptions, 'dataDir' | 'region' | 'server'>): string | undefined {
   if (!server) return undefined;
-  const before = regionIn(join(dataDir, 'server', 'etcd', 'peer.pem'));
+  const before = serverRegionIn(join(dataDir, 'server', 'etcd', 'peer.pem'));
   if (before === undefined || before === region) return undefined;
   return `this server belongs to region "${before}", and the configuration says "${region}": the other servers know it by the old name. Restore region = "${before}", or see "Rename a region" in docs/guides/operating.md`;
-}
-
-function regionIn(path: string): string | undefined {
-  if (!existsSync(path)) return undefined;
-  try {
-    const { subjectAltName = '' } = new X509Certificate(readFileSync(path));
-    return /DNS:server\.([^,\s]{1,253})\.(?:nomad|serai)(?:,|$)/.exec(subjectAltName)?.[1];
-  } catch {
-    // The code that uses the file reports damage.
-    return undefined;
-  }
 }

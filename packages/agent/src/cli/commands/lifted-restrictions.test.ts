@@ -11,12 +11,16 @@ interface Input {
   readonly file?: string;
   /** The answer to every question. Without one, there is no terminal. */
   readonly answer?: string;
+  /** There is a terminal, but it is unknown whether a person typed the command. */
+  readonly mayBeScript?: boolean;
+  /** The only policy of the token. Without one, it is a management token. */
+  readonly policy?: string;
 }
 
 /** Returns a function that runs a command, and returns its exit code, standard error and standard output. */
 async function setUp(t: TestContext): Promise<(line: string, input?: Input) => Promise<string>> {
-  const { root, port, cluster } = await aclCluster(t);
-  return async (line, { file = '', answer } = {}) => {
+  const { root, port, cluster, token } = await aclCluster(t);
+  return async (line, { file = '', answer, mayBeScript = false, policy } = {}) => {
     const ui = new FakeTerminal();
     const code = await dispatch(line.split(' '), {
       ui,
@@ -24,7 +28,8 @@ async function setUp(t: TestContext): Promise<(line: string, input?: Input) => P
       clock: cluster.clock,
       signal: t.signal,
       stdinIsPiped: false,
-      env: { NOMAD_ADDR: `http://127.0.0.1:${port}`, NOMAD_TOKEN: root },
+      env: { NOMAD_ADDR: `http://127.0.0.1:${port}`, NOMAD_TOKEN: policy ? (await token(policy)).SecretID : root },
+      mayBeScript,
       ...(answer !== undefined && { ask: async () => answer }),
       readInput: async () => file,
       readBytes: async () => Buffer.from(file),
@@ -57,4 +62,48 @@ test('a namespace file that drops a restriction gets a warning, and a question o
   assert.match(await apply({ file: open, answer: 'n' }), /^1 .*no longer denies.*Canceled/s);
   assert.match(await apply({ file: open }), /^0 .*it no longer denies the task drivers raw_exec/s);
   assert.match(await apply({ file: open }), /^0 Successfully/);
+});
+
+test('a token that may only write Sentinel policies gets the same guard', async (t) => {
+  const run = await setUp(t);
+  const policy = 'rules';
+  const apply = 'sentinel apply -builtin no-privileged';
+  assert.match(await run('acl policy apply rules -', { file: 'sentinel { policy = "write" }' }), /^0 /);
+
+  assert.match(await run(`${apply} -level hard-mandatory`, { policy, answer: 'n' }), /^0 Successfully/);
+  assert.match(await run(`${apply} -level advisory`, { policy, answer: 'n' }), /^1 .*becomes advisory.*Canceled/s);
+  assert.match(await run(apply, { policy }), /^0 .*becomes advisory.*Successfully/s);
+
+  await run('acl policy apply rules -', { file: 'node { policy = "read" }' });
+  assert.match(await run(apply, { policy }), /^1 [^\n]*Error writing Sentinel policy/);
+});
+
+test("dropping a namespace's own node pool is guarded, but stops nothing that may be a script", async (t) => {
+  const run = await setUp(t);
+  const file = 'name = "team"\n';
+  await run('node pool apply -', { file: 'node_pool "own" {}' });
+
+  for (const [setting, loss] of [
+    ['allowed = []', 'no longer limited to the node pool default'],
+    ['default = "own"', 'no longer default to the node pool own'],
+  ]) {
+    const strict = { file: `${file}node_pool_config {\n${setting}\n}\n`, answer: 'n' };
+    for (const _ of [1, 2]) assert.match(await run('namespace apply -', strict), /^0 /);
+    assert.match(await run('namespace apply -', { file, answer: 'n' }), new RegExp(`^1 .*${loss}`, 's'));
+    const unsure = await run('namespace apply -', { file, answer: 'n', mayBeScript: true });
+    assert.match(unsure, new RegExp(`^0 .*${loss}`, 's'));
+  }
+});
+
+test("detaching a policy, and reusing a deleted namespace's name, are guarded", async (t) => {
+  const run = await setUp(t);
+  const file = 'namespace "team" { policy = "read" }';
+  await run('namespace apply team');
+  await run('acl policy apply -namespace team -job web web -', { file });
+  assert.match(await run('acl policy apply web -', { file, answer: 'n' }), /^1 .*no longer applies.*Canceled/s);
+  assert.match(await run('acl policy apply web -', { file }), /^0 .*no longer applies to job "web"/s);
+
+  await run('namespace delete team');
+  assert.match(await run('namespace apply team', { answer: 'n' }), /^1 .*apply to the new one.*web.*Canceled/s);
+  assert.match(await run('namespace apply team'), /^0 .*apply to the new one/s);
 });

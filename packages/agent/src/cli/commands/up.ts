@@ -9,6 +9,7 @@ import {
   dataDirLayout,
   describeAgent,
   disableRawExecDriver,
+  type LocalAgent,
   makeDataDirectory,
   prepareFirstStartCleanup,
   readAgentStatus,
@@ -21,6 +22,7 @@ import {
   useStandardUmask,
 } from '#bootstrap';
 import { systemNetwork } from '#config';
+import { serverRegionIn } from '#pki';
 import { runInForeground } from '../agent/foreground.ts';
 import { printHostReport } from '../agent/host-report.ts';
 import { reportPendingChanges } from '../agent/pending-changes.ts';
@@ -45,6 +47,7 @@ import { connect } from '../connection/api.ts';
 import { readContextIfValid } from '../context/saved-context.ts';
 import type { Flags } from '../flags.ts';
 import { newGossipKey } from '../gossip-key.ts';
+import { confirmNewLoss, guardFlags } from '../guard.ts';
 import { fetchNodeCapabilitiesText } from '../sections/node-capabilities.ts';
 
 /** The `serai up` command. */
@@ -72,6 +75,7 @@ given.`,
     'no-client': { kind: 'bool', help: 'Run only a server, without tasks on this machine.' },
     ...startFlags,
     ...newConfigFlag,
+    ...guardFlags,
   },
   run: async (context, flags, args): Promise<number> => {
     if (args.length > 0) throw new UsageError('this command takes no arguments');
@@ -120,6 +124,16 @@ function repeatWorkloadWarnings({ ui }: CommandContext, output: string): void {
     if (line.startsWith('==> WARNING: the configuration now ')) ui.warn(line);
 }
 
+/** Describes what a stopped server loses by starting in a renamed region. A member of etcd refuses such a start itself. */
+function renamedRegionLines({ ownCa, files, region }: LocalAgent, { memberFile }: DataDirLayout): string[] {
+  const before = ownCa && files && !existsSync(memberFile) && serverRegionIn(files.clientCert);
+  if (!before || before === region) return [];
+  return [
+    `This renames the region "${before}" to "${region}", which lifts any quota's limits for "${before}".`,
+    '"serai audit posture" then lists those quotas: change their region, and run "serai quota apply".',
+  ];
+}
+
 /** Writes the configuration unless there is one. */
 async function prepare(
   context: CommandContext,
@@ -158,7 +172,7 @@ async function prepare(
 
 async function start(
   context: CommandContext,
-  flags: Flags<'systemd' | 'foreground'>,
+  flags: Flags<'systemd' | 'foreground' | 'yes'>,
   { layout, forget }: StartAttempt,
 ): Promise<number> {
   const { ui } = context;
@@ -171,6 +185,7 @@ async function start(
     ui.output(systemdUnit(layout, context.program ?? 'serai').trimEnd());
     return 0;
   }
+  if (!status) await confirmNewLoss(context, renamedRegionLines(agent, layout), flags.bool('yes'));
   if (flags.bool('foreground')) return await runInForeground(context, layout, { agent });
   const running = await startAgent({ ...context, connect: agentTransport }, layout, agent).catch(
     async (error: unknown) => {

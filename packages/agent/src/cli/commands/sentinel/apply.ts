@@ -2,7 +2,7 @@
 
 import { make, routes, SentinelPolicy, unlessStatus } from '@serai/api';
 import { AppError } from '#base';
-import { builtinPolicies, nomadImport, nomadImportWarning, Policy } from '#sentinel';
+import { builtinPolicies, nomadImport, nomadImportWarning, Policy, sentinelWeakenings } from '#sentinel';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { readDocument } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
@@ -50,14 +50,17 @@ function builtinPolicySource(
   };
 }
 
+const storedPolicy = ({ client }: Api, name: string): Promise<SentinelPolicy | undefined> =>
+  unlessStatus([404], client.value(routes.sentinel.get, { params: { name } }));
+
 /** Returns the level of a policy that is applied without one. Without a terminal, it is Nomad's default even for an existing policy. */
 async function defaultLevel(
   { ask, prompt = ask }: CommandContext,
-  { client }: Api,
+  api: Api,
   name: string,
 ): Promise<string> {
   if (!prompt) return 'advisory';
-  const reading = unlessStatus([404], client.value(routes.sentinel.get, { params: { name } }));
+  const reading = storedPolicy(api, name);
   return (await attempting('Error reading Sentinel policy', reading))?.EnforcementLevel ?? 'advisory';
 }
 
@@ -110,7 +113,7 @@ file is needed; "sentinel list -builtin" lists the built-in policies.`,
       EnforcementLevel: level || (await defaultLevel(context, api, stored)),
       Policy: found.text,
     });
-    await guardWrite({ ...context, api, flags }, 'sentinel', policy);
+    await guardWrite({ ...context, api, flags }, 'sentinel', policy, async () => sentinelWeakenings(await storedPolicy(api, stored), policy));
     await attempting(
       'Error writing Sentinel policy',
       client.value(routes.sentinel.put, { params: { name: stored }, body: policy }),

@@ -34,6 +34,7 @@ test("vault setup asks before it changes or deletes an auth method with another 
     VAULT_ADDR: `http://127.0.0.1:${(vault.address() as AddressInfo).port}`,
     VAULT_TOKEN: 'token',
   };
+  let isTyped = true;
   const setUp = async (...flags: readonly string[]): Promise<string> => {
     const ui = new FakeTerminal();
     const code = await dispatch(['vault', 'setup', ...flags], {
@@ -43,7 +44,7 @@ test("vault setup asks before it changes or deletes an auth method with another 
       signal: t.signal,
       stdinIsPiped: false,
       clock: systemClock,
-      ask: async () => 'n',
+      ...(isTyped && { ask: async () => 'n' }),
       readInput: () => assert.fail('reads no file'),
       readBytes: () => assert.fail('reads no file'),
     });
@@ -65,6 +66,12 @@ test("vault setup asks before it changes or deletes an auth method with another 
   assert.deepEqual([...new Set(requests)], ['GET /v1/auth/jwt-nomad/config']);
   for (const flags of [[], [`-jwks-url=${jwksUrl}`]])
     assert.doesNotMatch(await setUp(...flags), /fetches its keys|Canceled/);
+
+  assert.match(await setUp('-auth-path=unreadable'), /Could not determine.*Canceled/s);
+  isTyped = false;
+  requests.length = 0;
+  assert.match(await setUp('-auth-path=unreadable'), /Could not determine/);
+  assert.ok(requests.length > 1, 'a script goes on');
 });
 
 test('the printed block names the certificate settings if the command has used a certificate', () => {

@@ -9,7 +9,7 @@ import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { apiSettings } from '../../connection/settings.ts';
 import type { Flags } from '../../flags.ts';
-import { confirmEvidentLoss, confirmLoss, guardFlags } from '../../guard.ts';
+import { confirmLoss, confirmNewLoss, guardFlags } from '../../guard.ts';
 import { performSetup } from '../../setup-steps.ts';
 
 /** Maximum size in bytes of the CA file that `vault setup` reads. Larger files are rejected. */
@@ -77,18 +77,17 @@ Exits with 1 if -check finds a problem, or if a problem remains that you have to
     const changes = !flags.bool('check') && !flags.bool('dry-run');
     const legacy = flags.bool('legacy');
     const guard = async (): Promise<void> => {
+      if (!changes) return;
       const path = `auth/${plain(flags, 'auth-path')}/config`;
-      const found = await caller.call({ path, token }).catch(async (error: unknown) => {
-        const { code, message } = AppError.from(error);
-        if (changes && code !== 'not-found' && code !== 'invalid')
-          await confirmEvidentLoss(
-            context,
-            `Could not determine whether ${path} is another cluster's: ${message}`,
-            flags.bool('yes'),
-          );
-        return undefined;
-      });
-      const sign = changes && found && (await signOfOtherCluster(context, flags, found.data));
+      const sign = await caller
+        .call({ path, token })
+        .then((found) => found && signOfOtherCluster(context, flags, found.data))
+        .catch(async (error: unknown) => {
+          const { code, message } = AppError.from(error);
+          const line = `Could not determine whether ${path} is another cluster's: ${message}`;
+          if (code !== 'not-found' && code !== 'invalid') await confirmNewLoss(context, [line], flags.bool('yes'));
+          return undefined;
+        });
       if (!sign) return;
       const loss = `${path} ${sign}. If it is another cluster's, its tasks can no longer log in: pass this cluster's -auth-path.`;
       await confirmLoss(context, [loss], flags.bool('yes'));
@@ -144,11 +143,10 @@ async function signOfOtherCluster(
   const theirs = (config['jwt_validation_pubkeys'] ?? []) as readonly string[];
   if (theirs.length === 0) return undefined;
   const keys = await connect(context, flags)
-    .client.value(routes.wellKnown.keys, {})
-    .catch(() => undefined);
+    .client.value(routes.wellKnown.keys, {});
   const { vaultPublicKeys } = await import('#vault');
-  const own = vaultPublicKeys((keys?.keys ?? []) as JsonWebKey[]);
-  if (!keys || theirs.some((pem) => own.includes(pem.trim()))) return undefined;
+  const own = vaultPublicKeys((keys.keys ?? []) as JsonWebKey[]);
+  if (theirs.some((pem) => own.includes(pem.trim()))) return undefined;
   return "has none of this cluster's keys";
 }
 

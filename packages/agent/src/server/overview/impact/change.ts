@@ -12,6 +12,7 @@ import {
 } from '@serai/api';
 import { parsePolicy } from '#acl';
 import { AppError } from '#base';
+import { sentinelWeakenings } from '#sentinel';
 import {
   affectedBy,
   type Cascade,
@@ -162,7 +163,7 @@ function changeImpact(state: StateReader, change: ProposedChange, cascade?: Casc
       Removed: null,
       InUse: null,
       Kept: kind ? leftovers(state, { kind, name }) : null,
-      Weakened: weakened(state, change),
+      ...weakened(state, change),
     };
   const all = kind ? affectedBy(state, { kind, name }, cascade) : [];
   // Evaluations are the scheduler's bookkeeping, so their removal is no loss to ask about.
@@ -172,18 +173,19 @@ function changeImpact(state: StateReader, change: ProposedChange, cascade?: Casc
   return { Removed: having('removed'), Kept: having('kept'), InUse: having('in use'), Weakened: null };
 }
 
-function weakened(state: StateReader, { Kind, Name, Spec }: ProposedChange): string[] {
+type Weakening = Pick<ChangeImpact, 'Weakened' | 'IsNewWarning'>;
+
+function weakened(state: StateReader, { Kind, Name, Spec }: ProposedChange): Weakening {
   try {
     const given: unknown = JSON.parse(Spec);
-    if (Kind === 'policy') return ofPolicy(state.get('aclPolicies', Name), decode(ACLPolicy, given));
     if (Kind === 'namespace') return ofNamespace(state.namespace(Name), decode(Namespace, given));
-    return Kind === 'sentinel'
-      ? ofSentinel(state.get('sentinelPolicies', Name), decode(SentinelPolicy, given))
-      : [];
+    if (Kind === 'policy') return { Weakened: ofPolicy(state.get('aclPolicies', Name), decode(ACLPolicy, given)) };
+    if (Kind === 'sentinel')
+      return { Weakened: sentinelWeakenings(state.get('sentinelPolicies', Name), decode(SentinelPolicy, given)) };
   } catch {
     // The write itself reports what is invalid.
-    return [];
   }
+  return { Weakened: [] };
 }
 
 function ofPolicy(before: ACLPolicy | undefined, after: ACLPolicy): string[] {
@@ -202,24 +204,10 @@ function ofPolicy(before: ACLPolicy | undefined, after: ACLPolicy): string[] {
   ];
 }
 
-function ofSentinel(before: SentinelPolicy | undefined, after: SentinelPolicy): string[] {
-  const rank = ({ EnforcementLevel }: SentinelPolicy): number =>
-    ['advisory', 'soft-mandatory', 'hard-mandatory'].indexOf(EnforcementLevel);
-  if (!before) return [];
-  return [
-    ...(rank(after) < rank(before)
-      ? [`it becomes ${after.EnforcementLevel} instead of ${before.EnforcementLevel}`]
-      : []),
-    ...(after.Namespace && after.Namespace !== before.Namespace
-      ? [`it applies only to namespace ${after.Namespace}`]
-      : []),
-  ];
-}
-
 type Names = readonly string[] | null | undefined;
 
-function ofNamespace(before: Namespace | undefined, after: Namespace): string[] {
-  if (!before) return [];
+function ofNamespace(before: Namespace | undefined, after: Namespace): Weakening {
+  if (!before) return { Weakened: [] };
   const lists = ({
     Capabilities: can,
     NodePoolConfiguration: pools,
@@ -241,5 +229,19 @@ function ofNamespace(before: Namespace | undefined, after: Namespace): string[] 
       ...(opened.length > 0 ? [`it no longer denies the ${what} ${opened.join(', ')}`] : []),
     ];
   });
-  return [...(before.Quota && !after.Quota ? [`it loses the quota ${before.Quota}`] : []), ...lifted];
+  if (before.Quota && !after.Quota) lifted.unshift(`it loses the quota ${before.Quota}`);
+
+  const ofPool = ofDefaultPool(before.NodePoolConfiguration, after.NodePoolConfiguration);
+  const isNew = lifted.length === 0 && ofPool.length > 0;
+  return { Weakened: [...lifted, ...ofPool], ...(isNew && { IsNewWarning: true }) };
+}
+
+type Pools = Namespace['NodePoolConfiguration'];
+
+function ofDefaultPool(before: Pools, after: Pools): string[] {
+  const pool = before?.Default || 'default';
+  // An empty list allows only the default pool.
+  const wasLimited = before?.Allowed?.length === 0 && !before.Denied?.length;
+  if (wasLimited && !after?.Allowed) return [`it is no longer limited to the node pool ${pool}`];
+  return pool !== 'default' && !after?.Default ? [`its jobs no longer default to the node pool ${pool}`] : [];
 }

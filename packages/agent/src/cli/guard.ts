@@ -186,5 +186,6 @@ export async function guardWrite(
     });
 
   const impact = await previewLoss(call, reading, yes);
-  if (impact) await (impact.IsNewWarning ? confirmNewLoss : confirmLoss)(call, impactLines(impact, body), yes);
+  if (impact)
+    await (impact.IsNewWarning ? confirmNewLoss : confirmLoss)(call, impactLines(impact, body), yes);
 }

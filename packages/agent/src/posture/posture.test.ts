@@ -308,7 +308,13 @@ test('every check detects its issue and reports the location, reason and fix', (
 test('secrets in an env block are recognized by their name, or as the password of a URL', () => {
   const isReported = (Env: Readonly<Record<string, string>>): boolean =>
     found(task({ Env })).includes('job-secrets');
-  for (const env of [{ DB_PASS: 'x' }, { MYSQL_PWD: 'x' }, { RAILS_MASTER_KEY: 'x' }, { APP_KEY: 'x' }, { DATABASE_URL: 'postgres://u:pw@db/app' }])
+  for (const env of [
+    { DB_PASS: 'x' },
+    { MYSQL_PWD: 'x' },
+    { RAILS_MASTER_KEY: 'x' },
+    { APP_KEY: 'x' },
+    { DATABASE_URL: 'postgres://u:pw@db/app' },
+  ])
     assert.ok(isReported(env), JSON.stringify(env));
   for (const env of [
     { PWD: '/srv' },
@@ -512,12 +518,26 @@ test('an anonymous policy that only denies is not reported', () => {
 test('notes report pending reboots and old software, and change nothing else in the report', () => {
   const reportOf = (fields: Partial<AgentFacts>) => postureReport({ ...serialized, ...agents(fields) });
   const { Notes: few, ...current } = reportOf({ BuildDate: '2026-01-01', NodeJSVersion: '22.18.0' });
-  const { Notes: all, ...old } = reportOf({ BuildDate: '2025-11-01', NodeJSVersion: '23.1.0', PendingReboot: 'kernel' });
+  const { Notes: all, ...old } = reportOf({
+    BuildDate: '2025-11-01',
+    NodeJSVersion: '23.1.0',
+    PendingReboot: 'kernel',
+  });
 
-  assert.deepEqual(few?.map(({ Check }) => Check), ['server-disk']);
-  assert.deepEqual(all?.map(({ Check }) => Check), ['server-disk', 'reboot-pending', 'build-age', 'nodejs-age']);
+  assert.deepEqual(
+    few?.map(({ Check }) => Check),
+    ['server-disk'],
+  );
+  assert.deepEqual(
+    all?.map(({ Check }) => Check),
+    ['server-disk', 'reboot-pending', 'build-age', 'nodejs-age'],
+  );
   assert.deepEqual(old, current);
-  assert.deepEqual(reportOf({ Server: false }).Notes, [], 'a client of an earlier release reports none of this');
+  assert.deepEqual(
+    reportOf({ Server: false }).Notes,
+    [],
+    'a client of an earlier release reports none of this',
+  );
 });
 
 test("the note on a server's disk says what that server keeps there", () => {

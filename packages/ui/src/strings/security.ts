@@ -11,7 +11,9 @@ export const postureStrings = {
   noFindings: 'No security findings',
   findings: (count: number): string => pluralize(count, 'security finding'),
   score: 'of 100',
-  severities: { high: 'high', medium: 'medium', low: 'low', note: 'note' } as Readonly<Record<string, string>>,
+  severities: { high: 'high', medium: 'medium', low: 'low', note: 'note' } as Readonly<
+    Record<string, string>
+  >,
   count: (agents: number, checks: number): string =>
     `${pluralize(checks, 'check')} of ${pluralize(agents, 'agent')}`,
   why: 'Why it matters',

@@ -18,7 +18,13 @@ export interface AutoJoin {
 }
 
 /** Registers the agent with its external Consul, if it has one, and starts to look for servers there. */
-export async function startAutoJoin({ options, config, hub, clock, lifecycle }: AgentBase): Promise<AutoJoin> {
+export async function startAutoJoin({
+  options,
+  config,
+  hub,
+  clock,
+  lifecycle,
+}: AgentBase): Promise<AutoJoin> {
   const { consul, discovery: settings } = options;
   const log = hub.logger('consul');
   const lacksServers = !options.server && options.servers.length === 0;

@@ -47,7 +47,10 @@ export function checkConsulCertificate({ server: { address, tls } }: ExternalCon
     createSecureContext({ cert: tls.certificate, key: tls.key });
   } catch (error) {
     const { message } = AppError.from(error);
-    throw new AppError('invalid', `consul.cert_file and key_file must be a certificate and its key: ${message}`);
+    throw new AppError(
+      'invalid',
+      `consul.cert_file and key_file must be a certificate and its key: ${message}`,
+    );
   }
 }
 

@@ -107,7 +107,9 @@ export async function agentFacts(
     GossipKeyInFile: options.gossip?.key !== null && options.gossip !== null,
     RawExec: runsRawExec(options),
     Privileged: docker.allow_privileged || podman.allow_privileged,
-    HostPaths: [docker, podman].some(({ volumes }) => volumes.enabled || opensHost(volumes.allow_paths, options.dataDir)),
+    HostPaths: [docker, podman].some(
+      ({ volumes }) => volumes.enabled || opensHost(volumes.allow_paths, options.dataDir),
+    ),
     Capabilities: capabilitiesOf(options),
     DeniedUsers: (client?.options['user.denylist'] ?? 'root,Administrator')
       .split(',')

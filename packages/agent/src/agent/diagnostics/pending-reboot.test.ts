@@ -17,7 +17,8 @@ test('a machine awaits a reboot if a kernel was installed since its boot, or a p
   writeFileSync(kernel, '');
   utimesSync(kernel, 0, 0);
   const installed = Math.floor(statSync(kernel).ctimeMs / 1000);
-  const bootAt = (seconds: number): void => writeFileSync(join(root, 'proc/stat'), `ctxt 1\nbtime ${seconds}\n`);
+  const bootAt = (seconds: number): void =>
+    writeFileSync(join(root, 'proc/stat'), `ctxt 1\nbtime ${seconds}\n`);
 
   bootAt(installed - 60);
   assert.equal(await pendingReboot(root), 'kernel');

@@ -14,7 +14,12 @@ const cases: readonly (readonly [before: string, after: string, reload: string[]
   ['', 'tls { leaf_ttl = "1h" }', [], ['tls.leaf_ttl']],
   ['vault { token = "a" }', 'vault { token = "b" }', ['vault.token'], []],
   ['consul { token = "a" }', 'consul { token = "b" }', ['consul.token'], []],
-  ['consul { token = "a" }', 'consul {\n token = "b"\n address = "b:1"\n}', [], ['consul.address', 'consul.token']],
+  [
+    'consul { token = "a" }',
+    'consul {\n token = "b"\n address = "b:1"\n}',
+    [],
+    ['consul.address', 'consul.token'],
+  ],
   ['client { meta { a = "1" } }', 'client { meta { b = "1" } }', [], ['client.meta.a', 'client.meta.b']],
   [
     'client { options = { "driver.denylist" = "docker" } }',

@@ -58,8 +58,14 @@ function take<T extends object>(base: T, from: T, keys: readonly (keyof T)[]): T
 }
 
 /** Credentials for another address, or for none, wait for the restart that applies it. */
-function takeConsulCredentials({ consul, usesConsul }: CompiledConfig, next: CompiledConfig): CompiledConfig['consul'] {
-  const isSame = next.usesConsul === usesConsul && next.consul.address === consul.address && next.consul.ssl === consul.ssl;
+function takeConsulCredentials(
+  { consul, usesConsul }: CompiledConfig,
+  next: CompiledConfig,
+): CompiledConfig['consul'] {
+  const isSame =
+    next.usesConsul === usesConsul &&
+    next.consul.address === consul.address &&
+    next.consul.ssl === consul.ssl;
   return isSame ? take(consul, next.consul, ['token', 'auth', 'caFile', 'certFile', 'keyFile']) : consul;
 }
 

@@ -15,14 +15,18 @@ const privateDirectory =
 const privatePaths = [
   ...['shadow', 'ssh', 'serai.d', 'serai'].map((name) => `/etc/${name}`),
   ...['docker', 'containers', 'containerd', 'serai'].map((name) => `/var/lib/${name}`),
-  ...['docker.sock', 'docker', 'containerd', 'podman'].flatMap((name) => [`/run/${name}`, `/var/run/${name}`]),
+  ...['docker.sock', 'docker', 'containerd', 'podman'].flatMap((name) => [
+    `/run/${name}`,
+    `/var/run/${name}`,
+  ]),
 ];
 
 const overlaps = (a: string, b: string): boolean =>
   `${a}/`.startsWith(`${b}/`) || `${b}/`.startsWith(`${a}/`);
 
 /** Whether a text names the socket of a container runtime, which a read-only mount does not restrict. */
-export const namesRuntimeSocket = (text: string): boolean => /(docker|containerd|podman|crio)\.sock/.test(text);
+export const namesRuntimeSocket = (text: string): boolean =>
+  /(docker|containerd|podman|crio)\.sock/.test(text);
 
 /** Whether a task that can write to a host path controls the machine. */
 export const controlsHost = (path: string): boolean =>

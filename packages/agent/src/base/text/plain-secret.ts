@@ -13,7 +13,8 @@ export const plainSecret = {
 
 const policyName = new RegExp(plainSecret.name, 'i');
 const harmlessName = new RegExp(plainSecret.harmlessName, 'i');
-const composeName = /PASS(WORD|WD|PHRASE)|(?<!BY|COM|PROXY_?)PASS$|PWD?$|SECRET|TOKEN|CREDENTIAL|KEY(_BASE)?$/i;
+const composeName =
+  /PASS(WORD|WD|PHRASE)|(?<!BY|COM|PROXY_?)PASS$|PWD?$|SECRET|TOKEN|CREDENTIAL|KEY(_BASE)?$/i;
 /** The shell's directories, and keys that are public or only identify something. */
 const publicName = /^(OLD)?PWD$|(^|PUB|PUBLIC|PUBLISHABLE|SITE|CACHE|SORT|PARTITION|ROUTING|OBJECT)_?KEY$/i;
 

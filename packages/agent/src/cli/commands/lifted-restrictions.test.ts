@@ -28,7 +28,10 @@ async function setUp(t: TestContext): Promise<(line: string, input?: Input) => P
       clock: cluster.clock,
       signal: t.signal,
       stdinIsPiped: false,
-      env: { NOMAD_ADDR: `http://127.0.0.1:${port}`, NOMAD_TOKEN: policy ? (await token(policy)).SecretID : root },
+      env: {
+        NOMAD_ADDR: `http://127.0.0.1:${port}`,
+        NOMAD_TOKEN: policy ? (await token(policy)).SecretID : root,
+      },
       mayBeScript,
       ...(answer !== undefined && { ask: async () => answer }),
       readInput: async () => file,
@@ -71,7 +74,10 @@ test('a token that may only write Sentinel policies gets the same guard', async 
   assert.match(await run('acl policy apply rules -', { file: 'sentinel { policy = "write" }' }), /^0 /);
 
   assert.match(await run(`${apply} -level hard-mandatory`, { policy, answer: 'n' }), /^0 Successfully/);
-  assert.match(await run(`${apply} -level advisory`, { policy, answer: 'n' }), /^1 .*becomes advisory.*Canceled/s);
+  assert.match(
+    await run(`${apply} -level advisory`, { policy, answer: 'n' }),
+    /^1 .*becomes advisory.*Canceled/s,
+  );
   assert.match(await run(apply, { policy }), /^0 .*becomes advisory.*Successfully/s);
 
   await run('acl policy apply rules -', { file: 'node { policy = "read" }' });
@@ -100,10 +106,16 @@ test("detaching a policy, and reusing a deleted namespace's name, are guarded", 
   const file = 'namespace "team" { policy = "read" }';
   await run('namespace apply team');
   await run('acl policy apply -namespace team -job web web -', { file });
-  assert.match(await run('acl policy apply web -', { file, answer: 'n' }), /^1 .*no longer applies.*Canceled/s);
+  assert.match(
+    await run('acl policy apply web -', { file, answer: 'n' }),
+    /^1 .*no longer applies.*Canceled/s,
+  );
   assert.match(await run('acl policy apply web -', { file }), /^0 .*no longer applies to job "web"/s);
 
   await run('namespace delete team');
-  assert.match(await run('namespace apply team', { answer: 'n' }), /^1 .*apply to the new one.*web.*Canceled/s);
+  assert.match(
+    await run('namespace apply team', { answer: 'n' }),
+    /^1 .*apply to the new one.*web.*Canceled/s,
+  );
   assert.match(await run('namespace apply team'), /^0 .*apply to the new one/s);
 });

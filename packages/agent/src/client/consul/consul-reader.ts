@@ -91,10 +91,7 @@ export class ConsulReader {
       .run(signal, () => this.#send({ ...lookup, index: 0 }, signal));
   }
 
-  async #send(
-    lookup: ConsulLookup,
-    signal: AbortSignal,
-  ): Promise<ConsulResult> {
+  async #send(lookup: ConsulLookup, signal: AbortSignal): Promise<ConsulResult> {
     const { path, query, index, waitMs, token } = lookup;
     const options = this.#options();
     const { server, timeoutMs } = options;

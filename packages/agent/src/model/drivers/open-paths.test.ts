@@ -14,7 +14,10 @@ test("an allowed path counts as all paths if it leads to an engine's socket", ()
 
 test('so do a writable system directory, and a path below a writable one', () => {
   const lists = [['a:/etc'], ['a:/m', 'b:/m/tv:ro'], ['a:/m:ro', 'a:/m/tv'], ['a:/m', 'a:/more']];
-  assert.deepEqual(lists.map((list) => opensHost(list)), [true, true, false, false]);
+  assert.deepEqual(
+    lists.map((list) => opensHost(list)),
+    [true, true, false, false],
+  );
 });
 
 test('so do the paths that the audit reports as host volumes', () => {

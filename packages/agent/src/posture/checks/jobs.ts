@@ -8,8 +8,7 @@ import { driverOption, type SecurityCheck, stopJobCommand, type TaskInJob, taskC
 const urlWithPassword = new RegExp(plainSecret.urlWithPassword);
 const credentialOption = new RegExp(`^(sshkey|authorization)$|${plainSecret.name}`, 'i');
 const isSecret = ([name, value]: readonly [string, string]): boolean =>
-  urlWithPassword.test(value) ||
-  (isNamedLikeSecret(name, value) && !value.startsWith('${'));
+  urlWithPassword.test(value) || (isNamedLikeSecret(name, value) && !value.startsWith('${'));
 const isLiteral = (value: unknown): boolean =>
   typeof value === 'string' && value !== '' && !value.includes('${');
 

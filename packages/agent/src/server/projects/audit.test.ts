@@ -11,7 +11,9 @@ test('a release that fails after it was accepted is audited as failed, under bot
   const cluster = await TestCluster.start(t, { clock, dependencies: { auditor } });
   const project = await new TestProject(cluster).addNode();
   const search = (criteria: SearchCriteria): string[] =>
-    auditor.calls.filter(matcher(criteria)).map(({ operation, object, error }) => `${operation} ${object}: ${error}`);
+    auditor.calls
+      .filter(matcher(criteria))
+      .map(({ operation, object, error }) => `${operation} ${object}: ${error}`);
 
   await project.release('one');
   await project.release('bad');

@@ -78,10 +78,9 @@ test('services in a real Consul', {
     tls: { serverName: '', skipVerify: false },
   };
   const agentOf = (token: () => string): ConsulAgent =>
-    new ConsulAgent(
-      () => ({ server, token: new Secret(token()), auth: null, timeoutMs: 5_000 }),
-      { clock: systemClock },
-    );
+    new ConsulAgent(() => ({ server, token: new Secret(token()), auth: null, timeoutMs: 5_000 }), {
+      clock: systemClock,
+    });
   const first = (await consul.put('acl/token', { ServiceIdentities: [{ ServiceName: 'web' }] })) as {
     readonly AccessorID: string;
     readonly SecretID: string;

@@ -54,11 +54,7 @@ const storedPolicy = ({ client }: Api, name: string): Promise<SentinelPolicy | u
   unlessStatus([404], client.value(routes.sentinel.get, { params: { name } }));
 
 /** Returns the level of a policy that is applied without one. Without a terminal, it is Nomad's default even for an existing policy. */
-async function defaultLevel(
-  { ask, prompt = ask }: CommandContext,
-  api: Api,
-  name: string,
-): Promise<string> {
+async function defaultLevel({ ask, prompt = ask }: CommandContext, api: Api, name: string): Promise<string> {
   if (!prompt) return 'advisory';
   const reading = storedPolicy(api, name);
   return (await attempting('Error reading Sentinel policy', reading))?.EnforcementLevel ?? 'advisory';
@@ -113,7 +109,9 @@ file is needed; "sentinel list -builtin" lists the built-in policies.`,
       EnforcementLevel: level || (await defaultLevel(context, api, stored)),
       Policy: found.text,
     });
-    await guardWrite({ ...context, api, flags }, 'sentinel', policy, async () => sentinelWeakenings(await storedPolicy(api, stored), policy));
+    await guardWrite({ ...context, api, flags }, 'sentinel', policy, async () =>
+      sentinelWeakenings(await storedPolicy(api, stored), policy),
+    );
     await attempting(
       'Error writing Sentinel policy',
       client.value(routes.sentinel.put, { params: { name: stored }, body: policy }),

@@ -85,7 +85,8 @@ Exits with 1 if -check finds a problem, or if a problem remains that you have to
         .catch(async (error: unknown) => {
           const { code, message } = AppError.from(error);
           const line = `Could not determine whether ${path} is another cluster's: ${message}`;
-          if (code !== 'not-found' && code !== 'invalid') await confirmNewLoss(context, [line], flags.bool('yes'));
+          if (code !== 'not-found' && code !== 'invalid')
+            await confirmNewLoss(context, [line], flags.bool('yes'));
           return undefined;
         });
       if (!sign) return;
@@ -142,8 +143,7 @@ async function signOfOtherCluster(
   }
   const theirs = (config['jwt_validation_pubkeys'] ?? []) as readonly string[];
   if (theirs.length === 0) return undefined;
-  const keys = await connect(context, flags)
-    .client.value(routes.wellKnown.keys, {});
+  const keys = await connect(context, flags).client.value(routes.wellKnown.keys, {});
   const { vaultPublicKeys } = await import('#vault');
   const own = vaultPublicKeys((keys.keys ?? []) as JsonWebKey[]);
   if (theirs.some((pem) => own.includes(pem.trim()))) return undefined;

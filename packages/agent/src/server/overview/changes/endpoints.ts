@@ -90,11 +90,11 @@ function matcher(
   if (!['', 'ok', 'denied', 'failed'].includes(Outcome))
     throw new AppError('invalid', 'outcome must be ok, denied or failed');
   const prefix = Operation.replace(/\*$/, '');
-  const isWanted = (name: string): boolean => (prefix === Operation ? name === Operation : name.startsWith(prefix));
+  const isWanted = (name: string): boolean =>
+    prefix === Operation ? name === Operation : name.startsWith(prefix);
   return (call) => {
     if (Date.parse(call.Time) < sinceMs || !call.AccessorID.startsWith(Accessor)) return false;
-    if (Operation !== '' && !searchNamesOf(call.Operation).some(isWanted))
-      return false;
+    if (Operation !== '' && !searchNamesOf(call.Operation).some(isWanted)) return false;
     const isDenied = call.Status === 401 || call.Status === 403;
     const outcome = isDenied ? 'denied' : call.Error === '' ? 'ok' : 'failed';
     return Outcome === '' || Outcome === outcome;

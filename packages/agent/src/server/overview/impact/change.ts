@@ -179,9 +179,12 @@ function weakened(state: StateReader, { Kind, Name, Spec }: ProposedChange): Wea
   try {
     const given: unknown = JSON.parse(Spec);
     if (Kind === 'namespace') return ofNamespace(state.namespace(Name), decode(Namespace, given));
-    if (Kind === 'policy') return { Weakened: ofPolicy(state.get('aclPolicies', Name), decode(ACLPolicy, given)) };
+    if (Kind === 'policy')
+      return { Weakened: ofPolicy(state.get('aclPolicies', Name), decode(ACLPolicy, given)) };
     if (Kind === 'sentinel')
-      return { Weakened: sentinelWeakenings(state.get('sentinelPolicies', Name), decode(SentinelPolicy, given)) };
+      return {
+        Weakened: sentinelWeakenings(state.get('sentinelPolicies', Name), decode(SentinelPolicy, given)),
+      };
   } catch {
     // The write itself reports what is invalid.
   }

@@ -150,6 +150,7 @@ async function startManaged(
   managed.colocateLeaderWith({
     leaders: (signal) => engine.leaders(signal),
     isRenewing: (name) => engine.isRenewing(name),
+    handOver: () => engine.handOver(),
   });
   return { engine, managed };
 }

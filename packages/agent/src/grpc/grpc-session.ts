@@ -58,6 +58,7 @@ export class GrpcSession {
   readonly #http: ClientHttp2Session;
   readonly #clock: Clock;
   readonly #pings: Timer | undefined;
+  readonly #watches = new Set<GrpcStream>();
   #closed = false;
   #draining = false;
   #users = 0;
@@ -71,7 +72,12 @@ export class GrpcSession {
     http.on('error', () => {});
     http.on('close', () => this.#end());
     // On GOAWAY, running calls finish and new calls use another connection.
-    http.on('goaway', () => this.drain());
+    http.on('goaway', () => {
+      this.drain();
+      // A server that shuts down waits for its streams, and takes no calls meanwhile.
+      for (const watch of this.#watches)
+        watch.fail(new GrpcError(grpcStatus.unavailable, `${this.endpoint} is shutting down`));
+    });
     http.setLocalWindowSize(windowBytes);
     this.#pings = options.pings
       ? clock.every(pingIntervalMs, () => this.#keepAlive(), { unref: true })
@@ -174,8 +180,8 @@ export class GrpcSession {
     }
   }
 
-  /** Opens a streaming call. With `requireLeader`, etcd ends the stream when its member loses the leader. */
-  open(method: string, options: { readonly requireLeader?: boolean } = {}): GrpcStream {
+  /** Opens a streaming call. With `isEtcdWatch`, it ends when the member loses its leader or shuts down. */
+  open(method: string, options: { readonly isEtcdWatch?: boolean } = {}): GrpcStream {
     if (!this.usable)
       throw new GrpcError(grpcStatus.unavailable, `the connection to ${this.endpoint} is closed`);
     const stream = this.#http.request({
@@ -183,14 +189,17 @@ export class GrpcSession {
       ':path': method,
       'content-type': 'application/grpc',
       te: 'trailers',
-      ...(options.requireLeader ? { hasleader: 'true' } : {}),
+      ...(options.isEtcdWatch ? { hasleader: 'true' } : {}),
     });
+    const call = new GrpcStream(stream, { endpoint: this.endpoint, maxMessageBytes: this.#maxMessageBytes });
+    if (options.isEtcdWatch) this.#watches.add(call);
     this.#users += 1;
     stream.once('close', () => {
+      this.#watches.delete(call);
       this.#users -= 1;
       if (this.#draining && this.#users === 0) this.close();
     });
-    return new GrpcStream(stream, { endpoint: this.endpoint, maxMessageBytes: this.#maxMessageBytes });
+    return call;
   }
 
   /** Resolves when the server acknowledges an HTTP/2 ping. */

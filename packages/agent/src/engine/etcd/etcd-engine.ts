@@ -3,7 +3,7 @@
 // the writer expects. See state-keys.ts for the key layout.
 
 import { Readable } from 'node:stream';
-import { AppError, type Clock, type Logger, type Random, TaskSet } from '#base';
+import { AppError, type Clock, type Logger, poll, type Random, TaskSet } from '#base';
 import type { GrpcTls } from '#grpc';
 import { batchBytes, checkBatch } from '../batch-check.ts';
 import { BatchFeed } from '../batch-feed.ts';
@@ -77,6 +77,9 @@ const waitNoticeMs = 3_000;
 /** How long a starting server waits for a quorum before it loads its own copy of the state, in milliseconds. */
 const quorumWaitMs = 15_000;
 
+/** Timeout in milliseconds for another server to take over before a planned restart of etcd, which then goes ahead. */
+const handOverTimeoutMs = 5_000;
+
 interface Opened {
   readonly feed: BatchFeed;
   readonly watch: StateWatch;
@@ -101,6 +104,8 @@ export class EtcdEngine implements SharedEngine {
   #stopWatch = (): void => {};
   #head: HeadAt = { ...emptyHead, revision: 0 };
   #leads = false;
+  /** The index of the last batch that this server committed. */
+  #ownIndex = 0;
   /** Serializes commits, opens and restores. */
   #queue: Promise<void> = Promise.resolve();
 
@@ -191,6 +196,16 @@ export class EtcdEngine implements SharedEngine {
     return this.#election.transfer(to);
   }
 
+  /** If this server leads, lets another take over, and waits briefly until that one has committed. */
+  async handOver(): Promise<void> {
+    if (!this.#leads || !(await this.#election.transfer(undefined))) return;
+    const { clock } = this.#with;
+    await poll({ clock }, { everyMs: 50, forMs: handOverTimeoutMs }, async () => {
+      await this.#queue;
+      return !this.#leads && this.#head.index > this.#ownIndex;
+    });
+  }
+
   snapshot(): Readable {
     const view = this.open();
     async function* bytes(): AsyncGenerator<Buffer> {
@@ -278,6 +293,7 @@ export class EtcdEngine implements SharedEngine {
       this.#compaction.wrote(revision, batchBytes(batch));
       const now = found[0]?.[0]?.value;
       if (succeeded || now?.toString('utf8') === text) {
+        this.#ownIndex = batch.index;
         this.#learn({ index: batch.index, generation, revision });
         if (succeeded) this.#feedOwn(batch, { revision, generation });
         return 'committed';

@@ -276,7 +276,8 @@ describe('managed etcd', { skip: withoutEtcd }, () => {
     async function* leaders(): AsyncGenerator<string> {
       yield next.name;
     }
-    for (const { managed } of all) managed.colocateLeaderWith({ leaders, isRenewing: async () => true });
+    for (const { managed } of all)
+      managed.colocateLeaderWith({ leaders, handOver: async () => {}, isRenewing: async () => true });
     while (!(await leads(next))) await systemClock.sleep(50, t.signal);
   });
 

@@ -121,7 +121,7 @@ export class EtcdClient {
   /** Opens a stream on the current connection. It does not fail over: the caller reopens it. */
   async stream(method: string): Promise<GrpcStream> {
     const session = await this.#connected();
-    return session.open(method, { requireLeader: true });
+    return session.open(method, { isEtcdWatch: true });
   }
 
   /** Calls one specific member. */

@@ -110,6 +110,7 @@ export class ManagedEtcd {
   readonly #routes: PeerRoutes;
   readonly #addresses: PeerAddresses;
   #member: StoredMember | undefined;
+  #handOver = async (): Promise<void> => {};
   #leaves = false;
   #isSuperseded = false;
   #mayMove = false;
@@ -145,7 +146,13 @@ export class ManagedEtcd {
       onMembers: (peerUrls) => this.#routes.learn(peerUrls),
       onListed: (peerUrl) => this.#takeUrl(peerUrl),
       restart: ({ inTurn }, signal) =>
-        inTurn ? rollingRestart(restart, { ...dependencies, client: this.client }, signal) : restart(),
+        inTurn
+          ? rollingRestart(
+              restart,
+              { ...dependencies, client: this.client, handOver: this.#handOver },
+              signal,
+            )
+          : restart(),
     });
     this.#upkeep = new EtcdMaintenance(
       { quotaBytes: options.quotaBytes },
@@ -232,8 +239,13 @@ export class ManagedEtcd {
     else await this.#routes.open(peerUrl, []);
   }
 
-  /** Keeps etcd's leader on the region's leader, whose member name `leaders` yields. */
-  colocateLeaderWith(election: Pick<LeaderColocationDependencies, 'leaders' | 'isRenewing'>): void {
+  /** Keeps etcd's leader on the region's leader, whose member name `leaders` yields. Planned restarts call `handOver`. */
+  colocateLeaderWith(
+    election: Pick<LeaderColocationDependencies, 'leaders' | 'isRenewing'> & {
+      readonly handOver: () => Promise<void>;
+    },
+  ): void {
+    this.#handOver = election.handOver;
     const of = { ...this.#with, members: this.members, ...election };
     this.#tasks.run('colocate etcd leader', (signal) => colocateLeaders(of, signal));
   }
@@ -356,7 +368,11 @@ export class ManagedEtcd {
         this.#with.log.info('the trusted CAs changed: restarting etcd');
         await this.#restart();
       };
-      await rollingRestart(() => this.#serialized(restart), { ...this.#with, client: this.client }, signal);
+      await rollingRestart(
+        () => this.#serialized(restart),
+        { ...this.#with, client: this.client, handOver: this.#handOver },
+        signal,
+      );
     });
   }
 

@@ -23,6 +23,8 @@ const pollMs = 250;
 interface RollingRestartDependencies {
   /** Connected to the local member. */
   readonly client: EtcdClient;
+  /** Gives up the region's leadership, since a leader without its etcd fails the writes in flight. */
+  readonly handOver?: () => Promise<void>;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -45,6 +47,10 @@ export async function rollingRestart(
     // Without a quorum, there is no availability to protect.
     if (!signal.aborted) log.warn('restarting etcd without the restart lock', { error });
   }
+  if (lease)
+    await dependencies
+      .handOver?.()
+      .catch((error: unknown) => log.warn('restarting etcd while this server leads', { error }));
   if (signal.aborted) return;
   await restart();
   if (!lease) return;

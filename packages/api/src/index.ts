@@ -21,6 +21,7 @@ export * from './objects/catalog.ts';
 export * from './objects/catalog-acl.ts';
 export * from './objects/catalog-txn.ts';
 export * from './objects/changes.ts';
+export * from './objects/credentials.ts';
 export * from './objects/csi-plugin.ts';
 export * from './objects/csi-volume.ts';
 export * from './objects/deployment.ts';

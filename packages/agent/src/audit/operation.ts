@@ -30,6 +30,8 @@ const aliases: Readonly<Record<string, string>> = {
   'acl.bootstrap': 'token.bootstrap',
   // One method for both, and only its handler finds out which it is.
   'acl.upsert-tokens': 'token.create-or-update',
+  'acl.rotate-token': 'token.rotate',
+  'acl.finish-token-rotation': 'token.finish-rotation',
   'acl.delete-tokens': 'token.delete',
   'acl.upsert-policies': 'policy.put',
   'acl.delete-policies': 'policy.delete',

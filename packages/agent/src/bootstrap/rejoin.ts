@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// Rejoins a client that was offline while its region replaced the CA, so that neither trusts the other. With a new join
-// token it keeps its node ID.
+// Rejoins a client that was offline while its region replaced the CA, or for so long that the region forgot its key.
+// With a new join token it keeps its node ID.
 
+import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { AppError, poll, UsageError, writeFileAtomic } from '#base';
 import { chainsToOtherCa, parseJoinToken } from '#pki';
@@ -23,7 +24,7 @@ interface JoinTarget {
 }
 
 /**
- * Gives a new join token to a client whose region has replaced its CA. If the agent is running, waits until it rejoins.
+ * Gives a new join token to a client whose certificate is no longer accepted. If the agent is running, waits until it rejoins.
  * @throws UsageError if the data directory does not belong to such a client
  */
 export async function rejoinWithToken(
@@ -39,6 +40,8 @@ export async function rejoinWithToken(
     const { caCert, clientCert } = agent?.files ?? {};
     const [caPem, certificatePem] = [await read(caCert), await read(clientCert)];
     if (caPem === '' || certificatePem === '') return false;
+    const hasExpired = new X509Certificate(certificatePem).validToDate.getTime() <= context.clock.nowMs();
+    if (hasExpired && agent?.role === 'client') return true;
     return chainsToOtherCa(parseJoinToken(invitation.token), { caPem, certificatePem });
   };
   if (!agent || !(await isOutside())) {

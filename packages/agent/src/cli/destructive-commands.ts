@@ -27,6 +27,7 @@ export const destructiveCommands: Readonly<Record<string, Loss | 'computed'>> = 
   'acl role create': 'computed',
   'acl role delete': 'computed',
   'acl token delete': 'computed',
+  'acl token rotate': 'computed',
   apply: 'computed',
   'backup dismiss': 'computed',
   'backup setup': 'computed',

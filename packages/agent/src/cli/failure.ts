@@ -168,7 +168,11 @@ export function connectionProblem(error: unknown): ConnectionProblem | undefined
 /** Whether an error, or the cause of a `CommandFailure`, says that the cluster does not know the request's token. */
 export function isUnknownToken(error: unknown): boolean {
   if (error instanceof CommandFailure) return isUnknownToken(error.cause);
-  return error instanceof ApiError && error.status === 403 && hasApiReason(error, 'token-not-found');
+  return (
+    error instanceof ApiError &&
+    error.status === 403 &&
+    (hasApiReason(error, 'token-not-found') || hasApiReason(error, 'token-expired'))
+  );
 }
 
 function savedAddressHint(error: unknown): string | undefined {

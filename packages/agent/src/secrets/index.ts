@@ -13,5 +13,10 @@ export * from './root-key.ts';
 export type * from './wrapping/key-wrapper.ts';
 export { type SealingKeyOptions, sealingKeySource } from './wrapping/options.ts';
 export * from './wrapping/private-file.ts';
-export { installSealingKeys, sealingKeyFile, staticSealingKeys } from './wrapping/sealing-key.ts';
+export {
+  installSealingKeys,
+  maxSealingKeys,
+  sealingKeyFile,
+  staticSealingKeys,
+} from './wrapping/sealing-key.ts';
 export type { TransitOptions } from './wrapping/transit-key.ts';

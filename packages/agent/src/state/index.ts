@@ -18,6 +18,7 @@ export * from './operations/acl/role.ts';
 export { secretHash } from './operations/acl/secret-hash.ts';
 export * from './operations/acl/token.ts';
 export * from './operations/acl/token-exposure.ts';
+export * from './operations/acl/token-secrets.ts';
 export * from './operations/alloc/alloc.ts';
 export * from './operations/apply.ts';
 export * from './operations/backup.ts';

@@ -6,6 +6,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { withoutEtcd } from '../fixtures/engine/test-etcd.ts';
+import { checkRotations } from './rotation.ts';
 import { Newcomer } from './stage/newcomer.ts';
 import { eventually, waitTimeoutMs } from './stage/program.ts';
 
@@ -27,6 +28,9 @@ test('a stolen first server is locked out, and its keys and token are replaced',
       `${token}@${first.address}`,
     ]);
   await first.ok('var put app/db password=x');
+  await t.test('before that, all credentials rotate under load', () =>
+    checkRotations([first, second, third]),
+  );
   const held = ({ data }: Newcomer): string[] =>
     ['serf.keyring', 'pki/sealing.key'].map((name) =>
       readFileSync(join(data, 'server', name), 'utf8')

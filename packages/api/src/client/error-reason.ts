@@ -9,6 +9,7 @@ const reasonTexts = {
   'already-bootstrapped': /ACL bootstrap already done|Invalid bootstrap reset index/,
   'secret-in-use': /belongs to a token already/,
   'token-not-found': /ACL token not found/,
+  'token-expired': /ACL token expired/,
   'token-insufficient': /permission denied|token expired/i,
   'denial-not-found': /ACL refusal not found/,
   'label-revoked': /was revoked; use another label/,

@@ -68,6 +68,8 @@ const tokenFields = {
   Global: bool,
   Hash: bytes,
   CreateTime: time,
+  /** Serai only: when its secret was last replaced, if ever. */
+  RotateTime: opt(time),
   /** Null if the token never expires. */
   ExpirationTime: ptr(time),
 } as const;
@@ -101,6 +103,7 @@ export const ACLTokenListStub = struct('ACLTokenListStub', {
   Global: bool,
   Hash: bytes,
   CreateTime: time,
+  RotateTime: opt(time),
   ExpirationTime: ptr(time),
   CreateIndex: uint,
   ModifyIndex: uint,

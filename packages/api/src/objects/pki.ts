@@ -57,6 +57,8 @@ export const ContextGrant = struct('ContextGrant', {
   Roles: list(str),
   /** The ACL token's lifetime from the exchange on. 0 for no expiration. */
   TokenTTL: duration,
+  /** Whether the context gets a new secret for its token whenever it renews its certificate. */
+  RotateToken: opt(bool),
 });
 /** The ACL permissions and token lifetime that a user gets in exchange for a CLI join token. */
 export interface ContextGrant extends Static<typeof ContextGrant> {}

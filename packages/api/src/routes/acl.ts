@@ -17,6 +17,7 @@ import {
   ACL_DeleteRolesByID,
   ACL_DeleteTokens,
   ACL_ExchangeOneTimeToken,
+  ACL_FinishTokenRotation,
   ACL_GetPolicy,
   ACL_GetRoleByID,
   ACL_GetRoleByName,
@@ -25,13 +26,14 @@ import {
   ACL_ListRoles,
   ACL_ListTokens,
   ACL_ResolveToken,
+  ACL_RotateToken,
   ACL_UpsertOneTimeToken,
   ACL_UpsertPolicies,
   ACL_UpsertRoles,
   ACL_UpsertTokens,
 } from '../rpc/acl.ts';
 import { ACL_CheckPolicy, ACL_May, ACL_Who, ACLPolicyCheck, ACLWho } from '../rpc/acl-may.ts';
-import { list, ptr, str, struct, uint } from '../schema.ts';
+import { duration, list, ptr, str, struct, uint } from '../schema.ts';
 import { route, routeGroup } from './declare.ts';
 import { forward, found, listed } from './forward.ts';
 import { flag, text } from './query.ts';
@@ -171,6 +173,26 @@ export const aclTokenRoutes = routeGroup('acl-tokens', {
     query: { cascade: flag },
     security: { audit: 'critical' },
     args: ({ params, query }) => ({ AccessorIDs: [params.accessor], Cascade: query.cascade }),
+  }),
+  /** Serai extension: returns an additional secret for a token. Store it, and then finish the rotation. */
+  rotate: route({
+    by: ACL_RotateToken,
+    path: '/v1/acl/token/:accessor/rotate',
+    query: { force: flag, operator_file: flag },
+    response: json(ACLTokenResponse),
+    security: { audit: 'critical' },
+  }),
+  /** Serai extension: lets a token's other secrets expire after the overlap. It can be repeated. */
+  finishRotation: forward({
+    by: ACL_FinishTokenRotation,
+    path: '/v1/acl/token/:accessor/finish-rotation',
+    request: body(struct('', { SecretID: str, Overlap: duration })),
+    security: { audit: 'critical' },
+    args: ({ params, body }) => ({
+      AccessorID: params.accessor,
+      NewSecretID: body.SecretID,
+      Overlap: body.Overlap,
+    }),
   }),
   /** Serai extension: deletes the tokens and invitations of a user. */
   deleteOfUser: forward({

@@ -2,6 +2,7 @@
 // Operator routes: scheduler configuration, servers and snapshots.
 
 import { AutopilotConfig, AutopilotConfigResponse, OperatorHealthResponse } from '../objects/autopilot.ts';
+import { CredentialSummary } from '../objects/credentials.ts';
 import { ImportReport } from '../objects/import.ts';
 import { SchedulerConfiguration } from '../objects/node.ts';
 import { PostureReport } from '../objects/posture.ts';
@@ -21,10 +22,10 @@ import {
   Operator_TransferLeadershipToPeer,
   Operator_UpgradeCheckVaultWorkloadIdentity,
 } from '../rpc/operator.ts';
-import { Posture_Report } from '../rpc/posture.ts';
-import { bool } from '../schema.ts';
+import { Posture_Credentials, Posture_Report } from '../rpc/posture.ts';
+import { bool, list } from '../schema.ts';
 import { route, routeGroup } from './declare.ts';
-import { forward, found } from './forward.ts';
+import { forward, found, listed } from './forward.ts';
 import { flag, text, whole } from './query.ts';
 import { body, byteResponse, json, putOnly, remove, snapshotBodyBytes, streamBody, write } from './route.ts';
 
@@ -69,6 +70,13 @@ export const operatorRoutes = routeGroup('operator', {
     response: json(PostureReport),
     security: { rate: 'expensive' },
     result: (reply) => found(reply.Report, 'posture report not found'),
+  }),
+  /** Serai extension: lists each kind of credential with its age and rotation. */
+  credentials: forward({
+    by: Posture_Credentials,
+    path: '/v1/operator/credentials',
+    response: json(list(CredentialSummary)),
+    result: (reply) => listed(reply.Credentials),
   }),
   autopilotConfiguration: route({
     by: Operator_AutopilotGetConfiguration,

@@ -10,6 +10,7 @@ import {
   Pki_ListCertificates,
   Pki_ListJoinTokens,
   Pki_ReplaceGossipKey,
+  Pki_ReplaceSealingKey,
   Pki_Revoke,
   Pki_RevokeStolen,
   Pki_Rotate,
@@ -95,6 +96,12 @@ export const pkiRoutes = routeGroup('pki', {
     methods: putOnly,
     path: '/v1/pki/gossip-key',
     response: json(Pki_ReplaceGossipKey.reply),
+    security: { bodyLimitBytes: smallBodyBytes, audit: 'critical' },
+  }),
+  replaceSealingKey: forward({
+    by: Pki_ReplaceSealingKey,
+    methods: putOnly,
+    path: '/v1/pki/sealing-key',
     security: { bodyLimitBytes: smallBodyBytes, audit: 'critical' },
   }),
   cli: forward({

@@ -18,7 +18,7 @@ import {
   readsShared,
   writes,
 } from '../permissions/access.ts';
-import { bool, list, map, opt, ptr, str, struct, uint } from '../schema.ts';
+import { bool, duration, list, map, opt, ptr, str, struct, uint } from '../schema.ts';
 import {
   GenericRequest,
   GenericResponse,
@@ -123,6 +123,37 @@ export const ACL_DeleteTokens = method(
     reply: GenericResponse,
   },
 );
+/** RPC that gives an ACL token a second secret, and returns it. The current one keeps working. */
+export const ACL_RotateToken = method(
+  'ACL.RotateToken',
+  { ...manages, global: 'by-token' },
+  {
+    request: struct('ACLTokenRotateRequest', {
+      AccessorID: str,
+      /** Whether the caller will write the secret to the `operator-token` file that holds the current one. */
+      UpdatesOperatorFile: bool,
+      Force: bool,
+      ...writeRequest,
+    }),
+    reply: struct('ACLTokenRotateResponse', { Token: ptr(ACLToken), Warnings: list(str), ...writeMeta }),
+  },
+);
+/** RPC that makes a secret from `ACL.RotateToken` the token's only one, once the overlap has passed. */
+export const ACL_FinishTokenRotation = method(
+  'ACL.FinishTokenRotation',
+  { ...manages, global: 'by-token' },
+  {
+    request: struct('ACLTokenFinishRotationRequest', {
+      AccessorID: str,
+      NewSecretID: str,
+      Overlap: duration,
+      ...writeRequest,
+    }),
+    reply: GenericResponse,
+  },
+);
+/** Maximum time for which an ACL token's old secret works after a rotation, in milliseconds. */
+export const maxTokenOverlapMs = 30 * 86_400_000;
 /** Creates a one-time token for the caller's own token. */
 export const ACL_UpsertOneTimeToken = method('ACL.UpsertOneTimeToken', writes('none', 'none'), {
   request: WriteRequest,

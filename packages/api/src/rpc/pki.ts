@@ -67,6 +67,8 @@ export const Pki_Status = method('Pki.Status', readsShared('operator:read'), {
     HoldersByRoot: map(int),
     /** The names of up to 100 holders that do not use the active root yet. */
     Waiting: list(str),
+    /** The same for holders whose certificates have expired. They can return only while their root is trusted. */
+    Absent: opt(list(str)),
     ...queryMeta,
   }),
 });
@@ -180,13 +182,27 @@ export const Join_Rejoin = method(
       Holder: str,
       /** A proof over this connection's channel binding. See machine-proof in the pki module. */
       Proof: str,
+      /** For the role `cli`: the secret of the context's ACL token. */
+      TokenSecret: opt(str),
       RequestPEM: str,
       ...names,
       ...writeRequest,
     }),
-    reply: struct('JoinRejoinResponse', { Issued: ptr(IssuedCertificate), Servers: list(str), ...writeMeta }),
+    reply: struct('JoinRejoinResponse', {
+      Issued: ptr(IssuedCertificate),
+      Servers: list(str),
+      /** The token's new secret, if its invitation asked for rotation. */
+      TokenSecret: opt(str),
+      ...writeMeta,
+    }),
   },
 );
+
+/** RPC that gives all servers a new sealing key over mTLS, and wraps the root keys with it. */
+export const Pki_ReplaceSealingKey = method('Pki.ReplaceSealingKey', manages, {
+  request: struct('ReplaceSealingKeyRequest', { ...writeRequest }),
+  reply: GenericResponse,
+});
 
 /** RPC that replaces the gossip key on all servers over mTLS. It fails if a member of the pool can't be reached that way. */
 export const Pki_ReplaceGossipKey = method('Pki.ReplaceGossipKey', manages, {

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Posture.*: a cluster's security findings.
 
+import { CredentialSummary } from '../objects/credentials.ts';
 import { AgentFacts, PostureReport } from '../objects/posture.ts';
 import { betweenServers, readsShared, toNode } from '../permissions/access.ts';
-import { ptr, str, struct } from '../schema.ts';
+import { list, ptr, str, struct } from '../schema.ts';
 import { GenericRequest, method, queryMeta } from './method.ts';
 import { NodeSpecificRequest } from './node.ts';
 
@@ -29,4 +30,10 @@ export const Posture_AgentForServer = method('Posture.AgentForServer', toNode(be
 export const Posture_Report = method('Posture.Report', readsShared('management'), {
   request: GenericRequest,
   reply: struct('PostureReportResponse', { Report: ptr(PostureReport), ...queryMeta }),
+});
+
+/** RPC that lists each kind of credential that the region has, with its age and rotation. */
+export const Posture_Credentials = method('Posture.Credentials', readsShared('management'), {
+  request: GenericRequest,
+  reply: struct('CredentialsResponse', { Credentials: list(CredentialSummary), ...queryMeta }),
 });

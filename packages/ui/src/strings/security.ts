@@ -25,6 +25,18 @@ export const postureStrings = {
   nothingExpiring: 'No certificate, token or CA expires soon.',
 } as const;
 
+/** UI strings of the table of credentials. */
+export const credentialStrings = {
+  title: 'Credentials',
+  kind: 'Credential',
+  count: 'Count',
+  oldest: 'Oldest',
+  next: 'Next rotation',
+  command: 'Command',
+  unknown: 'Unknown',
+  onRequest: 'On request',
+} as const;
+
 /** UI strings of the access control pages. */
 export const accessStrings = {
   title: pageTitles.access,

@@ -24,6 +24,9 @@ import {
   rootRotationSpreadMs,
 } from './next-step.ts';
 
+/** Longest time between attempts to rejoin, in milliseconds. `serai join` waits for the next to use its token. */
+const maxRejoinRetryMs = 60_000;
+
 /** The identity that the certificate manager requests certificates for, and its join token. */
 interface CertificateManagerOptions extends EnrollmentOptions {
   /** Empty if there is none. */
@@ -264,7 +267,8 @@ export class CertificateManager {
       issuedMs: nowMs,
       notAfterMs: nowMs + fallbackLifetimeMs,
     };
-    const retryMs = renewalBackoffMs(this.#attempt, validity, random);
+    const backoffMs = renewalBackoffMs(this.#attempt, validity, random);
+    const retryMs = step.kind === 'rejoin' ? Math.min(backoffMs, maxRejoinRetryMs) : backoffMs;
     this.#attempt += 1;
     this.#retryAtMs = nowMs + retryMs;
     this.#lastError = error.message;

@@ -10,6 +10,7 @@ import { connect } from '../connection/api.ts';
 import { apiSettings } from '../connection/settings.ts';
 import { attempting } from '../failure.ts';
 import type { Flags } from '../flags.ts';
+import { confirmNewLoss, guardFlags } from '../guard.ts';
 import { dataFlags, printData, schemaOf } from '../output/data.ts';
 import { formatDuration, formatUntil } from '../output/format.ts';
 import { formatKeyValue, formatList } from '../output/ui.ts';
@@ -44,9 +45,13 @@ a rotation, those that have not renewed yet.`,
     context.ui.output(`\n${authorityList(status, context.clock.nowMs())}`);
     const waiting = status.Waiting ?? [];
     if (waiting.length > 0) context.ui.output(`\nNot on the active root yet\n${waiting.join('\n')}`);
+    if (status.Absent?.length) context.ui.output(`\n${absentText(status.Absent)}`);
     return 0;
   },
 });
+
+const absentText = (names: readonly string[]): string =>
+  `These have been away since their certificates expired. Unless they return before the rotation finishes, they must join again:\n${names.join('\n')}`;
 
 function rotationState({ Authorities, Waiting }: Status): string {
   const trusted = (Authorities ?? []).filter(({ Kind, State }) => Kind === 'root' && State === 'trusted');
@@ -99,6 +104,7 @@ chain with -cert.`,
     cert: { kind: 'text', hint: 'file', help: 'CA certificate (PEM), followed by its chain.' },
     key: { kind: 'text', hint: 'file', help: 'Private key of the CA (PEM).' },
     csr: { kind: 'bool', help: 'Print a certificate signing request for an intermediate CA.' },
+    ...guardFlags,
   },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -118,7 +124,12 @@ chain with -cert.`,
     };
     if (body.Finish) await renewCliCertificate(context, flags);
     const { client } = connect(context, flags);
-    if (body.Finish && !body.Force) await checkFederatedRoots(client);
+    if (body.Finish && !body.Force) {
+      await checkFederatedRoots(client);
+      const status = await client.value(routes.pki.status, {}).catch(() => undefined);
+      if (status?.Absent?.length)
+        await confirmNewLoss(context, [absentText(status.Absent)], flags.bool('yes'));
+    }
     const reply = await attempting('Error rotating the CA', client.value(routes.pki.rotate, { body }));
     if (body.Request) context.ui.output(reply.RequestPEM.trimEnd());
     else if (body.Finish)

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Creates the typed API client that commands use.
 
+import { X509Certificate } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
 import { ApiClient, type ApiTransport } from '@serai/api';
 import type { ApiFlag } from '../api-flags.ts';
 import type { CommandContext } from '../command.ts';
@@ -118,13 +120,37 @@ export async function renewIfDue(
   return reread(current);
 }
 
+/** Returns a function that renews the saved certificate if the agent's is from a newer CA, once for each of the agent's. */
+function caFollower(
+  saved: SavedContext,
+  context: Pick<CommandContext, 'clock' | 'ui'>,
+  address: string,
+): (ofAgent: X509Certificate) => Promise<void> {
+  let checked = '';
+  return async (ofAgent) => {
+    if (checked === ofAgent.serialNumber) return;
+    checked = ofAgent.serialNumber;
+    try {
+      const chain = (await readFile(saved.clientCert, 'utf8')).split(/(?=-----BEGIN)/, 2);
+      const [own, issuer] = chain.map((pem) => new X509Certificate(pem));
+      if (!own || !issuer || ofAgent.validFromDate < own.validFromDate || ofAgent.verify(issuer.publicKey))
+        return;
+      await (await import('./renewal.ts')).renewContext(reread(saved), context, address);
+    } catch {
+      // The request has succeeded, and the next command tries again.
+    }
+  };
+}
+
 /**
  * Creates the CLI's Node.js HTTP transport from its connection settings. With `context`, it renews the saved client
- * certificate when that is due, and uses one that another command has renewed, for as long as the command runs.
+ * certificate when that is due or the CA has changed, and uses a certificate or token that another command has renewed,
+ * for as long as the command runs.
  */
 export function nodeTransport(
-  { address, httpAuth, tls, saved }: ApiSettings,
+  { address, httpAuth, tls, saved, token, isTokenSaved }: ApiSettings,
   context?: Pick<CommandContext, 'clock' | 'ui'>,
+  renewAt = address,
 ): NodeTransport {
   /** The context whose certificate is in use. Undefined while it is being loaded. */
   let loaded: { readonly saved: SavedContext; readonly atMs: number } | undefined;
@@ -140,7 +166,7 @@ export function nodeTransport(
     tls: async () => {
       loaded = undefined;
       if (saved && context)
-        loaded = { saved: await renewIfDue(saved, context, address), atMs: context.clock.nowMs() };
+        loaded = { saved: await renewIfDue(saved, context, renewAt), atMs: context.clock.nowMs() };
       return await transportTls(tls).catch(async (error: unknown) => {
         if (!saved || !context) throw error;
         // A starting agent or another command may be between writing the saved key and its certificate.
@@ -148,6 +174,9 @@ export function nodeTransport(
         return await transportTls(tls);
       });
     },
+    currentToken: (given) =>
+      (saved && isTokenSaved && given === token && reread(saved).token?.reveal()) || given,
+    ...(saved && context ? { onCertificate: caFollower(saved, context, renewAt) } : {}),
     ...(saved ? { connectTimeoutMs } : {}),
     ...(saved ? { source: `${saved.directory}/context.json` } : {}),
     ...(httpAuth === '' ? {} : { httpAuth }),

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // The API client's transport to an agent, over keep-alive connections.
 
+import type { X509Certificate } from 'node:crypto';
+import type { TLSSocket } from 'node:tls';
 import type { ApiRequest, ApiResponse, ApiTransport } from '@serai/api';
 import { AppError, HttpPool, type HttpStream, type HttpTls, openHttp, readBody } from '#base';
 import { isLocalUrl } from './local-endpoint.ts';
@@ -26,6 +28,10 @@ interface NodeTransportOptions {
   readonly tls?: () => Promise<TransportTls>;
   /** Called before each later request. If true, `tls` is read again and new connections are opened. */
   readonly isTlsStale?: () => boolean;
+  /** Maps the token of a request to the one to send, once the TLS settings are loaded. */
+  readonly currentToken?: (token: string) => string;
+  /** Called with the agent's certificate before the first response of each connection is returned. */
+  readonly onCertificate?: (certificate: X509Certificate) => Promise<void>;
   /** Timeout of the TCP connect. Undefined uses the system's, which can be minutes. */
   readonly connectTimeoutMs?: number;
   /** Path of the CA file, for error messages. */
@@ -51,6 +57,8 @@ export class NodeTransport {
   readonly #target: Target;
   readonly #tls: () => Promise<TransportTls>;
   readonly #isTlsStale: () => boolean;
+  readonly #hooks: Pick<NodeTransportOptions, 'currentToken' | 'onCertificate'>;
+  readonly #seenSockets = new WeakSet<TLSSocket>();
   #pool: Promise<HttpPool> | undefined;
   /** Pools with earlier certificates. They stay open while they carry streams. */
   readonly #oldPools = new Set<Promise<HttpPool>>();
@@ -58,6 +66,7 @@ export class NodeTransport {
 
   constructor(options: NodeTransportOptions) {
     this.#address = options.address;
+    this.#hooks = options;
     this.#source = options.source;
     this.#caFile = options.caFile ?? '';
     this.#connectTimeoutMs = options.connectTimeoutMs;
@@ -116,17 +125,31 @@ export class NodeTransport {
   async #send(request: ApiRequest): Promise<ApiResponse> {
     const { host, port, socketPath, prefix, secure } = this.#target;
     const path = prefix + request.path;
+    const connection = await this.#currentPool();
+    const headers = { ...this.#headers, ...request.headers };
+    for (const [name, value] of Object.entries(headers))
+      if (/^x-(nomad|consul)-token$/i.test(name)) headers[name] = this.#hooks.currentToken?.(value) ?? value;
+
     const response = await openHttp({
       target: socketPath === undefined ? { secure, host, port, path } : { socketPath, path },
-      connection: await this.#currentPool(),
+      connection,
       method: request.method,
-      headers: { ...this.#headers, ...request.headers },
+      headers,
       body: request.body,
       signal: request.signal as AbortSignal | undefined,
       connectTimeoutMs: this.#connectTimeoutMs,
       mapError: (error) => this.#explain(error, request),
     });
+    if (secure) await this.#reportCertificate(response.socket as TLSSocket);
     return new NodeResponse(response);
+  }
+
+  async #reportCertificate(socket: TLSSocket): Promise<void> {
+    const { onCertificate } = this.#hooks;
+    if (!onCertificate || this.#seenSockets.has(socket)) return;
+    this.#seenSockets.add(socket);
+    const certificate = socket.getPeerX509Certificate();
+    if (certificate) await onCertificate(certificate);
   }
 
   #explain(error: NodeJS.ErrnoException, request: ApiRequest): AppError {

@@ -12,7 +12,12 @@ import { keyPem, newKey, peerIdentity, readPrivateKey } from '#pki';
 import { connectionFailure } from '#rpc';
 import { type CliCertificate, requestCliCertificate } from '../context/cli-certificate.ts';
 import { renewInvitedCertificate } from '../context/invitation.ts';
-import { type SavedContext, writeContext } from '../context/saved-context.ts';
+import {
+  replaceSavedToken,
+  type SavedContext,
+  writeContext,
+  writeContextSettings,
+} from '../context/saved-context.ts';
 import type { Ui } from '../terminal.ts';
 import { agentTransport } from './agent-transport.ts';
 import { retryDuringCaChange } from './ca-change-retry.ts';
@@ -80,10 +85,15 @@ async function renewInvited(
   const { key, pem } = readPrivateKey(await readFile(saved.clientKey, 'utf8'), saved.clientKey);
   const { certified } = peerIdentity(new X509Certificate(await readFile(saved.clientCert, 'utf8')));
   const rpcAddress = new URL(address).hostname + joinAddress.slice(joinAddress.lastIndexOf(':'));
-  const issued = await renewInvitedCertificate(
+  const { token, tokenFile } = saved;
+  // A renewal that was not due must also be repeated if its response, with the new token, is lost.
+  if (saved.renewAtMs > clock.nowMs()) await writeContextSettings({ ...saved, renewAtMs: 0 });
+  const { rotated, ...issued } = await renewInvitedCertificate(
     { address: rpcAddress, region: saved.region, clock },
-    { key, holder: certified?.holder ?? '', caPem: await readFile(saved.caCert, 'utf8') },
+    { key, holder: certified?.holder ?? '', caPem: await readFile(saved.caCert, 'utf8'), token },
   );
+  // The token is saved first: until context.json is written, the next command repeats the renewal.
+  if (rotated && token && tokenFile) await replaceSavedToken(tokenFile, token, rotated);
   await writeContext(
     { ...saved, ...issued },
     { ca: issued.caPem, certificate: issued.certificatePem, key: new Secret(pem) },

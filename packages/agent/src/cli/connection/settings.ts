@@ -27,6 +27,8 @@ export interface ApiSettings {
   readonly region: string;
   readonly namespace: string;
   readonly token: string;
+  /** Whether the token is that of the saved context, and so may be rotated while a command runs. */
+  readonly isTokenSaved?: boolean;
   /** `user:password` for a reverse proxy in front of the agent, or ''. */
   readonly httpAuth: string;
   readonly tls: TlsSettings;
@@ -72,7 +74,7 @@ export function apiSettings(
     token: lookup('token', 'NOMAD_TOKEN') ?? saved?.token?.reveal() ?? '',
     httpAuth: env['NOMAD_HTTP_AUTH'] ?? '',
     tls: saved ? withSavedTls(tls, saved) : tls,
-    ...(saved ? { saved } : {}),
+    ...(saved ? { saved, isTokenSaved: lookup('token', 'NOMAD_TOKEN') === undefined } : {}),
   };
 }
 

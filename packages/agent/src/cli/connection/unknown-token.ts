@@ -15,5 +15,5 @@ export function savedTokenHint(flags: Flags<ApiFlag>, env: Environment): string 
   const { tokenFile, dataDir } = saved;
   if (dataDir !== '' && wasRemovedFromCluster(dataDirLayout(dataDir)))
     return `This machine was removed from its cluster, which no longer knows the token saved in ${tokenFile}. Run "serai reset -data-dir=${dataDir}", and join it again.`;
-  return `This cluster does not know the token saved in ${tokenFile}: it was deleted, for example with its machine, or belongs to another cluster. Get new credentials with "serai context invite" on a server, or pass a token in -token or NOMAD_TOKEN.`;
+  return `This cluster does not know the token saved in ${tokenFile}: it was deleted, for example with its machine, was rotated, has expired, or belongs to another cluster. Get new credentials with "serai context invite" on a server, or pass a token in -token or NOMAD_TOKEN.`;
 }

@@ -55,12 +55,13 @@ async function verifiedTransport(
     anyServer: false,
     region: '',
     namespace: '',
-    token: '',
+    token: saved.token?.reveal() ?? '',
+    isTokenSaved: !context.env['NOMAD_TOKEN'],
     httpAuth: '',
     tls,
     saved,
   };
-  const transport = nodeTransport(settings, context);
+  const transport = nodeTransport(settings, context, saved.address);
   try {
     const signal = AbortSignal.any([context.signal, AbortSignal.timeout(verifyTimeoutMs)]);
     await (await transport.send({ method: 'GET', path: '/', headers: {}, signal })).text();

@@ -74,21 +74,32 @@ export async function acceptInvitation(
 
 /**
  * Renews the TLS client certificate that a CLI got through `serai context invite`, even an expired one, by proving
- * possession of its key. The CLI's ACL token must still be valid.
+ * possession of its key. The CLI's ACL token must still be valid. Also returns its new secret, if it was rotated.
  */
 export async function renewInvitedCertificate(
   server: Server,
-  { key, holder, caPem }: { readonly key: KeyObject; readonly holder: string; readonly caPem: string },
-): Promise<CliCertificate> {
+  {
+    key,
+    holder,
+    caPem,
+    token,
+  }: {
+    readonly key: KeyObject;
+    readonly holder: string;
+    readonly caPem: string;
+    readonly token?: Secret | undefined;
+  },
+): Promise<CliCertificate & { readonly rotated: Secret | undefined }> {
   const request = {
     Region: server.region,
     Role: 'cli',
     Holder: holder,
+    ...(token && { TokenSecret: token.reveal() }),
     RequestPEM: await certificateRequest(key, 'cli'),
   };
-  const { Issued } = await onJoinChannel(server, { caPem }, (channel) => {
+  const { Issued, TokenSecret } = await onJoinChannel(server, { caPem }, (channel) => {
     const args = make(Join_Rejoin.request, { ...request, Proof: signKeyProof(key, holder, channel.binding) });
     return channel.call(Join_Rejoin, args, { timeoutMs: invitationTimeoutMs });
   });
-  return cliCertificateOf(Issued);
+  return { ...cliCertificateOf(Issued), rotated: TokenSecret ? new Secret(TokenSecret) : undefined };
 }

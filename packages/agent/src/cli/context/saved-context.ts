@@ -3,7 +3,8 @@
 // directory, accessible only to its owner, with context.json and the files that it names.
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
-import { isAbsolute, join, resolve } from 'node:path';
+import { chown, realpath, stat } from 'node:fs/promises';
+import { isAbsolute, join, relative, resolve } from 'node:path';
 import { AppError, localPlatform, makeDurableDirectory, Secret, writeFileAtomic } from '#base';
 
 /** Maximum size in bytes of context.json, which normally has a few hundred. A larger file is reported as damaged. */
@@ -173,21 +174,49 @@ export function parseContext(text: string, directory: string): SavedContext {
   };
 }
 
+/** Writes a rotated secret to a token file. Returns false instead if the file no longer holds the old one. */
+export async function replaceSavedToken(path: string, old: Secret, next: Secret): Promise<boolean> {
+  const changed = new Error('the token file has changed');
+  const verify = async (temporary: string): Promise<void> => {
+    // Under sudo, the file must stay readable to its owner.
+    const { uid, gid } = await stat(path);
+    if (process.getuid?.() === 0) await chown(temporary, uid, gid);
+    if (readContextFile(path)?.trim() !== old.reveal()) throw changed;
+  };
+  try {
+    await writeFileAtomic(await realpath(path), `${next.reveal()}\n`, { verify });
+    return true;
+  } catch (error) {
+    if (error === changed) return false;
+    throw error;
+  }
+}
+
 /**
  * Saves the CLI's default address and credentials, replacing existing ones. Writes the PEM files first and context.json
- * last.
+ * last. A token that was read from its file is not written back, since it may have been rotated meanwhile.
  */
 export async function writeContext(
-  context: Omit<SavedContext, 'caCert' | 'clientCert' | 'clientKey' | 'tokenFile'>,
+  context: Omit<SavedContext, 'caCert' | 'clientCert' | 'clientKey'>,
   texts: ContextTexts,
 ): Promise<SavedContext> {
   const { directory } = context;
   await makeDurableDirectory(directory, directoryMode);
   const names = contextFiles;
-  if (context.token) await writeFileAtomic(join(directory, names.token), `${context.token.reveal()}\n`);
+  if (context.token && context.tokenFile === undefined)
+    await writeFileAtomic(join(directory, names.token), `${context.token.reveal()}\n`);
   await writeFileAtomic(join(directory, names.key), texts.key.reveal());
   await writeFileAtomic(join(directory, names.certificate), texts.certificate);
   await writeFileAtomic(join(directory, names.ca), texts.ca);
+  return await writeContextSettings(context);
+}
+
+/** Writes context.json alone. */
+export async function writeContextSettings(
+  context: Parameters<typeof writeContext>[0],
+): Promise<SavedContext> {
+  const names = contextFiles;
+  const { directory, tokenFile = join(directory, names.token) } = context;
   const stored = {
     address: context.address,
     region: context.region,
@@ -196,7 +225,7 @@ export async function writeContext(
     ca_cert: names.ca,
     client_cert: names.certificate,
     client_key: names.key,
-    ...(context.token ? { token_file: names.token } : {}),
+    ...(context.token ? { token_file: relative(directory, tokenFile) } : {}),
     data_dir: context.dataDir,
     ...(context.joinAddress ? { join_address: context.joinAddress } : {}),
     renew_after: new Date(context.renewAtMs).toISOString(),

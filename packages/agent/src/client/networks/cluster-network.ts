@@ -36,6 +36,7 @@ import {
   createTunnelKey,
   type Guests,
   loadTunnelKey,
+  maxTunnelKeyAgeMs,
   type NetworkHost,
   publicKeyOf,
   serverConflict,
@@ -52,8 +53,6 @@ import { ServerAddresses } from './server-addresses.ts';
 const maxChangesWaitMs = 300_000;
 /** Timeout in milliseconds for an allocation to get its address in the cluster network. After it, the allocation fails. */
 const attachTimeoutMs = 300_000;
-/** Age in milliseconds (30 days) at which a node replaces its WireGuard key, once all its peers are up. */
-const maxTunnelKeyAgeMs = 30 * 86_400_000;
 /** Pause in milliseconds between two rounds of probes. */
 const roundMs = 1_000;
 /** Number of rounds between two checks of the host's rules, routes and programs. */

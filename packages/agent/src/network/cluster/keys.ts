@@ -7,6 +7,9 @@ import { decode, int, type Static, str, struct } from '@serai/api';
 import { type Random, writeFileAtomic } from '#base';
 
 const StoredKey = struct('WireGuard key', { privateKey: str, generation: int, createdMs: int });
+/** Age in milliseconds (30 days) at which a node replaces its WireGuard key, once all its peers are up. */
+export const maxTunnelKeyAgeMs = 30 * 86_400_000;
+
 /** A node's WireGuard key in base64, the cluster's key generation for which it was made, and when. */
 export interface TunnelKey extends Static<typeof StoredKey> {}
 

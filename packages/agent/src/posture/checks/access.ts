@@ -9,7 +9,9 @@ type Policy = ClusterFacts['policies'][number];
 const named = ({ AccessorID, Name }: Token): string =>
   `token ${AccessorID.slice(0, 8)}${Name ? ` "${Name}"` : ''}`;
 const isForEver = ({ ExpirationTime }: Token): boolean => ExpirationTime === null;
-const ageMs = ({ CreateTime }: Token, nowMs: number): number => nowMs - Date.parse(CreateTime);
+const ageMs = ({ CreateTime, RotateTime }: Token, nowMs: number): number =>
+  nowMs - Date.parse(RotateTime ?? CreateTime);
+const rotateToken = ({ AccessorID }: Token): string => `serai acl token rotate ${AccessorID}`;
 const deleteToken = ({ AccessorID }: Token): string => `serai acl token delete ${AccessorID}`;
 
 /** Builds a check that reports each policy with a matching rule. */
@@ -108,13 +110,13 @@ export const accessChecks: readonly SecurityCheck[] = [
         .map((token) => ({
           where: named(token),
           what: 'it is more than a year old',
-          fix: deleteToken(token),
+          fix: rotateToken(token),
         })),
   },
   {
     id: 'token-without-end',
     severity: 'low',
-    title: 'Client tokens older than 90 days expire',
+    title: 'Client tokens expire or are rotated within 90 days',
     why: 'a forgotten token works forever',
     find: ({ tokens, nowMs }) =>
       tokens
@@ -122,7 +124,7 @@ export const accessChecks: readonly SecurityCheck[] = [
         .map((token) => ({
           where: named(token),
           what: 'it is more than 90 days old and never expires',
-          fix: `serai acl token create -ttl 720h …, then ${deleteToken(token)}`,
+          fix: rotateToken(token),
         })),
   },
   {

@@ -10,7 +10,7 @@ import type { KeyWrapper, SealingKeySource, SealingKeys } from './key-wrapper.ts
 import { makePrivateDirectory, readPrivateFile } from './private-file.ts';
 
 /** Maximum number of sealing keys, each of which is tried when none matches by ID. More are rejected. */
-const maxSealingKeys = 16;
+export const maxSealingKeys = 16;
 /** Length of a sealing key's ID, in hex digits of its SHA-256. */
 const idDigits = 16;
 

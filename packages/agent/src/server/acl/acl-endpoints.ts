@@ -20,6 +20,7 @@ import { withDecryptedSecrets } from './regions/replicated-secrets.ts';
 import { aclRoleEndpoints } from './role-endpoints.ts';
 import { sessionEndpoints } from './sessions.ts';
 import { aclTokenEndpoints } from './token-endpoints.ts';
+import { tokenRotationEndpoints } from './token-rotation.ts';
 
 /** Returns the ACL.* RPC endpoints. */
 export function aclEndpoints(context: AclContext): readonly Endpoint[] {
@@ -29,6 +30,7 @@ export function aclEndpoints(context: AclContext): readonly Endpoint[] {
     ...aclReplicateEndpoints(context),
     ...nomadAclEndpoints(context),
     ...aclTokenEndpoints(context),
+    ...tokenRotationEndpoints(context),
     ...oneTimeTokenEndpoints(context),
     ...sessionEndpoints(context),
     ...aclRoleEndpoints(context),

@@ -39,7 +39,7 @@ export function aclBootstrapEndpoint(context: AclContext): Endpoint {
     const token = {
       ...fields,
       SecretHash: secretHash(secret),
-      ...sealedTokenSecret(undefined, { AccessorID, secret }, context),
+      ...sealedTokenSecret({ AccessorID, secret }, context),
     };
     const row = { ...token, Hash: tokenContentHash(token) };
     const resetIndex = await readResetIndex(context);

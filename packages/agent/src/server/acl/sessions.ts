@@ -42,13 +42,14 @@ export function sessionEndpoints(context: CoreContext): readonly Endpoint[] {
       // A session can't create another one, which would extend its lifetime.
       if (!token || isSessionSecret(args.AuthToken)) throw permissionDeniedError();
       const nowMs = clock.nowMs();
-      const tokenEndsMs = token.ExpirationTime === null ? Infinity : Date.parse(token.ExpirationTime);
+      const tokenEndsMs = rpc.guard.caller.expiresMs ?? Infinity;
       const Secret = sessionSecret(Buffer.from(random.bytes(secretBytes)).toString('base64url'));
       const row = {
         ID: random.uuid(),
         SecretHash: secretHash(Secret),
         AccessorID: token.AccessorID,
         SealedSecret: sealWithSecret(args.AuthToken, Secret, context),
+        TokenHash: secretHash(args.AuthToken),
         Created: new Date(nowMs).toISOString(),
         Expires: new Date(Math.min(nowMs + sessionTtlMs, tokenEndsMs)).toISOString(),
         Address: args.Address.slice(0, maxBrowser),

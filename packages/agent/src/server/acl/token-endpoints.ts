@@ -16,13 +16,15 @@ import {
   type AclTokenRow,
   aclPolicy,
   aclToken,
-  aclTokenBySecretHash,
+  aclTokenForSecret,
   deleteAclTokens,
   deleteReferenced,
   isTokenExpired,
   type StateReader,
   secretHash,
   upsertAclTokens,
+  withoutTokenSecrets,
+  withSecretsOf,
 } from '#state';
 import { AclCache } from '../authz/acl-cache.ts';
 import { findSession } from '../authz/session-secret.ts';
@@ -54,20 +56,20 @@ export function aclTokenEndpoints(context: AclContext): readonly Endpoint[] {
     ...readEndpoints(context),
     aclEndpoint(context, ACL_UpsertTokens, async (args, { guard }) => {
       const tokens = requireAclObjects(args.Tokens, 'token');
-      const snapshot = context.store.snapshot();
       const readBackBy = args.ReadsSecrets ? args.AuthToken : undefined;
+      const snapshot = context.store.snapshot();
       const admitted = tokens.map((token, at) =>
         admitToken(token, { at, state: snapshot, readBackBy, issuer: guard.caller.id }, context),
       );
       const { index, result } = await context.writes.write('upsert ACL tokens', (tx) =>
         upsertAclTokens(
           tx,
-          admitted.map(({ row }) => row),
+          admitted.map(({ row }) => withSecretsOf(aclToken(tx, row.AccessorID) ?? row, row)),
         ),
       );
       // The response includes the secrets of new tokens.
       const Tokens = result.map((row, i) => toApiToken(row, admitted[i]?.secret));
-      const Warnings = result.flatMap(({ AccessorID }) =>
+      const Warnings = Tokens.flatMap(({ AccessorID }) =>
         tokenWarnings(context.store.snapshot(), context.authorizer.byAccessor(AccessorID)?.policies ?? []),
       );
       return { Tokens, Index: index, ...(Warnings.length > 0 && { Warnings }) };
@@ -120,15 +122,7 @@ function* stubs(
 }
 
 function stub(state: StateReader, row: AclTokenRow): ACLTokenListStub {
-  const {
-    SecretHash: _,
-    SealedSecret: _sealed,
-    CreatorSecret: _creator,
-    ExpirationTTL: _ttl,
-    Issuers: _issuers,
-    Login: _login,
-    ...shown
-  } = row;
+  const { ExpirationTTL: _ttl, Issuers: _issuers, Login: _login, ...shown } = withoutTokenSecrets(row);
   return { ...shown, Roles: currentRoles(state, row) };
 }
 
@@ -168,7 +162,7 @@ const shownSecret = (secret: string): string => (isSessionSecret(secret) ? '' : 
 /** Finds the token for a token or session secret. A session's token carries the session's expiration time. */
 function tokenOf(state: StateReader, secret: string): AclTokenRow | undefined {
   const session = findSession(state, secret);
-  if (!session) return aclTokenBySecretHash(state, secretHash(secret));
+  if (!session) return aclTokenForSecret(state, secretHash(secret));
   const token = aclToken(state, session.AccessorID);
   return token && { ...token, ExpirationTime: session.Expires };
 }

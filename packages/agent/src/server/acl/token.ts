@@ -13,6 +13,7 @@ import {
   rolesOf,
   type StateReader,
   secretHash,
+  withoutTokenSecrets,
 } from '#state';
 import { openWithSecret, sealWithSecret } from '../authz/sealed-secret.ts';
 import { contentHash } from '../core/content-hash.ts';
@@ -68,39 +69,42 @@ export function admitToken(
   if (errors.length > 0) {
     throw new AppError('invalid', `token ${place.at} invalid: ${formatErrors(errors)}`);
   }
-  const secret = existing ? '' : random.uuid();
-  const { SecretID: _, CreateIndex: _created, ModifyIndex: _modified, ...fields } = token;
-  const AccessorID = existing?.AccessorID ?? random.uuid();
-  const CreatorSecret = existing
-    ? existing.CreatorSecret
-    : place.readBackBy && sealWithSecret(secret, creatorKey(place.readBackBy, AccessorID), dependencies);
+
+  const {
+    SecretID: _,
+    RotateTime: _rotated,
+    CreateIndex: _created,
+    ModifyIndex: _modified,
+    ...given
+  } = token;
+  const fields = { ...given, ExpirationTime: expires.ExpirationTime, ExpirationTTL: expires.ExpirationTTL };
+  if (existing) {
+    const { CreateIndex: _first, ModifyIndex: _last, ...kept } = existing;
+    const row = { ...kept, ...fields, CreateTime: existing.CreateTime };
+    return { row: { ...row, Hash: tokenContentHash(row) }, secret: '' };
+  }
+
+  const made = { secret: random.uuid(), AccessorID: random.uuid() };
   const row = {
     ...fields,
-    ...(CreatorSecret && { CreatorSecret }),
-    AccessorID,
-    SecretHash: existing?.SecretHash ?? secretHash(secret),
-    CreateTime: existing?.CreateTime ?? new Date(createMs).toISOString(),
-    ExpirationTime: expires.ExpirationTime,
-    ExpirationTTL: expires.ExpirationTTL,
-    ...(existing?.Login && { Login: existing.Login }),
-    ...(existing
-      ? existing.Issuers && { Issuers: existing.Issuers }
-      : issuedBy(place.state, place.issuer ?? '')),
-    ...sealedTokenSecret(existing, { AccessorID, secret }, dependencies),
+    ...(place.readBackBy && { CreatorSecret: sealForCreator(made, place.readBackBy, dependencies) }),
+    AccessorID: made.AccessorID,
+    SecretHash: secretHash(made.secret),
+    CreateTime: new Date(createMs).toISOString(),
+    ...issuedBy(place.state, place.issuer ?? ''),
+    ...sealedTokenSecret(made, dependencies),
   };
-  return { row: { ...row, Hash: tokenContentHash(row) }, secret };
+  return { row: { ...row, Hash: tokenContentHash(row) }, secret: made.secret };
 }
 
 /**
  * Returns the `SealedSecret` field to store with an ACL token: its secret, encrypted so that the API can show it again.
- * A new token gets one only with `acl.token_secrets_readable`, and an existing token keeps what it has.
+ * It gets one only with `acl.token_secrets_readable`.
  */
 export function sealedTokenSecret(
-  existing: AclTokenRow | undefined,
   made: { readonly AccessorID: string; readonly secret: string },
   { options, keyring }: Pick<TokenDependencies, 'options' | 'keyring'>,
 ): Pick<AclTokenRow, 'SealedSecret'> {
-  if (existing) return existing.SealedSecret === undefined ? {} : { SealedSecret: existing.SealedSecret };
   if (!options.acl.readableSecrets) return {};
   return { SealedSecret: keyring.seal(made.secret, tokenSecretPurpose(made.AccessorID)) };
 }
@@ -116,24 +120,29 @@ export function readableTokenSecret(
 
 const creatorKey = (creatorSecret: string, accessorId: string): string => `${creatorSecret}/${accessorId}`;
 
+/** Encrypts a token's secret so that only the token that created it can read it back. */
+export function sealForCreator(
+  { AccessorID, secret }: { readonly AccessorID: string; readonly secret: string },
+  creatorSecret: string,
+  dependencies: Pick<TokenDependencies, 'random'>,
+): string {
+  return sealWithSecret(secret, creatorKey(creatorSecret, AccessorID), dependencies);
+}
+
 /** Decrypts a token's secret for the token that created it. Returns '' for any other, or if it was not stored. */
-export function secretForCreator({ AccessorID, CreatorSecret }: AclTokenRow, readerSecret: string): string {
-  try {
-    return CreatorSecret ? openWithSecret(CreatorSecret, creatorKey(readerSecret, AccessorID)) : '';
-  } catch {
-    return '';
-  }
+export function secretForCreator(token: AclTokenRow, readerSecret: string): string {
+  const open = (sealed: string | undefined): string => {
+    try {
+      return sealed ? openWithSecret(sealed, creatorKey(readerSecret, token.AccessorID)) : '';
+    } catch {
+      return '';
+    }
+  };
+  return open(token.CreatorSecret) || open(token.FormerCreatorSecret);
 }
 
 /** Computes the content hash of an ACL token, excluding everything derived from its secret. */
-export function tokenContentHash({
-  SecretHash: _,
-  SealedSecret: _sealed,
-  CreatorSecret: _creator,
-  ...content
-}: NewAclToken): string {
-  return contentHash(content);
-}
+export const tokenContentHash = (token: NewAclToken): string => contentHash(withoutTokenSecrets(token));
 
 function changesOf(token: ACLToken, existing: AclTokenRow): string[] {
   const errors: string[] = [];
@@ -171,18 +180,8 @@ function expiryErrors(
 }
 
 /** Converts a stored ACL token to its API form. Pass `secret` only if the caller already has it or just created it. */
-export function toApiToken(
-  {
-    SecretHash: _,
-    SealedSecret: _sealed,
-    CreatorSecret: _creator,
-    Issuers: _issuers,
-    Login: _login,
-    ...row
-  }: AclTokenRow,
-  secret = '',
-): ACLToken {
-  return { ...row, SecretID: secret };
+export function toApiToken({ Issuers: _issuers, Login: _login, ...row }: AclTokenRow, secret = ''): ACLToken {
+  return { ...withoutTokenSecrets(row), SecretID: secret };
 }
 
 /** Returns an ACL token's role links with the roles' current names, omitting deleted roles. */

@@ -19,8 +19,9 @@ import { equalObjects } from '#model';
 import { aclPolicy, aclToken, deleteGitSource, type GitSourceRow, type StateReader } from '#state';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { queryMetaAt } from '../core/query.ts';
+import { openGitSecrets, sealGitSecrets } from '../keyring/git-secrets.ts';
 import type { ApplyContext } from './context.ts';
-import { checkGitSourceSpec, openGitSecrets, sealGitSecrets } from './git-settings.ts';
+import { checkGitSourceSpec } from './git-settings.ts';
 import { rejectInvalidObject } from './kind.ts';
 
 /** Maximum number of Git sources in a region. */

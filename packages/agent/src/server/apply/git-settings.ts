@@ -1,26 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // Validates a Git source's settings, and encrypts its secrets.
 
-import { decode, type GitSourceSpec, type Static, str, struct } from '@serai/api';
-import type { GitSourceRow } from '#state';
-import type { Keyring } from '../keyring/keyring.ts';
-import { gitSourcePurpose } from '../keyring/sealed-fields.ts';
+import type { GitSourceSpec } from '@serai/api';
 import { rejectInvalidObject } from './kind.ts';
 
 /** Maximum size in characters of a Git source's settings together, as JSON. */
 const maxGitSettingsLength = 65_536;
 /** Bounds and default of the time between two syncs of a Git source, in nanoseconds. */
 const interval = { min: 5e9, default: 60e9, max: 24 * 3_600e9 } as const;
-
-const Secrets = struct('GitSourceSecrets', { Password: str, SSHKey: str, Token: str, Seed: str });
-
-/** Encrypts a Git source's credentials and ACL token for its row. */
-export const sealGitSecrets = (keyring: Keyring, name: string, secrets: Static<typeof Secrets>): string =>
-  keyring.seal(JSON.stringify(secrets), gitSourcePurpose(name));
-
-/** Decrypts a Git source's credentials and ACL token. */
-export const openGitSecrets = (keyring: Keyring, { Name, Sealed }: GitSourceRow): Static<typeof Secrets> =>
-  decode(Secrets, JSON.parse(keyring.open(Sealed, gitSourcePurpose(Name))));
 
 const httpUrl = /^https?:\/\/[^\s/@?#]+(\/[^\s/?#]+)+\/?$/;
 const sshUrl =

@@ -5,8 +5,8 @@ import { Apply_Run, type GitSource, make, zeroTime } from '@serai/api';
 import { AppError, KeyedSemaphore, must, type TaskSet } from '#base';
 import { equalObjects } from '#model';
 import { aclToken, appliedObjectId, type GitSourceRow } from '#state';
+import { openGitSecrets } from '../keyring/git-secrets.ts';
 import type { ApplyContext, CommitObjects } from './context.ts';
-import { openGitSecrets } from './git-settings.ts';
 
 /** Maximum number of Git sources that are synced at once. */
 const maxConcurrentSyncs = 4;

@@ -2,7 +2,7 @@
 // Resolves callers from the stored tokens, roles and policies.
 
 import { managementAcl } from '#acl';
-import { type AclTokenRow, rolesOf, type StateReader } from '#state';
+import { type AclTokenRow, aclTokenForSecret, rolesOf, type StateReader } from '#state';
 import { AclCache } from './acl-cache.ts';
 import type { CallerLookup } from './authorizer.ts';
 import { anonymousCaller, type Principal } from './principal.ts';
@@ -21,11 +21,14 @@ export function storedCallerLookup(): CallerLookup {
     ],
     anonymous: (state) => anonymousCaller(aclCache.of(state, [anonymousPolicy])),
     token: (state, hash) => {
-      const [row] = state.byIndex('aclTokens', 'secret', hash);
+      const row = aclTokenForSecret(state, hash);
       if (row) return callerOf(state, row, aclCache);
       // A web UI session acts as its token until either expires.
       const session = state.get('aclSessions', hash);
-      const behind = session && state.get('aclTokens', session.AccessorID);
+      if (!session) return undefined;
+      const behind = session.TokenHash
+        ? aclTokenForSecret(state, session.TokenHash)
+        : state.get('aclTokens', session.AccessorID);
       if (!behind) return undefined;
       const caller = callerOf(state, behind, aclCache);
       const endsMs = Date.parse(session.Expires) || 0;

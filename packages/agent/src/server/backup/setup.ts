@@ -71,6 +71,7 @@ export async function setUpBackups(
     Writer: before?.Writer ?? random.uuid(),
     Sealed: sealTarget(keyring, secrets),
   };
+  const KeyMs = before?.KeyID === settings.KeyID ? before.KeyMs : clock.nowMs();
   const { index } = await writes.write('set up backups', (tx) => {
     const now = backupSettings(tx);
     if (now?.KeyID !== before?.KeyID || now?.URL !== before?.URL || now?.Epoch !== before?.Epoch)
@@ -79,6 +80,7 @@ export async function setUpBackups(
     const SupersededMs = isGiven ? 0 : (now?.SupersededMs ?? 0);
     tx.put('backupSettings', {
       ...settings,
+      ...(KeyMs && { KeyMs }),
       SupersededMs,
       IsMuted: now?.IsMuted === true,
       RoundMs: now?.RoundMs ?? 0,

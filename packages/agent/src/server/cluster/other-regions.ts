@@ -86,7 +86,13 @@ const outOfReach = (region: string, cause: unknown): AppError =>
  * region.
  */
 function changesGlobalAcl({ access }: Pick<RpcMethod, 'access'>, args: unknown, state: StateReader): boolean {
-  const { Tokens, AccessorIDs, AuthMethodName } = args as {
+  const {
+    Tokens,
+    AccessorID = '',
+    AccessorIDs,
+    AuthMethodName,
+  } = args as {
+    readonly AccessorID?: string;
     readonly Tokens?: readonly ACLToken[] | null;
     readonly AccessorIDs?: readonly string[] | null;
     readonly AuthMethodName?: string;
@@ -96,7 +102,7 @@ function changesGlobalAcl({ access }: Pick<RpcMethod, 'access'>, args: unknown, 
   if (access.global === 'by-token')
     return (
       (Tokens ?? []).some(({ Global }) => Global) ||
-      (AccessorIDs ?? []).some((id) => state.get('aclTokens', id)?.Global === true)
+      (AccessorIDs ?? [AccessorID]).some((id) => state.get('aclTokens', id)?.Global === true)
     );
   return access.global === 'always';
 }

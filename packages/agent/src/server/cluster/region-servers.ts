@@ -114,6 +114,16 @@ export class RegionServers {
     return this.#ofRegion((status) => status === 'left');
   }
 
+  /** Finds a live or failed server that runs Serai 0.5.0 or earlier. */
+  olderServer(where: 'this region' | 'any region'): Peer | undefined {
+    const elsewhere = this.#deps.peers
+      .others()
+      .filter(
+        ({ region, status }) => where === 'any region' && region !== this.#self.region && status !== 'left',
+      );
+    return [...this.members, ...elsewhere].find(({ version = '' }) => /^0\.[1-5]\./.test(version));
+  }
+
   forget(name: string): Promise<void> {
     return this.#deps.peers.forget(name);
   }

@@ -2,7 +2,7 @@
 // Stream events for ACL objects. Secrets and their hashes are never published.
 
 import type { ACLAuthMethod, ACLBindingRule, ACLPolicy, ACLRole } from '@serai/api';
-import type { AclTokenRow, RowChange } from '#state';
+import { type AclTokenRow, type RowChange, withoutTokenSecrets } from '#state';
 import type { Event } from './event.ts';
 
 const event = (
@@ -22,7 +22,7 @@ export function aclEventOf(change: RowChange): Omit<Event, 'type'> | undefined {
   const row = change.after ?? change.before;
   switch (change.table) {
     case 'aclTokens': {
-      const { SecretHash: _, SealedSecret: _sealed, CreatorSecret: _creator, ...token } = row as AclTokenRow;
+      const token = withoutTokenSecrets(row as AclTokenRow);
       const payload = { ACLToken: { ...token, SecretID: '' } };
       return event('ACLToken', { key: token.AccessorID }, () => payload);
     }

@@ -63,6 +63,7 @@ export class Keyring implements Sealer {
   /** Serializes reloads of the ring. */
   #loading: Promise<void> = Promise.resolve();
   #tidying: Promise<void> = Promise.resolve();
+  #changing: Promise<void> = Promise.resolve();
   #unsubscribe = (): void => {};
 
   constructor(options: KeyringOptions, dependencies: KeyringDependencies) {
@@ -139,6 +140,16 @@ export class Keyring implements Sealer {
     await this.settled();
     if (how.full) await this.maintain();
     return result;
+  }
+
+  /** Lets `change` rewrite the sealing key files, one caller at a time, and wraps the root keys with the first key. */
+  changeSealingKeys(change: (current: string) => Promise<void>): Promise<void> {
+    const changed = this.#changing.then(async () => {
+      await change((await this.#source.open({ mayMake: false })).exportKeys() ?? '');
+      await this.#applySealingKey();
+    });
+    this.#changing = changed.catch(() => {});
+    return changed;
   }
 
   async remove(id: string, options: { readonly force: boolean }): Promise<number> {
@@ -230,7 +241,8 @@ export class Keyring implements Sealer {
   }
 
   async #rowOf(key: RootKey, publishNs: number): Promise<NewRootKey> {
-    const { clock } = this.#dependencies;
+    const { clock, store } = this.#dependencies;
+    const { SealingKeyMs } = activeRootKey(store.snapshot()) ?? {};
     const { active } = this.#wrapping ?? (await this.#source.open({ mayMake: false }));
     return {
       KeyID: key.id,
@@ -238,6 +250,7 @@ export class Keyring implements Sealer {
       CreateTime: clock.nowNs(),
       PublishTime: publishNs,
       Wrapped: { [active.id]: await active.wrap(packRootKey(key), rootKeyPurpose(key.id)) },
+      ...(SealingKeyMs && { SealingKeyMs }),
       PublicKeys: publicKeysOf(key),
     };
   }
@@ -315,14 +328,17 @@ export class Keyring implements Sealer {
 
   /** Wraps the root keys with the active sealing key, after that key has changed. */
   async #rewrap(rows: readonly RootKeyRow[], wrapping: SealingKeys): Promise<void> {
-    const { writes, log } = this.#dependencies;
+    const { writes, clock, log } = this.#dependencies;
     const { active } = wrapping;
+    const SealingKeyMs = clock.nowMs();
     for (const row of rows) {
       if (row.Wrapped[active.id] !== undefined) continue;
       const key = this.ring.get(row.KeyID);
       if (!key) continue;
       const wrapped = { [active.id]: await active.wrap(packRootKey(key), rootKeyPurpose(key.id)) };
-      await writes.write('wrap root key', (tx) => rewrapRootKey(tx, row.KeyID, wrapped));
+      await writes.write('wrap root key', (tx) =>
+        rewrapRootKey(tx, row.KeyID, { Wrapped: wrapped, SealingKeyMs }),
+      );
       log.info('root key wrapped by another sealing key', { key_id: row.KeyID, sealing_key: active.id });
     }
   }

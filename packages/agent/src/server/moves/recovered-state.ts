@@ -11,8 +11,8 @@ import {
   backupSettings,
   bootstrapAcl,
   deleteNodes,
-  gossipRotationKey,
   markExposureGap,
+  recordNewGossipKey,
   revokeCertSubject,
   rewrapRootKey,
   secretHash,
@@ -55,12 +55,13 @@ export function adoptRecoveredState(tx: Tx, recovery: Recovery, stamp: Stamp): N
       'invalid',
       `the backup has no node named ${JSON.stringify(unknown)}: it has ${nodes.map(({ Name }) => Name).join(', ')}`,
     );
-  for (const [id, wrapped] of recovery.wrapped) rewrapRootKey(tx, id, wrapped);
+  for (const [id, Wrapped] of recovery.wrapped)
+    rewrapRootKey(tx, id, { Wrapped, SealingKeyMs: stamp.nowNs / 1e6 });
   const lost = nodes.filter(({ Name }) => !surviving.includes(Name));
   removeNodes(tx, lost, stamp);
   for (const { Role, Holder } of [...tx.list('pkiHolders', { prefix: 'server/' })])
     revokeCertSubject(tx, Role, Holder, { at: stamp.nowIso, reason: 'lost before a restore' });
-  tx.delete('gossipRotations', gossipRotationKey);
+  recordNewGossipKey(tx, stamp.nowNs);
   const { SecretID: _, ...token } = make(ACLToken, {
     AccessorID: stamp.uuid(),
     Name: 'Restore Token',

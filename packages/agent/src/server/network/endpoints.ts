@@ -75,10 +75,12 @@ function nodeEndpoints(context: NetworkContext): readonly Endpoint[] {
         'invalid',
         `a node needs up to ${maxEndpointsPerNode} endpoints of the form <IP address>:<port>`,
       );
+    const KeyMs = context.clock.nowMs();
     const avoided = { routes: Routes ?? [], servers: [...serverHosts(context), ...(args.Servers ?? [])] };
-    const { index } = await writes.write('join cluster network', (tx) =>
-      joinNetwork(tx, { ID, PublicKey, Endpoints, Relay }, avoided),
-    );
+    const { index } = await writes.write('join cluster network', (tx) => {
+      const isNewKey = tx.get('networkMembers', ID)?.PublicKey !== PublicKey;
+      joinNetwork(tx, { ID, PublicKey, Endpoints, Relay, ...(isNewKey && { KeyMs }) }, avoided);
+    });
     return { Index: index };
   };
   return [

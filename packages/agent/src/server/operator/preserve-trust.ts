@@ -27,6 +27,7 @@ import {
   trustedRoots,
   unmarkVolumeDeletion,
   wasDeleted,
+  withSecretsOf,
 } from '#state';
 import { dropIngressKeys } from '../ingress/certificates.ts';
 
@@ -58,6 +59,7 @@ export function preserveTrust(restored: Tx, current: StateReader): void {
   preserveCertificates(restored, current);
   preserveExposure(restored, current);
   preserveJoinTokens(restored, current);
+  preserveTokenRotations(restored, current);
   preserveDeletedTokens(restored, current);
   preserveBackups(restored, current);
   preserveRootKeys(restored, current);
@@ -141,6 +143,21 @@ function preserveExposure(restored: Tx, current: StateReader): void {
       recordTokenExposure(restored, token, current);
 }
 
+/** Keeps the secrets that the tokens' owners have now. A Git source's own copy returns with the snapshot. */
+function preserveTokenRotations(restored: Tx, current: StateReader): void {
+  const ofGitSources = new Set(restored.list('gitSources').map(({ AccessorID }) => AccessorID));
+  for (const { SealedSecret: _, ...token } of current.list('aclTokens')) {
+    const old = restored.get('aclTokens', token.AccessorID);
+    if (!old || ofGitSources.has(old.AccessorID) || (old.RotateTime ?? '') > (token.RotateTime ?? ''))
+      continue;
+    if (token.OtherSecrets || token.FormerCreatorSecret)
+      restored.put('aclTokens', {
+        ...(old.SecretHash === token.SecretHash && old),
+        ...withSecretsOf(token, old),
+      });
+  }
+}
+
 /** Keeps deleted tokens deleted. If one was a management token, the current ones stay, since one may have replaced it. */
 function preserveDeletedTokens(restored: Tx, current: StateReader): void {
   for (const row of current.list('deletions'))
@@ -152,8 +169,10 @@ function preserveDeletedTokens(restored: Tx, current: StateReader): void {
     wasDeleted(current, 'secret', hash) && current.byIndex(table, 'secret', hash).length === 0;
   for (const { AccessorID, SecretHash } of [...restored.list('catalogTokens')])
     if (isDeleted('catalogTokens', SecretHash)) restored.delete('catalogTokens', AccessorID);
-  const deleted = [...restored.list('aclTokens')].filter(({ SecretHash }) =>
-    isDeleted('aclTokens', SecretHash),
+  const deleted = [...restored.list('aclTokens')].filter(
+    ({ AccessorID, SecretHash }) =>
+      isDeleted('aclTokens', SecretHash) ||
+      (wasDeleted(current, 'secret', AccessorID) && !current.get('aclTokens', AccessorID)),
   );
   for (const { AccessorID } of deleted) restored.delete('aclTokens', AccessorID);
   if (!deleted.some(({ Type }) => Type === 'management')) return;

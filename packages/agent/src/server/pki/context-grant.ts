@@ -3,9 +3,10 @@
 
 import { ACLToken, type ContextGrant, make } from '@serai/api';
 import { AppError } from '#base';
-import { aclRoleByName, aclToken, isTokenExpired, type StateReader } from '#state';
+import { type AclTokenRow, aclRoleByName, aclToken, isTokenExpired, type StateReader } from '#state';
 import { grantedPolicies, rawExecWarnings } from '../acl/raw-exec.ts';
 import { admitToken } from '../acl/token.ts';
+import { requireRotationSupport } from '../acl/token-rotation.ts';
 import type { PkiContext } from './context.ts';
 
 /** Valid names of an invitation. They become part of a certificate's identity. */
@@ -29,7 +30,7 @@ export function checkContextGrant(context: PkiContext, grant: ContextGrant): rea
   if (grant.Management === count > 0)
     throw new AppError('invalid', 'an invitation grants either policies and roles, or management');
   if (!context.options.acl.enabled) {
-    if (grant.Management && grant.TokenTTL === 0) return [];
+    if (grant.Management && grant.TokenTTL === 0 && !grant.RotateToken) return [];
     throw new AppError(
       'invalid',
       'ACLs are disabled, so every context has full access and no token: invite with -management alone, or enable ACLs',
@@ -43,6 +44,7 @@ export function checkContextGrant(context: PkiContext, grant: ContextGrant): rea
     ...roles.filter((name) => !aclRoleByName(state, name)).map((name) => `role ${JSON.stringify(name)}`),
   ];
   if (missing.length > 0) throw new AppError('invalid', `there is no ACL ${missing.join(', ')}`);
+  if (grant.RotateToken) requireRotationSupport(context, { Global: false });
   contextToken(context, { id: '', grant });
   return rawExecWarnings(state, 'This invitation', grantedPolicies(state, grant));
 }
@@ -62,7 +64,8 @@ export function contextToken(
     Roles: grant.Roles?.map((Name) => ({ ID: '', Name })) ?? null,
     ExpirationTTL: grant.TokenTTL,
   });
-  return admitToken(token, { at: 0, state: context.store.snapshot(), issuer }, context);
+  const { row, secret } = admitToken(token, { at: 0, state: context.store.snapshot(), issuer }, context);
+  return { row: grant.RotateToken ? { ...row, RotatesOnRenewal: true } : row, secret };
 }
 
 /**
@@ -71,8 +74,12 @@ export function contextToken(
  */
 export const contextHolder = (name: string, accessorId: string): string => `${name}.${accessorId}`;
 
+/** Finds the ACL token that an invited user's CLI certificate names. */
+export const tokenOfContext = (state: StateReader, holder: string): AclTokenRow | undefined =>
+  aclToken(state, holder.slice(-accessorLength));
+
 /** Whether the ACL token named in an invited user's CLI certificate still exists and has not expired. */
 export function hasLiveContextToken(state: StateReader, holder: string, nowMs: number): boolean {
-  const token = aclToken(state, holder.slice(-accessorLength));
+  const token = tokenOfContext(state, holder);
   return token !== undefined && !isTokenExpired(token, nowMs);
 }

@@ -52,3 +52,41 @@ test('a certificate has at most 32 DNS names and 32 addresses', () => {
     assert.throws(() => grant(33), /at most 32 names and addresses/);
   }
 });
+
+test('servers that were off for a year forget their machines only a week after they start', async (t) => {
+  const running = await PkiServer.start(t);
+  const machine = new TestMachine();
+  await machine.claim(t, running, { token: await running.token() });
+  const { context } = running.server;
+  const { options, server } = must(context.pki, 'pki');
+  const dayMs = 86_400_000;
+  let upMs = 0;
+  const clock = Object.assign(Object.create(context.clock), {
+    nowMs: () => context.clock.nowMs() + 366 * dayMs + upMs,
+    nowIso: () => new Date(clock.nowMs()).toISOString(),
+    monotonicMs: () => context.clock.monotonicMs() + upMs,
+  });
+  const { store, writes, keyring: sealer, random, log, metrics } = context;
+  const pki = new Pki({ ...options, rules: undefined }, server, {
+    store,
+    writes,
+    sealer,
+    clock,
+    random,
+    log,
+    metrics,
+    tls: undefined,
+  });
+  t.after(() => pki.stop());
+  await pki.start();
+
+  const isKnownAfter = async (days: number) => {
+    upMs = days * dayMs;
+    await pki.tidy();
+    return store.snapshot().get('pkiHolders', `client/${machine.id}`) !== undefined;
+  };
+  assert.deepEqual(
+    [await isKnownAfter(0), await isKnownAfter(6), await isKnownAfter(7)],
+    [true, true, false],
+  );
+});

@@ -25,6 +25,8 @@ import { trustBundle } from './trust-bundle.ts';
 
 /** Interval for removing expired certificates and join tokens, in milliseconds. */
 const tidyMs = 60_000;
+/** How long a server runs before it forgets absent machines, in milliseconds. The whole cluster may have been off. */
+const rejoinGraceMs = 7 * 86_400_000;
 
 const pkiTables: ReadonlySet<string> = new Set(['pkiAuthorities', 'pkiCertificates', 'pkiHolders']);
 
@@ -41,6 +43,7 @@ export class Pki {
   readonly #dependencies: PkiDependencies;
   readonly #tasks: TaskSet;
   readonly #clockJumps: ClockJumpDetector;
+  readonly #startedMs: number;
   #running: Running | undefined;
   #timer: Timer | undefined;
   #unsubscribe = (): void => {};
@@ -50,6 +53,7 @@ export class Pki {
     this.server = place;
     this.#dependencies = dependencies;
     this.#clockJumps = new ClockJumpDetector(dependencies.clock);
+    this.#startedMs = dependencies.clock.monotonicMs();
     this.#tasks = new TaskSet(dependencies.log);
   }
 
@@ -115,9 +119,12 @@ export class Pki {
     const { writes, clock, store, log } = this.#dependencies;
     const nowMs = clock.nowMs();
     const { isStable: isSteady } = this.#clockJumps;
+    const keepsHolders = clock.monotonicMs() - this.#startedMs < rejoinGraceMs;
     for (;;) {
-      if (!isSteady || !this.#hasExpired(nowMs)) break;
-      const { result: gone } = await writes.write('expire certificates', (tx) => expirePki(tx, nowMs));
+      if (!isSteady || !this.#hasExpired(nowMs, keepsHolders)) break;
+      const { result: gone } = await writes.write('expire certificates', (tx) =>
+        expirePki(tx, nowMs, { keepsHolders }),
+      );
       if (gone > 0) log.debug('expired certificates and tokens removed', { rows: gone });
       if (gone < maxExpiredRows) break;
     }
@@ -192,10 +199,11 @@ export class Pki {
     if (closed > 0) log.info('connections of revoked certificates closed', { connections: closed });
   }
 
-  #hasExpired(nowMs: number): boolean {
+  #hasExpired(nowMs: number, keepsHolders: boolean): boolean {
     const state = this.#dependencies.store.snapshot();
     for (const { NotAfter } of state.list('pkiCertificates')) if (Date.parse(NotAfter) <= nowMs) return true;
     for (const { Expires } of state.list('joinTokens')) if (Date.parse(Expires) <= nowMs) return true;
+    if (keepsHolders) return false;
     for (const { NotAfter } of state.list('pkiHolders')) {
       if (Date.parse(NotAfter) + rejoinWindowMs <= nowMs) return true;
     }

@@ -3,6 +3,7 @@
 // root, and the old one is retired when no certificate needs it.
 
 import { createPrivateKey, type KeyObject } from 'node:crypto';
+import { zeroTime } from '@serai/api';
 import { AppError, type Secret } from '#base';
 import {
   backdateMs,
@@ -39,6 +40,18 @@ export const maxWaitingShown = 100;
 export function subjectsOnOldRoots(state: StateReader, nowMs: number): string[] {
   const old = trustedRoots(state).flatMap(({ ID, State }) => (State === 'trusted' ? [ID] : []));
   return [...liveCertSubjects(state, nowMs)].filter(({ RootID }) => old.includes(RootID)).map(({ ID }) => ID);
+}
+
+/** Names the holders whose certificates under an old root have expired. They can't verify the servers without it. */
+export function absentOnOldRoots(state: StateReader, nowMs: number): string[] {
+  return [...state.list('pkiHolders')]
+    .filter(
+      ({ RootID, Revoked, NotAfter }) =>
+        Revoked === zeroTime &&
+        Date.parse(NotAfter) <= nowMs &&
+        state.get('pkiAuthorities', RootID)?.State === 'trusted',
+    )
+    .map(({ ID }) => nameOf(state, ID));
 }
 
 /** The result of a CA rotation step: the active root's ID and the commit index. */

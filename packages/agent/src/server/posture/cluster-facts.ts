@@ -11,7 +11,6 @@ import type { CatalogFacts, ClusterFacts, LingeringAlloc } from '#posture';
 import {
   type CatalogTokenRow,
   catalogGrant,
-  clusterMetadata,
   ingressSettingsRow,
   isCatalogTokenExpired,
   type StateReader,
@@ -19,15 +18,13 @@ import {
 } from '#state';
 import type { CatalogTokenResolver } from '../consul/acl/token-resolver.ts';
 import { versionsInUse } from '../core/versions-in-use.ts';
+import { keyTimes } from './credentials.ts';
 import { exposedValues } from './exposed-values.ts';
 
 type OfState = Omit<ClusterFacts, 'agents' | 'silent' | 'region' | 'nowMs'>;
 
 /** Collects the tokens, policies, jobs, nodes and key ages that the security audit inspects. */
 export function auditInputFromState(state: StateReader): OfState {
-  const createdMs = (clusterMetadata(state)?.CreateTime ?? 0) / 1e6;
-  const [rotation] = [...state.list('gossipRotations')];
-  const activeKey = [...state.list('rootKeys')].find(({ State }) => State === 'active');
   return {
     tokens: [...state.list('aclTokens')],
     serverIds: [...state.list('pkiHolders')]
@@ -65,8 +62,7 @@ export function auditInputFromState(state: StateReader): OfState {
       expiresMs: Date.parse(Expires),
       usesLeft: UsesLeft,
     })),
-    gossipKeyMs: rotation ? rotation.StartTime / 1e6 : createdMs,
-    rootKeyMs: activeKey ? activeKey.CreateTime / 1e6 : createdMs,
+    ...keyTimes(state),
   };
 }
 

@@ -1,11 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
 // Posture.*: the security audit.
 
-import { type AgentFacts, Posture_Agent, Posture_AgentForServer, Posture_Report } from '@serai/api';
+import {
+  type AgentFacts,
+  Posture_Agent,
+  Posture_AgentForServer,
+  Posture_Credentials,
+  Posture_Report,
+} from '@serai/api';
 import { callTargetAgent } from '../cluster/agent-endpoints.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
+import { queryMetaAt } from '../core/query.ts';
 import { auditCluster, queryAgents } from './audit.ts';
 import type { PostureContext } from './context.ts';
+import { credentialSummaries } from './credentials.ts';
 
 /** Returns the RPC endpoints of the security audit. */
 export function postureEndpoints(context: PostureContext): readonly Endpoint[] {
@@ -17,6 +25,10 @@ export function postureEndpoints(context: PostureContext): readonly Endpoint[] {
         return { Facts: (await context.agentFacts?.(rpc.signal)) ?? null };
       }),
     ),
+    endpoint(Posture_Credentials, () => ({
+      Credentials: credentialSummaries(context),
+      ...queryMetaAt(context.store.index),
+    })),
     endpoint(Posture_Report, async (args, rpc) => {
       const state = context.store.snapshot();
       const agents = await queryAgents(context, {

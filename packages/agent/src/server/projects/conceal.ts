@@ -53,7 +53,7 @@ function storageObstacle(
 
 /** Names a server up to 0.5.0. Those run no schedules, and don't fill in a route's items, which would deny all logins. */
 export function versionObstacle({ servers }: ProjectContext): string | undefined {
-  const older = servers.members.find(({ version = '' }) => /^0\.[1-5]\./.test(version));
+  const older = servers.olderServer('this region');
   return older && `the server ${older.name} runs Serai ${older.version}: upgrade it, and release again`;
 }
 

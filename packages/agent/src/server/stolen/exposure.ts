@@ -5,7 +5,6 @@ import type { Job, Node, TaskGroup } from '@serai/api';
 import { AppError } from '#base';
 import { findTaskGroup } from '#model';
 import {
-  aclBootstrapKey,
   type CertSubjectRow,
   type Exposure,
   exposureOfGroup,
@@ -14,6 +13,7 @@ import {
   isExposureComplete,
   mergeExposures,
   meshAuthorityKey,
+  operatorToken,
   type StateReader,
   type Theft,
   variableKey,
@@ -106,19 +106,6 @@ function secretsOf(state: StateReader, job: string): string[] {
 
 const missingHistory =
   'The servers have no complete record of what ran on this machine: it joined before an upgrade or a restore, or ran too many jobs. They assume that it ran every job, and take every step.';
-
-/** The token in a server's `operator-token`: its own if it joined, or the bootstrap token if it created the cluster. */
-export function operatorToken(
-  state: StateReader,
-  { CreateIndex, Holder }: CertSubjectRow,
-): string | undefined {
-  if (state.get('aclTokens', Holder)) return Holder;
-  const bootstrapped = state.get('aclBootstrap', aclBootstrapKey)?.ResetIndex ?? 0;
-  if (CreateIndex > bootstrapped) return undefined;
-  return state
-    .list('aclTokens')
-    .find((token) => token.CreateIndex === bootstrapped && token.Type === 'management')?.AccessorID;
-}
 
 /** The secrets in the state that only an operator can replace. */
 function storedSecrets(state: StateReader, server: CertSubjectRow): string[] {

@@ -1,11 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
 // Replaces the keys that every server stores outside the state. They travel over mTLS, never under the old key.
 
-import { make, Pki_ReplaceGossipKey, ServerJoin_ReplaceKeys } from '@serai/api';
+import {
+  make,
+  Pki_ReplaceGossipKey,
+  Pki_ReplaceSealingKey,
+  ServerJoin_ReplaceKeys,
+  zeroTime,
+} from '@serai/api';
 import { AppError, Secret } from '#base';
 import { GossipKey } from '#gossip';
-import { installSealingKeys } from '#secrets';
-import { isHolderRevoked } from '#state';
+import { installSealingKeys, maxSealingKeys } from '#secrets';
+import { isHolderRevoked, recordNewGossipKey } from '#state';
 import type { CoreContext } from '../core/context.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { mustBeServer } from '../pki/endpoints/server-join-endpoints.ts';
@@ -23,13 +29,27 @@ type KeysContext = CoreContext & Pick<StolenContext, 'gossip' | 'keyring' | 'ser
 
 const none: Keys = { GossipKey: '', SealingKeys: '' };
 
-/** Returns the RPC endpoints that replace the gossip key, and that receive new keys from the leader. */
+/** Returns the RPC endpoints that replace the gossip and sealing keys, and that receive new keys from the leader. */
 export function serverKeyEndpoints(context: StolenContext): readonly Endpoint[] {
   return [
-    endpoint(Pki_ReplaceGossipKey, async (_, { signal }) => ({
-      Servers: await replaceGossipKey(context, signal),
-      Index: context.store.index,
-    })),
+    endpoint(Pki_ReplaceGossipKey, async (_, { signal }) => {
+      const Servers = await replaceGossipKey(context, signal);
+      const nowNs = context.clock.nowNs();
+      const { index } = await context.writes.write('gossip key rotation', (tx) =>
+        recordNewGossipKey(tx, nowNs),
+      );
+      return { Servers, Index: index };
+    }),
+    endpoint(Pki_ReplaceSealingKey, async (_, { signal }) => {
+      if (context.keyring.options.wrapping.kind !== 'file')
+        throw new AppError(
+          'invalid',
+          'the sealing key comes from SERAI_SEALING_KEY or from Vault: replace it there',
+        );
+      requireAllServers(context);
+      await addSealingKey(context, signal);
+      return { Index: context.store.index };
+    }),
     endpoint(ServerJoin_ReplaceKeys, async (args, rpc) => {
       mustBeServer(context, rpc);
       await install(context, args);
@@ -95,7 +115,24 @@ export async function replaceGossipKey(context: KeysContext, signal: AbortSignal
         status === 'alive' && !known.has(name) && !isHolderRevoked(state, 'server', tags['id'] ?? ''),
     );
   if (other) throw new AppError('unsupported', `gossip member ${other.name} is not a server of this region`);
+
   return await distribute(context, { ...none, GossipKey: GossipKey.generate(random).text.reveal() }, signal);
+}
+
+/** Gossip doesn't list a server that has left or has been away for long, although it may return. */
+function requireAllServers({ store, servers, options }: StolenContext): void {
+  const running = [options.serverId, ...servers.livePeers.map(({ id }) => id)];
+  const away = store
+    .snapshot()
+    .list('pkiHolders')
+    .find(
+      ({ Role, Revoked, Holder }) => Role === 'server' && Revoked === zeroTime && !running.includes(Holder),
+    );
+  if (away)
+    throw new AppError(
+      'conflict',
+      `server ${away.NodeName || away.Holder} is down and would miss the new sealing key: start it, or, if it is gone for good, run "serai cert revoke ${away.ID}"`,
+    );
 }
 
 /** Puts a new key first in the sealing key file of all servers. The old ones stay, for earlier snapshots. */
@@ -107,6 +144,16 @@ export async function addSealingKey(context: StolenContext, signal: AbortSignal)
       'conflict',
       `server ${away.name} is down and would miss the new sealing key: start it, or remove it`,
     );
-  const key = Buffer.from(random.bytes(sealingKeyBytes)).toString('base64');
-  await distribute(context, { ...none, SealingKeys: `${key}\n${keyring.exportKeys() ?? ''}` }, signal);
+
+  await keyring.changeSealingKeys(async (old) => {
+    if (old.trim().split('\n').length >= maxSealingKeys)
+      throw new AppError(
+        'limit',
+        `sealing.key has ${maxSealingKeys} keys already: back it up, and keep only its first line on each server`,
+      );
+    // Every server must have the key before any can wrap with it.
+    const key = Buffer.from(random.bytes(sealingKeyBytes)).toString('base64');
+    for (const SealingKeys of [`${old}\n${key}`, `${key}\n${old}`])
+      await distribute(context, { ...none, SealingKeys }, signal);
+  });
 }

@@ -6,6 +6,7 @@ import {
   activeCa,
   type CertSubjectRow,
   deleteReferenced,
+  operatorToken,
   rootKeys,
   type StateReader,
   type Theft,
@@ -21,7 +22,6 @@ import { revokeCertificates } from '../pki/endpoints/ca-endpoints.ts';
 import { requirePki } from '../pki/endpoints/require-pki.ts';
 import { subjectsOnOldRoots } from '../pki/rotation.ts';
 import type { StolenContext } from './context.ts';
-import { operatorToken } from './exposure.ts';
 import { addSealingKey, replaceGossipKey } from './server-keys.ts';
 
 interface LockoutArgs {

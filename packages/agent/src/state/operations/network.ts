@@ -186,7 +186,7 @@ export function requestKeyRotation(tx: Tx): void {
  */
 export function joinNetwork(
   tx: Tx,
-  member: Pick<NetworkMemberRow, 'ID' | 'PublicKey' | 'Endpoints' | 'Relay'>,
+  member: Pick<NetworkMemberRow, 'ID' | 'PublicKey' | 'KeyMs' | 'Endpoints' | 'Relay'>,
   { routes, servers }: { readonly routes: readonly string[]; readonly servers: readonly string[] },
 ): void {
   const before = tx.get('networkMembers', member.ID);

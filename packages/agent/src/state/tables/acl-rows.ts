@@ -23,6 +23,21 @@ export interface AclTokenRow extends Omit<ACLToken, 'SecretID'>, Issued {
   readonly SealedSecret?: string;
   /** the secret ID, encrypted with a key that only the secret of the creating token gives: for clients that read it back */
   readonly CreatorSecret?: string;
+  /** `CreatorSecret` as it was before the creating token's last rotation, whose old secret reads it during the overlap. */
+  readonly FormerCreatorSecret?: string;
+  /** The secrets from before a rotation and those of unfinished rotations, oldest first. */
+  readonly OtherSecrets?: readonly OtherTokenSecret[];
+  /** Set if the token's invited context rotates it whenever it renews its certificate. */
+  readonly RotatesOnRenewal?: true;
+}
+
+/** A secret that works beside a token's current one. */
+export interface OtherTokenSecret {
+  readonly SecretHash: string;
+  /** Unix milliseconds. Undefined for a new secret, which its owner may have stored, until a rotation finishes. */
+  readonly ExpiresMs?: number;
+  /** The secret that replaced it, encrypted with this one, for a context that did not receive the response. */
+  readonly SealedSuccessor?: string;
 }
 
 /** A stored one-time token, which can be exchanged once for an ACL token. */
@@ -45,6 +60,8 @@ export interface SessionRow {
   readonly AccessorID: string;
   /** the token's secret ID, encrypted with a key that only the session's secret gives */
   readonly SealedSecret: string;
+  /** The hash of that secret, with which the session ends. Releases up to 0.5.0 did not record it. */
+  readonly TokenHash?: string;
   readonly Created: string;
   readonly Expires: string;
   readonly Address: string;

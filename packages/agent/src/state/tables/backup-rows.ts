@@ -19,6 +19,8 @@ export interface BackupSettingsRow extends BackupSettings {
   readonly Writer: string;
   /** The target's credentials and the recovery key as JSON, encrypted with a root key. */
   readonly Sealed: string;
+  /** When the recovery key was set, in Unix milliseconds. Releases up to 0.5.0 did not record it. */
+  readonly KeyMs?: number;
   /** When `NextRun` last passed, in Unix milliseconds. What follows this schedule is due unless it was tried since. */
   readonly RoundMs?: number;
   /** Until when a restored cluster schedules nothing, in Unix milliseconds. A setup ends that. */

@@ -217,6 +217,7 @@ const tableDefinitions = {
     key: (token: AclTokenRow) => token.AccessorID,
     indexes: {
       secret: (token: AclTokenRow) => token.SecretHash,
+      rotated: (token: AclTokenRow) => token.OtherSecrets && 'yes',
       /** value `yes` for those that expire */
       expires: (token: AclTokenRow) => (token.ExpirationTime === null ? undefined : 'yes'),
     },

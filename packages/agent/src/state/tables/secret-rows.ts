@@ -15,6 +15,8 @@ interface PublicKeyRow {
 export interface RootKeyRow extends RootKeyMeta {
   /** sealing key → the root key, wrapped by it */
   readonly Wrapped: Readonly<Record<string, string>>;
+  /** When the sealing key was last replaced, if ever, in Unix milliseconds. */
+  readonly SealingKeyMs?: number;
   readonly PublicKeys: readonly PublicKeyRow[];
   /** Set if identities that it signed were stolen. Its public keys are then no longer published. */
   readonly Withdrawn?: true;

@@ -155,6 +155,7 @@ const ours: Readonly<Record<string, string>> = {
   'operator root keyring remove -force': 'Nomad 1.9',
   'operator root keyring rotate -now': 'Nomad 1.8',
   'operator root keyring rotate -prepublish': 'Nomad 1.8',
+  'operator root keyring rotate -sealing-key': 'also replaces the key that wraps the root keys',
   'status -json': 'as the commands it leads to',
   'status -short': 'as the commands it leads to',
   'job scale -check-index': 'Nomad 1.8',

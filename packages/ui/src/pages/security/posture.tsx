@@ -17,6 +17,7 @@ import {
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { postureStrings as strings } from '../../strings/security.ts';
+import { Credentials } from './credentials.tsx';
 
 const tones: Readonly<Record<string, Tone>> = { high: 'bad', medium: 'warn', low: 'busy', note: 'busy' };
 /** Maximum number of locations listed per finding. */
@@ -51,6 +52,7 @@ export function Page(): JSX.Element {
         ))}
       </ul>
       <Ending />
+      {report && <Credentials />}
     </>
   );
 }

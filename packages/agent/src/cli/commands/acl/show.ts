@@ -36,6 +36,7 @@ export function tokenText(token: ACLTokenResponse, ui: Pick<Ui, 'color'>): strin
     ['Type', token.Type],
     ['Global', String(token.Global)],
     ['Create Time', formatApiTime(token.CreateTime)],
+    ...(token.RotateTime ? [['Rotate Time', formatApiTime(token.RotateTime)] as const] : []),
     ['Expiry Time', formatApiTime(token.ExpirationTime)],
     ...indexRows(token),
     ['Policies', management ? 'n/a' : `[${(token.Policies ?? []).join(' ')}]`],

@@ -152,3 +152,19 @@ test('certificates are listed, and revoked by serial or holder', async (t) => {
     ),
   );
 });
+
+test('a rotation names the absent machines that its end locks out', async (t) => {
+  const { run, server } = await stage(t);
+  const machine = new TestMachine();
+  await machine.claim(t, server, { token: await server.token() });
+  await server.server.context.writes.write('expire', (tx) => {
+    const row = tx.get('pkiHolders', `client/${machine.id}`);
+    if (row) tx.put('pkiHolders', { ...row, NotAfter: new Date(Date.now() - 1_000).toISOString() });
+  });
+  const named = new RegExp(`must join again:\nclient/${machine.id}`);
+  assert.doesNotMatch((await run('ca status')).out, named);
+
+  await run('ca rotate');
+  assert.match((await run('ca status')).out, named);
+  assert.match((await run('ca rotate -finish')).err, named);
+});

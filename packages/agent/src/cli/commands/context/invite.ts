@@ -35,6 +35,10 @@ join-token delete" withdraws it. To end a context's access later, delete its ACL
     policy: { kind: 'list', hint: 'name', help: 'ACL policy of the new token.' },
     role: { kind: 'list', hint: 'name', help: 'ACL role of the new token.' },
     management: { kind: 'bool', help: 'Give the context a management token, which can do everything.' },
+    'rotate-token': {
+      kind: 'bool',
+      help: "Replace the token's secret whenever the context renews its certificate. Copies of the context stop working.",
+    },
     ttl: { kind: 'duration', default: '15m', help: 'How long the invitation can be used, at most 24h.' },
     'token-ttl': {
       kind: 'duration',
@@ -73,6 +77,7 @@ join-token delete" withdraws it. To end a context's access later, delete its ACL
       Policies,
       Roles,
       TokenTTL: flags.durationMs('token-ttl') * 1e6,
+      ...(flags.bool('rotate-token') && { RotateToken: true }),
     };
     const body = {
       Role: 'cli',
@@ -87,6 +92,8 @@ join-token delete" withdraws it. To end a context's access later, delete its ACL
       'Error creating the invitation',
       client.value(routes.pki.createJoinToken, { body }),
     );
+    if (Grant.RotateToken && !Stub?.Grant?.RotateToken)
+      throw new AppError('unsupported', '-rotate-token needs Serai 0.6.0 on all servers');
     const namespace = flags.list('deployer')[0] ?? flags.list('viewer')[0];
     const expires = formatUntil(Date.parse(Stub?.Expires ?? ''), context.clock.nowMs());
     for (const warning of Warnings ?? []) context.ui.warn(`==> WARNING: ${warning}`);

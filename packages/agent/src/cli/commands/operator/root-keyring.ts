@@ -40,6 +40,10 @@ Creates a new root key for encryption and signing. Older keys are kept while the
 existing data with the new key.`,
   flags: {
     full: { kind: 'bool', help: 'Re-encrypt all existing data with the new key.' },
+    'sealing-key': {
+      kind: 'bool',
+      help: 'First give all servers a new sealing key. Needs a management token.',
+    },
     now: { kind: 'bool', help: 'Activate the new key immediately. This is the default.' },
     prepublish: {
       kind: 'text',
@@ -59,6 +63,12 @@ existing data with the new key.`,
       ...(after > 0 ? { publish_time: context.clock.nowNs() + after } : {}),
     };
     const { client } = connect(context, flags);
+    if (flags.bool('sealing-key')) {
+      await attempting('Error replacing the sealing key', client.value(routes.pki.replaceSealingKey, {}));
+      context.ui.warn(
+        "==> All servers have a new sealing key. Back up server/pki/sealing.key from a server's data directory: later snapshots need it.",
+      );
+    }
     const { Key: key } = await attempting(
       'Error rotating the keyring',
       client.value(routes.keyring.rotate, { query }),

@@ -4,6 +4,7 @@ import {
   ACL_ExchangeOneTimeToken,
   ACL_GetToken,
   ACL_ResolveToken,
+  ACL_RotateToken,
   ACL_UpsertTokens,
   type ACLToken,
   type routes,
@@ -42,6 +43,17 @@ export const aclTokenHandlers: HandlersOf<typeof routes.aclTokens> = {
     const args = { ...call.read(), AccessorID: call.params.accessor, ReadsSecrets: !call.query.show_once };
     const reply = await call.services.rpc.call(ACL_GetToken, args, call);
     return found(reply.Token && tokenResponse(reply.Token), reply, notFound);
+  },
+
+  rotate: async (call) => {
+    const args = {
+      ...call.write(),
+      AccessorID: call.params.accessor,
+      UpdatesOperatorFile: call.query.operator_file === true,
+      Force: call.query.force === true,
+    };
+    const { Token, Warnings, Index } = await call.services.rpc.call(ACL_RotateToken, args, call);
+    return json(Token && { ...tokenResponse(Token), Warnings }, { Index });
   },
 
   put: (call) => {

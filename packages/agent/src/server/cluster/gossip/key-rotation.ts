@@ -3,7 +3,7 @@
 
 import { AppError, Secret } from '#base';
 import { GossipKey } from '#gossip';
-import { gossipRotation, recordGossipRotation } from '#state';
+import { gossipRotation, recordGossipRotation, recordNewGossipKey } from '#state';
 import type { CoreContext } from '../../core/context.ts';
 import type { ClusterContext } from '../context.ts';
 import type { ServerGossip } from '../gossip-view.ts';
@@ -19,16 +19,34 @@ export class GossipKeyRotator {
   readonly #context: Context;
   readonly #replace: (signal: AbortSignal) => Promise<number>;
   #running = false;
+  /** The primary key at the previous run. */
+  #seen: { readonly key: string | undefined; readonly atNs: number };
 
   /** `replace` gives all servers a new key over mTLS, and throws `unsupported` if the pool doesn't allow that. */
   constructor(context: Context, replace: (signal: AbortSignal) => Promise<number>) {
     this.#context = context;
     this.#replace = replace;
+    this.#seen = this.#primaryKey();
   }
 
-  /** Takes the steps that are possible now. Does nothing if rotation is disabled. */
+  #primaryKey(): { readonly key: string | undefined; readonly atNs: number } {
+    const [key] = this.#context.gossip?.keys() ?? [];
+    return { key: key && gossipKeyId(key.reveal()), atNs: this.#context.clock.nowNs() };
+  }
+
+  /** `keyring use` changes the key through gossip, which the state does not see. */
+  async #recordManualChange(): Promise<void> {
+    const before = this.#seen;
+    this.#seen = this.#primaryKey();
+    const row = gossipRotation(this.#context.store.snapshot());
+    const isRecorded = row && (row.DoneTime === 0 || row.DoneTime >= before.atNs);
+    if (before.key !== this.#seen.key && !isRecorded) await recordNewKey(this.#context);
+  }
+
+  /** Takes the steps that are possible now. If rotation is disabled, it only keeps the key's age current. */
   async run(signal: AbortSignal): Promise<void> {
     const { options, gossip } = this.#context;
+    await this.#recordManualChange();
     const afterMs = options.gossipKeyRotationMs ?? 0;
     if (afterMs === 0 || !gossip || this.#running) return;
     this.#running = true;
@@ -53,7 +71,7 @@ async function takeStep(
   const nowNs = clock.nowNs();
   if (!row) {
     // The key's age is unknown, so count it from now.
-    await record(context, { KeyID: '', OldKeyIDs: null, StartTime: nowNs, DoneTime: nowNs });
+    await recordNewKey(context);
     return false;
   }
   const afterNs = afterMs * 1e6;
@@ -66,7 +84,7 @@ async function takeStep(
   if (next.kind === 'begin') {
     try {
       const members = await replace();
-      await record(context, { KeyID: '', OldKeyIDs: null, StartTime: nowNs, DoneTime: nowNs });
+      await recordNewKey(context);
       log.info('all members use the new gossip key', { members });
       return false;
     } catch (error) {
@@ -86,6 +104,11 @@ async function takeStep(
     log.info('all members use the new gossip key', { members: rings.members });
   }
   return true;
+}
+
+async function recordNewKey({ writes, clock }: Context): Promise<void> {
+  const nowNs = clock.nowNs();
+  await writes.write('gossip key rotation', (tx) => recordNewGossipKey(tx, nowNs));
 }
 
 type NewRotation = Parameters<typeof recordGossipRotation>[1];

@@ -18,7 +18,7 @@ import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpo
 import { query, queryMetaAt } from '../../core/query.ts';
 import { noAltNames } from '../alt-names.ts';
 import type { PkiContext } from '../context.ts';
-import { maxWaitingShown, subjectsOnOldRoots } from '../rotation.ts';
+import { absentOnOldRoots, maxWaitingShown, subjectsOnOldRoots } from '../rotation.ts';
 import { trustBundle, trustIndex } from '../trust-bundle.ts';
 import { requirePki } from './require-pki.ts';
 
@@ -121,6 +121,7 @@ function status(context: PkiContext): Reply<typeof Pki_Status> {
     LeafTTL: (pki?.options.leafLifetimeMs ?? 0) * 1e6,
     HoldersByRoot: holders,
     Waiting: subjectsOnOldRoots(state, nowMs).slice(0, maxWaitingShown),
+    Absent: absentOnOldRoots(state, nowMs).slice(0, maxWaitingShown),
     ...queryMetaAt(state.tableIndex('pkiAuthorities', 'pkiHolders')),
   };
 }

@@ -16,11 +16,12 @@ import {
   upsertAclTokens,
   useJoinToken,
 } from '#state';
+import { rotationOnRenewal } from '../../acl/token-rotation.ts';
 import { serverAddresses } from '../../cluster/self.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
 import { noAltNames } from '../alt-names.ts';
 import type { PkiContext } from '../context.ts';
-import { contextHolder, contextToken, hasLiveContextToken } from '../context-grant.ts';
+import { contextHolder, contextToken, hasLiveContextToken, tokenOfContext } from '../context-grant.ts';
 import { requirePki } from './require-pki.ts';
 
 /** A node id, or a server id. */
@@ -235,6 +236,13 @@ async function rejoin(
         : 'this machine could not prove that it was a member: join again with a token ("serai join-token create")',
     );
   }
+
+  const rotate = rotationOnRenewal(
+    context,
+    role === 'cli' ? tokenOfContext(state, holder) : undefined,
+    args.TokenSecret,
+  );
+  let TokenSecret: string | undefined;
   const { issued, index } = await pki.issuer.issue({
     role: known.Role === 'server' || known.Role === 'cli' ? known.Role : 'client',
     holder,
@@ -244,6 +252,9 @@ async function rejoin(
         ? noAltNames
         : { dnsNames: args.DNSNames ?? [], ipAddresses: args.IPAddresses ?? [] },
     remoteAddress: rpc.remoteAddress,
+    before: (tx) => {
+      TokenSecret = rotate(tx);
+    },
   });
   context.metrics.incr('nomad.pki.rejoined', 1, { role });
   context.log.info('machine rejoined', {
@@ -251,7 +262,12 @@ async function rejoin(
     remote: rpc.remoteAddress,
     serial: issued.Serial,
   });
-  return { Issued: issued, Servers: serverAddresses(context), Index: index };
+  return {
+    Issued: issued,
+    Servers: serverAddresses(context),
+    ...(TokenSecret && { TokenSecret }),
+    Index: index,
+  };
 }
 
 /** An invited context has no management token to renew with, so it proves its key for as long as its ACL token is valid. */

@@ -6,6 +6,7 @@ import { AppError } from '#base';
 import type { StateReader } from '../../reader.ts';
 import type { AclBootstrap, AclTokenRow } from '../../tables/acl-rows.ts';
 import { aclBootstrapKey } from '../../tables/keys.ts';
+import type { CertSubjectRow } from '../../tables/pki-rows.ts';
 import type { Tx } from '../../tx.ts';
 import { allUsersExposure, resetExposure } from '../exposure.ts';
 import { type NewAclToken, upsertAclTokens } from './token.ts';
@@ -38,4 +39,17 @@ export function bootstrapAcl(tx: Tx, token: NewAclToken, resetIndex: number): Ac
     ModifyIndex: tx.index,
   });
   return upsertAclTokens(tx, [token])[0];
+}
+
+/** The token in a server's `operator-token`: its own if it joined, or the bootstrap token if it created the cluster. */
+export function operatorToken(
+  state: StateReader,
+  { CreateIndex, Holder }: CertSubjectRow,
+): string | undefined {
+  if (state.get('aclTokens', Holder)) return Holder;
+  const bootstrapped = state.get('aclBootstrap', aclBootstrapKey)?.ResetIndex ?? 0;
+  if (CreateIndex > bootstrapped) return undefined;
+  return state
+    .list('aclTokens')
+    .find((token) => token.CreateIndex === bootstrapped && token.Type === 'management')?.AccessorID;
 }

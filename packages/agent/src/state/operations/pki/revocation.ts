@@ -131,9 +131,9 @@ export function currentRevocations(state: StateReader, nowMs: number): Revocatio
 
 /**
  * Garbage-collects the built-in CA's records: expired certificates and join tokens, and certificate holders that have
- * been absent too long. Returns the number of deleted rows.
+ * been absent too long, unless `keepsHolders`. Returns the number of deleted rows.
  */
-export function expirePki(tx: Tx, nowMs: number): number {
+export function expirePki(tx: Tx, nowMs: number, { keepsHolders = false } = {}): number {
   const expired = { certificates: [] as string[], tokens: [] as string[], holders: [] as string[] };
   let left = maxExpiredRows;
   const take = (into: string[], key: string): void => {
@@ -148,7 +148,7 @@ export function expirePki(tx: Tx, nowMs: number): number {
     if (Date.parse(Expires) <= nowMs || UsesLeft <= 0) take(expired.tokens, ID);
   }
   for (const { Role, Holder, NotAfter, Theft } of tx.list('pkiHolders')) {
-    if (Theft?.Steps.length) continue;
+    if (keepsHolders || Theft?.Steps.length) continue;
     if (Date.parse(NotAfter) + rejoinWindowMs <= nowMs) take(expired.holders, certSubjectKey(Role, Holder));
   }
   for (const key of expired.certificates) tx.delete('pkiCertificates', key);

@@ -116,6 +116,8 @@ function drop(tx: Tx, target: Referenced): void {
   if (token) {
     recordTokenExposure(tx, token);
     recordDeletion(tx, 'secret', token.SecretHash);
+    // An earlier snapshot knows it by another secret.
+    if (token.RotateTime) recordDeletion(tx, 'secret', token.AccessorID);
     for (const { SecretHash } of [...tx.byIndex('aclSessions', 'token', name)])
       tx.delete('aclSessions', SecretHash);
   } else if (kind !== 'binding-rule')

@@ -123,9 +123,13 @@ export function endRekeying(tx: Tx, ids: readonly string[]): void {
  * Replaces the stored encrypted copies of a keyring root key, after it was re-encrypted with the current key encryption
  * key (sealing key).
  */
-export function rewrapRootKey(tx: Tx, id: string, wrapped: Readonly<Record<string, string>>): void {
+export function rewrapRootKey(
+  tx: Tx,
+  id: string,
+  wrapping: Pick<RootKeyRow, 'Wrapped' | 'SealingKeyMs'>,
+): void {
   const key = tx.get('rootKeys', id);
-  if (key) put(tx, { ...key, Wrapped: wrapped });
+  if (key) put(tx, { ...key, ...wrapping });
 }
 
 /** Whether a lost allocation would continue if its node returned. */

@@ -25,6 +25,7 @@ const stops: readonly PageVisit[] = [
   ['machines/join', 'Join tokens require the built-in CA'],
   ['changes', /web/, 'changes'],
   ['security', /\d+ security findings?/, 'posture'],
+  ['security', /serai acl token rotate [0-9a-f-]{36}/],
   ['access-control', 'reader'],
   ['access-control/roles', 'New role'],
   ['access-control/policies', 'reader'],

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import { ApiError, maxTokenOverlapMs, routes } from '@serai/api';
+import { AppError, Secret, UsageError } from '#base';
+import { dataDirLayout } from '#bootstrap';
+import { defineCommand } from '../../command.ts';
+import { exactArgs } from '../../common-flags.ts';
+import { type Api, connect } from '../../connection/api.ts';
+import { findTokenAccessorId } from '../../connection/find-acl.ts';
+import { apiSettings } from '../../connection/settings.ts';
+import { readContextFile, replaceSavedToken } from '../../context/saved-context.ts';
+import { attempting } from '../../failure.ts';
+import { confirmLoss, guardFlags } from '../../guard.ts';
+import { dataFlags, printData, schemaOf } from '../../output/data.ts';
+import { formatTime } from '../../output/format.ts';
+import { tokenText } from './show.ts';
+
+/** The `serai acl token rotate` command. */
+export const command = defineCommand({
+  usage: 'acl token rotate [options] <accessor id>',
+  help: `
+Replaces a token's secret, and prints the new one. The accessor ID, the permissions and the expiry stay. The old secret
+and its web UI sessions work until the overlap ends. This needs a management token. Pass "self" to rotate your own.
+
+If this machine's CLI context or operator-token file holds the token, it gets the new secret. The overlap begins only
+after that, so an interrupted rotation locks nobody out: run it again.`,
+  flags: {
+    overlap: {
+      kind: 'duration',
+      default: '1h',
+      help: 'How long the old secret still works. After a leak, use 0s.',
+    },
+    force: {
+      kind: 'bool',
+      help: "Rotate it although another server's CLI or Terraform depends on the old secret.",
+    },
+    ...guardFlags,
+    ...dataFlags,
+  },
+  usesApi: true,
+  flagsAnywhere: true,
+  run: async (context, flags, args) => {
+    exactArgs(args, 1, 'the accessor id of the token');
+    const overlapMs = flags.durationMs('overlap');
+    if (overlapMs < 0 || overlapMs > maxTokenOverlapMs)
+      throw new UsageError(`-overlap must be between 0s and ${maxTokenOverlapMs / 3_600_000}h`);
+
+    const { ui, clock } = context;
+    const api = connect(context, flags);
+    const accessor = await attempting('Error fetching token', accessorOf(api, args[0] ?? ''));
+    const { saved, token: ownSecret } = apiSettings(flags, context.env);
+    const operatorFile = saved?.dataDir ? dataDirLayout(saved.dataDir).operatorTokenFile : undefined;
+    const files = await filesWithToken(api, accessor, [operatorFile, saved?.tokenFile]);
+
+    const query = { force: flags.bool('force'), operator_file: files.has(operatorFile ?? '') };
+    const {
+      Warnings,
+      RotateTime: _,
+      ...token
+    } = await attempting(
+      'Error rotating token',
+      api.client.value(routes.aclTokens.rotate, { params: { accessor }, query }),
+    );
+    await confirmLoss(context, Warnings ?? [], flags.bool('yes') || flags.bool('force'));
+
+    for (const [path, old] of files) {
+      if (!(await replaceSavedToken(path, old, new Secret(token.SecretID))))
+        throw new AppError('conflict', `another command has changed ${path} meanwhile: try again`);
+      ui.warn(`==> Saved the new secret in ${path}`);
+    }
+    if (!(await printData(context, flags, { value: token, schema: schemaOf(routes.aclTokens.rotate) })))
+      ui.output(tokenText(token, ui));
+
+    // The old secret is sent, since the servers need it to decrypt the secrets that the token may read back.
+    const { client } = connect({ ...context, env: { ...context.env, NOMAD_TOKEN: ownSecret } }, flags);
+    const body = { SecretID: token.SecretID, Overlap: overlapMs * 1e6 };
+    await attempting(
+      'The old secret may still work, so run this again. Error finishing the rotation',
+      client.value(routes.aclTokens.finishRotation, { params: { accessor }, body }),
+    );
+    const until = overlapMs > 0 ? `works until ${formatTime(clock.nowMs() + overlapMs)}` : 'no longer works';
+    ui.warn(`==> The old secret ${until}. Replace its other copies.`);
+    return 0;
+  },
+});
+
+async function accessorOf(api: Api, argument: string): Promise<string> {
+  // As the first request, this also lets a context that is due rotate its token before the files are read.
+  const own = await api.client.value(routes.aclTokens.self, {});
+  return argument === 'self' ? own.AccessorID : await findTokenAccessorId(api, argument);
+}
+
+/** Returns those of the files that hold a secret of this token, with their content. */
+async function filesWithToken(
+  { client }: Api,
+  accessor: string,
+  paths: readonly (string | undefined)[],
+): Promise<ReadonlyMap<string, Secret>> {
+  const files = new Map<string, Secret>();
+  for (const path of paths) {
+    const token = path && readContextFile(path)?.trim();
+    if (!token) continue;
+    try {
+      const { AccessorID } = await client.with({ token }).value(routes.aclTokens.self, {});
+      if (AccessorID === accessor) files.set(path, new Secret(token));
+    } catch (error) {
+      if (!(error instanceof ApiError && [403, 404].includes(error.status))) throw error;
+    }
+  }
+  return files;
+}

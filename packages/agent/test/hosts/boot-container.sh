@@ -32,4 +32,6 @@ ip route add default dev eth0
 mkdir -p .host
 pivot_root . .host
 umount -l /.host
+# systemd passes credentials to a service through mount propagation, and leaves that to a container's manager.
+mount --make-rshared /
 exec setpriv --bounding-set=-sys_time,-sys_module,-sys_rawio env -i container=serai-test /sbin/init

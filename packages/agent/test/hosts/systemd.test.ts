@@ -130,11 +130,30 @@ describe('Debian 13 with systemd', { skip: skipWithoutMachines() }, () => {
     assert.notEqual((await host.shell('systemctl restart serai-tasks')).code, 0);
   });
 
+  test("the hardening page's steps move the sealing key into a credential, which the boots below depend on", async () => {
+    await host.ok('touch /run/reboot-required');
+    const before = await host.ok('serai audit posture -fail=high');
+    assert.match(before, /server-disk: .*a management token.*opens all variables/);
+    assert.match(before, /reboot-pending: .*updated packages/);
+
+    const key = (await host.ok('cat /var/lib/serai/server/pki/sealing.key')).trim();
+    const page = pages().find(({ path }) => path === 'docs/security/hardening.md');
+    const steps = (page ? codeBlocks(page) : []).find(({ text }) => text.includes('systemd-creds'));
+    // The container has no TPM.
+    await host.ok(steps?.text.replace('host+tpm2', 'host') ?? 'false');
+
+    await host.until('serai var get -item password nomad/jobs/db', /^correct-horse/);
+    assert.match(await host.ok('serai audit posture -fail=high'), /server-disk: .*stay encrypted/);
+    const places = '/etc /var/lib/serai /proc/$(systemctl show -P MainPID serai)/environ';
+    assert.equal((await host.shell(`grep -rlF '${key}' ${places}`)).stdout, '');
+  });
+
   test('a reboot stops tasks in order with their own signal, and starts them again without a command', async () => {
     const { stops, starts } = await reboot();
     assert.deepEqual(stops, ['app saved', 'db saved', 'shipper saved']);
     assert.deepEqual(starts, ['shipper started', 'db started', 'app started']);
     assert.equal(await host.ok('cat /var/lib/serai/alloc/*/db/secrets/password'), 'correct-horse');
+    assert.doesNotMatch(await host.ok('serai audit posture -fail=high'), /reboot-pending/);
   });
 
   test('without an agent, tasks still get their own signal and time, and a batch task is not complete', async () => {
@@ -151,6 +170,7 @@ describe('Debian 13 with systemd', { skip: skipWithoutMachines() }, () => {
   });
 
   test("the guide's unprivileged user and the packaged agent.hcl keep the same secured cluster", async () => {
+    await host.ok('rm /etc/systemd/system/serai.service.d/sealing-key.conf; systemctl daemon-reload');
     await host.ok(`serai down -stop-tasks; rm -r /var/lib/serai/*; serai up -no-client; serai var put app/db password=hush
       sed -i '/^client {/,/^}/s/enabled\\( *\\)= true/enabled\\1= false/' /etc/serai/agent.hcl`);
     const page = pages().find(({ path }) => path === 'docs/guides/installing.md');

@@ -59,7 +59,7 @@ export const postureNotes: readonly SecurityNote[] = [
     why: "encryption at rest protects Serai's snapshots, but not a stolen disk or an image of the machine",
     find: grouped(
       diskContents,
-      'encrypt the disk, and keep the sealing key or its Vault token off that disk: see docs/security/hardening.md',
+      'encrypt the disk, and keep the sealing key in a systemd credential or Vault: see docs/security/hardening.md',
     ),
   },
   {

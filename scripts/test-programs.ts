@@ -49,6 +49,7 @@ const programs: Readonly<Record<string, string>> = {
   wg: 'wireguard-tools',
   'wireguard-go': 'wireguard-go',
   nginx: 'nginx',
+  '/usr/sbin/haproxy': 'haproxy',
   '/usr/bin/gunicorn': 'gunicorn',
   pg_ctlcluster: 'postgresql',
   '/usr/sbin/mariadbd': 'mariadb-server-core',

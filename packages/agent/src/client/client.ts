@@ -82,6 +82,7 @@ export class Client {
   #startedMs = 0;
   #swept = false;
   readonly #driverAllowed = (name: string): boolean => nameFilter(this.#options.options, 'driver')(name);
+  #ingress: NodeIngress | undefined;
   #endsTasks: boolean;
   readonly #instance: string;
 
@@ -161,7 +162,8 @@ export class Client {
     await this.#lifecycle.start('registration', parts.registration);
     this.#lifecycle.onStop('conditions', async () => unsubscribe());
     const ofIngress = { ...this.#deps, ...parts, node: () => this.node, isLeaving: () => this.#endsTasks };
-    await this.#lifecycle.start('ingress', new NodeIngress(this.#options, ofIngress));
+    this.#ingress = new NodeIngress(this.#options, ofIngress);
+    await this.#lifecycle.start('ingress', this.#ingress);
     await this.#lifecycle.start('alloc watcher', parts.watcher);
     await this.#lifecycle.start('collector', parts.collector);
     const evictor = new Evictor(this.#options, { ...this.#deps, ...parts, host: this.#host });
@@ -186,6 +188,7 @@ export class Client {
 
   /** Stops the tasks' processes for a shutdown of the machine. Call it before `stop`, while servers are still reached. */
   async interruptTasks(): Promise<void> {
+    await this.#ingress?.announceStop();
     await this.#parts?.allocs.interruptAll();
   }
 

@@ -100,6 +100,8 @@ export const IngressView = struct('IngressView', {
   ExtendedRoutes: opt(list(IngressRoute)),
   /** The key authorizations of HTTP-01 and TLS-ALPN-01 challenges, by `<host>/<token>`. */
   Challenges: map(str),
+  /** Set if the node is draining or drained, so that load balancers should send it no traffic. */
+  IsDrained: opt(bool),
 });
 /** The routes and pending ACME challenges that one node of the built-in ingress serves. */
 export interface IngressView extends Static<typeof IngressView> {}

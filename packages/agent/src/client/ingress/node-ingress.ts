@@ -60,6 +60,10 @@ const maxViewWaitMs = 60_000;
 const pauseMs = 20;
 /** Interval in milliseconds at which unchanged routes are applied again, which postpones their expiry. */
 const refreshIntervalMs = 3_600_000;
+/** How long a stopping ingress keeps serving after it has begun to fail load balancers' checks, in milliseconds. */
+const stopGraceMs = 10_000;
+/** Milliseconds after its last successful check for which a load balancer is assumed to send traffic. */
+const balancerMemoryMs = 60_000;
 const retryBackoff = { minMs: 200, maxMs: 3_000 };
 const capacityCondition = 'ingress-capacity';
 
@@ -139,6 +143,8 @@ export class NodeIngress {
   #failure = '';
   #portProblem = '';
   #revision = 0;
+  #readyAtMs = 0;
+  #isStopping = false;
 
   constructor(options: Options, dependencies: NodeIngressDependencies) {
     this.#options = options;
@@ -171,7 +177,21 @@ export class NodeIngress {
     this.#work.run('ingress reports', (signal) => this.#keepReporting(signal));
   }
 
+  /** Fails the load balancers' checks from now on. If one has asked lately, waits for it to notice. */
+  async announceStop(): Promise<void> {
+    const { clock, log } = this.#deps;
+    const { ingress } = this.#options;
+    if (!ingress || !this.#config || this.#isStopping) return;
+    this.#isStopping = true;
+    this.#configure(ingress, this.#config);
+
+    if (clock.nowMs() - this.#readyAtMs > balancerMemoryMs) return;
+    log.info('waiting for load balancers to stop sending traffic', { seconds: stopGraceMs / 1000 });
+    await clock.sleep(stopGraceMs);
+  }
+
   async stop(): Promise<void> {
+    if (this.#deps.isLeaving()) await this.announceStop();
     await this.#work.stop();
     if (this.#options.ingress && this.#deps.isLeaving()) {
       this.#process.set(null);
@@ -254,7 +274,10 @@ export class NodeIngress {
 
   #configure(options: ClientIngressOptions, config: IngressProxyConfig): void {
     this.#config = config;
-    this.#process.set({ config, sockets: config.listeners.flatMap(({ port }) => grantsOf(options, port)) });
+    this.#process.set({
+      config: { ...config, isStopping: this.#isStopping },
+      sockets: config.listeners.flatMap(({ port }) => grantsOf(options, port)),
+    });
   }
 
   #meshDueMs(reply: Reply | undefined): number {
@@ -354,6 +377,7 @@ export class NodeIngress {
     const { clock, metrics, log } = this.#deps;
     const { draining, connections, requests, accessLog, dropped } = report;
     this.#scaler.onReport(report, pid);
+    this.#readyAtMs = Math.max(this.#readyAtMs, Number(report.readyAtMs) || 0);
     const before = this.#workers.get(pid)?.draining ?? [];
     const atMs = clock.monotonicMs();
     const known = this.#unreachable;

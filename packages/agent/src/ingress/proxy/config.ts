@@ -25,6 +25,8 @@ export interface IngressProxyConfig {
   /** The node's name, which backends get as `X-Forwarded-Server`. */
   readonly nodeName?: string | undefined;
   readonly view: IngressView;
+  /** Whether the process is about to be stopped. */
+  readonly isStopping?: boolean;
   /** When backends whose identity is not verified stop getting requests, in Unix milliseconds. */
   readonly backendsExpireAtMs?: number | undefined;
   /** The allocations that the agent has seen on its own node. Routes without a guard keep them until this later time. */
@@ -47,6 +49,8 @@ export interface IngressProxyReport {
   /** Why the last connection to a backend failed, by its connection key, and why a route's requests keep failing, by its failure key. */
   readonly unreachable?: Readonly<Record<string, string>>;
   readonly connections: number;
+  /** When it last told a load balancer that it is ready, in Unix milliseconds. */
+  readonly readyAtMs?: number | undefined;
   /** Whether the other processes see its connections in their shared memory. Absent up to release 0.4.0. */
   readonly sharesCounts?: true;
   /** Set if the node was recently near its capacity, or can't apply the configured one. */

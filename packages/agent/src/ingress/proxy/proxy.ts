@@ -24,6 +24,7 @@ import { requestUnits } from './limits/capacity.ts';
 import { Occupancy, type ProcessEnvironment } from './limits/occupancy.ts';
 import { Chains } from './middlewares/chains.ts';
 import { proxyHeader, readProxyHeader, type TcpEndpoint } from './proxy-protocol.ts';
+import { readyPath, readyResponse } from './ready.ts';
 import { decideRequest, type RequestRules } from './requests.ts';
 import { parseNetworks, type Route, RouteTable } from './route-table.ts';
 import { ingressSecureContext } from './tls-settings.ts';
@@ -97,6 +98,8 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
   readonly #occupancy: Occupancy;
   readonly #usage = new Map<string, Usage>();
   readonly #perAddress = new Map<string, number>();
+  #ready: LocalResponse = { status: 503, text: 'this machine has no routes yet' };
+  #readyAtMs: number | undefined;
   #rules: RequestRules;
   #backends = new Map<string, Backend>();
   #keyPairs = new Map<string, IngressKeyPair & { context?: SecureContext | undefined }>();
@@ -208,7 +211,9 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
     }
   }
 
-  #applyRoutes({ view, listeners, nodeName }: IngressProxyConfig): void {
+  #applyRoutes(config: IngressProxyConfig, { hasExpired = false } = {}): void {
+    const { view, listeners, nodeName } = config;
+    this.#ready = readyResponse(config, hasExpired);
     const before = this.#backends;
     const dependencies: BackendDependencies = {
       clock: this.#clock,
@@ -255,7 +260,10 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
           isVerified(backend) || (local.has(backend.AllocID) && !isGuardedIngressPolicy(route.Policy)),
       ),
     );
-    this.#applyRoutes({ ...config, view: { ...config.view, Routes, ExtendedRoutes: null } });
+    this.#applyRoutes(
+      { ...config, view: { ...config.view, Routes, ExtendedRoutes: null } },
+      { hasExpired: true },
+    );
   }
 
   #listen(wanted: readonly IngressListener[]): Record<string, string> {
@@ -357,7 +365,14 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
     return usage;
   }
 
+  /** Its checks stay out of the access log and the metrics, where a drain would look like failed requests. */
+  #answerLoadBalancer(exchange: Exchange): () => void {
+    if (this.#ready.status === 200) this.#readyAtMs = this.#clock.nowMs();
+    return this.#respond(exchange, undefined, this.#ready);
+  }
+
   #onRequest(exchange: Exchange, peer: Peer): () => void {
+    if (exchange.target === readyPath) return this.#answerLoadBalancer(exchange);
     const origin = peer.isTrustedProxy ? forwardedOrigin(peer, exchange.headers, this.#trusted) : peer;
     const decision = decideRequest(exchange, origin, this.#rules);
     const { route } = decision;
@@ -391,9 +406,9 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
   }
 
   /** Responds without a backend, and returns the function to call when the request is over. */
-  #respond(exchange: Exchange, recorded: Recorded, response: LocalResponse): () => void {
+  #respond(exchange: Exchange, recorded: Recorded | undefined, response: LocalResponse): () => void {
     respondLocally(exchange, response);
-    this.#record(recorded, { status: response.status, failure: response.reason ?? '' });
+    if (recorded) this.#record(recorded, { status: response.status, failure: response.reason ?? '' });
     // A client that never reads the response, or never ends its request, must not keep the exchange open.
     const timer = this.#clock.after(10 * tickMs, () => exchange.abort(), { unref: true });
     return () => timer.cancel();
@@ -466,6 +481,7 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
       ...(unreachable.length > 0 && { unreachable: Object.fromEntries(unreachable) }),
       draining: [...this.#retired].map(({ target }) => ingressBackendKey(target)),
       connections: this.#front.size,
+      readyAtMs: this.#readyAtMs,
       sharesCounts: true,
       capacityProblem: this.#occupancy.problem,
       requests: [...this.#usage].flatMap(([namespace, { finished }]) =>

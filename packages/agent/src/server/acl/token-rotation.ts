@@ -15,10 +15,10 @@ import {
   secretHash,
   type Tx,
 } from '#state';
-import { openGitSecrets, sealGitSecrets } from '../keyring/git-secrets.ts';
 import { openWithSecret, sealWithSecret } from '../authz/sealed-secret.ts';
 import type { CoreContext } from '../core/context.ts';
 import type { Args, Endpoint } from '../core/endpoint.ts';
+import { openGitSecrets, sealGitSecrets } from '../keyring/git-secrets.ts';
 import { aclEndpoint } from './acl-endpoint.ts';
 import type { AclContext } from './context.ts';
 import { currentRoles, sealedTokenSecret, sealForCreator, secretForCreator, toApiToken } from './token.ts';

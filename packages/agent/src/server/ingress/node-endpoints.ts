@@ -96,7 +96,7 @@ function nodeView(
 ) {
   const { clock } = context;
   watch.row('nodes', NodeID).table('ingressCertificates');
-  ingressNode(state, NodeID);
+  const node = ingressNode(state, NodeID);
   // A node outside the cluster network would send requests for its addresses to its default gateway, in plaintext.
   watch.row('networkMembers', NodeID);
   const isMember = state.get('networkMembers', NodeID) !== undefined;
@@ -130,13 +130,29 @@ function nodeView(
   );
   const usesMesh = Routes.some((route) => allIngressBackends(route).some(({ Mesh }) => Mesh));
   const shown = {
-    View: { ...ingressViewRoutes([...Routes, ...reservedUnderWildcards(state, Routes)]), Challenges },
+    View: {
+      ...ingressViewRoutes([...Routes, ...reservedUnderWildcards(state, Routes)]),
+      Challenges,
+      ...(isDrained(state, node) && { IsDrained: true }),
+    },
     MeshTrust: usesMesh ? meshTrust(state, clock.nowMs(), watch) : null,
   };
   const KeysDigest = digestOf(
     certificates.map(([name, { Serial, NotAfterMs }]) => [name, Serial, NotAfterMs]),
   );
   return { ...shown, Digest: digestOf(shown), KeysDigest, certificates, RoutesIndex: state.index };
+}
+
+/** A node that has taken work since its last drain is merely ineligible, and keeps its traffic. */
+function isDrained(
+  state: StateReader,
+  { ID, DrainStrategy, LastDrain, SchedulingEligibility }: Node,
+): boolean {
+  if (DrainStrategy) return true;
+  if (SchedulingEligibility === 'eligible' || LastDrain?.Status !== 'complete') return false;
+  return state
+    .allocsByNode(ID)
+    .every(({ CreateTime }) => CreateTime / 1e6 <= Date.parse(LastDrain.UpdatedAt));
 }
 
 /** Returns empty routes for unpublished names that are reserved for one namespace but match another one's wildcard. */

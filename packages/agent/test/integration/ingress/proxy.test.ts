@@ -392,6 +392,27 @@ test('backends outside the mesh get no requests once their routes have expired',
   assert.equal((await ingress.get('/')).status, 200);
 });
 
+test('load balancers get 200 for any host or none, until the node is drained, stops or has lost its routes', async (t) => {
+  const Routes = routesOf('host=shop.test allow=10.0.0.1', [await serve(t, echo('web'))]);
+  const ingress = await TestIngress.start(t);
+  const path = '/.well-known/serai/ready';
+  ingress.set(Routes, { backendsExpireAtMs: ingress.clock.nowMs() + 2_000 });
+  assert.equal((await ingress.get(path)).status, 200);
+  assert.match(await ingress.open('http').end(`GET ${path} HTTP/1.0\r\n\r\n`).gone, /^HTTP\/1.1 200/);
+  await ingress.clock.advance(3_000);
+  assert.equal((await ingress.get(path)).status, 503);
+
+  for (const more of [{ isStopping: true }, { view: { Routes, Challenges: {}, IsDrained: true } }]) {
+    ingress.set(Routes, more);
+    assert.equal((await ingress.get(path)).status, 503);
+  }
+  assert.ok(ingress.reports.at(-1)?.readyAtMs);
+  assert.deepEqual(
+    ingress.reports.flatMap(({ accessLog }) => accessLog),
+    [],
+  );
+});
+
 test('expired routes keep the backends that the agent confirms, unless they have a guard', async (t) => {
   const backend = await serve(t, echo('web'));
   const ingress = await TestIngress.start(t);

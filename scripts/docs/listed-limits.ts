@@ -75,6 +75,8 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'loadStallTimeoutMs',
     'ownCommandTimeoutMs',
     'dumpTaskTimeoutMs',
+    'initScriptsTimeoutMs',
+    'maxCopiedMountBytes',
     'maxKeptCopies',
     'maxKeptCopyAgeMs',
     'maxLocalSnapshotBytes',

@@ -13,6 +13,8 @@ const codes = {
   'dump-stalled': 'timeout',
   'load-stalled': 'timeout',
   'copy-stalled': 'timeout',
+  'not-restorable': 'invalid',
+  'not-rehearsed': 'unavailable',
   'volume-exists': 'conflict',
   'stage-stale': 'conflict',
   'writer-starting': 'conflict',

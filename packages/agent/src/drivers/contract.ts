@@ -315,6 +315,36 @@ export interface NamedVolumes {
   remove(name: string): Promise<void>;
 }
 
+/** A request for a copy of a running task that has no network, and shares no file with it. */
+export interface ScratchRequest {
+  /** An empty directory for the copy's files, which the caller deletes. */
+  readonly directory: string;
+  /** The directory of the volume that the copy gets empty. */
+  readonly volume: string;
+  readonly memoryLimitBytes: number;
+}
+
+/** A running copy of a task. */
+export interface ScratchTask {
+  /** The mounts that it got empty, because they are too large to copy. */
+  readonly emptied: readonly string[];
+  exec(request: TaskExec): Promise<ExecSession>;
+  /** Returns whether it runs, and otherwise its exit code and last output. */
+  status(): Promise<{
+    readonly isRunning: boolean;
+    readonly isOutOfMemory: boolean;
+    readonly exitCode: number;
+    readonly output: string;
+  }>;
+}
+
+/** Runs the copies of tasks in which restores are rehearsed. A node has one at a time. */
+export interface ScratchTasks {
+  start(task: Pick<TaskStart, 'id' | 'paths'>, request: ScratchRequest): Promise<ScratchTask>;
+  /** Kills and removes the copy, also that of an earlier agent. */
+  remove(): Promise<void>;
+}
+
 /** A task driver: starts, signals, stops and recovers tasks of one kind, such as Docker containers. */
 export interface TaskDriver {
   readonly name: string;
@@ -328,6 +358,8 @@ export interface TaskDriver {
   readonly namespaces?: NetworkNamespaceManager;
   /** Set if the driver keeps named volumes on the node. */
   readonly volumes?: NamedVolumes;
+  /** Set if restores can be rehearsed with the driver's tasks. */
+  readonly scratch?: ScratchTasks;
   /**
    * Replaces `namespaces` if that depends on the task. Given its unchecked `config`, returns the scope, such as a Podman
    * socket, in which the group's namespace must be created, or undefined if the task can join any.

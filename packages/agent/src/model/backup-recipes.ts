@@ -7,6 +7,9 @@
 
 import type { Input, TaskBackup } from '@serai/api';
 
+/** The exit code of a recipe's commands while the temporary server runs its init scripts. */
+export const initializingExitCode = 75;
+
 /** `setting` prints the first of some variables that is set, itself or as `…_FILE`. `edit` makes up for `pipefail`. */
 const functions = `setting() {
   for name; do
@@ -16,6 +19,7 @@ const functions = `setting() {
   done
 }
 fail() { echo "$1" >&2; exit 1; }
+initializing() { echo "$1 does not listen on TCP yet" >&2; exit ${initializingExitCode}; }
 edit() { LC_ALL=C sed "$@" || kill $$; }`;
 
 const postgres = {
@@ -27,7 +31,11 @@ if [ -z "$PGPASSWORD" ] || [ "\${PGUSER:-$user}" != "$user" ]; then export PGPAS
 export PGUSER="$user"
 case $PGHOST in /* | localhost | 127.*) ;; *) unset PGHOST ;; esac
 addresses=$(psql -XwAt -d template1 -c 'SHOW listen_addresses')
-[ -n "$addresses" ] || fail 'PostgreSQL does not listen on TCP yet'`,
+[ -n "$addresses" ] || initializing PostgreSQL`,
+  probe: `ask() { psql -XwAt -c "$@"; }
+ask "SELECT COALESCE(MAX(setting), '') FROM pg_settings WHERE name = 'data_directory'" template1
+ask "SELECT datname FROM pg_database WHERE datallowconn" template1 |
+  while read -r name; do export PGDATABASE="$name"; ask "SELECT extname FROM pg_extension WHERE extname = 'timescaledb'"; done`,
   // A session that waits for a lock notices the end of its client only with this setting, which is new in PostgreSQL 14.
   dump: `check=$(psql -XwAt -d template1 -c "SELECT name FROM pg_settings WHERE name = 'client_connection_check_interval'")
 [ -z "$check" ] || export PGOPTIONS="-c $check=1s $PGOPTIONS"
@@ -57,7 +65,8 @@ export MYSQL_PWD
 run() { program=$1; shift; "$program" --protocol=socket -h localhost -u "$user" --default-character-set=utf8mb4 --max-allowed-packet=1G "$@"; }
 ask() { run "$client" -NBr -e "$1"; }
 closed=$(ask 'SELECT @@skip_networking + 0')
-[ "$closed" = 0 ] || fail 'the server does not listen on TCP yet'`,
+[ "$closed" = 0 ] || initializing 'the server'`,
+  probe: `ask 'SELECT @@datadir'`,
   // The image's own accounts are left out: the password of `healthcheck` must match a file on the new volume.
   dump: `dumper=$(command -v mariadb-dump || command -v mysqldump) || fail 'the task has neither mariadb-dump nor mysqldump'
 case $("$dumper" --version) in *MariaDB*) gtid= ;; *) gtid=--set-gtid-purged=OFF ;; esac
@@ -113,13 +122,17 @@ export function recipeCommands({
 }: Input<TaskBackup>): { DumpCommand: string[]; RestoreCommand: string[] } | undefined {
   const recipe = recipes.get(Recipe ?? '');
   if (!recipe || [DumpCommand, RestoreCommand].some(isCustomCommand)) return undefined;
-  const command = (script: string): string[] => [
-    '/bin/sh',
-    '-efc',
-    [functions, recipe.connect, script].join('\n'),
-    scriptName,
-  ];
-  return { DumpCommand: command(recipe.dump), RestoreCommand: command(recipe.restore) };
+  return { DumpCommand: commandOf(recipe, 'dump'), RestoreCommand: commandOf(recipe, 'restore') };
+}
+
+/** Returns a recipe's command that prints the data directory, and then a line for each extension that it can't restore. */
+export function recipeProbe(block: Input<TaskBackup>): string[] | undefined {
+  const recipe = recipeCommands(block) && recipes.get(block.Recipe ?? '');
+  return recipe && commandOf(recipe, 'probe');
+}
+
+function commandOf(recipe: typeof postgres, script: keyof typeof postgres): string[] {
+  return ['/bin/sh', '-efc', [functions, recipe.connect, recipe[script]].join('\n'), scriptName];
 }
 
 /** Whether a command is set, and does not come from a recipe. */

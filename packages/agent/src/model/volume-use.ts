@@ -20,6 +20,8 @@ export interface VolumeUse {
   readonly name: string;
   readonly task: Task;
   readonly readOnly: boolean;
+  /** Where the task mounts it, as written. */
+  readonly targets: readonly string[];
 }
 
 /** Stands for the index in the name of a `per_alloc` volume. */
@@ -40,7 +42,9 @@ function hostUses({ Volumes, Tasks }: TaskGroup): VolumeUse[] {
       // raw_exec can't mount a volume, but reaches it by its path on the node.
       if (mounts.length === 0 && task.Driver !== 'raw_exec') return [];
       const readOnly = ReadOnly || (mounts.length > 0 && mounts.every((mount) => mount.ReadOnly));
-      return [{ kind: 'host', label, name, task, readOnly }];
+      return [
+        { kind: 'host', label, name, task, readOnly, targets: mounts.map(({ Destination }) => Destination) },
+      ];
     });
   });
 }
@@ -57,14 +61,18 @@ function dockerUses(task: Task): VolumeUse[] {
       );
   const mounts = [...records(config['mount']), ...records(config['mounts'])]
     .filter((mount) => (mount['type'] || 'volume') === 'volume' && isLocal(mount))
-    .map((mount) => ({ name: mount['source'], readOnly: String(mount['readonly']) === 'true' }));
+    .map((mount) => ({
+      name: mount['source'],
+      target: String(mount['target']),
+      readOnly: String(mount['readonly']) === 'true',
+    }));
   const entries = (config['volume_driver'] === 'local' ? [config['volumes']].flat() : []).map((entry) => {
-    const [name, , options = ''] = typeof entry === 'string' ? entry.split(':') : [];
-    return { name, readOnly: options.split(',').includes('ro') };
+    const [name, target = '', options = ''] = typeof entry === 'string' ? entry.split(':') : [];
+    return { name, target, readOnly: options.split(',').includes('ro') };
   });
-  return [...mounts, ...entries].flatMap(({ name, readOnly }): VolumeUse[] =>
+  return [...mounts, ...entries].flatMap(({ name, target, readOnly }): VolumeUse[] =>
     typeof name === 'string' && name !== '' && !name.startsWith('/')
-      ? [{ kind: 'docker', label: name, name, task, readOnly }]
+      ? [{ kind: 'docker', label: name, name, task, readOnly, targets: [target] }]
       : [],
   );
 }

@@ -4,6 +4,7 @@
 import { personCascadeKind } from './acl/off-boarding.ts';
 import { sourceBackup } from './backup/back-up.ts';
 import type { BackupKind } from './backup/operation.ts';
+import { rehearsal } from './backup/rehearsal.ts';
 import { repositoryCheck } from './backup/repositories.ts';
 import { backupRun, backupVerify } from './backup/requested.ts';
 import type { ServerContext } from './context.ts';
@@ -27,6 +28,7 @@ const backupKinds: readonly BackupKind<unknown, unknown>[] = [
   repositoryCheck,
   backupRun,
   backupVerify,
+  rehearsal,
   volumeRestore,
   volumeMove,
   copyCleanup,

@@ -262,6 +262,19 @@ async function hangDump({ shop }: Scene): Promise<void> {
   assert.deepEqual(containers(), before);
 }
 
+async function rehearse({ shop, orders }: Scene): Promise<void> {
+  const before = daemon.docker('ps', '-aq');
+  // The task's copy writes to its own `db`, so the dump that checks the result reads what was loaded.
+  const block = `backup {
+    dump_command    = ["sh", "-c", "cd /data; sqlite3 -cmd '.timeout 20000' $(ls rehearsed || echo db) .dump"]
+    restore_command = ["sqlite3", "-bail", "/data/rehearsed"]
+  }`;
+  await machine.ok(`job run ${machine.file('shop.nomad.hcl', job('host', block))}`, shop);
+  await machine.ok('backup run orders', shop);
+  assert.match(await machine.ok('backup verify -rehearse orders', shop), /has 2 of 2 tables and 100%/);
+  assert.deepEqual([daemon.docker('ps', '-aq'), fs.existsSync(join(orders, 'rehearsed'))], [before, false]);
+}
+
 async function stopAndDump({ shop, orders }: Scene): Promise<void> {
   const dump = `backup {
     dump_command    = ["sqlite3", "-cmd", ".timeout 20000", "/data/db", ".dump"]
@@ -330,6 +343,7 @@ const steps: readonly (readonly [name: string, run: (scene: Scene) => Promise<vo
   ['a task thaws when the agent is killed, and earlier backups stay whole', killWhileFrozen],
   ['a wrong key changes nothing, and the right one also opens a new SFTP target', changeToSftp],
   ['a new policy restarts nothing, and a hung dump fails and is killed', hangDump],
+  ['a rehearsal loads a dump into a copy of its task', rehearse],
   ['tasks can be stopped or dumped instead of frozen', stopAndDump, true],
   ["the guide's block restores a whole PostgreSQL server", () => dumpAndRestorePostgres(machine), true],
   ['expired backups are removed from the target, and the others stay whole', expire, true],

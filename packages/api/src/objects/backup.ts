@@ -30,6 +30,8 @@ export const BackupSetup = struct('BackupSetup', {
   RecoveryKey: str,
   /** 0 turns scheduled backups off. */
   Interval: ptr(duration),
+  /** The time between rehearsals of each volume's restore. 0 turns them off. */
+  RehearsalInterval: opt(ptr(duration)),
   KeepLast: ptr(int),
   KeepDaily: ptr(int),
   KeepWeekly: ptr(int),
@@ -46,6 +48,7 @@ export const BackupSettings = struct('BackupSettings', {
   /** Identifies the recovery key without revealing it. */
   KeyID: str,
   Interval: duration,
+  RehearsalInterval: opt(duration),
   KeepLast: int,
   KeepDaily: int,
   KeepWeekly: int,
@@ -86,6 +89,15 @@ export const KeptCopy = struct('KeptCopy', {
 });
 export interface KeptCopy extends Static<typeof KeptCopy> {}
 
+/** A successful restore of a backup. */
+export const RestoreRecord = struct('RestoreRecord', {
+  Backup: str,
+  Time: time,
+  Duration: duration,
+  IsRehearsal: bool,
+});
+export interface RestoreRecord extends Static<typeof RestoreRecord> {}
+
 /** Something that is backed up, with its backups: the cluster state, or a volume. */
 export const BackupSource = struct('BackupSource', {
   /** `state`, or the volume's ID. */
@@ -115,6 +127,11 @@ export const BackupSource = struct('BackupSource', {
   RepositoryError: str,
   /** When all its data in the target was last read back. */
   Verified: time,
+  LastRestore: opt(ptr(RestoreRecord)),
+  /** Why the last rehearsal that was carried out failed. */
+  RehearsalError: opt(str),
+  /** Why the last rehearsal could not be carried out. */
+  RehearsalObstacle: opt(str),
   /** Grows each time that a restore or move takes the volume from its writers. */
   Generation: opt(int),
   /** The time between its backups, if it has its own. */
@@ -139,7 +156,7 @@ export interface BackupSource extends Static<typeof BackupSource> {}
 /** A backup, verification, restore or move: a view of the `Operation` with the same ID. */
 export const BackupOperation = struct('BackupOperation', {
   ID: str,
-  /** `backup`, `verify`, `restore` or `move`. */
+  /** `backup`, `verify`, `rehearsal`, `restore` or `move`. */
   Kind: str,
   /** Empty if it covers the whole cluster. */
   Namespace: str,

@@ -21,6 +21,7 @@ import {
   Backup_GetOperation,
   Backup_List,
   Backup_MoveVolume,
+  Backup_Rehearse,
   Backup_RestoreVolume,
   Backup_Resume,
   Backup_Run,
@@ -66,6 +67,14 @@ export const backupRoutes = routeGroup('backup', {
   verify: forward({
     by: Backup_Verify,
     path: '/v1/backup/verify',
+    request: body(BackupSelection),
+    response: json(BackupOperation),
+    args: ({ body }) => ({ Selection: body }),
+    result: (reply) => reply.Operation,
+  }),
+  rehearse: forward({
+    by: Backup_Rehearse,
+    path: '/v1/backup/rehearse',
     request: body(BackupSelection),
     response: json(BackupOperation),
     args: ({ body }) => ({ Selection: body }),

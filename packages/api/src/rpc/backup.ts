@@ -37,6 +37,8 @@ export const backupPermissions = {
   readCluster: anyOf('operator:read', 'operator:snapshot-save'),
   runCluster: anyOf('management', 'operator:snapshot-save'),
   runVolume: anyOf('host-volume-create', 'host-volume-write', 'operator:snapshot-save'),
+  /** A rehearsal runs a copy of the volume's task, so it needs this besides `runVolume`. */
+  runJob: anyOf('submit-job', 'register-job'),
   replaceVolume: anyOf('host-volume-write', allOf('host-volume-create', 'host-volume-delete')),
   /** To replace the contents of a directory that an operator provided. */
   replaceDirectory: anyOf('host-volume-register', 'host-volume-write'),
@@ -74,6 +76,9 @@ export const Backup_Run = method('Backup.Run', toRun, selecting);
 
 /** RPC that starts reading backups back from the target. */
 export const Backup_Verify = method('Backup.Verify', toRun, selecting);
+
+/** RPC that verifies backups, and rehearses their restore. Servers up to 0.5.0 would ignore a flag of `Backup.Verify`. */
+export const Backup_Rehearse = method('Backup.Rehearse', toRun, selecting);
 
 /** RPC that starts the restore of a volume. */
 export const Backup_RestoreVolume = method('Backup.RestoreVolume', toReplace, {
@@ -150,7 +155,8 @@ export const BackupOrder = struct('BackupOrder', {
   /**
    * `backup`. `send`: stream the files as a tar archive. `receive`: stage new contents, and put them in place on
    * `commit`. `load`: stage a dump, and pass it to its task on `commit`. `retire`: set aside a copy that was superseded.
-   * `discard`: delete a kept copy. Or one of the actions on a stage.
+   * `discard`: delete a kept copy. `rehearse`: restore into a scratch directory, and signal `staged` after the download.
+   * Or one of the actions on a stage.
    */
   Action: str,
   Volumes: list(OrderedVolume),
@@ -195,6 +201,10 @@ export const BackupOrderResult = struct('BackupOrderResult', {
    * `abandoned`: an `abandon` was interrupted.
    */
   Stage: str,
+  /** Why the dump that was just stored can't be restored. */
+  Problem: opt(str),
+  /** What a rehearsal has checked, and what it has left out. */
+  Notes: opt(list(str)),
 });
 export interface BackupOrderResult extends Static<typeof BackupOrderResult> {}
 

@@ -36,6 +36,11 @@ export const backupStrings = {
   node: 'Node',
   mode: 'Mode',
   verified: 'Verified',
+  restored: 'Last restored',
+  neverRestored: 'Never',
+  took: (duration: string, isRehearsal: boolean): string =>
+    `in ${duration}${isRehearsal ? ' (rehearsal)' : ''}`,
+  notRehearsed: (why: string): string => `Not rehearsed: ${why}`,
   run: 'Back up now',
   verify: 'Verify',
   started: { run: 'The backup has started', verify: 'The verification has started' },
@@ -69,9 +74,13 @@ export const backupStrings = {
   operations: 'Recent operations',
   noOperations: 'No operations',
   operation: 'Operation',
-  kinds: { backup: 'Backup', verify: 'Verification', restore: 'Restore', move: 'Move' } as Readonly<
-    Record<string, string>
-  >,
+  kinds: {
+    backup: 'Backup',
+    verify: 'Verification',
+    rehearsal: 'Rehearsal',
+    restore: 'Restore',
+    move: 'Move',
+  } as Readonly<Record<string, string>>,
   describe: (kind: string, subject: string, node: string): string =>
     `${kind} of ${subject}${node && ` to ${node}`}`,
   created: 'Started',

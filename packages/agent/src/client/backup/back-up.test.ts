@@ -50,6 +50,9 @@ class Writer {
     this.isRunning = false;
   }
   addEvent(): void {}
+  startScratch(): never {
+    assert.fail('a backup starts no copy');
+  }
   redact(message: string): string {
     return message;
   }

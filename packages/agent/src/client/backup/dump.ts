@@ -5,7 +5,7 @@ import { zeroTime } from '@serai/api';
 import { backupError, type ResticProgress } from '#backup';
 import { AppError, type Clock, unlessAborted } from '#base';
 import type { ExecSession } from '#drivers';
-import { recipeCommands } from '#model';
+import { initializingExitCode, recipeCommands } from '#model';
 import { taskEvents } from '../task/task-events.ts';
 import type { VolumeTask } from './volume-tasks.ts';
 
@@ -17,6 +17,8 @@ const keptErrorLength = 4_000;
 const dumpTaskTimeoutMs = 600_000;
 /** For how many milliseconds a failing `restore_command` is repeated while its database seems to be starting. */
 const loadRetryMs = 120_000;
+/** Timeout in milliseconds for the init scripts of a recipe's database. After it, the restore fails. */
+const initScriptsTimeoutMs = 7_200_000;
 const retryPauseMs = 2_000;
 /** Milliseconds after its start during which a database may not accept a dump yet. */
 const startUpMs = 20_000;
@@ -31,6 +33,22 @@ type CommandKey = 'dump_command' | 'restore_command';
 
 const ofDump = { context: { command: 'dump_command' } };
 
+/** A task that may have dump commands, or a rehearsal's copy of it. */
+export interface DumpTask extends Pick<VolumeTask, 'block'> {
+  readonly task: Pick<VolumeTask['task'], 'name' | 'state' | 'isRunning' | 'exec' | 'addEvent' | 'redact'>;
+  /** A copy has no events. */
+  readonly isCopy?: true;
+}
+
+/** Returns the end of a task's output as one line without its secrets. */
+export const quotedOutput = (task: DumpTask['task'], output: string): string =>
+  task
+    .redact(output)
+    .replace(/[\s\p{Cc}]+/gu, ' ')
+    .trim()
+    .slice(-quotedErrorLength)
+    .toWellFormed();
+
 interface CommandRun {
   readonly clock: Clock;
   readonly signal: AbortSignal;
@@ -38,7 +56,7 @@ interface CommandRun {
 
 /** Returns a function that waits for the next step of a command, and throws if that takes too long. */
 function stallGuard(
-  { task, block }: VolumeTask,
+  { task, block }: DumpTask,
   key: CommandKey,
   { clock, signal }: CommandRun,
 ): <T>(step: Promise<T>) => Promise<T> {
@@ -61,12 +79,12 @@ function stallGuard(
 }
 
 /** Returns the running task that has the dump commands. */
-const dumpingTask = (tasks: readonly VolumeTask[]): VolumeTask | undefined =>
+export const dumpingTask = <T extends DumpTask>(tasks: readonly T[]): T | undefined =>
   tasks.find(({ task, block }) => task.isRunning && block?.Mode === 'dump');
 
 /** Calls `use` with a command's session and a function that throws unless the command succeeds. */
 async function withSession<T>(
-  { task, block }: VolumeTask,
+  { task, block, isCopy }: DumpTask,
   { key, signal }: { readonly key: CommandKey; readonly signal: AbortSignal },
   use: (session: ExecSession, requireSuccess: () => Promise<void>) => Promise<T>,
 ): Promise<T> {
@@ -81,20 +99,15 @@ async function withSession<T>(
   const requireSuccess = async (): Promise<void> => {
     const { exitCode } = await session.wait();
     if (exitCode === 0) return;
-    const output = task
-      .redact(errors)
-      .replace(/[\s\p{Cc}]+/gu, ' ')
-      .trim()
-      .slice(-quotedErrorLength)
-      .toWellFormed();
+    const output = quotedOutput(task, errors);
     // A backup's error is also sent in notifications, so it leaves the output to the task's events.
-    const isDump = key === 'dump_command';
-    if (isDump) task.addEvent(taskEvents.hookMessage(`${key} exited with code ${exitCode}: ${output}`));
-    const detail = isDump ? "the task's events have its output" : output || 'it printed no error';
+    const isBackup = key === 'dump_command' && !isCopy;
+    if (isBackup) task.addEvent(taskEvents.hookMessage(`${key} exited with code ${exitCode}: ${output}`));
+    const detail = isBackup ? "the task's events have its output" : output || 'it printed no error';
     throw new AppError(
       'unavailable',
       `the ${key} of task ${task.name} exited with code ${exitCode}: ${detail}`,
-      { context: { command: key } },
+      { context: { command: key, isInitializing: commands !== block && exitCode === initializingExitCode } },
     );
   };
   const kill = (): void => session.kill();
@@ -111,7 +124,7 @@ async function withSession<T>(
 
 /** Calls `store` with the output of the tasks' dump command. The output ends only if the command succeeds. */
 export async function withDump<T>(
-  tasks: readonly VolumeTask[],
+  tasks: readonly DumpTask[],
   { signal, clock }: CommandRun,
   store: (dump: AsyncIterable<Uint8Array>) => Promise<T>,
 ): Promise<T> {
@@ -136,7 +149,7 @@ export async function withDump<T>(
 }
 
 /** Whether an error is that of a dump whose database may not have been ready for it yet. */
-export function isEarlyDump(error: unknown, tasks: readonly VolumeTask[], beganMs: number): boolean {
+export function isEarlyDump(error: unknown, tasks: readonly DumpTask[], beganMs: number): boolean {
   if (AppError.from(error).context['command'] !== 'dump_command') return false;
   const found = dumpingTask(tasks);
   if (!found)
@@ -148,7 +161,7 @@ export function isEarlyDump(error: unknown, tasks: readonly VolumeTask[], beganM
 
 /** What loading a dump needs. */
 interface DumpLoad {
-  readonly tasks: () => readonly VolumeTask[];
+  readonly tasks: () => readonly DumpTask[];
   /** Reads the dump from its beginning. */
   readonly read: () => AsyncIterable<Uint8Array>;
   readonly clock: Clock;
@@ -156,6 +169,8 @@ interface DumpLoad {
   /** Begins a step, and returns the function that reports its progress. */
   readonly step: (text: string) => ResticProgress;
   readonly sizeBytes: number;
+  /** Throws if the dump must not be loaded. */
+  readonly check?: () => Promise<void>;
 }
 
 /**
@@ -164,11 +179,16 @@ interface DumpLoad {
  */
 export async function loadDump(load: DumpLoad): Promise<void> {
   const { clock, signal, step } = load;
+  const beganMs = clock.monotonicMs();
   let firstTryMs: number | undefined;
   for (let isUp = false; ; ) {
     const found = await untilTaskRuns(load);
     firstTryMs ??= clock.monotonicMs();
     try {
+      // A recipe accepts empty input only once its database is up, and can be checked.
+      if (!isUp && found.block && recipeCommands(found.block))
+        await loadInto(found, () => [], { signal, clock });
+      await load.check?.();
       const report = step('loading');
       const onProgress = (doneBytes: number): void => report(doneBytes, load.sizeBytes);
       return await loadInto(found, load.read, { signal, clock, onProgress });
@@ -176,11 +196,14 @@ export async function loadDump(load: DumpLoad): Promise<void> {
       signal.throwIfAborted();
       const { message, context } = AppError.from(error);
       if (context['command'] === undefined) throw error;
-      if (isUp || clock.monotonicMs() - firstTryMs > loadRetryMs) {
+      const isInitializing =
+        context['isInitializing'] && clock.monotonicMs() - beganMs < initScriptsTimeoutMs;
+      if (isInitializing) firstTryMs = undefined;
+      else if (isUp || clock.monotonicMs() - firstTryMs > loadRetryMs) {
         found.task.addEvent(taskEvents.hookMessage(`The dump was not loaded: ${message}`));
         throw error;
       }
-      step('waiting for the database');
+      step(isInitializing ? 'waiting for the init scripts' : 'waiting for the database');
     }
     await clock.sleep(retryPauseMs, signal);
     isUp = await loadInto(found, () => [], { signal, clock }).then(
@@ -190,7 +213,7 @@ export async function loadDump(load: DumpLoad): Promise<void> {
   }
 }
 
-async function untilTaskRuns({ tasks, clock, signal, step }: DumpLoad): Promise<VolumeTask> {
+async function untilTaskRuns({ tasks, clock, signal, step }: DumpLoad): Promise<DumpTask> {
   const beganMs = clock.monotonicMs();
   for (;;) {
     signal.throwIfAborted();
@@ -207,7 +230,7 @@ async function untilTaskRuns({ tasks, clock, signal, step }: DumpLoad): Promise<
 }
 
 async function loadInto(
-  of: VolumeTask,
+  of: DumpTask,
   read: () => AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   { signal, clock, onProgress }: CommandRun & { readonly onProgress?: (doneBytes: number) => void },
 ): Promise<void> {

@@ -25,9 +25,11 @@ import type { VolumeGate } from '../volumes/volume-gate.ts';
 import { backUpVolumes, type LocatedVolume } from './back-up.ts';
 import { loadDump } from './dump.ts';
 import { NodeVolumes } from './node-volumes.ts';
+import { recipeProblems } from './recipe-problems.ts';
+import { Rehearsals } from './rehearsals.ts';
 import { payloadSender, payloadsOf, repositoryOf, type Session, serveOrder } from './session.ts';
 import { Stages } from './stages.ts';
-import { type BackedUpAlloc, tasksUsing } from './volume-tasks.ts';
+import { type BackedUpAlloc, tasksUsing, type VolumeTask } from './volume-tasks.ts';
 
 /** The parts of a client that `NodeBackups` uses. */
 interface NodeBackupsDependencies {
@@ -48,6 +50,7 @@ export class NodeBackups {
   readonly #store: VolumeStore;
   readonly #volumes: NodeVolumes;
   readonly #stages: Stages;
+  readonly #rehearsals: Rehearsals;
   readonly #workDirectory: string;
   readonly #stopping = new AbortController();
 
@@ -69,12 +72,19 @@ export class NodeBackups {
       downloadDump: (session, file) => this.#downloadDump(session, file),
       whileUnused: (volume, work) => this.#whileUnused(volume, work),
     });
+    this.#rehearsals = new Rehearsals(join(directory, 'rehearsal'), {
+      ...dependencies,
+      store: this.#store,
+      restic: this.#restic,
+      downloadDump: (session, file) => this.#downloadDump(session, file),
+    });
     this.#workDirectory = join(directory, 'tar');
   }
 
   /** Cleans up after a killed agent. It must finish before volumes are offered and tasks start. */
   async start(): Promise<void> {
     await this.#freezer.thawLeftovers();
+    await this.#rehearsals.removeCopy();
     await this.#store.recover();
     const expiry = this.#deps.clock.every(86_400_000, () => void this.#store.expireStages(), { unref: true });
     this.#stopping.signal.addEventListener('abort', () => expiry.cancel());
@@ -82,6 +92,7 @@ export class NodeBackups {
 
   async stop(): Promise<void> {
     this.#stopping.abort(new AppError('unavailable', "the node's agent is shutting down"));
+    await this.#rehearsals.idle();
   }
 
   /** Carries out an order, and reports its progress and results on its stream. */
@@ -97,7 +108,11 @@ export class NodeBackups {
     ];
     switch (order.Action) {
       case 'backup':
-        return await this.#backUp(session);
+        return await this.#withProblem(session, await this.#backUp(session));
+      case 'rehearse': {
+        const original = { path: await this.#sourceOf(session), tasks: () => this.#tasksOf(volume) };
+        return result({ Notes: await this.#rehearsals.run(session, original) });
+      }
       case 'send':
         await this.#send(session);
         return result();
@@ -150,6 +165,23 @@ export class NodeBackups {
     return [...(await backUpVolumes(session, located, deps)), ...missing];
   }
 
+  /** A dump that its recipe can't restore is still stored, since a person can load it. */
+  async #withProblem(session: Session, results: BackupOrderResult[]): Promise<BackupOrderResult[]> {
+    if (results[0]?.Mode !== 'dump') return results;
+    const { misplaced, unsupported } = await this.#recipeProblems(session);
+    return results.map((result) => ({ ...result, Problem: misplaced ?? unsupported ?? '' }));
+  }
+
+  #recipeProblems({ volume, signal }: Session): ReturnType<typeof recipeProblems> {
+    return recipeProblems(this.#tasksOf(volume), { volume, signal, clock: this.#deps.clock });
+  }
+
+  #tasksOf(volume: OrderedVolume): VolumeTask[] {
+    return tasksUsing(this.#deps.runners(), [volume]).filter(
+      ({ runner }) => runner.alloc.Namespace === volume.Namespace,
+    );
+  }
+
   async #sourceOf({ order, volume }: Session): Promise<string> {
     const path = order.CopyID === '' ? await this.#directoryOf(volume) : this.#store.findKept(order.CopyID);
     if (!path) throw new AppError('not-found', 'the node does not have the data');
@@ -189,6 +221,11 @@ export class NodeBackups {
   /** The leader empties the volume only once the whole dump is on this node's disk. */
   async #load(session: Session): Promise<void> {
     const { volume, signal, send, receive, step } = session;
+    const check = async (): Promise<void> => {
+      const { misplaced } = await this.#recipeProblems(session);
+      if (misplaced) throw new AppError('invalid', misplaced);
+    };
+    await check();
     await this.#store.withStaged(async (staged) => {
       const file = join(staged, 'dump');
       await this.#downloadDump(session, file);
@@ -197,10 +234,8 @@ export class NodeBackups {
       if ((await receive()).Signal !== 'commit') throw new AppError('canceled', 'the leader did not commit');
       const { size } = await stat(file);
       await loadDump({
-        tasks: () =>
-          tasksUsing(this.#deps.runners(), [volume]).filter(
-            ({ runner }) => runner.alloc.Namespace === volume.Namespace,
-          ),
+        tasks: () => this.#tasksOf(volume),
+        check,
         read: () => createReadStream(file, { signal }),
         clock: this.#deps.clock,
         signal,

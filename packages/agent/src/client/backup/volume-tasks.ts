@@ -12,7 +12,16 @@ export interface BackedUpAlloc extends Pick<AllocRunner, 'id' | 'alloc' | 'isOve
     string,
     Pick<
       TaskRunner,
-      'name' | 'state' | 'isRunning' | 'isFrozen' | 'freezer' | 'restart' | 'exec' | 'addEvent' | 'redact'
+      | 'name'
+      | 'state'
+      | 'isRunning'
+      | 'isFrozen'
+      | 'freezer'
+      | 'restart'
+      | 'exec'
+      | 'addEvent'
+      | 'redact'
+      | 'startScratch'
     >
   >;
 }

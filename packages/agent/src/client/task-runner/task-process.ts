@@ -10,6 +10,8 @@ import type {
   ExitResult,
   HealthcheckVerdict,
   ImageHealthcheck,
+  ScratchRequest,
+  ScratchTask,
   StartContext,
   TaskDriver,
   TaskExec,
@@ -24,6 +26,11 @@ import { interpolateValue } from '../task/interpolate.ts';
 export type ExecCommand = Pick<TaskExec, 'command' | 'terminal' | 'container'> & {
   /** Replaces `${NAME}` in the command from the running task's environment, which includes that of its templates. */
   readonly interpolates?: boolean;
+};
+
+/** A copy of a task's process, whose commands get the task's environment. */
+export type ScratchProcess = Omit<ScratchTask, 'exec'> & {
+  readonly exec: (options: ExecCommand) => Promise<ExecSession>;
 };
 
 /** Controls a task's process through its driver. */
@@ -145,15 +152,29 @@ export class TaskProcess {
       throw new AppError('unsupported', `driver "${driver.name}" can't run commands in a task`);
     if (options.container && !['docker', 'podman'].includes(driver.name))
       throw new AppError('unsupported', 'only a command in a container can choose its user or directory');
+    return await driver.exec(id, this.#execRequest(options, paths));
+  }
+
+  /** Starts a copy of the process for a rehearsal. The caller has the driver remove it. */
+  async startScratch(request: ScratchRequest, paths: TaskPaths): Promise<ScratchProcess> {
+    const { driver, id } = this.#running();
+    if (!driver.scratch) throw new AppError('unsupported', `the ${driver.name} driver can't copy a task`);
+    // The copy may outlive the process.
+    const { setup } = this;
+    const copy = await driver.scratch.start({ id, paths }, request);
+    return { ...copy, exec: (options) => copy.exec(this.#execRequest(options, paths, setup)) };
+  }
+
+  #execRequest(options: ExecCommand, paths: TaskExec['paths'], setup = this.setup): TaskExec {
     // Never fall back to the agent's user.
-    if (!this.setup)
+    if (!setup)
       throw new AppError('unavailable', 'the user and environment of the task are unknown; restart it first');
     const { interpolates, ...exec } = options;
-    const { env } = this.setup;
+    const { env } = setup;
     const command = interpolates
       ? interpolateValue(exec.command, (name) => (Object.hasOwn(env, name) ? env[name] : undefined))
       : exec.command;
-    return await driver.exec(id, { ...this.setup, ...exec, command, paths });
+    return { ...setup, ...exec, command, paths };
   }
 
   async stats(): Promise<TaskResourceUsage | undefined> {

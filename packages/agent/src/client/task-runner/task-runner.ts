@@ -10,6 +10,7 @@ import type {
   ExecSession,
   HealthcheckVerdict,
   ImageHealthcheck,
+  ScratchRequest,
 } from '#drivers';
 import type { TaskRecord } from '../store/alloc-record.ts';
 import { Redactor } from '../task/redactor.ts';
@@ -17,7 +18,7 @@ import { type TaskEventDraft, taskEvents } from '../task/task-events.ts';
 import { type KeptServices, phaseOf, type RestartRequest, type TaskView } from '../task/task-view.ts';
 import { TaskLaunch } from './task-launch.ts';
 import { TaskLoop } from './task-loop.ts';
-import { type ExecCommand, noNetworksReason, TaskProcess } from './task-process.ts';
+import { type ExecCommand, noNetworksReason, type ScratchProcess, TaskProcess } from './task-process.ts';
 import { TaskRequests } from './task-requests.ts';
 import {
   type TaskRunnerDependencies,
@@ -274,6 +275,11 @@ export class TaskRunner {
   /** Runs a command in the task's directory and environment, as its user. The caller must close the session. */
   async exec(options: ExecCommand): Promise<ExecSession> {
     return await this.#process.exec(options, this.#deps.allocDir.taskPaths(this.name));
+  }
+
+  /** Starts a copy of the task without a network, in which a restore is rehearsed. */
+  async startScratch(request: ScratchRequest): Promise<ScratchProcess> {
+    return await this.#process.startScratch(request, this.#deps.allocDir.taskPaths(this.name));
   }
 
   /** Returns the standard streams of a one-off run that waits for its session, and lets it start. */

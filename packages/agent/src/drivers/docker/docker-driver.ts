@@ -39,6 +39,7 @@ import { daemonVerdictOf, imageHealthcheckOf } from './container/image-healthche
 import { containerFreezer, dockerVolumes } from './container/local-data.ts';
 import { containerMounts } from './container/mounts.ts';
 import { DockerTask } from './container/running-task.ts';
+import { ScratchContainers } from './container/scratch-container.ts';
 import { launchedExec, usesLauncher, withLauncher } from './container/secret-env.ts';
 import { ContainerSweeper } from './container/sweeper.ts';
 import { DockerFingerprint } from './docker-fingerprint.ts';
@@ -115,6 +116,7 @@ export class DockerDriver implements TaskDriver {
   readonly #sweeper: ContainerSweeper;
   readonly namespaces: PauseContainers;
   readonly volumes: NamedVolumes;
+  readonly scratch: ScratchContainers;
   readonly #tasks = new Map<string, DockerTask>();
   readonly #starting = new Set<string>();
 
@@ -138,6 +140,10 @@ export class DockerDriver implements TaskDriver {
     const nodeId = deps.nodeId ?? (async () => '');
     const own = { ...parts, containers: this.#containers, nodeId };
     this.namespaces = new PauseContainers(plugin, { ...own, images: this.#images.store });
+    this.scratch = new ScratchContainers(deps.stateDir ?? '', {
+      ...own,
+      containerOf: (taskId) => this.#get(taskId).containerId,
+    });
     this.#sweeper = new ContainerSweeper(plugin, {
       ...own,
       isOurs: (taskId) => this.#tasks.has(taskId) || this.#starting.has(taskId),

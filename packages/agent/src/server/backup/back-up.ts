@@ -29,8 +29,10 @@ import {
   storedSources,
 } from '../volumes/sources.ts';
 import { awaitsJob } from './deferred-dump.ts';
+import { dumpBetweenMigrations } from './migration-turns.ts';
 import { NodeOrder, orderCall, orderedVolume } from './node-order.ts';
 import {
+  asBackedUp,
   awaitWork,
   type BackupKind,
   type BackupRun,
@@ -78,7 +80,7 @@ export function startBackup(
 ): Operation {
   const rows = sources.map(({ row }) => row);
   for (const row of rows) updateBackupSource(tx, row, () => ({ AttemptedMs: stamp.nowMs }));
-  const coverage = coverageOf(rows);
+  const coverage = coverageOf(rows.map(asBackedUp));
   const Scheduled = cause === 'schedule' || cause === 'interim';
   const [IDs, RunsOn] = [rows.map(({ ID }) => ID), sources[0]?.nodeId];
   const request = {
@@ -132,7 +134,7 @@ async function recordFailure(run: BackupRun, sources: readonly Source[], error: 
 
 async function fail(run: Run, sources: readonly Source[], error: unknown): Promise<void> {
   await recordFailure(run, sources, error);
-  const message = `${sources.map(({ row }) => labelOf(row)).join(', ')}: ${AppError.from(error).message}`;
+  const message = `${sources.map(({ row }) => labelOf(asBackedUp(row))).join(', ')}: ${AppError.from(error).message}`;
   await run.save(() => ({ Errors: [...(run.stored().Data.Errors ?? []), message] }));
 }
 
@@ -142,7 +144,7 @@ async function copy(run: Run): Promise<void> {
   if (run.stored().Resumptions > 0) await connectFor(run, all);
   const isState = all[0]?.row.Kind === 'state';
   for (const sources of isState ? [all] : backupSets(all))
-    await (isState ? copyState(run) : copyVolumes(run, sources)).catch((error: unknown) =>
+    await (isState ? copyState(run) : copyInTurn(run, sources)).catch((error: unknown) =>
       fail(run, sources, error),
     );
   requireNoErrors(run);
@@ -196,6 +198,17 @@ async function recordBackup(run: Run, row: BackupSourceRow, backup: RecordedBack
   });
 }
 
+/** A dumped volume is alone in its set. */
+async function copyInTurn(run: Run, sources: readonly Source[]): Promise<void> {
+  if (sources[0]?.mode !== 'dump') return await copyVolumes(run, sources);
+  const { row } = sources[0];
+  await dumpBetweenMigrations(run, {
+    row,
+    dump: (signal) => copyVolumes({ ...run, signal }, [sourceOf(run.context.store.snapshot(), row)]),
+    onStarved: (why) => recordFailure(run, sources, new AppError('conflict', why)),
+  });
+}
+
 async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> {
   const state = run.context.store.snapshot();
   const pairs = sources.map((source) => ({ source, reader: backupReader(state, source) }));
@@ -237,7 +250,7 @@ async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> 
   };
   const Time = run.context.clock.nowIso();
   const results = await NodeOrder.carryOut(order, {
-    ...orderCall(run, rows.map(labelOf).join(', ')),
+    ...orderCall(run, rows.map(asBackedUp).map(labelOf).join(', ')),
     onDiscarded: (discarded) => expire(run, pairs, discarded),
   }).catch((error: unknown) => {
     const isGone = readers.every((reader) => wasDeleted(run.context.store.snapshot(), reader));
@@ -258,6 +271,7 @@ async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> 
         ...(source.row.ReplicaOf && { ReadFrom: reader.row.ID }),
       });
     else await recordMissing(run, source);
+    if (result?.Problem) throw new AppError('invalid', `its dump is stored, but ${result.Problem}`);
   }
 }
 
@@ -311,10 +325,10 @@ async function createRepository(
   open: OpenTarget,
   row: BackupSourceRow,
 ): Promise<BackupSourceRow> {
-  report(labelOf(row), { Step: 'creating its repository', DoneBytes: 0, TotalBytes: 0 });
+  report(labelOf(asBackedUp(row)), { Step: 'creating its repository', DoneBytes: 0, TotalBytes: 0 });
   const change = { Repository: `volumes/${context.random.uuid()}`, CleanedMs: context.clock.nowMs() };
   await open.restic.init(repositoryAt(open, change.Repository), signal);
   await save((tx) => void updateBackupSource(tx, row, () => change));
-  report(labelOf(row), undefined);
+  report(labelOf(asBackedUp(row)), undefined);
   return { ...row, ...change };
 }

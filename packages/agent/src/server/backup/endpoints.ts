@@ -4,6 +4,7 @@
 import {
   Backup_GetOperation,
   Backup_List,
+  Backup_Rehearse,
   Backup_Run,
   Backup_Setup,
   Backup_Verify,
@@ -20,7 +21,7 @@ import { noteReader } from '../operations/unseen.ts';
 import { keeperOf, siblingsOf } from '../volumes/replicas/replica-set.ts';
 import { isBackedUp, labelOf, volumeSources } from '../volumes/sources.ts';
 import type { BackupContext } from './context.ts';
-import { coverageOf } from './operation.ts';
+import { asBackedUp, coverageOf } from './operation.ts';
 import { findOperation, findSource, mayRead, overviewOf } from './overview.ts';
 import { startRequested } from './requested.ts';
 import { setUpBackups } from './setup.ts';
@@ -50,6 +51,9 @@ export function backupEndpoints(context: BackupContext): readonly Endpoint[] {
     ),
     endpoint(Backup_Verify, ({ Selection }, { guard }) =>
       startOnSelection(context, guard, { Kind: 'verify', ids: Selection.VolumeIDs ?? [] }),
+    ),
+    endpoint(Backup_Rehearse, ({ Selection }, { guard }) =>
+      startOnSelection(context, guard, { Kind: 'rehearsal', ids: Selection.VolumeIDs ?? [] }),
     ),
   ];
 }
@@ -85,8 +89,15 @@ async function startOnSelection(
       'invalid',
       `${labelOf(skipped.row)} ${skipped.nodeId === '' || skipped.isLost ? 'no longer exists' : 'has the backup mode "off"'}`,
     );
+
+  const covered = ids.length > 0 ? sources : all.filter(isBackedUp);
+  const Namespaces = Kind === 'rehearsal' ? [...new Set(covered.map(({ row }) => row.Namespace))] : [];
+  for (const namespace of Namespaces) guard.require(backupPermissions.runJob, namespace);
+
   openTarget(context);
   if (Kind === 'backup') requireNoTrial(context.store.snapshot());
-  const Listing = { ...coverageOf(wanted.map(({ row }) => row)), Kind };
-  return await startListed(context, (tx, stamp) => startRequested(tx, { Listing, by: guard.caller }, stamp));
+  const Listing = { ...coverageOf(wanted.map(({ row }) => asBackedUp(row))), Kind };
+  return await startListed(context, (tx, stamp) =>
+    startRequested(tx, { Listing, Namespaces, by: guard.caller }, stamp),
+  );
 }

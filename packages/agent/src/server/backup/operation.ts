@@ -3,6 +3,7 @@
 
 import { BackupOperation, backupPermissions, make } from '@serai/api';
 import { AppError } from '#base';
+import { withoutReplicaIndex } from '#model';
 import {
   type BackupSourceRow,
   type OperationRow,
@@ -32,6 +33,8 @@ export interface Outcome {
   readonly NotReady: readonly string[];
   /** The groups that were not serving when the volumes were taken from them. */
   readonly UnreadyBefore: readonly string[];
+  /** The latest job versions whose migrations have interrupted its dump. */
+  readonly GaveWayTo: readonly string[];
   /** The destination, once it is settled. */
   readonly Node: Pick<BackupOperation, 'NodeID' | 'NodeName'>;
   /** When a leader last worked on it, in Unix milliseconds. */
@@ -59,14 +62,19 @@ export const replacePermissions: BackupKind<unknown>['permissions'] = () => ({
 export const operationOn = (state: StateReader, rows: readonly BackupSourceRow[]): OperationRow | undefined =>
   rows.flatMap(({ ID }) => openOperations(state, volumeLock(ID)))[0];
 
+/** Returns a row under the name that its backups have in messages. The members of a replicated volume share one. */
+export const asBackedUp = (row: BackupSourceRow): BackupSourceRow =>
+  row.ReplicaOf ? { ...row, Name: withoutReplicaIndex(row.Name) } : row;
+
 /** Returns what an operation covers. Without rows, that is the whole cluster. */
 export function coverageOf(
   rows: readonly BackupSourceRow[],
 ): Pick<BackupOperation, 'Namespace' | 'VolumeIDs' | 'Subject'> {
+  const labels = [...new Set(rows.map(labelOf))];
   return {
     Namespace: rows[0]?.Namespace ?? '',
     VolumeIDs: rows.filter(({ Kind }) => Kind !== 'state').map(({ ID }) => ID),
-    Subject: rows.length > 3 ? `${rows.length} volumes` : rows.map(labelOf).join(', ') || 'the cluster',
+    Subject: labels.length > 3 ? `${rows.length} volumes` : labels.join(', ') || 'the cluster',
   };
 }
 

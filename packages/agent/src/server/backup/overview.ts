@@ -85,7 +85,8 @@ function viewOf(state: StateReader, source: Source, nowMs: number): BackupSource
   const ofSiblings = siblingsOf(state, source.row).flatMap((row) =>
     row.Copies.map((copy) => ({ ...copy, Diverged: false })),
   );
-  const { Repository, RepositoryError, VerifiedMs } = keeper.row;
+  const { Repository, RepositoryError, VerifiedMs, LastRestore, RehearsalError, RehearsalObstacle } =
+    keeper.row;
   return {
     ID,
     Kind,
@@ -103,6 +104,9 @@ function viewOf(state: StateReader, source: Source, nowMs: number): BackupSource
     AwaitsDump: source.row.AwaitsDump,
     Error: isWanted ? keeper.row.Error : '',
     Verified: VerifiedMs > 0 ? new Date(VerifiedMs).toISOString() : zeroTime,
+    ...(LastRestore && { LastRestore }),
+    ...(RehearsalError && { RehearsalError }),
+    ...(RehearsalObstacle && { RehearsalObstacle }),
     Generation: volumeGeneration(source.row),
     Interval: source.policy.Interval ?? 0,
     Overdue:

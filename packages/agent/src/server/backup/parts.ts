@@ -124,7 +124,7 @@ async function collectEnded(run: Run, state: StateReader): Promise<void> {
     if (row && isListed(row)) {
       await run.log(...linesOf(row));
       await run.warn(...(row.Log ?? []).filter(({ IsWarning }) => IsWarning).map(({ Text }) => Text));
-    }
+    } else if (row?.Log?.length) await run.log(...row.Log.map(({ Text }) => Text));
     if (row && isOperationOpen(row)) continue;
 
     const { NotReady = [], UnreadyBefore = [] } = (row?.Data ?? {}) as Partial<Outcome>;

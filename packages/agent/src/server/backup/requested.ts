@@ -24,6 +24,7 @@ import { deferredDump } from './deferred-dump.ts';
 import { type BackupKind, type BackupRun, runPermissions } from './operation.ts';
 import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from './parts.ts';
 import { retained } from './records.ts';
+import { rehearsalBlocker, startRehearsal } from './rehearsal.ts';
 import { startRepositoryCheck } from './repositories.ts';
 import { awaitsRestart, hasRoom, skipReason } from './schedule.ts';
 import { openTarget, requireOwnTarget } from './target.ts';
@@ -33,6 +34,8 @@ interface Args {
   readonly Listing: Pick<BackupOperation, 'Kind' | 'Namespace' | 'VolumeIDs' | 'Subject'>;
   /** The loads that had failed before the request, which accepts what they have left. */
   readonly Accepted?: readonly string[];
+  /** The namespaces in which the starter of a rehearsal may run jobs. */
+  readonly Namespaces?: readonly string[];
 }
 
 type Run = BackupRun<Args, Parts>;
@@ -62,6 +65,7 @@ export const backupRun: BackupKind<Args, Parts> = {
           ({ row }) => retained(row, settings, state.row.Backups).Expired.length > 0,
         );
         await check(run, due, 'prune');
+        requireNoErrors(run);
       },
     },
   },
@@ -81,8 +85,10 @@ export const backupVerify: BackupKind<Args, Parts> = {
         );
         if (sources.length === 0) throw new AppError('not-found', 'there is no backup to verify yet');
         await check(run, sources, 'verify');
+        if (run.args.Listing.Kind === 'verify') requireNoErrors(run);
       },
     },
+    rehearse: { description: 'Rehearse the restores', run: rehearseVolumes },
   },
   undo: cancelParts,
 };
@@ -90,7 +96,7 @@ export const backupVerify: BackupKind<Args, Parts> = {
 /** Starts a requested backup or verification. */
 export function startRequested(
   tx: Tx,
-  { Listing, by }: Args & { readonly by: Principal | null },
+  { Listing, by, ...more }: Args & { readonly by: Principal | null },
   stamp: Stamp,
 ): Operation {
   const kind = Listing.Kind === 'backup' ? backupRun : backupVerify;
@@ -101,7 +107,8 @@ export function startRequested(
       namespace: Listing.Namespace,
       description: backupOperationText(Listing),
       locks: [],
-      args: { Listing, Accepted: failedLoads(tx, Listing.VolumeIDs ?? []) },
+      ...(Listing.Kind === 'verify' && { steps: ['verify'] }),
+      args: { ...more, Listing, Accepted: failedLoads(tx, Listing.VolumeIDs ?? []) },
       by,
     },
     stamp,
@@ -211,6 +218,26 @@ async function check(run: Run, sources: readonly Source[], step: string): Promis
     start: (tx, stamp) => startRepositoryCheck(tx, { row, steps: [step] }, stamp),
   });
   await runOwnParts(run, sources.map(partOf));
+}
+
+async function rehearseVolumes(run: Run): Promise<void> {
+  const sources = volumesOf(run).filter(
+    (each) =>
+      run.args.Namespaces?.includes(each.row.Namespace) &&
+      (isNamed(run) ? !each.isCovered : isBackedUp(each)),
+  );
+  if (sources.length === 0) throw new AppError('not-found', 'there is no volume to rehearse');
+
+  const partOf = ({ row }: Source): Part => ({
+    key: `rehearse ${row.ID}`,
+    obstacle: (state) => {
+      const other = rehearsalBlocker(state, sourceOf(state, row));
+      return other && mention(other, run.args.Listing.Namespace);
+    },
+    repeats: true,
+    start: (tx, stamp) => startRehearsal(tx, sourceOf(tx, row), stamp),
+  });
+  await runParts(run, sources.map(partOf));
   requireNoErrors(run);
 }
 

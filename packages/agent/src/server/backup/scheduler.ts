@@ -18,6 +18,7 @@ import { backupSets, type Source, sourceOf, stateSourceRow, volumeSources } from
 import { startBackup } from './back-up.ts';
 import type { BackupContext } from './context.ts';
 import { operationOn } from './operation.ts';
+import { rehearsalBlocker, rehearsalDueMs, startRehearsal } from './rehearsal.ts';
 import { isCleanupDue, startRepositoryCheck } from './repositories.ts';
 import {
   attemptedMs,
@@ -87,8 +88,24 @@ export class BackupScheduler {
           hasRoom(now, sources[0]?.nodeId ?? '', nowMs),
         (tx, stamp) => startBackup(tx, { sources, cause: 'schedule' }, stamp),
       );
+    const rehearsalMs = await this.#scheduleRehearsals(settings, volumes);
     const stateMs = await this.#scheduleState(settings, volumes);
-    return Math.min(nextRoundMs(state), stateMs, ...sets.map((set) => dueMs(set, settings)));
+    return Math.min(nextRoundMs(state), stateMs, rehearsalMs, ...sets.map((set) => dueMs(set, settings)));
+  }
+
+  async #scheduleRehearsals(settings: BackupSettingsRow, volumes: readonly Source[]): Promise<number> {
+    const due = volumes
+      .map((source) => ({ source, atMs: rehearsalDueMs(source, settings) }))
+      .filter(({ atMs }) => atMs < Infinity)
+      .sort((a, b) => a.atMs - b.atMs);
+    for (const { source, atMs } of due)
+      await writeIf(
+        this.#context,
+        (state, nowMs) =>
+          atMs <= nowMs && !rehearsalBlocker(state, source) && !awaitsRestart(state, [source], nowMs),
+        (tx, stamp) => startRehearsal(tx, source, stamp),
+      );
+    return due[0]?.atMs ?? Infinity;
   }
 
   /** The state waits for the volumes for a short time, so that one backup usually records them all. */

@@ -77,6 +77,10 @@ export async function setUpBackups(
     if (now?.KeyID !== before?.KeyID || now?.URL !== before?.URL || now?.Epoch !== before?.Epoch)
       throw new AppError('conflict', 'the backup target was changed at the same time: try again');
     if (held) keepHeldRecords(tx, held, isSame);
+    // A task that needs a network to start could otherwise never end its alert.
+    if (setup.RehearsalInterval === 0)
+      for (const row of [...tx.list('backupSources')].filter(({ RehearsalError }) => RehearsalError))
+        updateBackupSource(tx, row, () => ({ RehearsalError: '' }));
     const SupersededMs = isGiven ? 0 : (now?.SupersededMs ?? 0);
     tx.put('backupSettings', {
       ...settings,
@@ -155,7 +159,7 @@ function keepHeldRecords(tx: Tx, { index, snapshots }: Held, isSame: boolean): v
 function policyOf(
   setup: BackupSetup,
   before: BackupSettings | undefined,
-): Pick<BackupSettings, 'Interval' | 'KeepLast' | 'KeepDaily' | 'KeepWeekly'> {
+): Pick<BackupSettings, 'Interval' | 'RehearsalInterval' | 'KeepLast' | 'KeepDaily' | 'KeepWeekly'> {
   const base = before ?? { ...defaultRetention, Interval: defaultInterval };
   const Interval = setup.Interval ?? base.Interval;
   const KeepLast = setup.KeepLast ?? base.KeepLast;
@@ -168,7 +172,14 @@ function policyOf(
       'invalid',
       `-keep-last must be between 1 and ${maxKeptBackups}, and -keep-daily and -keep-weekly between 0 and ${maxKeptBackups}`,
     );
-  return { Interval, KeepLast, KeepDaily, KeepWeekly };
+
+  const RehearsalInterval = setup.RehearsalInterval ?? before?.RehearsalInterval ?? 0;
+  if (
+    RehearsalInterval !== 0 &&
+    (RehearsalInterval < defaultInterval || RehearsalInterval > 744 * defaultInterval)
+  )
+    throw new AppError('invalid', 'the interval of rehearsals must be between 1h and 744h, or 0 for none');
+  return { Interval, RehearsalInterval, KeepLast, KeepDaily, KeepWeekly };
 }
 
 function secretsOf(

@@ -57,8 +57,18 @@ export function unsealTarget(sealer: Sealer, { Sealed }: BackupSettingsRow): Tar
 
 /** Returns the backup settings without what only the servers need. */
 export function publicSettings(row: BackupSettingsRow): BackupSettings {
-  const { URL, KeyID, Interval, KeepLast, KeepDaily, KeepWeekly, NextRun, NodeURL } = row;
-  return { URL, KeyID, Interval, KeepLast, KeepDaily, KeepWeekly, NextRun, ...(NodeURL && { NodeURL }) };
+  const { URL, KeyID, Interval, KeepLast, KeepDaily, KeepWeekly, NextRun, NodeURL, RehearsalInterval } = row;
+  return {
+    URL,
+    KeyID,
+    Interval,
+    KeepLast,
+    KeepDaily,
+    KeepWeekly,
+    NextRun,
+    ...(NodeURL && { NodeURL }),
+    ...(RehearsalInterval && { RehearsalInterval }),
+  };
 }
 
 /** Returns what a server needs to use a target. */

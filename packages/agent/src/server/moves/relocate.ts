@@ -22,6 +22,7 @@ import type { BackupContext } from '../backup/context.ts';
 import { deferredDump, dueDumpAction } from '../backup/deferred-dump.ts';
 import { isConnectionLost } from '../backup/node-order.ts';
 import { attend, awaitWork, type BackupKind, coverageOf, replacePermissions } from '../backup/operation.ts';
+import { rehearsal } from '../backup/rehearsal.ts';
 import { repositoryCheck } from '../backup/repositories.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { startOperation } from '../operations/start.ts';
@@ -40,6 +41,7 @@ import { awaitReady } from './await-ready.ts';
 import { arrivalOn, chooseDestination, destinationDoubt } from './destination.ts';
 import { pullAhead } from './pull-ahead.ts';
 import { chooseBackup, movedWith, requireMovable, requireRoom } from './requests.ts';
+import { recordRestore, returnToReplacedData } from './restore-outcome.ts';
 import { removeStages, switchOver, undoSwitch } from './switch.ts';
 import {
   planTransfer,
@@ -70,7 +72,7 @@ const onNodes =
 /** The move of the volumes that some allocations use. */
 export const volumeMove: BackupKind<RelocationArgs, Relocation> = {
   name: 'volume-move',
-  preempts: [sourceBackup.name, repositoryCheck.name],
+  preempts: [sourceBackup.name, repositoryCheck.name, rehearsal.name],
   permissions: replacePermissions,
   // A leader of an earlier release continues only operations whose steps it knows by name.
   steps: {
@@ -85,7 +87,15 @@ export const volumeMove: BackupKind<RelocationArgs, Relocation> = {
 export const volumeRestore: typeof volumeMove = {
   ...volumeMove,
   name: 'volume-restore',
-  onEnd: (tx, { Args, Status, Error: error }, { nowMs }) => {
+  undo: onNodes(async (run) => {
+    await undoSwitch(run);
+    await returnToReplacedData(run, (tx, request, stamp) =>
+      startRelocation(tx, { ...request, context: run.context, by: null }, stamp),
+    );
+  }),
+  onEnd: (tx, ended, { nowMs }) => {
+    const { Args, Status, Error: error } = ended;
+    if (Status === 'succeeded') recordRestore(tx, ended);
     if (!Args.IsDeferred || Status === 'succeeded') return;
     for (const { row } of storedSources(tx, Args.Listing.VolumeIDs ?? [])) {
       const [Backup, count] = [deferredDump(row), row.DeferredDump?.Failure?.Count ?? 0];
@@ -220,7 +230,11 @@ async function plan({ context, args, id, save }: RelocationRun, nodeId: string):
     const node = tx.node(nodeId) ?? chooseDestination(tx, request);
     const Node = { NodeID: node.ID, NodeName: node.Name };
     updateOperation(tx, id, { Description: backupOperationText({ ...args.Listing, ...Node }) });
-    return { Node, Transfers: sources.map((source) => planTransfer(tx, { source, node, args }, stamp)) };
+    return {
+      Node,
+      BeganMs: stamp.nowMs,
+      Transfers: sources.map((source) => planTransfer(tx, { source, node, args }, stamp)),
+    };
   });
 }
 

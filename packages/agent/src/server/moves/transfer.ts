@@ -71,6 +71,10 @@ export interface Relocation extends Outcome, GrantsImages {
   readonly Phase: 'held' | 'committing' | 'switched';
   /** When running tasks were told to stop, in Unix milliseconds. */
   readonly StoppedMs: number;
+  /** The restore that brings back the data from before, after this one has failed. */
+  readonly ReturnID: string;
+  /** When its first step began, in Unix milliseconds. */
+  readonly BeganMs: number;
   /** The confirmed commits, by volume. */
   readonly Results: Readonly<Record<string, BackupOrderResult>>;
 }

@@ -16,6 +16,7 @@ import {
   withScope,
 } from '#state';
 import { dumpRetryLines } from '../backup/dump-waits.ts';
+import { interruptedDumpLines } from '../backup/migration-turns.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import { jobNeedsEvaluation } from '../jobs/job-writes.ts';
@@ -172,7 +173,11 @@ export async function followVersion(
     if (run.stored().IsUndoCanceled)
       return { status: { kind: 'superseded', reason: 'it was canceled' }, lines: [] };
     const steps = job.JobModifyIndex < sinceIndex ? [] : rolloutLines(state, job);
-    const lines = [...new Set([...steps, ...dumpRetryLines(state, job)]).difference(logged)];
+    const lines = [
+      ...new Set([...steps, ...dumpRetryLines(state, job), ...interruptedDumpLines(state, job)]).difference(
+        logged,
+      ),
+    ];
     return { status: rolloutStatus(state, job, sinceIndex), lines };
   };
   for (;;) {

@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // The rows of backups.
 
-import type { BackupEntry, BackupSettings, HostVolume, KeptCopy, TaskBackup } from '@serai/api';
+import type {
+  BackupEntry,
+  BackupSettings,
+  HostVolume,
+  KeptCopy,
+  RestoreRecord,
+  TaskBackup,
+} from '@serai/api';
 
 /** The key of the only row of the backup settings. */
 export const backupSettingsKey = 'settings';
@@ -92,6 +99,12 @@ export interface BackupSourceRow {
   readonly CleanAttemptedMs?: number;
   /** When a restore last replaced its contents, in Unix milliseconds. */
   readonly RestoredMs?: number;
+  /** As in `BackupSource`. */
+  readonly LastRestore?: RestoreRecord;
+  readonly RehearsalError?: string;
+  readonly RehearsalObstacle?: string;
+  /** When its last rehearsal was started, in Unix milliseconds. */
+  readonly RehearsedMs?: number;
   /** When a move or restore last put its data in place, in Unix milliseconds. */
   readonly SwitchedMs?: number;
   /** Set while its pauses are too long under this policy, so that the schedule skips it. */

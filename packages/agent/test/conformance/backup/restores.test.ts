@@ -232,6 +232,8 @@ test('a dump is loaded into an emptied volume, which is not backed up until that
   assert.deepEqual(await scene.attention(), []);
   machine.before = async () => {};
   machine.rejectsDump = true;
+  // There is no data to return to.
+  machine.disk.delete(id);
   await assert.rejects(scene.restore(id));
   assert.equal(machine.disk.get(id), '');
   assert.deepEqual(await scene.attention(), ['high backup-not-loaded data']);
@@ -274,6 +276,7 @@ test('an allocation whose dump is not loaded is marked, and the jobs and groups 
     ];
   };
   machines[0].rejectsDump = true;
+  machines[0].disk.delete(id);
   await assert.rejects(scene.restore(id));
   assert.deepEqual(await waits(), [
     ['web'],

@@ -242,6 +242,7 @@ export class Machine {
       assert.ok(!this.rejectsDump, 'the restore_command failed');
       this.disk.set(ID, `loaded ${dump}`);
     }
+    if (order.Action === 'rehearse' && order.Mode === 'dump') yield { Signal: 'staged' };
     if (order.Action === 'discard') this.disk.delete(order.CopyID);
     if (order.Action === 'retire') result.KeptPath = await this.#retire(volume, order.CopyID);
     if (order.Action === 'receive') {

@@ -11,12 +11,12 @@ import { Scene } from './scene.ts';
 
 type Started = Promise<{ readonly Operation: { readonly ID: string } }>;
 
-function job(code: string): api.Job {
+function job(code: string, migrates = false): api.Job {
   const Volumes = { data: { Name: 'data', Type: 'host', Source: 'shop--data', Create: true } };
   const Backup = { Mode: 'dump', DumpCommand: ['dump'], RestoreCommand: ['load'] };
   const VolumeMounts = [{ Volume: 'data', Destination: '/data' }];
   const Tasks = [{ ...tasksOf(mockProjectJob(code))[0], VolumeMounts, Backup }];
-  return mockProjectJob(code, { web: { Volumes, Tasks } });
+  return mockProjectJob(code, { migrates, web: { Volumes, Tasks } });
 }
 
 async function shop(t: TestContext) {
@@ -196,6 +196,7 @@ test('a deferred dump outlasts a fault of the target, which is reported', async 
 
 test('a release that fails for its dump says that it takes effect later, and is then a good one', async (t) => {
   const { ends, restore, up, scene, cluster, host, read } = await shop(t);
+  host().disk.clear();
   host().rejectsDump = true;
   await ends(restore(), 'failed');
   const { node } = host();
@@ -229,6 +230,7 @@ test("a stopped project's volume is reported once its node has left the cluster"
 
 test('a backup by name accepts only a load that had failed before', async (t) => {
   const { ends, restore, scene, holdUp, inOrder, host, VolumeID } = await shop(t);
+  host().disk.clear();
   host().rejectsDump = true;
   const resume = holdUp('load');
   const [, backup] = await inOrder(restore, () => scene.startBackup(VolumeID));
@@ -486,4 +488,59 @@ test('a restore that is interrupted does not inherit the dump of an earlier one'
   const row = must(cluster.state.get('backupSources', VolumeID), 'row');
   resume();
   assert.deepEqual([row.AwaitsDump, row.DeferredDump], [true, null]);
+});
+
+test('a dump gives way to each migration and is repeated, and being starved is reported', async (t) => {
+  const { ends, holdUp, read, scene, cluster, VolumeID } = await shop(t);
+  let isMigrating = false;
+  for (const { node } of scene.machines) {
+    const { outcome } = node;
+    node.outcome = (alloc) => {
+      if (alloc.TaskGroup !== 'migrate') return outcome(alloc);
+      return isMigrating ? { status: 'running' } : { status: 'complete', healthy: true, event: 'Terminated' };
+    };
+  }
+  const resume = holdUp('backup');
+  const backup = scene.startBackup(VolumeID);
+  await scene.pass(5_000);
+
+  for (const code of ['two', 'three', 'four']) {
+    assert.deepEqual(await scene.attention(), []);
+    const dumps = scene.orders('backup').length;
+    isMigrating = true;
+    const release = new TestProject(cluster).submit(job(code, true));
+    await scene.pass(10_000);
+    assert.equal((await read(backup)).Progress?.[0]?.Step, 'waiting for the migration "migrate"');
+    assert.match(JSON.stringify((await read(release)).Log), /backup of volume shop--data gives way/);
+    assert.equal(scene.orders('backup').length, dumps);
+
+    isMigrating = false;
+    await ends(release);
+    assert.equal(scene.orders('backup').length, dumps + 1);
+  }
+  assert.deepEqual(await scene.attention(), ['medium backup-late default/shop--data']);
+
+  resume();
+  await ends(backup);
+  assert.deepEqual([(await scene.source(VolumeID)).Backups?.length, await scene.attention()], [2, []]);
+});
+
+test('a failed load returns to the data from before, ahead of a release and across a leader change', async (t) => {
+  const { ends, restore, up, inOrder, holdUp, contents, host, scene, VolumeID } = await shop(t);
+  host().disk.set(VolumeID, 'later rows');
+  host().rejectsDump = true;
+  const resume = holdUp('copy');
+  const [restoring, release] = await inOrder(restore, () => up('two'));
+  assert.deepEqual(contents(), ['']);
+  await scene.restart(t);
+  resume();
+
+  assert.match(await ends(restoring, 'failed'), /restore_command failed/);
+  assert.deepEqual([contents(), await scene.attention()], [['later rows'], []]);
+  assert.ok(!(await scene.source(VolumeID)).LastRestore);
+  await ends(release);
+
+  host().rejectsDump = false;
+  await ends(restore());
+  assert.equal((await scene.source(VolumeID)).LastRestore?.IsRehearsal, false);
 });

@@ -197,6 +197,8 @@ const ours = new Set([
   'POST /v1/backup/run',
   'PUT /v1/backup/verify',
   'POST /v1/backup/verify',
+  'PUT /v1/backup/rehearse',
+  'POST /v1/backup/rehearse',
   'PUT /v1/backup/restore',
   'POST /v1/backup/restore',
   'PUT /v1/backup/move',

@@ -81,6 +81,7 @@ const valid: Readonly<Record<string, { readonly query?: string; readonly body?: 
   'backup.setup': { body: { KeepLast: 3 } },
   'backup.run': { body: { VolumeIDs: [] } },
   'backup.verify': { body: { VolumeIDs: [] } },
+  'backup.rehearse': { body: { VolumeIDs: [] } },
   'backup.restore': { body: { VolumeID: 'x1' } },
   'backup.clone': { body: { VolumeID: 'x1' } },
   'backup.dismiss': { body: { VolumeID: 'x1' } },

@@ -6,6 +6,7 @@ import * as api from '@serai/api';
 import { must } from '#base';
 import { type BackupSourceRow, openOperations, type Tx, updateBackupSource } from '#state';
 import { startBackup } from '../../../src/server/backup/back-up.ts';
+import { startRehearsal } from '../../../src/server/backup/rehearsal.ts';
 import { startRepositoryCheck } from '../../../src/server/backup/repositories.ts';
 import { type Stamp, stampNow } from '../../../src/server/core/stamp.ts';
 import { startClusterRestore } from '../../../src/server/moves/cluster-restore.ts';
@@ -116,7 +117,16 @@ export const backupCases: readonly OperationCase[] = [
       ),
     isVerified,
   ),
-  backupCase('backup-verify', ({ scene }) => scene.cluster.call(api.Backup_Verify, {}), isVerified),
+  backupCase('backup-verify', ({ scene }) => scene.cluster.call(api.Backup_Rehearse, {}), isVerified),
+  backupCase(
+    'backup-rehearsal',
+    ({ write, row }) => write((tx, stamp) => startRehearsal(tx, sourceOf(tx, row()), stamp)),
+    ({ row, served }, isDone) => {
+      assert.equal(served(), 'later rows here');
+      assert.ok(!row().RehearsalError && !row().RehearsalObstacle);
+      if (isDone) assert.equal(row().LastRestore?.Backup, row().Backups[0]?.ID);
+    },
+  ),
   backupCase(
     'volume-restore',
     ({ scene, VolumeID }) =>

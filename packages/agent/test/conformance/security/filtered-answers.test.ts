@@ -383,6 +383,10 @@ const volumeCases: readonly Case[] = [
       of([], [may('*', 'host-volume-write'), 'operator { capabilities = ["snapshot-save"] }']),
     ];
   }),
+  shows(api.Backup_Rehearse, { Selection: { VolumeIDs: [other.ID] } }, [
+    'has no backup target',
+    [may('*', 'host-volume-create'), may('*', 'host-volume-create', 'submit-job')],
+  ]),
   shows(api.Backup_RestoreVolume, restoreOfOther, ['has no backup', hostVolumeWriters]),
   // The volume has no plugin, so its directory is an operator's.
   shows(api.Backup_RestoreVolume, restoreOfOther, [

@@ -95,7 +95,11 @@ export async function dumpAndRestorePostgres(machine: ComposeMachine): Promise<v
   const { code, stderr } = await machine.serai(`volume restore -yes ${postgresVolume}`);
   assert.match(stderr, /exited with code 3: .*violates check constraint/);
   assert.equal(code, 1);
-  assert.doesNotMatch(await machine.ok('service list'), /^pg\b/m);
+  await eventually(
+    'the data from before is back',
+    waitTimeoutMs,
+    () => sql(machine, 'shop', 'TABLE broken') === '1' || undefined,
+  );
 
   await machine.ok(`volume restore -yes -backup=${good} ${postgresVolume}`);
   assertPostgresRestored(machine);

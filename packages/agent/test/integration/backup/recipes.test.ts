@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { must, systemClock } from '#base';
-import { recipeCommands } from '#model';
+import { recipeCommands, recipeProbe } from '#model';
 import { descendantsOf, readStat } from '#supervisor';
 import { killCommand } from '../../../src/drivers/docker/container/kill-command.ts';
 import { eventually, waitTimeoutMs } from '../../e2e/stage/program.ts';
@@ -69,6 +69,7 @@ function task(
     env,
     sh,
     serve,
+    probe: () => run(recipeProbe({ Recipe: recipe }) ?? []),
     dump: () => run(DumpCommand),
     restore: (dump: string) => run(RestoreCommand, dump),
   };
@@ -105,6 +106,10 @@ test(
       "Old's & own\nnewer\ntemplate0\ntemplate1\ntemplate_postgis",
     );
     assert.throws(() => fresh.restore('nonsense;'), /syntax error/);
+
+    assert.equal(old.probe(), `${old.cwd}/data\n`);
+    old.sql("\\c shop\nUPDATE pg_extension SET extname = 'timescaledb'");
+    assert.equal(old.probe(), `${old.cwd}/data\ntimescaledb\n`);
   },
 );
 

@@ -125,7 +125,23 @@ const sourceColumns: readonly Column<BackupSource>[] = [
     wide: true,
     cell: ({ Verified }) => <Time at={parseTimestamp(Verified)} />,
   },
+  {
+    key: 'restored',
+    title: strings.restored,
+    wide: true,
+    cell: (source) => source.Kind !== 'state' && <Restored source={source} />,
+  },
 ];
+
+function Restored({ source: { LastRestore: last, RehearsalObstacle } }: SourceProps): JSX.Element {
+  return (
+    <>
+      {last ? <Time at={parseTimestamp(last.Time)} /> : strings.neverRestored}{' '}
+      {last && strings.took(formatDuration(last.Duration / 1e6), last.IsRehearsal)}
+      {RehearsalObstacle && <p class="muted">{strings.notRehearsed(RehearsalObstacle)}</p>}
+    </>
+  );
+}
 
 function Status({
   source: {
@@ -137,6 +153,7 @@ function Status({
     AwaitsRebuild,
     Error: error,
     RepositoryError,
+    RehearsalError,
     Backups,
     Overdue,
     BeforeShrink,
@@ -153,7 +170,7 @@ function Status({
     (Overdue && states.overdue) ||
     (BeforeShrink && states.shrank) ||
     (Copies?.some(({ Diverged }) => Diverged) && states.diverged);
-  if (error === '' && RepositoryError === '')
+  if (error === '' && RepositoryError === '' && !RehearsalError)
     return Backups?.length && !warning ? (
       <Badge tone="good" label={states.ok} />
     ) : (
@@ -161,7 +178,7 @@ function Status({
     );
   return (
     <>
-      <Badge tone="bad" label={states.failed} /> {error || RepositoryError}
+      <Badge tone="bad" label={states.failed} /> {error || RepositoryError || RehearsalError}
     </>
   );
 }

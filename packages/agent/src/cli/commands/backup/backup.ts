@@ -38,6 +38,10 @@ Without a target, the command changes only the schedule, the retention and -node
     ...targetFlags,
     ...nodeTargetFlags,
     interval: { kind: 'duration', help: 'Time between backups, or 0 for none. At first 1h.' },
+    rehearse: {
+      kind: 'duration',
+      help: 'Time between rehearsals of each restore, as with "backup verify -rehearse". At first 0, for none.',
+    },
     'keep-last': { kind: 'int', help: 'Number of the latest backups to keep. At first 24.' },
     'keep-daily': { kind: 'int', help: 'Number of days whose last backup is kept. At first 7.' },
     'keep-weekly': { kind: 'int', help: 'Number of weeks whose last backup is kept. At first 4.' },
@@ -78,6 +82,8 @@ Without a target, the command changes only the schedule, the retention and -node
     context.ui.output(isTrial ? trialText : `Backups go to ${settings.URL}: ${scheduleText(settings)}.`);
     if (settings.NodeURL) context.ui.output(`Nodes reach the target through ${settings.NodeURL}.`);
     if (key) context.ui.output(keyText(key, settings));
+    if (flags.durationMs('rehearse') > 0 && !settings.RehearsalInterval)
+      throw new Error('-rehearse had no effect: it needs servers that are newer than 0.5.0');
     if (url === undefined || !flags.bool('first-backup')) return 0;
     const operation = await api.client.value(routes.backup.run, { body: { VolumeIDs: [] } });
     return (await followBackup(context, api, { operation })) ? 0 : 1;
@@ -114,6 +120,7 @@ async function save(
     RecoveryKey: key?.reveal() ?? '',
     TakeOver: flags.bool('take-over'),
     Interval: flags.has('interval') ? flags.durationMs('interval') * 1e6 : null,
+    ...(flags.has('rehearse') && { RehearsalInterval: flags.durationMs('rehearse') * 1e6 }),
     KeepLast: count('keep-last'),
     KeepDaily: count('keep-daily'),
     KeepWeekly: count('keep-weekly'),
@@ -154,13 +161,17 @@ To restore the cluster on an empty machine: serai restore ${URL}
 async function runOn(
   context: CommandContext,
   api: Api,
-  of: { readonly route: 'run' | 'verify'; readonly names: readonly string[]; readonly detach: boolean },
+  of: {
+    readonly route: 'run' | 'verify' | 'rehearse';
+    readonly names: readonly string[];
+    readonly detach: boolean;
+  },
 ): Promise<number> {
   const overview = await readOverview(api);
   if (!overview.Configured)
     throw new Error('The cluster has no backup target: add one with "serai backup setup"');
   const own = (overview.Sources ?? []).filter(({ Kind, NodeID, Mode, Backups }) =>
-    of.route === 'run' ? NodeID !== '' && Mode !== 'off' : Kind !== 'state' && Backups?.length,
+    of.route !== 'verify' ? NodeID !== '' && Mode !== 'off' : Kind !== 'state' && Backups?.length,
   );
   const volumes = of.names.length > 0 ? of.names.map((name) => findSource(overview, name)) : own;
   const isAll =
@@ -177,7 +188,7 @@ async function runOn(
     ? [[]]
     : [...Map.groupBy(wanted, ({ Namespace }) => Namespace).values()];
   if (selections.length === 0)
-    throw new Error(`There is no volume to ${of.route === 'run' ? 'back up' : 'verify'}`);
+    throw new Error(`There is no volume to ${of.route === 'run' ? 'back up' : of.route}`);
   let isGood = unloaded.length === 0;
   for (const selected of selections) {
     const body = { VolumeIDs: selected.map(({ ID }) => ID) };
@@ -206,8 +217,15 @@ export const verify = defineCommand({
   usage: 'backup verify [options] [volume...]',
   help: `
 Reads the backups of the named volumes back from the target, or by default all that your token may, and exits with 1 if
-any is missing or damaged. With -key-file, it first checks that your copy of the recovery key is the right one.`,
-  flags: { ...detachFlag, ...recoveryKeyFlag },
+any is missing or damaged. With -key-file, it first checks that your copy of the recovery key is the right one.
+
+With -rehearse, each volume's node also restores its newest backup into a scratch volume. A dump is loaded by a copy of
+its container without a network, and checked. The command exits with 1 if a restore fails or cannot be tried.`,
+  flags: {
+    ...detachFlag,
+    ...recoveryKeyFlag,
+    rehearse: { kind: 'bool', help: 'Also rehearse the restores. Needs the permission to run jobs.' },
+  },
   usesApi: true,
   flagsAnywhere: true,
   finishesWithoutReader: true,
@@ -223,7 +241,8 @@ any is missing or damaged. With -key-file, it first checks that your copy of the
         );
       context.ui.output('==> The recovery key is correct');
     }
-    return await runOn(context, api, { route: 'verify', names, detach: flags.bool('detach') });
+    const route = flags.bool('rehearse') ? 'rehearse' : 'verify';
+    return await runOn(context, api, { route, names, detach: flags.bool('detach') });
   },
 });
 

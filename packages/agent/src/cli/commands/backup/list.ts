@@ -47,12 +47,20 @@ Without -namespace, it covers all namespaces that your token can read.`,
 export const trialText = 'This cluster is a trial restore: it makes no backups.';
 
 /** Describes the schedule and the retention. */
-export function scheduleText({ Interval, KeepLast, KeepDaily, KeepWeekly }: BackupSettings): string {
-  const every = formatDuration(Interval / 1e6)
-    .replace(/m0s$/, 'm')
-    .replace(/h0m$/, 'h');
-  const when = Interval === 0 ? 'only on request' : `every ${every}`;
-  return `${when}, keeping the last ${KeepLast}, and one each of ${counted(KeepDaily, 'day')} and ${counted(KeepWeekly, 'week')}`;
+export function scheduleText({
+  Interval,
+  KeepLast,
+  KeepDaily,
+  KeepWeekly,
+  RehearsalInterval,
+}: BackupSettings): string {
+  const short = (ns: number): string =>
+    formatDuration(ns / 1e6)
+      .replace(/m0s$/, 'm')
+      .replace(/h0m$/, 'h');
+  const when = Interval === 0 ? 'only on request' : `every ${short(Interval)}`;
+  const rehearsals = RehearsalInterval ? `; restores are rehearsed every ${short(RehearsalInterval)}` : '';
+  return `${when}, keeping the last ${KeepLast}, and one each of ${counted(KeepDaily, 'day')} and ${counted(KeepWeekly, 'week')}${rehearsals}`;
 }
 
 function statusOf(source: BackupSource): string {
@@ -62,10 +70,26 @@ function statusOf(source: BackupSource): string {
   if (Kind !== 'state' && NodeName === '') return 'not restored';
   if (AwaitsDump) return 'dump not loaded';
   if (Mode === 'off') return 'off';
-  if (error !== '' || RepositoryError !== '') return 'failed';
+  if (error !== '' || RepositoryError !== '' || source.RehearsalError) return 'failed';
   if (source.Overdue) return 'overdue';
   if (source.BeforeShrink) return 'shrank';
   return Backups?.length ? 'ok' : 'no backup';
+}
+
+const problemsOf = ({
+  Error: error,
+  RepositoryError,
+  RehearsalError = '',
+  RehearsalObstacle = '',
+}: BackupSource): string[] =>
+  [error, RepositoryError, RehearsalError, RehearsalObstacle && `not rehearsed: ${RehearsalObstacle}`].filter(
+    Boolean,
+  );
+
+function restoredText({ LastRestore }: BackupSource, nowMs: number): string {
+  if (!LastRestore) return 'never';
+  const { Time, Duration, IsRehearsal } = LastRestore;
+  return `${formatAge(Date.parse(Time), nowMs)}, in ${formatDuration(Duration / 1e6)}${IsRehearsal ? ' (rehearsal)' : ''}`;
 }
 
 const nodeOf = ({ NodeID, NodeName }: BackupSource): string => NodeName || (NodeID === '' ? '-' : 'lost');
@@ -84,7 +108,7 @@ function overviewSections(
     ];
   });
   const errors = sources.flatMap((source) =>
-    [source.Error, source.RepositoryError].filter(Boolean).map((error) => `${sourceName(source)}: ${error}`),
+    problemsOf(source).map((error) => `${sourceName(source)}: ${error}`),
   );
   const operations = (Operations ?? [])
     .filter(({ Status }, at) => at < shownOperations || Status === 'queued' || Status === 'running')
@@ -96,6 +120,8 @@ function overviewSections(
         `${each.Canceled ? 'canceled' : each.Status}${why}`,
       ];
     });
+  const volumes = sources.filter(({ Kind, Backups }) => Kind !== 'state' && Backups?.length);
+  const restores = volumes.map((source) => [restoredText(source, nowMs), sourceName(source)]);
   const header = ['ID', 'Name', 'Kind', 'Node', 'Mode', 'Last Backup', 'Size', 'Backups', 'Status'];
   return [
     Configured ? '' : 'The cluster has no backup target: add one with "serai backup setup".',
@@ -108,6 +134,9 @@ function overviewSections(
         ])
       : '',
     rows.length > 0 ? formatList([header, ...rows]) : 'No volumes',
+    volumes.some(({ LastRestore }) => LastRestore)
+      ? formatList([['Last Restored', 'Volume'], ...restores])
+      : '',
     errors.join('\n'),
     operations.length > 0 ? formatList([['Started', 'Operation', 'Status'], ...operations]) : '',
   ].filter(Boolean);
@@ -134,7 +163,8 @@ function sourceSections(source: BackupSource, nowMs: number): string[] {
       ['Repository', source.Repository || '-'],
       ...(source.Interval ? [['Interval', formatDuration(source.Interval / 1e6)] as const] : []),
       ['Verified', verifiedMs > 0 ? formatAge(verifiedMs, nowMs) : 'never'],
-      ['Status', [statusOf(source), source.Error, source.RepositoryError].filter(Boolean).join(': ')],
+      ...(source.Kind === 'state' ? [] : [['Restored', restoredText(source, nowMs)] as const]),
+      ['Status', [statusOf(source), ...problemsOf(source)].join(': ')],
     ]),
     backups.length > 0 ? formatList([['Backup', 'Time', 'Size', 'Mode', 'Pause'], ...backups]) : 'No backups',
     copies.length > 0 ? formatList([['Kept Copy', 'Time', 'Node', 'Path'], ...copies]) : '',

@@ -14,6 +14,8 @@ import {
 } from '#state';
 import { deferredDump, dumpLoader } from '../../backup/deferred-dump.ts';
 import { restoreAgainCommand } from '../../backup/dump-waits.ts';
+import { migrationOn } from '../../backup/migration-turns.ts';
+import { asBackedUp } from '../../backup/operation.ts';
 import { backoffOf } from '../../backup/records.ts';
 import { intervalMsOf, lateness, skipReason } from '../../backup/schedule.ts';
 import {
@@ -61,10 +63,36 @@ export function backupIssues(state: StateReader): readonly Issue[] {
     ...kept,
     ...unloaded,
     ...withoutBlock(state, all),
+    ...volumes.flatMap((source) => rehearsalIssues(source, settings)),
     ...[sourceOf(state, stateSourceRow(state)), ...volumes].flatMap((source) =>
       issuesOf(state, source, settings),
     ),
   ];
+}
+
+/** The error may quote data, so it stays out of notifications. */
+function rehearsalIssues({ row }: Source, { RehearsalInterval }: BackupSettingsRow): Issue[] {
+  const label = labelOf(asBackedUp(row));
+  const argument = `-namespace=${row.Namespace} ${shellQuote(row.ID.slice(0, 8))}`;
+  const failed: Issue = {
+    kind: 'backup-unrestorable',
+    severity: 'high',
+    object: 'backup',
+    namespace: row.Namespace,
+    id: row.ID,
+    name: row.Name,
+    what: `The backup of ${label} could not be restored in a rehearsal`,
+    why: `"serai backup list ${argument}" shows the error`,
+    next: 'fix the cause, back it up, and rehearse again',
+    command: `serai backup verify -rehearse ${argument}`,
+    sinceMs: row.RehearsedMs ?? 0,
+  };
+  if (row.RehearsalError) return [failed];
+  if (!row.RehearsalObstacle || !RehearsalInterval) return [];
+
+  const what = `The restore of ${label} was not rehearsed`;
+  const next = 'remove the obstacle and rehearse again, or try a restore on another machine';
+  return [{ ...failed, kind: 'backup-unrehearsed', severity: 'low', what, why: row.RehearsalObstacle, next }];
 }
 
 const superseded = (sinceMs: number): Issue => ({
@@ -161,10 +189,11 @@ function whileBusy(state: StateReader, { row, mode }: Source): Partial<Issue> {
   const [busy] = openOperations(state, volumeLock(row.ID));
   if (!busy || row.Error !== '') return {};
   const id = busy.ID.slice(0, 8);
-  const hint =
-    busy.Kind === 'backup' && mode === 'dump'
-      ? ': its dump_command may be waiting for a lock in the database'
-      : '';
+  const migration = migrationOn(state, row);
+  const cause = migration
+    ? `it waits for the migration "${migration.TaskGroup}"`
+    : 'its dump_command may be waiting for a lock in the database';
+  const hint = busy.Kind === 'backup' && mode === 'dump' ? `: ${cause}` : '';
   return {
     why: `the ${busy.Description} (operation ${id}) has not finished${hint}`,
     next: `if it makes no progress, fix the cause, or end it with "serai operation cancel -namespace=${busy.Namespace || 'default'} ${id}"`,
@@ -227,7 +256,7 @@ function withoutTarget(state: StateReader, volumes: readonly Source[]): Issue[] 
 
 function issuesOf(state: StateReader, source: Source, settings: BackupSettingsRow): Issue[] {
   const { row } = source;
-  const label = labelOf(row);
+  const label = labelOf(asBackedUp(row));
   const isState = row.Kind === 'state';
   const argument = isState ? '' : ` ${shellQuote(row.ID.slice(0, 8))}`;
   const common = {

@@ -130,7 +130,7 @@ export function patroniImage(patroni: string): Image {
 }
 
 /** Writes the root directory of an image, with the libraries that its binaries need. */
-function writeRoot(root: string, { programs, files }: Image): void {
+export function writeRoot(root: string, { programs, files }: Pick<Image, 'programs' | 'files'>): void {
   makeRoot(root);
   const paths = globSync([...files]);
   // With --parents, cp 9.1 looks for the parents of an absolute path in its working directory.

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: MPL-2.0
+// Dumps and migrations take turns. A schema change waits for the locks of a dump, and every query then waits behind it.
+// The dump gives way as soon as a migration is placed, however its job was submitted, so no release waits.
+
+import type { Allocation, Job } from '@serai/api';
+import { findTaskGroup, isClientTerminal, runsOnce } from '#model';
+import { type BackupSourceRow, jobKey, openOperations, type StateReader } from '#state';
+import { groupsUsing, isCutOff, labelOf } from '../volumes/sources.ts';
+import { asBackedUp, type BackupRun, type Outcome } from './operation.ts';
+
+/** Number of releases that interrupt one dump before that is reported. */
+const reportedInterruptions = 3;
+
+const versionOf = (job: Job | null | undefined): string => `${job?.ID}@${job?.Version}`;
+
+/** Returns an unfinished migration of a job that uses a volume. One that has missed its deadline may hang for good. */
+export const migrationOn = (state: StateReader, row: BackupSourceRow): Allocation | undefined =>
+  groupsUsing(state, row)
+    .flatMap(({ job }) => state.allocsByJob(job.Namespace, job.ID))
+    .find(
+      (alloc) =>
+        runsOnce(findTaskGroup(alloc.Job, alloc.TaskGroup)) &&
+        !isClientTerminal(alloc) &&
+        alloc.DeploymentStatus?.Healthy !== false &&
+        !isCutOff(state, alloc.NodeID),
+    );
+
+/** Describes the dumps that the migrations of a job version have interrupted. */
+export const interruptedDumpLines = (state: StateReader, job: Job): string[] =>
+  openOperations(state)
+    .filter(
+      ({ Namespace, Data }) =>
+        Namespace === job.Namespace && (Data as Partial<Outcome>).GaveWayTo?.includes(versionOf(job)),
+    )
+    .map(({ Description }) => `The ${Description} gives way to the migration, and is repeated after it`);
+
+interface Dumping {
+  readonly row: BackupSourceRow;
+  readonly dump: (signal: AbortSignal) => Promise<void>;
+  readonly onStarved: (why: string) => Promise<void>;
+}
+
+/** Repeats a dump until no migration has interrupted it. */
+export async function dumpBetweenMigrations(
+  run: BackupRun,
+  { row, dump, onStarved }: Dumping,
+): Promise<void> {
+  const label = labelOf(asBackedUp(row));
+  const until = <T>(look: (migration: Allocation | undefined) => T | false | undefined): Promise<T> =>
+    run.until((state, watch) => {
+      watch.table('jobs').table('nodes');
+      for (const { job } of groupsUsing(state, row))
+        watch.index('allocs', 'job', jobKey(job.Namespace, job.ID));
+      return look(migrationOn(state, row));
+    });
+
+  for (;;) {
+    const running = migrationOn(run.context.store.snapshot(), row);
+    if (running) {
+      run.report(label, {
+        Step: `waiting for the migration "${running.TaskGroup}"`,
+        DoneBytes: 0,
+        TotalBytes: 0,
+      });
+      await until((migration) => !migration);
+    }
+
+    const turn = new AbortController();
+    const next = until((migration) => migration);
+    next.then(
+      () => turn.abort(),
+      () => {},
+    );
+    try {
+      return await dump(AbortSignal.any([run.signal, turn.signal]));
+    } catch (error) {
+      if (!turn.signal.aborted) throw error;
+    }
+
+    const { Job: job, TaskGroup } = await next;
+    const versions = new Set(run.stored().Data.GaveWayTo).add(versionOf(job));
+    await run.save(() => ({ GaveWayTo: [...versions].slice(-reportedInterruptions) }));
+    await run.log(`The dump of ${label} gave way to the migration "${TaskGroup}", and is repeated after it`);
+    if (versions.size >= reportedInterruptions)
+      await onStarved(
+        'releases keep interrupting its dump with migrations: pause them until it has finished',
+      );
+  }
+}

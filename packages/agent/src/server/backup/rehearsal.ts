@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: MPL-2.0
+// The operation that has a volume's node restore its newest backup on the side, and records the outcome.
+
+import type { Operation } from '@serai/api';
+import { backupFaultOf } from '#backup';
+import { AppError } from '#base';
+import {
+  type BackupSettingsRow,
+  type BackupSourceRow,
+  type OperationRow,
+  openOperations,
+  type RecordedBackup,
+  type StateReader,
+  type Tx,
+  updateBackupSource,
+  updateOperation,
+  volumeLock,
+} from '#state';
+import type { Stamp } from '../core/stamp.ts';
+import { startOperation } from '../operations/start.ts';
+import { isBackedUp, labelOf, type Source, storedSources } from '../volumes/sources.ts';
+import { NodeOrder, orderCall, orderedVolume } from './node-order.ts';
+import {
+  asBackedUp,
+  awaitWork,
+  type BackupKind,
+  type BackupRun,
+  operationOn,
+  runPermissions,
+} from './operation.ts';
+import { openTarget, targetForNodes } from './target.ts';
+
+/** Number of rehearsals that run at the same time, each on another node. */
+const rehearsalsAtOnce = 4;
+/** Milliseconds after which the schedule repeats a rehearsal that did not succeed, if its interval is longer. */
+const rehearsalRetryMs = 86_400_000;
+
+interface Args {
+  readonly ID: string;
+}
+
+type Run = BackupRun<Args>;
+
+const nodeLock = (nodeId: string): string => `rehearsal/${nodeId}`;
+
+/** The rehearsal of one volume's restore. Its node cleans up when the order ends in any way. */
+export const rehearsal: BackupKind<Args> = {
+  name: 'backup-rehearsal',
+  permissions: runPermissions,
+  steps: {
+    restore: { description: 'Restore into a scratch volume', run: (run) => awaitWork(run, rehearse(run)) },
+  },
+};
+
+/** Returns an operation that a volume's rehearsal must wait for. In the queue, it would hold up the volume's backups. */
+export const rehearsalBlocker = (state: StateReader, { row, nodeId }: Source): OperationRow | undefined =>
+  operationOn(state, [row]) ??
+  openOperations(state, nodeLock(nodeId))[0] ??
+  openOperations(state).filter(({ Kind }) => Kind === rehearsal.name)[rehearsalsAtOnce - 1];
+
+/** Returns when a volume's scheduled rehearsal is due, in Unix milliseconds, or Infinity. */
+export function rehearsalDueMs(source: Source, { RehearsalInterval }: BackupSettingsRow): number {
+  const { Backups, RehearsedMs, LastRestore } = source.row;
+  if (!RehearsalInterval || !isBackedUp(source) || Backups.length === 0) return Infinity;
+  if (RehearsedMs === undefined) return 0;
+  const hasSucceeded = LastRestore && Date.parse(LastRestore.Time) >= RehearsedMs;
+  return RehearsedMs + Math.min(RehearsalInterval / 1e6, hasSucceeded ? Infinity : rehearsalRetryMs);
+}
+
+/** Starts the rehearsal of a volume's restore. */
+export function startRehearsal(tx: Tx, { row, nodeId }: Source, stamp: Stamp): Operation {
+  updateBackupSource(tx, row, () => ({ RehearsedMs: stamp.nowMs }));
+  const request = {
+    kind: rehearsal,
+    namespace: row.Namespace,
+    description: `rehearsal of ${labelOf(asBackedUp(row))}`,
+    locks: [volumeLock(row.ID), nodeLock(nodeId)],
+    args: { ID: row.ID },
+    by: null,
+  };
+  return startOperation(tx, request, stamp);
+}
+
+async function rehearse(run: Run): Promise<void> {
+  const { store, clock } = run.context;
+  const [source] = storedSources(store.snapshot(), [run.args.ID]);
+  if (!source) throw new AppError('not-found', 'the volume no longer exists');
+  const label = labelOf(asBackedUp(source.row));
+  const [backup] = source.row.Backups;
+  if (!backup) throw new AppError('not-found', `${label} was not rehearsed: it has no backup`);
+  const record = (change: Partial<BackupSourceRow>): Promise<void> =>
+    run.save((tx) => void updateBackupSource(tx, source.row, () => ({ RehearsalObstacle: '', ...change })));
+
+  const beganMs = clock.monotonicMs();
+  const notes = await restoreOnNode(run, source, backup).catch(async (error: unknown) => {
+    const { code, message } = AppError.from(error);
+    if (backupFaultOf(error) === 'not-restorable') {
+      const RehearsalError = `backup ${backup.ID} could not be restored: ${message}`;
+      await record({ RehearsalError });
+      throw new AppError('invalid', `${label}: ${RehearsalError}`);
+    }
+    const RehearsalObstacle = code === 'unsupported' ? `${message} (rehearsals need Serai 0.6.0)` : message;
+    await record({ RehearsalObstacle });
+    throw new AppError('unavailable', `${label} was not rehearsed: ${RehearsalObstacle}`);
+  });
+
+  const Duration = Math.round(clock.monotonicMs() - beganMs) * 1e6;
+  await record({
+    RehearsalError: '',
+    LastRestore: { Backup: backup.ID, Time: clock.nowIso(), Duration, IsRehearsal: true },
+  });
+  await run.log(`Backup ${backup.ID} of ${label} restores: ${notes.join('; ')}`);
+}
+
+async function restoreOnNode(
+  run: Run,
+  { row, nodeId }: Source,
+  { ID, Mode }: RecordedBackup,
+): Promise<readonly string[]> {
+  if (nodeId === '') throw new AppError('not-found', 'it was deleted');
+  if (row.ReplicaOf && Mode === 'dump')
+    throw new AppError(
+      'invalid',
+      'a member of a replicated database needs a network to start: use "serai restore -trial"',
+    );
+
+  const open = openTarget(run.context);
+  using order = await NodeOrder.start(
+    {
+      NodeID: nodeId,
+      Action: 'rehearse',
+      Volumes: [orderedVolume(row, open)],
+      Target: targetForNodes(open),
+      Backup: ID,
+      Mode,
+    },
+    orderCall(run, labelOf(asBackedUp(row))),
+  );
+  if (Mode === 'dump') {
+    // The lock keeps the repository from being pruned during the download. Backups go on during the load.
+    await order.until('staged');
+    await run.save((tx) => void updateOperation(tx, run.id, { Locks: [nodeLock(nodeId)] }));
+  }
+  return (await order.until('done'))[0]?.Notes ?? [];
+}

@@ -20,6 +20,8 @@ const trackedFileSystems = [0xef53, 0x58465342, 0x9123683e];
 const marginMs = 5_000;
 /** Milliseconds by which the wall clock may be set before a mark is void. */
 const clockStepMs = 1_000;
+/** Bytes of freshly written files from which waiting out the margin is better than reading them twice. */
+const freshBytes = 16 * 1024 * 1024;
 
 /** Marks the present moment. Returns undefined if the volume's file system can't be relied on to show changes. */
 export async function markChanges({ path, signal, clock }: VolumeRun): Promise<ChangeMark | undefined> {
@@ -28,6 +30,24 @@ export async function markChanges({ path, signal, clock }: VolumeRun): Promise<C
   const mark = { wallMs: clock.nowMs(), monotonicMs: clock.monotonicMs() };
   await syncFileSystem({ path, signal, clock });
   return mark;
+}
+
+/** Like `markChanges`, but if much was just written, it first waits until that no longer counts as a change. */
+export async function markSettled(run: VolumeRun): Promise<ChangeMark | undefined> {
+  const { clock, signal } = run;
+  const mark = await markChanges(run);
+  if (!mark) return undefined;
+
+  let bytes = 0;
+  const onLine = (size: string): void => {
+    bytes += Number(size);
+  };
+  const argv = ['find', volumeName, '-type', 'f', ...changedTest(mark, clock), '-printf', '%s\\n'];
+  await runCommand({ ...onVolume(run, 'read', argv), onLine }, clock);
+  if (bytes < freshBytes) return mark;
+
+  await clock.sleep(marginMs, signal);
+  return await markChanges(run);
 }
 
 /** Returns the test of `find` for what may have changed since a mark. Without a valid mark, that is everything. */

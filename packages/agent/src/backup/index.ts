@@ -3,7 +3,7 @@
 // replacing a volume's contents. Must not know about the cluster state, RPC or task runners.
 
 export { packVolume, unpackVolume } from './archive.ts';
-export { type ChangeMark, exposeChanges, isUnchanged, markChanges } from './change-mark.ts';
+export { type ChangeMark, exposeChanges, isUnchanged, markSettled } from './change-mark.ts';
 export type { VolumeRun } from './command.ts';
 export { receivePass, sendAhead, sendRest } from './copy-pass.ts';
 export { backupError, backupFaultOf } from './faults.ts';

@@ -7,7 +7,7 @@ import type { CommandResult } from './command.ts';
 import type { BackupFault } from './faults.ts';
 
 /** The failures of restic that callers react to. */
-type ResticFault = 'no-repository' | 'wrong-key' | 'locked' | 'partial' | 'other' | BackupFault;
+type ResticFault = 'no-repository' | 'no-snapshot' | 'wrong-key' | 'locked' | 'partial' | 'other' | BackupFault;
 
 const noSpace = /no space left|quota exceeded|insufficient storage|storage ?(is )?full|no free volumes/i;
 
@@ -21,6 +21,7 @@ const retryNote = /^.+? returned error, retrying after \S+: /;
 const causes: readonly (readonly [RegExp, ResticFault, string])[] = [
   [/wrong password or no key found/, 'wrong-key', 'the recovery key does not open the backups in the target'],
   [/repository is already locked/, 'locked', 'another restic process has locked the repository'],
+  [/no matching ID found/, 'no-snapshot', 'the target no longer has this backup'],
   [noSpace, 'target-full', 'the backup target is full'],
   [/401 Unauthorized/, 'target-denied', 'the REST server denied the login'],
   [/Host key verification failed/, 'other', "the backup target's host key is not among the known hosts"],

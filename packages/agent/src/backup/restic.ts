@@ -58,7 +58,7 @@ interface BackupOptions {
   readonly tags: readonly string[];
   /** Reads all files. A file that was changed through `mmap` can keep its size and times. */
   readonly force?: boolean;
-  /** The snapshot whose files are not read again if their times are the same. */
+  /** The snapshot whose files are not read again if their times are the same. If it has expired, all are read. */
   readonly parent?: string | undefined;
   readonly hold?: ResticHold | undefined;
   /** Accepts that files vanish or can't be read. */
@@ -139,8 +139,9 @@ export class Restic {
   async backup(
     repository: Repository,
     input: BackupInput,
-    { tags, force, parent, hold, mayBePartial, discard, onProgress, signal }: BackupOptions,
+    options: BackupOptions,
   ): Promise<{ readonly id: string; readonly bytes: number }> {
+    const { tags, force, parent, hold, mayBePartial, discard, onProgress, signal } = options;
     const made = { id: '', bytes: 0 };
     const files = { done: 0, seen: 0 };
     // Unchanged files are not read, so the kernel's counters hardly show them.
@@ -173,6 +174,8 @@ export class Restic {
         ? this.#runHeld(repository, args, { ...invocation, hold })
         : this.#run(repository, args, invocation));
     } catch (error) {
+      if (parent && !hold && hasResticFault(error, 'no-snapshot'))
+        return await this.backup(repository, input, { ...options, parent: undefined, force: true });
       if (!hasResticFault(error, 'partial')) throw error;
       if (mayBePartial) return made;
       await (discard ? discard(made.id) : this.discard(repository, made.id, signal));

@@ -82,6 +82,8 @@ function scene(Mode: string, unchanged: boolean[] = [], RESTUsername = '', Recip
     trackChanges: async () => ({
       isUnchanged: async () => unchanged.shift() ?? false,
       expose: async () => true,
+      parent: undefined,
+      keepAsParent: async () => {},
     }),
     freezer: {
       whileFrozen: async (_files, _limit, work) => {

@@ -3,7 +3,8 @@
 
 import { BackupOrderResult, make, type OrderedVolume } from '@serai/api';
 import { backupFaultOf, hasResticFault, incompleteTag, type Restic, type ResticHold } from '#backup';
-import { AppError, retry, unlessAborted } from '#base';
+import { AppError, must, retry, unlessAborted } from '#base';
+import type { Changes } from './change-tracker.ts';
 import { isEarlyDump, withDump } from './dump.ts';
 import { awaitRecovery, type PauseDependencies, whilePaused, writersOf } from './pause.ts';
 import { type RunningOrder, repositoryOf } from './session.ts';
@@ -16,24 +17,17 @@ export interface LocatedVolume extends OrderedVolume {
   readonly path: string;
 }
 
-/** The changes of a volume since some moment. */
-interface Changes {
-  readonly isUnchanged: () => Promise<boolean>;
-  /** Makes all of them visible to restic, and returns whether that worked. */
-  readonly expose: () => Promise<boolean>;
-}
-
 interface BackupDependencies extends PauseDependencies {
   readonly restic: Pick<Restic, 'backup' | 'discard'>;
   /** Returns undefined if the changes of this directory can't be found. */
-  readonly trackChanges: (path: string) => Promise<Changes | undefined>;
+  readonly trackChanges: (volume: LocatedVolume) => Promise<Changes | undefined>;
 }
 
 /** A volume to read. With a `parent` snapshot, only the files that differ from it are read. */
 interface Reading {
   readonly volume: LocatedVolume;
   readonly parent?: string | undefined;
-  /** Since before the parent was made. */
+  /** Since before this backup first read the volume. */
   readonly changes?: Changes | undefined;
 }
 
@@ -72,7 +66,7 @@ class VolumeBackup {
     const { order, signal } = this.#run;
     const volumes = this.#volumes;
     if (order.Mode === 'live') {
-      for (const volume of volumes) await this.#store({ volume }, { text: 'copying', signal });
+      for (const volume of volumes) await this.#readOnce(volume, signal);
       return this.#results('live', 0);
     }
     const running = writersOf(this.#deps, volumes).filter(({ task }) => task.isRunning);
@@ -95,20 +89,38 @@ class VolumeBackup {
 
   async #readUnused(mode: string): Promise<number> {
     return await this.#whilePaused(mode, this.#run.signal, async (signal) => {
-      for (const volume of this.#volumes) await this.#store({ volume }, { text: 'copying', signal });
+      for (const volume of this.#volumes) await this.#readOnce(volume, signal);
     });
   }
 
-  /** Reads everything while the tasks run, which leaves only what has changed since for the pause. Returns its length. */
+  async #readOnce(volume: LocatedVolume, signal: AbortSignal): Promise<void> {
+    const changes = await unlessAborted(this.#deps.trackChanges(volume), signal);
+    const reading = { volume, parent: changes?.parent, changes };
+    await this.#store(reading, { text: 'copying', signal });
+    await this.#prepareNext(reading, signal);
+  }
+
+  /** Lets the next backup skip the files that did not change during this one, and have not changed since. */
+  async #prepareNext(reading: Reading, signal: AbortSignal): Promise<void> {
+    if (reading.changes && (await unlessAborted(reading.changes.expose(), signal)))
+      await this.#keepAsParent(reading);
+  }
+
+  async #keepAsParent({ volume, changes }: Reading): Promise<void> {
+    await changes?.keepAsParent(must(this.#made.get(volume), 'snapshot of the volume').id);
+  }
+
+  /** Uploads while the tasks run, which leaves only what has changed since for the pause. Returns its length. */
   async #readInUse(mode: string): Promise<number> {
     const { order, signal, step } = this.#run;
     const ahead: Reading[] = [];
     for (const volume of this.#volumes) {
       const onProgress = step('uploading changes');
-      const changes = await this.#deps.trackChanges(volume.path);
+      const changes = await this.#deps.trackChanges(volume);
       const options = {
         tags: [incompleteTag],
-        force: changes !== undefined,
+        force: changes !== undefined && !changes.parent,
+        parent: changes?.parent,
         mayBePartial: true,
         onProgress,
         signal,
@@ -121,7 +133,10 @@ class VolumeBackup {
       ahead.push({ volume, parent: id, changes });
     }
     // A task that must be stopped may have data that it writes only then.
-    if (mode === 'freeze' && (await this.#readIfUnchanged(ahead))) return 0;
+    if (mode === 'freeze' && (await this.#readIfUnchanged(ahead))) {
+      for (const each of ahead) await this.#keepAsParent(each);
+      return 0;
+    }
     const readings: Reading[] = [];
     for (const each of ahead) readings.push((await each.changes?.expose()) ? each : { volume: each.volume });
     return await this.#readPaused(mode, readings);
@@ -169,6 +184,7 @@ class VolumeBackup {
             throw new AppError('unavailable', 'the changed files could not be marked for the backup');
         paused.resolve();
         await unlessAborted(Promise.all(stored), limited);
+        for (const each of readings) await this.#prepareNext(each, limited);
       });
     } catch (error) {
       fail(error);

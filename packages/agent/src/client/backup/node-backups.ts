@@ -5,17 +5,7 @@ import { createReadStream } from 'node:fs';
 import { mkdir, open, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type BackupOrder, BackupOrderResult, make, type OrderedVolume } from '@serai/api';
-import {
-  exposeChanges,
-  Freezer,
-  isUnchanged,
-  markChanges,
-  packVolume,
-  Restic,
-  unpackVolume,
-  type VolumeRun,
-  VolumeStore,
-} from '#backup';
+import { Freezer, packVolume, Restic, unpackVolume, type VolumeRun, VolumeStore } from '#backup';
 import { AppError, type Clock, type Logger, type Random } from '#base';
 import type { RpcStream } from '#rpc';
 import type { HostVolumes } from '#volumes';
@@ -23,6 +13,7 @@ import type { ClientOptions, TaskDrivers } from '../options.ts';
 import { hostVolumesDirectory } from '../volumes/open.ts';
 import type { VolumeGate } from '../volumes/volume-gate.ts';
 import { backUpVolumes, type LocatedVolume } from './back-up.ts';
+import { ChangeTracker } from './change-tracker.ts';
 import { loadDump } from './dump.ts';
 import { NodeVolumes } from './node-volumes.ts';
 import { recipeProblems } from './recipe-problems.ts';
@@ -46,6 +37,7 @@ interface NodeBackupsDependencies {
 export class NodeBackups {
   readonly #deps: NodeBackupsDependencies;
   readonly #restic: Restic;
+  readonly #changes: ChangeTracker;
   readonly #freezer: Freezer;
   readonly #store: VolumeStore;
   readonly #volumes: NodeVolumes;
@@ -61,6 +53,7 @@ export class NodeBackups {
     const directory = join(options.stateDir, 'backup');
     this.#deps = dependencies;
     this.#restic = new Restic(join(directory, 'restic'), dependencies);
+    this.#changes = new ChangeTracker(join(directory, 'parents'), dependencies);
     this.#freezer = new Freezer(join(directory, 'frozen'), dependencies);
     this.#store = new VolumeStore(hostVolumesDirectory(options), dependencies);
     this.#volumes = new NodeVolumes({ ...dependencies, host: dependencies.volumes, store: this.#store });
@@ -85,6 +78,7 @@ export class NodeBackups {
   async start(): Promise<void> {
     await this.#freezer.thawLeftovers();
     await this.#rehearsals.removeCopy();
+    await this.#changes.forgetEarlierBoots();
     await this.#store.recover();
     const expiry = this.#deps.clock.every(86_400_000, () => void this.#store.expireStages(), { unref: true });
     this.#stopping.signal.addEventListener('abort', () => expiry.cancel());
@@ -156,11 +150,8 @@ export class NodeBackups {
       if (path === undefined) missing.push(make(BackupOrderResult, { VolumeID: volume.ID, Missing: true }));
       else located.push({ ...volume, path });
     }
-    const trackChanges = async (path: string) => {
-      const run = await this.#runOn(path, session.signal);
-      const mark = await markChanges(run);
-      return mark && { isUnchanged: () => isUnchanged(run, mark), expose: () => exposeChanges(run, mark) };
-    };
+    const trackChanges = async ({ path, Repository }: LocatedVolume) =>
+      await this.#changes.track(await this.#runOn(path, session.signal), Repository);
     const deps = { ...this.#deps, restic: this.#restic, freezer: this.#freezer, trackChanges };
     return [...(await backUpVolumes(session, located, deps)), ...missing];
   }

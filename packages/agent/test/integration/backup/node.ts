@@ -92,3 +92,7 @@ while letter := os.read(0, 1):
     await once(child.stdout, 'data');
   };
 }
+
+/** Returns the bytes that a process and the children that it has waited for have read, from a disk or not. */
+export const bytesReadBy = (procDirectory: string): number =>
+  Number(/^rchar: (\d+)/m.exec(fs.readFileSync(join(procDirectory, 'io'), 'utf8'))?.[1]);

@@ -11,11 +11,13 @@ import { type Clock, systemClock } from '#base';
 import { mockAlloc, mockJob, mockTask, mockTaskGroup } from '#testing';
 import type { BackedUpAlloc } from '../../../src/client/backup/volume-tasks.ts';
 import { peerProgram } from '../../e2e/stage/peers.ts';
-import { mapFile, settle, testNode, skip as unfit } from './node.ts';
+import { bytesReadBy, mapFile, settle, testNode, skip as unfit } from './node.ts';
 
 const restic = process.env['RESTIC_PROGRAM'] ?? peerProgram('restic') ?? '';
 const sftpServer = '/usr/lib/openssh/sftp-server';
 const skip = unfit || (!(restic && fs.existsSync(sftpServer)) && 'needs restic and an SFTP server');
+const largeBytes = 64 * 2 ** 20;
+const slow = skip || (process.env['SERAI_TEST_FULL'] !== '1' && 'runs with SERAI_TEST_FULL=1');
 
 /** A node with a writer whose cgroup is a plain file. Its `ssh` starts an SFTP server directly. */
 function scene(t: TestContext, clock: Clock = systemClock) {
@@ -46,9 +48,17 @@ function scene(t: TestContext, clock: Clock = systemClock) {
     });
   plain('init');
   const Target = make(BackupTargetSpec, { URL: `sftp:backup@target.invalid:${root}` });
-  const backUp = () => node.run({ Action: 'backup', Mode: 'freeze', MaxPause: hour, Target });
+  const backUp = (Mode = 'freeze') => node.run({ Action: 'backup', Mode, MaxPause: hour, Target });
+  /** Makes a backup, and returns how many times it has read `largeBytes`. */
+  const timesRead = async (mode?: string): Promise<number> => {
+    const before = bytesReadBy('/proc/self');
+    assert.equal((await backUp(mode)).error, '');
+    return (bytesReadBy('/proc/self') - before) / largeBytes;
+  };
   return {
     ...node,
+    task,
+    timesRead,
     hooks,
     plain,
     setSsh,
@@ -86,17 +96,53 @@ test('the pause reads only changed files, but all that were written through mmap
   // Older versions store no statistics.
   if (!/^restic 0\.1[4-6]\./.test(plain('version')))
     assert.match(plain('cat', 'snapshot', id), /"files_unmodified": 1,/);
+
+  // Its page is still dirty, so this write sets no time. A live backup has no second reading that could notice it.
+  await busy('c');
+  assert.equal(plain('dump', (await backUp('live')).result?.Backup ?? '', '/data/busy'), 'c');
 });
 
-test('an unchanged volume is not frozen, and its sparse file is restored sparse', { skip }, async (t) => {
-  const { path, sh, backUp, cgroupState, run, Target } = scene(t);
+test('an unchanged volume is not frozen or read again, and is restored sparse', { skip }, async (t) => {
+  const { path, sh, backUp, cgroupState, run, restart, timesRead, Target } = scene(t);
   sh('truncate -s 64M sparse; touch -d @1000 sparse');
-  await settle();
   const { result, error } = await backUp();
   assert.deepEqual([error, result?.Pause, cgroupState()], ['', 0, '']);
   assert.equal((await run({ Action: 'stage', Backup: result?.Backup ?? '', Target })).outcome, 'staged');
   const { size, blocks, mtimeMs } = fs.statSync(join(path, '../staging/stage-0000aaaa/contents/sparse'));
   assert.deepEqual([size, blocks < 1000, mtimeMs], [64 * 2 ** 20, true, 1e6]);
+
+  await restart();
+  assert.ok((await timesRead()) <= 0.05);
+});
+
+test('every mode skips unchanged files, unless it has no parent to trust', { skip: slow }, async (t) => {
+  const { root, sh, task, plain, timesRead, restart } = scene(t);
+  sh(`truncate -s ${largeBytes} large`);
+  assert.equal(Math.floor(await timesRead()), 1);
+
+  sh('echo rows >rows');
+  assert.ok((await timesRead()) <= 0.05, 'with a pause');
+  assert.ok((await timesRead('live')) <= 0.05, 'live');
+  task.isRunning = false;
+  assert.ok((await timesRead()) <= 0.05, 'unused');
+
+  plain('forget', ...fs.readdirSync(join(root, 'repository/snapshots')));
+  assert.ok((await timesRead()) >= 1, 'after the parent has expired');
+
+  sh('cd ../backup/parents; mv * earlier-boot');
+  await restart();
+  assert.equal(sh('ls ../backup/parents'), '');
+  assert.ok((await timesRead()) >= 1, 'after a reboot');
+});
+
+test('a volume on tmpfs, whose times hide mapped writes, is always read in full', { skip: slow }, async (t) => {
+  const { path, sh, timesRead } = scene(t);
+  const memory = fs.mkdtempSync('/dev/shm/serai-volume-');
+  t.after(() => fs.rmSync(memory, { recursive: true }));
+  fs.symlinkSync(memory, path);
+  sh(`truncate -s ${largeBytes} large`);
+
+  for (const mode of ['live', 'live', 'freeze']) assert.ok((await timesRead(mode)) >= 1, mode);
 });
 
 // pausedStallTimeoutMs

@@ -64,6 +64,7 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'maxKeptBackups',
     'maxBackupPauseMs',
     'maxBackupsAtOnce',
+    'maxBackupDownloads',
     'maxRunningBackups',
     'maxUnattendedMs',
     'movePullTimeoutMs',

@@ -7,7 +7,14 @@ import type { CommandResult } from './command.ts';
 import type { BackupFault } from './faults.ts';
 
 /** The failures of restic that callers react to. */
-type ResticFault = 'no-repository' | 'no-snapshot' | 'wrong-key' | 'locked' | 'partial' | 'other' | BackupFault;
+type ResticFault =
+  | 'no-repository'
+  | 'no-snapshot'
+  | 'wrong-key'
+  | 'locked'
+  | 'partial'
+  | 'other'
+  | BackupFault;
 
 const noSpace = /no space left|quota exceeded|insufficient storage|storage ?(is )?full|no free volumes/i;
 

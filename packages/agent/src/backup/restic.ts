@@ -18,6 +18,7 @@ import {
 import { backupError } from './faults.ts';
 import { prepareCache } from './restic-cache.ts';
 import { hasResticFault, resticError, retryWatcher } from './restic-errors.ts';
+import { dumpName, packSnapshotPath, type SnapshotPath } from './snapshot-archive.ts';
 import { untilAtGate } from './start-gate.ts';
 import { targetAccess, targetKind } from './target.ts';
 
@@ -78,7 +79,6 @@ type Invocation = Pick<
 };
 
 const idDigits = 8;
-const dumpName = 'dump';
 /** Timeout in milliseconds for creating a backup repository or listing its snapshots. After it, the target counts as unreachable. */
 const resticQueryTimeoutMs = 120_000;
 /** Timeout in milliseconds for a backup to make any progress while tasks are paused. After it, they resume, and it fails. */
@@ -222,6 +222,15 @@ export class Restic {
     how: Pick<Invocation, 'onOutput' | 'signal'>,
   ): Promise<void> {
     await this.#run(repository, ['dump', '--no-lock', id, `/${dumpName}`], how);
+  }
+
+  /** Passes a file or directory in a snapshot to `send`, as a tar archive. */
+  async pack(
+    repository: Repository,
+    wanted: SnapshotPath,
+    { send, signal }: { readonly send: (chunk: Buffer) => Promise<void>; readonly signal: AbortSignal },
+  ): Promise<void> {
+    await packSnapshotPath((args, how) => this.#run(repository, args, { ...how, signal }), wanted, send);
   }
 
   /** Tries to remove a snapshot that must not count, so that nobody takes it for the latest backup. */

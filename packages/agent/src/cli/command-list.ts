@@ -80,6 +80,7 @@ export const commandList: Readonly<Record<string, Group | string | readonly [str
   'audit search': ['Search an audit log', () => import('./commands/audit/search.ts')],
   'audit verify': ['Verify the integrity of an audit log', () => import('./commands/audit/verify.ts')],
   backup: group('Back up the cluster state and volumes', () => import('./commands/backup/backup.ts')),
+  'backup cp': ['Copy files from a backup to this machine', () => import('./commands/backup/cp.ts')],
   'backup dismiss': 'Let the kept data of a volume expire',
   'backup list': ['List the backups', () => import('./commands/backup/list.ts')],
   'backup run': 'Make a backup now',

@@ -8,7 +8,7 @@ export { type ComposeKeyRule, composeKeys, concealedKeys, publicKeys } from './c
 export { convertPastedCompose } from './convert/pasted.ts';
 export { defaultCpuMhz } from './convert/service.ts';
 export type { ConvertedStack } from './convert/stack.ts';
-export { copyFromContainer, copyIntoContainer } from './copy/copy.ts';
+export { copyFromBackup, copyFromContainer, copyIntoContainer } from './copy/copy.ts';
 export { readLocalDockerSettings } from './docker/local-settings.ts';
 export {
   composeEnvFiles,

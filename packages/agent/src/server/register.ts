@@ -48,6 +48,7 @@ import { machineEndpoints } from './machines/endpoints.ts';
 import { meshEndpoints } from './mesh/endpoints.ts';
 import { importEndpoints } from './migrate/import-endpoint.ts';
 import { hasJwt, withNodeSecret } from './migrate/node-identity.ts';
+import { downloadEndpoint } from './moves/download.ts';
 import { moveEndpoints } from './moves/endpoints.ts';
 import { namespaceEndpoints } from './namespaces/namespace-endpoints.ts';
 import { networkEndpoints } from './network/endpoints.ts';
@@ -159,6 +160,7 @@ export function serverStreams(context: ServerContext): readonly StreamEndpoint[]
     imageUploadEndpoint(context),
     ...clientForwardStreams(context),
     backupStream(context),
+    downloadEndpoint(context),
     ...eventEndpoints(context),
     ...agentStreams(context),
   ];

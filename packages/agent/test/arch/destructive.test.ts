@@ -18,7 +18,7 @@ const harmlessCommands = list(`
   audit credentials,
   acl token self, acl token update, acl who, agent, agent-info, alloc checks, alloc exec, alloc fs, alloc logs,
   alloc port-forward, alloc restart, alloc signal, alloc status, alloc stop, attention, audit posture, audit search,
-  audit verify, backup list, backup run, backup verify, ca import, ca status, cert list, check, completion,
+  audit verify, backup cp, backup list, backup run, backup verify, ca import, ca status, cert list, check, completion,
   compose build, compose config, compose cp, compose exec, compose logs, compose ls, compose ps, compose pull,
   compose env list, compose env set, compose env unset,
   compose rollback, compose run, compose scale, compose start, compose up, compose kill, compose version,

@@ -69,7 +69,12 @@ async function measure(on: Newcomer, line: string, program?: string) {
   const seconds = (performance.now() - startMs) / 1000;
   const { Operations } = JSON.parse(await serai(on, 'backup list -json', program)) as BackupOverview;
   const agentMb = Number(/^VmHWM:\s+(\d+)/m.exec(readFileSync(`${agent}/status`, 'utf8'))?.[1]) * 0.001024;
-  return { seconds, pause: (Operations?.[0]?.Pause ?? 0) / 1e9, agentMb, readBytes: bytesReadBy(agent) - readBefore };
+  return {
+    seconds,
+    pause: (Operations?.[0]?.Pause ?? 0) / 1e9,
+    agentMb,
+    readBytes: bytesReadBy(agent) - readBefore,
+  };
 }
 
 /** Returns the seconds that restic takes for the calls of a volume's first backup. */
@@ -168,7 +173,11 @@ test('large volumes', { skip: sizesGb.length === 0 }, async (t) => {
     const direct = directSeconds(volumes[at] ?? '', first);
     const backup = await measure(first, `backup run data${at}`);
     const { readBytes } = await measure(first, `backup run data${at}`);
-    report({ what: `Read by the first backup of ${gigabytes} GB`, value: backup.readBytes / 1e6, unit: 'MB' });
+    report({
+      what: `Read by the first backup of ${gigabytes} GB`,
+      value: backup.readBytes / 1e6,
+      unit: 'MB',
+    });
     report({
       what: `Read by a backup of ${gigabytes} GB, unchanged`,
       value: readBytes / 1e6,

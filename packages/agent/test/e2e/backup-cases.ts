@@ -181,8 +181,29 @@ async function backUpToS3({ url, orders }: Scene): Promise<void> {
     `--target=${directory}/plain`,
   ];
   execFileSync(restic, args, { env: { ...s3Credentials, RESTIC_PASSWORD }, cwd: directory });
+  // Opening the database may roll a transaction back.
+  fs.copyFileSync(join(directory, 'plain/data/db'), join(directory, 'plain.db'));
   assertRows(join(directory, 'plain/data'), before);
   assert.ok(fs.lstatSync(join(directory, 'plain/data/link')).isSymbolicLink());
+}
+
+async function copyAsTenants({ shop, lab, id }: Scene): Promise<void> {
+  const rules = 'namespace "shop" { capabilities = ["host-volume-read", "host-volume-write"] }';
+  await machine.ok(`acl policy apply no-mount ${machine.file('no-mount.hcl', rules)}`);
+  const { stdout } = await machine.serai('acl token create -policy=no-mount -json');
+  const noMount = {
+    env: { ...shop.env, NOMAD_TOKEN: (JSON.parse(stdout) as { SecretID: string }).SecretID },
+  };
+  const request = `operator api -X POST /v1/backup/download/${id}?namespace=lab`;
+
+  const [foreign] = await Promise.all([
+    machine.serai(request, { ...lab, input: '{"Path":"db"}' }),
+    machine.ok('backup cp orders:db copied.db', shop),
+    fails('backup cp orders:db denied.db', /Permission denied/, noMount),
+  ]);
+  assert.match(foreign.stdout + foreign.stderr, /volume not found/);
+  execFileSync('cmp', ['copied.db', 'plain.db'], { cwd: directory });
+  assert.match(await machine.ok('audit search -json -operation=backup.download'), new RegExp(id));
 }
 
 async function restoreAsTenants({ shop, lab, id, orders, results }: Scene): Promise<void> {
@@ -339,6 +360,7 @@ async function restoreCluster({ id, results }: Scene): Promise<void> {
 
 const steps: readonly (readonly [name: string, run: (scene: Scene) => Promise<void>, isLong?: boolean])[] = [
   ['a backup to S3 is consistent, and opens without Serai', backUpToS3],
+  ['a tenant copies a file from the backup of a volume that it may mount', copyAsTenants],
   ['tenants restore their own volumes only, and what is replaced is kept', restoreAsTenants],
   ['a task thaws when the agent is killed, and earlier backups stay whole', killWhileFrozen],
   ['a wrong key changes nothing, and the right one also opens a new SFTP target', changeToSftp],

@@ -252,6 +252,14 @@ export const VolumeRestore = struct('VolumeRestore', {
 /** A request to restore a backup or kept copy as a new host volume. It has its own route, since 0.4.0 would ignore `As`. */
 export const VolumeClone = struct('VolumeClone', { VolumeID: str, Node: str, Backup: str, As: str });
 
+/** A request for a file or directory of a volume's backup. */
+export const BackupDownload = struct('BackupDownload', {
+  /** The ID of a backup. Defaults to the newest. */
+  Backup: str,
+  /** Relative to the volume's root. A dump is the file `dump`. */
+  Path: str,
+});
+
 /** A request to stop keeping a volume's diverged copies, its backup from before a shrink, or its lost data. */
 export const VolumeDismissal = struct('VolumeDismissal', {
   VolumeID: str,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import {
+  BackupDownload,
   BackupOperation,
   BackupOverview,
   BackupSelection,
@@ -17,6 +18,7 @@ import { Operation } from '../objects/operation.ts';
 import {
   Backup_Clone,
   Backup_Dismiss,
+  Backup_Download,
   Backup_Drain,
   Backup_GetOperation,
   Backup_List,
@@ -28,9 +30,9 @@ import {
   Backup_Setup,
   Backup_Verify,
 } from '../rpc/backup.ts';
-import { routeGroup } from './declare.ts';
+import { route, routeGroup } from './declare.ts';
 import { forward, found } from './forward.ts';
-import { body, json, policyBodyBytes } from './route.ts';
+import { body, byteResponse, json, policyBodyBytes } from './route.ts';
 
 /** HTTP route declarations for backups, and for restoring and moving volumes. */
 export const backupRoutes = routeGroup('backup', {
@@ -95,6 +97,13 @@ export const backupRoutes = routeGroup('backup', {
     response: json(BackupOperation),
     args: ({ body }) => ({ Clone: body }),
     result: (reply) => reply.Operation,
+  }),
+  download: route({
+    by: Backup_Download,
+    path: '/v1/backup/download/:id',
+    request: body(BackupDownload),
+    response: byteResponse,
+    security: { audit: 'critical' },
   }),
   drain: forward({
     by: Backup_Drain,

@@ -29,7 +29,7 @@ import {
   writeMeta,
   writeRequest,
 } from './method.ts';
-import { RpcErrorFrame } from './stream-frames.ts';
+import { RpcErrorFrame, StreamErrWrapper } from './stream-frames.ts';
 
 /** The permissions for backups, which handlers check per volume or for the cluster as a whole. */
 export const backupPermissions = {
@@ -96,6 +96,13 @@ export const Backup_MoveVolume = method('Backup.MoveVolume', toReplace, {
 export const Backup_Clone = method('Backup.Clone', toReplace, {
   request: struct('VolumeCloneRequest', { Clone: VolumeClone, ...writeRequest }),
   reply: started,
+});
+
+/** Streams a file or directory of a backup as a tar archive, which has its end marker only if it is complete. */
+export const Backup_Download = streamMethod('Backup.Download', atLeader({ ...toReplace, rate: 'stream' }), {
+  request: struct('BackupDownloadRequest', { VolumeID: str, Backup: str, Path: str, ...writeRequest }),
+  receive: StreamErrWrapper,
+  failure: 'wrapper',
 });
 
 /** RPC that lets the data expire that is kept of a volume until someone decides. */

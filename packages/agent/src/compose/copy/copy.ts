@@ -6,14 +6,14 @@ import { once } from 'node:events';
 import { lstat, realpath, stat } from 'node:fs/promises';
 import { basename, join, posix, resolve } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
-import { AppError } from '#base';
+import { AppError, readForeignTar, readTar } from '#base';
 import { packLocalPath, unpackLocally } from './local-archive.ts';
 
 type Sink = (chunk: string | Uint8Array) => Promise<void>;
 
 /** One copy between this machine and a container. */
 interface Copy {
-  /** Runs a command in the container as root, and returns its exit code. */
+  /** Runs a command in the container, and returns its exit code. */
   readonly exec: (
     words: readonly string[],
     streams?: { readonly input?: Readable; readonly write?: Sink },
@@ -24,6 +24,8 @@ interface Copy {
   readonly keepsOwners: boolean;
   readonly followsLink: boolean;
 }
+
+type Paths = Pick<Copy, 'cwd' | 'from' | 'to'>;
 
 /** Whether a path means the content of a directory. */
 const isContent = (path: string): boolean => /(^|[/\\])\.$|^\/$/.test(path);
@@ -69,23 +71,42 @@ export async function copyIntoContainer(copy: Copy, archive?: Readable): Promise
   check(result);
 }
 
+/** Returns the local path that a remote file or directory gets. */
+async function localRoot({ cwd, from, to }: Paths, isDirectory: boolean): Promise<string> {
+  const target = await realpath(resolve(cwd, to)).catch(() => resolve(cwd, to));
+  const stats = await stat(target).catch(() => undefined);
+  if (stats?.isDirectory())
+    return isContent(from) ? target : join(target, posix.basename(posix.resolve('/', from)));
+  if (stats && !stats.isFile()) throw new AppError('invalid', `${to} is neither a file nor a directory`);
+  checkNewName(to, { exists: stats !== undefined, isDirectory });
+  return target;
+}
+
+/** Unpacks the archive of a path in a backup. @throws AppError if it lacks its end marker */
+export async function copyFromBackup(paths: Paths, archive: AsyncIterable<Uint8Array>): Promise<void> {
+  const { cwd, to } = paths;
+  // An earlier copy may have put the link there.
+  const stats = await lstat(resolve(cwd, to)).catch(() => undefined);
+  if (stats?.isSymbolicLink() && !/(^|[/\\])\.?$/.test(to))
+    throw new AppError(
+      'invalid',
+      `${to} is a symbolic link: remove it, or write ${to}/ if you mean its directory`,
+    );
+
+  const rootFor = (isDirectory: boolean): Promise<string> => localRoot(paths, isDirectory);
+  await unpackLocally(readTar(archive), { rootFor, keepsOwners: false });
+}
+
 /** Copies a path of a container to a local one, or else as a tar archive to `sink`. */
 export async function copyFromContainer(copy: Copy, sink?: Sink): Promise<void> {
-  const { exec, cwd, from, to, keepsOwners, followsLink } = copy;
+  const { exec, from, keepsOwners, followsLink } = copy;
   const source = posix.resolve('/', from);
   const path = isContent(from) ? '"$0/."' : followsLink ? '$(readlink -f "$0")' : '"$0"';
   const words = ['sh', '-c', `p=${path} && cd "\${p%/*}/" && exec tar -cf - -- "\${p##*/}"`, source];
   if (sink) return check(await exec(words, { write: sink }));
-  const rootFor = async (isDirectory: boolean): Promise<string> => {
-    const target = await realpath(resolve(cwd, to)).catch(() => resolve(cwd, to));
-    const stats = await stat(target).catch(() => undefined);
-    if (stats?.isDirectory()) return isContent(from) ? target : join(target, posix.basename(source));
-    if (stats && !stats.isFile()) throw new AppError('invalid', `${to} is neither a file nor a directory`);
-    checkNewName(to, { exists: stats !== undefined, isDirectory });
-    return target;
-  };
+  const rootFor = (isDirectory: boolean): Promise<string> => localRoot(copy, isDirectory);
   const archive = new PassThrough();
-  const unpacked = unpackLocally(archive, { rootFor, keepsOwners });
+  const unpacked = unpackLocally(readForeignTar(archive), { rootFor, keepsOwners });
   let failure: unknown;
   const failed = unpacked.catch((error: unknown) => {
     failure = error;

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
-import { type TarEntry, tarHeader } from '#base';
+import { readForeignTar, type TarEntry, tarHeader } from '#base';
 import { unpackLocally } from './local-archive.ts';
 
 test("a container's archive writes nothing outside the destination", async (t) => {
@@ -15,7 +15,7 @@ test("a container's archive writes nothing outside the destination", async (t) =
   const entry = (kind: TarEntry['kind'], path: string, target = ''): Buffer =>
     tarHeader({ kind, path, target, sizeBytes: 0, mode: 0o755, uid: 0, gid: 0, modifiedMs: 0 });
   const unpack = (...entries: Buffer[]): Promise<void> =>
-    unpackLocally(Readable.from([entry('directory', './'), ...entries]), {
+    unpackLocally(readForeignTar(Readable.from([entry('directory', './'), ...entries])), {
       rootFor: async () => join(parent, 'copy'),
       keepsOwners: false,
     });
@@ -52,7 +52,7 @@ test('a copy that breaks off leaves the previous file', async (t) => {
     modifiedMs: 0,
   });
   await assert.rejects(
-    unpackLocally(Readable.from([header, Buffer.from('new')]), {
+    unpackLocally(readForeignTar(Readable.from([header, Buffer.from('new')])), {
       rootFor: async () => path,
       keepsOwners: false,
     }),

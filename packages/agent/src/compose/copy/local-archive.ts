@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// The side of `compose cp` on this machine: packs and unpacks the tar archive that a container reads or writes.
+// The side of `compose cp` and `backup cp` on this machine: packs and unpacks their tar archives.
 
 import { chmod, lchown, link, lstat, mkdir, readdir, readlink, rm, symlink, utimes } from 'node:fs/promises';
 import { join, posix, sep } from 'node:path';
-import { AppError, type ForeignTarItem, readForeignTar, writeFileAtomic } from '#base';
+import { AppError, type ForeignTarItem, type TarItem, writeFileAtomic } from '#base';
 import { type PackedEntry, packFiles } from '#images';
 
-/** Maximum number of files, directories and links in one `compose cp`. With more, it fails. */
+/** Maximum number of files, directories and links in one `compose cp` or `backup cp`. With more, it fails. */
 const maxCopiedEntries = 1_000_000;
 
 const tooMany = (): AppError =>
@@ -53,9 +53,9 @@ interface Unpacking {
   readonly keepsOwners: boolean;
 }
 
-/** Unpacks an archive from a container. It is not trusted: an entry can only go into a directory that it has listed. */
+/** Unpacks a remote archive. It is not trusted: an entry can only go into a directory that it has listed. */
 export async function unpackLocally(
-  archive: AsyncIterable<Uint8Array>,
+  archive: AsyncIterable<TarItem | ForeignTarItem>,
   { rootFor, keepsOwners }: Unpacking,
 ): Promise<void> {
   const written = new Map<string, { readonly path: string; readonly kind: ForeignTarItem['kind'] }>();
@@ -64,12 +64,12 @@ export async function unpackLocally(
     const found = written.get(key);
     const isPlain = name !== '..' && name !== '.' && !name.includes(sep);
     if (found?.kind === kind && isPlain) return join(found.path, name);
-    throw new AppError('invalid', 'the container has sent a file from outside the copied path');
+    throw new AppError('invalid', 'the archive has a file from outside the copied path');
   };
-  for await (const item of readForeignTar(archive)) {
+  for await (const item of archive) {
     if (written.size >= maxCopiedEntries) throw tooMany();
     const { kind, mode, target } = item;
-    if (kind === 'special' || item.sparse)
+    if (kind === 'special' || ('sparse' in item && item.sparse))
       throw new AppError('invalid', `${JSON.stringify(item.path)} is not a file, directory or link`);
     const key = keyOf(item.path);
     const path =
@@ -90,7 +90,7 @@ export async function unpackLocally(
 }
 
 /** Replaces a file only once all of it has arrived. */
-async function writeEntry(path: string, { content, mode, modifiedMs }: ForeignTarItem): Promise<void> {
+async function writeEntry(path: string, { content, mode, modifiedMs }: Omit<TarItem, 'kind'>): Promise<void> {
   await writeFileAtomic(path, content, { durable: false });
   await chmod(path, mode & 0o777);
   await utimes(path, modifiedMs / 1000, modifiedMs / 1000);

@@ -17,7 +17,8 @@ import type { HandlersOf } from '../request/call.ts';
 import { jsonType, textType, untrustedHeaders } from '../response/headers.ts';
 import { json, type Outcome } from '../response/outcome.ts';
 
-const tarType = 'application/x-tar';
+/** The content type of a tar archive. */
+export const tarType = 'application/x-tar';
 
 /** HTTP handlers for the files and logs of allocations. */
 export const fsHandlers: HandlersOf<typeof routes.fs> = {
@@ -93,7 +94,8 @@ function readFile(
   return streamed(call, FileSystem_Stream, args);
 }
 
-async function streamed(
+/** Responds with the payloads of a streaming RPC, which hold what tasks have written. */
+export async function streamed(
   call: StreamCall,
   method: StreamMethod,
   args: Readonly<Record<string, unknown>>,

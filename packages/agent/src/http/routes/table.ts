@@ -13,6 +13,7 @@ import { sessionHandlers } from './acl/sessions.ts';
 import { aclTokenHandlers } from './acl/tokens.ts';
 import { agentHandlers } from './agent.ts';
 import { allocationHandlers } from './allocations.ts';
+import { backupHandlers } from './backup.ts';
 import { catalogHandlers } from './catalog.ts';
 import { clientHandlers } from './client.ts';
 import { csiHandlers } from './csi-volumes.ts';
@@ -67,6 +68,7 @@ const handlers: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {
   events: eventHandlers,
   scaling: scalingHandlers,
   services: serviceHandlers,
+  backup: backupHandlers,
   images: imageHandlers,
   volumes: volumeHandlers,
   csi: csiHandlers,

@@ -12,7 +12,7 @@ export interface StateFiles extends AsyncDisposable {
 
 /** What the agent provides for a server's part in backups. */
 export interface BackupTools {
-  readonly restic: Pick<Restic, 'init' | 'snapshots' | 'backup' | 'forget' | 'check'>;
+  readonly restic: Pick<Restic, 'init' | 'snapshots' | 'backup' | 'forget' | 'check' | 'pack'>;
   /** The server's directory. A backup of the state is prepared in it. */
   readonly directory: string;
   /** Replaces the writing of a state backup's files, where real I/O can't be used, as on virtual time. */

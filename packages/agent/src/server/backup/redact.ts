@@ -29,6 +29,7 @@ export function redactingRestic(restic: BackupTools['restic']): BackupTools['res
     snapshots: (...of) => restic.snapshots(...of).catch(fail(of[0])),
     backup: (...of) => restic.backup(...of).catch(fail(of[0])),
     forget: (...of) => restic.forget(...of).catch(fail(of[0])),
+    pack: (...of) => restic.pack(...of).catch(fail(of[0])),
     check: (...of) => restic.check(...of).catch(fail(of[0])),
   };
 }

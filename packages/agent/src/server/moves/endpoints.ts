@@ -8,7 +8,6 @@ import {
   Backup_RestoreVolume,
   Backup_Resume,
 } from '@serai/api';
-import { unqualifiedVolumeName } from '#model';
 import type { AccessGuard } from '../authz/guard.ts';
 import type { BackupContext } from '../backup/context.ts';
 import { findSource } from '../backup/overview.ts';
@@ -24,6 +23,7 @@ import {
   cloneOf,
   drainedVolumes,
   findBackup,
+  findCopyable,
   findHolder,
   movedWith,
   requireMovable,
@@ -76,12 +76,8 @@ async function startClone(
   guard: AccessGuard,
   { Clone }: Args<typeof Backup_Clone>,
 ): Promise<Started> {
-  const source = findHolder(context.store.snapshot(), guard, Clone);
-  const { ID, Kind, Name, Namespace } = source.row;
-  requireReplaceable(guard, [source]);
-  // Any job of the namespace can mount the new volume, so it must not be a way around the policies for the old one.
-  if (Kind !== 'docker' && unqualifiedVolumeName(Name, Namespace) === Name)
-    guard.demand({ on: 'host-volume', name: Name, capability: 'mount-readonly' });
+  const source = findCopyable(context.store.snapshot(), guard, Clone);
+  const { ID } = source.row;
   const backup = findBackup(source, Clone.Backup);
   return await startListed(context, (tx, stamp) => {
     const clone = cloneOf(tx, source, { ID: stamp.uuid(), name: Clone.As });

@@ -33,6 +33,21 @@ export function findHolder(
   return sourceOf(state, holderOf(state, findSource(guard, volumeSources(state), VolumeID).row, Backup));
 }
 
+/** Like `findHolder`, for a caller that takes a copy of the data, as a new volume or as a download. */
+export function findCopyable(
+  state: StateReader,
+  guard: AccessGuard,
+  wanted: Parameters<typeof findHolder>[2],
+): Source {
+  const source = findHolder(state, guard, wanted);
+  const { Kind, Name, Namespace } = source.row;
+  requireReplaceable(guard, [source]);
+  // A copy must not be a way around the policies for mounting the volume.
+  if (Kind !== 'docker' && unqualifiedVolumeName(Name, Namespace) === Name)
+    guard.demand({ on: 'host-volume', name: Name, capability: 'mount-readonly' });
+  return source;
+}
+
 /** A directory that an operator has provided may serve more than this namespace. */
 export function requireReplaceable(guard: AccessGuard, sources: readonly Source[]): void {
   for (const { row } of sources.filter(isOperatorsDirectory))

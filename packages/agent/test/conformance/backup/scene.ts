@@ -80,6 +80,8 @@ class FakeTarget implements Restic {
     repository.snapshots = repository.snapshots.filter(({ id }) => !ids.includes(id));
   }
   async check(..._of: Parameters<Restic['check']>): Promise<void> {}
+
+  async pack(..._of: Parameters<Restic['pack']>): Promise<void> {}
 }
 
 type Frames = AsyncGenerator<Partial<api.BackupFrame>>;

@@ -207,6 +207,8 @@ const ours = new Set([
   'POST /v1/backup/clone',
   'PUT /v1/backup/dismiss',
   'POST /v1/backup/dismiss',
+  'PUT /v1/backup/download/:x',
+  'POST /v1/backup/download/:x',
   'PUT /v1/backup/drain',
   'POST /v1/backup/drain',
   'PUT /v1/backup/resume',

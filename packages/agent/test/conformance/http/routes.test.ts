@@ -8,6 +8,7 @@ import {
   Agent_MonitorExport,
   ApiClient,
   allRoutes,
+  Backup_Download,
   Event_Stream,
   FileSystem_Logs,
   FileSystem_Stream,
@@ -85,6 +86,7 @@ const valid: Readonly<Record<string, { readonly query?: string; readonly body?: 
   'backup.restore': { body: { VolumeID: 'x1' } },
   'backup.clone': { body: { VolumeID: 'x1' } },
   'backup.dismiss': { body: { VolumeID: 'x1' } },
+  'backup.download': { body: { Path: 'x1' } },
   'backup.drain': { body: { NodeID: 'x1' } },
   'backup.resume': { body: { URL: '/x1' } },
   'backup.move': { body: { VolumeID: 'x1' } },
@@ -220,7 +222,7 @@ function prepare({ rpc, agent }: TestHttp): void {
   rpc.on(Keyring_GetConfig, () => ({ ...zero(Keyring_GetConfig.reply), Issuer: 'https://x1' }));
   rpc.on(Operator_ServerHealth, () => ({ ...zero(Operator_ServerHealth.reply), Healthy: true }));
   rpc.onStream(FileSystem_Logs, one).onStream(FileSystem_Stream, one).onStream(Agent_Monitor, one);
-  rpc.onStream(Agent_MonitorExport, one);
+  rpc.onStream(Agent_MonitorExport, one).onStream(Backup_Download, one);
   rpc.onStream(Event_Stream, async function* () {
     yield { Error: null, Event: { Data: Buffer.from('{}') } };
   });

@@ -135,7 +135,9 @@ test('every mode skips unchanged files, unless it has no parent to trust', { ski
   assert.ok((await timesRead()) >= 1, 'after a reboot');
 });
 
-test('a volume on tmpfs, whose times hide mapped writes, is always read in full', { skip: slow }, async (t) => {
+test('a volume on tmpfs, whose times hide mapped writes, is always read in full', {
+  skip: slow,
+}, async (t) => {
   const { path, sh, timesRead } = scene(t);
   const memory = fs.mkdtempSync('/dev/shm/serai-volume-');
   t.after(() => fs.rmSync(memory, { recursive: true }));

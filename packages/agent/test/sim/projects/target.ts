@@ -49,6 +49,7 @@ export class Target {
           const found = await this.open(repository, { clock, signal: undefined });
           found.snapshots = found.snapshots.filter(({ id }) => !ids.includes(id));
         },
+        pack: () => Promise.reject(new Error('the simulated target holds no files')),
         check: async (repository) => void (await this.open(repository, { clock, signal: undefined })),
       },
     };

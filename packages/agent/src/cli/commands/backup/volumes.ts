@@ -22,7 +22,7 @@ ID undoes the restore. If a lost node returns, its copy is set aside, reported a
 
 All members of a replicated volume go back together. Only -backup=empty applies to one member.
 
-To get single files back, use -as. It leaves the volume and its tasks alone, and prints where the files are.`,
+-as leaves the volume and its tasks alone, and prints where the files are. For single files, use "serai backup cp".`,
   flags: {
     as: { kind: 'text', hint: 'name', help: 'Restore into a new host volume with this name.' },
     backup: {

@@ -2,7 +2,7 @@
 // Tests the commands of a Compose project beside Docker Compose, with the deployer role. Runs inside the test sandbox.
 
 import assert from 'node:assert/strict';
-import { mkdirSync, readFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { skipUnlessNightly } from '#testing';
@@ -139,6 +139,26 @@ describe('projects of one name in two namespaces', { concurrency: true }, () => 
       'Deleted host volume b/media--data',
       'Kept host volume b/media--path',
     ]);
+  });
+
+  test("cp writes to a non-root service's private directory, and follows no link on a host", async () => {
+    const file = machine.file(
+      'private.yaml',
+      'services: { web: { build: private, command: sleep 999, init: true, deploy: { update_config: { monitor: 100ms } } } }',
+    );
+    const compose = `compose -f ${file} -p private`;
+    const outside = join(machine.directory, 'outside');
+    for (const name of ['private', 'outside']) mkdirSync(join(machine.directory, name));
+    const prepare = `busybox ln -s busybox /bin/tar && busybox install -d -o 1000 -m 700 /own && busybox ln -s ${outside} /own/out`;
+    machine.file('private/Dockerfile', `FROM serai/test:1\nRUN ${prepare}\nUSER 1000\n`);
+    symlinkSync(file, join(machine.directory, 'private/link'));
+    await machine.ok(`${compose} up`, { env: a });
+
+    await machine.ok(`${compose} cp private/. web:/own`, { env: a });
+    assert.match(await machine.ok(`${compose} exec web ls -l /own`, { env: a }), /Dockerfile.*link -> /s);
+
+    const { code } = await machine.serai(`${compose} cp ${file} web:/own/out/file`, { env: a });
+    assert.deepEqual([code, readdirSync(outside)], [1, []]);
   });
 
   test('a project of 0.4.0 keeps its container in an unchanged release', {

@@ -6,9 +6,10 @@ import type { Job } from '@serai/api';
 import { UsageError } from '#base';
 import { copyFromContainer, copyIntoContainer } from '#compose';
 import { projectMounts } from '#model';
-import { defineCommand } from '../../command.ts';
+import { type CommandContext, defineCommand } from '../../command.ts';
 import { runExec } from '../../exec/exec-session.ts';
 import { processTerminal } from '../../exec/local-terminal.ts';
+import type { Ui } from '../../terminal.ts';
 import { sessionTarget } from '../alloc/exec.ts';
 import { commandRequest, runningReplicas } from './instances.ts';
 import { composeGlobalFlags, selectedComposeJob } from './project.ts';
@@ -23,6 +24,32 @@ const isInMount = (job: Job, service: string, path: string): boolean =>
     ({ Service, Target }) => Service === service && `${path}/`.startsWith(`${Target}/`),
   );
 
+/** Returns a copy whose commands run as a user, or with '' as the service's own. */
+type CopyAs = (user: string, errors: Pick<Ui, 'writeError' | 'error'>) => Parameters<typeof copyIntoContainer>[0];
+
+/** Number of characters of a container's errors that are held back until a copy's outcome is known. */
+const heldErrorLength = 16_384;
+
+/** In a container of another user, root may have no capabilities, and then can't write to that user's directories. */
+async function copyAsEitherUser({ ui, signal }: CommandContext, copyAs: CopyAs): Promise<void> {
+  let held = '';
+  const hold = (chunk: string | Uint8Array): void => {
+    held = `${held}${Buffer.from(chunk)}`.slice(-heldErrorLength);
+  };
+  const asRoot = copyAs('0', { writeError: async (chunk) => hold(chunk), error: (line) => hold(`${line}\n`) });
+
+  try {
+    await copyIntoContainer(asRoot);
+  } catch (error) {
+    if (signal.aborted) throw error;
+    await copyIntoContainer(copyAs('', ui));
+    held = '';
+    ui.warn("root could not write the files, so they belong to the service's user");
+  } finally {
+    if (held !== '') await ui.writeError(held);
+  }
+}
+
 /** The `serai compose cp` command. */
 export const command = defineCommand({
   usage: 'compose cp [options] <source> <destination>',
@@ -30,6 +57,7 @@ export const command = defineCommand({
 Copies a file or directory to or from a running service, whose path is written as SERVICE:PATH. A source that ends in
 "/." means the content of a directory, and "-" is a tar archive on standard input or output. The image needs sh and tar.
 
+Root writes the files. If it can't, the service's own user does, except from standard input.
 What is not copied into a volume is lost when the service restarts.`,
   flags: {
     ...composeGlobalFlags,
@@ -50,29 +78,30 @@ What is not copied into a volume is lost when the service restarts.`,
     const allocs = await runningReplicas(api, { job, service, index });
     if (from.path === '-' && allocs.length > 1)
       throw new UsageError('standard input can go to only one replica: pass -index');
-    const toStderr = ui.writeError.bind(ui);
     for (const alloc of allocs) {
-      const copy: Parameters<typeof copyIntoContainer>[0] = {
+      const copyAs: CopyAs = (user, errors) => ({
         cwd,
         from: from.path,
         to: to.path,
         keepsOwners: flags.bool('archive'),
         followsLink: flags.bool('follow-link'),
-        exec: async (words, { input = Readable.from([]), write = toStderr } = {}) => {
+        exec: async (words, { input = Readable.from([]), write = errors.writeError.bind(errors) } = {}) => {
           const target = await sessionTarget(
             context,
             flags,
-            commandRequest(api, alloc, { task: service, words, user: '0' }),
+            commandRequest(api, alloc, { task: service, words, user }),
           );
-          const output = { write, writeError: toStderr, error: ui.error.bind(ui) };
+          const output = { write, writeError: errors.writeError.bind(errors), error: errors.error.bind(errors) };
           return await runExec(
             { ...context, terminal: { ...terminal, input, release: () => input.destroy() } },
             { target, tty: false, interactive: true, escapeKey: 'none', output },
           );
         },
-      };
-      if (from.service) await copyFromContainer(copy, to.path === '-' ? ui.write.bind(ui) : undefined);
-      else await copyIntoContainer(copy, from.path === '-' ? terminal.input : undefined);
+      });
+      const asRoot = copyAs('0', ui);
+      if (from.service) await copyFromContainer(asRoot, to.path === '-' ? ui.write.bind(ui) : undefined);
+      else if (from.path === '-') await copyIntoContainer(asRoot, terminal.input);
+      else await copyAsEitherUser(context, copyAs);
     }
     if (to.service && !isInMount(job, service, posix.resolve('/', to.path, basename(from.path))))
       ui.warn(`${to.path} is in no volume of ${service}, so a restart, stop or release deletes the copy`);

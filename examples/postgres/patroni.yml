@@ -34,6 +34,11 @@ bootstrap:
 postgresql:
   listen: 0.0.0.0:5432
   data_dir: /var/lib/postgresql/data/patroni
+  # Patroni watches and promotes its own member without a password.
+  use_unix_socket: true
+  # Add PostgreSQL's settings here, and run deploy.sh. They are part of the image, so a restore keeps them.
+  parameters:
+    unix_socket_directories: /var/run/postgresql
   pgpass: /tmp/pgpass
   basebackup: { checkpoint: fast }
   pg_hba:

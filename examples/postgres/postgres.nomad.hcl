@@ -96,6 +96,17 @@ job "postgres" {
         EOT
       }
 
+      # With these, load-dump keeps the apps' current passwords in a restore.
+      template {
+        destination = "secrets/items"
+        change_mode = "noop"
+        data        = <<-EOT
+          {{ with nomadVar "nomad/jobs/postgres" }}{{ range .Tuples }}
+          {{ .K }} {{ .V }}
+          {{ end }}{{ end }}
+        EOT
+      }
+
       volume_mount {
         volume      = "data"
         destination = "/var/lib/postgresql/data"

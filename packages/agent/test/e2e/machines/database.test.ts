@@ -18,6 +18,17 @@ test('an app writes again, with all its rows, after the machine of the primary l
     const reload = 'wget -qO- --post-data= http://127.0.0.1:8008/reload';
     await assert.rejects(cluster.deployer(`serai alloc exec -i=false -job postgres ${reload}`), /401/);
 
+    const inMember = 'serai alloc exec -i=false -job postgres';
+    const logIn = (password: string): Promise<string> =>
+      cluster.deployer(
+        `${inMember} psql postgres://shop:${password.trim()}@db/shop -At -c 'SHOW is_superuser' -c 'SHOW work_mem'`,
+      );
+    const first = await cluster.follow('Connect');
+    const rotated = await cluster.follow('Connect');
+    assert.equal(await logIn(rotated), 'off\n8MB\n');
+    await assert.rejects(logIn(first), /password authentication failed/);
+    await cluster.changeSuperuserPassword();
+
     const primary = await cluster.primary();
     const sinceMs = Date.now();
     await cluster.cutPower([primary]);

@@ -93,8 +93,9 @@ export class DatabaseCluster {
     return printed;
   }
 
-  /** Deploys the database, and writers with a role and a database of their own. */
+  /** Deploys the database with a changed setting, and writers with a role and a database of their own. */
   async deploy(): Promise<void> {
+    await this.deployer("sed -i 's/^  parameters:/&\\n    work_mem: 8MB/' ../postgres/patroni.yml");
     await this.follow('');
     await this.sql("CREATE ROLE ledger LOGIN PASSWORD 'ledger'");
     await this.sql('CREATE DATABASE ledger OWNER ledger');
@@ -141,6 +142,13 @@ export class DatabaseCluster {
 
   async sql(query: string, database?: string): Promise<string> {
     return await this.#query(await this.primary(), query, database);
+  }
+
+  /** Changes the superuser's password behind Patroni's back, and makes it log in again on every member. */
+  async changeSuperuserPassword(): Promise<void> {
+    await this.sql("ALTER ROLE postgres PASSWORD 'changed'");
+    const query = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name LIKE 'Patroni%'";
+    for (const node of this.nodes) assert.match(await this.#query(node, query), /^t/);
   }
 
   /** Returns PostgreSQL's timeline, which each promotion raises by one. */

@@ -42,10 +42,11 @@ export async function moveShop(cluster: DatabaseCluster): Promise<void> {
   await placeOrder(cluster);
   const query = 'SELECT placed FROM orders WHERE id = 1';
   const before = await cluster.deployer(`serai compose exec -i=false db psql -Atc '${query}'`);
+  await cluster.follow('Connect');
   await cluster.follow("Move the tutorial's data");
-  assert.equal(await cluster.sql(query), before.trim());
+  assert.equal(await cluster.sql(query, 'shop'), before.trim());
   const orders = await placeOrder(cluster);
-  assert.ok(Number(await cluster.sql('SELECT count(*) FROM orders')) > orders);
+  assert.ok(Number(await cluster.sql('SELECT count(*) FROM orders', 'shop')) > orders);
   // Once their machine is replaced, a backup would report them as lost.
   for (const name of ['shop/shop--data', 'shop/shop--queue'])
     await holds(`${name} is deleted`, () =>

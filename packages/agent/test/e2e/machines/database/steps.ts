@@ -126,6 +126,7 @@ async function goBack(cluster: DatabaseCluster, restore: () => Promise<unknown>)
   cluster.ledger.undoSince(backupMs);
   const pause = await cluster.pauseSince(sinceMs);
   assert.equal(await cluster.sql("SELECT to_regclass('mistake')"), '');
+  assert.equal(await cluster.sql('SHOW work_mem'), '8MB');
   assert.ok((await placeOrder(cluster)) > orders);
   return { pause };
 }
@@ -188,9 +189,12 @@ export const steps: Readonly<Record<string, Step>> = {
       }),
   },
   volume: {
-    what: '"volume restore"',
+    what: '"volume restore" to before the rotation of a password',
     most: {},
-    run: (cluster) => goBack(cluster, () => cluster.deployer('serai volume restore -yes postgres')),
+    run: (cluster) => goBack(cluster, async () => {
+await cluster.follow('Rotate a password');
+await cluster.deployer('serai volume restore -yes postgres');
+}),
   },
   replace: {
     what: "a new machine in place of the primary's",

@@ -25,7 +25,10 @@ const isInMount = (job: Job, service: string, path: string): boolean =>
   );
 
 /** Returns a copy whose commands run as a user, or with '' as the service's own. */
-type CopyAs = (user: string, errors: Pick<Ui, 'writeError' | 'error'>) => Parameters<typeof copyIntoContainer>[0];
+type CopyAs = (
+  user: string,
+  errors: Pick<Ui, 'writeError' | 'error'>,
+) => Parameters<typeof copyIntoContainer>[0];
 
 /** Number of characters of a container's errors that are held back until a copy's outcome is known. */
 const heldErrorLength = 16_384;
@@ -36,7 +39,10 @@ async function copyAsEitherUser({ ui, signal }: CommandContext, copyAs: CopyAs):
   const hold = (chunk: string | Uint8Array): void => {
     held = `${held}${Buffer.from(chunk)}`.slice(-heldErrorLength);
   };
-  const asRoot = copyAs('0', { writeError: async (chunk) => hold(chunk), error: (line) => hold(`${line}\n`) });
+  const asRoot = copyAs('0', {
+    writeError: async (chunk) => hold(chunk),
+    error: (line) => hold(`${line}\n`),
+  });
 
   try {
     await copyIntoContainer(asRoot);
@@ -91,7 +97,11 @@ What is not copied into a volume is lost when the service restarts.`,
             flags,
             commandRequest(api, alloc, { task: service, words, user }),
           );
-          const output = { write, writeError: errors.writeError.bind(errors), error: errors.error.bind(errors) };
+          const output = {
+            write,
+            writeError: errors.writeError.bind(errors),
+            error: errors.error.bind(errors),
+          };
           return await runExec(
             { ...context, terminal: { ...terminal, input, release: () => input.destroy() } },
             { target, tty: false, interactive: true, escapeKey: 'none', output },

@@ -147,7 +147,8 @@ export class DatabaseCluster {
   /** Changes the superuser's password behind Patroni's back, and makes it log in again on every member. */
   async changeSuperuserPassword(): Promise<void> {
     await this.sql("ALTER ROLE postgres PASSWORD 'changed'");
-    const query = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name LIKE 'Patroni%'";
+    const query =
+      "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name LIKE 'Patroni%'";
     for (const node of this.nodes) assert.match(await this.#query(node, query), /^t/);
   }
 

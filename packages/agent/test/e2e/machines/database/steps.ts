@@ -191,10 +191,11 @@ export const steps: Readonly<Record<string, Step>> = {
   volume: {
     what: '"volume restore" to before the rotation of a password',
     most: {},
-    run: (cluster) => goBack(cluster, async () => {
-await cluster.follow('Rotate a password');
-await cluster.deployer('serai volume restore -yes postgres');
-}),
+    run: (cluster) =>
+      goBack(cluster, async () => {
+        await cluster.follow('Rotate a password');
+        await cluster.deployer('serai volume restore -yes postgres');
+      }),
   },
   replace: {
     what: "a new machine in place of the primary's",

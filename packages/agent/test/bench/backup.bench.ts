@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Measures the pauses of backups and moves beside Serai 0.4.0, for 2 GB and for 200,000 files; SCALE=0.1 takes a tenth.
-// SIZES_GB=1,10 instead compares a first backup with restic alone, and measures the agent's peak memory and what a second
-// backup reads, which takes 45 GB of disk. Needs root, restic, and a temporary directory on ext4, XFS or Btrfs.
+// SIZES_GB=1,10 instead compares a first backup with restic alone, and measures the agent's peak memory, which takes 45 GB
+// of disk. Needs root, restic, and a temporary directory on ext4, XFS or Btrfs.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -14,7 +14,6 @@ import { meshNetwork } from '../e2e/machines/stage/mesh.ts';
 import type { Newcomer } from '../e2e/machines/stage/newcomer.ts';
 import { restic } from '../e2e/stage/backup-targets.ts';
 import { runProgram } from '../e2e/stage/program.ts';
-import { bytesReadBy } from '../integration/backup/node.ts';
 import { oldProgram } from '../released/old-program.ts';
 import { type Figure, recordFigure } from './figures.ts';
 
@@ -57,24 +56,18 @@ async function serai(on: Newcomer, line: string, program?: string): Promise<stri
   return stdout;
 }
 
-/** Runs a command that starts an operation. Returns how long it and its pause took, and the agent's peak memory and reads. */
+/** Runs a command that starts an operation. Returns how long it and its pause took, and the agent's peak memory. */
 async function measure(on: Newcomer, line: string, program?: string) {
   const pid = Number.parseInt(readFileSync(join(on.data, 'serai.pid'), 'utf8'), 10);
   const agent = join(`/proc/${on.machine.pid}`, 'root', 'proc', String(pid));
   // Resets the peak.
   writeFileSync(`${agent}/clear_refs`, '5');
-  const readBefore = bytesReadBy(agent);
   const startMs = performance.now();
   await serai(on, line, program);
   const seconds = (performance.now() - startMs) / 1000;
   const { Operations } = JSON.parse(await serai(on, 'backup list -json', program)) as BackupOverview;
   const agentMb = Number(/^VmHWM:\s+(\d+)/m.exec(readFileSync(`${agent}/status`, 'utf8'))?.[1]) * 0.001024;
-  return {
-    seconds,
-    pause: (Operations?.[0]?.Pause ?? 0) / 1e9,
-    agentMb,
-    readBytes: bytesReadBy(agent) - readBefore,
-  };
+  return { seconds, pause: (Operations?.[0]?.Pause ?? 0) / 1e9, agentMb };
 }
 
 /** Returns the seconds that restic takes for the calls of a volume's first backup. */
@@ -172,18 +165,6 @@ test('large volumes', { skip: sizesGb.length === 0 }, async (t) => {
   for (const [at, gigabytes] of sizesGb.entries()) {
     const direct = directSeconds(volumes[at] ?? '', first);
     const backup = await measure(first, `backup run data${at}`);
-    const { readBytes } = await measure(first, `backup run data${at}`);
-    report({
-      what: `Read by the first backup of ${gigabytes} GB`,
-      value: backup.readBytes / 1e6,
-      unit: 'MB',
-    });
-    report({
-      what: `Read by a backup of ${gigabytes} GB, unchanged`,
-      value: readBytes / 1e6,
-      unit: 'MB',
-      atMost: 0.05 * gigabytes * 1000,
-    });
     const move = await measure(first, `volume move data${at}`);
     const agentMb = Math.max(backup.agentMb, move.agentMb);
     smallestMb ??= agentMb;

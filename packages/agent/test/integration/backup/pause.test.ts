@@ -147,6 +147,17 @@ test('a volume on tmpfs, whose times hide mapped writes, is always read in full'
   for (const mode of ['live', 'live', 'freeze']) assert.ok((await timesRead(mode)) >= 1, mode);
 });
 
+test('a second backup of 2 GB reads at most 5% of it', { skip: slow }, async (t) => {
+  const { sh, restart, timesRead } = scene(t);
+  sh('head -c 20000000 /dev/urandom >100; for n in $(seq 99); do cp 100 $n; done');
+  const first = (await timesRead()) * largeBytes;
+  await restart();
+  const second = (await timesRead()) * largeBytes;
+
+  t.diagnostic(`the first backup read ${first} bytes, and the second ${second}`);
+  assert.ok(first >= 2e9 && second <= 0.05 * 2e9);
+});
+
 // pausedStallTimeoutMs
 test('a target that stalls ends the pause, and the waiting is not reported as progress', {
   skip,

@@ -7,7 +7,7 @@ export { type Finding, findingsOf, shownFindings } from './convert/findings.ts';
 export { type ComposeKeyRule, composeKeys, concealedKeys, publicKeys } from './convert/key-table.ts';
 export { convertPastedCompose } from './convert/pasted.ts';
 export { defaultCpuMhz } from './convert/service.ts';
-export type { ConvertedStack } from './convert/stack.ts';
+export { type ConvertedStack, releaseOptionsOf } from './convert/stack.ts';
 export { copyFromBackup, copyFromContainer, copyIntoContainer } from './copy/copy.ts';
 export { readLocalDockerSettings } from './docker/local-settings.ts';
 export {

@@ -13,15 +13,16 @@ import type { RunOptions } from './stage/program.ts';
 /** Milliseconds of silence after which a stream counts as read. */
 const streamIdleMs = 1_000;
 
+/** Number of jobs, allocations and so on that each route is asked for. */
+const idsPerKind = 4;
+
 /** The topics of the event stream that a viewer may read. */
 const topics = ['Job', 'Allocation', 'Evaluation', 'Deployment', 'Service']
   .map((each) => `topic=${each}`)
   .join('&');
 
-/** Searches every declared route as a viewer, and then a debug bundle, a snapshot and the agent's files and logs. */
-export async function searchEverywhere(machine: ComposeMachine, viewer: RunOptions): Promise<void> {
-  await searchRoutes(machine, viewer);
-
+/** Searches a debug bundle, a snapshot and the agent's files and logs. */
+export async function searchFiles(machine: ComposeMachine, viewer: RunOptions): Promise<void> {
   const data = join(machine.directory, 'data');
   await machine.ok(`operator snapshot save ${data}/saved.snap`);
   await machine.serai(
@@ -45,7 +46,8 @@ export async function searchEverywhere(machine: ComposeMachine, viewer: RunOptio
   assert.equal(statSync(routes).mode & 0o007, 0);
 }
 
-async function searchRoutes(machine: ComposeMachine, { env }: RunOptions): Promise<void> {
+/** Searches every declared route as a viewer. */
+export async function searchRoutes(machine: ComposeMachine, { env }: RunOptions): Promise<void> {
   const options = {
     ca: globSync(join(machine.directory, 'data/**/*ca*.pem')).map((path) => readFileSync(path)),
     headers: { 'X-Nomad-Token': env['NOMAD_TOKEN'] },
@@ -69,7 +71,7 @@ async function searchRoutes(machine: ComposeMachine, { env }: RunOptions): Promi
     ids.push(
       ...all
         .filter((each) => JSON.stringify(each).includes('guarded'))
-        .slice(0, 2)
+        .slice(0, idsPerKind)
         .map(({ ID }) => ID),
     );
   }

@@ -2,21 +2,24 @@
 // A project's secrets take effect, and a viewer can't read them. Runs inside the test sandbox.
 
 import assert from 'node:assert/strict';
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 import { skipUnlessNightly } from '#testing';
-import { searchEverywhere } from './compose-marker-search.ts';
+import { searchFiles, searchRoutes } from './compose-marker-search.ts';
 import type { ComposeMachine } from './stage/compose-machine.ts';
 import { eventually, type RunOptions, waitTimeoutMs } from './stage/program.ts';
 
 const compose = `
+secrets: { key: { file: key.bin } }
 services:
   web:
     image: serai/test:1
     init: true
+    environment: [FROM_SHELL]
+    secrets: [key]
     command:
       - sh
       - -c
@@ -35,6 +38,10 @@ services:
       traefik.http.middlewares.login.basicauth.users: \${USERS}
       traefik.http.middlewares.token.headers.customrequestheaders.X-Token: Bearer \${API_TOKEN}
       traefik.http.services.web.loadbalancer.server.port: "80"
+  tool:
+    build: .
+    profiles: [tools]
+    environment: [FROM_FILE]
 `;
 
 /** The hash is from `openssl passwd -apr1 -salt HUSHhash example`. */
@@ -43,6 +50,8 @@ USERS='admin:$apr1$HUSHhash$W0VfxKkSME3lRHmNpgl2v1'
 API_TOKEN=HUSHtoken
 CHECK_PASSWORD=HUSH&check
 `;
+
+const envFiles = '-env-file=.env -env-file=more.env';
 
 /** Returns the status and body of the page that prints the request header. */
 const page = ({ address: host }: ComposeMachine, auth: string): Promise<string> =>
@@ -76,7 +85,10 @@ export async function checkSecrets(
   mkdirSync(cwd);
   machine.file('guarded/compose.yaml', compose);
   machine.file('guarded/.env', dotEnv);
-  await machine.ok('compose up', { cwd, env });
+  machine.file('guarded/more.env', 'FROM_FILE=HUSHfile');
+  machine.file('guarded/Dockerfile', 'FROM serai/test:1\nARG BUILT\nENV BUILT=$BUILT\n');
+  writeFileSync(join(cwd, 'key.bin'), '\0HUSHkey');
+  await machine.ok(`compose up ${envFiles}`, { cwd, env: { ...env, FROM_SHELL: 'HUSHshell' } });
 
   await t.test('in the labels of a route', async () => {
     await eventually('the route', waitTimeoutMs, async () => {
@@ -108,7 +120,24 @@ export async function checkSecrets(
   });
 
   await t.test('after a rotation', () => checkRotation(machine, { cwd, env }, viewer));
-  await t.test('anywhere else', { skip: skipUnlessNightly() }, () => searchEverywhere(machine, viewer));
+  await t.test('in a binary secret', { skip: skipUnlessNightly() }, async () => {
+    await machine.ok('compose env set key', { cwd, env, input: '\0HUSHnew\n' });
+    assert.match(await machine.ok('compose exec web cat /run/secrets/key', { cwd, env }), /^\0HUSHnew\n/);
+  });
+  await t.test('in other flags', { skip: skipUnlessNightly() }, () => useFlags(machine, { cwd, env }));
+  await t.test('in any route', () => searchRoutes(machine, viewer));
+  await t.test('in any file', { skip: skipUnlessNightly() }, () => searchFiles(machine, viewer));
+}
+
+/** Passes a marker through the remaining flags that take values from the environment, for the searches that follow. */
+async function useFlags(machine: ComposeMachine, { cwd, env }: RunOptions): Promise<void> {
+  const shell = { ...env, FROM_SHELL: 'HUSHshell', BUILT: 'HUSHbuild', PASSED: 'HUSHexec' };
+  const compose = (line: string): Promise<string> => machine.ok(`compose ${line}`, { ...(cwd && { cwd }), env: shell });
+
+  assert.match(await compose(`exec ${envFiles} -e PASSED web busybox env`), /^PASSED=HUSHexec$/m);
+  await compose(`build ${envFiles} -build-arg=BUILT tool`);
+  const seen = await compose(`run ${envFiles} tool busybox env`);
+  for (const line of [/^BUILT=HUSHbuild$/m, /^FROM_FILE=HUSHfile$/m]) assert.match(seen, line);
 }
 
 async function checkRotation(
@@ -130,10 +159,10 @@ async function checkRotation(
   await sends('HUSHnew');
   assert.match(
     await machine.ok('compose -p guarded env list', viewer),
-    /^API_TOKEN +web +live +true\nCHECK_PASSWORD +web +live +false\nUSERS +web +live +false$/m,
+    /^API_TOKEN +web +live +true\nCHECK_PASSWORD +web +live +false\nFROM_SHELL .*\nUSERS +web +live +false$/m,
   );
   assert.match((await machine.serai('compose -p guarded env set API_TOKEN=x', viewer)).stderr, /403/);
 
-  await machine.ok('compose env unset API_TOKEN', deployer);
+  await machine.ok(`compose env unset -namespace=${deployer.env['NOMAD_NAMESPACE']} -p guarded API_TOKEN`, deployer);
   await sends('HUSHtoken');
 }

@@ -180,6 +180,9 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
     assert.doesNotMatch(await page.content(), /swordfish/);
     await press('Show values');
     await sees('swordfish');
+    await press('Show each service');
+    await main.getByRole('button', { name: 'Edit web__TOKEN' }).waitFor();
+    await press('Show by name');
     await press('Edit TOKEN');
     await page.getByLabel('New value').fill('rotated');
     await confirm('Save and roll out');

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { make, Task } from '@serai/api';
 import { refilled } from '#model';
 import { parseEnvFile } from '../read/env-file.ts';
 import { projectFiles } from '../read/project.ts';
@@ -54,7 +55,7 @@ configs: { ini: { content: "pw=$PW" } }`,
     db__DB: 'postgres',
     db__PW: '<PW>',
     db__MODE: '<MODE>',
-    db__FILED: '<FILED>',
+    db__FILED: '<PW>',
     db__COMPOSE_SECRET: '--password=<PW>',
     db__COMPOSE_SECRET_2: 'ping -U <USER>',
     login: '<PW>',
@@ -63,7 +64,7 @@ configs: { ini: { content: "pw=$PW" } }`,
   assert.deepEqual({ fixed, exposed }, { fixed: ['TAG'], exposed: [] });
 });
 
-test('a name is fixed if it is tested, nested, split into words, or shares an item', () => {
+test('a name is fixed if it is tested, has variables in its default, split into words, or shares an item', () => {
   const text =
     'services: { a: { image: a, command: "run $A $B $ARGS", environment: ["X=${C:+on}${D:-$E}"] } }';
   assert.deepEqual(trace(text, { A: 'same', B: 'same', ARGS: '-x -y', E: 'e' }).fixed, [
@@ -71,7 +72,7 @@ test('a name is fixed if it is tested, nested, split into words, or shares an it
     'ARGS',
     'B',
     'C',
-    'E',
+    'D',
   ]);
 });
 
@@ -89,4 +90,28 @@ test('paths, omitted keys and arguments that match by chance get no warning', ()
   const text =
     'services: { a: { image: a, working_dir: $PWD, hostname: $HOST, domainname: $HOST, command: $ARGS } }';
   assert.deepEqual(trace(text, { PWD: '/srv/shop', HOST: 'shop', ARGS: 'serve shop' }).exposed, []);
+});
+
+test('a backup command fixes the names that it cannot tell apart', () => {
+  const text = `
+services: { db: { image: a, environment: { A: $A, B: $B }, volumes: ["data:/data"] } }
+volumes: { data: { x-serai-backup: { dump_command: "dump -p$B $C", restore_command: load } } }`;
+  assert.deepEqual(trace(text, { A: 'same', B: 'same', C: 'own' }).fixed, ['A', 'B']);
+  assert.deepEqual(trace(text, { A: 'first', B: 'second', C: 'own' }).fixed, []);
+});
+
+test('an unset variable in an env file is not named, since it may be part of a password', () => {
+  assert.deepEqual(trace('services: { a: { image: a, env_file: a.env } }', {}).items, { a__FILED: '<FILED>' });
+});
+
+test('an argument that an earlier release has exposed stays, with a warning', () => {
+  const task = make(Task, { Config: { args: ['app', '--auth=hushhush'] } });
+  const { hcl, findings } = convertCompose({
+    text: 'services: { a: { image: a, command: app --auth=$AUTH } }',
+    variables: { AUTH: 'hushhush&x' },
+    earlier: new Map([['a', { task, node: undefined, binds: new Map() }]]),
+  });
+  assert.match(hcl, /hushhush/);
+  assert.match(JSON.stringify(findings), /all who may read jobs can see part of/);
+  assert.doesNotMatch(JSON.stringify(findings), /hushhush/);
 });

@@ -205,8 +205,8 @@ test('the command for a missing secret keeps the other items and names the names
   const text =
     'name: shop\nservices: { a: { image: a, secrets: [two] } }\nsecrets: { two: { external: true } }';
   const withVariable = (variable?: object): ReleasePlan => plan({}, { source: { text, files }, variable });
-  assert.throws(() => withVariable(), /"serai var put -namespace a nomad\/jobs\/shop two=…"/);
-  assert.throws(() => withVariable({ Items: { one: '1' } }), /"serai var patch -namespace a /);
+  assert.throws(() => withVariable(), /"serai var put -out=none -namespace a nomad\/jobs\/shop two=…"/);
+  assert.throws(() => withVariable({ Items: { one: '1' } }), /"serai var patch -out=none -namespace a /);
   assert.deepEqual([...withVariable({ Items: { one: '1', two: '2' } }).items.keys()], []);
 });
 

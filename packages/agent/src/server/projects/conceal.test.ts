@@ -64,19 +64,20 @@ test("a route's users leave its tags once all servers are upgraded, and no insta
   assert.match(JSON.stringify(cluster.state.job('default', JobID)), /HUSH/);
   const before = cluster.live(JobID).map(({ ID }) => ID);
 
-  const exposure = (): string | undefined =>
+  const exposure = () =>
     postureReport({
       ...auditInputFromState(cluster.state),
       agents: [],
       silent: [],
       region: 'global',
       nowMs: 0,
-    }).Findings?.find(({ Check }) => Check === 'compose-secrets')?.What;
-  assert.equal(exposure(), 'its tags show login.basicauth.users');
+    }).Findings?.find(({ Check }) => Check === 'compose-secrets');
+  assert.equal(exposure()?.Severity, 'low', 'an upgrade must not fail the audit');
+  assert.equal(exposure()?.What, 'its tags show login.basicauth.users');
 
   others.pop();
   await release('HUSH');
-  assert.equal(exposure(), 'its earlier versions show login.basicauth.users');
+  assert.equal(exposure()?.What, 'its earlier versions show login.basicauth.users');
 
   assert.doesNotMatch(JSON.stringify([cluster.live(JobID), await cluster.call(Ingress_Status, {})]), /HUSH/);
   assert.deepEqual(
@@ -105,7 +106,7 @@ test("a route's users follow releases, rollbacks and edits, and invalid ones clo
     return await login();
   };
   assert.equal(await edited(users('eve')), users('eve'));
-  assert.match(await edited('no hash'), /invalid for the middleware login/);
+  assert.match(await edited('no hash'), /invalid for the middleware login.* -out=none/);
   assert.match(await edited(''), /invalid for the middleware login/);
 });
 

@@ -69,21 +69,19 @@ test('a failed rollout is undone, and fails a repeated command too', async (t) =
 test('a fixed or unknown name changes nothing', async (t) => {
   const { project, edit, up } = await start(t);
   await up('one', 'old@db');
-  await assert.rejects(edit({ PW: 'x', TAG: 'two' }), /depends on TAG.*compose up/);
-  await assert.rejects(edit({ PW: 'x', TYPO: 'x' }), /no service uses the name TYPO/);
+  await assert.rejects(edit({ PW: 'x', TAG: 'two' }), /only a release can change TAG.*compose up/);
+  await assert.rejects(edit({ PW: 'x', TYPO: 'x' }), /no value has the name TYPO/);
   await assert.rejects(edit({}, ['PW']), /overrides no value/);
   await up('two', 'old@db');
   assert.equal(await project.running(), 'two:old@db');
 });
 
-test('without recorded names, a variable has its own, and copies of its value are named', async (t) => {
+test('without recorded names, a variable has its own', async (t) => {
   const { project, edit, ends } = await start(t);
   await project.release('one', 'first');
   await project.patch({ url: 'u:first@db' });
 
-  const reply = edit({ KEY: 'second' });
-  await ends(reply);
-  assert.match(String((await reply).Warnings), /old value of KEY is still in url/);
+  await ends(edit({ KEY: 'second' }));
   assert.equal(await project.running(), 'one:second');
 
   await ends(edit({}, ['KEY', 'url']));

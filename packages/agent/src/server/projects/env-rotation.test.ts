@@ -1,0 +1,258 @@
+// SPDX-License-Identifier: MPL-2.0
+// Rotations in projects that the real converter has made.
+
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { Job_Revert, Project_Down, Project_Env, Project_Release, Project_Rollback } from '@serai/api';
+import { must, systemRandom } from '#base';
+import { convertCompose, projectFiles, readProjectEnv, releaseOptionsOf } from '#compose';
+import { localFiles, parseJob } from '#jobspec';
+import { bindingsOf, canonicalizeJob, releasesAttribute } from '#model';
+import { mockNode, mockNodeResources, TestCluster, TestProject } from '#testing';
+import { noPeers, type Peer } from '../cluster/peers.ts';
+
+const JobID = 'shop';
+
+function dockerNode() {
+  const { Attributes, Drivers } = mockNode();
+  const network = must(mockNodeResources().Networks?.[0], 'network');
+  return {
+    Attributes: {
+      ...Attributes,
+      'serai.version': '0.6.0',
+      'serai.ingress': 'true',
+      'driver.docker': '1',
+      'driver.docker.volumes.enabled': 'true',
+      [releasesAttribute]: '1',
+    },
+    Drivers: { docker: must(Drivers?.['raw_exec'], 'driver') },
+    NodeResources: mockNodeResources({ Networks: [network, { ...network, Mode: 'cluster' }] }),
+  };
+}
+
+async function start(t: TestContext, env: string, others: readonly Peer[] = []) {
+  const cluster = await TestCluster.start(t, { dependencies: { peers: { ...noPeers, others: () => others } } });
+  const node = await cluster.addNode(dockerNode());
+  const project = new TestProject(cluster);
+  const directory = mkdtempSync(join(tmpdir(), 'serai-env-'));
+  t.after(() => rmSync(directory, { recursive: true, maxRetries: 10 }));
+  const write = (name: string, content: string | Buffer): void => writeFileSync(join(directory, name), content);
+  write('.env', env);
+
+  /** The CLI of Serai 0.5.0 traces no names. */
+  const up = (services: Record<string, object>, { top = {}, traces = true, status = 'succeeded' } = {}) => {
+    const sections = Object.entries(services).map(([name, each]) => [name, { image: 'app:1', restart: 'always', ...each }]);
+    const variables = readProjectEnv(directory, undefined, {});
+    const stack = convertCompose({
+      text: JSON.stringify({ name: JobID, services: Object.fromEntries(sections), ...top }),
+      variables,
+      files: projectFiles(directory, variables),
+      pushed: { images: new Map(), files: new Map() },
+      node: { hostname: 'foobar' },
+    });
+    const { job } = parseJob(
+      { source: stack.hcl, filename: 'x.hcl', variables: [], varFiles: [], env: {}, strict: true, hcl1: false },
+      { random: systemRandom, files: localFiles(directory) },
+    );
+    const { Items } = JSON.parse(stack.secrets ?? '{}');
+    const Options = traces ? releaseOptionsOf(stack) : {};
+    return project.ends(cluster.call(Project_Release, { Job: canonicalizeJob(job), Items, Options }), status);
+  };
+  const set = async (Items: Record<string, string>, Unset: string[] = []): Promise<void> => {
+    await cluster.call(Project_Env, { JobID, Items, Unset });
+    await project.idle();
+  };
+  const rollback = (Release = 0) => project.ends(cluster.call(Project_Rollback, { JobID, Release }));
+
+  /** Asserts the values that the job reads, in the order of their items' names. */
+  const reads = async (...expected: string[]): Promise<void> => {
+    await project.idle();
+    const stored = await project.items('task');
+    assert.deepEqual([...bindingsOf(cluster.job(JobID))].sort().map(([, key]) => stored[key]), expected);
+  };
+  return { cluster, node, project, write, up, set, rollback, reads };
+}
+
+const app = { environment: { PW: '$PW' } };
+const routed = (labels: object, host = 'shop.test') => ({
+  ...app,
+  labels: {
+    'traefik.enable': 'true',
+    'traefik.http.routers.web.rule': `Host(\`${host}\`)`,
+    'traefik.http.routers.web.entrypoints': 'web',
+    'traefik.http.services.web.loadbalancer.server.port': '80',
+    ...labels,
+  },
+});
+const guarded = (option: string) =>
+  routed({ 'traefik.http.routers.web.middlewares': 'm', [`traefik.http.middlewares.m.${option}`]: '$PW' });
+
+for (const how of ['rollback', 'revert', 'rollback of a stopped project'])
+  test(`a ${how} puts the new value into its own arguments`, async (t) => {
+    const { cluster, project, up, set, rollback, reads } = await start(t, 'PW=leaked\nHOST=db');
+    const swapped = { web: { command: 'app --host $HOST --pw $PW' } };
+    await up({ web: { command: 'app --pw $PW --host $HOST' } });
+    await up(swapped);
+    if (how.includes('stopped')) await project.ends(cluster.call(Project_Down, { JobID }));
+    await set({ PW: 'rotated' });
+
+    await (how === 'revert' ? cluster.call(Job_Revert, { JobID, JobVersion: 0 }) : rollback(1));
+    await reads('rotated', 'db');
+    assert.equal((await project.get()).Releases?.[0]?.Kind, 'rollback');
+
+    await set({ PW: 'again' });
+    await up(swapped);
+    await reads('db', 'again');
+    await set({}, ['PW']);
+    await rollback(1);
+    await reads('leaked', 'db');
+  });
+
+test('a rollback restores the text around a value, also once .env has that value', async (t) => {
+  const { write, up, set, rollback, reads } = await start(t, 'PW=leaked');
+  await up({ web: { environment: { A: 'good $PW', OLD: '$PW' } } });
+  await set({ PW: 'rotated' });
+  const changed = { web: { environment: { A: 'bad $PW', NEW: '$PW' } } };
+  await up(changed);
+  await rollback();
+  await reads('good rotated', 'rotated');
+
+  write('.env', 'PW=rotated');
+  await up(changed);
+  await rollback(1);
+  await reads('good rotated', 'rotated');
+});
+
+test('an item that was patched outlasts releases and rollbacks beside a name that was set', async (t) => {
+  const { project, up, set, rollback, reads } = await start(t, 'PW=leaked');
+  await up({ web: app, worker: app });
+  await set({ PW: 'rotated' });
+  await project.patch({ worker__PW: 'own' });
+  await up({ web: { ...app, image: 'app:2' }, worker: app });
+  await rollback(1);
+  await reads('rotated', 'own');
+});
+
+test('after a failed rotation, a new service gets the value before it', async (t) => {
+  const { node, up, set, reads } = await start(t, 'PW=leaked');
+  node.outcome = ({ Job }) => ({ status: 'running', healthy: Job?.Version !== 2 });
+  await up({ web: app });
+  for (const PW of ['rotated', 'wrong']) await set({ PW });
+  await up({ web: app, worker: app });
+  await reads('rotated', 'rotated');
+});
+
+test('variables of one name with different values stay apart', async (t) => {
+  const { project, write, up, set, reads } = await start(t, 'PW=shared');
+  const own = (name: string) => {
+    write(name, `PW=of-${name}`);
+    return { env_file: name, environment: { URL: name } };
+  };
+  await up({ a: own('a'), b: own('b'), web: app });
+  await set({ PW: 'rotated' });
+  await reads('of-a', 'a', 'of-b', 'b', 'rotated');
+  assert.equal((await project.get()).EnvNames?.map(({ Name }) => Name).join(), 'PW,a__PW,a__URL,b__PW,b__URL');
+});
+
+test('an item keeps its value when the files rename its source', async (t) => {
+  const { up, set, reads } = await start(t, 'PW=leaked\nRENAMED=leaked');
+  await up({ web: app });
+  await set({ PW: 'rotated' });
+  await up({ web: { environment: { PW: '$RENAMED' } } });
+  await reads('rotated');
+});
+
+for (const traces of [true, false]) {
+  const by = traces ? 'this CLI' : 'the CLI of 0.5.0';
+
+  test(`no rotation changes the literal text of a backup command from ${by}`, async (t) => {
+    const { up, set } = await start(t, 'PW=postgres');
+    const data = { 'x-serai-backup': { dump_command: 'pg_dump -U postgres', restore_command: 'load' } };
+    await up({ web: { ...app, volumes: ['data:/data'] } }, { top: { volumes: { data } }, traces });
+    await assert.rejects(set({ PW: 'strong' }), /backup command/);
+  });
+
+  test(`a service that a rollback brings back from ${by} gets the new value`, async (t) => {
+    const { up, set, rollback, reads } = await start(t, 'PW=leaked');
+    await up({ web: app, worker: app }, { traces });
+    await up({ web: app }, { traces });
+    await set({ PW: 'rotated' });
+    await rollback(1);
+    await reads('rotated', 'rotated');
+    await up({ web: app, worker: app });
+    await reads('rotated', 'rotated');
+  });
+}
+
+test('a new service gets the value that was set in a project of 0.5.0, and tracing restarts nothing', async (t) => {
+  const { up, set, reads } = await start(t, 'PW=leaked');
+  await up({ web: app }, { traces: false });
+  await set({ PW: 'rotated' });
+  assert.match(await up({ web: app }), /Nothing has changed/);
+  await up({ web: app, worker: app });
+  await reads('rotated', 'rotated');
+});
+
+test('a value reaches the lines of an env_file that use it', async (t) => {
+  const { up, set, reads } = await start(t, 'PW=leaked\nURL=redis://:${PW}@redis');
+  await up({ redis: { command: 'run $PW' }, web: { env_file: '.env' } });
+  await set({ PW: 'rotated' });
+  await reads('rotated', 'rotated', 'redis://:rotated@redis');
+});
+
+test('a value that .env has copied into another is only set together with that', async (t) => {
+  const { up, set, reads } = await start(t, 'PW=leaked\nURL=u:${PW}@db');
+  await up({ db: app, web: { environment: ['URL'] } });
+  await assert.rejects(set({ PW: 'rotated' }), /is also in URL/);
+  await reads('leaked', 'u:leaked@db');
+  await set({ PW: 'rotated', URL: 'u:rotated@db' });
+  await reads('rotated', 'u:rotated@db');
+});
+
+test('a value that has stayed in the tags of a route is refused', async (t) => {
+  const peer = { id: 'b', name: 'b', region: 'global', datacenter: '', address: '', build: '' };
+  const { up, set } = await start(t, 'PW=leaked', [{ ...peer, status: 'failed', version: '0.5.0' }]);
+  await up({ web: guarded('headers.customrequestheaders.X-Token') }, { traces: false });
+  await assert.rejects(set({ PW: 'rotated' }), /only a release/);
+});
+
+test('a value that would close a route is refused', async (t) => {
+  const users = (name: string): string => `${name}:$2b$04$${'a'.repeat(53)}`;
+  const { up, set, reads } = await start(t, `PW='${users('ann')}'`);
+  await up({ web: guarded('basicauth.users') });
+  await assert.rejects(set({ PW: 'admin' }), /basicauth\.users/);
+  await set({ PW: users('bob') });
+  await reads(users('bob'), users('bob'));
+});
+
+test('a name stays fixed until a traced release frees it, and none fixes half of a rotation', async (t) => {
+  const { cluster, project, up, set } = await start(t, 'PW=a.test');
+  const web = routed({}, '${PW}');
+  await up({ web });
+  await up({ web }, { traces: false });
+  await assert.rejects(set({ PW: 'b.test' }), /compose up/);
+  await cluster.register(JSON.parse(JSON.stringify(cluster.job(JobID)).replaceAll('app:1', 'app:2')));
+  await project.idle();
+  await assert.rejects(set({ PW: 'b.test' }), /compose up/);
+
+  await up({ web: app });
+  await set({ PW: 'b.test' });
+  assert.match(await up({ web }, { status: 'failed' }), /PW was set in the cluster/);
+});
+
+test("a value reaches another variable's default", async (t) => {
+  const { up, set, reads } = await start(t, 'PW=leaked');
+  await up({ web: { environment: { PW: '$PW', URL: '${URL:-u:${PW}@db}' } } });
+  await set({ PW: 'rotated' });
+  await reads('rotated', 'u:rotated@db');
+});
+
+test('a binary secret is listed as such', async (t) => {
+  const { project, write, up } = await start(t, 'PW=text');
+  write('key', Buffer.from([0, 255]));
+  await up({ web: { ...app, secrets: ['key'] } }, { top: { secrets: { key: { file: 'key' } } } });
+  assert.deepEqual((await project.get()).EnvNames?.map(({ IsBinary }) => IsBinary), [false, true]);
+});

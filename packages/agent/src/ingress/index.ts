@@ -22,7 +22,7 @@ export {
   redactedIngressSettings,
 } from './routes/definitions.ts';
 export * from './routes/hosts.ts';
-export { hasItemOptions, withItemOwner, withItemValues } from './routes/item-options.ts';
+export { hasItemOptions, isValidSecretOption, withItemOwner, withItemValues } from './routes/item-options.ts';
 export * from './routes/job-routes.ts';
 export { jobServices } from './routes/job-services.ts';
 export { type TraefikLabels, traefikLabelsOfTags } from './routes/labels.ts';

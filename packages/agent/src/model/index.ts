@@ -103,7 +103,7 @@ export * from './project/project.ts';
 export { concealRoutes, isSecretMiddlewareOption, routeItemKey, secretTags } from './project/route-items.ts';
 export * from './project/scope.ts';
 export * from './project/shared-data.ts';
-export { admittedSpans, type FilledValue, refilled, spanTexts } from './project/spans.ts';
+export * from './project/spans.ts';
 export * from './project/stops.ts';
 export * from './pushed-images.ts';
 export * from './quota.ts';

@@ -132,7 +132,8 @@ export async function checkSecrets(
 /** Passes a marker through the remaining flags that take values from the environment, for the searches that follow. */
 async function useFlags(machine: ComposeMachine, { cwd, env }: RunOptions): Promise<void> {
   const shell = { ...env, FROM_SHELL: 'HUSHshell', BUILT: 'HUSHbuild', PASSED: 'HUSHexec' };
-  const compose = (line: string): Promise<string> => machine.ok(`compose ${line}`, { ...(cwd && { cwd }), env: shell });
+  const compose = (line: string): Promise<string> =>
+    machine.ok(`compose ${line}`, { ...(cwd && { cwd }), env: shell });
 
   assert.match(await compose(`exec ${envFiles} -e PASSED web busybox env`), /^PASSED=HUSHexec$/m);
   await compose(`build ${envFiles} -build-arg=BUILT tool`);
@@ -163,6 +164,9 @@ async function checkRotation(
   );
   assert.match((await machine.serai('compose -p guarded env set API_TOKEN=x', viewer)).stderr, /403/);
 
-  await machine.ok(`compose env unset -namespace=${deployer.env['NOMAD_NAMESPACE']} -p guarded API_TOKEN`, deployer);
+  await machine.ok(
+    `compose env unset -namespace=${deployer.env['NOMAD_NAMESPACE']} -p guarded API_TOKEN`,
+    deployer,
+  );
   await sends('HUSHtoken');
 }

@@ -119,6 +119,8 @@ export const ProjectEnvName = struct('ProjectEnvName', {
   /** As for an item, or `fixed` if the job itself depends on the value, so that only a release can change it. */
   State: str,
   IsEdited: bool,
+  /** Whether it is a secret whose value is in base64. */
+  IsBinary: bool,
   /** Where its value is in the items of the variable. Empty unless the caller may read those. */
   Places: list(struct('ValuePlace', { Key: str, Start: uint, End: uint })),
 });
@@ -199,7 +201,7 @@ export const ReleaseOptions = struct('ReleaseOptions', {
   Interpolated: opt(list(str)),
   /** The names that have filled each item. A route's secret option has no key yet, so `=<its value>` stands for it. */
   Spans: opt(map(list(ValueSpan))),
-  /** The variables that the job itself depends on, such as an image's tag. */
+  /** The variables that the job itself depends on, such as an image's tag. Default: those of the last release. */
   FixedVariables: opt(list(str)),
   /** The variables that are unset and have no default. The release fails if the project has a value for one. */
   UnsetVariables: opt(list(str)),

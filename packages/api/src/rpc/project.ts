@@ -49,7 +49,7 @@ export const Project_Scale = method('Project.Scale', writes(anyOf('scale-job', '
 export const Project_Env = method('Project.Env', writes('read-job'), {
   request: struct('ProjectEnvRequest', { JobID: str, Items: map(str), Unset: list(str), ...writeRequest }),
   /** There is no operation if nothing has to be rolled out. */
-  reply: struct('ProjectEnvResponse', { Operation: ptr(Operation), Warnings: list(str), ...writeMeta }),
+  reply: struct('ProjectEnvResponse', { Operation: ptr(Operation), ...writeMeta }),
 });
 /** RPC that does `stop`, `start` or `restart` to services, or without any to all. */
 export const Project_Control = method('Project.Control', writes('submit-job'), {

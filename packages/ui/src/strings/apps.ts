@@ -86,5 +86,8 @@ export const environmentStrings = {
   unusedImpact: 'No service reads this item.',
   save: 'Save and roll out',
   saved: (name: string): string => `Saved ${name}`,
-  fixed: 'Changes only with compose up',
+  fixed: 'Changes everywhere only with compose up',
+  byItem: 'Show each service',
+  byName: 'Show by name',
+  conflict: 'The variable is locked, or was changed at the same moment. Try again.',
 } as const;

@@ -126,7 +126,7 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
   const marks = new Marks();
   const marked = resolveCompose(source, undefined, (path) => marks.at(path)).file;
   markLabelFiles(file, files, marks);
-  const spans = itemSpans(marked, stack.environments, { marks, secrets: variable });
+  const spans = itemSpans(marked, stack.environments, { marks, secrets: variable, files });
   // A release without the variable has a warning of its own.
   const exposed = source.withoutVariable ? [] : marks.exposedIn(stack.hcl);
 

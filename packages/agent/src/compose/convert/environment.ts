@@ -2,10 +2,11 @@
 // Converts a Compose service's environment. Its values reach the task from the job's variable, if the token may use that.
 
 import { AppError } from '#base';
+import { minSearchedLength } from '#model';
 import { uniqueItems } from '../read/merge.ts';
 import { keyValuePairs, mappingOf, scalarString, type YamlMapping } from '../read/values.ts';
 import { attribute, type HclNode, isNormalized } from './hcl.ts';
-import { isObviousSecret, minSearchedLength, obviousSecrets, searchedPieces } from './secrets.ts';
+import { isObviousSecret, obviousSecrets, searchedPieces } from './secrets.ts';
 import type { ComposeService, ServiceContext } from './service-context.ts';
 
 /** The names that a template with `env = true` can set. */
@@ -63,13 +64,19 @@ export class ServiceEnvironment {
     const interpolated = this.#context.withoutVariable ? [] : this.#interpolatedIn(written);
     const pieces = interpolated.flatMap(searchedPieces);
     return words.map((word) => {
+      const hasPiece = pieces.some((piece) => word.includes(piece));
       // A value with spaces may have been split into several words.
       const hasValue =
         (word !== '' && interpolated.some((value) => word.includes(value) || value.includes(word))) ||
         this.#searched.some((value) => word.includes(value)) ||
-        (pieces.some((piece) => word.includes(piece)) && !this.#isReleased(word));
+        (hasPiece && !this.#isReleased(word));
       // HCL would normalize the text.
       if (hasValue || this.#concealedBefore.has(word) || !isNormalized(word)) return `\${${this.#add(word)}}`;
+      if (hasPiece)
+        this.#context.remark(
+          "all who may read jobs can see part of a variable's value, which an earlier release put into its arguments: if it is secret, change it in .env",
+          'risk',
+        );
       if (escapes) return word.replaceAll('${', () => '$${');
       return this.#withLiteralDollars(word);
     });
@@ -106,7 +113,9 @@ export class ServiceEnvironment {
         ? `\${${this.#add(text)}}`
         : this.#withLiteralDollars(text);
     };
-    return words.map(replaced);
+    const bound = words.map((word) => ({ service: this.#context.serviceName, word, text: replaced(word) }));
+    this.#context.secrets.backupWords.push(...bound);
+    return bound.map(({ text }) => text);
   }
 
   /** Does the same for the values of a map, such as labels. */

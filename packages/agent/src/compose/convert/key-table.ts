@@ -44,7 +44,7 @@ export const passedBuildKeys: readonly string[] = top(
 /** The keys whose interpolated values go into the job's encrypted variable. */
 export const concealedKeys: readonly string[] = [
   ...service('environment command entrypoint healthcheck.test labels deploy.labels logging.options'),
-  ...top('configs.*.content'),
+  ...top('configs.*.content volumes.*.x-serai-backup.{dump_command,restore_command}'),
 ];
 
 /** The keys that are public by nature. A variable's value that reaches the job through any other key gets a warning. */
@@ -165,7 +165,7 @@ export const composeKeys: readonly ComposeKeyRule[] = [
   ),
   swarm(
     top('secrets.*.external configs.*.external'),
-    'Store its item yourself, with `var put` or `var patch`',
+    'Store its item yourself, with `var put -out=none` or `var patch -out=none`',
   ),
 
   warned(service('develop'), 'is left out: it is for "docker compose watch"'),

@@ -50,9 +50,11 @@ export class Marks {
     // Extensions count where their anchors are used.
     if (path.startsWith('x-') || isAmong(omittedKeys, path)) return undefined;
     return (use) => {
-      if (!use.isIndirect && isAmong(concealedKeys, path))
+      // A text that is made of other variables, such as a default, keeps their placeholders.
+      const isIndirect = use.isIndirect || placeholder.test(use.text);
+      if (!isIndirect && isAmong(concealedKeys, path))
         return `\uFDD0${this.#numbered.push({ ...use, path }) - 1}\uFDD1`;
-      this.outside.add({ ...use, path });
+      this.outside.add({ ...use, path, isIndirect });
       return use.text;
     };
   }

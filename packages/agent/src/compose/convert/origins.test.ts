@@ -101,7 +101,9 @@ volumes: { data: { x-serai-backup: { dump_command: "dump -p$B $C", restore_comma
 });
 
 test('an unset variable in an env file is not named, since it may be part of a password', () => {
-  assert.deepEqual(trace('services: { a: { image: a, env_file: a.env } }', {}).items, { a__FILED: '<FILED>' });
+  assert.deepEqual(trace('services: { a: { image: a, env_file: a.env } }', {}).items, {
+    a__FILED: '<FILED>',
+  });
 });
 
 test('an argument that an earlier release has exposed stays, with a warning', () => {

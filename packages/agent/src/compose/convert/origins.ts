@@ -2,8 +2,9 @@
 // Finds the names in .env that have filled each item, from a second reading of the files that marks them. Pure.
 
 import type { ValueSpan } from '@serai/api';
-import { isSecretMiddlewareOption } from '#model';
+import { type FilledValue, isSecretMiddlewareOption, refilled, spanTexts } from '#model';
 import type { ComposeFile } from '../read/document.ts';
+import type { ComposeProjectFiles } from '../read/file-access.ts';
 import {
   commandWords,
   keyValuePairs,
@@ -12,7 +13,7 @@ import {
   stringMap,
   type YamlMapping,
 } from '../read/values.ts';
-import { concealedPrefix } from './environment.ts';
+import { concealedPrefix, serviceVariables } from './environment.ts';
 import type { Marks } from './marks.ts';
 import { healthTestOf } from './restart.ts';
 import type { ComposeSecrets } from './secrets.ts';
@@ -22,6 +23,7 @@ type Resolved = ReturnType<Marks['resolve']>;
 interface Tracing {
   readonly marks: Marks;
   readonly secrets: ComposeSecrets;
+  readonly files: ComposeProjectFiles;
   readonly spans: Map<string, readonly ValueSpan[]>;
 }
 
@@ -29,21 +31,35 @@ interface Tracing {
 export function itemSpans(
   marked: ComposeFile,
   environments: ReadonlyMap<string, ReadonlyMap<string, string>>,
-  { marks, secrets }: Omit<Tracing, 'spans'>,
+  { marks, secrets, files }: Omit<Tracing, 'spans'>,
 ): Tracing['spans'] {
-  const tracing: Tracing = { marks, secrets, spans: new Map() };
+  const tracing: Tracing = { marks, secrets, files, spans: new Map() };
   const routeOptions: Resolved[] = [];
+  const ofEnvFiles: string[] = [];
+  const backupWords = Object.values(marked.volumes)
+    .map((volume) => mappingOf(mappingOf(volume)['x-serai-backup']))
+    .flatMap((policy) => [policy['dump_command'], policy['restore_command']].flatMap(splitWords));
+  for (const mark of marks.resolve(JSON.stringify(marked.volumes)).marks) {
+    mark.isConcealed = true;
+    marks.outside.add(mark);
+  }
 
   for (const [service, variables] of environments) {
     const section = mappingOf(marked.services[service]);
     for (const mark of marks.resolve(JSON.stringify(section)).marks) marks.outside.add(mark);
 
     const written = new Map(Object.entries(keyValuePairs(section['environment'])));
-    for (const name of variables.keys())
-      traceItem(secrets.find('services', service, name), { name, text: written.get(name) }, tracing);
+    const lines = markedVariables(section, tracing);
+    for (const name of variables.keys()) {
+      const key = secrets.find('services', service, name);
+      const line = marks.resolve(lines.get(name) ?? '');
+      for (const mark of line.marks) marks.outside.add(mark);
+      traceItem(key, { name, text: line.marks.length > 0 ? lines.get(name) : written.get(name) }, tracing);
+      if (key && !written.has(name)) ofEnvFiles.push(key);
+    }
 
     const labels = { ...stringMap(section['labels']), ...stringMap(mappingOf(section['deploy'])['labels']) };
-    traceWords(service, [...wordsOf(section), ...Object.values(labels)], tracing);
+    traceWords(service, [...wordsOf(section), ...Object.values(labels), ...backupWords], tracing);
     for (const [key, text] of Object.entries(labels)) {
       const isRoute = /^traefik\./i.test(key);
       if (isRoute && isSecretMiddlewareOption(key.toLowerCase())) routeOptions.push(marks.resolve(text));
@@ -61,23 +77,60 @@ export function itemSpans(
       traceItem(secrets.find(section, entry), source, tracing);
     }
 
-  traceBackupCommands(tracing);
+  separateNamesakes(ofEnvFiles, tracing);
+  traceBackupWords(backupWords, tracing);
   return tracing.spans;
 }
 
-/** A dump or restore command follows the service's variable that has its value. Without one, it has an untraced item. */
-function traceBackupCommands(tracing: Tracing): void {
-  const untraced = [...tracing.spans]
-    .flatMap(([key, spans]) =>
-      spans.length === 0 && key.includes(concealedPrefix) ? itemValue(key, tracing) : [],
-    )
-    .join(' ');
-  for (const mark of tracing.marks.outside) {
-    if (!/\.x-serai-backup\.\w+_command$/.test(mark.path)) continue;
-    mark.isConcealed = true;
-    if (!mark.isIndirect && !untraced.includes(mark.text)) tracing.marks.outside.delete(mark);
+/** Reads a service's variables with marks in its env files. An unset name there may be part of a password. */
+function markedVariables(section: YamlMapping, { files, marks }: Tracing): Map<string, string> {
+  const marker = marks.at('services.*.environment');
+  const mark: typeof marker = (use) => use.text && (marker?.(use) ?? use.text);
+  return serviceVariables(section, {
+    ...files,
+    envFile: (path, isRaw, scope) => files.envFile(path, isRaw, { earlier: {}, ...scope, mark }),
+    remark: () => undefined,
+  });
+}
+
+/** A name in an env file is that file's own if it has another value elsewhere, and is not from .env. */
+function separateNamesakes(keys: readonly string[], tracing: Tracing): void {
+  const uses = [...tracing.spans.keys()].flatMap((key) => [...spanTexts(filledItem(key, tracing))]);
+  const byName = Map.groupBy(uses, ([name]) => name);
+  for (const key of keys) {
+    const { value, spans } = filledItem(key, tracing);
+    const shared = spans.filter(({ Name, Start, End }) => {
+      const text = value.slice(Start, End);
+      return tracing.files.variable(Name) === text || byName.get(Name)?.every(([, each]) => each === text);
+    });
+    tracing.spans.set(key, shared);
   }
 }
+
+/** A backup command reads the service's variables of equal value. If those have other names, all of them are fixed. */
+function traceBackupWords(words: readonly string[], tracing: Tracing): void {
+  const { marks, secrets } = tracing;
+  const shape = (filled: FilledValue): string => refilled(filled, (name) => `\0${name}\0`).value;
+  for (const use of words.map((word) => marks.resolve(word)))
+    for (const { service, text } of secrets.backupWords.filter(({ word }) => word === use.value)) {
+      const spans = [...use.spans];
+      const bound = text.replace(/\$\{([\w./-]+)\}/g, (_, variable: string) => {
+        const item = filledItem(secrets.find('services', service, variable) ?? '', tracing);
+        spans.push(...item.spans);
+        return shape(item);
+      });
+
+      for (const mark of use.marks) marks.outside.delete(mark);
+      if (bound === shape(use)) continue;
+      for (const { Name: name } of spans) marks.outside.add({ name, text: '', path: '', isIndirect: true });
+    }
+}
+
+const filledItem = (key: string, tracing: Tracing): FilledValue => ({
+  // A route's option is known by its value.
+  value: itemValue(key, tracing) ?? key.slice(1),
+  spans: tracing.spans.get(key) ?? [],
+});
 
 function itemValue(key: string, { secrets }: Tracing): string | undefined {
   const item = secrets.items.get(key);
@@ -124,15 +177,17 @@ function record(key: string, uses: readonly Resolved[], { marks, spans }: Tracin
     else mark.isConcealed = true;
 }
 
+function splitWords(command: unknown): string[] {
+  try {
+    return commandWords(command);
+  } catch {
+    // A variable closes one of its quotes, so the words can't be traced.
+    return [];
+  }
+}
+
 function wordsOf(section: YamlMapping): string[] {
-  const commands = [section['entrypoint'], section['command']].flatMap((command) => {
-    try {
-      return commandWords(command);
-    } catch {
-      // A variable closes one of its quotes, so the words can't be traced.
-      return [];
-    }
-  });
+  const commands = [section['entrypoint'], section['command']].flatMap(splitWords);
   const options = Object.values(stringMap(mappingOf(section['logging'])['options']));
   return [...commands, ...(healthTestOf(section) ?? []), ...options];
 }

@@ -3,6 +3,7 @@
 
 import { createHash } from 'node:crypto';
 import { isComposeSecret, shellQuote } from '#base';
+import { minSearchedLength } from '#model';
 import { attribute, block, type HclNode } from './hcl.ts';
 
 /** Where the value of an item is: known now, in a file, or in a shell variable that the user must set. */
@@ -16,9 +17,6 @@ type ItemSection = 'services' | 'secrets' | 'configs';
 
 /** The names in each of those sections. */
 type DeclaredNames = Readonly<Record<ItemSection, readonly string[]>>;
-
-/** Shorter values are not searched for in other settings, where they would match by chance. */
-export const minSearchedLength = 4;
 
 /** Number of pieces of one value that are searched for. */
 const searchedPieceCount = 20;
@@ -51,6 +49,8 @@ export const obviousSecrets = (variables: Iterable<readonly [string, string | un
 
 /** The items of a project's variable. A key names its owner, such as `web__TOKEN`. */
 export class ComposeSecrets {
+  /** The words of backup commands, each with the text that stands for it in the job. */
+  readonly backupWords: Record<'service' | 'word' | 'text', string>[] = [];
   readonly #path: string;
   readonly #items = new Map<string, ComposeSecretSource>();
   /** What each key stands for. */

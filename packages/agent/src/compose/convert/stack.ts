@@ -107,7 +107,7 @@ export const releaseOptionsOf = ({
   FixedCounts: fixedCounts,
   ...(pathSources.size > 0 && { PathSources: Object.fromEntries(pathSources) }),
   ...(spans.size > 0 && { Spans: Object.fromEntries(spans) }),
-  ...(fixedVariables.length > 0 && { FixedVariables: fixedVariables }),
+  FixedVariables: fixedVariables,
   ...(interpolated.length > 0 && { Interpolated: interpolated }),
 });
 

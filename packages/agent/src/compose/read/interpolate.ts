@@ -16,7 +16,7 @@ export interface Interpolation {
   readonly onMissing: (name: string) => void;
   /** Called with the text that each variable expands to. */
   readonly onExpand?: (name: string, text: string) => void;
-  /** Returns what stands for a variable's text. A use is indirect if it is nested, or only tests the variable. */
+  /** Returns what stands for a variable's text. A use is indirect if it only tests the variable. */
   readonly mark?: ((use: { name: string; text: string; isIndirect: boolean }) => string) | undefined;
   /** The env files that the values were looked up in, for errors. */
   readonly envPaths?: readonly string[] | undefined;
@@ -32,8 +32,8 @@ export function interpolate(text: string, scope: Interpolation, depth = 0): stri
   if (depth > maxDepth)
     throw new AppError('invalid', `variables nested deeper than ${maxDepth} levels: ${text}`);
 
-  const marked = (name: string, text: string, isTest = false): string =>
-    scope.mark?.({ name, text, isIndirect: isTest || depth > 0 }) ?? text;
+  const marked = (name: string, text: string, isIndirect = false): string =>
+    scope.mark?.({ name, text, isIndirect }) ?? text;
   let out = '';
   for (let at = 0; at < text.length; ) {
     const dollar = text.indexOf('$', at);

@@ -23,6 +23,12 @@ export const withItemOwner = (policy: IngressPolicy, job: string): IngressPolicy
   ),
 });
 
+/** Whether a value keeps a route open as its option `<middleware>.<kind>.<option>`. */
+export function isValidSecretOption(key: string, value = ''): boolean {
+  const options = new Map([[key.slice(key.indexOf('.') + 1), value.trim()]]);
+  return !closingReason(readMiddleware({ name: 'checked', options }).chain);
+}
+
 /** Returns a middleware with the values of its items, or one that closes the route if a value is missing or invalid. */
 export function withItemValues(
   middleware: IngressMiddleware,
@@ -37,10 +43,9 @@ export function withItemValues(
     if (key === undefined) continue;
 
     const value = itemsOf(job).get(key)?.trim();
-    const options = new Map([[`${Kind}.${option}`, value ?? '']]);
-    if (value === undefined || closingReason(readMiddleware({ name, options }).chain))
+    if (value === undefined || !isValidSecretOption(`.${Kind}.${option}`, value))
       return closingMiddleware(
-        `the item ${unversionedKey(key)} of the variable ${projectVariablePath(job)} is missing, or invalid for the middleware ${name}: set it with "serai var patch"`,
+        `the item ${unversionedKey(key)} of the variable ${projectVariablePath(job)} is missing, or invalid for the middleware ${name}: set it with "serai var patch -out=none"`,
       );
     Options[option] = value;
   }

@@ -42,6 +42,8 @@ interface ItemUse {
   readonly key: string;
   /** The environment variable or middleware option that it sets, or undefined if it is a file. */
   readonly variable: string | undefined;
+  /** Set for a secret that is stored in base64. */
+  readonly isBinary?: true;
 }
 
 /** Lists the items that a job's services and their ingress routes read. */
@@ -66,6 +68,7 @@ function templateUses(job: Job): ItemUse[] {
             name: unversionedKey(key),
             key,
             variable,
+            ...(line.includes('| base64Decode') && { isBinary: true as const }),
           }));
         }),
       ),
@@ -115,6 +118,6 @@ export function missingSecretError(
   { Namespace, ID }: Pick<Job, 'Namespace' | 'ID'>,
   hasVariable: boolean,
 ): string {
-  const scope = ` -namespace ${Namespace}`;
+  const scope = ` -out=none -namespace ${Namespace}`;
   return `the secret ${name} has no value: add it as an item of the variable, as in "serai var ${hasVariable ? 'patch' : 'put'}${scope} ${projectVariablePath(ID)} ${name}=…"`;
 }

@@ -17,6 +17,22 @@ export interface FilledValue {
   readonly spans: readonly ValueSpan[];
 }
 
+/** Shorter values are not searched for in other text, where they would match by chance. */
+export const minSearchedLength = 4;
+
+/** Whether a text may have been made from a value. */
+export const hasCopy = (text: string, value: string): boolean =>
+  value.length >= minSearchedLength && !/^(true|false)$/i.test(value) && text.includes(value);
+
+/** Whether the converter has named an item, so that it may stand for another argument in another release. */
+export const isPositionalItem = (name: string): boolean => /__COMPOSE_(SECRET|DOLLAR)/.test(name);
+
+/** Returns a value that one name fills. */
+export const wholeValue = (Name: string, value: string): FilledValue => ({
+  value,
+  spans: [{ Name, Start: 0, End: value.length }],
+});
+
 /** Returns the text of each name in a value. */
 export const spanTexts = ({ value, spans }: FilledValue): Map<string, string> =>
   new Map(spans.map(({ Name, Start, End }) => [Name, value.slice(Start, End)]));
@@ -43,6 +59,8 @@ export function admittedSpans(
   { Spans, FixedVariables, KeepsOtherGroups }: ReleaseOptions,
   items: ReadonlyMap<string, string>,
 ): Pick<ReleaseOptions, 'Spans' | 'FixedVariables'> {
+  if (!Spans && !FixedVariables) return {};
+
   const given = new Map(Object.entries(Spans ?? {}));
   const admitted = new Map<string, readonly ValueSpan[]>();
   let bytes = 0;

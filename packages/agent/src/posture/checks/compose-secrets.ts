@@ -4,7 +4,7 @@
 import type { SecurityCheck } from '../check.ts';
 
 const fixes = {
-  tags: 'upgrade all servers, change the values in .env, and run serai compose up',
+  tags: 'upgrade all servers, change those that are secret, and run serai compose up',
   'earlier versions': 'rotate the values with serai compose env set, unless you have since',
   variables: 'rotate those that are secret, and delete the run with serai job stop -purge',
 };
@@ -13,7 +13,8 @@ const fixes = {
 export const composeChecks: readonly SecurityCheck[] = [
   {
     id: 'compose-secrets',
-    severity: 'medium',
+    // A header need not be secret, and an upgrade alone must not fail the audit.
+    severity: 'low',
     title: 'Compose routes and runs show no secrets',
     why: 'all who may read jobs, and every snapshot, have these values',
     find: ({ exposedValues = [] }) =>
@@ -21,7 +22,6 @@ export const composeChecks: readonly SecurityCheck[] = [
         where: `job ${job} (${namespace})`,
         what: `its ${place} show ${names.join(', ')}`,
         fix: fixes[place],
-        severity: place === 'tags' ? 'medium' : 'low',
       })),
   },
 ];

@@ -15,7 +15,6 @@ import {
   runningMigration,
   unversionedKey,
   withBindings,
-  withKeys,
 } from '#model';
 import {
   clusterKeys,
@@ -44,20 +43,6 @@ export function withProjectValues(state: StateReader, job: Job): Job {
     const [name, key] = [unversionedKey(given), visible.get(given) ?? given];
     return [ofFiles.get(name), bound.get(name)].includes(key) ? (set.get(name) ?? key) : key;
   });
-}
-
-/** Makes an earlier version of a project's job read the values that were set in the cluster. */
-export function withLiveSecrets(state: StateReader, job: Job): Job {
-  const project = findProject(state, job.Namespace, job.ID);
-  return project ? withKeys(job, clusterKeys(project)) : job;
-}
-
-/** Names the items that don't get the values of an earlier job version when that runs again. */
-export function keptValueNotes(state: StateReader, { Namespace, ID }: Job, version: number): string[] {
-  const set = clusterKeys(findProject(state, Namespace, ID));
-  return [...bindingsOf(state.jobVersion(Namespace, ID, version))].flatMap(([name, key]) =>
-    (set.get(name) ?? key) === key ? [] : `${name} keeps the value that was set in the cluster`,
-  );
 }
 
 /** Removes the items that Serai 0.4.0's CLI has added for a job that is now registered. Returns warnings for those it doesn't get. */

@@ -3,10 +3,10 @@
 
 import { type Job, Job_Evaluate, Job_Revert, Job_Stable } from '@serai/api';
 import { AppError } from '#base';
-import { isParameterized, isPeriodic, withRevertedRelease } from '#model';
+import { isParameterized, isPeriodic, isProjectJob, withRevertedRelease } from '#model';
 import { type StateReader, setStable, upsertEvals, upsertJob, withDirectScope } from '#state';
 import { admitDerivedJob, withVaultLogins } from '../admission/admission.ts';
-import { checkMigrationSurvives, keptValueNotes, withLiveSecrets } from '../admission/project-jobs.ts';
+import { checkMigrationSurvives } from '../admission/project-jobs.ts';
 import { checkRegistrationAllowed } from '../admission/requests.ts';
 import { rerunErrors } from '../admission/rerun.ts';
 import { lookUpVaultTokens } from '../admission/vault-token-lookup.ts';
@@ -18,6 +18,8 @@ import { jobEvaluation } from '../evals/evaluations.ts';
 import type { JobContext } from './context.ts';
 import { requireJobPermissions, submitterOf, tokenIdOf } from './job-permissions.ts';
 import { forceReschedule, jobNeedsEvaluation, jobRegisterResponse } from './job-writes.ts';
+import { keptValueNotes, saveLiveSecrets, withLiveSecrets } from './project-edits.ts';
+import { ProjectValues } from './project-values.ts';
 
 /** Returns the RPC endpoints that evaluate a job, revert it and mark a version as stable. */
 export function jobActionEndpoints(context: JobContext): readonly Endpoint[] {
@@ -72,16 +74,19 @@ async function revert(
   requireJobPermissions(guard, { job: wanted, override });
   const submitter = submitterOf(guard, override);
   const vaultLookups = await lookUpVaultTokens(context.vaults, wanted, args.VaultToken);
+  if (isProjectJob(wanted)) await context.keyring.settled();
   const { index, result } = await context.writes.write('revert job', (tx) => {
     const at = stamp();
+    const earlier = revertTarget(tx, args);
+    const values = isProjectJob(earlier) && new ProjectValues(context, tx, earlier);
     // An old version must not bring back server-issued Vault tokens, which would bypass the permission check.
-    const target = withVaultLogins(context, withLiveSecrets(tx, revertTarget(tx, args)));
+    const target = withVaultLogins(context, values ? withLiveSecrets(tx, earlier, values) : earlier);
     checkMigrationSurvives(tx, tx.job(namespace, args.JobID), target);
     admitDerivedJob(context, tx, { job: target, submitter, vaultLookups });
     const evals = jobNeedsEvaluation(target)
       ? [jobEvaluation(target, { triggeredBy: 'job-register' }, at)]
       : [];
-    const warnings = keptValueNotes(tx, target, args.JobVersion);
+    const warnings = values ? keptValueNotes(tx, target, values) : [];
     const job = upsertJob(tx, {
       job: {
         ...withDirectScope(tx, { ...target, Stop: false }, 'rollback'),
@@ -94,6 +99,7 @@ async function revert(
       evals,
       trackedVersions: context.options.jobTrackedVersions,
     });
+    if (values) saveLiveSecrets(tx, target, values);
     return { job, evalId: evals[0]?.ID ?? '', warnings };
   });
   return jobRegisterResponse({ ...result, index });

@@ -6,11 +6,13 @@ import type { Job, ValueSpan } from '@serai/api';
 import { AppError } from '#base';
 import {
   bindingsOf,
+  type FilledValue,
   interpolatedKeysIn,
   isInterpolatedKey,
   isTerminal,
   projectVariablePath,
   runItemPrefix,
+  spanTexts,
   unversionedKey,
 } from '#model';
 import {
@@ -18,6 +20,7 @@ import {
   currentRelease,
   findProject,
   findVariable,
+  type NameEditRow,
   type ProjectRow,
   type StateReader,
   setVariable,
@@ -33,12 +36,17 @@ const maxProjectValueBytes = 768 * 1024;
 
 type Context = Pick<JobContext, 'keyring' | 'options' | 'clock'>;
 
+const keysOfEdit = ({ Key, OldKey }: NameEditRow): string[] => [Key ?? OldKey, OldKey];
+
 /** The decrypted items of a project's variable. The project need not exist yet. */
 export class ProjectValues {
   /** The values by their stored keys. */
   readonly stored: Map<string, string>;
   /** The names that have filled each stored key. A literal has none, and a value of unknown origin has no entry. */
   readonly spans: Map<string, readonly ValueSpan[]> = new Map();
+  readonly nameEdits: readonly NameEditRow[];
+  /** See `ProjectRow.Refilled`. */
+  readonly refilled: Set<string>;
   readonly #context: Context;
   readonly #job: Pick<Job, 'Namespace' | 'ID'>;
   readonly #text: string;
@@ -56,7 +64,13 @@ export class ProjectValues {
     // A leader of Serai 0.5.0 may have used the key again.
     for (const [key, length, spans] of project?.Spans ?? [])
       if (this.stored.get(key)?.length === length) this.spans.set(key, spans);
-    this.#keys = new Set(project?.Keys);
+
+    // Such a leader also drops the values of names. The items that have them then stay as a whole.
+    const named = project?.NameEdits?.flatMap(keysOfEdit) ?? [];
+    const intact = named.every((key) => this.stored.has(key)) ? project : undefined;
+    this.nameEdits = intact?.NameEdits ?? [];
+    this.refilled = new Set(intact?.Refilled);
+    this.#keys = new Set([...(project?.Keys ?? []), ...named]);
     // Anyone who submits the job can make it name a key.
     this.#names = new Set(project?.Keys.filter((key) => this.stored.has(key)).map(unversionedKey));
     this.#visible = project ? visibleKeys(state, project) : new Map();
@@ -86,6 +100,18 @@ export class ProjectValues {
     return view;
   }
 
+  /** Returns a stored value with the names in it. */
+  filled(key = ''): FilledValue {
+    return { value: this.stored.get(key) ?? '', spans: this.spans.get(key) ?? [] };
+  }
+
+  /** Returns the texts that each name has in some stored values. */
+  textsIn(keys: Iterable<string>): Map<string, string[]> {
+    const uses = [...keys].flatMap((key) => [...spanTexts(this.filled(key))]);
+    const byName = Map.groupBy(uses, ([name]) => name);
+    return new Map([...byName].map(([name, own]) => [name, own.map(([, text]) => text)]));
+  }
+
   /** Returns the key that holds this value of a name, and adds one if there is none. */
   add(name: string, value: string, spans?: readonly ValueSpan[] | null): string {
     const holdsIt = (key: string): boolean => this.stored.get(key) === value && unversionedKey(key) === name;
@@ -111,7 +137,9 @@ export class ProjectValues {
   save(tx: Tx): void {
     const project = findProject(tx, this.#job.Namespace, this.#job.ID);
     if (!project) return;
-    const { needed, earlier } = keysInUse(tx, project);
+    const isStored = (key: string): boolean => this.stored.has(key);
+    const NameEdits = project.NameEdits?.filter((edit) => keysOfEdit(edit).every(isStored)) ?? [];
+    const { needed, earlier } = keysInUse(tx, { ...project, NameEdits });
     const optional = earlier.union(new Set(interpolatedKeysIn(this.stored, needed.union(earlier))));
     // A job that reads a key without a value must not cost its name the values that it has.
     const lacking = new Set([...needed.difference(this.stored)].map(unversionedKey));
@@ -137,7 +165,9 @@ export class ProjectValues {
       const spans = this.spans.get(key);
       return spans ? [[key, length, spans] as const] : [];
     });
-    tx.put('projects', { ...project, FileKeys, Spans, Keys: [...needed.union(optional)] });
+    const Refilled = [...this.refilled.intersection(kept)];
+    const Keys = [...needed.union(optional)];
+    tx.put('projects', { ...project, FileKeys, Spans, NameEdits, Refilled, Keys });
     this.#write(
       tx,
       [...this.stored].filter(([key]) => kept.has(key)),
@@ -185,12 +215,14 @@ function keysInUse(
     ...state.jobsByParent(Namespace, ID).filter(({ Status }) => Status !== 'dead'),
   ]);
   const set = clusterKeys(project);
+  const ofNames = project.NameEdits?.flatMap(keysOfEdit) ?? [];
+  const refillable = bindingsOf(ofNames.length > 0 ? versions[0] : undefined);
   const overridden = [...FileKeys, ...(currentRelease(project)?.Files?.Keys ?? [])].filter(
-    ([name]) => set.has(name) || currentRelease(project)?.Files?.Carried?.includes(name),
+    ([name]) => set.has(name) || refillable.has(name),
   );
   const named = [...Edits, ...Kept, ...Unread, ...overridden, ...OutdatedAliases].map(([, key]) => key);
   return {
-    needed: new Set([...named, ...[...active].flatMap(keysOf)]),
+    needed: new Set([...named, ...ofNames, ...[...active].flatMap(keysOf)]),
     earlier: new Set(versions.flatMap(keysOf)),
   };
 }

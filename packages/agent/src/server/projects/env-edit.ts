@@ -1,29 +1,42 @@
 // SPDX-License-Identifier: MPL-2.0
 // Project.Env: turns a change of names into an edit of all items that have them.
 
-import type { Project_Env } from '@serai/api';
+import type { Job, Project_Env } from '@serai/api';
 import { AppError, must } from '#base';
+import { isValidSecretOption } from '#ingress';
 import {
   bindingsOf,
   environmentSizeError,
+  hasCopy,
   interpolatedName,
+  itemUses,
   projectVariablePath,
   refilled,
-  spanTexts,
+  routeItemKey,
+  secretTags,
+  tasksOf,
 } from '#model';
-import { currentRelease, findProject, findVariable, touchProjectVariable } from '#state';
+import {
+  currentRelease,
+  findProject,
+  findVariable,
+  type ItemKeys,
+  type NameEditRow,
+  pendingEdits,
+  touchProjectVariable,
+} from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import type { Args, Reply } from '../core/endpoint.ts';
 import { namespaceOf } from '../core/query.ts';
 import { stampFor } from '../core/stamp.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import type { ProjectContext } from './context.ts';
-import { type NamedItem, namedItems } from './env-names.ts';
+import { type NamedItem, namedItems, nameUses } from './env-names.ts';
 import { editEnvironment, openEditOf } from './environment.ts';
 import { projectJob } from './rollout.ts';
 
-/** Shorter values are not searched for in other text, where they would match by chance. */
-const minSearchedLength = 4;
+/** Number of earlier edits of a name that stay: the last successful one, and one that is rolling out. */
+const keptEditsPerName = 2;
 
 /** The new value of each name, or null for that of the files. */
 type Changes = ReadonlyMap<string, string | null>;
@@ -54,27 +67,29 @@ export async function editNames(
     const values = new ProjectValues(context, tx, project);
     const items = namedItems(job, project, values);
     const bound = bindingsOf(job);
-    checkNames(changes, items, { bound, fixed: currentRelease(project)?.Inputs.Fixed ?? [] });
+    checkNames(changes, items, { job, fixed: currentRelease(project)?.Inputs.Fixed ?? [] });
 
     const written = values.view();
     const touched = items.filter(({ live }) => live.spans.some(({ Name }) => changes.has(Name)));
+    const keys = new Map<string, string>();
     for (const { key, live, ofFiles, isRecorded } of touched) {
-      const original = spanTexts(ofFiles ?? live);
       const next = refilled(live, (each) =>
-        changes.has(each) ? (changes.get(each) ?? original.get(each)) : undefined,
+        changes.has(each) ? (changes.get(each) ?? ofFiles.get(each)) : undefined,
       );
       written.set(key, next.value);
-      if (isRecorded) values.add(key, next.value, next.spans);
-      if (!bound.has(key) && live.spans.some(({ Name }) => changes.get(Name) === null)) written.delete(key);
-
-      // Nodes redact these in the output of health checks.
-      for (const text of spanTexts(next).values())
-        if (text !== next.value && text.length >= minSearchedLength) values.add(interpolatedName, text);
+      if (bound.has(key)) keys.set(key, values.add(key, next.value, isRecorded ? next.spans : null));
+      else if (live.spans.some(({ Name }) => changes.get(Name) === null)) written.delete(key);
     }
 
+    for (const { name: key, variable = '' } of itemUses(job))
+      if (keys.has(key) && key.startsWith('Ingress_') && !isValidSecretOption(variable, written.get(key)))
+        throw new AppError('invalid', `the new value is invalid for ${variable}, and would close its route`);
+
+    const NameEdits = recordedEdits(changes, touched, { values, keys, untried: pendingEdits(project, job) });
     const started = editEnvironment(context, tx, {
-      project,
+      project: { ...project, NameEdits },
       values,
+      refilled: new Set(touched.flatMap(({ key, isRecorded }) => (isRecorded ? key : []))),
       variable: { Items: Object.fromEntries(written) },
       caller: guard.caller,
       stamp: stamp(),
@@ -82,56 +97,77 @@ export async function editNames(
     touchProjectVariable(tx, name);
 
     // A repeated command waits for the first one's result.
-    const Operation =
-      started ??
-      openEditOf(
-        tx,
-        name,
-        touched.map(({ key }) => key),
-      );
-    return { Operation, Warnings: leftoverWarnings(given, items) };
+    return started ?? openEditOf(tx, name, [...keys.keys()]);
   });
-  return { ...result, Index: index };
+  return { Operation: result, Index: index };
 }
 
+/** Returns the project's edits with the new ones. They are stored as interpolated values, which nodes redact. */
+function recordedEdits(
+  changes: Changes,
+  touched: readonly NamedItem[],
+  { values, keys, untried }: { values: ProjectValues; keys: ReadonlyMap<string, string>; untried: ItemKeys },
+): NameEditRow[] {
+  const waiting = new Map(untried);
+  const uses = Map.groupBy(nameUses(touched), ({ name }) => name);
+  const added = [...changes].flatMap(([Name, value]) => {
+    const use = uses.get(Name)?.find(({ key, isRecorded }) => keys.has(key) && (isRecorded || key !== Name));
+    if (!use) return [];
+
+    const Key = value === null ? null : values.add(interpolatedName, value);
+    const OldKey = values.add(interpolatedName, use.old ?? use.text);
+    const earlier = values.nameEdits
+      .filter((each) => each.Name === Name && !each.Pending.some(([item, key]) => waiting.get(item) === key))
+      .filter((each) => each.Key !== Key || each.Pending.length === 0);
+    return [...earlier.slice(-keptEditsPerName), { Name, Key, OldKey, Pending: [...keys] }];
+  });
+  return [...values.nameEdits.filter(({ Name }) => !changes.has(Name)), ...added];
+}
+
+/** @throws AppError `invalid` unless each change reaches all uses of its name, and nothing else */
 function checkNames(
   changes: Changes,
   items: readonly NamedItem[],
-  { bound, fixed }: { readonly bound: ReadonlyMap<string, string>; readonly fixed: readonly string[] },
+  { job, fixed }: { readonly job: Job; readonly fixed: readonly string[] },
 ): void {
-  const uses = items.flatMap((item) => item.live.spans.map(({ Name }) => ({ ...item, Name })));
-  const byName = Map.groupBy(uses, ({ Name }) => Name);
+  const bound = new Map(itemUses(job).map((use) => [use.name, use]));
+  const uses = nameUses(items);
+  const others = uses.filter(({ key, name }) => bound.has(key) && !changes.has(name));
+  const plainTags = secretTags(job).filter(({ value }) => !routeItemKey(value));
+  const backups = new Map(tasksOf(job).map(({ Name, Backup }) => [Name, JSON.stringify(Backup)]));
+  const hasUntracedUse = ({ key, text, isRecorded }: (typeof uses)[number]): boolean => {
+    const { service = '', variable } = bound.get(key) ?? {};
+    const isInBackup = backups.get(service)?.includes(`\${${variable}}`);
+    return !isRecorded && (isInBackup || plainTags.some(({ value }) => hasCopy(value, text)));
+  };
 
   for (const [name, value] of changes) {
-    const own = byName.get(name);
-    if (fixed.includes(name) && value !== null)
+    const own = uses.filter((use) => use.name === name);
+    const changed = own.filter(({ key, text, old = text }) => bound.has(key) && text !== (value ?? old));
+    const isFixed = fixed.includes(name) && (own.length === 0 || changed.length > 0);
+    if (value !== null && (isFixed || changed.some(hasUntracedUse)))
       throw new AppError(
         'invalid',
-        `the job itself depends on ${name}, as it does on an image's tag: change it in .env, and run "serai compose up"`,
+        `only a release can change ${name} in all of its places, such as an image, a build, a route, a default or a backup command: change it in your files, and run "serai compose up"`,
       );
-    if (!own)
-      throw new AppError(
-        'invalid',
-        `no service uses the name ${name}: list the names, or add it to the Compose file`,
-      );
-    if (value === null && own.every(({ key, ofFiles }) => bound.has(key) && !ofFiles))
+    if (own.length === 0)
+      throw new AppError('invalid', `no value has the name ${name}: list the names, or change your files`);
+    if (value === null && own.every(({ key, old }) => bound.has(key) && old === undefined))
       throw new AppError(
         'invalid',
         `${name} overrides no value of the files: set it to an empty value, or remove it from the Compose file`,
       );
-  }
-}
 
-/** Finds copies that no release has traced, such as a URL that .env itself builds from a password. */
-function leftoverWarnings(given: ReadonlyMap<string, string>, items: readonly NamedItem[]): string[] {
-  const texts = items.flatMap(({ live }) => [...spanTexts(live)]);
-  return [...new Map(texts)].flatMap(([name, old]) => {
-    if ((given.get(name) ?? old) === old || old.length < minSearchedLength) return [];
-    const others = new Set(
-      texts.flatMap(([other, text]) => (!given.has(other) && text.includes(old) ? other : [])),
+    // No release traces what the shell or .env itself builds from a value.
+    const copies = others.filter((other) =>
+      changed.some(
+        ({ text }) => hasCopy(other.text, text) || (other.live.value === text && other.text !== text),
+      ),
     );
-    return others.size > 0
-      ? `the old value of ${name} is still in ${[...others].join(', ')}: set that too if it is a copy`
-      : [];
-  });
+    if (value !== null && copies.length > 0)
+      throw new AppError(
+        'invalid',
+        `the value of ${name} is also in ${[...new Set(copies.map((each) => each.name))].join(', ')}: set them in one command, and repeat the present value of any that is unrelated`,
+      );
+  }
 }

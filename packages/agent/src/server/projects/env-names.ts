@@ -2,71 +2,68 @@
 // A project's values by the names in its .env, or by their own names where no release has recorded any.
 
 import type { Job, ProjectEnvName, ProjectItem } from '@serai/api';
-import { type FilledValue, itemUses, spanTexts } from '#model';
+import { type FilledValue, isPositionalItem, itemUses, spanTexts, wholeValue } from '#model';
 import { clusterKeys, currentRelease, type ProjectRow } from '#state';
+import { nameEdits } from '../jobs/project-edits.ts';
 import type { ProjectValues } from '../jobs/project-values.ts';
 
 /** An item of a project's variable. */
 export interface NamedItem {
   readonly key: string;
   readonly live: FilledValue;
-  /** What the files last had, if the item was set in the cluster since. */
-  readonly ofFiles: FilledValue | undefined;
+  /** What the files last had for those of its names that were set in the cluster since. */
+  readonly ofFiles: ReadonlyMap<string, string | undefined>;
   /** Whether its names come from a release. */
   readonly isRecorded: boolean;
+  readonly isBinary: boolean;
 }
-
-/** Returns a value that one name fills. */
-const wholeValue = (Name: string, value: string): FilledValue => ({
-  value,
-  spans: [{ Name, Start: 0, End: value.length }],
-});
 
 /** Returns the items that users see, each with at least one name. */
 export function namedItems(job: Job, project: ProjectRow, values: ProjectValues): NamedItem[] {
-  const variables = new Map(itemUses(job).map(({ name, variable }) => [name, variable]));
+  const uses = new Map(itemUses(job).map((use) => [use.name, use]));
   const fileKeys = new Map(project.FileKeys);
   const edited = clusterKeys(project);
-  const spansOf = (key: string | undefined): FilledValue['spans'] | undefined => values.spans.get(key ?? '');
-  const taken = new Set([
-    ...(currentRelease(project)?.Inputs.Fixed ?? []),
-    ...[...variables.keys()].flatMap((key) => spansOf(values.keyOf(key)) ?? []).map(({ Name }) => Name),
-  ]);
+  const edits = nameEdits(project, values);
+  const traced = values.textsIn([...uses.keys()].flatMap((key) => values.keyOf(key) ?? []));
+  const taken = new Set([...(currentRelease(project)?.Inputs.Fixed ?? []), ...traced.keys()]);
 
-  return [...values.view()].map(([key, value]) => {
-    const fileValue = values.stored.get(fileKeys.get(key) ?? '');
-    const fileSpans = spansOf(fileKeys.get(key));
-    const liveSpans = variables.has(key) ? spansOf(values.keyOf(key)) : undefined;
+  const view = values.view();
+  const overridden = (key: string) =>
+    edited.has(key) ? values.stored.get(fileKeys.get(key) ?? '') : undefined;
+  const original = (key: string) => values.stored.get(fileKeys.get(key) ?? '') ?? view.get(key);
+  const namesakes = Map.groupBy(uses.values(), ({ variable }) => variable);
+
+  return [...view].flatMap(([key, value]): NamedItem | [] => {
+    const { variable = key, isBinary = false } = uses.get(key) ?? {};
+    const live = values.filled(values.keyOf(key));
+    const file = values.filled(fileKeys.get(key));
+    if (uses.has(key) && live.spans.length > 0) {
+      const texts = spanTexts(file);
+      const set = live.spans.filter(({ Name }) => edits.has(Name) || edited.has(key));
+      const ofFiles = new Map(set.map(({ Name }) => [Name, texts.get(Name) ?? edits.get(Name)?.ofFiles[0]]));
+      return { key, live, ofFiles, isRecorded: true, isBinary };
+    }
+    if (!uses.has(key) && values.refilled.has(edited.get(key) ?? '')) return [];
 
     // A value that was written to the variable directly keeps the name that filled all of it.
-    const inherited = fileSpans?.find(
-      ({ Start, End }) => !liveSpans && End - Start === fileValue?.length,
-    )?.Name;
-    const variable = variables.get(key) ?? key;
-    // A literal must not change with an unrelated name in .env, nor one service's argument with another's.
-    const isAmbiguous = (fileSpans && taken.has(variable)) || /^COMPOSE_(SECRET|DOLLAR)/.test(variable);
-    const name = inherited ?? (isAmbiguous ? key : variable);
-
-    const isRecorded = Boolean(liveSpans?.length);
-    const filled = (text: string, spans: FilledValue['spans'] = []): FilledValue =>
-      isRecorded ? { value: text, spans } : wholeValue(name, text);
-    const ofFiles = edited.has(key) && fileValue !== undefined ? filled(fileValue, fileSpans) : undefined;
-    return { key, live: filled(value, liveSpans), ofFiles, isRecorded };
+    const isLiteral = uses.has(key) && values.spans.has(values.keyOf(key) ?? '');
+    const inherited = file.spans.find(({ Start, End }) => !isLiteral && End - Start === file.value.length);
+    // A literal must not change with an unrelated name in .env, nor one service's value with another's.
+    const isAmbiguous =
+      (values.spans.has(fileKeys.get(key) ?? '') && taken.has(variable)) ||
+      isPositionalItem(key) ||
+      namesakes.get(variable)?.some((other) => original(other.name) !== original(key));
+    const name = inherited?.Name ?? (isAmbiguous ? key : variable);
+    const ofFiles = new Map([[name, overridden(key)]]);
+    return { key, live: wholeValue(name, value), ofFiles, isRecorded: false, isBinary };
   });
 }
 
-/** Returns the names whose value was set in the cluster, with that value and the one of the files. */
-export function editedNames(items: readonly NamedItem[]): Map<string, Record<'live' | 'ofFiles', string>> {
-  const edits = new Map<string, Record<'live' | 'ofFiles', string>>();
-  for (const item of items) {
-    const before = item.ofFiles && spanTexts(item.ofFiles);
-    for (const [name, live] of spanTexts(item.live)) {
-      const ofFiles = before?.get(name);
-      if (ofFiles !== undefined && ofFiles !== live) edits.set(name, { live, ofFiles });
-    }
-  }
-  return edits;
-}
+/** Lists each use of a name, with its text there and the one of the files that it overrides. */
+export const nameUses = (items: readonly NamedItem[]) =>
+  items.flatMap((item) =>
+    [...spanTexts(item.live)].map(([name, text]) => ({ ...item, name, text, old: item.ofFiles.get(name) })),
+  );
 
 /** Returns one row for each name in the items that a caller may see, and for each that the job itself depends on. */
 export function envNamesView(
@@ -81,7 +78,7 @@ export function envNamesView(
     readonly mayRead: boolean;
   },
 ): ProjectEnvName[] {
-  const edits = editedNames(items);
+  const texts = Map.groupBy(nameUses(items), ({ name }) => name);
   const spans = new Map(items.map(({ key, live }) => [key, live.spans]));
   const uses = visible.flatMap((item) => (spans.get(item.Key) ?? []).map((span) => ({ ...item, ...span })));
   const byName = Map.groupBy(uses, ({ Name }) => Name);
@@ -93,7 +90,8 @@ export function envNamesView(
       Name,
       Services: [...new Set(own.flatMap(({ Services }) => Services ?? []))].sort(),
       State: fixed.includes(Name) ? 'fixed' : state,
-      IsEdited: edits.has(Name),
+      IsEdited: texts.get(Name)?.some(({ text, old = text }) => text !== old) === true,
+      IsBinary: texts.get(Name)?.some(({ isBinary }) => isBinary) === true,
       Places: mayRead ? own.map(({ Key, Start, End }) => ({ Key, Start, End })) : [],
     };
   });

@@ -34,17 +34,23 @@ function dockerNode() {
 }
 
 async function start(t: TestContext, env: string, others: readonly Peer[] = []) {
-  const cluster = await TestCluster.start(t, { dependencies: { peers: { ...noPeers, others: () => others } } });
+  const cluster = await TestCluster.start(t, {
+    dependencies: { peers: { ...noPeers, others: () => others } },
+  });
   const node = await cluster.addNode(dockerNode());
   const project = new TestProject(cluster);
   const directory = mkdtempSync(join(tmpdir(), 'serai-env-'));
   t.after(() => rmSync(directory, { recursive: true, maxRetries: 10 }));
-  const write = (name: string, content: string | Buffer): void => writeFileSync(join(directory, name), content);
+  const write = (name: string, content: string | Buffer): void =>
+    writeFileSync(join(directory, name), content);
   write('.env', env);
 
   /** The CLI of Serai 0.5.0 traces no names. */
   const up = (services: Record<string, object>, { top = {}, traces = true, status = 'succeeded' } = {}) => {
-    const sections = Object.entries(services).map(([name, each]) => [name, { image: 'app:1', restart: 'always', ...each }]);
+    const sections = Object.entries(services).map(([name, each]) => [
+      name,
+      { image: 'app:1', restart: 'always', ...each },
+    ]);
     const variables = readProjectEnv(directory, undefined, {});
     const stack = convertCompose({
       text: JSON.stringify({ name: JobID, services: Object.fromEntries(sections), ...top }),
@@ -54,7 +60,15 @@ async function start(t: TestContext, env: string, others: readonly Peer[] = []) 
       node: { hostname: 'foobar' },
     });
     const { job } = parseJob(
-      { source: stack.hcl, filename: 'x.hcl', variables: [], varFiles: [], env: {}, strict: true, hcl1: false },
+      {
+        source: stack.hcl,
+        filename: 'x.hcl',
+        variables: [],
+        varFiles: [],
+        env: {},
+        strict: true,
+        hcl1: false,
+      },
       { random: systemRandom, files: localFiles(directory) },
     );
     const { Items } = JSON.parse(stack.secrets ?? '{}');
@@ -71,7 +85,10 @@ async function start(t: TestContext, env: string, others: readonly Peer[] = []) 
   const reads = async (...expected: string[]): Promise<void> => {
     await project.idle();
     const stored = await project.items('task');
-    assert.deepEqual([...bindingsOf(cluster.job(JobID))].sort().map(([, key]) => stored[key]), expected);
+    assert.deepEqual(
+      [...bindingsOf(cluster.job(JobID))].sort().map(([, key]) => stored[key]),
+      expected,
+    );
   };
   return { cluster, node, project, write, up, set, rollback, reads };
 }
@@ -154,7 +171,10 @@ test('variables of one name with different values stay apart', async (t) => {
   await up({ a: own('a'), b: own('b'), web: app });
   await set({ PW: 'rotated' });
   await reads('of-a', 'a', 'of-b', 'b', 'rotated');
-  assert.equal((await project.get()).EnvNames?.map(({ Name }) => Name).join(), 'PW,a__PW,a__URL,b__PW,b__URL');
+  assert.equal(
+    (await project.get()).EnvNames?.map(({ Name }) => Name).join(),
+    'PW,a__PW,a__URL,b__PW,b__URL',
+  );
 });
 
 test('an item keeps its value when the files rename its source', async (t) => {
@@ -254,5 +274,8 @@ test('a binary secret is listed as such', async (t) => {
   const { project, write, up } = await start(t, 'PW=text');
   write('key', Buffer.from([0, 255]));
   await up({ web: { ...app, secrets: ['key'] } }, { top: { secrets: { key: { file: 'key' } } } });
-  assert.deepEqual((await project.get()).EnvNames?.map(({ IsBinary }) => IsBinary), [false, true]);
+  assert.deepEqual(
+    (await project.get()).EnvNames?.map(({ IsBinary }) => IsBinary),
+    [false, true],
+  );
 });

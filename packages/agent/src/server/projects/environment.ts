@@ -51,6 +51,9 @@ export const environmentKind: RolloutKind<EnvironmentArgs> = {
     updateProject(tx, Args, (project) => ({
       ...project,
       Edits: project.Edits.filter(([name, key]) => own.get(name) !== key),
+      NameEdits: (project.NameEdits ?? []).filter(({ Pending }) =>
+        Pending.every(([name, key]) => own.get(name) !== key),
+      ),
     }));
     touchProjectVariable(tx, Args);
   },
@@ -135,12 +138,15 @@ export function editEnvironment(
     caller,
     stamp,
     values = new ProjectValues(context, tx, project),
+    refilled,
   }: {
     readonly project: ProjectRow;
     readonly variable: Pick<Variable, 'Items'>;
     readonly caller: Principal;
     readonly stamp: Stamp;
     readonly values?: ProjectValues;
+    /** The items in which only the values of names have changed. */
+    readonly refilled?: ReadonlySet<string>;
   },
 ): Operation | null {
   const { Namespace, ID } = project;
@@ -163,6 +169,10 @@ export function editEnvironment(
     else if (!values.owns(name)) values.stored.set(name, value);
     else changed.set(name, values.add(unversionedKey(name), value));
   }
+  for (const [name, key] of changed)
+    if (refilled?.has(name) && values.spans.has(key)) values.refilled.add(key);
+    else values.refilled.delete(key);
+
   const stays = ([name]: ItemKeys[number]): boolean => before.has(name) && items.has(name);
   const isOpen = ([name, key]: ItemKeys[number]): boolean => !changed.has(name) || bound.get(name) !== key;
   const known = new Map(project.FileKeys);

@@ -16,8 +16,8 @@ import {
   type StateReader,
 } from '#state';
 import { keptEditWarning } from '../admission/project-jobs.ts';
+import { editedKey, leftoverWarnings, type NameEdit, nameEdits } from '../jobs/project-edits.ts';
 import type { ProjectValues } from '../jobs/project-values.ts';
-import { editedNames, namedItems } from './env-names.ts';
 
 /** Returns the key that a release reads for each name, and adds the files' values to `values`. */
 export function mergeValues(
@@ -26,11 +26,11 @@ export function mergeValues(
   {
     files,
     values,
-    spans,
+    options = {},
   }: {
     readonly files: ReadonlyMap<string, string>;
     readonly values: ProjectValues;
-    readonly spans?: ReleaseOptions['Spans'];
+    readonly options?: ReleaseOptions;
   },
 ): {
   readonly keys: ReadonlyMap<string, string>;
@@ -41,68 +41,77 @@ export function mergeValues(
   const project = findProject(state, job.Namespace, job.ID);
   const [set, before] = [clusterKeys(project), new Map(project?.FileKeys)];
   const external = new Set(currentRelease(project)?.Inputs.External);
-  const [keys, ofFiles] = [new Map<string, string>(), new Map<string, string>()];
-  const notes: string[] = [];
+  const names = [...bindingsOf(job).keys()];
+  const visible = new Map(names.map((name) => [name, values.keyOf(name)]));
+  const hasVariable = values.stored.size > 0;
+  const all = nameEdits(project, values);
+
+  const spans = new Map(Object.entries(options.Spans ?? {}));
+  const given = [...files].filter(([name]) => visible.has(name));
+  const ofFiles = new Map(given.map(([name, value]) => [name, values.add(name, value, spans.get(name))]));
+  const { edits, notes } = lastingEdits(all, values.textsIn(ofFiles.values()), options);
+
+  const keys = new Map<string, string>();
   const warnings: string[] = [];
-  const edits = nameEdits(state, project, values);
-  const spansOf = new Map(Object.entries(spans ?? {}));
-  const Carried: string[] = [];
-  for (const name of bindingsOf(job).keys()) {
-    const [value, live, base] = [
-      files.get(name),
-      set.get(name) ?? values.keyOf(name),
-      before.get(name) ?? '',
-    ];
-    const key = value === undefined ? live : values.add(name, value, spansOf.get(name));
-    if (key === undefined)
-      throw new AppError('invalid', missingSecretError(name, job, values.stored.size > 0));
-    keys.set(name, key);
-    if (value !== undefined) ofFiles.set(name, key);
+  for (const name of names) {
+    const live = set.get(name) ?? visible.get(name);
+    const key = ofFiles.get(name) ?? live;
+    if (key === undefined) throw new AppError('invalid', missingSecretError(name, job, hasVariable));
 
-    const edited = values.spans.get(key)?.flatMap(({ Name }) => (edits.has(Name) ? Name : []));
-    const isUnchanged = value === undefined || (live !== undefined && values.stored.get(base) === value);
-    const carried = isUnchanged ? key : keyWithEdits(key, values, edits);
-    if (carried !== key) {
-      keys.set(name, carried);
-      Carried.push(name);
-      warnings.push(keptEditWarning(job, name, edited));
-      continue;
+    const base = before.get(name) ?? '';
+    const override = values.stored.get(base) === files.get(name) ? set.get(name) : undefined;
+    const own = values.filled(key);
+    const edited = own.spans.flatMap(({ Name }) => (edits.has(Name) ? Name : []));
+    // An unchanged item that has lost its name keeps its value as a whole.
+    const isDetached = override && override !== key && edited.length === 0;
+    if (isDetached && refilled(values.filled(override), (each) => all.get(each)?.old).value === own.value) {
+      values.refilled.delete(override);
+      values.spans.delete(override);
     }
+    keys.set(name, files.has(name) ? editedKey(key, override, values, edits) : key);
 
-    if (live === undefined || live === key) continue;
-    if (set.has(name) && values.stored.get(base) === value) {
-      keys.set(name, live);
-      warnings.push(keptEditWarning(job, name, edited));
-    } else if (live !== base && (set.has(name) || external.has(name) || !values.owns(name)))
-      notes.push(
-        `${name} was changed both in the cluster and in the files: the files' value replaces the other`,
-      );
+    if (keys.get(name) !== key) warnings.push(keptEditWarning(job, name, edited));
+    else if (live === undefined || live === key || values.refilled.has(live)) continue;
+    else if (live !== base && (set.has(name) || external.has(name) || !values.owns(name)))
+      notes.push(replacedNote(name));
     else if (!set.has(name) && mayHaveEarlierEdits(state, project)) notes.push(unknownOriginNote(name));
     else notes.push(...returnNotes(state, project, [name, key]));
   }
+
   const Replaced = (project?.Edits ?? []).filter(([name, key]) => (keys.get(name) ?? key) !== key);
-  notes.push(...unusedNotes(values, keys));
-  return { keys, Files: { Keys: [...ofFiles], Replaced, Carried }, notes, warnings: [...new Set(warnings)] };
+  const ReplacedNames = values.nameEdits.filter(({ Name }) => !edits.has(Name));
+  return {
+    keys,
+    Files: { Keys: [...ofFiles], Replaced, ReplacedNames },
+    notes: [...notes, ...unusedNotes(values, keys)],
+    warnings: [...new Set(warnings), ...leftoverWarnings(keys.values(), values, edits)],
+  };
 }
 
-type NameEdits = ReturnType<typeof editedNames>;
+const replacedNote = (name: string): string =>
+  `${name} was changed both in the cluster and in the files: the files' value replaces the other`;
 
-function nameEdits(state: StateReader, project: ProjectRow | undefined, values: ProjectValues): NameEdits {
-  const current = project && state.job(project.Namespace, project.ID);
-  const items = current ? namedItems(current, project, values) : [];
-  return editedNames(items.filter(({ isRecorded }) => isRecorded));
-}
-
-/**
- * Gives a new or changed item the values that were set in the cluster, and returns its key. Otherwise an old .env would
- * bring a rotated password back in a new service, or in a URL whose host has changed.
- */
-function keyWithEdits(key: string, values: ProjectValues, edits: NameEdits): string {
-  const given = { value: values.stored.get(key) ?? '', spans: values.spans.get(key) ?? [] };
-  const next = refilled(given, (name, text) =>
-    edits.get(name)?.ofFiles === text ? edits.get(name)?.live : text,
-  );
-  return next.value === given.value ? key : values.add(unversionedKey(key), next.value, next.spans);
+/** Returns the edits of the names for which the files' `texts` have no new value. */
+function lastingEdits(
+  all: ReadonlyMap<string, NameEdit>,
+  texts: ReadonlyMap<string, readonly string[]>,
+  { FixedVariables }: ReleaseOptions,
+) {
+  const edits = new Map<string, NameEdit>();
+  const notes: string[] = [];
+  for (const [name, edit] of all) {
+    if (edit.value === undefined) continue;
+    const others = texts.get(name)?.filter((text) => text !== edit.value) ?? [];
+    const isOutdated = others.some((text) => edit.ofFiles.includes(text));
+    if (isOutdated && FixedVariables?.includes(name))
+      throw new AppError(
+        'invalid',
+        `${name} was set in the cluster, but the files now use it where that value can't go: update it in .env`,
+      );
+    if (isOutdated || others.length === 0) edits.set(name, edit);
+    else if (!edit.ofFiles.includes(edit.value)) notes.push(replacedNote(name));
+  }
+  return { edits, notes };
 }
 
 /** Serai 0.4.0 overwrote the files' value with an edit. Its releases wrote the variable first, so a later write may be one. */

@@ -132,7 +132,7 @@ function plan(
   const { keys, Files, notes, warnings } = mergeValues(state, withoutGroups(given, kept), {
     files,
     values,
-    spans: Options.Spans,
+    options: Options,
   });
   for (const [key, value] of files) if (isInterpolatedKey(key)) values.add(interpolatedName, value);
   const counted = withKeptCounts(withKeptImages(given, current, Options.KeptImages ?? []), {
@@ -145,14 +145,16 @@ function plan(
   const job = draft.ConfinesChanges
     ? withConfinement(state, { ...merged, ConfinedAs: 0 }, { controlsNodes: () => false })
     : merged;
-  const earlier = currentRelease(project)?.Inputs.External;
+  const earlier = currentRelease(project)?.Inputs;
   const External = [...bindingsOf(job).keys()].filter((name) =>
-    keys.has(name) ? !files.has(name) : earlier?.includes(name),
+    keys.has(name) ? !files.has(name) : earlier?.External?.includes(name),
   );
+  // The CLI of Serai 0.5.0 traces nothing, but its unchanged items keep their spans.
+  const Fixed = Options.FixedVariables ?? earlier?.Fixed;
   const Inputs = {
     Profiles: Options.Profiles ?? [],
     Variables: Options.Variables ?? [],
-    ...(Options.FixedVariables?.length ? { Fixed: Options.FixedVariables } : {}),
+    ...(Fixed?.length ? { Fixed } : {}),
     External,
     ...pathSourcesOf(project, { current, job }, Options.PathSources),
   };

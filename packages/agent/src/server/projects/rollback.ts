@@ -28,8 +28,8 @@ import {
   updateProject,
 } from '#state';
 import { admitDerivedJob, withVaultLogins } from '../admission/admission.ts';
-import { keptValueNotes, withLiveSecrets } from '../admission/project-jobs.ts';
 import { requireJobPermissions, submitterOf } from '../jobs/job-permissions.ts';
+import { keptValueNotes, saveLiveSecrets, withLiveSecrets } from '../jobs/project-edits.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import type { ProjectName } from './context.ts';
 import { storeVersion } from './job-steps.ts';
@@ -81,10 +81,10 @@ interface KeptRelease {
 
 function keptReleases(state: StateReader, current: Job, values: ProjectValues): KeptRelease[] {
   const good = findProject(state, current.Namespace, current.ID)?.Releases.filter(isGoodRelease) ?? [];
-  const live = withLiveSecrets(state, current);
+  const live = withLiveSecrets(state, current, values);
   return good.flatMap((release) => {
     const stored = state.jobVersion(current.Namespace, current.ID, release.JobVersion);
-    const job = stored && withLiveSecrets(state, stored);
+    const job = stored && withLiveSecrets(state, stored, values);
     return job && values.hasAllOf(job) ? { release, job, isCurrent: isSameRelease(live, job) } : [];
   });
 }
@@ -106,10 +106,10 @@ function returnedTo(
 
 function targetOf(
   state: StateReader,
-  { context, args }: Rollout<RollbackArgs>,
+  args: RollbackArgs,
   current: Job,
+  values: ProjectValues,
 ): KeptRelease | undefined {
-  const values = new ProjectValues(context, state, args);
   const wanted = args.Release || returnedTo(state, args);
   if (wanted) return keptReleases(state, current, values).find(({ release }) => release.Number === wanted);
   return rollbackTargets(state, current, values).findLast(({ release, job }, at, targets) => {
@@ -121,7 +121,8 @@ function targetOf(
 function plan(state: StateReader, run: Rollout<RollbackArgs>): Change {
   const { context, args } = run;
   const current = projectJob(state, args);
-  const target = targetOf(state, run, current);
+  const values = new ProjectValues(context, state, args);
+  const target = targetOf(state, args, current, values);
   if (!target)
     throw new AppError(
       'not-found',
@@ -157,9 +158,13 @@ function plan(state: StateReader, run: Rollout<RollbackArgs>): Change {
       ...(target.isCurrent ? [] : undoneNotes(state, args)),
       `Rolling back to release ${target.release.Number}`,
       ...movesOffNewerVolumes(current, job),
-      ...keptValueNotes(state, current, target.release.JobVersion),
+      ...keptValueNotes(state, target.job, values),
     ],
-    store: (tx, stamp) => storeVersion(tx, run, { job, stamp, kind: 'rollback' }),
+    store: (tx, stamp) => {
+      const stored = storeVersion(tx, run, { job, stamp, kind: 'rollback' });
+      saveLiveSecrets(tx, target.job, values);
+      return stored;
+    },
   };
 }
 

@@ -174,7 +174,8 @@ async function store<Args extends ProjectName>(
       if ((current?.Version ?? -1) !== (Data.Written ?? Data.From))
         throw new AppError('conflict', 'its job was changed by another command');
       checkMigrationSurvives(tx, current);
-      const { Edits = [], Kept = [], FileKeys = [] } = findProject(tx, run.args.Namespace, run.args.ID) ?? {};
+      const project = findProject(tx, run.args.Namespace, run.args.ID);
+      const { Edits = [], Kept = [], FileKeys = [], NameEdits = [] } = project ?? {};
       const job = change.store(tx, stamp);
       const Target = {
         version: job.Version,
@@ -188,7 +189,7 @@ async function store<Args extends ProjectName>(
       updateProject(tx, job, (project) =>
         withCurrentRelease(project, { OperationID: run.id, By: StartedBy }),
       );
-      const Values = { Edits, Kept, FileKeys };
+      const Values = { Edits, Kept, FileKeys, NameEdits };
       const changes = (current && release.Changes) ?? [];
       return { Target, Values, Notes: [...Notes, ...changes], Written: job.Version };
     });

@@ -20,13 +20,23 @@ export interface ReleaseInputs {
   readonly PathSources?: ReleaseOptions['PathSources'];
 }
 
+/** A value that was set by its name in `.env`. */
+export interface NameEditRow {
+  readonly Name: string;
+  /** The stored key of the value, or null if it was unset. */
+  readonly Key: string | null;
+  /** The stored key of what the files had. */
+  readonly OldKey: string;
+  /** The edits of items that roll it out, until one has succeeded. */
+  readonly Pending: ItemKeys;
+}
+
 /** The values in the files of a release. */
 export interface FileValues {
   readonly Keys: ItemKeys;
   /** The edits that they replace. */
   readonly Replaced: ItemKeys;
-  /** The new or changed items into which the release has put a value that was set in the cluster. */
-  readonly Carried?: readonly string[];
+  readonly ReplacedNames?: readonly NameEditRow[];
 }
 
 /** A release in the record of its project. */
@@ -68,6 +78,10 @@ export interface ProjectRow {
   readonly Edits: ItemKeys;
   /** The edits that have succeeded. */
   readonly Kept?: ItemKeys;
+  /** The last one of a name applies. Earlier ones stay in case it fails. */
+  readonly NameEdits?: readonly NameEditRow[];
+  /** The keys in `Edits` and `Kept` that only result from those, and so don't override their whole item. */
+  readonly Refilled?: readonly string[];
   /** The values that the files last had. A rollback does not change them. */
   readonly FileKeys?: ItemKeys;
   /** The items that stay in the variable although no service reads them any longer. */

@@ -17,7 +17,7 @@ async function readProject({ api, session, job }: Selected): Promise<Project> {
   if (!project.EnvNames?.length && project.Environment?.length)
     throw new AppError(
       'invalid',
-      'this command needs Serai 0.6.0 on the servers: upgrade them, or use "var patch"',
+      'this command needs Serai 0.6.0 on the servers: upgrade them, or use "var patch -out=none"',
     );
   return project;
 }
@@ -26,8 +26,8 @@ async function readProject({ api, session, job }: Selected): Promise<Project> {
 export const list = defineCommand({
   usage: 'compose env list [options]',
   help: `
-    Lists the names in a project's environment with the services that use them, and no values. A name is "fixed" if the
-    job itself depends on it, as on an image's tag. Only "compose up" changes those.`,
+Lists the names in a project's environment with the services that use them, and no values. A name is "fixed" if only
+"compose up" can change it in all of its places, as in an image's tag.`,
   flags: { ...composeGlobalFlags, json: { kind: 'bool', help: 'Print JSON.' } },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -58,14 +58,15 @@ Changes values by their names in .env, in all services that use them, and waits 
 the change is undone. Releases and rollbacks keep the new value until the one in your files changes.
 
 A single name without a value reads it from standard input. One line loses its line break, and several lines are
-kept as they are.`,
+kept as they are. So are the bytes of a binary secret, which is in base64 as an argument.`,
   flags: composeGlobalFlags,
   usesApi: true,
   flagsAnywhere: true,
   finishesWithoutReader: true,
   run: async (context, flags, args) => {
-    const Items = await valuesOf(context, args);
-    return await change(context, await selectedComposeJob(context, flags), { Items, Unset: [] });
+    const selected = await selectedComposeJob(context, flags);
+    const Items = await valuesOf(context, selected, args);
+    return await change(context, selected, { Items, Unset: [] });
   },
 });
 
@@ -73,8 +74,8 @@ kept as they are.`,
 export const unset = defineCommand({
   usage: 'compose env unset [options] <name>...',
   help: `
-    Discards values that were set in the cluster, so that services get those of the last "compose up" again, and waits
-    for the rollout. A value that no service reads is deleted. Only the Compose file removes a variable from a service.`,
+Discards values that were set in the cluster, so that services get those of the last "compose up" again, and waits
+for the rollout. A value that no service reads is deleted. Only the Compose file removes a variable from a service.`,
   flags: composeGlobalFlags,
   usesApi: true,
   flagsAnywhere: true,
@@ -87,14 +88,21 @@ export const unset = defineCommand({
 });
 
 /** Errors quote no argument, since it may be a secret. */
-async function valuesOf(context: CommandContext, args: readonly string[]): Promise<Record<string, string>> {
+async function valuesOf(
+  context: CommandContext,
+  selected: Selected,
+  args: readonly string[],
+): Promise<Record<string, string>> {
   const [name] = args;
   if (name && args.every((arg) => arg.indexOf('=') > 0))
     return Object.fromEntries(args.map((arg) => arg.split(/=(.*)/s, 2)));
   if (!name || args.length > 1 || name.includes('=') || !context.stdinIsPiped)
     throw new UsageError('this command takes NAME=value, or one NAME with its value on standard input');
 
-  const value = (await context.readInput('-', maxProjectEnvironmentBytes)).replace(/^(.*)\r?\n$/, '$1');
+  const { EnvNames } = await readProject(selected);
+  const value = EnvNames?.some(({ Name, IsBinary }) => Name === name && IsBinary)
+    ? Buffer.from(await context.readBytes('-', maxProjectEnvironmentBytes)).toString('base64')
+    : (await context.readInput('-', maxProjectEnvironmentBytes)).replace(/^(.*)\r?\n$/, '$1');
   // A failed command in a pipeline must not erase a secret.
   if (value === '') throw new UsageError('standard input is empty: for an empty value, pass NAME=');
   return { [name]: value };
@@ -107,11 +115,7 @@ async function change(
 ): Promise<number> {
   const { api, session } = selected;
   const { ID: id } = await readProject(selected);
-  const { Operation: operation, Warnings } = await api.client.value(routes.project.env, {
-    params: { id },
-    body,
-  });
-  for (const warning of Warnings ?? []) context.ui.warn(`Warning: ${warning}`);
+  const { Operation: operation } = await api.client.value(routes.project.env, { params: { id }, body });
 
   const code = operation
     ? await awaitProject(context, api, { id, operation, verb: 'change the environment of' })

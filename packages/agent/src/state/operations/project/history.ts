@@ -162,6 +162,7 @@ function inputsOf(state: StateReader, project: ProjectRow, job: Job): ReleaseInp
   const [first = ''] = state.jobSubmission(job.Namespace, job.ID, job.Version)?.Source.split('\n', 1) ?? [];
   return {
     Profiles: null,
+    ...(current?.Inputs.Fixed && { Fixed: current.Inputs.Fixed }),
     ...(current?.Inputs.PathSources && { PathSources: current.Inputs.PathSources }),
     Variables: first.startsWith(variablesComment)
       ? first.slice(variablesComment.length).split(' ')

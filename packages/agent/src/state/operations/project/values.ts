@@ -4,7 +4,7 @@
 
 import type { Job } from '@serai/api';
 import { bindingsOf, hasSharedGroups, itemUses, tasksOf } from '#model';
-import type { FileValues, ItemKeys, ProjectRow, ReleaseRow } from '../../tables/project-rows.ts';
+import type { FileValues, ItemKeys, NameEditRow, ProjectRow, ReleaseRow } from '../../tables/project-rows.ts';
 
 /** Returns the stored key of each value that was set in the cluster, whether or not a service reads it now. */
 export const clusterKeys = (project: ProjectRow | undefined): Map<string, string> =>
@@ -16,6 +16,9 @@ export function editedIn({ Edits }: ProjectRow, job: Job): string[] {
   return Edits.flatMap(([name, key]) => (bound.get(name) === key ? name : []));
 }
 
+const otherNameEdits = ({ NameEdits = [] }: ProjectRow, known: readonly NameEditRow[] = []): NameEditRow[] =>
+  NameEdits.filter(({ Name, Key }) => !known.some((each) => each.Name === Name && each.Key === Key));
+
 /** Records the values of a job that has succeeded. */
 export function withSettledValues(
   project: ProjectRow,
@@ -25,24 +28,23 @@ export function withSettledValues(
   const [bound, replaced] = [bindingsOf(job), new Map(files?.Replaced)];
   // The other kinds inherit their inputs, which may not be those of today's files.
   const external = Kind === 'release' ? (Inputs.External ?? []) : [];
-  const setInCluster = new Set([
-    ...editedIn(project, job),
-    ...(Edited ?? []),
-    ...(files?.Carried ?? []),
-    ...external,
-  ]);
+  const setInCluster = new Set([...editedIn(project, job), ...(Edited ?? []), ...external]);
   const applied = [...bound].filter(([name]) => setInCluster.has(name));
   const kept = (project.Kept ?? []).filter(([name, key]) => (bound.get(name) ?? key) === key);
   return {
     ...project,
     Edits: project.Edits.filter(([name, key]) => bound.get(name) !== key && replaced.get(name) !== key),
     Kept: [...new Map([...kept, ...applied])],
+    NameEdits: otherNameEdits(project, files?.ReplacedNames).map((edit) =>
+      edit.Pending.some(([name, key]) => bound.get(name) === key) ? { ...edit, Pending: [] } : edit,
+    ),
     FileKeys: [...new Map([...(project.FileKeys ?? []), ...(files?.Keys ?? [])])],
   };
 }
 
 /** What a project records about its values. */
-export type ValueRecords = Required<Pick<ProjectRow, 'Edits' | 'Kept' | 'FileKeys'>>;
+export type ValueRecords = Required<Pick<ProjectRow, 'Edits' | 'Kept' | 'FileKeys'>> &
+  Pick<ProjectRow, 'NameEdits'>;
 
 /** Undoes `withSettledValues` for a job that is taken back after its success. Pending edits stay. */
 export function withUnsettledValues(project: ProjectRow, job: Job, before: ValueRecords): ProjectRow {
@@ -53,6 +55,7 @@ export function withUnsettledValues(project: ProjectRow, job: Job, before: Value
     Edits: [...new Map([...before.Edits.filter(isBound), ...project.Edits])],
     Kept: [...before.Kept.filter(isBound), ...(project.Kept ?? []).filter((each) => !isBound(each))],
     FileKeys: before.FileKeys,
+    NameEdits: [...(before.NameEdits ?? []), ...otherNameEdits(project, before.NameEdits)],
   };
 }
 

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: MPL-2.0
+// Applies the values that were set in the cluster to the items of a release, a rollback or a revert.
+
+import type { Job } from '@serai/api';
+import {
+  bindingsOf,
+  hasCopy,
+  isPositionalItem,
+  refilled,
+  unversionedKey,
+  wholeValue,
+  withBindings,
+} from '#model';
+import {
+  clusterKeys,
+  currentRelease,
+  findProject,
+  isGoodRelease,
+  type ProjectRow,
+  type StateReader,
+  type Tx,
+  updateProject,
+  withCurrentRelease,
+} from '#state';
+import type { ProjectValues } from './project-values.ts';
+
+/** A value that was set by its name. */
+export interface NameEdit {
+  /** Undefined if it was unset since. */
+  readonly value: string | undefined;
+  /** What the files had at that time. */
+  readonly old: string;
+  /** What they last had. Each use of a name can have its own default. */
+  readonly ofFiles: readonly string[];
+}
+
+type NameEdits = ReadonlyMap<string, NameEdit>;
+
+/** Returns the latest edit of each name. */
+export function nameEdits(project: ProjectRow | undefined, values: ProjectValues): NameEdits {
+  const texts = values.textsIn(new Map(project?.FileKeys).values());
+  return new Map(
+    values.nameEdits.map(({ Name, Key, OldKey }) => {
+      const old = values.stored.get(OldKey) ?? '';
+      return [Name, { value: values.stored.get(Key ?? ''), old, ofFiles: texts.get(Name) ?? [old] }];
+    }),
+  );
+}
+
+/** Returns the key to read instead of an item's own. `override` is what the cluster has for the item as a whole. */
+export function editedKey(
+  key: string,
+  override: string | undefined,
+  values: ProjectValues,
+  edits: NameEdits,
+): string {
+  if (override !== undefined && !values.refilled.has(override)) return override;
+
+  const item = unversionedKey(key);
+  let given = values.filled(key);
+  if (!values.spans.has(key)) {
+    const name = item.replace(/^.*?__/, '');
+    if (edits.get(name)?.old === given.value) given = wholeValue(name, given.value);
+    else if (override !== undefined && !isPositionalItem(item)) return override;
+  }
+
+  const next = refilled(given, (name, text) => {
+    const edit = edits.get(name);
+    return edit?.value ?? (edit?.ofFiles.includes(text) ? text : edit?.ofFiles[0]);
+  });
+  return next.value === given.value ? key : values.add(item, next.value, next.spans);
+}
+
+/** Names the items of Serai 0.5.0's CLI that contain a replaced value in an unknown place. */
+export function leftoverWarnings(keys: Iterable<string>, values: ProjectValues, edits: NameEdits): string[] {
+  const untraced = [...keys].filter((key) => !values.spans.has(key));
+  return [...edits].flatMap(([name, { old, value = old }]) =>
+    untraced
+      .filter((key) => hasCopy(values.filled(key).value, old) && !values.filled(key).value.includes(value))
+      .map((key) => `${unversionedKey(key)} has the old value of ${name}: set it too if that is a copy`),
+  );
+}
+
+/** Makes an earlier version of a project's job read the values that were set in the cluster. */
+export function withLiveSecrets(state: StateReader, job: Job, values: ProjectValues): Job {
+  const project = findProject(state, job.Namespace, job.ID);
+  const set = clusterKeys(project);
+  const edits = nameEdits(project, values);
+  return withBindings(job, (key) => editedKey(key, set.get(unversionedKey(key)), values, edits));
+}
+
+/** Says which values of its own a result of `withLiveSecrets` does not get, and which replaced ones it does. */
+export function keptValueNotes(state: StateReader, job: Job, values: ProjectValues): string[] {
+  const project = findProject(state, job.Namespace, job.ID);
+  const edits = nameEdits(project, values);
+  const own = bindingsOf(state.jobVersion(job.Namespace, job.ID, job.Version));
+  const kept = [...bindingsOf(job)].filter(([name, key]) => own.get(name) !== key);
+  const fixed = releaseOf(project, job)?.Inputs.Fixed?.filter((name) => edits.get(name)?.value) ?? [];
+  return [
+    ...kept.map(([name]) => `${name} keeps the value that was set in the cluster`),
+    ...fixed.map((name) => `${name} has its earlier value where only a release can change it`),
+    ...leftoverWarnings(bindingsOf(job).values(), values, edits),
+  ];
+}
+
+const releaseOf = (project: ProjectRow | undefined, { Version }: Job) =>
+  project?.Releases.find((each) => isGoodRelease(each) && each.JobVersion === Version);
+
+/** Stores the new items of a result of `withLiveSecrets`, once that is the project's job. */
+export function saveLiveSecrets(tx: Tx, job: Job, values: ProjectValues): void {
+  if (values.nameEdits.length === 0) return;
+
+  updateProject(tx, job, (project) => {
+    // The history can't read values, so it has not recognized the release.
+    const source = releaseOf(project, job);
+    const Replaced = project.Edits.filter(([, key]) => values.refilled.has(key));
+    if (currentRelease(project)?.Status !== 'running') return project;
+    return withCurrentRelease(project, {
+      Files: { Keys: [], Replaced },
+      ...(source && { Kind: 'rollback', Commit: source.Commit, Inputs: source.Inputs }),
+    });
+  });
+  values.save(tx);
+}

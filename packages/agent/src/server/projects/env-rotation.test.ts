@@ -6,12 +6,21 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { Job_Revert, Project_Down, Project_Env, Project_Release, Project_Rollback } from '@serai/api';
+import {
+  ClientAllocations_PullImage,
+  Job_Revert,
+  make,
+  Node_UpdateStatus,
+  Project_Down,
+  Project_Env,
+  Project_Release,
+  Project_Rollback,
+} from '@serai/api';
 import { must, systemRandom } from '#base';
 import { convertCompose, projectFiles, readProjectEnv, releaseOptionsOf } from '#compose';
 import { localFiles, parseJob } from '#jobspec';
 import { bindingsOf, canonicalizeJob, releasesAttribute } from '#model';
-import { mockNode, mockNodeResources, TestCluster, TestProject } from '#testing';
+import { FakeRpc, mockNode, mockNodeResources, TestCluster, TestProject } from '#testing';
 import { noPeers, type Peer } from '../cluster/peers.ts';
 
 const JobID = 'shop';
@@ -38,6 +47,16 @@ async function start(t: TestContext, env: string, others: readonly Peer[] = []) 
     dependencies: { peers: { ...noPeers, others: () => others } },
   });
   const node = await cluster.addNode(dockerNode());
+  const pulled = { References: [`sha256:${'1'.repeat(64)}`], Volumes: null, Error: '' };
+  const caller = cluster.server.localCaller({
+    reverse: new FakeRpc().on(ClientAllocations_PullImage, () => pulled),
+  });
+  t.after(() => caller.stop());
+  await caller.call(
+    Node_UpdateStatus,
+    make(Node_UpdateStatus.request, { Region: 'global', NodeID: node.id, Status: 'ready' }),
+  );
+
   const project = new TestProject(cluster);
   const directory = mkdtempSync(join(tmpdir(), 'serai-env-'));
   t.after(() => rmSync(directory, { recursive: true, maxRetries: 10 }));

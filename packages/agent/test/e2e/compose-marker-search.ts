@@ -42,7 +42,9 @@ export async function searchFiles(machine: ComposeMachine, viewer: RunOptions): 
 
   // The ingress keeps its routes, so that it can start without the servers.
   const routes = join(data, 'client/ingress/config.json');
-  assert.deepEqual(having('HUSH'), [routes]);
+  // A build argument is part of its image.
+  const images = having('HUSHbuild').filter((path) => path.includes('/server/images/'));
+  assert.deepEqual(having('HUSH').sort(), [routes, ...images].sort());
   assert.equal(statSync(routes).mode & 0o007, 0);
 }
 

@@ -318,6 +318,7 @@ test('secrets in an env block are recognized by their name, or as the password o
     assert.ok(isReported(env), JSON.stringify(env));
   for (const env of [
     { PWD: '/srv' },
+    { S3_KEY: 'in/a.csv', PRIMARY_KEY: 'id', SSH_KEY: '/secrets/id_rsa', USE_VALKEY: 'on' },
     { STRIPE_PUBLIC_KEY: 'x' },
     { TLS_KEY: 'secrets/tls.pem' },
     { PROXY_PASS: 'http://web:80/a@b' },

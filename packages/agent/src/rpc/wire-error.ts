@@ -47,6 +47,7 @@ const reasonTexts = {
   'token-expired': /ACL token expired/,
   'consul-acl-not-found': /ACL not found/,
   'consul-token-denied': /Permission denied: .{0,200}token.{0,200} lacks permission '/,
+  'sealing-key-external': /does not keep its sealing key in a file/,
   'join-token-invalid': /the join token is not valid/,
   'node-not-found': /node not found/i,
   'unknown-node': /Unknown node "/,

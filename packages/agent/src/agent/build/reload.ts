@@ -8,7 +8,6 @@ import type { Client } from '#client';
 import type { DriverRegistry } from '#drivers';
 import type { ReloadOverrides } from '#http';
 import type { Server } from '#server';
-import { checkConsulCertificate } from '../client-options/consul-options.ts';
 import type { RunningCatalog } from '../consul/catalog-agent.ts';
 import type { AgentOptions } from '../options.ts';
 import {
@@ -91,7 +90,6 @@ async function apply(
   checkRecordedProtections({ ...configured, dataDir: options.dataDir });
   // Plugin keys that need a restart are checked now, so that the restart does not fail.
   if (configured.client) checkPlugins(configured, clock);
-  if (options.consul) checkConsulCertificate(options.consul);
   const warnings = [
     ...plan.warnings,
     ...checkDriverNames(configured),

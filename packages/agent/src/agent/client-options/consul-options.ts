@@ -40,17 +40,16 @@ export function clientConsulOptions(config: CompiledConfig): ExternalConsulOptio
   };
 }
 
-/** @throws AppError if the client certificate for Consul is unusable, as when only one of its files was replaced */
-export function checkConsulCertificate({ server: { address, tls } }: ExternalConsulOptions): void {
-  if (!address.startsWith('https:') || tls.certificate === undefined) return;
+/** Says why the client certificate for Consul is unusable, as when only one of its files was replaced. */
+export function consulCertificateProblem({
+  server: { address, tls },
+}: ExternalConsulOptions): string | undefined {
+  if (!address.startsWith('https:') || tls.certificate === undefined) return undefined;
   try {
     createSecureContext({ cert: tls.certificate, key: tls.key });
+    return undefined;
   } catch (error) {
-    const { message } = AppError.from(error);
-    throw new AppError(
-      'invalid',
-      `consul.cert_file and key_file must be a certificate and its key: ${message}`,
-    );
+    return `consul.cert_file and key_file must be a certificate and its key: ${AppError.from(error).message}`;
   }
 }
 

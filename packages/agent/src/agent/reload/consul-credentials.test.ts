@@ -14,7 +14,6 @@ import { buildConsul, ConsulAgent } from '#client';
 import type { CompiledConfig } from '#config';
 import type { RpcCaller } from '#rpc';
 import { TestCa, testConfig, VirtualClock } from '#testing';
-import { checkConsulCertificate } from '../client-options/consul-options.ts';
 import { agentOptions } from '../from-config.ts';
 import { RunningConfig } from './running-config.ts';
 
@@ -61,8 +60,9 @@ test('after a reload, requests to Consul have the new certificate and token', as
   assert.equal(await call, 'client.global.nomad old', 'a request under way is not cut off');
   assert.equal((await watch).json, 'server.global.nomad new');
 
-  const check = (): void => checkConsulCertificate(must(running.plan().options.consul, 'consul'));
-  check();
   writeFileSync(join(dir, 'key.pem'), own.keyPem);
-  assert.throws(check, /must be a certificate and its key/);
+  const mismatched = running.plan();
+  mismatched.commit();
+  assert.match(mismatched.warnings.join(), /must be a certificate and its key/);
+  assert.equal(await agent.call('GET', 'agent/self'), 'server.global.nomad new');
 });

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The configuration that an agent runs with, as opposed to what its files say now.
 
+import { consulCertificateProblem } from '../client-options/consul-options.ts';
 import { type AppError, must } from '#base';
 import type { ExternalConsulOptions } from '#client';
 import type { CompiledConfig } from '#config';
@@ -72,16 +73,19 @@ export class RunningConfig {
     const config = reloadedConfig(running, next);
     // A temporary data directory has a random name, which must not be chosen again.
     const { dataDir, temporaryData } = this.#options;
-    const options = { ...source.toOptions({ ...config, dataDir }), temporaryData };
+    const read = { ...source.toOptions({ ...config, dataDir }), temporaryData };
+    // The rest of the reload, such as the agent's own certificate, must not wait for Consul's.
+    const problem = read.consul && consulCertificateProblem(read.consul);
+    const options = problem ? { ...read, consul: this.consul() } : read;
     const commit = (): void => {
-      this.#config = config;
+      this.#config = problem ? { ...config, consul: running.consul } : config;
       this.#options = options;
     };
     return {
       ...pendingChanges(running, next),
       options,
       configured: source.toOptions(next),
-      warnings,
+      warnings: problem ? [...warnings, `${problem}. The previous Consul credentials stay in use`] : warnings,
       commit,
     };
   }

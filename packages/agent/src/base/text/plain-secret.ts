@@ -16,7 +16,8 @@ const harmlessName = new RegExp(plainSecret.harmlessName, 'i');
 const composeName =
   /PASS(WORD|WD|PHRASE)|(?<!BY|COM|PROXY_?)PASS$|PWD?$|SECRET|TOKEN|CREDENTIAL|KEY(_BASE)?$/i;
 /** The shell's directories, and keys that are public or only identify something. */
-const publicName = /^(OLD)?PWD$|(^|PUB|PUBLIC|PUBLISHABLE|SITE|CACHE|SORT|PARTITION|ROUTING|OBJECT)_?KEY$/i;
+const publicName =
+  /^(OLD)?PWD$|VALKEY$|(^|PUB|PUBLIC|PUBLISHABLE|SITE|CACHE|SORT|PARTITION|PRIMARY|FOREIGN|ROUTING|OBJECT)_?KEY$/i;
 
 /** Whether Compose refuses to put a variable into a job as plain text because of its name. */
 export const isComposeSecret = (name: string, value: string): boolean =>
@@ -27,7 +28,7 @@ export function isNamedLikeSecret(name: string, value: string): boolean {
   if (value === '' || harmlessName.test(name)) return false;
   if (policyName.test(name)) return true;
 
-  const isKeyFile = /\.(pem|key)$/.test(value);
+  const isKeyFile = /\.[a-z]{2,4}$|^\/(secrets|local|run|etc)\//.test(value);
   return isComposeSecret(name, value) && !publicName.test(name) && !isKeyFile;
 }
 

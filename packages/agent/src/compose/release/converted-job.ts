@@ -62,7 +62,9 @@ const strictNode = {
 function riskOf(setting: string, pathEntries: readonly string[]): string {
   if (/^(allow_privileged|volumes \{ enabled) /.test(setting))
     return '. That gives every job root access to the node';
-  return opensHost(pathEntries) ? '. That gives the jobs of this namespace root access to the node' : '';
+  return opensHost(pathEntries)
+    ? '. That gives the jobs of this namespace root access to the node, or to secrets on it'
+    : '';
 }
 
 /** Returns the client settings that the job depends on, each with the tasks that need it. */

@@ -125,7 +125,9 @@ function pathAdvice(tasks: readonly Task[], namespace: string): string {
   const requests = tasks.flatMap((task) => privilegeRequests(task, {}, namespace));
   const entries = [...new Set(requests.flatMap(({ pathEntry }) => pathEntry ?? []))];
   if (entries.length === 0) return '';
-  const risk = opensHost(entries) ? '. That gives the jobs of this namespace root access to the node' : '';
+  const risk = opensHost(entries)
+    ? '. That gives the jobs of this namespace root access to the node, or to secrets on it'
+    : '';
   return `\nThe node must allow the paths, with ${allowPathsSetting(entries)} in the config of plugin "docker"${risk}`;
 }
 

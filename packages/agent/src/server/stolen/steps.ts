@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The steps that lock out a stolen machine. Each can be repeated after an interruption.
 
+import { hasReason } from '#rpc';
 import { AppError, must, poll } from '#base';
 import {
   activeCa,
@@ -148,13 +149,18 @@ export const steps: Readonly<Record<string, Step>> = {
   sealing: {
     description: 'Replace the sealing key on all servers',
     run: async (context, { signal }) => {
-      if (context.keyring.options.wrapping.kind !== 'file')
-        return {
-          remaining: [
-            'replace SERAI_SEALING_KEY or the transit token on the servers, then: serai operator root keyring rotate -full',
-          ],
-        };
-      await addSealingKey(context, signal);
+      const byHand = {
+        remaining: [
+          'replace SERAI_SEALING_KEY or the transit token on the servers, then: serai operator root keyring rotate -full',
+        ],
+      };
+      if (context.keyring.options.wrapping.kind !== 'file') return byHand;
+      try {
+        await addSealingKey(context, signal);
+      } catch (error) {
+        if (hasReason(error, 'sealing-key-external')) return byHand;
+        throw error;
+      }
       return { remaining: ["back up a server's new server/pki/sealing.key: later snapshots need it"] };
     },
   },

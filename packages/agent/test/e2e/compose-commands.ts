@@ -157,6 +157,9 @@ describe('projects of one name in two namespaces', { concurrency: true }, () => 
     await machine.ok(`${compose} cp private/. web:/own`, { env: a });
     assert.match(await machine.ok(`${compose} exec web ls -l /own`, { env: a }), /Dockerfile.*link -> /s);
 
+    await machine.ok(`${compose} cp -as-service ${file} web:/dev/shm/file`, { env: a });
+    assert.match(await machine.ok(`${compose} exec web ls -ln /dev/shm/file`, { env: a }), / 1000 /);
+
     const { code } = await machine.serai(`${compose} cp ${file} web:/own/out/file`, { env: a });
     assert.deepEqual([code, readdirSync(outside)], [1, []]);
   });

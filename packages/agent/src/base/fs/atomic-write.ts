@@ -2,7 +2,7 @@
 // Atomic, durable file replacement: after a crash or power loss the file has its old or its new content.
 
 import { mkdir, open, rename, rm, stat } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { dirname, basename, join } from 'node:path';
 import { localPlatform } from '../platform.ts';
 import { systemRandom } from '../random.ts';
 
@@ -129,7 +129,9 @@ export async function syncDirectory(path: string): Promise<void> {
 
 const nodeFileSystem: AtomicFileSystem = {
   async createTemporary(target, mode) {
-    const path = `${target}.${Buffer.from(systemRandom.bytes(6)).toString('hex')}.tmp`;
+    // A name has at most 255 bytes, including the suffix.
+    const stem = Buffer.byteLength(basename(target)) > 200 ? join(dirname(target), 'file') : target;
+    const path = `${stem}.${Buffer.from(systemRandom.bytes(6)).toString('hex')}.tmp`;
     const file = await open(path, 'wx', mode);
     try {
       // The umask may have cleared bits.

@@ -74,14 +74,14 @@ function scene(Mode: string, unchanged: boolean[] = [], RESTUsername = '', Recip
   const runners = (): BackedUpAlloc[] => [
     { id: alloc.ID, alloc, isOver: false, tasks: new Map([['web', task]]) },
   ];
-  const during = { read: async (_signal: AbortSignal): Promise<void> => {} };
+  const during = { read: async (_signal: AbortSignal): Promise<void> => {}, expose: async () => true };
   const deps: Parameters<typeof backUpVolumes>[2] = {
     clock,
     gate,
     runners,
     trackChanges: async () => ({
       isUnchanged: async () => unchanged.shift() ?? false,
-      expose: async () => true,
+      expose: () => during.expose(),
       parent: undefined,
       keepAsParent: async () => {},
     }),
@@ -351,4 +351,15 @@ test('a backup waits for a task that the agent is recovering, but not forever', 
   });
   await Promise.all([backUp(), clock.advance(31_000)]);
   assert.deepEqual(steps, ['dump of rows']);
+});
+
+test('preparing the next backup never fails a complete one', async () => {
+  for (const readMs of [1_000, 8_000]) {
+    const { clock, during, backUp } = scene('freeze');
+    during.read = async () => {
+      await clock.advance(readMs);
+      during.expose = () => clock.advance(3_000).then(() => Promise.reject(new Error('find has stalled')));
+    };
+    assert.equal((await backUp())[0]?.Backup, 'snapshot');
+  }
 });

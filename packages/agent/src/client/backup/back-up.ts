@@ -102,7 +102,13 @@ class VolumeBackup {
 
   /** Lets the next backup skip the files that did not change during this one, and have not changed since. */
   async #prepareNext(reading: Reading, signal: AbortSignal): Promise<void> {
-    if (reading.changes && (await unlessAborted(reading.changes.expose(), signal)))
+    if (
+      reading.changes &&
+      (await unlessAborted(
+        reading.changes.expose().catch(() => false),
+        signal,
+      ))
+    )
       await this.#keepAsParent(reading);
   }
 
@@ -177,6 +183,8 @@ class VolumeBackup {
         stored.push(this.#store(reading, { text, signal, hold: { untilPaused, onStall: fail } }).catch(fail));
         await unlessAborted(opened.promise, signal);
       }
+      const { clock } = this.#deps;
+      const halfwayMs = clock.monotonicMs() + this.#run.order.MaxPause / 2e6;
       return await this.#whilePaused(mode, signal, async (limited) => {
         // While tasks ran, a file in a directory that they were renaming could be missed.
         for (const { changes } of readings)
@@ -184,7 +192,9 @@ class VolumeBackup {
             throw new AppError('unavailable', 'the changed files could not be marked for the backup');
         paused.resolve();
         await unlessAborted(Promise.all(stored), limited);
-        for (const each of readings) await this.#prepareNext(each, limited);
+        // This repeats the search above, and must not cost a complete backup its time limit.
+        for (const each of readings)
+          if (clock.monotonicMs() < halfwayMs) await this.#prepareNext(each, limited);
       });
     } catch (error) {
       fail(error);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync, linkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -58,4 +58,32 @@ test('a copy that breaks off leaves the previous file', async (t) => {
     }),
   );
   assert.deepEqual([readdirSync(parent), readFileSync(path, 'utf8')], [['dump'], 'old']);
+});
+
+test('the longest name is copied, and two names of one local file fail the copy', async (t) => {
+  const parent = mkdtempSync(join(tmpdir(), 'serai-cp-'));
+  t.after(() => rmSync(parent, { recursive: true }));
+  const entry = (kind: TarEntry['kind'], path: string) => ({
+    kind,
+    path,
+    target: '',
+    sizeBytes: 0,
+    mode: 0o755,
+    uid: 0,
+    gid: 0,
+    modifiedMs: 0,
+    content: Readable.from([]),
+  });
+  const long = 'a'.repeat(255);
+  async function* archive() {
+    yield entry('directory', '.');
+    yield entry('file', long);
+    // A hard link stands for a file system that ignores case.
+    linkSync(join(parent, long), join(parent, long.toUpperCase()));
+    yield entry('file', long.toUpperCase());
+  }
+  await assert.rejects(
+    unpackLocally(archive(), { rootFor: async () => parent, keepsOwners: false }),
+    /one name on this file system/,
+  );
 });

@@ -59,6 +59,7 @@ export async function unpackLocally(
   { rootFor, keepsOwners }: Unpacking,
 ): Promise<void> {
   const written = new Map<string, { readonly path: string; readonly kind: ForeignTarItem['kind'] }>();
+  const keysByInode = new Map<bigint, string>();
   const keyOf = (path: string): string => posix.normalize(path).replace(/\/$/, '');
   const pathOf = (key: string, kind: ForeignTarItem['kind'], name = ''): string => {
     const found = written.get(key);
@@ -76,7 +77,15 @@ export async function unpackLocally(
       written.size === 0
         ? await rootFor(kind === 'directory')
         : pathOf(posix.dirname(key), 'directory', posix.basename(key));
-    const isKept = kind === 'directory' && (await lstat(path).catch(() => undefined))?.isDirectory();
+    const existing = await lstat(path, { bigint: true }).catch(() => undefined);
+    const namesake = existing?.ino && keysByInode.get(existing.ino);
+    if (namesake && !written.has(key))
+      throw new AppError(
+        'conflict',
+        `${JSON.stringify(key)} and ${JSON.stringify(namesake)} are one name on this file system: copy them separately`,
+      );
+
+    const isKept = kind === 'directory' && existing?.isDirectory();
     written.set(key, { path, kind });
     if (isKept) continue;
     // This removes a link instead of following it, and fails for a directory.
@@ -85,6 +94,7 @@ export async function unpackLocally(
     else if (kind === 'symlink') await symlink(target, path);
     else if (kind === 'hardlink') await link(pathOf(keyOf(target), 'file'), path);
     else await writeEntry(path, item);
+    if (kind === 'file') keysByInode.set((await lstat(path, { bigint: true })).ino, key);
     if (keepsOwners && process.getuid?.() === 0) await lchown(path, item.uid, item.gid);
   }
 }

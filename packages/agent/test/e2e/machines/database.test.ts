@@ -24,7 +24,8 @@ test('an app writes again, with all its rows, after the machine of the primary l
         `${inMember} psql postgres://shop:${password.trim()}@db/shop -At -c 'SHOW is_superuser' -c 'SHOW work_mem'`,
       );
     const first = await cluster.follow('Connect');
-    const rotated = await cluster.follow('Connect');
+    assert.equal(await cluster.follow('Connect'), first);
+    const rotated = await cluster.deployer('../postgres/role.sh -rotate shop');
     assert.equal(await logIn(rotated), 'off\n8MB\n');
     await assert.rejects(logIn(first), /password authentication failed/);
     await cluster.changeSuperuserPassword();

@@ -24,7 +24,7 @@ It needs the permissions of "serai volume restore -as". "serai compose cp" puts 
   flagsAnywhere: true,
   run: async (context, flags, [remote = '', to, ...extra]) => {
     const [, volume, from] = /^([^:]+):(.+)$/s.exec(remote) ?? [];
-    if (!volume || !from || !to || extra.length > 0)
+    if (!volume || !from || !to || to === '-' || extra.length > 0)
       throw new UsageError('this command takes VOLUME:PATH and a local path');
 
     const api = connect(context, flags);

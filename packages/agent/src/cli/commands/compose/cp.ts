@@ -63,12 +63,13 @@ export const command = defineCommand({
 Copies a file or directory to or from a running service, whose path is written as SERVICE:PATH. A source that ends in
 "/." means the content of a directory, and "-" is a tar archive on standard input or output. The image needs sh and tar.
 
-Root writes the files. If it can't, the service's own user does, except from standard input.
+Root writes the files. If it can't, the service's own user does, except from standard input or with -archive.
 What is not copied into a volume is lost when the service restarts.`,
   flags: {
     ...composeGlobalFlags,
     index: { kind: 'int', help: 'Replica to use, counted from 1. Default: from the first, and to all.' },
     archive: { kind: 'bool', alias: 'a', help: 'Keep the owners of the files.' },
+    'as-service': { kind: 'bool', help: "Copy as the service's own user, who then owns the files." },
     'follow-link': { kind: 'bool', alias: 'L', help: 'Follow the source if it is a symbolic link.' },
   },
   usesApi: true,
@@ -108,9 +109,10 @@ What is not copied into a volume is lost when the service restarts.`,
           );
         },
       });
-      const asRoot = copyAs('0', ui);
-      if (from.service) await copyFromContainer(asRoot, to.path === '-' ? ui.write.bind(ui) : undefined);
-      else if (from.path === '-') await copyIntoContainer(asRoot, terminal.input);
+      const copy = copyAs(flags.bool('as-service') ? '' : '0', ui);
+      if (from.service) await copyFromContainer(copy, to.path === '-' ? ui.write.bind(ui) : undefined);
+      else if (from.path === '-') await copyIntoContainer(copy, terminal.input);
+      else if (flags.bool('as-service') || copy.keepsOwners) await copyIntoContainer(copy);
       else await copyAsEitherUser(context, copyAs);
     }
     if (to.service && !isInMount(job, service, posix.resolve('/', to.path, basename(from.path))))

@@ -40,7 +40,7 @@ function readTutorial(name: string, usual: string): { steps: TutorialStep[]; fil
     const place = { section: heading?.slice(3) ?? '', machines };
     const [first = '', ...output] = text.trim().split('\n');
     if (info === 'console') return [{ ...place, command: first.slice(2), output: output.join('\n') }];
-    const commands = info === 'shell' ? (text.match(/^[^#\n].*/gm) ?? []) : [];
+    const commands = info === 'shell' ? (text.replaceAll('&&\n', '&& ').match(/^[^#\n].*/gm) ?? []) : [];
     return commands.map((command) => ({ ...place, command, output: '' }));
   });
   return { steps, file: blocks.find(({ info }) => info === 'hcl' || info === 'yaml')?.text ?? '' };

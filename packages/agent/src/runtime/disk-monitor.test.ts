@@ -22,8 +22,9 @@ const diskOf = (size: number, free: number): FileSystemUsage => ({
 
 test('a disk of any size is alerted before pushes stop, and also for its inodes', () => {
   for (const size of [1, 10, 20, 40, 100, 4000].map((each) => each * gib)) {
-    assert.equal(diskLevel(diskOf(size, size * 0.16)), undefined);
-    assert.equal(diskLevel(diskOf(size, diskReserves(size).images * 1.4)), 'warning');
+    assert.equal(diskLevel(diskOf(size, size * 0.21)), undefined);
+    assert.equal(diskLevel(diskOf(size, diskReserves(size).images * 1.9)), 'warning');
+    assert.equal(diskLevel(diskOf(size, 0)), 'critical');
   }
   assert.equal(diskLevel({ ...diskOf(gib, gib), inodes: 100, inodesFree: 3 }), 'warning');
   assert.equal(diskLevel(diskOf(0, 0)), undefined);
@@ -52,11 +53,11 @@ test('a file system has one condition, which names its largest users and does no
   });
 
   const kinds = [];
-  for (percent of [84.5, 85, 84.5, 83, 95, 94.5, 90]) {
+  for (percent of [84.5, 85, 84.5, 83, 95, 99, 98.5, 94.5, 90]) {
     await monitor.check(users, signal);
     kinds.push(conditions.list.map(({ kind }) => kind).join());
   }
-  assert.deepEqual(kinds, ['', 'notice', 'notice', '', 'warning', 'warning', 'notice']);
+  assert.deepEqual(kinds, ['', 'notice', 'notice', '', 'warning', 'critical', 'critical', 'warning', 'notice']);
   assert.match(conditions.list[0]?.fix ?? '', /other files \(90.0 GiB\), large \(3 MiB\), small \(2 MiB\)/);
   assert.doesNotMatch(JSON.stringify(conditions.list), /private/);
 });

@@ -24,6 +24,7 @@ export interface FakeOutcome {
   readonly healthy?: boolean | null;
   /** The type of a task event to report. */
   readonly event?: string;
+  readonly details?: TaskEvent['Details'];
   /** The verdict of the container's health check. */
   readonly check?: Partial<ServiceCheckState>;
 }
@@ -167,7 +168,7 @@ export class FakeNode {
   }
 
   #reportOf(alloc: Allocation): Allocation {
-    const { status, healthy = null, event, check } = this.#outcomeOf(alloc);
+    const { status, healthy = null, event, details = null, check } = this.#outcomeOf(alloc);
     const finished = status === 'complete' || status === 'failed';
     const health: AllocDeploymentStatus | null =
       healthy === null
@@ -188,7 +189,7 @@ export class FakeNode {
           LastRestart: '0001-01-01T00:00:00Z',
           StartedAt: this.#clock.nowIso(),
           FinishedAt: finished ? this.#clock.nowIso() : '0001-01-01T00:00:00Z',
-          Events: event === undefined ? null : [make(TaskEvent, { Type: event })],
+          Events: event === undefined ? null : [make(TaskEvent, { Type: event, ...(details && { Details: details, Time: this.#clock.nowMs() * 1e6 }) })],
           TaskHandle: null,
           ...(check && { Healthcheck: make(ServiceCheckState, check) }),
         },

@@ -24,11 +24,6 @@ async function prepare(t: TestContext, jobs: readonly string[]) {
   await scene.setUp();
   for (const [at, ID] of jobs.entries()) {
     const Constraints = [{ LTarget: '${node.unique.name}', Operand: '=', RTarget: `node-${at}` }];
-    // Only a cache leaves its volume behind.
-    if (ID === jobs[at - 1]) {
-      await cluster.run(mockJob({ ID, TaskGroups: groups(cache), Constraints }));
-      await scene.pass(30_000);
-    }
     await cluster.run(mockJob({ ID, TaskGroups: groups(), Constraints }));
     await scene.pass(30_000);
     await scene.backUp();
@@ -143,13 +138,13 @@ async function afterOutage(t: TestContext, { isBackedUp }: { readonly isBackedUp
   node.goSilent();
   await cluster.until(() => cluster.state.node(node.id)?.Status === 'down', 120_000);
   await scene.pass(30_000);
-  return { scene, cluster };
+  return { scene, cluster, node };
 }
 
 const leftBehind = 'high volume-left-behind files';
 
 test('a single instance waits for its backed-up Docker volume, until that is marked as a cache', async (t) => {
-  const { scene, cluster } = await afterOutage(t, { isBackedUp: true });
+  const { scene, cluster, node } = await afterOutage(t, { isBackedUp: true });
   await cluster.call(api.System_GarbageCollect, {});
   await cluster.run({ ...cluster.job('db'), Meta: { release: '2' } });
   await scene.pass(60_000);
@@ -163,7 +158,8 @@ test('a single instance waits for its backed-up Docker volume, until that is mar
   await cluster.run(mockJob({ ID: 'db', TaskGroups: groups(cache) }));
   await scene.pass(30_000);
   assert.equal(scene.hosts.length, 1);
-  assert.ok(!(await scene.attention()).includes(leftBehind));
+  await cluster.call(api.Node_Remove, { Machine: node.id });
+  assert.deepEqual(await scene.attention(), ['low volume-lost files']);
 });
 
 test('the restore of an awaited Docker volume starts its job on another node', async (t) => {
@@ -174,8 +170,96 @@ test('the restore of an awaited Docker volume starts its job on another node', a
   assert.ok(!(await scene.attention()).includes(leftBehind));
 });
 
-test('an instance that leaves a Docker volume without a backup behind is alerted', async (t) => {
-  const { scene } = await afterOutage(t, { isBackedUp: false });
-  assert.equal(scene.hosts.length, 1);
-  assert.ok((await scene.attention()).includes(leftBehind));
+const isAlerted = async (scene: Scene): Promise<boolean> => (await scene.attention()).includes(leftBehind);
+const on = (RTarget: string): api.Constraint[] => [{ LTarget: '${node.unique.name}', Operand: '=', RTarget }];
+
+/** Has the tasks that start from now on report that their volume is new. */
+function pruneVolumes({ machines }: Scene): void {
+  for (const { node } of machines)
+    node.outcome = () => ({ status: 'running', healthy: true, event: 'Driver', details: { new_volume: 'files' } });
+}
+
+test('the alert for a volume that was left behind outlives garbage collection and its job', async (t) => {
+  const { scene, cluster } = await afterOutage(t, { isBackedUp: false });
+  await cluster.stopJob('db');
+  await cluster.call(api.System_GarbageCollect, {});
+  await scene.pass(10_000);
+  assert.ok(await isAlerted(scene));
+});
+
+test('a job whose constraints exclude its volume is placed, and alerted until that is dismissed', async (t) => {
+  const { scene, cluster } = await prepare(t, ['db']);
+  await cluster.run({ ...cluster.job('db'), Constraints: on('node-1') });
+  await scene.pass(30_000);
+  assert.deepEqual([scene.hosts.length, await isAlerted(scene)], [1, true]);
+
+  const row = cluster.state.list('backupSources').find(({ NodeID }) => NodeID === scene.machines[1].node.id);
+  await cluster.call(api.Backup_Dismiss, { VolumeID: must(row, 'volume').ID, Item: 'empty' });
+  await scene.pass(10_000);
+  assert.ok(!(await isAlerted(scene)));
+});
+
+test('a job waits for a removed machine, and runs when that joins again', async (t) => {
+  const { scene, cluster, node } = await afterOutage(t, { isBackedUp: true });
+  await cluster.call(api.Node_Remove, { Machine: node.id });
+  await cluster.call(api.System_GarbageCollect, {});
+  await scene.pass(30_000);
+  assert.deepEqual(cluster.live('db'), []);
+
+  const joined = await cluster.addNode({ Name: node.node.Name, Attributes: node.node.Attributes });
+  await scene.pass(30_000);
+  assert.deepEqual([cluster.live('db')[0]?.NodeID, await isAlerted(scene)], [joined.id, false]);
+});
+
+test('a job that is tied to another node does not wait for a removed one', async (t) => {
+  const { scene, cluster, lose } = await prepare(t, ['db']);
+  await lose(scene.machines[0]);
+  await cluster.run({ ...cluster.job('db'), Constraints: on('node-1') });
+  await scene.pass(30_000);
+  assert.deepEqual([scene.hosts.length, await isAlerted(scene)], [1, true]);
+});
+
+test('a new volume is alerted only if its name has data that no other job needs', async (t) => {
+  for (const isSuccessor of [false, true]) {
+    const { scene, cluster } = await prepare(t, ['db']);
+    if (isSuccessor) await cluster.stopJob('db');
+    pruneVolumes(scene);
+    await cluster.run(mockJob({ ID: 'next', TaskGroups: groups(), Constraints: on('node-1') }));
+    await scene.pass(10_000);
+    assert.equal(await isAlerted(scene), isSuccessor);
+  }
+});
+
+test('a start on a pruned volume is alerted until it is restored, and its first start is not', async (t) => {
+  const scene = await Scene.start(t);
+  const { cluster } = scene;
+  const job = mockJob({ ID: 'db', TaskGroups: groups(), Constraints: on('node-0') });
+  pruneVolumes(scene);
+  await cluster.run(job);
+  await scene.setUp();
+  await scene.pass(10_000);
+  await scene.backUp();
+  await scene.pass(10_000);
+  assert.ok(!(await isAlerted(scene)));
+
+  await cluster.stopJob('db');
+  await cluster.call(api.System_GarbageCollect, {});
+  await cluster.run(job);
+  await scene.pass(10_000);
+  assert.ok(await isAlerted(scene));
+
+  scene.machines[0].node.outcome = () => ({ status: 'running', healthy: true });
+  await scene.restore(must(cluster.state.volumeRecords('default', 'files')[0], 'volume').ID);
+  await scene.pass(10_000);
+  assert.ok(!(await isAlerted(scene)));
+});
+
+test('a restore onto a node with a filling disk warns, and goes on', async (t) => {
+  const { scene, cluster, first } = await prepare(t, ['db']);
+  const { node } = scene.machines[0].node;
+  const full = api.conditionAttributes([{ kind: 'warning', id: 'disk-space-1', what: 'it is full', fix: '' }]);
+  await cluster.call(api.Node_Register, { Node: { ...node, Attributes: { ...node.Attributes, ...full } } });
+  await scene.restore(first);
+  const restore = cluster.state.list('operations').find(({ Kind }) => Kind === 'volume-restore');
+  assert.match(restore?.Log?.find(({ IsWarning }) => IsWarning)?.Text ?? '', /short of disk space/);
 });

@@ -15,6 +15,7 @@ import {
 } from '@serai/api';
 import { backupError } from '#backup';
 import { openOperations, updateBackupSource } from '#state';
+import { stateSourceRow } from '../../../src/server/volumes/sources.ts';
 import { database, Scene } from './scene.ts';
 
 const [minute, minuteMs, hourMs] = [60 * second, 60_000, 3_600_000];
@@ -137,6 +138,22 @@ test('a daily check clears the failure of an earlier one, but not that of a full
   assert.deepEqual(await nextDay(), ['high backup-unverified data']);
 });
 
+test('a daily check clears an outage during a verification, and verifies after a failure on 0.5.0', async (t) => {
+  const { scene, cluster, id } = await backedUp(t);
+  const check = t.mock.method(scene.restic, 'check');
+  check.mock.mockImplementationOnce(() => Promise.reject(backupError('target-unreachable', 'no route')));
+  await scene.errorsOf(cluster.call(Backup_Verify, { Selection: { VolumeIDs: [id] } }));
+  await cluster.server.context.writes.write('test', (tx) =>
+    updateBackupSource(tx, stateSourceRow(tx), () => ({ RepositoryError: 'restic failed' })),
+  );
+  assert.equal((await scene.attention()).length, 2);
+
+  cluster.clock.set(24 * hourMs + minuteMs);
+  await scene.pass(90_000);
+  assert.deepEqual(await scene.attention(), []);
+  assert.equal(check.mock.calls.filter((call) => call.arguments[1].readData === true).length, 2);
+});
+
 // maxBackupsAtOnce, maxRunningBackups
 test('more volumes than there may be open operations are all backed up, a few at a time', async (t) => {
   const scene = await Scene.start(t);
@@ -212,8 +229,15 @@ test('samples skip no part, even if days are skipped and backups outlast their i
 test('a volume that its node no longer has is reported as lost', async (t) => {
   const { scene, cluster, machine } = await backedUp(t);
   await cluster.run(database());
-  await cluster.call(Node_Register, { Node: { ...machine.node.node, HostVolumes: {} } });
-  await machine.node.wake();
-  await scene.pass(30_000);
+  // A restarted agent offers a volume only once its plugin has responded.
+  for (let restart = 0; restart < 2; restart++) {
+    await machine.register();
+    await scene.pass(90_000);
+    await cluster.call(Node_Register, { Node: { ...machine.node.node, HostVolumes: {} } });
+    await machine.node.wake();
+    await scene.pass(30_000);
+    assert.deepEqual(await scene.attention(), []);
+  }
+  await scene.pass(60_000);
   assert.deepEqual(await scene.attention(), ['high volume-lost data']);
 });

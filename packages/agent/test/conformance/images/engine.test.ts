@@ -78,7 +78,7 @@ test('superseded builds lose only the tags that Serai gave them, and one in use 
   await buildImage(request, { ...options, superseded: 'old/web', onOutput: () => {} });
   assert.deepEqual(
     (await calls()).filter((call) => /^docker (tag|rmi)/.test(call)),
-    [`docker tag ${last} old/web:${last}`, `docker rmi -- old/web:${earlier}`],
+    [`docker tag ${last} old/web:${last}`, `docker rmi -- old/web:${last} old/web:${earlier}`],
   );
 });
 

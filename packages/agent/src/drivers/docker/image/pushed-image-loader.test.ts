@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
-import { mkdtempDisposable } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
+import { systemClock } from '#base';
 import { digestOf, VirtualClock } from '#testing';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { ImageOwners } from './image-owners.ts';
@@ -41,38 +42,62 @@ test('a daemon gets all layers only if it rejects the changed ones alone', async
   }
 });
 
-test('an image whose load did not finish is replaced once, unless somebody has tagged it', async ({
-  signal,
-}) => {
-  for (const RepoTags of [[], ['mine:1']]) {
-    await using directory = await mkdtempDisposable(join(tmpdir(), 'serai-loads-'));
-    const calls: string[] = [];
-    const engine = {
-      open: async () =>
-        bytes(
-          JSON.stringify(calls.push('load') > 1 ? { stream: `Loaded image ID: ${id}` } : { error: 'cut' }),
-        ),
-      read: async () => ({ RepoTags }),
-      call: async (method: string) => calls.push(method),
-    };
-    const provideAfterRestart = (): Promise<string> =>
-      new PushedImageLoader({
-        engine: engine as unknown as EngineClient,
-        clock: new VirtualClock(),
-        stateDir: directory.path,
-        pushedImages: { withArchive: (_, load) => load(bytes('all'), undefined) },
-        owners: new ImageOwners(undefined),
-        cached: async () => (calls.length > 0 ? id : undefined),
-        preloaded: async () => new Set<string>(),
-      }).provide({
-        task: { owner: { namespace: 'shop', jobId: 'web' } },
-        config: { image: `serai.invalid/web:1@${id}`, image_pull_timeout: 1_000 },
-        context: { signal, report: () => {} },
-      });
+/** A daemon whose sync lasts until `endSync`, after a power cut during the load of the image `interrupted`. */
+async function daemon(t: TestContext, interrupted?: string, RepoTags: readonly string[] = []) {
+  const stateDir = await mkdtemp(join(tmpdir(), 'serai-loads-'));
+  t.after(() => rm(stateDir, { recursive: true }));
+  const records = join(stateDir, 'docker-loads');
+  await mkdir(records);
+  if (interrupted) await writeFile(join(records, interrupted.replace('sha256:', 'image-')), 'earlier boot');
 
-    await assert.rejects(provideAfterRestart(), /cut/);
+  const calls: string[] = [];
+  const synced = Promise.withResolvers<object>();
+  const engine = {
+    open: async () => {
+      calls.push('load');
+      return bytes(JSON.stringify({ stream: `Loaded image ID: ${id}` }));
+    },
+    read: async (_schema: unknown, _method: string, path: string) => (path === '/info' ? synced.promise : { RepoTags }),
+    list: async () => (calls.includes('DELETE /containers/lost') ? [] : [{ Id: 'lost' }]),
+    call: async (method: string, path: string) => calls.push(`${method} ${path}`),
+  };
+  const provideAfterRestart = (): Promise<string> =>
+    new PushedImageLoader({
+      engine: engine as unknown as EngineClient,
+      clock: systemClock,
+      stateDir,
+      pushedImages: { withArchive: (_, load) => load(bytes('all'), undefined) },
+      owners: new ImageOwners(undefined),
+      cached: async () => (interrupted === id || calls.includes('load') ? id : undefined),
+      preloaded: async () => new Set<string>(),
+    }).provide({
+      task: { owner: { namespace: 'shop', jobId: 'web' } },
+      config: { image: `serai.invalid/web:1@${id}`, image_pull_timeout: 60_000 },
+      context: { signal: t.signal, report: () => {} },
+    });
+  return { calls, records, provideAfterRestart, endSync: () => synced.resolve({}) };
+}
+
+test('an image that a power cut may have damaged is replaced once, unless somebody has tagged it', async (t) => {
+  const earlier = digestOf('earlier');
+  const container = 'DELETE /containers/lost';
+  for (const [interrupted, tags, expected] of [
+    [earlier, [], ['load', container, `DELETE /images/${earlier}`, `DELETE /images/${id}`, 'load']],
+    [id, [], ['load', container, `DELETE /images/${id}`, 'load']],
+    [id, ['mine:1'], ['load', 'load']],
+  ] as const) {
+    const { calls, records, provideAfterRestart, endSync } = await daemon(t, interrupted, tags);
+    endSync();
     await provideAfterRestart();
     await provideAfterRestart();
-    assert.equal(calls.join(), RepoTags.length > 0 ? 'load,load,load' : 'load,load,DELETE,load');
+    assert.deepEqual(calls, expected);
+    while ((await readdir(records)).length > 0) await systemClock.sleep(1, t.signal);
   }
+});
+
+test('a start waits for no sync, and trusts a load of the same boot', { timeout: 20_000 }, async (t) => {
+  const { calls, records, provideAfterRestart } = await daemon(t);
+  await provideAfterRestart();
+  await provideAfterRestart();
+  assert.deepEqual([calls, (await readdir(records)).length], [['load'], 1]);
 });

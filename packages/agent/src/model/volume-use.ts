@@ -103,6 +103,9 @@ export function allocVolumeUses({ Job: job, TaskGroup: name, Name }: Allocation)
 export const isUseOf = (use: VolumeUse, volume: { readonly Kind: string; readonly Name: string }): boolean =>
   use.name === volume.Name && (use.kind === 'docker') === (volume.Kind === 'docker');
 
+/** The detail of a task event that names a Docker volume which did not exist before the task's start. */
+export const newVolumeDetail = 'new_volume';
+
 /** Whether an allocation has started a task that may write to this volume. */
 export const hasWrittenTo = (alloc: Allocation, volume: Parameters<typeof isUseOf>[1]): boolean =>
   allocVolumeUses(alloc).some(

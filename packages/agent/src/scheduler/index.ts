@@ -57,7 +57,7 @@ export {
 export { type Fleet, newFleet } from './fleet/fleet.ts';
 export type { StateView } from './fleet/state-view.ts';
 export { allocsFit, evaluateNodePlan, type NodePlanVerdict } from './node-plan.ts';
-export { jobTargetsNode } from './place/candidates.ts';
+export { jobTargetsNode } from './feasible/group-checks.ts';
 export { mayRunGroup } from './place/may-run.ts';
 export { hasMovedPorts } from './place/moved-ports.ts';
 export { chooseVolumeNode, groupRefusals, type VolumePlacementRequest } from './place/volume-node.ts';

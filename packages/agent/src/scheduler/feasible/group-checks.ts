@@ -10,6 +10,7 @@ import {
   type TaskGroup,
   type VolumeRequest,
 } from '@serai/api';
+import { matchesAnyGlob } from '#base';
 import {
   attachAttribute,
   deniedPrivilegeRequest,
@@ -59,6 +60,15 @@ export function groupChecks(job: Job, group: TaskGroup, { isRunning = false } = 
       ...networkChecks(group, context),
     ],
   };
+}
+
+/** Name of the built-in pool that holds every node. */
+export const allPools = 'all';
+
+/** Whether a node, ready or not, is in a job's node pool and in one of its datacenters. */
+export function jobTargetsNode(job: Job, node: Node): boolean {
+  const inPool = job.NodePool === allPools || job.NodePool === '' || job.NodePool === node.NodePool;
+  return inPool && matchesAnyGlob(job.Datacenters, node.Datacenter);
 }
 
 /** Returns the constraints of a group and of its tasks. */

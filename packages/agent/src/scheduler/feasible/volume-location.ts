@@ -18,9 +18,12 @@ import {
   volumeUses,
 } from '#model';
 import type { StateView, VolumeRecord } from '../fleet/state-view.ts';
+import { constraintChecks, isUnique } from './constraint.ts';
+import { groupConstraints, jobTargetsNode } from './group-checks.ts';
 import type { VolumeUser } from './host-volumes.ts';
+import { targetReader } from './target.ts';
 
-type LocationState = Pick<StateView, 'allocsByJob' | 'reportedChecks' | 'hostVolume' | 'volumeRecords'>;
+type LocationState = Pick<StateView, 'node' | 'allocsByJob' | 'reportedChecks' | 'hostVolume' | 'volumeRecords'>;
 
 const waits = 'waits for the data of another member';
 
@@ -99,8 +102,25 @@ export function awaitedDockerVolume(
     .allocsByJob(job.Namespace, job.ID)
     .filter((alloc) => alloc.Name === name && hasWrittenTo(alloc, volume))
     .sort((a, b) => Number(isTerminal(a)) - Number(isTerminal(b)) || b.CreateIndex - a.CreateIndex);
-  if (writer) return backedUp.find(({ NodeID }) => NodeID === writer.NodeID);
-  return lastUsedBy({ job, group, name }, backedUp);
+  const home = writer
+    ? backedUp.find(({ NodeID }) => NodeID === writer.NodeID)
+    : lastUsedBy({ job, group, name }, backedUp);
+  return home && mayReturn(state, { job, group, name }, home) ? home : undefined;
+}
+
+/** Whether a group's own constraints let it run on a volume's machine. Otherwise it would wait forever. */
+function mayReturn(state: LocationState, { job, group }: VolumeUser, home: VolumeRecord): boolean {
+  const constraints = [...(job.Constraints ?? []), ...groupConstraints(group)];
+  const node = state.node(home.NodeID);
+  // A removed machine is known only by its name, and a group that names its machine needs no other rule.
+  if (!node) return Boolean(home.NodeName) && !constraints.some((each) => isUnique(each) && each.Operand !== '!=');
+
+  // A node lacks some attributes while a daemon is down.
+  const context = { region: job.Region };
+  const lasting = constraints.filter(
+    ({ LTarget }) => !LTarget.startsWith('${attr.') || targetReader(LTarget, context)(node) !== undefined,
+  );
+  return jobTargetsNode(job, node) && !constraintChecks(lasting, context).some((check) => check.refuse(node));
 }
 
 /** Returns the existing volume that a group used last. */
@@ -126,7 +146,9 @@ function locationCheck(
   );
   if (!records.some((record) => volumeGeneration(record) > 0)) {
     const home = awaitedDockerVolume(state, user, use);
-    return home && ((node) => (node.ID === home.NodeID ? undefined : `volume ${name} is on another node`));
+    if (!home) return undefined;
+    const isHome = ({ ID, Name }: Node): boolean => (state.node(home.NodeID) ? ID === home.NodeID : Name === home.NodeName);
+    return (node) => (isHome(node) ? undefined : `volume ${name} is on another node`);
   }
   const isReturning = records.some(({ ID, Kind }) => Kind === 'host' && !state.hostVolume?.(ID));
   const elsewhere = `volume ${name} ${isReturning ? volumeHeldReason : 'is on another node'}`;

@@ -90,4 +90,5 @@ export interface VolumeRecord {
   readonly IsOutdated?: boolean;
   readonly Backups?: readonly object[];
   readonly LastUser?: Pick<Allocation, 'JobID' | 'TaskGroup' | 'CreateIndex'> | null;
+  readonly NodeName?: string;
 }

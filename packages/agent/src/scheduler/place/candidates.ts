@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Nodes that may receive allocations of a job: ready, in its datacenters and its node pool.
 
-import type { Job, Node } from '@serai/api';
+import type { Job } from '@serai/api';
 import { matchesAnyGlob } from '#base';
+import { allPools } from '../feasible/group-checks.ts';
 import type { Fleet } from '../fleet/fleet.ts';
-
-/** Name of the built-in pool that holds every node. */
-export const allPools = 'all';
 
 /**
  * The nodes that may receive a job's allocations, as row numbers in the scheduler's node cache, with counts for
@@ -48,10 +46,4 @@ export function candidatesFor(fleet: Fleet, job: Job, skips?: Pick<ReadonlySet<s
 function missing(job: Pick<Job, 'Datacenters'>): Readonly<Record<string, number>> | null {
   const names = (job.Datacenters ?? []).filter((name) => !name.includes('*'));
   return names.length === 0 ? null : Object.fromEntries(names.map((name) => [name, 0]));
-}
-
-/** Whether a node, ready or not, is in a job's node pool and in one of its datacenters. */
-export function jobTargetsNode(job: Job, node: Node): boolean {
-  const inPool = job.NodePool === allPools || job.NodePool === '' || job.NodePool === node.NodePool;
-  return inPool && matchesAnyGlob(job.Datacenters, node.Datacenter);
 }

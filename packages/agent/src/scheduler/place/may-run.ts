@@ -2,7 +2,7 @@
 
 import type { Job, Node, TaskGroup } from '@serai/api';
 import { nodeRefusal } from '../feasible/group-checks.ts';
-import { jobTargetsNode } from './candidates.ts';
+import { jobTargetsNode } from '../feasible/group-checks.ts';
 
 /** Returns a test for the nodes that could get an allocation of a group now, regardless of their free resources. */
 export function mayRunGroup(job: Job, group: TaskGroup): (node: Node) => boolean {

@@ -13,7 +13,7 @@ import {
 } from '../attempt.ts';
 import { type YieldPoint, yieldPoint } from '../contract.ts';
 import { evalStatus } from '../evaluations.ts';
-import { jobTargetsNode } from '../place/candidates.ts';
+import { jobTargetsNode } from '../feasible/group-checks.ts';
 import { settingsFor } from '../place/settings.ts';
 import { Placer } from '../placer.ts';
 import { PlanBuilder } from '../plan-builder.ts';

@@ -186,6 +186,7 @@ async function recordBackup(run: Run, row: BackupSourceRow, backup: RecordedBack
         ...retained(next, settings, stateSourceRow(tx).Backups),
         Shrinks: next.Shrinks ?? [],
         LastUser: lastUserOf(source),
+        NodeName: tx.node(source.nodeId)?.Name ?? '',
         WasIdle: source.users.every(isClientTerminal),
         Spec: tx.hostVolume(row.ID) ?? stored.Spec,
         CleanedMs: stored.CleanedMs || stamp.nowMs,

@@ -20,6 +20,7 @@ export function dismiss(
     ...row.Copies.filter(({ Diverged, NodeID }) => Diverged && tx.node(NodeID)).map(({ ID }) => ID),
     ...shrinksOf(keeperOf(tx, row)).map(({ Backup }) => Backup),
     ...(isLost ? ['lost'] : []),
+    ...(row.EmptyStart && item === 'empty' ? [item] : []),
   ];
   const chosen = kept.filter((id) => item === 'all' || id.startsWith(item));
   if (item !== 'all' && kept.length + item.length > 0 && chosen.length !== 1)
@@ -30,11 +31,12 @@ export function dismiss(
   updateBackupSource(tx, keeperOf(tx, row), ({ Shrinks = [] }) => ({
     Shrinks: Shrinks.filter(({ Backup }) => !chosen.includes(Backup)),
   }));
-  updateBackupSource(tx, row, ({ Copies }) => ({
+  updateBackupSource(tx, row, ({ Copies, EmptyStart }) => ({
     Copies: Copies.map((copy) =>
       chosen.includes(copy.ID) ? { ...copy, Diverged: false, Dismissed: stamp.nowIso } : copy,
     ),
-    ...(chosen.includes('lost') && { NodeID: '', Generation: 0 }),
+    ...(chosen.includes('lost') && { NodeID: '', Generation: 0, LastUser: null }),
+    ...(EmptyStart && item === 'empty' && { EmptyStart: { ...EmptyStart, IsDismissed: true } }),
   }));
   if (chosen.includes('lost')) rescheduleUsers(tx, [row], stamp);
 }

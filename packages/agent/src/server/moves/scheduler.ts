@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// The leader's duty that loads deferred dumps, limits the waits of moves and restores, and deletes replaced copies.
+// The leader's duty that records missing data, loads deferred dumps, limits the waits of moves, and deletes replaced copies.
 
 import { AppError, backoffMs, must } from '#base';
-import { cancelOperation, openOperations, type StateReader, updateOperation, volumeBlockerOf } from '#state';
+import { cancelOperation, openOperations, type StateReader, updateBackupSource, updateOperation, volumeBlockerOf } from '#state';
 import type { BackupContext } from '../backup/context.ts';
 import { deferredDump, dueDumpAction } from '../backup/deferred-dump.ts';
 import { maxUnattendedMs, operationOn } from '../backup/operation.ts';
 import { delayedMove } from '../backup/waiting-moves.ts';
 import { writeIf } from '../backup/writes.ts';
 import { mention, preemptOperation } from '../operations/start.ts';
+import { missingDataChange } from '../volumes/missing-data.ts';
+import { volumeSources } from '../volumes/sources.ts';
 import { copyCleanup, dueCopy, isObsolete, startCopyCleanup } from './kept-copies.ts';
 import { resumeDeferredDump } from './relocate.ts';
 import { mayOvertake } from './turns.ts';
@@ -25,6 +27,7 @@ export class MoveScheduler {
     string,
     { readonly copyId: string; readonly count: number; readonly nextMs: number }
   >();
+  #examinedIndex = -1;
 
   constructor(context: BackupContext) {
     this.#context = context;
@@ -32,10 +35,25 @@ export class MoveScheduler {
 
   /** Returns the milliseconds until something is next due. */
   async tick(): Promise<number> {
+    await this.#recordMissingData();
     const retryMs = await this.#resumeDumps();
     const turnMs = await this.#limitWaits();
     const cleanupMs = await this.#tidy();
     return Math.max(0, Math.min(retryMs, turnMs, cleanupMs) - this.#context.clock.nowMs());
+  }
+
+  async #recordMissingData(): Promise<void> {
+    const { store, clock } = this.#context;
+    const state = store.snapshot();
+    if (state.index === this.#examinedIndex) return;
+
+    const all = volumeSources(state);
+    for (const source of all) {
+      const change = missingDataChange(state, source, { all, nowMs: clock.nowMs() });
+      const isCurrent = (now: StateReader): boolean => (now.get('backupSources', source.row.ID)?.ModifyIndex ?? 0) === source.row.ModifyIndex;
+      if (change) await writeIf(this.#context, isCurrent, (tx) => updateBackupSource(tx, source.row, () => change));
+    }
+    this.#examinedIndex = state.index;
   }
 
   async #resumeDumps(): Promise<number> {

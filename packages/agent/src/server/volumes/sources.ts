@@ -14,6 +14,7 @@ import {
   allocVolumeUses,
   backupBlockOf,
   backupPolicyOf,
+  findTaskGroup,
   isBeingDeleted,
   isClientTerminal,
   isParameterized,
@@ -95,7 +96,8 @@ export function sourceOf(state: StateReader, known: BackupSourceRow): Source {
   const policy = (uses.every(({ readOnly }) => readOnly) && row.Policy) || backupPolicyOf(uses);
   const isUnwanted = row.Kind === 'static' && !uses.some((use) => backupBlockOf(use));
   const volume = row.Kind === 'host' && nodeId !== '' ? state.hostVolume(row.ID) : undefined;
-  const mode = row.Kind === 'state' ? '' : isUnwanted ? 'off' : policy.Mode;
+  const isOff = isUnwanted || (live.length === 0 && isNowCache(state, { row, users }));
+  const mode = row.Kind === 'state' ? '' : isOff ? 'off' : policy.Mode;
   const lacksBlock = isUnwanted && uses.some(({ readOnly }) => !readOnly);
   const isLost = row.Kind !== 'host' && nodeId !== '' && !state.node(nodeId);
   return {
@@ -109,6 +111,15 @@ export function sourceOf(state: StateReader, known: BackupSourceRow): Source {
     isLost,
     isCovered: keeperOf(state, row).ID !== row.ID,
   };
+}
+
+/** Whether the group that last used a Docker volume has turned its backups off since. */
+function isNowCache(state: StateReader, { row, users }: Pick<Source, 'row' | 'users'>): boolean {
+  const last = row.Kind === 'docker' ? lastUserOf({ row, users }) : null;
+  const job = last && state.job(row.Namespace, last.JobID);
+  const group = job && findTaskGroup(job, last.TaskGroup);
+  const uses = group ? volumeUses(job, group, '[0]').filter((use) => isUseOf(use, row)) : [];
+  return backupPolicyOf(uses).Mode === 'off';
 }
 
 /** Lists all volumes that are backed up or could be, including deleted ones that still have backups. */
@@ -226,7 +237,7 @@ export const isNamesake = (a: BackupSourceRow, b: BackupSourceRow): boolean =>
   a.ID !== b.ID && a.Kind === b.Kind && a.Namespace === b.Namespace && a.Name === b.Name;
 
 /** Returns the newest allocation that has used a volume, even if it was garbage collected. */
-export function lastUserOf({ row, users }: Source): NonNullable<BackupSourceRow['LastUser']> | null {
+export function lastUserOf({ row, users }: Pick<Source, 'row' | 'users'>): NonNullable<BackupSourceRow['LastUser']> | null {
   const [newest] = users.toSorted((a, b) => b.CreateIndex - a.CreateIndex);
   return newest
     ? { JobID: newest.JobID, TaskGroup: newest.TaskGroup, CreateIndex: newest.CreateIndex }

@@ -2,6 +2,7 @@
 // The rows of backups.
 
 import type {
+  Allocation,
   BackupEntry,
   BackupSettings,
   HostVolume,
@@ -137,6 +138,16 @@ export interface BackupSourceRow {
     readonly TaskGroup: string;
     readonly CreateIndex: number;
   } | null;
+  /** The name of its node at its last backup. A machine that joins again has only that in common with its former node. */
+  readonly NodeName?: string;
+  /** The latest allocation that started on it without the data that its name had. */
+  readonly EmptyStart?: Pick<Allocation, 'JobID' | 'CreateIndex' | 'CreateTime'> & {
+    /** The node that kept that data, or '' if it was deleted. */
+    readonly FormerNodeID: string;
+    readonly IsDismissed?: boolean;
+  };
+  /** Since when its ready node has not offered this dynamic host volume, in Unix milliseconds, or 0. */
+  readonly MissingSinceMs?: number;
   /** Whether no allocation used it at its last backup. */
   readonly WasIdle?: boolean;
   /** How many samples of its repository have been read back. */

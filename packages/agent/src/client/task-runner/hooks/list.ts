@@ -33,6 +33,7 @@ import { templatesHook } from './templates.ts';
 import { unsupportedBlocksHook } from './unsupported-blocks.ts';
 import { validateHook } from './validate.ts';
 import { vaultHook } from './vault.ts';
+import { newVolumesHook } from './new-volumes.ts';
 import { type VolumeGateDependencies, volumeGateHook } from './volume-gate.ts';
 import { volumeMountsHook } from './volume-mounts.ts';
 import { volumeSeedsHook } from './volume-seeds.ts';
@@ -79,6 +80,7 @@ export const taskHooks = (
   networkHook(deps),
   guestSourceHook(deps),
   volumeGateHook(deps),
+  newVolumesHook,
   volumeMountsHook(deps),
   csiPluginHook(deps),
   devicesHook(deps),

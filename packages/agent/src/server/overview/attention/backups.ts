@@ -45,8 +45,8 @@ export function backupIssues(state: StateReader): readonly Issue[] {
   const kept = all.flatMap((source) => [
     ...keptDataIssues(state, source, all),
     ...strandedVolumeIssues(state, source),
-    ...emptyStartIssues(state, source),
-    ...vanishedVolumeIssues(state, source),
+    ...emptyStartIssues(source),
+    ...vanishedVolumeIssues(source),
     ...replicaIssues(state, source),
   ]);
   if (!settings) return [...kept, ...withoutTarget(state, volumes)];

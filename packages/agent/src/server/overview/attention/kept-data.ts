@@ -16,7 +16,7 @@ const slowDeletionMs = 120_000;
 /** Returns the decisions that a volume waits for. */
 export function keptDataIssues(
   state: StateReader,
-  { row, nodeId, isLost, volume }: Source,
+  { row, nodeId, isLost, volume, mode }: Source,
   all: readonly Source[],
 ): Issue[] {
   const [label, id] = [labelOf(row), row.ID.slice(0, 8)];
@@ -67,7 +67,8 @@ export function keptDataIssues(
   if (isLost && row.Backups[0]) {
     const hasSuccessor = all.some((other) => isNamesake(other.row, row) && state.node(other.nodeId));
     const isSpare =
-      hasSuccessor && (row.WasIdle || groupsUsing(state, row).some(({ job }) => isSystemLike(job.Type)));
+      (row.Kind === 'docker' && mode === 'off') ||
+      (hasSuccessor && (row.WasIdle || groupsUsing(state, row).some(({ job }) => isSystemLike(job.Type))));
     issues.push({
       ...common,
       kind: 'volume-lost',
@@ -75,7 +76,7 @@ export function keptDataIssues(
       what: `${isSpare ? 'One copy' : 'The data'} of ${label} was lost with its node`,
       why: 'that node is no longer in the cluster, and a job that has started elsewhere runs without the data',
       next: hasSuccessor
-        ? `look at its last backup first, since "serai volume restore -namespace=${row.Namespace} ${id}" replaces the volume that is in use now. Or give it up with ${dismiss('lost')}`
+        ? `look at its last backup first, since "serai volume restore -namespace=${row.Namespace} ${id}" replaces the volume that is in use now. Or give it up with ${dismiss('lost')}, which loses no files if its machine has joined again`
         : `restore its last backup, or give it up with ${dismiss('lost')}`,
       command: hasSuccessor
         ? inspect(row.Backups[0].ID)

@@ -3,7 +3,7 @@
 
 import type { Job, TaskGroup } from '@serai/api';
 import { shellQuote } from '#base';
-import { replicatedVolume, volumeUses } from '#model';
+import { replicatedVolume, volumeGeneration, volumeUses } from '#model';
 import { awaitedDockerVolume, type CapacityReport, isVolumeElsewhere, missingVolumes } from '#scheduler';
 import { isHolderRevoked, type StateReader } from '#state';
 import { isWantedMember, rebuildObstacle } from '../../volumes/replicas/replica-health.ts';
@@ -77,7 +77,7 @@ function unusableNode(state: StateReader, { row, nodeId }: Source, showsNodes: b
   if (node?.SchedulingEligibility === 'eligible')
     return {
       why: `${where} can't run the group`,
-      next: 'change its constraints or resources, or move the volume',
+      next: 'make room or fix that node, or move the volume',
       command,
     };
 
@@ -137,11 +137,11 @@ function lostVolume(state: StateReader, { row, nodeId }: Source, showsNodes: boo
     const next = `start that machine${node ? '' : ` (${lastResort})`}, and run this command there`;
     return { why, next, command: 'serai up' };
   }
-  // A machine that joins again is a new node, and takes only its dynamic host volumes along.
-  if (row.Kind === 'host')
+  // A machine that joins again is a new node, which a moved or restored Docker volume does not follow.
+  if (row.Kind === 'host' || (row.Kind === 'docker' && volumeGeneration(row) === 0))
     return {
       why,
-      next: `join that machine again with its data directory, and the volume returns (${lastResort}). Create its token, with -role=server for a server`,
+      next: `join that machine again with its ${row.Kind === 'host' ? 'data directory' : 'name'}, and the volume returns (${lastResort}). Create its token, with -role=server for a server`,
       command: 'serai join-token create',
     };
   return { why, next: `copy any files that you need from that machine, and then ${restore}`, command };

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Loads the images that were pushed to the servers into the daemon. No registry is ever asked for one.
 
-import { AppError, type Clock, KeyedSemaphore } from '#base';
+import { str, struct } from '@serai/api';
+import { AppError, type Clock, KeyedSemaphore, Semaphore } from '#base';
 import { type DockerTaskConfig, parsePushedReference } from '#model';
 import type { StartContext, TaskStart } from '../../contract.ts';
 import type { PushedImages } from '../../driver-factory.ts';
@@ -14,6 +15,10 @@ import { UnfinishedLoads } from './unfinished-loads.ts';
 
 /** Maximum number of pushed images that a driver downloads and loads at once. Further ones wait. */
 const maxPushedImageLoads = 8;
+/** Milliseconds for which an interrupted load whose image can't be deleted makes other images load twice. */
+const suspicionMs = 7 * 86_400_000;
+
+const Listed = struct('Listed', { Id: str });
 
 interface LoaderDependencies {
   readonly engine: EngineClient;
@@ -43,6 +48,7 @@ export class PushedImageLoader {
   readonly #loads = new KeyedSemaphore({ total: maxPushedImageLoads, perKey: 1 });
   /** The daemon's IDs for the images whose ID it does not use, as with Docker's containerd store. */
   readonly #daemonIds = new Map<string, string>();
+  readonly #repairs = new Semaphore(1);
   readonly #unfinished: UnfinishedLoads;
 
   constructor(dependencies: LoaderDependencies) {
@@ -57,37 +63,51 @@ export class PushedImageLoader {
   /** Returns the daemon's ID of a task's image, which it loads unless the task's namespace has it there already. */
   async provide(request: LoadRequest): Promise<string> {
     const id = parsePushedReference(request.config.image)?.id ?? '';
+    const suspects = await this.#unfinished.suspects;
     const find = async (): Promise<string | undefined> =>
-      id === '' || this.#unfinished.has(id)
+      id === '' || suspects.has(id)
         ? undefined
         : this.#deps.cached(this.#daemonIds.get(id) ?? id, request.task.owner.namespace);
-    return (
-      (await find()) ??
-      (await this.#loads
-        .for(id)
-        .run(request.context.signal, async () => (await find()) ?? this.#loadDurably(id, request)))
-    );
+    const load = async (): Promise<string> => {
+      if (suspects.size > 0) await this.#repairs.run(request.context.signal, () => this.#repair(id, request));
+      return await this.#load(id, request);
+    };
+    return (await find()) ?? (await this.#loads.for(id).run(request.context.signal, async () => (await find()) ?? load()));
   }
 
-  async #loadDurably(id: string, request: LoadRequest): Promise<string> {
-    // A load reuses the layers that an interrupted one has left. They can be deleted only with a complete image.
-    if (this.#unfinished.has(id)) await this.#discard(await this.#load(id, request));
-
+  /** A load reuses the layers that a power cut has damaged. They are deleted only with all images that have them. */
+  async #repair(id: string, request: LoadRequest): Promise<void> {
+    const suspects = await this.#unfinished.suspects;
+    if (suspects.size === 0) return;
+    const nowMs = this.#deps.clock.nowMs();
+    suspects.set(id, nowMs);
     const loaded = await this.#load(id, request);
-    await this.#unfinished.finish(id, request.context.signal);
-    return loaded;
+
+    // An image that the daemon does not list may still have left layers.
+    for (const [other, loadedMs] of suspects)
+      if (other !== id && ((await this.#discard(other)) || nowMs - loadedMs > suspicionMs))
+        await this.#unfinished.forget(other);
+    await this.#discard(loaded);
+    await this.#unfinished.forget(id);
   }
 
-  /** Deletes an image, unless a tag or a container shows that it did not come from the interrupted load. */
-  async #discard(daemonId: string): Promise<void> {
+  /** Deletes an image and its tasks' stopped containers, unless it has a tag. Returns false if that was not possible. */
+  async #discard(daemonId: string): Promise<boolean> {
     const { engine } = this.#deps;
     const call = { what: 'removing an image whose load was interrupted' };
-    const { RepoTags } = await engine.read(ImageInspect, 'GET', `/images/${daemonId}/json`, call);
-    if (RepoTags?.length) return;
+    const filters = JSON.stringify({ ancestor: [daemonId], label: ['serai.task_id'], status: ['created', 'exited'] });
+    try {
+      const { RepoTags } = await engine.read(ImageInspect, 'GET', `/images/${daemonId}/json`, call);
+      if (RepoTags?.length) return true;
 
-    await engine.call('DELETE', `/images/${daemonId}`, call).catch((error: unknown) => {
-      if (!hasErrorCode(error, 'conflict')) throw error;
-    });
+      for (const { Id } of await engine.list(Listed, '/containers/json', { ...call, query: { all: 1, filters } }))
+        await engine.call('DELETE', `/containers/${Id}`, call).catch(() => {});
+      await engine.call('DELETE', `/images/${daemonId}`, call);
+      return true;
+    } catch (error) {
+      if (hasErrorCode(error, 'conflict', 'not-found')) return false;
+      throw error;
+    }
   }
 
   async #load(id: string, { task, config, context }: LoadRequest): Promise<string> {
@@ -103,7 +123,7 @@ export class PushedImageLoader {
       const request = { ...user, reference, signal, report: context.report };
       return await pushedImages.withArchive(request, async (archive, partial) => {
         const preloaded = await this.#deps.preloaded();
-        await this.#unfinished.begin(id);
+        using _recorded = await this.#unfinished.begin(id);
         context.report('Loading image', { image: reference });
         const call = { what: `loading the image ${reference}`, signal };
         // Docker's classic store opens only the files of the layers that it lacks. Other stores need them all.

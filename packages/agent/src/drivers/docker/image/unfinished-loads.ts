@@ -2,46 +2,67 @@
 // Records the loads of pushed images that may not have reached the disk. A daemon lists an image before its layers are
 // synced, so a power cut can leave it with empty files.
 
-import { existsSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
+import { readdir, readFile, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { runProgram, syncDirectory, writeFileAtomic } from '#base';
+import { readBootId } from '#supervisor';
 import { dataRootOf } from '../engine/data-root.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
 
-/** Keeps one file for each image that is being loaded. Without a state directory, it records nothing. */
+/** Keeps one file with the boot's ID for each image that is not synced. Without a state directory, it records nothing. */
 export class UnfinishedLoads {
   readonly #engine: EngineClient;
   readonly #directory: string | undefined;
+  /** Identifies each image's latest load, which an earlier sync does not cover. */
+  readonly #latest = new Map<string, symbol>();
+  /** The images that a power cut may have damaged, with the times of their loads in Unix milliseconds. */
+  readonly suspects: Promise<Map<string, number>>;
 
   constructor(engine: EngineClient, stateDir: string | undefined, prefix = 'docker') {
     this.#engine = engine;
     this.#directory = stateDir && join(stateDir, `${prefix}-loads`);
+    this.suspects = this.#read();
   }
 
-  has(id: string): boolean {
-    const path = this.#pathOf(id);
-    return path !== undefined && existsSync(path);
+  /** Records a load. Disposing of the result syncs it in the background. A suspect stays one until `forget`. */
+  async begin(id: string): Promise<Disposable | undefined> {
+    if (!this.#directory) return undefined;
+    const isSuspect = (await this.suspects).has(id);
+    this.#latest.set(id, Symbol());
+    await writeFileAtomic(this.#pathOf(id), isSuspect ? '' : readBootId(), { directoryMode: 0o700 });
+    return isSuspect ? undefined : { [Symbol.dispose]: () => void this.#sync(id).catch(() => {}) };
   }
 
-  async begin(id: string): Promise<void> {
-    const path = this.#pathOf(id);
-    if (path) await writeFileAtomic(path, '', { directoryMode: 0o700 });
-  }
-
-  /** Syncs the daemon's data, and drops the record. An image that can't be synced is still usable. */
-  async finish(id: string, signal: AbortSignal): Promise<void> {
-    const path = this.#pathOf(id);
-    if (!path) return;
-
-    const root = await dataRootOf(this.#engine);
-    if (root) await runProgram('sync', ['-f', root], { signal }).catch(() => signal.throwIfAborted());
-    await rm(path, { force: true });
+  async forget(id: string): Promise<void> {
+    (await this.suspects).delete(id);
+    this.#latest.delete(id);
+    await rm(this.#pathOf(id), { force: true });
     // A record that returned after a power cut would make the next start depend on the servers.
-    await syncDirectory(dirname(path));
+    await syncDirectory(dirname(this.#pathOf(id)));
   }
 
-  #pathOf(id: string): string | undefined {
-    return this.#directory && join(this.#directory, `image-${id.replace('sha256:', '')}`);
+  async #read(): Promise<Map<string, number>> {
+    const suspects = new Map<string, number>();
+    const names = this.#directory ? await readdir(this.#directory).catch(() => []) : [];
+    for (const name of names.filter((each) => /^image-[\da-f]+$/.test(each))) {
+      const id = name.replace('image-', 'sha256:');
+      const bootId = await readFile(this.#pathOf(id), 'utf8').catch(() => '');
+      const file = await stat(this.#pathOf(id)).catch(() => undefined);
+      if (bootId === readBootId()) this.#sync(id).catch(() => {});
+      else if (file) suspects.set(id, file.mtimeMs);
+    }
+    return suspects;
+  }
+
+  /** An image that can't be synced is still usable. Docker's containerd store has a directory of its own. */
+  async #sync(id: string): Promise<void> {
+    const load = this.#latest.get(id);
+    const root = await dataRootOf(this.#engine);
+    if (root) await runProgram('sync', ['-f', root, '/var/lib/containerd']).catch(() => {});
+    if (this.#latest.get(id) === load) await this.forget(id);
+  }
+
+  #pathOf(id: string): string {
+    return join(this.#directory ?? '', `image-${id.replace('sha256:', '')}`);
   }
 }

@@ -15,7 +15,7 @@ import {
 
 /** Milliseconds after which the users of a disk that stays at one level are measured again. */
 const measureIntervalMs = 3_600_000;
-/** Number of files that one measurement of a disk's users visits. They share it equally. */
+/** Number of files that one measurement of a disk's users visits. Each passes the rest of its share on. */
 const measuredEntries = 200_000;
 
 interface Report {
@@ -80,14 +80,20 @@ export class DiskMonitor {
   }
 }
 
+/** A directory's size excludes that of earlier ones inside it. */
 async function measure(users: readonly DiskUser[], signal: AbortSignal): Promise<MeasuredUser[]> {
-  const options = { maxEntries: Math.ceil(measuredEntries / users.length), signal };
+  let entriesLeft = measuredEntries;
   const measured: MeasuredUser[] = [];
   for (const user of users) {
-    const { bytes, complete } = await realpath(user.path)
-      .then((path) => new SafeDir(dirname(path)).diskUsage(basename(path), options))
-      .catch(() => ({ bytes: 0, complete: false }));
-    measured.push({ ...user, bytes, complete });
+    const maxEntries = Math.ceil(entriesLeft / (users.length - measured.length));
+    const { bytes, inodes, complete } = await realpath(user.path)
+      .then((path) => new SafeDir(dirname(path)).diskUsage(basename(path), { maxEntries, signal }))
+      .catch(() => ({ bytes: 0, inodes: 0, complete: false }));
+    entriesLeft -= inodes;
+
+    const inside = measured.filter(({ path }) => path.startsWith(`${user.path}/`));
+    const ownBytes = inside.reduce((left, each) => left - each.bytes, bytes);
+    measured.push({ ...user, bytes: Math.max(0, ownBytes), complete });
   }
   return measured;
 }

@@ -7,6 +7,8 @@ import { type Condition, diskReserves, type FileSystemUsage, shellQuote, usedPer
 const noticePercent = 85;
 /** Percentage from which it is alerted, however large the disk is. */
 const warningPercent = 95;
+/** Percentage from which it is a high issue. */
+const criticalPercent = 99;
 /** Percentage points by which usage must fall below a threshold to end its report. */
 const calmPercent = 1;
 /** Number of a disk's largest users that are named. */
@@ -27,17 +29,18 @@ export interface DiskUser {
 export type MeasuredUser = DiskUser & { readonly bytes: number; readonly complete: boolean };
 
 /** How urgent a filling disk is. */
-export type DiskLevel = 'notice' | 'warning';
+export type DiskLevel = 'notice' | 'warning' | 'critical';
 
 /** Returns a disk's level. A small disk is alerted sooner: at twice the space at which pushes stop. */
 export function diskLevel(disk: FileSystemUsage, before?: DiskLevel): DiskLevel | undefined {
   const { bytes, inodes } = usedPercent(disk);
   const percent = Math.max(bytes, inodes);
-  if (percent < noticePercent - (before ? calmPercent : 0)) return undefined;
+  if (percent >= criticalPercent - (before === 'critical' ? calmPercent : 0)) return 'critical';
 
-  const margin = before === 'warning' ? calmPercent : 0;
+  const margin = before && before !== 'notice' ? calmPercent : 0;
   const isNearReserve = disk.available < 2 * diskReserves(disk.size).images + (disk.size * margin) / 100;
-  return isNearReserve || percent >= warningPercent - margin ? 'warning' : 'notice';
+  if (isNearReserve || percent >= warningPercent - margin) return 'warning';
+  return percent >= noticePercent - (before ? calmPercent : 0) ? 'notice' : undefined;
 }
 
 const sizeText = (bytes: number): string =>

@@ -35,7 +35,7 @@ export function watchDisks(base: AgentBase, late: Late): void {
         askedAt = docker.UpdateTime;
       }
       await monitor.check(
-        [...ownUsers(base), ...dockerUsers(dockerRoot), ...(await volumeUsers(late))],
+        [...ownUsers(base), ...(await volumeUsers(late)), ...dockerUsers(dockerRoot)],
         signal,
       );
     }
@@ -62,9 +62,10 @@ function ownUsers({ options: { dataDir, server, client } }: AgentBase): DiskUser
 
 function dockerUsers(root: string | undefined): DiskUser[] {
   if (!root) return [];
-  const cleanup = '"docker builder prune" safely deletes the build cache';
+  const cleanup = '"docker builder prune" safely deletes the build cache, and "docker image prune" deletes unused images without a tag';
   return [
-    { label: "Docker's data", path: root, cleanup },
+    { label: "Docker's volumes", path: join(root, 'volumes') },
+    { label: "Docker's other data", path: root, cleanup },
     // Docker's containerd store keeps images here by default, wherever the rest is.
     { label: "containerd's images", path: '/var/lib/containerd', cleanup },
   ];

@@ -250,7 +250,7 @@ async function buildFor(session: PushSession, service: string, build: ComposeBui
   // The developer's own image of the service may be for another platform.
   const tag = `serai-build/${build.name}`;
   // Rollbacks and stopped services get their images from the servers.
-  const superseded = `serai-superseded/${build.name}`;
+  const superseded = 'serai-superseded';
   return await buildImage(
     { ...build, platform, tag },
     {

@@ -32,23 +32,17 @@ async function untagAbandonedBuilds(engine: ImageEngine, options: EngineOptions)
       await run(engine, ['rmi', '--', `${buildRepository}:${tag}`], { ...options, read: discard });
 }
 
-/**
- * Gives the build that is about to lose `tag` a tag in `repository`, and removes the earlier ones there. The engine keeps
- * an image that has a container, which the next build tries again, or a tag of the user's.
- */
-async function removeSupersededBuilds(
-  tag: string,
-  repository: string,
-  options: EngineOptions & { readonly engine: ImageEngine },
-): Promise<void> {
-  const call = (...words: string[]): Promise<string> =>
-    run(options.engine, words, { ...options, read: readText });
+/** Gives the build that is about to lose `tag` a tag in `repository`. */
+async function markSuperseded(tag: string, repository: string, options: EngineOptions & { readonly engine: ImageEngine }): Promise<void> {
   const last = (await inspectImage(tag, options)).id.replace('sha256:', '');
-  await call('tag', last, `${repository}:${last}`);
+  await run(options.engine, ['tag', last, `${repository}:${last}`], { ...options, read: discard });
+}
 
-  const tags = (await call('images', '--format={{.Tag}}', repository)).match(/^[\da-f]{64}$/gm) ?? [];
-  const earlier = tags.filter((each) => each !== last).map((each) => `${repository}:${each}`);
-  if (earlier.length > 0) await call('rmi', '--', ...earlier);
+/** The engine keeps an image that has a container, which the next build tries again, or a tag of the user's. */
+async function removeSuperseded(engine: ImageEngine, repository: string, options: EngineOptions): Promise<void> {
+  const listed = await run(engine, ['images', '--format={{.Tag}}', repository], { ...options, read: readText });
+  const tags = listed.match(/^[\da-f]{64}$/gm)?.map((each) => `${repository}:${each}`);
+  if (tags) await run(engine, ['rmi', '--', ...tags], { ...options, read: discard });
 }
 
 /** The result of a build. The engine keeps it until it is disposed of, even if another build takes its tag. */
@@ -57,7 +51,7 @@ export type BuiltImage = LocalImage & AsyncDisposable;
 interface BuildOptions extends EngineOptions {
   /** Receives everything that the build prints. */
   readonly onOutput: (chunk: Buffer) => void;
-  /** The repository that tracks the tag's earlier builds, so that all but the last are deleted. Without it, they stay. */
+  /** The repository that tracks earlier builds until they can be deleted. Without it, they stay. */
   readonly superseded?: string;
   readonly warn?: (text: string) => void;
 }
@@ -163,7 +157,7 @@ export async function buildImage(request: BuildRequest, options: BuildOptions): 
   const ownTag = `${buildRepository}:${systemClock.nowMs()}-${systemRandom.uuid()}`;
   await untagAbandonedBuilds(engine, options).catch(() => options.signal.throwIfAborted());
   if (superseded)
-    await removeSupersededBuilds(request.tag, superseded, { ...options, engine }).catch(() =>
+    await markSuperseded(request.tag, superseded, { ...options, engine }).catch(() =>
       options.signal.throwIfAborted(),
     );
 
@@ -179,6 +173,8 @@ export async function buildImage(request: BuildRequest, options: BuildOptions): 
     read,
     onErrorOutput: onOutput,
   });
+  if (superseded) await removeSuperseded(engine, superseded, options).catch(() => {});
+
   const untag = async (): Promise<void> => {
     // It also runs after an interrupt. A tag that is left only takes space.
     const { signal } = new AbortController();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { Restic } from '#backup';
+import type { ServerReports } from '../cluster/server-reports.ts';
 import type { ImageReplica } from '../images/replica.ts';
 import type { OperationContext } from '../operations/context.ts';
 import type { VolumeContext } from '../volumes/context.ts';
@@ -26,4 +27,5 @@ export interface BackupContext
   /** Undefined for a server without a directory. It can move volumes, but can't use a backup target. */
   readonly backupTools: BackupTools | undefined;
   readonly images: ImageReplica;
+  readonly serverReports: ServerReports;
 }

@@ -2,7 +2,7 @@
 // The operations that restore and move volumes. The new contents are staged on the destination while the tasks run, so
 // any failure before the switch leaves the volume as it was.
 
-import { backupOperationText, type Operation } from '@serai/api';
+import { backupOperationText, nodeConditions, type Operation, serverAttribute } from '@serai/api';
 import { AppError, backoffMs, must, retry } from '#base';
 import { withoutReplicaIndex } from '#model';
 import {
@@ -275,6 +275,12 @@ async function checkDestination({ context, args, stored, warn }: RelocationRun):
   const node = request.isMove ? chooseDestination(state, request) : state.node(NodeID);
   const doubt = node && !request.isMove && destinationDoubt(state, node, request);
   if (doubt) await warn(`The volume's tasks will not be able to start on node ${NodeName}: ${doubt}`);
+
+  // A machine with a server reports its disks as that server.
+  const server = context.serverReports.all.find(({ id }) => id === node?.Attributes?.[serverAttribute]);
+  const conditions = server?.conditions ?? nodeConditions(node?.Attributes ?? null);
+  if (conditions.some(({ id }) => id.startsWith('disk-space-')))
+    await warn(`Node ${NodeName} is short of disk space, so the data may not fit: see "serai attention"`);
 }
 
 async function stageAhead(run: RelocationRun): Promise<void> {

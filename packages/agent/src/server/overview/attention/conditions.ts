@@ -8,6 +8,7 @@ import type { Issue } from './issue.ts';
 const states: Readonly<Partial<Record<NodeCondition['kind'], string>>> = {
   failure: 'is unhealthy',
   pressure: 'is degraded',
+  critical: 'has an urgent problem',
   warning: 'has a problem',
   notice: 'needs attention soon',
 };
@@ -28,7 +29,7 @@ export function conditionIssue(
   return {
     ...agent,
     part: id,
-    severity: kind === 'failure' ? 'high' : kind === 'notice' ? 'low' : 'medium',
+    severity: kind === 'failure' || kind === 'critical' ? 'high' : kind === 'notice' ? 'low' : 'medium',
     what: `${role} ${agent.name} ${states[kind] ?? 'fails the host check'} (${id})`,
     why: [truncateMessage(what), effect].filter(Boolean).join('; '),
     next: `on that machine: ${fix}`,

@@ -2,7 +2,7 @@
 // The operation that looks after one repository from the leader: removes expired backups, and verifies the others.
 
 import type { Operation } from '@serai/api';
-import { hasResticFault, repositoryAt, retentionHorizonMs, snapshotsToForget } from '#backup';
+import { backupFaultOf, hasResticFault, repositoryAt, retentionHorizonMs, snapshotsToForget } from '#backup';
 import { AppError } from '#base';
 import {
   type BackupSourceRow,
@@ -35,11 +35,12 @@ interface Args extends Placed {
 type Run = BackupRun<Args>;
 type Change = Partial<BackupSourceRow>;
 
-/** The next daily check repeats the work of a failed one. It proves nothing about older backups or a full verification. */
-function checkFailure(run: Run, row: BackupSourceRow, { code, message }: AppError): Change {
-  const isDaily = !run.stored().Steps?.some(({ Name }) => Name === 'verify');
-  const isRetried = isDaily && code !== 'not-found' && lastingError(row) === '';
-  return { RepositoryError: message, RetriedError: isRetried ? message : '' };
+/** The next daily check repeats the work of a failed one, and shows that an outage is over. It can't rule out damage. */
+function checkFailure(row: BackupSourceRow, error: AppError, readsAll: boolean): Change {
+  const { code, message } = error;
+  const isDamage = code === 'not-found' || (readsAll && !backupFaultOf(error));
+  if (isDamage) return { RepositoryError: message, RetriedError: '' };
+  return { RepositoryError: message, ...(lastingError(row) === '' && { RetriedError: message }) };
 }
 
 const lastingError = ({ RepositoryError, RetriedError }: BackupSourceRow): string =>
@@ -57,7 +58,7 @@ const step = (
     if (!row?.Repository) return;
     run.report(labelOf(row), { Step: doing, DoneBytes: 0, TotalBytes: 0 });
     const change = await awaitWork(run, work(run, row)).catch(
-      (error: unknown): Change => checkFailure(run, row, AppError.from(error)),
+      (error: unknown): Change => checkFailure(row, AppError.from(error), work === verify),
     );
     await run.save((tx) => void updateBackupSource(tx, row, () => change));
     if (change.RepositoryError)
@@ -85,10 +86,7 @@ export const repositoryCheck: BackupKind<Args> = {
         ...(lastingError(row) === '' && { RepositoryError: '' }),
       };
     }),
-    verify: step('Read all data back', 'reading all data back', async (run, row) => {
-      await readBack(run, row, true);
-      return { VerifiedMs: run.context.clock.nowMs(), RepositoryError: '' };
-    }),
+    verify: step('Read all data back', 'reading all data back', verify),
   },
 };
 
@@ -99,6 +97,8 @@ export function startRepositoryCheck(
   stamp: Stamp,
 ): Operation {
   if (steps.includes('sample')) updateBackupSource(tx, row, () => ({ CleanAttemptedMs: stamp.nowMs }));
+  // Serai 0.5.0 did not record whether a failure was damage.
+  const isUnexplained = row.RepositoryError !== '' && row.RetriedError === undefined;
   const request = {
     kind: repositoryCheck,
     namespace: row.Namespace,
@@ -106,7 +106,7 @@ export function startRepositoryCheck(
     locks: [volumeLock(row.ID)],
     args: { ID: row.ID, RunsOn: '' },
     by: null,
-    steps,
+    steps: isUnexplained && steps.includes('sample') ? [...steps, 'verify'] : steps,
   };
   return passWaitingMoves(tx, startOperation(tx, request, stamp));
 }
@@ -119,6 +119,11 @@ export function isCleanupDue(
   const [last] = stateSourceRow(state).Backups;
   const dueMs = Math.max(CleanedMs + cleanIntervalMs, CleanAttemptedMs + cleanRetryMs);
   return Repository !== '' && last?.Index !== undefined && Date.parse(last.Time) >= dueMs;
+}
+
+async function verify(run: Run, row: BackupSourceRow): Promise<Change> {
+  await readBack(run, row, true);
+  return { VerifiedMs: run.context.clock.nowMs(), RepositoryError: '' };
 }
 
 async function prune({ context, signal, save, stored }: Run, row: BackupSourceRow): Promise<Change> {

@@ -28,7 +28,7 @@ import {
   updatedInPlace,
 } from './attempt.ts';
 import { type YieldPoint, yieldPoint } from './contract.ts';
-import { allPools } from './place/candidates.ts';
+import { allPools } from './feasible/group-checks.ts';
 import { type PlaceOutcome, type PlaceRequest, Placer } from './placer.ts';
 import { PlanBuilder } from './plan-builder.ts';
 import { KeptAllocs } from './rank/kept-allocs.ts';

@@ -53,7 +53,7 @@ function formerNodeId(
   const writers = users.filter((each) => each.CreateIndex < alloc.CreateIndex && hasWrittenTo(each, row));
   const hadBackup = row.Backups.some(({ Time }) => isEarlier(Time, alloc.CreateTime));
 
-  if (creation) {
+  if (creation && users.some((each) => each.CreateIndex >= alloc.CreateIndex && hasWrittenTo(each, row))) {
     const hasEnded = (each: Allocation): boolean => tasksOf(each).every((task) => isEarlier(task.FinishedAt, creation.Time));
     if (hadBackup || writers.some(hasEnded)) return '';
     const former = namesakes.find(

@@ -11,7 +11,7 @@ export const newVolumesHook: TaskHook = {
     for (const { kind, name, task: user } of allocVolumeUses(alloc)) {
       if (!volumes || kind !== 'docker' || user.Name !== task.Name || name.includes('${')) continue;
       const isNew = (await volumes.find(name).catch(() => 'unknown')) === undefined;
-      if (isNew) emit(taskEvents.driver(`Creating volume ${name}`, { [newVolumeDetail]: name }));
+      if (isNew) emit(taskEvents.driver(`Volume ${name} does not exist yet`, { [newVolumeDetail]: name }));
     }
     return {};
   },

@@ -57,7 +57,17 @@ test('a file system has one condition, which names its largest users and does no
     await monitor.check(users, signal);
     kinds.push(conditions.list.map(({ kind }) => kind).join());
   }
-  assert.deepEqual(kinds, ['', 'notice', 'notice', '', 'warning', 'critical', 'critical', 'warning', 'notice']);
+  assert.deepEqual(kinds, [
+    '',
+    'notice',
+    'notice',
+    '',
+    'warning',
+    'critical',
+    'critical',
+    'warning',
+    'notice',
+  ]);
   assert.match(conditions.list[0]?.fix ?? '', /other files \(90.0 GiB\), large \(3 MiB\), small \(2 MiB\)/);
   assert.doesNotMatch(JSON.stringify(conditions.list), /private/);
 });

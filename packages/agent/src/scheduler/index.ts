@@ -40,7 +40,13 @@ export { type Move, simulateMoves } from './explain/moves.ts';
 export type { ObstacleKind } from './explain/obstacles.ts';
 export { volumeMoveRefusal } from './explain/volume-move.ts';
 export { csiRule } from './feasible/csi-volumes.ts';
-export { hasDevices, isVolumeElsewhere, missingVolumes, nodeRefusal } from './feasible/group-checks.ts';
+export {
+  hasDevices,
+  isVolumeElsewhere,
+  jobTargetsNode,
+  missingVolumes,
+  nodeRefusal,
+} from './feasible/group-checks.ts';
 export {
   createdVolumeRule,
   hostRequests,
@@ -57,7 +63,6 @@ export {
 export { type Fleet, newFleet } from './fleet/fleet.ts';
 export type { StateView } from './fleet/state-view.ts';
 export { allocsFit, evaluateNodePlan, type NodePlanVerdict } from './node-plan.ts';
-export { jobTargetsNode } from './feasible/group-checks.ts';
 export { mayRunGroup } from './place/may-run.ts';
 export { hasMovedPorts } from './place/moved-ports.ts';
 export { chooseVolumeNode, groupRefusals, type VolumePlacementRequest } from './place/volume-node.ts';

@@ -189,7 +189,15 @@ export class FakeNode {
           LastRestart: '0001-01-01T00:00:00Z',
           StartedAt: this.#clock.nowIso(),
           FinishedAt: finished ? this.#clock.nowIso() : '0001-01-01T00:00:00Z',
-          Events: event === undefined ? null : [make(TaskEvent, { Type: event, ...(details && { Details: details, Time: this.#clock.nowMs() * 1e6 }) })],
+          Events:
+            event === undefined
+              ? null
+              : [
+                  make(TaskEvent, {
+                    Type: event,
+                    ...(details && { Details: details, Time: this.#clock.nowMs() * 1e6 }),
+                  }),
+                ],
           TaskHandle: null,
           ...(check && { Healthcheck: make(ServiceCheckState, check) }),
         },

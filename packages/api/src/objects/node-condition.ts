@@ -2,7 +2,16 @@
 // The problems that an agent reports about itself. A node's travel as its attributes, so that servers of any version store
 // them. A server sends its own to the other servers in the same form.
 
-const kinds = ['failure', 'pressure', 'critical', 'warning', 'notice', 'protection', 'operation', 'exposure'] as const;
+const kinds = [
+  'failure',
+  'pressure',
+  'critical',
+  'warning',
+  'notice',
+  'protection',
+  'operation',
+  'exposure',
+] as const;
 
 /** A problem of an agent or its host that an operator can fix. */
 export interface NodeCondition {

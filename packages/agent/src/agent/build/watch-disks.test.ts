@@ -15,7 +15,8 @@ import { watchDisks } from './watch-disks.ts';
 test("a full disk of Docker's is reported with its largest user", async (t) => {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'serai-disks-'));
   const root = directory.path;
-  if (spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=4m', 'tmpfs', root]).status !== 0) return t.skip('needs root');
+  if (spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=4m', 'tmpfs', root]).status !== 0)
+    return t.skip('needs root');
   using _mounted = { [Symbol.dispose]: () => void execFileSync('umount', ['-l', root]) };
   await mkdir(join(root, 'volumes'));
   await writeFile(join(root, 'volumes', 'rows'), Buffer.alloc(3 * 2 ** 20));

@@ -62,7 +62,8 @@ function ownUsers({ options: { dataDir, server, client } }: AgentBase): DiskUser
 
 function dockerUsers(root: string | undefined): DiskUser[] {
   if (!root) return [];
-  const cleanup = '"docker builder prune" safely deletes the build cache, and "docker image prune" deletes unused images without a tag';
+  const cleanup =
+    '"docker builder prune" safely deletes the build cache, and "docker image prune" deletes unused images without a tag';
   return [
     { label: "Docker's volumes", path: join(root, 'volumes') },
     { label: "Docker's other data", path: root, cleanup },

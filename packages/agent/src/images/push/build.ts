@@ -33,14 +33,25 @@ async function untagAbandonedBuilds(engine: ImageEngine, options: EngineOptions)
 }
 
 /** Gives the build that is about to lose `tag` a tag in `repository`. */
-async function markSuperseded(tag: string, repository: string, options: EngineOptions & { readonly engine: ImageEngine }): Promise<void> {
+async function markSuperseded(
+  tag: string,
+  repository: string,
+  options: EngineOptions & { readonly engine: ImageEngine },
+): Promise<void> {
   const last = (await inspectImage(tag, options)).id.replace('sha256:', '');
   await run(options.engine, ['tag', last, `${repository}:${last}`], { ...options, read: discard });
 }
 
 /** The engine keeps an image that has a container, which the next build tries again, or a tag of the user's. */
-async function removeSuperseded(engine: ImageEngine, repository: string, options: EngineOptions): Promise<void> {
-  const listed = await run(engine, ['images', '--format={{.Tag}}', repository], { ...options, read: readText });
+async function removeSuperseded(
+  engine: ImageEngine,
+  repository: string,
+  options: EngineOptions,
+): Promise<void> {
+  const listed = await run(engine, ['images', '--format={{.Tag}}', repository], {
+    ...options,
+    read: readText,
+  });
   const tags = listed.match(/^[\da-f]{64}$/gm)?.map((each) => `${repository}:${each}`);
   if (tags) await run(engine, ['rmi', '--', ...tags], { ...options, read: discard });
 }

@@ -6,8 +6,7 @@ import { type Allocation, hasCondition, type Job, type Node, type TaskGroup } fr
 import { matchesAnyGlob } from '#base';
 import { isDriverUsable } from '#model';
 import type { NodeCheck } from '../feasible/constraint.ts';
-import { groupChecks, isVolumeElsewhere } from '../feasible/group-checks.ts';
-import { allPools } from '../feasible/group-checks.ts';
+import { allPools, groupChecks, isVolumeElsewhere } from '../feasible/group-checks.ts';
 import type { GroupFit } from '../place/fit.ts';
 import type { Placer } from '../placer.ts';
 import { JobCounts } from '../rank/job-counts.ts';

@@ -23,7 +23,10 @@ import { groupConstraints, jobTargetsNode } from './group-checks.ts';
 import type { VolumeUser } from './host-volumes.ts';
 import { targetReader } from './target.ts';
 
-type LocationState = Pick<StateView, 'node' | 'allocsByJob' | 'reportedChecks' | 'hostVolume' | 'volumeRecords'>;
+type LocationState = Pick<
+  StateView,
+  'node' | 'allocsByJob' | 'reportedChecks' | 'hostVolume' | 'volumeRecords'
+>;
 
 const waits = 'waits for the data of another member';
 
@@ -113,7 +116,8 @@ function mayReturn(state: LocationState, { job, group }: VolumeUser, home: Volum
   const constraints = [...(job.Constraints ?? []), ...groupConstraints(group)];
   const node = state.node(home.NodeID);
   // A removed machine is known only by its name, and a group that names its machine needs no other rule.
-  if (!node) return Boolean(home.NodeName) && !constraints.some((each) => isUnique(each) && each.Operand !== '!=');
+  if (!node)
+    return Boolean(home.NodeName) && !constraints.some((each) => isUnique(each) && each.Operand !== '!=');
 
   // A node lacks some attributes while a daemon is down.
   const context = { region: job.Region };
@@ -147,7 +151,8 @@ function locationCheck(
   if (!records.some((record) => volumeGeneration(record) > 0)) {
     const home = awaitedDockerVolume(state, user, use);
     if (!home) return undefined;
-    const isHome = ({ ID, Name }: Node): boolean => (state.node(home.NodeID) ? ID === home.NodeID : Name === home.NodeName);
+    const isHome = ({ ID, Name }: Node): boolean =>
+      state.node(home.NodeID) ? ID === home.NodeID : Name === home.NodeName;
     return (node) => (isHome(node) ? undefined : `volume ${name} is on another node`);
   }
   const isReturning = records.some(({ ID, Kind }) => Kind === 'host' && !state.hostVolume?.(ID));

@@ -4,8 +4,7 @@
 import type { HostVolume, Job, Node, TaskGroup } from '@serai/api';
 import type { Random } from '#base';
 import { constraintChecks, type NodeCheck } from '../feasible/constraint.ts';
-import { groupChecks } from '../feasible/group-checks.ts';
-import { jobTargetsNode } from '../feasible/group-checks.ts';
+import { groupChecks, jobTargetsNode } from '../feasible/group-checks.ts';
 
 /** The request for a new dynamic host volume, for which the scheduler must choose a node. */
 export interface VolumePlacementRequest {

@@ -2,7 +2,14 @@
 // The leader's duty that records missing data, loads deferred dumps, limits the waits of moves, and deletes replaced copies.
 
 import { AppError, backoffMs, must } from '#base';
-import { cancelOperation, openOperations, type StateReader, updateBackupSource, updateOperation, volumeBlockerOf } from '#state';
+import {
+  cancelOperation,
+  openOperations,
+  type StateReader,
+  updateBackupSource,
+  updateOperation,
+  volumeBlockerOf,
+} from '#state';
 import type { BackupContext } from '../backup/context.ts';
 import { deferredDump, dueDumpAction } from '../backup/deferred-dump.ts';
 import { maxUnattendedMs, operationOn } from '../backup/operation.ts';
@@ -50,8 +57,10 @@ export class MoveScheduler {
     const all = volumeSources(state);
     for (const source of all) {
       const change = missingDataChange(state, source, { all, nowMs: clock.nowMs() });
-      const isCurrent = (now: StateReader): boolean => (now.get('backupSources', source.row.ID)?.ModifyIndex ?? 0) === source.row.ModifyIndex;
-      if (change) await writeIf(this.#context, isCurrent, (tx) => updateBackupSource(tx, source.row, () => change));
+      const isCurrent = (now: StateReader): boolean =>
+        (now.get('backupSources', source.row.ID)?.ModifyIndex ?? 0) === source.row.ModifyIndex;
+      if (change)
+        await writeIf(this.#context, isCurrent, (tx) => updateBackupSource(tx, source.row, () => change));
     }
     this.#examinedIndex = state.index;
   }

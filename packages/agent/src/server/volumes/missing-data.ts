@@ -35,7 +35,9 @@ export function missingDataChange(
 function hasVanished(state: StateReader, { row, nodeId, volume, users }: Source): boolean {
   const node = state.node(nodeId);
   if (!volume || node?.Status !== 'ready' || node.HostVolumes?.[row.Name] || users.length === 0) return false;
-  return volume.State !== hostVolumeStates.pending && !isBeingDeleted(volume) && !activeRelocation(state, row.ID);
+  return (
+    volume.State !== hostVolumeStates.pending && !isBeingDeleted(volume) && !activeRelocation(state, row.ID)
+  );
 }
 
 /** Returns the node with the data that an allocation has started without, or '' if that data was deleted. */
@@ -45,7 +47,8 @@ function formerNodeId(
   { alloc, namesakes }: { readonly alloc: Allocation; readonly namesakes: readonly Source[] },
 ): string | undefined {
   const { row, users } = source;
-  const isEarlier = (time: string, ns: number): boolean => Date.parse(time) > 0 && Date.parse(time) < ns / 1e6;
+  const isEarlier = (time: string, ns: number): boolean =>
+    Date.parse(time) > 0 && Date.parse(time) < ns / 1e6;
   const tasksOf = ({ TaskStates }: Allocation) => Object.values(TaskStates ?? {});
   const creation = tasksOf(alloc)
     .flatMap(({ Events }) => Events ?? [])
@@ -54,22 +57,31 @@ function formerNodeId(
   const hadBackup = row.Backups.some(({ Time }) => isEarlier(Time, alloc.CreateTime));
 
   if (creation && users.some((each) => each.CreateIndex >= alloc.CreateIndex && hasWrittenTo(each, row))) {
-    const hasEnded = (each: Allocation): boolean => tasksOf(each).every((task) => isEarlier(task.FinishedAt, creation.Time));
+    const hasEnded = (each: Allocation): boolean =>
+      tasksOf(each).every((task) => isEarlier(task.FinishedAt, creation.Time));
     if (hadBackup || writers.some(hasEnded)) return '';
     const former = namesakes.find(
-      (other) => (lastUserOf(other)?.CreateIndex ?? Infinity) < alloc.CreateIndex && !areRivals(state, other, source),
+      (other) =>
+        (lastUserOf(other)?.CreateIndex ?? Infinity) < alloc.CreateIndex && !areRivals(state, other, source),
     );
     if (former && !isPerNode(source)) return former.nodeId;
   }
 
   // Host volumes and nodes before 0.6.0 report no creation, but an instance's first start on another machine shows.
-  if (hadBackup || writers.length > 0 || volumeGeneration(row) > 0 || !hasWrittenTo(alloc, row)) return undefined;
+  if (hadBackup || writers.length > 0 || volumeGeneration(row) > 0 || !hasWrittenTo(alloc, row))
+    return undefined;
   const [previous] = state
     .allocsByJob(row.Namespace, alloc.JobID)
-    .filter((each) => each.Name === alloc.Name && each.CreateIndex < alloc.CreateIndex && hasWrittenTo(each, row))
+    .filter(
+      (each) => each.Name === alloc.Name && each.CreateIndex < alloc.CreateIndex && hasWrittenTo(each, row),
+    )
     .sort((a, b) => b.CreateIndex - a.CreateIndex);
-  if (!previous || previous.NodeName === alloc.NodeName || isSystemLike(alloc.Job?.Type ?? '')) return undefined;
+  if (!previous || previous.NodeName === alloc.NodeName || isSystemLike(alloc.Job?.Type ?? ''))
+    return undefined;
   const node = state.node(previous.NodeID);
-  const isGivenUp = row.Kind === 'host' ? !node?.HostVolumes?.[row.Name] : !node && namesakes.some((other) => other.row.NodeID === '');
+  const isGivenUp =
+    row.Kind === 'host'
+      ? !node?.HostVolumes?.[row.Name]
+      : !node && namesakes.some((other) => other.row.NodeID === '');
   return isGivenUp ? undefined : previous.NodeID;
 }

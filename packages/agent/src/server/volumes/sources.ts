@@ -237,7 +237,10 @@ export const isNamesake = (a: BackupSourceRow, b: BackupSourceRow): boolean =>
   a.ID !== b.ID && a.Kind === b.Kind && a.Namespace === b.Namespace && a.Name === b.Name;
 
 /** Returns the newest allocation that has used a volume, even if it was garbage collected. */
-export function lastUserOf({ row, users }: Pick<Source, 'row' | 'users'>): NonNullable<BackupSourceRow['LastUser']> | null {
+export function lastUserOf({
+  row,
+  users,
+}: Pick<Source, 'row' | 'users'>): NonNullable<BackupSourceRow['LastUser']> | null {
   const [newest] = users.toSorted((a, b) => b.CreateIndex - a.CreateIndex);
   return newest
     ? { JobID: newest.JobID, TaskGroup: newest.TaskGroup, CreateIndex: newest.CreateIndex }

@@ -176,7 +176,12 @@ const on = (RTarget: string): api.Constraint[] => [{ LTarget: '${node.unique.nam
 /** Has the tasks that start from now on report that their volume is new. */
 function pruneVolumes({ machines }: Scene): void {
   for (const { node } of machines)
-    node.outcome = () => ({ status: 'running', healthy: true, event: 'Driver', details: { new_volume: 'files' } });
+    node.outcome = () => ({
+      status: 'running',
+      healthy: true,
+      event: 'Driver',
+      details: { new_volume: 'files' },
+    });
 }
 
 test('the alert for a volume that was left behind outlives garbage collection and its job', async (t) => {
@@ -257,7 +262,9 @@ test('a start on a pruned volume is alerted until it is restored, and its first 
 test('a restore onto a node with a filling disk warns, and goes on', async (t) => {
   const { scene, cluster, first } = await prepare(t, ['db']);
   const { node } = scene.machines[0].node;
-  const full = api.conditionAttributes([{ kind: 'warning', id: 'disk-space-1', what: 'it is full', fix: '' }]);
+  const full = api.conditionAttributes([
+    { kind: 'warning', id: 'disk-space-1', what: 'it is full', fix: '' },
+  ]);
   await cluster.call(api.Node_Register, { Node: { ...node, Attributes: { ...node.Attributes, ...full } } });
   await scene.restore(first);
   const restore = cluster.state.list('operations').find(({ Kind }) => Kind === 'volume-restore');

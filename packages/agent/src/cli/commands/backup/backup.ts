@@ -268,7 +268,8 @@ shrink, and its backups if it is a Docker or static volume that was lost with it
     const source = findSource(await readOverview(api), args[0] ?? '', { mayBeLost: true });
     const Item = flags.text('item');
     const chosen = keptItems(source).filter(({ id }) => Item === 'all' || id.startsWith(Item));
-    if (Item === 'empty') chosen.push({ id: Item, effect: 'Its start without the earlier data is no longer reported.' });
+    if (Item === 'empty')
+      chosen.push({ id: Item, effect: 'Its start without the earlier data is no longer reported.' });
     if (chosen.length === 0)
       throw new Error(`Volume ${sourceName(source)} has ${Item ? `no item ${Item}` : 'nothing'} to dismiss`);
     if (chosen.length > 1 && Item !== 'all')

@@ -19,6 +19,8 @@ test('only a volume that the daemon is known to lack is reported as new', async 
 
   const names: unknown[] = [];
   const emit: Context[0]['emit'] = ({ fields }) => void names.push(fields.Details?.['new_volume']);
-  await newVolumesHook.prestart?.(...([{ alloc, task, emit, driver: { volumes: { find } } }] as unknown as Context));
+  await newVolumesHook.prestart?.(
+    ...([{ alloc, task, emit, driver: { volumes: { find } } }] as unknown as Context),
+  );
   assert.deepEqual(names, ['new']);
 });

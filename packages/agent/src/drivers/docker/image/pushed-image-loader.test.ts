@@ -57,7 +57,8 @@ async function daemon(t: TestContext, interrupted?: string, RepoTags: readonly s
       calls.push('load');
       return bytes(JSON.stringify({ stream: `Loaded image ID: ${id}` }));
     },
-    read: async (_schema: unknown, _method: string, path: string) => (path === '/info' ? synced.promise : { RepoTags }),
+    read: async (_schema: unknown, _method: string, path: string) =>
+      path === '/info' ? synced.promise : { RepoTags },
     list: async () => (calls.includes('DELETE /containers/lost') ? [] : [{ Id: 'lost' }]),
     call: async (method: string, path: string) => calls.push(`${method} ${path}`),
   };

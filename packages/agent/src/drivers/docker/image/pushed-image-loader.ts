@@ -72,7 +72,10 @@ export class PushedImageLoader {
       if (suspects.size > 0) await this.#repairs.run(request.context.signal, () => this.#repair(id, request));
       return await this.#load(id, request);
     };
-    return (await find()) ?? (await this.#loads.for(id).run(request.context.signal, async () => (await find()) ?? load()));
+    return (
+      (await find()) ??
+      (await this.#loads.for(id).run(request.context.signal, async () => (await find()) ?? load()))
+    );
   }
 
   /** A load reuses the layers that a power cut has damaged. They are deleted only with all images that have them. */
@@ -95,12 +98,19 @@ export class PushedImageLoader {
   async #discard(daemonId: string): Promise<boolean> {
     const { engine } = this.#deps;
     const call = { what: 'removing an image whose load was interrupted' };
-    const filters = JSON.stringify({ ancestor: [daemonId], label: ['serai.task_id'], status: ['created', 'exited'] });
+    const filters = JSON.stringify({
+      ancestor: [daemonId],
+      label: ['serai.task_id'],
+      status: ['created', 'exited'],
+    });
     try {
       const { RepoTags } = await engine.read(ImageInspect, 'GET', `/images/${daemonId}/json`, call);
       if (RepoTags?.length) return true;
 
-      for (const { Id } of await engine.list(Listed, '/containers/json', { ...call, query: { all: 1, filters } }))
+      for (const { Id } of await engine.list(Listed, '/containers/json', {
+        ...call,
+        query: { all: 1, filters },
+      }))
         await engine.call('DELETE', `/containers/${Id}`, call).catch(() => {});
       await engine.call('DELETE', `/images/${daemonId}`, call);
       return true;

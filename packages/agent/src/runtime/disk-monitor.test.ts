@@ -23,7 +23,10 @@ const diskOf = (size: number, free: number): FileSystemUsage => ({
 test('a disk of any size is alerted before pushes stop, and also for its inodes', () => {
   for (const size of [1, 10, 20, 40, 100, 4000].map((each) => each * gib)) {
     assert.equal(diskLevel(diskOf(size, size * 0.21)), undefined);
-    assert.equal(diskLevel(diskOf(size, diskReserves(size).images * 1.9)), 'warning');
+    assert.equal(
+      diskLevel(diskOf(size, diskReserves(size).images * 1.9)),
+      size > 100 * gib ? 'critical' : 'warning',
+    );
     assert.equal(diskLevel(diskOf(size, 0)), 'critical');
   }
   assert.equal(diskLevel({ ...diskOf(gib, gib), inodes: 100, inodesFree: 3 }), 'warning');

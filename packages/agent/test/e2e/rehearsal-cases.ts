@@ -90,10 +90,20 @@ const production = (): string =>
 
 async function assertAlerted(pattern: RegExp): Promise<void> {
   const before = production();
-  await fails(rehearse, pattern);
+  await fails(rehearse, /could not be restored/);
   assert.match((await machine.serai('attention')).stdout, /shop--data could not be restored/);
-  assert.match(await machine.ok('backup list shop--data', tenant), pattern);
+  const listed = await machine.ok('backup list shop--data', tenant);
+  const alloc = /events of allocation (\w+)/.exec(listed)?.[1];
+  assert.match(alloc ? await machine.ok(`alloc status ${alloc}`) : listed, pattern);
+  assert.doesNotMatch(listed, /Failing row|no seed file/);
   assert.deepEqual([production(), leftovers()], [before, '']);
+}
+
+async function assertWarned(volume: string, pattern: RegExp): Promise<void> {
+  const { code, stdout, stderr } = await machine.serai(`backup run ${volume}`, tenant);
+  assert.equal(code, 0, stderr);
+  assert.match(stdout + stderr, pattern);
+  assert.match((await machine.serai('attention')).stdout, pattern);
 }
 
 /** Installs an empty extension in the container, which its image then lacks. */
@@ -128,6 +138,12 @@ test('PostGIS, MariaDB and files restore, for those who may run jobs', async () 
   assert.deepEqual([production(), leftovers()], [before, '']);
 });
 
+test("MariaDB's routines and trigger work after a restore", async () => {
+  await machine.ok('volume restore -yes shop--maria');
+  const text = 'INSERT INTO stock VALUES (0); SELECT n FROM stock; CALL answer()';
+  assert.equal(daemon.docker('exec', container('maria'), 'mariadb', '-S/tmp/socket', '-Ne', text, 'shop'), '7\n2\n42');
+});
+
 test('an image that no longer starts on an empty volume is alerted', async (t) => {
   setInitScript('echo no seed file >&2; exit 7');
   t.after(() => setInitScript(''));
@@ -140,7 +156,7 @@ test('an extension that the image lacks is alerted, and TimescaleDB already by t
   await machine.ok('backup run shop--data', tenant);
   await assertAlerted(/extension "added" is not available/);
   addExtension('timescaledb');
-  await fails('backup run shop--data', /its dump is stored, but .* TimescaleDB/);
+  await assertWarned('shop--data', /TimescaleDB/);
 });
 
 test('a row that breaks its constraint is alerted, and its restore returns to the data from before', async (t) => {
@@ -201,10 +217,16 @@ test('a restore_command that loads nothing is alerted', async () => {
   await assertAlerted(/restore_command succeeded, but .* 0 of 3 tables/);
 });
 
-test('a recipe does not overwrite a database on another volume', async () => {
+test('a recipe overwrites a database on another volume only if its job was stopped', async () => {
   await up({ data: '"off"', outer: 'postgres' });
   const before = production();
-  await fails('backup run shop--outer', /its dump is stored, but the database is on another volume/);
+  await assertWarned('shop--outer', /the database is on another volume/);
   await fails('volume restore -yes shop--outer', /the database is on another volume/, {});
   assert.equal(production(), before);
+
+  sql('DELETE FROM orders');
+  await machine.ok('compose down');
+  await machine.ok('volume restore -yes shop--outer');
+  await up({ data: '"off"', outer: 'postgres' });
+  assert.equal(sql('SELECT n FROM orders'), '42\n43');
 });

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import * as api from '@serai/api';
 import { backupError } from '#backup';
 import { AppError } from '#base';
+import { openOperations } from '#state';
 import { replicatedScene } from './replicated-scene.ts';
 import { database, Scene } from './scene.ts';
 
@@ -55,4 +56,71 @@ test('the backup of a replicated volume names no member', async (t) => {
   const started = scene.startBackup(...cluster.state.hostVolumesOf('default').map(({ ID }) => ID));
   assert.match((await started).Operation.Subject, /^volume \w+$/);
   assert.equal(await scene.errorsOf(started), '');
+});
+
+async function backedUp(t: TestContext, policy?: Partial<api.TaskBackup>) {
+  const scene = await Scene.start(t);
+  const id = await scene.addVolume();
+  await scene.cluster.run(database(policy));
+  await scene.setUp();
+  await scene.backUp();
+  const rehearseWith = (fault: 'not-restorable' | 'not-rehearsed'): Promise<string> => {
+    scene.machines[0].before = async ({ Action }) => {
+      if (Action === 'rehearse') throw backupError(fault, 'it failed');
+    };
+    return scene.errorsOf(scene.cluster.call(api.Backup_Rehearse, {}));
+  };
+  return { scene, id, rehearseWith };
+}
+
+for (const policy of [{ Mode: 'freeze' }, { Mode: 'dump', DumpCommand: ['dump'], RestoreCommand: ['load'] }])
+  test(`a rehearsal lets backups pass, keeps its snapshot, and gives way to a restore (${policy.Mode})`, async (t) => {
+    const { scene, id } = await backedUp(t, policy);
+    const open = () => openOperations(scene.cluster.state).map(({ Kind }) => Kind);
+    scene.machines[0].hangs = ({ Action }) => (Action === 'rehearse' ? { Signal: 'staged' } : undefined);
+    await scene.setUp({ RehearsalInterval: 3_600 * api.second, KeepLast: 1, KeepDaily: 0, KeepWeekly: 0 });
+    await scene.pass(10_000);
+    const [order] = scene.orders('rehearse');
+    const { Repository } = await scene.source(id);
+    const isStored = () => scene.restic.repositories.get(Repository)?.snapshots.some((each) => each.id === order?.Backup);
+
+    for (let round = 0; round < 2; round++) await scene.backUp();
+    assert.deepEqual([open(), isStored()], [['backup-rehearsal'], true]);
+
+    await scene.restore(id);
+    assert.deepEqual(open(), []);
+    await scene.backUp();
+    assert.deepEqual([isStored(), order?.Bytes], [false, 'rows'.length]);
+  });
+
+test('a failure ends with a restore of that backup, but not of an older one', async (t) => {
+  const { scene, id, rehearseWith } = await backedUp(t);
+  await scene.backUp();
+  await rehearseWith('not-restorable');
+  await scene.restore(id, (await scene.source(id)).Backups?.[1]?.ID);
+  assert.deepEqual(await scene.attention(), ['high backup-unrestorable data']);
+  await scene.restore(id);
+  assert.deepEqual(await scene.attention(), []);
+});
+
+test('turning rehearsals off forgets their obstacle, and a plain verification starts none', async (t) => {
+  const { scene, id, rehearseWith } = await backedUp(t);
+  assert.equal(await scene.errorsOf(scene.cluster.call(api.Backup_Verify, {})), '');
+  assert.deepEqual(scene.orders('rehearse'), []);
+  assert.match(await rehearseWith('not-rehearsed'), /was not rehearsed/);
+  await scene.setUp({ RehearsalInterval: 0 });
+  assert.ok(!(await scene.source(id)).RehearsalObstacle);
+});
+
+test('a volume can opt out of rehearsals', async (t) => {
+  const { scene, id, rehearseWith } = await backedUp(t);
+  await rehearseWith('not-restorable');
+  await scene.cluster.run(database({ SkipRehearsal: true }));
+  assert.deepEqual([await scene.attention(), Boolean((await scene.source(id)).RehearsalError)], [[], false]);
+
+  assert.match(await rehearseWith('not-restorable'), /no volume to rehearse/);
+  await scene.setUp({ RehearsalInterval: 3_600 * api.second, Interval: 0 });
+  scene.cluster.clock.set(3_600_000);
+  await scene.pass(70_000);
+  assert.equal(scene.orders('rehearse').length, 1);
 });

@@ -99,9 +99,11 @@ export class Machine {
   isOld = false;
   /** The frame that it repeats for as long as this returns one, instead of carrying out an order. */
   hangs = (_order: api.BackupOrder): Partial<api.BackupFrame> | undefined => undefined;
-  readonly stages = new Map<string, { state: string; readonly contents: string }>();
+  readonly stages = new Map<string, { state: string; readonly contents: string; readonly kept?: string }>();
   /** Whether the task's `restore_command` fails. */
   rejectsDump = false;
+  /** What it reports with each dump. */
+  problem = '';
   /** How many of the next orders do not reach it. */
   missedOrders = 0;
   /** The deletion of a volume waits for this. */
@@ -183,9 +185,12 @@ export class Machine {
     if (this.isOld) throw new AppError('unsupported', 'this node does not know the backup action');
     const stage = this.stages.get(StageID);
     const isCommitted = stage?.state === 'committed';
+    if (Action === 'stage-kept')
+      this.stages.set(StageID, { state: 'staged', contents: must(this.disk.get(CopyID), 'copy'), kept: CopyID });
     if (Action === 'commit' && !isCommitted) {
       assert.ok(stage?.state === 'staged');
-      this.#setAside(volume.ID, CopyID);
+      if (stage.kept) this.disk.delete(stage.kept);
+      else this.#setAside(volume.ID, CopyID);
       this.disk.set(volume.ID, stage.contents);
       stage.state = 'committed';
       if (volume.Kind === 'host') await this.#offer(volume);
@@ -194,6 +199,7 @@ export class Machine {
     if (Action === 'abandon' || (Action === 'unstage' && !stage?.state.startsWith('commit')))
       this.stages.delete(StageID);
     return {
+      TookCopy: Boolean(stage?.kept),
       Stage: this.stages.get(StageID)?.state ?? '',
       KeptPath: this.disk.has(CopyID) ? `/kept/${CopyID}` : '',
     };
@@ -235,7 +241,7 @@ export class Machine {
       const [pass, contents = ''] = text.split(':');
       this.stages.set(order.StageID, { state: pass === 'ahead' ? pass : 'staged', contents });
     }
-    if (['status', 'commit', 'unstage', 'abandon'].includes(order.Action))
+    if (['status', 'stage-kept', 'commit', 'unstage', 'abandon'].includes(order.Action))
       Object.assign(result, await this.#onStage(order, volume));
     if (order.Action === 'load') {
       const dump = must(stored(), 'dump');
@@ -244,7 +250,6 @@ export class Machine {
       assert.ok(!this.rejectsDump, 'the restore_command failed');
       this.disk.set(ID, `loaded ${dump}`);
     }
-    if (order.Action === 'rehearse' && order.Mode === 'dump') yield { Signal: 'staged' };
     if (order.Action === 'discard') this.disk.delete(order.CopyID);
     if (order.Action === 'retire') result.KeptPath = await this.#retire(volume, order.CopyID);
     if (order.Action === 'receive') {
@@ -258,7 +263,7 @@ export class Machine {
     }
     await this.after(order);
     const Bytes = this.disk.get(ID)?.length ?? 0;
-    const Results = [api.make(api.BackupOrderResult, { ...result, Bytes, VolumeID: ID, Mode: order.Mode })];
+    const Results = [api.make(api.BackupOrderResult, { ...result, Bytes, Problem: this.problem, VolumeID: ID, Mode: order.Mode })];
     yield { Signal: 'done', Results };
   }
 }

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import * as api from '@serai/api';
-import { must } from '#base';
+import { AppError, must } from '#base';
 import { tasksOf } from '#model';
 import { mockProjectJob, TestProject } from '#testing';
 import { Scene } from './scene.ts';
@@ -529,7 +529,7 @@ test('a failed load returns to the data from before, ahead of a release and acro
   const { ends, restore, up, inOrder, holdUp, contents, host, scene, VolumeID } = await shop(t);
   host().disk.set(VolumeID, 'later rows');
   host().rejectsDump = true;
-  const resume = holdUp('copy');
+  const resume = holdUp('stage-kept', 'after');
   const [restoring, release] = await inOrder(restore, () => up('two'));
   assert.deepEqual(contents(), ['']);
   await scene.restart(t);
@@ -538,9 +538,62 @@ test('a failed load returns to the data from before, ahead of a release and acro
   assert.match(await ends(restoring, 'failed'), /restore_command failed/);
   assert.deepEqual([contents(), await scene.attention()], [['later rows'], []]);
   assert.ok(!(await scene.source(VolumeID)).LastRestore);
+  assert.deepEqual([(await scene.source(VolumeID)).Copies, scene.orders('copy')], [[], []]);
   await ends(release);
 
   host().rejectsDump = false;
   await ends(restore());
   assert.equal((await scene.source(VolumeID)).LastRestore?.IsRehearsal, false);
+});
+
+test('a node of 0.5.0 returns to the data from before by copying it', async (t) => {
+  const { ends, restore, contents, host, VolumeID } = await shop(t);
+  host().disk.set(VolumeID, 'later rows');
+  host().rejectsDump = true;
+  host().before = async ({ Action }) => {
+    if (Action === 'stage-kept') throw new AppError('unsupported', 'this node does not know the backup action');
+  };
+  await ends(restore(), 'failed');
+  assert.deepEqual(contents(), ['later rows']);
+});
+
+test('a migration can request a backup, also behind one that waits for it', async (t) => {
+  const { ends, holdUp, read, scene, cluster, VolumeID } = await shop(t);
+  for (const { node } of scene.machines) {
+    const { outcome } = node;
+    node.outcome = (alloc) => (alloc.TaskGroup === 'migrate' ? { status: 'running' } : outcome(alloc));
+  }
+  const resume = holdUp('backup');
+  const earlier = scene.startBackup(VolumeID);
+  await scene.pass(5_000);
+  await new TestProject(cluster).submit(job('two', true));
+  await scene.pass(10_000);
+  resume();
+  assert.match((await read(earlier)).Progress?.[0]?.Step ?? '', /waiting for the migration/);
+
+  await ends(scene.startBackup(VolumeID));
+  await ends(scene.startBackup());
+});
+
+test('only the restore of a running job protects a database on another volume', async (t) => {
+  const { ends, restore, down, up, scene, contents } = await shop(t);
+  await ends(restore());
+  assert.equal(scene.orders('load').at(-1)?.ProtectsOthers, true);
+  await ends(down());
+  await ends(restore());
+  await ends(up('one'));
+  assert.deepEqual([Boolean(scene.orders('load').at(-1)?.ProtectsOthers), contents()], [false, ['loaded rows']]);
+});
+
+test('a dump that its recipe may not restore succeeds, with a warning and an issue', async (t) => {
+  const { ends, read, scene, host, VolumeID } = await shop(t);
+  host().problem = 'it uses TimescaleDB';
+  const backup = scene.startBackup(VolumeID);
+  await ends(backup);
+  assert.match((await read(backup)).Log?.find(({ IsWarning }) => IsWarning)?.Text ?? '', /TimescaleDB/);
+  assert.deepEqual(await scene.attention(), ['medium backup-wrong-recipe shop--data']);
+
+  host().problem = '';
+  await scene.backUp();
+  assert.deepEqual(await scene.attention(), []);
 });

@@ -117,6 +117,7 @@ export const backupCases: readonly OperationCase[] = [
       ),
     isVerified,
   ),
+  backupCase('backup-verify', ({ scene }) => scene.cluster.call(api.Backup_Verify, {}), isVerified),
   backupCase('backup-verify', ({ scene }) => scene.cluster.call(api.Backup_Rehearse, {}), isVerified),
   backupCase(
     'backup-rehearsal',

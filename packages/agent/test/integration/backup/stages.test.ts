@@ -140,3 +140,24 @@ test("a canceled script's commands end with it", { skip }, async (t) => {
   );
   assert.equal(node.sh('flock -w 10 lock echo free'), 'free\n');
 });
+
+test('a kept copy is renamed back, and outlasts a stage that is given up', { skip }, async (t) => {
+  const node = testNode(t);
+  const before = node.sh('echo old >rows; ls -i');
+  const back = { Action: 'stage-kept', StageID: '0000cccc', Backup: 'kept', CopyID: commit.CopyID };
+  assert.match((await node.run(back)).error, /does not have the data/);
+  await node.run({ Action: 'stage', Backup: 'empty' });
+  await node.run({ ...commit, MustBeNew: false });
+  node.sh('touch half');
+
+  assert.equal((await node.run(back)).outcome, 'staged');
+  assert.equal((await node.run({ ...back, Action: 'unstage' })).outcome, '');
+  assert.equal((await node.run(back)).outcome, 'staged');
+  for (let round = 0; round < 2; round++) {
+    await node.restart();
+    const { result } = await node.run({ Action: 'commit', StageID: back.StageID, CopyID: '0000dddd' });
+    assert.deepEqual([result?.Stage, result?.KeptPath, result?.TookCopy], ['committed', '', true]);
+  }
+  await node.run({ ...back, Action: 'unstage' });
+  assert.deepEqual([node.sh('ls -i'), node.sh('ls ../kept')], [before, '']);
+});

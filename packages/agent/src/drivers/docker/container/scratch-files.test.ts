@@ -8,23 +8,23 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { copyMount } from './scratch-files.ts';
 
-// maxCopiedMountBytes
-test('a copied mount has no pipes, follows no links, and is empty if it is too large', {
+test('a copied mount has no pipes, follows no links, and fails if it does not fit', {
   skip: process.platform !== 'linux',
 }, async (t) => {
   const cwd = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), 'serai-scratch-')));
   t.after(() => fs.rmSync(cwd, { recursive: true }));
   const sh = (script: string): string => execFileSync('sh', ['-ec', script], { cwd, encoding: 'utf8' });
+  const requireSpace = async (bytes: number) => assert.ok(bytes < 2 ** 28, 'no space');
   const copy = (from: string, to: string) =>
-    copyMount(join(cwd, from), join(cwd, to), join(cwd, 'task/logs'));
+    copyMount(join(cwd, from), join(cwd, to), { skipped: join(cwd, 'task/logs'), requireSpace });
   sh(
     'mkdir -p host task/logs; touch host/key task/logs/old task/init; mkfifo task/pipe; ln -s ../host task/link',
   );
 
-  assert.equal(await copy('task', 'copy'), true);
+  await copy('task', 'copy');
   assert.equal(sh("find copy -mindepth 1 -printf '%P %y\n' | sort"), 'init f\nlink l\nlogs d\n');
   await assert.rejects(copy('task/link/key', 'key'), /symbolic link/);
 
   sh('truncate -s 257M task/large');
-  assert.deepEqual([await copy('task', 'empty'), sh('ls empty')], [false, '']);
+  await assert.rejects(copy('task', 'large'), /no space/);
 });

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { backupFaultOf, VolumeStore } from '#backup';
+import { AppError, nullLogger, systemClock } from '#base';
+import { mockJob, mockTask, mockTaskGroup } from '#testing';
+import { Rehearsals } from './rehearsals.ts';
+
+/** Rehearses a dump in a copy that runs no command, and then has this status. */
+async function failure(t: TestContext, status: object, { hasLessMemory = false, Bytes = 1 } = {}) {
+  const root = mkdtempSync(join(tmpdir(), 'serai-rehearsal-'));
+  t.after(() => rmSync(root, { recursive: true }));
+  const deps = { clock: systemClock, log: nullLogger };
+  const downloadDump = t.mock.fn(async (_session: unknown, file: string) => writeFileSync(file, 'rows'));
+  const parts = { ...deps, store: new VolumeStore(root, deps), drivers: { get: () => ({}) }, downloadDump };
+
+  const events: unknown[] = [];
+  const task = {
+    name: 'db',
+    isRunning: true,
+    redact: String,
+    addEvent: (event: unknown) => events.push(event),
+    startScratch: async () => ({
+      hasLessMemory,
+      exec: () => Promise.reject(new AppError('unavailable', 'no connection to Docker')),
+      status: async () => ({ output: 'a private row', ...status }),
+    }),
+  };
+  const group = mockTaskGroup({ Tasks: [mockTask({ Name: 'db', Driver: 'docker', Config: { mount: [{ source: 'db' }] } })] });
+  const alloc = { Name: 'db[0]', TaskGroup: group.Name, Job: mockJob({ TaskGroups: [group] }) };
+  const tasks = () => [{ task, block: { Mode: 'dump' }, runner: { id: '0000aaaa', alloc } }];
+  const session = { order: { Mode: 'dump', Bytes }, signal: t.signal, step: () => () => {}, send: async () => {} };
+
+  const error = await new Rehearsals(join(root, 'marker'), parts as never)
+    .run(session as never, { path: root, tasks } as never)
+    .catch((thrown: unknown) => thrown);
+  return { fault: backupFaultOf(error), message: String(error), events, downloads: downloadDump.mock.callCount() };
+}
+
+const linux = { skip: process.platform !== 'linux' };
+
+test("the output of a failed copy goes only to the task's events", linux, async (t) => {
+  const { fault, message, events } = await failure(t, { exitCode: 7 });
+  assert.equal(fault, 'not-restorable', message);
+  assert.doesNotMatch(message, /private/);
+  assert.match(JSON.stringify(events), /code 7.*a private row/);
+});
+
+test("Docker's faults and a lowered memory limit say nothing about the backup", linux, async (t) => {
+  assert.equal((await failure(t, { isOutOfMemory: true })).fault, 'not-restorable');
+  assert.equal((await failure(t, { isOutOfMemory: true }, { hasLessMemory: true })).fault, 'not-rehearsed');
+  assert.equal((await failure(t, { isRunning: true })).fault, 'not-rehearsed');
+  assert.equal((await failure(t, { exitCode: 143 })).fault, 'not-rehearsed');
+});
+
+test('a backup that cannot fit is not downloaded', linux, async (t) => {
+  const { fault, downloads } = await failure(t, {}, { Bytes: 2 ** 50 });
+  assert.deepEqual([fault, downloads], ['not-rehearsed', 0]);
+});

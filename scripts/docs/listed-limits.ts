@@ -77,7 +77,6 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'ownCommandTimeoutMs',
     'dumpTaskTimeoutMs',
     'initScriptsTimeoutMs',
-    'maxCopiedMountBytes',
     'maxKeptCopies',
     'maxKeptCopyAgeMs',
     'maxLocalSnapshotBytes',

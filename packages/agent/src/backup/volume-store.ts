@@ -3,8 +3,22 @@
 // replacement that was interrupted, so a volume ends up with all of its old or all of its new contents.
 
 import { existsSync } from 'node:fs';
-import { chmod, chown, mkdir, mkdtemp, opendir, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import {
+  chmod,
+  chown,
+  lstat,
+  mkdir,
+  mkdtemp,
+  opendir,
+  readdir,
+  readFile,
+  readlink,
+  rename,
+  rm,
+  stat,
+  symlink,
+} from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
 import { bool, decode, type Static, str, struct } from '@serai/api';
 import { AppError, type Clock, type Logger, syncDirectory, writeFileAtomic } from '#base';
 import { requireOneFileSystem, requireSuccess, syncFileSystem } from './command.ts';
@@ -120,12 +134,19 @@ export class VolumeStore {
     await chmod(staged, found.mode & 0o7777);
   }
 
+  /** Stages a kept copy as a link, so that deleting the stage spares it. Its installation keeps no old files. */
+  async stageKept(staged: string, copyId: string): Promise<void> {
+    if (!this.findKept(copyId)) throw new AppError('not-found', 'the node does not have the data');
+    await symlink(resolve(this.#keptPath(copyId)), staged);
+  }
+
   /** Puts staged contents into a volume that nothing uses. Returns where its old files are, or '' if it had none. */
   async install(staged: string, volume: VolumeDirectory, copyId: string): Promise<string> {
     if (existsSync(volume.path)) await requireOneFileSystem(volume.path);
-    const kept = this.#keptPath(copyId);
     const work = dirname(staged);
-    const replacement = { ...volume, from: staged, kept };
+    const replacement = (await lstat(staged)).isSymbolicLink()
+      ? { ...volume, from: await readlink(staged), kept: '' }
+      : { ...volume, from: staged, kept: this.#keptPath(copyId) };
     await writeFileAtomic(join(work, journalName), JSON.stringify(replacement));
     await this.#replace(work, replacement);
     return this.findKept(copyId);
@@ -189,7 +210,8 @@ export class VolumeStore {
     await syncDirectory(this.#kept);
   }
 
-  async #putInPlace(work: string, { path, canRename, from }: Replacement): Promise<void> {
+  async #putInPlace(work: string, { path, canRename, from, kept }: Replacement): Promise<void> {
+    if (kept === '') await this.#empty(path);
     await mkdir(dirname(path), { recursive: true });
     if (!canRename || !(await tryRename(from, path))) {
       await this.#empty(path);

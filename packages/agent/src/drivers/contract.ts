@@ -322,12 +322,14 @@ export interface ScratchRequest {
   /** The directory of the volume that the copy gets empty. */
   readonly volume: string;
   readonly memoryLimitBytes: number;
+  /** Returns a function that throws unless some more bytes may be written to a directory. */
+  readonly guardSpace: (directory: string) => Promise<(bytes: number) => Promise<void>>;
 }
 
 /** A running copy of a task. */
 export interface ScratchTask {
-  /** The mounts that it got empty, because they are too large to copy. */
-  readonly emptied: readonly string[];
+  /** Whether its memory limit is below the task's. */
+  readonly hasLessMemory: boolean;
   exec(request: TaskExec): Promise<ExecSession>;
   /** Returns whether it runs, and otherwise its exit code and last output. */
   status(): Promise<{

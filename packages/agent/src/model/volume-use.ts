@@ -126,7 +126,7 @@ export function backupBlockOf({ task, label, readOnly }: VolumeUse): TaskBackup 
 /** Returns how a volume is backed up, given its uses. A task without a `backup` block follows those with one. */
 export function backupPolicyOf(
   uses: readonly VolumeUse[],
-): Pick<TaskBackup, 'Mode' | 'MaxPause' | 'Interval' | 'MayShrink'> {
+): Pick<TaskBackup, 'Mode' | 'MaxPause' | 'Interval' | 'MayShrink' | 'SkipRehearsal'> {
   const blocks = uses.flatMap((use) => backupBlockOf(use) ?? []);
   const Mode = backupModes.find((mode) => blocks.some((block) => block.Mode === mode)) ?? 'freeze';
   const pauses = blocks.map(({ MaxPause }) => MaxPause);
@@ -134,6 +134,7 @@ export function backupPolicyOf(
     Mode,
     MaxPause: pauses.length > 0 ? Math.min(...pauses) : defaultMaxPause,
     ...(blocks.some(({ MayShrink }) => MayShrink) && { MayShrink: true }),
+    ...(blocks.some(({ SkipRehearsal }) => SkipRehearsal) && { SkipRehearsal: true }),
   };
   const intervals = blocks.flatMap(({ Interval }) => Interval || []);
   return intervals.length > 0 ? { ...policy, Interval: Math.min(...intervals) } : policy;

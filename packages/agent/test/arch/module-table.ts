@@ -76,6 +76,7 @@ export const layers: Readonly<Record<string, Imports>> = {
     ],
     client: [
       'base',
+      'runtime',
       'grpc',
       'model',
       'template',

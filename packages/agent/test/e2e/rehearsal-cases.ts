@@ -141,7 +141,10 @@ test('PostGIS, MariaDB and files restore, for those who may run jobs', async () 
 test("MariaDB's routines and trigger work after a restore", async () => {
   await machine.ok('volume restore -yes shop--maria');
   const text = 'INSERT INTO stock VALUES (0); SELECT n FROM stock; CALL answer()';
-  assert.equal(daemon.docker('exec', container('maria'), 'mariadb', '-S/tmp/socket', '-Ne', text, 'shop'), '7\n2\n42');
+  assert.equal(
+    daemon.docker('exec', container('maria'), 'mariadb', '-S/tmp/socket', '-Ne', text, 'shop'),
+    '7\n2\n42',
+  );
 });
 
 test('an image that no longer starts on an empty volume is alerted', async (t) => {

@@ -515,6 +515,8 @@ const backupFields = {
   StallTimeout: opt(duration),
   /** Whether the volumes shrink in normal use, as a queue's do, so that this is not reported. */
   MayShrink: opt(bool),
+  /** Whether rehearsals leave the volumes out. */
+  SkipRehearsal: opt(bool),
   /** `postgres`, `mariadb` or `mysql`. The servers fill in its commands. */
   Recipe: opt(str),
 };

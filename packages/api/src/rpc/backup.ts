@@ -146,6 +146,7 @@ export interface OrderedVolume extends Static<typeof OrderedVolume> {}
  *
  * - `stage`: checks `MustBeNew`, and fills the stage from `Backup`. If that is '', it takes the payloads of one `copy`,
  *   followed by the signal `end`. With the `Mode` `dump`, the backup becomes the file `dump`.
+ * - `stage-kept`, since 0.6.0, with the `Backup` `kept`: the commit moves the kept copy `CopyID` back, and keeps nothing.
  * - `copy`, on the source: streams the files that `Pass` selects, of the volume or of the kept copy `CopyID`.
  * - `commit`: puts a `staged` stage in place, with `Create` and `MustBeNew`, and keeps the old contents as `CopyID`. It
  *   goes on if the stream closes. A repetition returns the same result, and leaves the data alone.
@@ -162,8 +163,7 @@ export const BackupOrder = struct('BackupOrder', {
   /**
    * `backup`. `send`: stream the files as a tar archive. `receive`: stage new contents, and put them in place on
    * `commit`. `load`: stage a dump, and pass it to its task on `commit`. `retire`: set aside a copy that was superseded.
-   * `discard`: delete a kept copy. `rehearse`: restore into a scratch directory, and signal `staged` after the download.
-   * Or one of the actions on a stage.
+   * `discard`: delete a kept copy. `rehearse`: restore into a scratch directory. Or one of the actions on a stage.
    */
   Action: str,
   Volumes: list(OrderedVolume),
@@ -172,6 +172,10 @@ export const BackupOrder = struct('BackupOrder', {
   MaxPause: duration,
   /** The snapshot to receive or load. `receive` takes a tar archive if this is '', and nothing if it is `empty`. */
   Backup: str,
+  /** The size of the snapshot to rehearse. */
+  Bytes: opt(int),
+  /** Whether `load` must fail if the running database is on another volume. */
+  ProtectsOthers: opt(bool),
   /** The kept copy to send, create or delete. */
   CopyID: str,
   /** How a received dynamic host volume is created. */
@@ -208,7 +212,9 @@ export const BackupOrderResult = struct('BackupOrderResult', {
    * `abandoned`: an `abandon` was interrupted.
    */
   Stage: str,
-  /** Why the dump that was just stored can't be restored. */
+  /** Whether the stage is a kept copy, which is gone after the commit. */
+  TookCopy: opt(bool),
+  /** Why the dump that was just stored may not be restored. */
   Problem: opt(str),
   /** What a rehearsal has checked, and what it has left out. */
   Notes: opt(list(str)),

@@ -169,8 +169,6 @@ interface DumpLoad {
   /** Begins a step, and returns the function that reports its progress. */
   readonly step: (text: string) => ResticProgress;
   readonly sizeBytes: number;
-  /** Throws if the dump must not be loaded. */
-  readonly check?: () => Promise<void>;
 }
 
 /**
@@ -185,10 +183,9 @@ export async function loadDump(load: DumpLoad): Promise<void> {
     const found = await untilTaskRuns(load);
     firstTryMs ??= clock.monotonicMs();
     try {
-      // A recipe accepts empty input only once its database is up, and can be checked.
+      // A recipe accepts empty input only once its database is up.
       if (!isUp && found.block && recipeCommands(found.block))
         await loadInto(found, () => [], { signal, clock });
-      await load.check?.();
       const report = step('loading');
       const onProgress = (doneBytes: number): void => report(doneBytes, load.sizeBytes);
       return await loadInto(found, load.read, { signal, clock, onProgress });

@@ -116,6 +116,7 @@ export class NodeBackups {
         await this.#stages.copy(session, await this.#sourceOf(session));
         return result();
       case 'stage':
+      case 'stage-kept':
         return result(await this.#stages.stage(session));
       case 'commit':
         return result(await this.#stages.commit(session));
@@ -212,11 +213,13 @@ export class NodeBackups {
   /** The leader empties the volume only once the whole dump is on this node's disk. */
   async #load(session: Session): Promise<void> {
     const { volume, signal, send, receive, step } = session;
-    const check = async (): Promise<void> => {
-      const { misplaced } = await this.#recipeProblems(session);
-      if (misplaced) throw new AppError('invalid', misplaced);
-    };
-    await check();
+    const misplaced = session.order.ProtectsOthers && (await this.#recipeProblems(session)).misplaced;
+    if (misplaced)
+      throw new AppError(
+        'invalid',
+        `${misplaced}. To overwrite it, stop its job, restore, and start the job`,
+      );
+
     await this.#store.withStaged(async (staged) => {
       const file = join(staged, 'dump');
       await this.#downloadDump(session, file);
@@ -226,7 +229,6 @@ export class NodeBackups {
       const { size } = await stat(file);
       await loadDump({
         tasks: () => this.#tasksOf(volume),
-        check,
         read: () => createReadStream(file, { signal }),
         clock: this.#deps.clock,
         signal,

@@ -30,15 +30,27 @@ async function failure(t: TestContext, status: object, { hasLessMemory = false, 
       status: async () => ({ output: 'a private row', ...status }),
     }),
   };
-  const group = mockTaskGroup({ Tasks: [mockTask({ Name: 'db', Driver: 'docker', Config: { mount: [{ source: 'db' }] } })] });
+  const group = mockTaskGroup({
+    Tasks: [mockTask({ Name: 'db', Driver: 'docker', Config: { mount: [{ source: 'db' }] } })],
+  });
   const alloc = { Name: 'db[0]', TaskGroup: group.Name, Job: mockJob({ TaskGroups: [group] }) };
   const tasks = () => [{ task, block: { Mode: 'dump' }, runner: { id: '0000aaaa', alloc } }];
-  const session = { order: { Mode: 'dump', Bytes }, signal: t.signal, step: () => () => {}, send: async () => {} };
+  const session = {
+    order: { Mode: 'dump', Bytes },
+    signal: t.signal,
+    step: () => () => {},
+    send: async () => {},
+  };
 
   const error = await new Rehearsals(join(root, 'marker'), parts as never)
     .run(session as never, { path: root, tasks } as never)
     .catch((thrown: unknown) => thrown);
-  return { fault: backupFaultOf(error), message: String(error), events, downloads: downloadDump.mock.callCount() };
+  return {
+    fault: backupFaultOf(error),
+    message: String(error),
+    events,
+    downloads: downloadDump.mock.callCount(),
+  };
 }
 
 const linux = { skip: process.platform !== 'linux' };

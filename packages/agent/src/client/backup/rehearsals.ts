@@ -8,8 +8,10 @@ import { join } from 'node:path';
 import { backupError, backupFaultOf, type Restic, type VolumeStore } from '#backup';
 import { AppError, type Clock, fileSystemUsage, type Logger, writeFileAtomic } from '#base';
 import { allocVolumeUses } from '#model';
+import { diskLevel } from '#runtime';
 import { hasAmpleSpace } from '../disk-pressure/eviction-plan.ts';
 import type { TaskDrivers } from '../options.ts';
+import { taskEvents } from '../task/task-events.ts';
 import type { ScratchProcess } from '../task-runner/task-process.ts';
 import { type DumpTask, dumpingTask, loadDump, quotedOutput, withDump } from './dump.ts';
 import { censusOf, compareDumps } from './dump-census.ts';
@@ -22,6 +24,8 @@ const usableShare = 0.5;
 /** Interval in milliseconds at which the free space is checked. */
 const watchMs = 250;
 
+/** The exit codes of a container that was stopped from outside, as by a restart of Docker. */
+const stoppedCodes = [0, 137, 143, 255];
 /** The faults that say nothing about the backup. */
 const obstacles = ['not-rehearsed', 'disk-full', 'target-stalled', 'target-unreachable'];
 
@@ -86,10 +90,12 @@ export class Rehearsals {
     const signal = AbortSignal.any([session.signal, stopped.signal]);
     const { order, volume, step } = session;
 
-    const checkSpace = await spaceGuard(directory);
+    const checkSpace = await spaceGuard(directory, signal);
+    // A dump is on the disk beside the database that it becomes.
+    await checkSpace((order.Bytes ?? 0) * (order.Mode === 'dump' ? 2 : 1));
     const timer = this.#deps.clock.every(
       watchMs,
-      () => void checkSpace().catch((error: unknown) => stopped.abort(error)),
+      () => void checkSpace(0).catch((error: unknown) => stopped.abort(error)),
     );
     try {
       if (order.Mode === 'dump') return await this.#restoreDump({ ...session, signal }, original, directory);
@@ -113,20 +119,25 @@ export class Rehearsals {
   async #restoreDump(session: Session, { path, tasks }: Original, directory: string): Promise<string[]> {
     const { clock } = this.#deps;
     const { signal, step } = session;
-    const { misplaced, unsupported } = await recipeProblems([loaderOf(tasks())], { ...session, clock });
-    const problem = misplaced ?? unsupported;
-    if (problem) throw new AppError('invalid', problem);
+    const { misplaced } = await recipeProblems([loaderOf(tasks())], { ...session, clock });
+    if (misplaced) throw notRehearsed(misplaced);
 
     const file = join(directory, 'dump');
     await this.#deps.downloadDump(session, file);
-    await session.send({ Signal: 'staged' });
 
     step('starting a copy of its task');
-    const { task, block } = loaderOf(tasks());
+    const loader = loaderOf(tasks());
+    const { task, block } = loader;
     await this.removeCopy();
     await writeFileAtomic(this.#marker, '', { directoryMode: 0o700 });
+    const guardSpace = (of: string): ReturnType<typeof spaceGuard> => spaceGuard(of, signal);
     const scratch = await task
-      .startScratch({ directory, volume: path, memoryLimitBytes: Math.floor(freemem() * usableShare) })
+      .startScratch({
+        directory,
+        volume: path,
+        guardSpace,
+        memoryLimitBytes: Math.floor(freemem() * usableShare),
+      })
       .catch((error: unknown) => {
         throw notRehearsed(task.redact(AppError.from(error).message));
       });
@@ -153,11 +164,11 @@ export class Rehearsals {
         await censusOf(read()),
         await withDump([copy], { clock, signal }, censusOf),
       );
-      if (!isComplete) throw new AppError('invalid', `the restore_command succeeded, but ${text}`);
-      return [text, ...scratch.emptied.map((target) => `${target} was empty, since it is too large to copy`)];
+      if (!isComplete) throw backupError('not-restorable', `the restore_command succeeded, but ${text}`);
+      return [text];
     } catch (error) {
-      await requireRunning(scratch, copy);
-      throw error;
+      signal.throwIfAborted();
+      throw await explain(error, scratch, loader);
     }
   }
 }
@@ -172,28 +183,43 @@ function loaderOf(tasks: readonly VolumeTask[]): VolumeTask {
   return found;
 }
 
-/** Returns a function that throws once a rehearsal has used up its share of the free space, or evictions come near. */
-async function spaceGuard(directory: string): Promise<() => Promise<void>> {
-  const keptBytes = (await fileSystemUsage(directory)).available * (1 - usableShare);
-  const check = async (): Promise<void> => {
-    const disk = await fileSystemUsage(directory);
-    if (disk.available < keptBytes || !hasAmpleSpace(disk))
-      throw notRehearsed("the node's host_volumes_dir has too little free space");
+/** Returns a function that throws if more bytes would exceed a rehearsal's share, raise an issue, or risk evictions. */
+async function spaceGuard(directory: string, signal: AbortSignal): Promise<(bytes: number) => Promise<void>> {
+  const before = await fileSystemUsage(directory);
+  return async (bytes) => {
+    signal.throwIfAborted();
+    const now = await fileSystemUsage(directory);
+    const disk = { ...now, free: now.free - bytes, available: now.available - bytes };
+    const raisesIssue = disk.available < before.available && diskLevel(disk) !== diskLevel(before);
+    if (raisesIssue || disk.available < before.available * (1 - usableShare) || !hasAmpleSpace(disk))
+      throw notRehearsed("the node has too little free space for the backup and its task's other mounts");
   };
-  await check();
-  return check;
 }
 
-async function requireRunning(scratch: ScratchProcess, { task }: DumpTask): Promise<void> {
-  const { isRunning, isOutOfMemory, exitCode, output } = await scratch.status();
-  if (isOutOfMemory)
-    throw new AppError(
-      'limit',
-      `the copy of task ${task.name} ran out of memory: it gets the task's limit, and at most half of what the node has available`,
-    );
-  if (!isRunning)
-    throw new AppError(
-      'unavailable',
-      `task ${task.name} exited with code ${exitCode} on an empty volume without a network: ${quotedOutput(task, output)}`,
-    );
+/** Returns the error of a failed load. Output may quote data, so it is left to the task's events. */
+async function explain(
+  error: unknown,
+  scratch: ScratchProcess,
+  { task, runner }: VolumeTask,
+): Promise<unknown> {
+  const { message, context } = AppError.from(error);
+  const copy = `the copy of task ${task.name}`;
+  const status = await scratch.status().catch(() => undefined);
+  if (status?.isOutOfMemory)
+    return scratch.hasLessMemory
+      ? notRehearsed(`${copy} needs more than half of the node's available memory`)
+      : new AppError('limit', `${copy} exceeded the task's memory limit`);
+  if (!status || (!status.isRunning && stoppedCodes.includes(status.exitCode)))
+    return notRehearsed(`${copy} was stopped, or Docker does not respond`);
+  if (status.isRunning && !context['command']) return backupFaultOf(error) ? error : notRehearsed(message);
+
+  const what = status.isRunning
+    ? `the ${context['command']} failed in ${copy}`
+    : `${copy} exited with code ${status.exitCode} on an empty volume without a network`;
+  const detail = status.isRunning ? message : `${what}: ${quotedOutput(task, status.output)}`;
+  task.addEvent(taskEvents.hookMessage(`A rehearsal failed: ${detail}`));
+  return new AppError(
+    'invalid',
+    `${what}: the events of allocation ${runner.id.slice(0, 8)} have its output`,
+  );
 }

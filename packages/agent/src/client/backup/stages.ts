@@ -92,13 +92,14 @@ export class Stages {
         writeRecord(directory, { ...record, state, backup: order.Backup });
       await save('partial');
       const contents = contentsOf(directory);
-      if (order.Backup !== '') await store.remove(contents);
-      await mkdir(contents, { recursive: true, mode: 0o700 });
+      if (order.Backup !== '' || record.backup !== '') await store.remove(contents);
+      if (order.Backup === 'kept') await store.stageKept(contents, order.CopyID);
+      else await mkdir(contents, { recursive: true, mode: 0o700 });
       let isComplete = true;
       if (order.Backup === '')
         isComplete = await receivePass(await this.#runIn(directory, contents, session), payloadsOf(session));
       else if (order.Mode === 'dump') await this.#deps.downloadDump(session, join(contents, 'dump'));
-      else if (order.Backup !== 'empty') {
+      else if (order.Backup !== 'empty' && order.Backup !== 'kept') {
         const what = { id: order.Backup, into: { volume: contents } };
         await restic.restore(repositoryOf(order, volume), what, { onProgress: step('downloading'), signal });
       }
@@ -189,8 +190,13 @@ export class Stages {
   ): Promise<Result> {
     const directory = this.#deps.store.stageDirectory(session.order.StageID);
     return await this.#inTurn(directory, session, async () => {
-      const result = await work(directory, await readRecord(directory));
-      return { ...result, Stage: await this.#stateOf(directory) };
+      const record = await readRecord(directory);
+      const result = await work(directory, record);
+      return {
+        ...result,
+        Stage: await this.#stateOf(directory),
+        ...(record.backup === 'kept' && { TookCopy: true }),
+      };
     });
   }
 

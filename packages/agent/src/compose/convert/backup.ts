@@ -10,7 +10,15 @@ import type { ServiceContext } from './service-context.ts';
 import { declaredMounts, volumeLabelOf } from './volumes.ts';
 
 const extension = 'x-serai-backup';
-const scalarKeys = ['recipe', 'mode', 'max_pause', 'interval', 'stall_timeout', 'may_shrink'];
+const scalarKeys = [
+  'recipe',
+  'mode',
+  'max_pause',
+  'interval',
+  'stall_timeout',
+  'may_shrink',
+  'skip_rehearsal',
+];
 const commandKeys = ['dump_command', 'restore_command'];
 const knownKeys = [...scalarKeys, ...commandKeys, 'service'];
 

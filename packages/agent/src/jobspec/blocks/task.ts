@@ -47,6 +47,7 @@ const backupAttributes = {
   restore_command: 'RestoreCommand',
   interval: 'Interval',
   may_shrink: 'MayShrink',
+  skip_rehearsal: 'SkipRehearsal',
   stall_timeout: 'StallTimeout',
 } as const;
 

@@ -175,7 +175,12 @@ async function copyState(run: Run): Promise<void> {
     );
 }
 
-async function recordBackup(run: Run, row: BackupSourceRow, backup: RecordedBackup): Promise<void> {
+async function recordBackup(
+  run: Run,
+  row: BackupSourceRow,
+  backup: RecordedBackup,
+  RecipeProblem = '',
+): Promise<void> {
   const { settings } = openTarget(run.context);
   await run.save((tx, stamp) => {
     releaseFromDump(tx, backup.ReadFrom ?? row.ID, stamp);
@@ -193,6 +198,7 @@ async function recordBackup(run: Run, row: BackupSourceRow, backup: RecordedBack
         Error: '',
         FailingSinceMs: 0,
         Backoff: null,
+        RecipeProblem,
       };
     });
     return { PauseMs: Math.max(run.stored().Data.PauseMs ?? 0, backup.Pause / 1e6) };
@@ -263,16 +269,22 @@ async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> 
       if (result) await expire(run, pairs, [result]);
       await fail(run, [source], deletedError());
     } else if (result)
-      await recordBackup(run, source.row, {
-        ID: result.Backup,
-        Time,
-        Bytes: result.Bytes,
-        Mode: result.Mode,
-        Pause: result.Pause,
-        ...(source.row.ReplicaOf && { ReadFrom: reader.row.ID }),
-      });
+      await recordBackup(
+        run,
+        source.row,
+        {
+          ID: result.Backup,
+          Time,
+          Bytes: result.Bytes,
+          Mode: result.Mode,
+          Pause: result.Pause,
+          ...(source.row.ReplicaOf && { ReadFrom: reader.row.ID }),
+        },
+        result.Problem,
+      );
     else await recordMissing(run, source);
-    if (result?.Problem) throw new AppError('invalid', `its dump is stored, but ${result.Problem}`);
+    if (result?.Problem)
+      await run.warn(`The dump of ${labelOf(asBackedUp(source.row))} is stored, but ${result.Problem}`);
   }
 }
 

@@ -6,14 +6,21 @@ import type { Allocation, Job } from '@serai/api';
 import { findTaskGroup, isClientTerminal, runsOnce } from '#model';
 import { type BackupSourceRow, jobKey, openOperations, type StateReader } from '#state';
 import { groupsUsing, isCutOff, labelOf } from '../volumes/sources.ts';
-import { asBackedUp, type BackupRun, type Outcome } from './operation.ts';
+import { asBackedUp, type BackupRun, type Listed, type Outcome } from './operation.ts';
 
 /** Number of releases that interrupt one dump before that is reported. */
 const reportedInterruptions = 3;
 
 const versionOf = (job: Job | null | undefined): string => `${job?.ID}@${job?.Version}`;
 
-/** Returns an unfinished migration of a job that uses a volume. One that has missed its deadline may hang for good. */
+/** Whether a volume's backup was requested after a migration was placed. The migration itself may be waiting for it. */
+const isRequestedSince = (state: StateReader, { ID }: BackupSourceRow, migration: Allocation): boolean =>
+  openOperations(state)
+    .filter(({ Kind, CreateIndex }) => Kind === 'backup-run' && CreateIndex > migration.CreateIndex)
+    .map(({ Args }) => (Args as Listed).Listing?.VolumeIDs ?? [])
+    .some((ids) => ids.length === 0 || ids.includes(ID));
+
+/** Returns a migration to which a volume's dump gives way. One that has missed its deadline may hang for good. */
 export const migrationOn = (state: StateReader, row: BackupSourceRow): Allocation | undefined =>
   groupsUsing(state, row)
     .flatMap(({ job }) => state.allocsByJob(job.Namespace, job.ID))
@@ -22,7 +29,8 @@ export const migrationOn = (state: StateReader, row: BackupSourceRow): Allocatio
         runsOnce(findTaskGroup(alloc.Job, alloc.TaskGroup)) &&
         !isClientTerminal(alloc) &&
         alloc.DeploymentStatus?.Healthy !== false &&
-        !isCutOff(state, alloc.NodeID),
+        !isCutOff(state, alloc.NodeID) &&
+        !isRequestedSince(state, row, alloc),
     );
 
 /** Describes the dumps that the migrations of a job version have interrupted. */
@@ -48,7 +56,7 @@ export async function dumpBetweenMigrations(
   const label = labelOf(asBackedUp(row));
   const until = <T>(look: (migration: Allocation | undefined) => T | false | undefined): Promise<T> =>
     run.until((state, watch) => {
-      watch.table('jobs').table('nodes');
+      watch.table('jobs').table('nodes').table('operations');
       for (const { job } of groupsUsing(state, row))
         watch.index('allocs', 'job', jobKey(job.Namespace, job.ID));
       return look(migrationOn(state, row));

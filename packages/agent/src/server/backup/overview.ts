@@ -105,8 +105,8 @@ function viewOf(state: StateReader, source: Source, nowMs: number): BackupSource
     Error: isWanted ? keeper.row.Error : '',
     Verified: VerifiedMs > 0 ? new Date(VerifiedMs).toISOString() : zeroTime,
     ...(LastRestore && { LastRestore }),
-    ...(RehearsalError && { RehearsalError }),
-    ...(RehearsalObstacle && { RehearsalObstacle }),
+    ...(RehearsalError && !source.policy.SkipRehearsal && { RehearsalError }),
+    ...(RehearsalObstacle && !source.policy.SkipRehearsal && { RehearsalObstacle }),
     Generation: volumeGeneration(source.row),
     Interval: source.policy.Interval ?? 0,
     Overdue:

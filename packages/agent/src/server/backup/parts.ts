@@ -121,10 +121,10 @@ async function startPart(run: Run, { key, label = '', obstacle, start, repeats }
 async function collectEnded(run: Run, state: StateReader): Promise<void> {
   for (const { ID, Label, RepeatKey } of run.stored().Data.Open ?? []) {
     const row = state.get('operations', ID);
-    if (row && isListed(row)) {
-      await run.log(...linesOf(row));
-      await run.warn(...(row.Log ?? []).filter(({ IsWarning }) => IsWarning).map(({ Text }) => Text));
-    } else if (row?.Log?.length) await run.log(...row.Log.map(({ Text }) => Text));
+    if (row && isListed(row)) await run.log(...linesOf(row));
+    for (const { Text, IsWarning } of row?.Log ?? [])
+      if (IsWarning) await run.warn(Text);
+      else if (row && !isListed(row)) await run.log(Text);
     if (row && isOperationOpen(row)) continue;
 
     const { NotReady = [], UnreadyBefore = [] } = (row?.Data ?? {}) as Partial<Outcome>;

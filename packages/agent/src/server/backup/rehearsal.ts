@@ -13,8 +13,6 @@ import {
   type StateReader,
   type Tx,
   updateBackupSource,
-  updateOperation,
-  volumeLock,
 } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { startOperation } from '../operations/start.ts';
@@ -43,6 +41,13 @@ type Run = BackupRun<Args>;
 
 const nodeLock = (nodeId: string): string => `rehearsal/${nodeId}`;
 
+/** Returns the lock through which a volume's restore or move ends its rehearsal. Backups don't take it. */
+export const rehearsalLock = (id: string): string => `rehearsed-volume/${id}`;
+
+/** Whether a rehearsal may be reading a repository, which must not be pruned meanwhile. */
+export const isBeingRehearsed = (state: StateReader, { ID }: BackupSourceRow): boolean =>
+  openOperations(state, rehearsalLock(ID)).some(({ Kind }) => Kind === rehearsal.name);
+
 /** The rehearsal of one volume's restore. Its node cleans up when the order ends in any way. */
 export const rehearsal: BackupKind<Args> = {
   name: 'backup-rehearsal',
@@ -52,7 +57,7 @@ export const rehearsal: BackupKind<Args> = {
   },
 };
 
-/** Returns an operation that a volume's rehearsal must wait for. In the queue, it would hold up the volume's backups. */
+/** Returns an operation that a volume's rehearsal must wait for. */
 export const rehearsalBlocker = (state: StateReader, { row, nodeId }: Source): OperationRow | undefined =>
   operationOn(state, [row]) ??
   openOperations(state, nodeLock(nodeId))[0] ??
@@ -61,7 +66,8 @@ export const rehearsalBlocker = (state: StateReader, { row, nodeId }: Source): O
 /** Returns when a volume's scheduled rehearsal is due, in Unix milliseconds, or Infinity. */
 export function rehearsalDueMs(source: Source, { RehearsalInterval }: BackupSettingsRow): number {
   const { Backups, RehearsedMs, LastRestore } = source.row;
-  if (!RehearsalInterval || !isBackedUp(source) || Backups.length === 0) return Infinity;
+  if (!RehearsalInterval || source.policy.SkipRehearsal || !isBackedUp(source) || Backups.length === 0)
+    return Infinity;
   if (RehearsedMs === undefined) return 0;
   const hasSucceeded = LastRestore && Date.parse(LastRestore.Time) >= RehearsedMs;
   return RehearsedMs + Math.min(RehearsalInterval / 1e6, hasSucceeded ? Infinity : rehearsalRetryMs);
@@ -74,7 +80,7 @@ export function startRehearsal(tx: Tx, { row, nodeId }: Source, stamp: Stamp): O
     kind: rehearsal,
     namespace: row.Namespace,
     description: `rehearsal of ${labelOf(asBackedUp(row))}`,
-    locks: [volumeLock(row.ID), nodeLock(nodeId)],
+    locks: [rehearsalLock(row.ID), nodeLock(nodeId)],
     args: { ID: row.ID },
     by: null,
   };
@@ -115,17 +121,17 @@ async function rehearse(run: Run): Promise<void> {
 async function restoreOnNode(
   run: Run,
   { row, nodeId }: Source,
-  { ID, Mode }: RecordedBackup,
+  { ID, Mode, Bytes }: RecordedBackup,
 ): Promise<readonly string[]> {
   if (nodeId === '') throw new AppError('not-found', 'it was deleted');
   if (row.ReplicaOf && Mode === 'dump')
     throw new AppError(
       'invalid',
-      'a member of a replicated database needs a network to start: use "serai restore -trial"',
+      'a member of a replicated database needs a network to start: use "serai restore -trial", and set skip_rehearsal',
     );
 
   const open = openTarget(run.context);
-  using order = await NodeOrder.start(
+  const [result] = await NodeOrder.carryOut(
     {
       NodeID: nodeId,
       Action: 'rehearse',
@@ -133,13 +139,9 @@ async function restoreOnNode(
       Target: targetForNodes(open),
       Backup: ID,
       Mode,
+      Bytes,
     },
     orderCall(run, labelOf(asBackedUp(row))),
   );
-  if (Mode === 'dump') {
-    // The lock keeps the repository from being pruned during the download. Backups go on during the load.
-    await order.until('staged');
-    await run.save((tx) => void updateOperation(tx, run.id, { Locks: [nodeLock(nodeId)] }));
-  }
-  return (await order.until('done'))[0]?.Notes ?? [];
+  return result?.Notes ?? [];
 }

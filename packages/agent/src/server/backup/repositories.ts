@@ -17,6 +17,7 @@ import { startOperation } from '../operations/start.ts';
 import { labelOf, stateSourceRow } from '../volumes/sources.ts';
 import { awaitWork, type BackupKind, type BackupRun, runPermissions } from './operation.ts';
 import { retained } from './records.ts';
+import { isBeingRehearsed } from './rehearsal.ts';
 import type { Placed } from './schedule.ts';
 import { openTarget, requireOwnTarget } from './target.ts';
 import { passWaitingMoves } from './waiting-moves.ts';
@@ -112,13 +113,16 @@ export function startRepositoryCheck(
 }
 
 /** Whether a repository's daily cleanup is due. It follows a backup of the state, so never precedes a restored cluster's first. */
-export function isCleanupDue(
-  state: StateReader,
-  { Repository, CleanedMs, CleanAttemptedMs = 0 }: BackupSourceRow,
-): boolean {
+export function isCleanupDue(state: StateReader, row: BackupSourceRow): boolean {
+  const { Repository, CleanedMs, CleanAttemptedMs = 0 } = row;
   const [last] = stateSourceRow(state).Backups;
   const dueMs = Math.max(CleanedMs + cleanIntervalMs, CleanAttemptedMs + cleanRetryMs);
-  return Repository !== '' && last?.Index !== undefined && Date.parse(last.Time) >= dueMs;
+  return (
+    Repository !== '' &&
+    last?.Index !== undefined &&
+    Date.parse(last.Time) >= dueMs &&
+    !isBeingRehearsed(state, row)
+  );
 }
 
 async function verify(run: Run, row: BackupSourceRow): Promise<Change> {
@@ -138,6 +142,8 @@ async function prune({ context, signal, save, stored }: Run, row: BackupSourceRo
     Expired: [...Expired, ...old.map(({ ID }) => ID)],
   };
   await save((tx) => void updateBackupSource(tx, row, () => known));
+  if (isBeingRehearsed(state, row)) return {};
+
   const repository = repositoryAt(open, row.Repository);
   const ids = snapshotsToForget(await open.restic.snapshots(repository, signal), known, beforeMs);
   try {

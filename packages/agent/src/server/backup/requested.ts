@@ -224,9 +224,11 @@ async function rehearseVolumes(run: Run): Promise<void> {
   const sources = volumesOf(run).filter(
     (each) =>
       run.args.Namespaces?.includes(each.row.Namespace) &&
+      !each.policy.SkipRehearsal &&
       (isNamed(run) ? !each.isCovered : isBackedUp(each)),
   );
-  if (sources.length === 0) throw new AppError('not-found', 'there is no volume to rehearse');
+  if (sources.length === 0)
+    throw new AppError('not-found', 'there is no volume to rehearse, apart from any with skip_rehearsal');
 
   const partOf = ({ row }: Source): Part => ({
     key: `rehearse ${row.ID}`,

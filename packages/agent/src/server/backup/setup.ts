@@ -77,10 +77,11 @@ export async function setUpBackups(
     if (now?.KeyID !== before?.KeyID || now?.URL !== before?.URL || now?.Epoch !== before?.Epoch)
       throw new AppError('conflict', 'the backup target was changed at the same time: try again');
     if (held) keepHeldRecords(tx, held, isSame);
-    // A task that needs a network to start could otherwise never end its alert.
     if (setup.RehearsalInterval === 0)
-      for (const row of [...tx.list('backupSources')].filter(({ RehearsalError }) => RehearsalError))
-        updateBackupSource(tx, row, () => ({ RehearsalError: '' }));
+      for (const row of [...tx.list('backupSources')].filter(
+        (each) => each.RehearsalError || each.RehearsalObstacle,
+      ))
+        updateBackupSource(tx, row, () => ({ RehearsalError: '', RehearsalObstacle: '' }));
     const SupersededMs = isGiven ? 0 : (now?.SupersededMs ?? 0);
     tx.put('backupSettings', {
       ...settings,

@@ -22,7 +22,7 @@ import type { BackupContext } from '../backup/context.ts';
 import { deferredDump, dueDumpAction } from '../backup/deferred-dump.ts';
 import { isConnectionLost } from '../backup/node-order.ts';
 import { attend, awaitWork, type BackupKind, coverageOf, replacePermissions } from '../backup/operation.ts';
-import { rehearsal } from '../backup/rehearsal.ts';
+import { rehearsal, rehearsalLock } from '../backup/rehearsal.ts';
 import { repositoryCheck } from '../backup/repositories.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { startOperation } from '../operations/start.ts';
@@ -90,7 +90,7 @@ export const volumeRestore: typeof volumeMove = {
   undo: onNodes(async (run) => {
     await undoSwitch(run);
     await returnToReplacedData(run, (tx, request, stamp) =>
-      startRelocation(tx, { ...request, context: run.context, by: null }, stamp),
+      startRelocation(tx, { ...request, context: run.context, by: null, isReturn: true }, stamp),
     );
   }),
   onEnd: (tx, ended, { nowMs }) => {
@@ -117,13 +117,14 @@ interface RelocationRequest {
   /** The ID of a backup or kept copy, or `empty`. A move has none. */
   readonly backup?: string;
   readonly cloneOf?: string;
+  readonly isReturn?: boolean;
   readonly by: Principal | OperationRow | null;
 }
 
 /** Starts a restore or move. @throws AppError if no node suits, or another one is under way */
 export function startRelocation(
   tx: Tx,
-  { context, sources, wanted, backup = '', cloneOf = '', by }: RelocationRequest,
+  { context, sources, wanted, backup = '', cloneOf = '', isReturn = false, by }: RelocationRequest,
   stamp: Stamp,
 ): Operation {
   const isMove = backup === '';
@@ -161,10 +162,17 @@ export function startRelocation(
     kind: isMove ? volumeMove : volumeRestore,
     namespace: Listing.Namespace,
     description: backupOperationText(Listing),
-    locks: locked.map(({ ID }) => volumeLock(ID)),
+    locks: locked.flatMap(({ ID }) => [volumeLock(ID), rehearsalLock(ID)]),
     // A release may be waiting for a member that the servers rebuild.
     volumes: { TakesVolumes: rows.map(({ Name }) => withoutReplicaIndex(Name)), Overtakes: by === null },
-    args: { Listing, IsAnyNode: wanted === '', CloneOf: cloneOf, Seeds: seeds, AwaitsServices },
+    args: {
+      Listing,
+      IsAnyNode: wanted === '',
+      CloneOf: cloneOf,
+      Seeds: seeds,
+      AwaitsServices,
+      IsReturn: isReturn,
+    },
     by,
   };
   for (const { ID } of displaced) cancelOperation(tx, ID, `it gave way to the ${request.description}`);
@@ -187,7 +195,7 @@ export function resumeDeferredDump(tx: Tx, id: string, stamp: Stamp): void {
     kind: volumeRestore,
     namespace: row.Namespace,
     description: backupOperationText(Listing),
-    locks: [volumeLock(id)],
+    locks: [volumeLock(id), rehearsalLock(id)],
     volumes: { TakesVolumes: [withoutReplicaIndex(row.Name)], Overtakes: true },
     args,
     by: null,

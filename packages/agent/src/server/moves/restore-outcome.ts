@@ -24,9 +24,14 @@ export function recordRestore(
   const { Backup, VolumeIDs } = Args.Listing;
   const Duration = Math.max(0, Date.parse(Ended) - Math.round(Data.BeganMs ?? Date.parse(Created))) * 1e6;
   const LastRestore = { Backup, Time: Ended, Duration, IsRehearsal: false };
-  for (const { row } of storedSources(tx, VolumeIDs ?? []))
-    if (!row.AwaitsDump && row.Backups.some(({ ID }) => ID === Backup))
-      updateBackupSource(tx, keeperOf(tx, row), () => ({ LastRestore }));
+  for (const { row } of storedSources(tx, VolumeIDs ?? [])) {
+    const at = row.Backups.findIndex(({ ID }) => ID === Backup);
+    if (row.AwaitsDump || at < 0) continue;
+    updateBackupSource(tx, keeperOf(tx, row), ({ RehearsedMs = 0 }) => {
+      const wasNewerRehearsed = row.Backups.slice(0, at).some(({ Time }) => Date.parse(Time) <= RehearsedMs);
+      return { LastRestore, ...(!wasNewerRehearsed && { RehearsalError: '', RehearsalObstacle: '' }) };
+    });
+  }
 }
 
 /** Restores the kept copy of a volume that was emptied for a dump in vain. @throws AppError if that fails too */

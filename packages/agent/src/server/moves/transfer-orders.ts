@@ -44,6 +44,7 @@ export class TransferOrders {
   /** Stages as much as can be while the tasks run, unless an earlier leader has. */
   async stageAhead(): Promise<void> {
     if (['ahead', 'staged'].includes((await this.ask('status')).Stage)) return;
+    if (this.#run.args.IsReturn && (await this.#stageKept())) return;
     await this.#stage(this.transfer.From?.CopyID === '' ? 'ahead' : 'all').catch(unlessStale);
   }
 
@@ -72,7 +73,9 @@ export class TransferOrders {
 
   /** Waits until the destination has the whole dump on its disk. */
   async fetchDump(): Promise<NodeOrder> {
-    this.#dump ??= await this.#start({ Action: 'load', ...this.#backup() });
+    // After the switch, a refusal would leave the dump without any way to be restored.
+    const ProtectsOthers = this.#run.stored().Data.Phase !== 'switched';
+    this.#dump ??= await this.#start({ Action: 'load', ProtectsOthers, ...this.#backup() });
     await this.#dump.until('staged');
     return this.#dump;
   }
@@ -86,6 +89,18 @@ export class TransferOrders {
   [Symbol.dispose](): void {
     this.#receiving?.[Symbol.dispose]();
     this.#dump?.[Symbol.dispose]();
+  }
+
+  /** This needs no free space, which the failed load may have used up. Returns false if the node is too old for it. */
+  async #stageKept(): Promise<boolean> {
+    try {
+      using order = await this.#start({ Action: 'stage-kept', Backup: 'kept', ...this.transfer.From });
+      await order.until('done');
+      return true;
+    } catch (error) {
+      if (AppError.from(error).code === 'unsupported') return false;
+      throw error;
+    }
   }
 
   async #stage(Pass: string): Promise<void> {

@@ -33,6 +33,8 @@ export interface RelocationArgs {
   readonly Seeds?: boolean;
   /** Whether it only loads a deferred dump. */
   readonly IsDeferred?: boolean;
+  /** Whether it brings a kept copy back after a failed load, whose remains need not be kept. */
+  readonly IsReturn?: boolean;
   /** Whether it prepares the destination for the volumes' services, and ends when they are ready. */
   readonly AwaitsServices?: boolean;
 }
@@ -200,6 +202,7 @@ export function recordSwitch(
       IsIncomplete: false,
     }));
   recordKeptPath(tx, transfer, result.KeptPath);
+  if (result.TookCopy) recordKeptPath(tx, { ...transfer, CopyID: args.Listing.Backup }, '');
   updateBackupSource(tx, row, ({ Copies }) => ({
     Kind,
     NodeID: Kind === 'host' ? '' : NodeID,

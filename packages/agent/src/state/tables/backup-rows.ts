@@ -51,7 +51,7 @@ export interface RecordedBackup extends BackupEntry {
 }
 
 /** How a volume is backed up. */
-export type BackupPolicy = Pick<TaskBackup, 'Mode' | 'MaxPause' | 'Interval' | 'MayShrink'>;
+export type BackupPolicy = Pick<TaskBackup, 'Mode' | 'MaxPause' | 'Interval' | 'MayShrink' | 'SkipRehearsal'>;
 
 /** The record of a volume of any kind, or of the cluster state: its place, generation, backup policy and backups. */
 export interface BackupSourceRow {
@@ -104,6 +104,8 @@ export interface BackupSourceRow {
   readonly LastRestore?: RestoreRecord;
   readonly RehearsalError?: string;
   readonly RehearsalObstacle?: string;
+  /** Why its recipe may not restore its newest dump. */
+  readonly RecipeProblem?: string;
   /** When its last rehearsal was started, in Unix milliseconds. */
   readonly RehearsedMs?: number;
   /** When a move or restore last put its data in place, in Unix milliseconds. */

@@ -82,7 +82,8 @@ for (const policy of [{ Mode: 'freeze' }, { Mode: 'dump', DumpCommand: ['dump'],
     await scene.pass(10_000);
     const [order] = scene.orders('rehearse');
     const { Repository } = await scene.source(id);
-    const isStored = () => scene.restic.repositories.get(Repository)?.snapshots.some((each) => each.id === order?.Backup);
+    const isStored = () =>
+      scene.restic.repositories.get(Repository)?.snapshots.some((each) => each.id === order?.Backup);
 
     for (let round = 0; round < 2; round++) await scene.backUp();
     assert.deepEqual([open(), isStored()], [['backup-rehearsal'], true]);

@@ -186,7 +186,11 @@ export class Machine {
     const stage = this.stages.get(StageID);
     const isCommitted = stage?.state === 'committed';
     if (Action === 'stage-kept')
-      this.stages.set(StageID, { state: 'staged', contents: must(this.disk.get(CopyID), 'copy'), kept: CopyID });
+      this.stages.set(StageID, {
+        state: 'staged',
+        contents: must(this.disk.get(CopyID), 'copy'),
+        kept: CopyID,
+      });
     if (Action === 'commit' && !isCommitted) {
       assert.ok(stage?.state === 'staged');
       if (stage.kept) this.disk.delete(stage.kept);
@@ -263,7 +267,15 @@ export class Machine {
     }
     await this.after(order);
     const Bytes = this.disk.get(ID)?.length ?? 0;
-    const Results = [api.make(api.BackupOrderResult, { ...result, Bytes, Problem: this.problem, VolumeID: ID, Mode: order.Mode })];
+    const Results = [
+      api.make(api.BackupOrderResult, {
+        ...result,
+        Bytes,
+        Problem: this.problem,
+        VolumeID: ID,
+        Mode: order.Mode,
+      }),
+    ];
     yield { Signal: 'done', Results };
   }
 }

@@ -551,7 +551,8 @@ test('a node of 0.5.0 returns to the data from before by copying it', async (t) 
   host().disk.set(VolumeID, 'later rows');
   host().rejectsDump = true;
   host().before = async ({ Action }) => {
-    if (Action === 'stage-kept') throw new AppError('unsupported', 'this node does not know the backup action');
+    if (Action === 'stage-kept')
+      throw new AppError('unsupported', 'this node does not know the backup action');
   };
   await ends(restore(), 'failed');
   assert.deepEqual(contents(), ['later rows']);
@@ -582,7 +583,11 @@ test('only the restore of a running job protects a database on another volume', 
   await ends(down());
   await ends(restore());
   await ends(up('one'));
-  assert.deepEqual([Boolean(scene.orders('load').at(-1)?.ProtectsOthers), contents()], [false, ['loaded rows']]);
+  await scene.pass(10_000);
+  assert.deepEqual(
+    [Boolean(scene.orders('load').at(-1)?.ProtectsOthers), contents()],
+    [false, ['loaded rows']],
+  );
 });
 
 test('a dump that its recipe may not restore succeeds, with a warning and an issue', async (t) => {
@@ -591,7 +596,7 @@ test('a dump that its recipe may not restore succeeds, with a warning and an iss
   const backup = scene.startBackup(VolumeID);
   await ends(backup);
   assert.match((await read(backup)).Log?.find(({ IsWarning }) => IsWarning)?.Text ?? '', /TimescaleDB/);
-  assert.deepEqual(await scene.attention(), ['medium backup-wrong-recipe shop--data']);
+  assert.deepEqual(await scene.attention(), ['medium backup-wrong-recipe default/shop--data']);
 
   host().problem = '';
   await scene.backUp();

@@ -521,6 +521,8 @@ job "everything" {
           interval      = "10m"
           stall_timeout = "30m"
           may_shrink    = true
+
+          skip_rehearsal = true
         }
       }
 

@@ -73,7 +73,7 @@ export class ScratchContainers implements ScratchTasks {
     const original = await engine.read(Original, 'GET', `/containers/${containerOf(id)}/json`, call);
     const data = join(request.directory, 'volume');
     await mkdir(this.#secrets, { mode: 0o700 });
-    const { emptied, ...mounts } = await this.#mountsOf(original, { ...request, paths, data });
+    const mounts = await this.#mountsOf(original, { ...request, paths, data });
 
     const Memory = Math.min(Number(original.HostConfig?.['Memory']) || Infinity, request.memoryLimitBytes);
     const copy = await containers.createAs(this.#name, {
@@ -99,7 +99,7 @@ export class ScratchContainers implements ScratchTasks {
     await chmod(data, mode);
     await engine.call('POST', `/containers/${copy}/start`, call);
     return {
-      emptied,
+      hasLessMemory: Memory === request.memoryLimitBytes,
       exec: (command) => openExec(copy, launchedExec(command), this.#deps),
       status: () => this.#status(copy),
     };
@@ -112,8 +112,14 @@ export class ScratchContainers implements ScratchTasks {
 
   async #mountsOf(
     original: Original,
-    { paths, volume, directory, data }: ScratchRequest & { readonly paths: TaskPaths; readonly data: string },
-  ): Promise<{ Mounts: object[]; Binds: string[]; emptied: string[] }> {
+    {
+      paths,
+      volume,
+      directory,
+      data,
+      guardSpace,
+    }: ScratchRequest & { readonly paths: TaskPaths; readonly data: string },
+  ): Promise<{ Mounts: object[]; Binds: string[] }> {
     const allocDir = dirname(paths.sharedDir);
     // An operator's links are followed, but not those that a task could have made.
     const resolve = async (path: string): Promise<string> =>
@@ -123,7 +129,6 @@ export class ScratchContainers implements ScratchTasks {
 
     const Mounts: object[] = [];
     const Binds: string[] = [];
-    const emptied: string[] = [];
     for (const [at, { Type, Name, Source, Destination: Target, RW }] of (original.Mounts ?? []).entries()) {
       if (Type === 'tmpfs') Mounts.push({ Type, Target });
       else if ((await resolve(Source)) === (await realpath(volume)))
@@ -132,12 +137,12 @@ export class ScratchContainers implements ScratchTasks {
       else {
         const isSecret = isWithin(Source, paths.secretsDir) || isWithin(paths.secretsDir, Source);
         const copy = join(isSecret ? this.#secrets : directory, `mount-${at}`);
-        if (!(await copyMount(await resolve(Source), copy, await resolve(paths.logDir))))
-          emptied.push(Target);
+        const requireSpace = await guardSpace(dirname(copy));
+        await copyMount(await resolve(Source), copy, { skipped: await resolve(paths.logDir), requireSpace });
         if (existsSync(copy)) Binds.push(`${copy}:${Target}:z,${RW && !isSecret ? 'rw' : 'ro'}`);
       }
     }
-    return { Mounts, Binds, emptied };
+    return { Mounts, Binds };
   }
 
   async #status(copy: string): ReturnType<ScratchTask['status']> {

@@ -12,51 +12,39 @@ import {
   open,
   opendir,
   readlink,
-  rm,
   symlink,
-  writeFile,
 } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError } from '#base';
 
-/** Maximum size in bytes of a mount that is copied for a rehearsal. A larger one is empty there. */
-const maxCopiedMountBytes = 268_435_456;
-/** Bytes that each file counts at least, which limits their number. */
-const entryBytes = 32_768;
 /** Linux's `O_PATH`, with which opening a device or a pipe has no effect. */
 const pathOnly = 0o10000000;
 
 interface Copying {
   /** A directory whose contents are left out. */
   readonly skipped: string;
-  leftBytes: number;
+  readonly requireSpace: (bytes: number) => Promise<void>;
 }
 
-/** Copies a mount's source, whose path must have no links. Returns false if it is too large, and the copy empty. */
-export async function copyMount(source: string, to: string, skipped: string): Promise<boolean> {
+/** Copies a mount's source, whose path must have no links. */
+export async function copyMount(source: string, to: string, copying: Copying): Promise<void> {
   await using handle = await open(source, pathOnly);
   const opened = `/proc/self/fd/${handle.fd}`;
   if ((await readlink(opened)) !== source)
     throw new AppError('denied', `${source} leads through a symbolic link, so it is not copied`);
 
-  const copying = { skipped, leftBytes: maxCopiedMountBytes };
   await copyOpened(handle, to, copying);
-  if (copying.leftBytes >= 0) return true;
-
-  await rm(to, { recursive: true });
-  await copyOpened(handle, to, copying);
-  return false;
 }
 
 async function copyOpened(handle: FileHandle, to: string, copying: Copying): Promise<void> {
   const from = `/proc/self/fd/${handle.fd}`;
   const stats = await handle.stat();
-  copying.leftBytes -= Math.max(entryBytes, stats.size);
+  await copying.requireSpace(stats.size);
 
   if (stats.isDirectory()) {
     await mkdir(to);
     if ((await readlink(from)) !== copying.skipped) await copyEntries(from, to, copying);
-  } else if (stats.isFile()) await (copying.leftBytes < 0 ? writeFile(to, '') : copyFile(from, to));
+  } else if (stats.isFile()) await copyFile(from, to);
   else return;
 
   await chown(to, stats.uid, stats.gid);
@@ -67,7 +55,6 @@ async function copyEntries(from: string, to: string, copying: Copying): Promise<
   // A name that is listed twice must not be written through the link that it was at first.
   const seen = new Set<string>();
   for await (const { name } of await opendir(from)) {
-    if (copying.leftBytes < 0) return;
     if (seen.has(name)) continue;
     seen.add(name);
 

@@ -63,6 +63,7 @@ export function backupIssues(state: StateReader): readonly Issue[] {
     ...kept,
     ...unloaded,
     ...withoutBlock(state, all),
+    ...volumes.filter(({ row }) => row.RecipeProblem).map(wrongRecipe),
     ...volumes.flatMap((source) => rehearsalIssues(source, settings)),
     ...[sourceOf(state, stateSourceRow(state)), ...volumes].flatMap((source) =>
       issuesOf(state, source, settings),
@@ -70,8 +71,8 @@ export function backupIssues(state: StateReader): readonly Issue[] {
   ];
 }
 
-/** The error may quote data, so it stays out of notifications. */
-function rehearsalIssues({ row }: Source, { RehearsalInterval }: BackupSettingsRow): Issue[] {
+/** A rehearsal's error may name files, so it stays out of notifications. */
+function rehearsalIssues({ row, policy }: Source, { RehearsalInterval }: BackupSettingsRow): Issue[] {
   const label = labelOf(asBackedUp(row));
   const argument = `-namespace=${row.Namespace} ${shellQuote(row.ID.slice(0, 8))}`;
   const failed: Issue = {
@@ -83,17 +84,31 @@ function rehearsalIssues({ row }: Source, { RehearsalInterval }: BackupSettingsR
     name: row.Name,
     what: `The backup of ${label} could not be restored in a rehearsal`,
     why: `"serai backup list ${argument}" shows the error`,
-    next: 'fix the cause, back it up, and rehearse again',
+    next: 'fix the cause, back it up, and rehearse again. If it restores only with a network, set skip_rehearsal in its backup policy',
     command: `serai backup verify -rehearse ${argument}`,
     sinceMs: row.RehearsedMs ?? 0,
   };
+  if (policy.SkipRehearsal) return [];
   if (row.RehearsalError) return [failed];
   if (!row.RehearsalObstacle || !RehearsalInterval) return [];
 
   const what = `The restore of ${label} was not rehearsed`;
-  const next = 'remove the obstacle and rehearse again, or try a restore on another machine';
+  const next = 'remove the obstacle and rehearse again, or set skip_rehearsal in its backup policy';
   return [{ ...failed, kind: 'backup-unrehearsed', severity: 'low', what, why: row.RehearsalObstacle, next }];
 }
+
+const wrongRecipe = ({ row }: Source): Issue => ({
+  kind: 'backup-wrong-recipe',
+  severity: 'medium',
+  object: 'backup',
+  namespace: row.Namespace,
+  id: row.ID,
+  name: row.Name,
+  what: `The recipe of ${labelOf(asBackedUp(row))} does not suit its database`,
+  why: row.RecipeProblem ?? '',
+  next: 'change its backup policy, then back it up',
+  sinceMs: 0,
+});
 
 const superseded = (sinceMs: number): Issue => ({
   kind: 'cluster-superseded',

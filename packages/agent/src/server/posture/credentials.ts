@@ -125,7 +125,13 @@ function* tokens(state: StateReader, nowMs: number): Generator<Credential> {
       sinceMs: Date.parse(RotateTime ?? CreateTime),
       command: `serai acl token rotate ${AccessorID}`,
     };
-    if (RotatesOnRenewal) yield { kind: 'Self-rotating tokens', nextMs: renewals.get(AccessorID), ...common };
+    if (RotatesOnRenewal)
+      yield {
+        kind: 'Self-rotating tokens',
+        nextMs: renewals.get(AccessorID),
+        ...common,
+        command: 'any command of its context, once it is due',
+      };
     else yield { kind: Type === 'management' ? 'Management tokens' : 'Client tokens', ...common };
   }
 

@@ -9,6 +9,7 @@ import { type Api, connect } from '../../connection/api.ts';
 import { findTokenAccessorId } from '../../connection/find-acl.ts';
 import { apiSettings } from '../../connection/settings.ts';
 import { readContextFile, replaceSavedToken } from '../../context/saved-context.ts';
+import { withTokenLock } from '../../context/token-lock.ts';
 import { attempting } from '../../failure.ts';
 import { confirmLoss, guardFlags } from '../../guard.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
@@ -64,8 +65,10 @@ after that, so an interrupted rotation locks nobody out: run it again.`,
     await confirmLoss(context, Warnings ?? [], flags.bool('yes') || flags.bool('force'));
 
     for (const [path, old] of files) {
-      if (!(await replaceSavedToken(path, old, new Secret(token.SecretID))))
-        throw new AppError('conflict', `another command has changed ${path} meanwhile: try again`);
+      await withTokenLock(path, clock, async () => {
+        if (!(await replaceSavedToken(path, old, new Secret(token.SecretID))))
+          throw new AppError('conflict', `another command has changed ${path} meanwhile: try again`);
+      });
       ui.warn(`==> Saved the new secret in ${path}`);
     }
     if (!(await printData(context, flags, { value: token, schema: schemaOf(routes.aclTokens.rotate) })))

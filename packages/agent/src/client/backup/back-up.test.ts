@@ -22,7 +22,7 @@ import { allocVolumeUses, recipeCommands } from '#model';
 import { mockAlloc, mockJob, mockTask, mockTaskGroup, VirtualClock } from '#testing';
 import { VolumeGate } from '../volumes/volume-gate.ts';
 import { backUpVolumes } from './back-up.ts';
-import { loadDump } from './dump.ts';
+import { loadDump, quotedOutput } from './dump.ts';
 import { type BackedUpAlloc, tasksUsing } from './volume-tasks.ts';
 
 const volume = { ...make(OrderedVolume, { ID: 'v', Kind: 'host', Name: 'data' }), path: '/v' };
@@ -362,4 +362,10 @@ test('preparing the next backup never fails a complete one', async () => {
     };
     assert.equal((await backUp())[0]?.Backup, 'snapshot');
   }
+});
+
+test("a command's output is quoted without the rows that PostgreSQL prints", () => {
+  const output =
+    'ERROR:  violated\nDETAIL:  Failing row contains (ann).\nCONTEXT:  COPY orders, line 1: "ann"\n';
+  assert.equal(quotedOutput(new Writer(), output), 'ERROR: violated');
 });

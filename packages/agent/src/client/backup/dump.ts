@@ -44,6 +44,8 @@ export interface DumpTask extends Pick<VolumeTask, 'block'> {
 export const quotedOutput = (task: DumpTask['task'], output: string): string =>
   task
     .redact(output)
+    // PostgreSQL quotes rows in these lines, and viewers can read errors and events.
+    .replace(/^(DETAIL|CONTEXT): .*/gm, '')
     .replace(/[\s\p{Cc}]+/gu, ' ')
     .trim()
     .slice(-quotedErrorLength)

@@ -51,10 +51,10 @@ test('every route that has its own parameters or supports blocking queries is in
   );
   assert.deepEqual(
     // `client.apply-meta` takes the same parameters as the GET route with the same path.
-    // The only parameter of `acl-tokens.create` is Serai's own.
+    // The parameters of these token routes are Serai's own.
     missing
       .map(({ name }) => name)
-      .filter((name) => !['client.apply-meta', 'acl-tokens.create'].includes(name)),
+      .filter((name) => !['client.apply-meta', 'acl-tokens.create', 'acl-tokens.rotate'].includes(name)),
     [],
   );
 });

@@ -143,6 +143,7 @@ const valid: Readonly<Record<string, { readonly query?: string; readonly body?: 
   'acl-policies.put': { body: { Name: 'x1' } },
   'acl-tokens.create': { body: { Type: 'management' } },
   'acl-tokens.put': { body: { AccessorID: 'x1' } },
+  'acl-tokens.finish-rotation': { body: { SecretID: 'secret' } },
   'acl.check': { body: { Rules: 'node { policy = "read" }' } },
   'acl.may': { body: { Actions: ['read-job'] } },
   'acl-sessions.create': { body: { SecretID: 'secret' } },

@@ -97,7 +97,9 @@ export const projectRoutes = routeGroup('project', {
   run: route({
     by: Project_Run,
     path: '/v1/project/:id/run',
-    request: sparseBody(struct('', { Run: ServiceRun, Job: ptr(JobSpec), Items: map(str) })),
+    request: sparseBody(
+      struct('', { Run: ServiceRun, Job: ptr(JobSpec), Items: map(str), Spans: ReleaseOptions.fields.Spans }),
+    ),
     response: json(Project_Run.reply),
     security: { bodyLimitBytes: jobBodyBytes, rate: 'expensive', audit: 'critical' },
   }),

@@ -95,6 +95,7 @@ export const Project_Run = method('Project.Run', writes(allOf('submit-job', 'rea
     Run: ServiceRun,
     Job: ptr(Job),
     Items: map(str),
+    Spans: ReleaseOptions.fields.Spans,
     ...writeRequest,
   }),
   reply: struct('ProjectRunResponse', {

@@ -160,8 +160,11 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
 
 function markLabelFiles({ services }: ComposeFile, files: ComposeProjectFiles, marks: Marks): void {
   const mark = marks.at('services.*.label_file');
-  for (const path of new Set(Object.values(services).flatMap((each) => stringList(each['label_file']))))
-    files.envFile(path, false, { earlier: {}, mark });
+  for (const service of Object.values(services)) {
+    const earlier: Record<string, string> = {};
+    for (const path of stringList(service['label_file']))
+      Object.assign(earlier, files.envFile(path, false, { earlier, mark }));
+  }
 }
 
 /** Returns the variables that services take by their name alone, as in `environment: [TOKEN]`. */

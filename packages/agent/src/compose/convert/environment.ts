@@ -85,7 +85,11 @@ export class ServiceEnvironment {
   /** Whether the running task has a word in plain text. Concealing it would restart the service. */
   #isReleased(word: string): boolean {
     const { earlier, serviceName } = this.#context;
-    return JSON.stringify(earlier?.get(serviceName)?.task ?? {}).includes(JSON.stringify(word));
+    const task = JSON.stringify(earlier?.get(serviceName)?.task ?? {});
+    const escaped = ['$', `\${${dollarVariable}}`, '$$'].map((dollar) =>
+      word.replace(/\$(?=\{)/g, () => dollar),
+    );
+    return escaped.some((each) => task.includes(JSON.stringify(each)));
   }
 
   /** The client expands a check twice. Only the last pass has a template's variables, so the `$` must be one of those. */

@@ -85,12 +85,18 @@ export function itemSpans(
 /** Reads a service's variables with marks in its env files. An unset name there may be part of a password. */
 function markedVariables(section: YamlMapping, { files, marks }: Tracing): Map<string, string> {
   const marker = marks.at('services.*.environment');
-  const mark: typeof marker = (use) => use.text && (marker?.(use) ?? use.text);
-  return serviceVariables(section, {
-    ...files,
-    envFile: (path, isRaw, scope) => files.envFile(path, isRaw, { earlier: {}, ...scope, mark }),
-    remark: () => undefined,
-  });
+  const mark: typeof marker = (use) =>
+    use.text === '' && files.variable(use.name) === undefined ? '' : (marker?.(use) ?? use.text);
+  try {
+    return serviceVariables(section, {
+      ...files,
+      envFile: (path, isRaw, scope) => files.envFile(path, isRaw, { earlier: {}, ...scope, mark }),
+      remark: () => undefined,
+    });
+  } catch {
+    // A file needs a variable whose own name is interpolated, so its lines can't be traced.
+    return new Map();
+  }
 }
 
 /** A name in an env file is that file's own if it has another value elsewhere, and is not from .env. */

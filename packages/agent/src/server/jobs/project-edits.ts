@@ -66,7 +66,10 @@ export function editedKey(
 
   const next = refilled(given, (name, text) => {
     const edit = edits.get(name);
-    return edit?.value ?? (edit?.ofFiles.includes(text) ? text : edit?.ofFiles[0]);
+    const wasSet =
+      values.refilled.has(key) ||
+      values.nameEdits.some((each) => each.Name === name && values.stored.get(each.Key ?? '') === text);
+    return edit?.value ?? (!wasSet || edit?.ofFiles.includes(text) ? text : edit?.ofFiles[0]);
   });
   return next.value === given.value ? key : values.add(item, next.value, next.spans);
 }

@@ -298,3 +298,27 @@ test('a binary secret is listed as such', async (t) => {
     [false, true],
   );
 });
+
+test('after an unset, a rollback returns to the value of its release', async (t) => {
+  const { up, set, write, rollback, reads } = await start(t, 'PW=first');
+  await up({ web: app });
+  write('.env', 'PW=second');
+  await up({ web: app });
+  await set({ PW: 'third' });
+  await set({}, ['PW']);
+  await rollback(1);
+  await reads('first');
+});
+
+test('env and label files that depend on other values are released, and an empty name in them is set', async (t) => {
+  const { up, set, write, reads } = await start(t, 'PW=\nP=APP');
+  write('web.env', 'URL=redis://:$PW@db');
+  await up({ db: app, web: { env_file: 'web.env' } });
+  await set({ PW: 'secret' });
+  await reads('secret', 'redis://:secret@db');
+
+  write('a', 'TEAM=x');
+  write('b', `owner=\${TEAM:?}`);
+  write('web.env', `URL=\${APP_HOST:?}`);
+  await up({ db: app, web: { label_file: ['a', 'b'], env_file: 'web.env', environment: [`\${P}_HOST=db`] } });
+});

@@ -1,9 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
 // Project.Run: runs a Compose service once, as its release or the caller's files define it.
 
-import { allocAddressKeyword, type Job, make, Project_Run, ServiceRun } from '@serai/api';
+import {
+  allocAddressKeyword,
+  type Job,
+  make,
+  Project_Run,
+  type ReleaseOptions,
+  ServiceRun,
+} from '@serai/api';
 import { AppError } from '#base';
 import {
+  admittedSpans,
   attachAttribute,
   bindingsOf,
   handoverAttribute,
@@ -98,8 +106,16 @@ export async function runService(
         unbound,
         new Map([...env.items].map(([name, value]) => [name, values.add(name, value)])),
       );
+      const options = admittedSpans({ Spans: request.Spans ?? null }, converted.items);
       if (given)
-        storeWithValues(context, tx, { given: converted.job, files: converted.items, values, job, store });
+        storeWithValues(context, tx, {
+          given: converted.job,
+          files: converted.items,
+          options,
+          values,
+          job,
+          store,
+        });
       else store(job);
       if (env.items.size > 0 || converted.items.size > 0) values.save(tx);
     },
@@ -159,6 +175,7 @@ function configOf(
 interface RunOfFiles {
   readonly given: Job;
   readonly files: ReadonlyMap<string, string>;
+  readonly options: ReleaseOptions;
   readonly values: ProjectValues;
   readonly job: Job;
   readonly store: (job: Job) => void;
@@ -168,7 +185,7 @@ interface RunOfFiles {
 function storeWithValues(
   context: ProjectContext,
   tx: Tx,
-  { given, files, values, job, store }: RunOfFiles,
+  { given, files, options, values, job, store }: RunOfFiles,
 ): void {
   const current = tx.job(given.Namespace, given.ID);
   if (
@@ -183,7 +200,7 @@ function storeWithValues(
   const supplied = [...bindingsOf(given).keys()].filter(
     (name) => !values.owns(name) && values.stored.has(name),
   );
-  const { keys } = mergeValues(tx, given, { files, values });
+  const { keys } = mergeValues(tx, given, { files, values, options });
   if (!current) {
     const first = withServerFields(
       withCounts(withKeys(given, keys), () => 0),

@@ -83,7 +83,11 @@ export async function prepareRun(context: CommandContext, flags: RunFlags, targe
       `The writable mounts of ${service} keep their released files, which differ from yours: apply those with "serai compose up ${service}"`,
     );
   return {
-    files: { Job: plan.spec, Items: Object.fromEntries(plan.items) },
+    files: {
+      Job: plan.spec,
+      Items: Object.fromEntries(plan.items),
+      Spans: Object.fromEntries(plan.stack.spans),
+    },
     pulls: plan.pulled.some((name) => !plan.optionallyPulled.includes(name)),
   };
 }

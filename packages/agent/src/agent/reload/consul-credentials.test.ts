@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { TLSSocket } from 'node:tls';
-import { must, nullLogger, seededRandom } from '#base';
+import { nullLogger, seededRandom } from '#base';
 import { buildConsul, ConsulAgent } from '#client';
 import type { CompiledConfig } from '#config';
 import type { RpcCaller } from '#rpc';

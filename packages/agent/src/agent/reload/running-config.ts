@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // The configuration that an agent runs with, as opposed to what its files say now.
 
-import { consulCertificateProblem } from '../client-options/consul-options.ts';
 import { type AppError, must } from '#base';
 import type { ExternalConsulOptions } from '#client';
 import type { CompiledConfig } from '#config';
+import { consulCertificateProblem } from '../client-options/consul-options.ts';
 import type { AgentOptions } from '../options.ts';
 import type { PendingChanges, PendingConfig } from '../pending-config.ts';
 import { refusedDowngrades } from '../protections/directory-record.ts';

@@ -2,7 +2,7 @@
 // Atomic, durable file replacement: after a crash or power loss the file has its old or its new content.
 
 import { mkdir, open, rename, rm, stat } from 'node:fs/promises';
-import { dirname, basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { localPlatform } from '../platform.ts';
 import { systemRandom } from '../random.ts';
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // The steps that lock out a stolen machine. Each can be repeated after an interruption.
 
-import { hasReason } from '#rpc';
 import { AppError, must, poll } from '#base';
+import { hasReason } from '#rpc';
 import {
   activeCa,
   type CertSubjectRow,

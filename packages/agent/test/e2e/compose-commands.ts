@@ -149,16 +149,19 @@ describe('projects of one name in two namespaces', { concurrency: true }, () => 
     const compose = `compose -f ${file} -p private`;
     const outside = join(machine.directory, 'outside');
     for (const name of ['private', 'outside']) mkdirSync(join(machine.directory, name));
-    const prepare = `busybox ln -s busybox /bin/tar && busybox install -d -o 1000 -m 700 /own && busybox ln -s ${outside} /own/out`;
+    const prepare = `busybox ln -s busybox /bin/tar && busybox mkdir -m 700 /own && busybox chown 1000 /own && busybox ln -s ${outside} /own/out`;
     machine.file('private/Dockerfile', `FROM serai/test:1\nRUN ${prepare}\nUSER 1000\n`);
     symlinkSync(file, join(machine.directory, 'private/link'));
     await machine.ok(`${compose} up`, { env: a });
 
     await machine.ok(`${compose} cp private/. web:/own`, { env: a });
-    assert.match(await machine.ok(`${compose} exec web ls -l /own`, { env: a }), /Dockerfile.*link -> /s);
+    assert.match(
+      await machine.ok(`${compose} exec web busybox ls -l /own`, { env: a }),
+      /Dockerfile.*link -> /s,
+    );
 
     await machine.ok(`${compose} cp -as-service ${file} web:/dev/shm/file`, { env: a });
-    assert.match(await machine.ok(`${compose} exec web ls -ln /dev/shm/file`, { env: a }), / 1000 /);
+    assert.match(await machine.ok(`${compose} exec web busybox ls -ln /dev/shm/file`, { env: a }), / 1000 /);
 
     const { code } = await machine.serai(`${compose} cp ${file} web:/own/out/file`, { env: a });
     assert.deepEqual([code, readdirSync(outside)], [1, []]);

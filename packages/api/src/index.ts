@@ -36,6 +36,7 @@ export * from './objects/ingress.ts';
 export * from './objects/job.ts';
 export * from './objects/job-overview.ts';
 export * from './objects/log-search.ts';
+export * from './objects/machine.ts';
 export * from './objects/mesh.ts';
 export * from './objects/network.ts';
 export * from './objects/node.ts';

@@ -111,3 +111,26 @@ test('tasks stay private if either the given or the advertised address of the se
   assert.equal(placed([], net, '240.0.0.2', '10.0.0.7').networkInterface, 'eth1');
   assert.equal(placed([], net, '240.0.0.2', '240.0.0.2').networkInterface, undefined);
 });
+
+test('-advertise sets the address of the agent, and leaves its tasks in the private network', () => {
+  const { addresses, ...rest } = network('93.184.216.34', '10.0.0.7');
+  const machine = { ...rest, addresses: addresses.map((each, i) => ({ ...each, name: `eth${i}` })) };
+  for (const towardsServer of [[], ['93.184.216.34']]) {
+    const settings = placed(['-advertise=93.184.216.34'], machine, ...towardsServer);
+    assert.partialDeepStrictEqual(settings, {
+      bind: '0.0.0.0',
+      advertise: '93.184.216.34',
+      networkInterface: 'eth1',
+    });
+  }
+
+  assert.equal(placed(['-advertise=203.0.113.9', '-bind=10.0.0.7']).advertise, '203.0.113.9');
+  assert.equal(placed(['-advertise=2001:DB8:0::1', '-network-interface=eth0']).advertise, '2001:db8::1');
+
+  for (const wrong of ['', '0.0.0.0', '10.0.0.7:4647', 'example.com'])
+    assert.throws(() => placed([`-advertise=${wrong}`]), /-advertise takes the IP address/);
+  assert.throws(
+    () => placed(['-advertise=93.184.216.34', '-bind=10.0.0.7'], machine),
+    /bind address is 10.0.0.7/,
+  );
+});

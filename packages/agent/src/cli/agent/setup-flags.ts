@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The flags that "serai up" and "serai join" share, and the settings that they produce.
 
-import { createServer, isIP } from 'node:net';
+import { createServer, isIP, isIPv6, SocketAddress } from 'node:net';
 import { defaultBridgeSubnet, isContainerInterface, joinHostPort, UsageError } from '#base';
 import type { AgentSettings } from '#bootstrap';
 import {
@@ -30,6 +30,11 @@ export const setupFlags = {
     kind: 'text',
     hint: 'address',
     help: 'Address to listen on. Default: all addresses, or 127.0.0.1 if the machine has no other.',
+  },
+  advertise: {
+    kind: 'text',
+    hint: 'address',
+    help: 'IP address at which other machines reach this agent, also through 1:1 NAT. Task ports stay on the private address. Default: detected.',
   },
   'network-interface': {
     kind: 'text',
@@ -146,7 +151,11 @@ export function settingsFromFlags(
   const alone = isUnspecified(bind) && others.length === 0;
   const named = interfaceOf(flags, network);
   const chosen = named !== '' && isUnspecified(bind) ? `{{ GetInterfaceIP "${named}" }}` : '';
-  const [first = '', ...further] = isUnspecified(bind) ? towardsServer : [bind];
+  const given = advertisedAddress(flags);
+  if (given !== '') requireListener(given, bind, network);
+  // Agents that meet at their public addresses still keep their tasks in a private network.
+  const inCluster = given === '' ? towardsServer : [given, ...towardsServer, ''];
+  const [first = '', ...further] = isUnspecified(bind) ? inCluster : [bind];
   const networkInterface =
     named || [first, ...further].map((own) => clusterInterface(network, own)).find(Boolean) || '';
   const taskInterface =
@@ -163,7 +172,7 @@ export function settingsFromFlags(
     nodePool: flags.text('node-pool') === '' ? '' : word(flags, 'node-pool'),
     bind,
     // The agent advertises a loopback address only if it is configured explicitly.
-    advertise: isLoopback(bind) ? bind : alone ? '127.0.0.1' : chosen,
+    advertise: given || (isLoopback(bind) ? bind : alone ? '127.0.0.1' : chosen),
     ...(networkInterface !== '' && { networkInterface }),
     ...(isIpv6Only && { isIpv6Only }),
     ...(bridgeSubnet !== defaultBridgeSubnet && { bridgeSubnet }),
@@ -185,6 +194,24 @@ function clusterInterface(network: NetworkInfo, own: string): string {
   const ofAgent = own || chooseOwnAddress(network, '', { stored: [] });
   const found = candidates.find(({ address }) => address === ofAgent);
   return found && !isDefault(found) && publicAddresses(network).some(isDefault) ? found.name : '';
+}
+
+/** Validates `-advertise`, and spells it as the interfaces do; empty if it is not set. */
+function advertisedAddress(flags: Flags<'advertise'>): string {
+  if (!flags.has('advertise')) return '';
+  const address = flags.text('advertise');
+  if (isIP(address) === 0 || isUnspecified(address))
+    throw new UsageError(
+      `-advertise takes the IP address at which other machines reach this one, without a port, not ${JSON.stringify(address)}`,
+    );
+  return isIPv6(address) ? new SocketAddress({ address, family: 'ipv6' }).address : address;
+}
+
+/** Rejects an address that can't lead to the bound one. A NAT may translate one that the machine lacks. */
+function requireListener(address: string, bind: string, network: NetworkInfo): void {
+  if (isUnspecified(bind) || bind === address) return;
+  if (isLoopback(bind) || network.addresses.some((each) => each.address === address))
+    throw new UsageError(`the agent cannot advertise ${address}, because its bind address is ${bind}`);
 }
 
 /** Validates `-network-interface`; empty if it is not set. */

@@ -12,12 +12,13 @@ import { BackupTargetSpec, make } from '@serai/api';
 import { Restic } from '#backup';
 import { Secret, systemClock, tarEnd } from '#base';
 import { copyFromBackup } from '#compose';
+import { skipUnlessNightly } from '#testing';
 import { peerProgram } from '../../e2e/stage/peers.ts';
 
 const program = process.env['RESTIC_PROGRAM'] ?? peerProgram('restic');
 process.env['PATH'] = `${dirname(program ?? '')}:${process.env['PATH']}`;
 const skip = !program && 'needs restic';
-const slow = skip || (process.env['SERAI_TEST_FULL'] !== '1' && 'runs with SERAI_TEST_FULL=1');
+const slow = skip || skipUnlessNightly();
 
 /** Backs up a volume that has a link to the directory `host`, or else a dump. */
 async function scene(t: TestContext, isDump = false) {

@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { BackupTargetSpec, hour, make, TaskState } from '@serai/api';
 import { type Clock, systemClock } from '#base';
-import { mockAlloc, mockJob, mockTask, mockTaskGroup } from '#testing';
+import { mockAlloc, mockJob, mockTask, mockTaskGroup, skipUnlessNightly } from '#testing';
 import type { BackedUpAlloc } from '../../../src/client/backup/volume-tasks.ts';
 import { peerProgram } from '../../e2e/stage/peers.ts';
 import { bytesReadBy, mapFile, settle, testNode, skip as unfit } from './node.ts';
@@ -17,7 +17,7 @@ const restic = process.env['RESTIC_PROGRAM'] ?? peerProgram('restic') ?? '';
 const sftpServer = '/usr/lib/openssh/sftp-server';
 const skip = unfit || (!(restic && fs.existsSync(sftpServer)) && 'needs restic and an SFTP server');
 const largeBytes = 64 * 2 ** 20;
-const slow = skip || (process.env['SERAI_TEST_FULL'] !== '1' && 'runs with SERAI_TEST_FULL=1');
+const slow = skip || skipUnlessNightly();
 
 /** A node with a writer whose cgroup is a plain file. Its `ssh` starts an SFTP server directly. */
 function scene(t: TestContext, clock: Clock = systemClock) {

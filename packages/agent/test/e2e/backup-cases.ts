@@ -283,6 +283,20 @@ async function hangDump({ shop }: Scene): Promise<void> {
   assert.deepEqual(containers(), before);
 }
 
+async function failDump({ shop }: Scene): Promise<void> {
+  const block = `backup {
+    dump_command    = ["sh", "-c", "echo row-$((6 * 7)) >&2; exit 3"]
+    restore_command = ["cat"]
+  }`;
+  await machine.ok(`job run ${machine.file('shop.nomad.hcl', job('host', block))}`, shop);
+  const { stdout, stderr } = await machine.serai('backup run orders', shop);
+  const [, alloc, path] =
+    /code 3: "serai alloc fs (\S+ \S+) (\S+)"/.exec(stdout + stderr) ?? assert.fail(stderr);
+
+  assert.doesNotMatch(stdout + stderr + (await machine.ok(`alloc status -json ${alloc}`)), /row-42/);
+  assert.match(await machine.ok(`alloc fs ${alloc} ${path}`), /row-42/);
+}
+
 async function rehearse({ shop, orders }: Scene): Promise<void> {
   const before = daemon.docker('ps', '-aq');
   // The task's copy writes to its own `db`, so the dump that checks the result reads what was loaded.
@@ -365,6 +379,7 @@ const steps: readonly (readonly [name: string, run: (scene: Scene) => Promise<vo
   ['a task thaws when the agent is killed, and earlier backups stay whole', killWhileFrozen],
   ['a wrong key changes nothing, and the right one also opens a new SFTP target', changeToSftp],
   ['a new policy restarts nothing, and a hung dump fails and is killed', hangDump],
+  ["a failed dump's output is only in the file that its error names", failDump],
   ['a rehearsal loads a dump into a copy of its task', rehearse],
   ['tasks can be stopped or dumped instead of frozen', stopAndDump, true],
   ["the guide's block restores a whole PostgreSQL server", () => dumpAndRestorePostgres(machine), true],

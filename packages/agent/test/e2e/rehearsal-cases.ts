@@ -73,10 +73,11 @@ function up(settings: Parameters<typeof composeFile>[0] = {}): Promise<string> {
   return machine.ok('compose up', { env: { PASSWORD: 'a-long-password' } });
 }
 
-async function fails(line: string, pattern: RegExp, as: object = tenant): Promise<void> {
+async function fails(line: string, pattern: RegExp, as: object = tenant): Promise<string> {
   const { code, stdout, stderr } = await machine.serai(line, as);
   assert.match(stdout + stderr, pattern);
   assert.equal(code, 1, line);
+  return stdout + stderr;
 }
 
 const leftovers = (): string =>
@@ -88,13 +89,18 @@ const leftovers = (): string =>
 const production = (): string =>
   sql('SELECT pg_postmaster_start_time(), array_agg(oid ORDER BY oid) FROM pg_database');
 
+/** Appends the output that a message refers to. */
+async function withOutput(message: string): Promise<string> {
+  const command = /"serai (alloc fs .*?)"/.exec(message)?.[1];
+  return message + (command ? await machine.ok(command) : '');
+}
+
 async function assertAlerted(pattern: RegExp): Promise<void> {
   const before = production();
   await fails(rehearse, /could not be restored/);
   assert.match((await machine.serai('attention')).stdout, /shop--data could not be restored/);
   const listed = await machine.ok('backup list shop--data', tenant);
-  const alloc = /events of allocation (\w+)/.exec(listed)?.[1];
-  assert.match(alloc ? await machine.ok(`alloc status ${alloc}`) : listed, pattern);
+  assert.match(await withOutput(listed), pattern);
   assert.doesNotMatch(listed, /Failing row|no seed file/);
   assert.deepEqual([production(), leftovers()], [before, '']);
 }
@@ -150,7 +156,7 @@ test("MariaDB's routines and trigger work after a restore", async () => {
 test('an image that no longer starts on an empty volume is alerted', async (t) => {
   setInitScript('echo no seed file >&2; exit 7');
   t.after(() => setInitScript(''));
-  await assertAlerted(/exited with code 7 on an empty volume.*no seed file/);
+  await assertAlerted(/exited with code 7 on an empty volume.*no seed file/s);
 });
 
 test('an extension that the image lacks is alerted, and TimescaleDB already by the backup', async (t) => {
@@ -172,7 +178,9 @@ test('a row that breaks its constraint is alerted, and its restore returns to th
   await assertAlerted(/violates check constraint/);
 
   sql('INSERT INTO orders VALUES (43)');
-  await fails('volume restore -yes shop--data', /data from before is back.*violates check constraint/s, {});
+  const printed = await fails('volume restore -yes shop--data', /data from before is back/, {});
+  assert.doesNotMatch(printed, /violates/);
+  assert.match(await withOutput(printed), /violates check constraint.*Failing row/s);
   assert.equal(sql('TABLE orders'), '42\n43');
 });
 

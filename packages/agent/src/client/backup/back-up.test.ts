@@ -22,7 +22,7 @@ import { allocVolumeUses, recipeCommands } from '#model';
 import { mockAlloc, mockJob, mockTask, mockTaskGroup, VirtualClock } from '#testing';
 import { VolumeGate } from '../volumes/volume-gate.ts';
 import { backUpVolumes } from './back-up.ts';
-import { loadDump, quotedOutput } from './dump.ts';
+import { loadDump } from './dump.ts';
 import { type BackedUpAlloc, tasksUsing } from './volume-tasks.ts';
 
 const volume = { ...make(OrderedVolume, { ID: 'v', Kind: 'host', Name: 'data' }), path: '/v' };
@@ -49,7 +49,15 @@ class Writer {
     this.steps.push('stop');
     this.isRunning = false;
   }
-  addEvent(): void {}
+  readonly events: unknown[] = [];
+  addEvent(event: unknown): void {
+    this.events.push(event);
+  }
+  saved = '';
+  async saveOutput(name: string, output: string): Promise<string> {
+    this.saved = output;
+    return `see ${name}.txt`;
+  }
   startScratch(): never {
     assert.fail('a backup starts no copy');
   }
@@ -281,11 +289,10 @@ async function load(exitCodeOf: (input: string, runs: number) => number, { isRun
   const steps: string[] = [];
   const outcomes: string[] = [];
   task.isRunning = isRunning;
-  task.redact = (message) => message.replaceAll('hunter2', '[redacted]');
   task.exec = async () => {
     const [stdin, stderr] = [new PassThrough(), new PassThrough()];
     const ended = text(stdin).then((input) => {
-      stderr.emit('data', Buffer.from('ERROR:  no role\nhunter2\n'));
+      stderr.emit('data', Buffer.from('Duplicate entry ann@example.com'));
       const exitCode = exitCodeOf(input, inputs.push(input) - 1);
       return { exitCode } as Awaited<ReturnType<ExecSession['wait']>>;
     });
@@ -306,7 +313,7 @@ async function load(exitCodeOf: (input: string, runs: number) => number, { isRun
     await new Promise((resolve) => setImmediate(resolve));
     await clock.advance(1_000);
   }
-  return { outcome: must(outcomes[0], 'outcome'), inputs, steps };
+  return { task, outcome: must(outcomes[0], 'outcome'), inputs, steps };
 }
 
 test("a restore runs the node's version of a recipe, and not the one that the job has stored", async (t) => {
@@ -328,12 +335,14 @@ test('a dump is loaded again while its database starts, which is shown as a wait
   assert.match(steps[1] ?? '', /^waiting for the database$/);
 });
 
-test("a dump that a running database rejects fails after one more attempt, with the command's error", async () => {
-  const { outcome, inputs } = await load((input) => (input === '' ? 0 : 3));
+test('a dump that a running database rejects fails after one more attempt, and its output is only saved', async () => {
+  const { outcome, inputs, task } = await load((input) => (input === '' ? 0 : 3));
   assert.deepEqual(
     [outcome, inputs],
-    ['the restore_command of task web exited with code 3: ERROR: no role [redacted]', ['rows', '', 'rows']],
+    ['the restore_command of task web exited with code 3: see restore_command.txt', ['rows', '', 'rows']],
   );
+  assert.match(task.saved, /ann@/);
+  assert.doesNotMatch(JSON.stringify(task.events), /ann@/);
 });
 
 // dumpTaskTimeoutMs
@@ -362,10 +371,4 @@ test('preparing the next backup never fails a complete one', async () => {
     };
     assert.equal((await backUp())[0]?.Backup, 'snapshot');
   }
-});
-
-test("a command's output is quoted without the rows that PostgreSQL prints", () => {
-  const output =
-    'ERROR:  violated\nDETAIL:  Failing row contains (ann).\nCONTEXT:  COPY orders, line 1: "ann"\n';
-  assert.equal(quotedOutput(new Writer(), output), 'ERROR: violated');
 });

@@ -9,10 +9,8 @@ import { initializingExitCode, recipeCommands } from '#model';
 import { taskEvents } from '../task/task-events.ts';
 import type { VolumeTask } from './volume-tasks.ts';
 
-/** Number of characters of a command's standard error that an error quotes. */
-const quotedErrorLength = 400;
-/** Number of them that are kept. More than is quoted, since a secret is recognized by its beginning. */
-const keptErrorLength = 4_000;
+/** Number of characters that are kept of the end of a command's standard error. */
+const keptErrorLength = 16_000;
 /** Timeout in milliseconds for the task that loads a dump to start. After it, the restore fails. */
 const dumpTaskTimeoutMs = 600_000;
 /** For how many milliseconds a failing `restore_command` is repeated while its database seems to be starting. */
@@ -35,21 +33,11 @@ const ofDump = { context: { command: 'dump_command' } };
 
 /** A task that may have dump commands, or a rehearsal's copy of it. */
 export interface DumpTask extends Pick<VolumeTask, 'block'> {
-  readonly task: Pick<VolumeTask['task'], 'name' | 'state' | 'isRunning' | 'exec' | 'addEvent' | 'redact'>;
-  /** A copy has no events. */
-  readonly isCopy?: true;
+  readonly task: Pick<
+    VolumeTask['task'],
+    'name' | 'state' | 'isRunning' | 'exec' | 'addEvent' | 'saveOutput'
+  >;
 }
-
-/** Returns the end of a task's output as one line without its secrets. */
-export const quotedOutput = (task: DumpTask['task'], output: string): string =>
-  task
-    .redact(output)
-    // PostgreSQL quotes rows in these lines, and viewers can read errors and events.
-    .replace(/^(DETAIL|CONTEXT): .*/gm, '')
-    .replace(/[\s\p{Cc}]+/gu, ' ')
-    .trim()
-    .slice(-quotedErrorLength)
-    .toWellFormed();
 
 interface CommandRun {
   readonly clock: Clock;
@@ -86,7 +74,7 @@ export const dumpingTask = <T extends DumpTask>(tasks: readonly T[]): T | undefi
 
 /** Calls `use` with a command's session and a function that throws unless the command succeeds. */
 async function withSession<T>(
-  { task, block, isCopy }: DumpTask,
+  { task, block }: DumpTask,
   { key, signal }: { readonly key: CommandKey; readonly signal: AbortSignal },
   use: (session: ExecSession, requireSuccess: () => Promise<void>) => Promise<T>,
 ): Promise<T> {
@@ -101,14 +89,12 @@ async function withSession<T>(
   const requireSuccess = async (): Promise<void> => {
     const { exitCode } = await session.wait();
     if (exitCode === 0) return;
-    const output = quotedOutput(task, errors);
-    // A backup's error is also sent in notifications, so it leaves the output to the task's events.
-    const isBackup = key === 'dump_command' && !isCopy;
-    if (isBackup) task.addEvent(taskEvents.hookMessage(`${key} exited with code ${exitCode}: ${output}`));
-    const detail = isBackup ? "the task's events have its output" : output || 'it printed no error';
+    const where = await task.saveOutput(key, errors);
+    if (key === 'dump_command')
+      task.addEvent(taskEvents.hookMessage(`${key} exited with code ${exitCode}: ${where}`));
     throw new AppError(
       'unavailable',
-      `the ${key} of task ${task.name} exited with code ${exitCode}: ${detail}`,
+      `the ${key} of task ${task.name} exited with code ${exitCode}: ${where}`,
       { context: { command: key, isInitializing: commands !== block && exitCode === initializingExitCode } },
     );
   };

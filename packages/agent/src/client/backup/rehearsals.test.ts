@@ -19,10 +19,15 @@ async function failure(t: TestContext, status: object, { hasLessMemory = false, 
   const parts = { ...deps, store: new VolumeStore(root, deps), drivers: { get: () => ({}) }, downloadDump };
 
   const events: unknown[] = [];
+  const saved: string[] = [];
   const task = {
     name: 'db',
     isRunning: true,
     redact: String,
+    saveOutput: async (name: string, output: string) => {
+      saved.push(output);
+      return `see ${name}.txt`;
+    },
     addEvent: (event: unknown) => events.push(event),
     startScratch: async () => ({
       hasLessMemory,
@@ -49,17 +54,19 @@ async function failure(t: TestContext, status: object, { hasLessMemory = false, 
     fault: backupFaultOf(error),
     message: String(error),
     events,
+    saved,
     downloads: downloadDump.mock.callCount(),
   };
 }
 
 const linux = { skip: process.platform !== 'linux' };
 
-test("the output of a failed copy goes only to the task's events", linux, async (t) => {
-  const { fault, message, events } = await failure(t, { exitCode: 7 });
+test('the output of a failed copy stays out of errors and events', linux, async (t) => {
+  const { fault, message, events, saved } = await failure(t, { exitCode: 7 });
   assert.equal(fault, 'not-restorable', message);
-  assert.doesNotMatch(message, /private/);
-  assert.match(JSON.stringify(events), /code 7.*a private row/);
+  assert.doesNotMatch(message + JSON.stringify(events), /private/);
+  assert.match(message, /code 7.*see rehearsal.txt/);
+  assert.deepEqual(saved, ['a private row']);
 });
 
 test("Docker's faults and a lowered memory limit say nothing about the backup", linux, async (t) => {

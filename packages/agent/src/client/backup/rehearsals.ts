@@ -11,9 +11,8 @@ import { allocVolumeUses } from '#model';
 import { diskLevel } from '#runtime';
 import { hasAmpleSpace } from '../disk-pressure/eviction-plan.ts';
 import type { TaskDrivers } from '../options.ts';
-import { taskEvents } from '../task/task-events.ts';
 import type { ScratchProcess } from '../task-runner/task-process.ts';
-import { type DumpTask, dumpingTask, loadDump, quotedOutput, withDump } from './dump.ts';
+import { type DumpTask, dumpingTask, loadDump, withDump } from './dump.ts';
 import { censusOf, compareDumps } from './dump-census.ts';
 import { recipeProblems } from './recipe-problems.ts';
 import { repositoryOf, type Session } from './session.ts';
@@ -144,14 +143,13 @@ export class Rehearsals {
     const { name, state } = task;
     const copy: DumpTask = {
       block,
-      isCopy: true,
       task: {
         name,
         state,
         isRunning: true,
         exec: scratch.exec,
         addEvent: () => {},
-        redact: (text) => task.redact(text),
+        saveOutput: (_key, output) => task.saveOutput('rehearsal', output),
       },
     };
 
@@ -196,12 +194,8 @@ async function spaceGuard(directory: string, signal: AbortSignal): Promise<(byte
   };
 }
 
-/** Returns the error of a failed load. Output may quote data, so it is left to the task's events. */
-async function explain(
-  error: unknown,
-  scratch: ScratchProcess,
-  { task, runner }: VolumeTask,
-): Promise<unknown> {
+/** Returns the error of a failed load. */
+async function explain(error: unknown, scratch: ScratchProcess, { task }: VolumeTask): Promise<unknown> {
   const { message, context } = AppError.from(error);
   const copy = `the copy of task ${task.name}`;
   const status = await scratch.status().catch(() => undefined);
@@ -213,13 +207,10 @@ async function explain(
     return notRehearsed(`${copy} was stopped, or Docker does not respond`);
   if (status.isRunning && !context['command']) return backupFaultOf(error) ? error : notRehearsed(message);
 
-  const what = status.isRunning
-    ? `the ${context['command']} failed in ${copy}`
-    : `${copy} exited with code ${status.exitCode} on an empty volume without a network`;
-  const detail = status.isRunning ? message : `${what}: ${quotedOutput(task, status.output)}`;
-  task.addEvent(taskEvents.hookMessage(`A rehearsal failed: ${detail}`));
+  if (status.isRunning) return new AppError('invalid', `in a copy, ${message}`);
+  const where = await task.saveOutput('rehearsal', status.output);
   return new AppError(
     'invalid',
-    `${what}: the events of allocation ${runner.id.slice(0, 8)} have its output`,
+    `${copy} exited with code ${status.exitCode} on an empty volume without a network: ${where}`,
   );
 }

@@ -21,6 +21,7 @@ export interface BackedUpAlloc extends Pick<AllocRunner, 'id' | 'alloc' | 'isOve
       | 'exec'
       | 'addEvent'
       | 'redact'
+      | 'saveOutput'
       | 'startScratch'
     >
   >;

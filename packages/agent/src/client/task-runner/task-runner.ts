@@ -3,7 +3,7 @@
 // task: a call here only records a request and wakes the loop, or stops the process.
 
 import type { Allocation, ServiceCheckState, TaskResourceUsage, TaskState } from '@serai/api';
-import { Notifier } from '#base';
+import { AppError, Notifier, SafeDir, shellQuote } from '#base';
 import type {
   DiskFootprint,
   DriverNetwork,
@@ -27,6 +27,9 @@ import {
 } from './task-runner-options.ts';
 import { TaskStateMachine } from './task-state.ts';
 import { TaskStop } from './task-stop.ts';
+
+/** Number of characters that are saved of the end of a command's output. Callers pass more, so that no secret is cut. */
+const savedOutputLength = 8_000;
 
 /** The parts of the job that messages about a task quote. Whoever can read its events can read these. */
 function publicTextOf(alloc: Allocation, taskName: string): string {
@@ -323,6 +326,24 @@ export class TaskRunner {
   /** Removes the task's secrets from a message that is reported elsewhere than in its events. */
   redact(text: string): string {
     return this.#redactor.text(text);
+  }
+
+  /**
+   * Stores a failed command's output beside the task's logs, and returns how to read it. Output can quote the task's
+   * data, so it must stay out of errors and events, which viewers read.
+   */
+  async saveOutput(name: string, output: string): Promise<string> {
+    if (output.trim() === '') return 'it printed no error';
+
+    const { ID, Namespace } = this.#alloc;
+    const path = `alloc/logs/${this.name}.${name}.txt`;
+    const text = this.redact(output).slice(-savedOutputLength);
+    try {
+      await new SafeDir(this.#deps.allocDir.path).writeFile(path, text, { mode: 0o600 });
+      return `"serai alloc fs -namespace=${Namespace} ${ID.slice(0, 8)} ${shellQuote(path)}" shows its output`;
+    } catch (error) {
+      return `its output could not be saved (${AppError.from(error).message})`;
+    }
   }
 
   addEvent(event: TaskEventDraft): void {

@@ -93,7 +93,8 @@ export async function dumpAndRestorePostgres(machine: ComposeMachine): Promise<v
   sql(machine, 'shop', allows(true), table, 'INSERT INTO broken VALUES (1)', allows(false));
   await machine.ok(`backup run ${postgresVolume}`);
   const { code, stderr } = await machine.serai(`volume restore -yes ${postgresVolume}`);
-  assert.match(stderr, /exited with code 3: .*violates check constraint/);
+  const show = /exited with code 3: "serai (.*?)"/.exec(stderr)?.[1] ?? assert.fail(stderr);
+  assert.match(await machine.ok(show), /violates check constraint/);
   assert.equal(code, 1);
   await eventually(
     'the data from before is back',

@@ -12,6 +12,7 @@ type ResticFault =
   | 'no-snapshot'
   | 'wrong-key'
   | 'locked'
+  | 'damaged'
   | 'partial'
   | 'other'
   | BackupFault;
@@ -46,6 +47,11 @@ const causes: readonly (readonly [RegExp, ResticFault, string])[] = [
     /Is there a repository at|repository does not exist/,
     'no-repository',
     'the target has no such repository',
+  ],
+  [
+    /repository contains errors/,
+    'damaged',
+    'the repository is damaged, so even new backups may not restore: see "Repair a damaged repository" in docs/guides/backups.md',
   ],
 ];
 

@@ -39,6 +39,8 @@ type Change = Partial<BackupSourceRow>;
 /** The next daily check repeats the work of a failed one, and shows that an outage is over. It can't rule out damage. */
 function checkFailure(row: BackupSourceRow, error: AppError, readsAll: boolean): Change {
   const { code, message } = error;
+  if (hasResticFault(error, 'damaged'))
+    return { RepositoryError: message, RetriedError: '', IsDamaged: true };
   const isDamage = code === 'not-found' || (readsAll && !backupFaultOf(error));
   if (isDamage) return { RepositoryError: message, RetriedError: '' };
   return { RepositoryError: message, ...(lastingError(row) === '' && { RetriedError: message }) };
@@ -126,8 +128,12 @@ export function isCleanupDue(state: StateReader, row: BackupSourceRow): boolean 
 }
 
 async function verify(run: Run, row: BackupSourceRow): Promise<Change> {
-  await readBack(run, row, true);
-  return { VerifiedMs: run.context.clock.nowMs(), RepositoryError: '' };
+  const lost = await readBack(run, row, true);
+  const verified = { VerifiedMs: run.context.clock.nowMs(), RepositoryError: '', IsDamaged: false };
+  if (lost.length === 0) return verified;
+
+  await run.warn(`The repair has removed these backups of ${labelOf(row)}: ${lost.join(', ')}`);
+  return { ...verified, Backups: row.Backups.filter(({ ID }) => !lost.includes(ID)) };
 }
 
 async function prune({ context, signal, save, stored }: Run, row: BackupSourceRow): Promise<Change> {
@@ -156,22 +162,26 @@ async function prune({ context, signal, save, stored }: Run, row: BackupSourceRo
   return { Expired: [] };
 }
 
-/** A restored state may record older backups that have expired since, so a sample requires only the newest. */
+/**
+ * Returns the IDs of the backups that the repair of a damaged repository has removed. A restored state may record older
+ * backups that have expired since, so a sample requires only the newest.
+ */
 async function readBack(
   { context, signal }: Run,
-  { Repository, Backups }: BackupSourceRow,
+  { Repository, Backups, IsDamaged }: BackupSourceRow,
   readData: true | string,
-): Promise<void> {
+): Promise<string[]> {
   const open = openTarget(context);
   const repository = repositoryAt(open, Repository);
   const snapshots = await open.restic.snapshots(repository, signal);
   const missing = (readData === true ? Backups : Backups.slice(0, 1)).filter(
     ({ ID }) => !snapshots.some(({ id }) => id === ID),
   );
-  if (missing.length > 0)
+  if (missing.length > 0 && !IsDamaged)
     throw new AppError(
       'not-found',
       `the target no longer has backup ${missing.map(({ ID }) => ID).join(', ')}`,
     );
   await open.restic.check(repository, { readData, signal });
+  return missing.map(({ ID }) => ID);
 }

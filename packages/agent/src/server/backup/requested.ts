@@ -60,6 +60,7 @@ export const backupRun: BackupKind<Args, Parts> = {
     prune: {
       description: 'Remove expired backups',
       run: async (run) => {
+        await checkDoubtful(run);
         const [{ settings }, state] = [openTarget(run.context), stateOf(run)];
         const due = [...volumesOf(run), state].filter(
           ({ row }) => retained(row, settings, state.row.Backups).Expired.length > 0,
@@ -167,6 +168,22 @@ async function warnOfRestores(run: Run): Promise<void> {
     if (newest && RestoredMs > Date.parse(run.stored().Created) && Date.parse(newest.Time) >= RestoredMs)
       await run.warn(`A restore of ${labelOf(row)} went first, so this backup has the restored data`);
   }
+}
+
+/** A new backup shares data with the earlier ones, and so their damage. */
+async function checkDoubtful(run: Run): Promise<void> {
+  const sources = isNamed(run) ? volumesOf(run) : [...volumesOf(run).filter(isBackedUp), stateOf(run)];
+  await check(
+    run,
+    sources.filter(({ row }) => row.IsDamaged),
+    'verify',
+  );
+
+  for (const { row, policy } of sources)
+    if (row.RehearsalError && !policy.SkipRehearsal)
+      await run.warn(
+        `The last rehearsal of ${labelOf(row)} failed: check this backup with "serai backup verify -rehearse"`,
+      );
 }
 
 const isNamed = ({ args }: Run): boolean => Boolean(args.Listing.VolumeIDs?.length);

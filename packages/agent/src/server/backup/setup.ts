@@ -152,6 +152,7 @@ function keepHeldRecords(tx: Tx, { index, snapshots }: Held, isSame: boolean): v
       Backups: row.Backups.filter(({ ID }) => ids?.includes(ID)),
       Expired: row.Expired.filter((id) => ids?.includes(id)),
       RepositoryError: '',
+      IsDamaged: false,
       VerifiedMs: 0,
     }));
   }

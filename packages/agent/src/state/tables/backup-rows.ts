@@ -74,6 +74,8 @@ export interface BackupSourceRow {
   readonly RepositoryError: string;
   /** Equals `RepositoryError` if a successful daily check clears that. */
   readonly RetriedError?: string;
+  /** Whether restic has found damage since the last successful verification. */
+  readonly IsDamaged?: boolean;
   /** This and the next two are in Unix milliseconds, or 0. */
   readonly FailingSinceMs: number;
   readonly VerifiedMs: number;

@@ -8,6 +8,7 @@ import { lineageOf, lineageTags, newRecoveryKey } from '#backup';
 import { must, seededRandom } from '#base';
 import { updateBackupSettings } from '#state';
 import { until } from '#testing';
+import { resticError } from '../../../src/backup/restic-errors.ts';
 import { callCsiController } from '../../../src/server/volumes/csi/controllers.ts';
 import { database, recoveryKey, Scene, target } from './scene.ts';
 
@@ -230,6 +231,24 @@ test('a verification notices a backup that the target has lost', async (t) => {
   must(scene.restic.repositories.get((await scene.source(id)).Repository), 'repository').snapshots = [];
   assert.match(await verify(), /^volume data: the target no longer has backup 00000001$/);
   assert.deepEqual(await scene.attention(), ['high backup-unverified data']);
+});
+
+test('a backup fails while its repository is damaged, and succeeds after a repair that loses a backup', async (t) => {
+  const scene = await Scene.start(t);
+  const id = await scene.addVolume();
+  await scene.setUp();
+  await scene.backUp();
+  const damage = resticError({ exitCode: 1, errors: ['Fatal: repository contains errors'] }, '/own');
+  const check = t.mock.method(scene.restic, 'check', () => Promise.reject<void>(damage));
+  await scene.errorsOf(scene.cluster.call(Backup_Verify, { Selection: { VolumeIDs: [id] } }));
+
+  assert.match(await scene.errorsOf(scene.startBackup(id)), /may not restore.*Repair a damaged repository/);
+  assert.equal((await scene.source(id)).Backups?.length, 2);
+
+  check.mock.restore();
+  must(scene.restic.repositories.get((await scene.source(id)).Repository), 'repository').snapshots = [];
+  assert.equal(await scene.errorsOf(scene.startBackup(id)), '');
+  assert.deepEqual([(await scene.source(id)).Backups?.length, await scene.attention()], [1, []]);
 });
 
 // maxKeptBackups

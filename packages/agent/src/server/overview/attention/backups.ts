@@ -290,7 +290,9 @@ function issuesOf(state: StateReader, source: Source, settings: BackupSettingsRo
             severity: 'high',
             what: `The backups of ${label} could not be verified or cleaned up`,
             why: row.RepositoryError,
-            next: 'fix the cause, then verify them',
+            next: row.IsDamaged
+              ? `repair ${row.Repository} in the target with "restic repair", as docs/guides/backups.md shows, then verify them`
+              : 'fix the cause, then verify them',
             command: `serai backup verify${argument}`,
             sinceMs: Math.max(row.VerifiedMs, row.CleanedMs),
           },

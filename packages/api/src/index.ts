@@ -58,6 +58,7 @@ export * from './objects/usage.ts';
 export * from './objects/variable.ts';
 export * from './objects/volume.ts';
 export * from './permissions/index.ts';
+export * from './plain-secret.ts';
 export * from './route-urls.ts';
 export * from './routes/index.ts';
 export * from './rpc/index.ts';

@@ -50,7 +50,6 @@ export * from './text/counted.ts';
 export * from './text/dotted-version.ts';
 export * from './text/glob.ts';
 export * from './text/log-timestamp.ts';
-export * from './text/plain-secret.ts';
 export * from './text/re2.ts';
 export * from './text/regex-size.ts';
 export * from './text/shell-quote.ts';

@@ -2,7 +2,7 @@
 // Redacts debug bundles, which are shared with other people. Values that users write into jobs are removed entirely, and
 // the secrets that this command was given are removed wherever they appear.
 
-import { isRedactedName } from '#base';
+import { isRedactedName } from '@serai/api';
 
 const hidden = '<redacted>';
 /** Minimum length of a secret to redact. Replacing shorter strings would garble the output. */

@@ -2,7 +2,8 @@
 // The job's variable, which holds the environment, secrets and configs of a Compose project. Pure.
 
 import { createHash } from 'node:crypto';
-import { isComposeSecret, shellQuote } from '#base';
+import { isComposeSecret } from '@serai/api';
+import { shellQuote } from '#base';
 import { minSearchedLength } from '#model';
 import { attribute, block, type HclNode } from './hcl.ts';
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Security checks of jobs and of the separation between teams.
 
-import type { Task } from '@serai/api';
-import { isNamedLikeSecret, namesRuntimeSocket, plainSecret } from '#base';
+import { isNamedLikeSecret, plainSecret, type Task } from '@serai/api';
+import { namesRuntimeSocket } from '#base';
 import { driverOption, type SecurityCheck, stopJobCommand, type TaskInJob, taskCheck } from '../check.ts';
 
 const urlWithPassword = new RegExp(plainSecret.urlWithPassword);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Policies that ship with Serai. `sentinel apply -builtin` stores one as an ordinary policy that can be read and edited.
 
-import { plainSecret } from '#base';
+import { plainSecret } from '@serai/api';
 
 /** The description and source of a Sentinel policy that ships with Serai. */
 export interface BuiltinPolicy {

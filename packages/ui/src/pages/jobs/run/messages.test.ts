@@ -79,5 +79,6 @@ test('literal secrets in the source are detected, and references are not', () =>
   assert.equal(containsSecret('password = "hunter2hunter2"'), true);
   assert.equal(containsSecret('password = "${var.password}"'), false);
   assert.equal(containsSecret('token = "{{ with secret }}"'), false);
+  assert.equal(containsSecret('APP_KEY = "hunter2hunter2"'), true);
   assert.equal(containsSecret('image = "nginx:1.27"'), false);
 });

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Turns job file errors into editor diagnostics, and plans into summaries. Pure.
 
-import type { AllocMetric, JobPlanResult } from '@serai/api';
+import { type AllocMetric, isNamedLikeSecret, type JobPlanResult } from '@serai/api';
 import { jobEditorStrings as strings } from '../../../strings/jobs.ts';
 import type { Diagnostic } from '../../../widgets/editor/index.ts';
 
@@ -83,11 +83,13 @@ interface Said {
   readonly text: string;
 }
 
-const secrets =
-  /AKIA[0-9A-Z]{16}|-----BEGIN [A-Z ]*PRIVATE KEY-----|\bgh[pousr]_[A-Za-z0-9]{30,}|(?:password|passwd|secret|token|api_?key)"?\s*=\s*"(?!\$\{)[^"\s{}]{8,}"/i;
+const secretFormats = /AKIA[0-9A-Z]{16}|-----BEGIN [A-Z ]*PRIVATE KEY-----|\bgh[pousr]_[A-Za-z0-9]{30,}/i;
+const literalAssignment = /\b(\w+)"?\s*=\s*"([^"\s{}]{8,})"/g;
 
 /** Whether a job file appears to contain a password, private key or access token. */
-export const containsSecret = (text: string): boolean => secrets.test(text);
+export const containsSecret = (text: string): boolean =>
+  secretFormats.test(text) ||
+  [...text.matchAll(literalAssignment)].some(([, name = '', value = '']) => isNamedLikeSecret(name, value));
 
 /** Returns the variables that a job file marks `sensitive` and that neither its variable file nor its flags set. */
 export function unsetSensitiveVariables(draft: {

@@ -252,7 +252,7 @@ function serverOptions(
       rates: ratesOf(config),
     },
     yamux: yamuxLimits(config),
-    keyring: keyringOptions(config, from.dataDir),
+    keyring: keyringOptions(config, from.dataDir, process.env['CREDENTIALS_DIRECTORY']),
     vaults: serverVaults(config),
     consulIdentities: consulIdentities(config),
     gossipKeyRotationMs: server.gossipKeyRotationThresholdMs,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Converts the `keyring` and `server` blocks into the root keyring's options.
 
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { AppError, Secret } from '#base';
 import type { CompiledConfig } from '#config';
@@ -14,10 +14,14 @@ type KeyringBlock = CompiledConfig['keyring'][string];
  * Converts the agent configuration into the options of a server's root encryption keyring: where the key that encrypts
  * it is kept, and when keys are rotated and removed.
  */
-export function keyringOptions(config: CompiledConfig, dataDir: string): KeyringOptions {
+export function keyringOptions(
+  config: CompiledConfig,
+  dataDir: string,
+  credentialsDir?: string,
+): KeyringOptions {
   const { server } = config;
   return {
-    wrapping: wrappingOptions(config, join(dataDir, 'server', 'pki', 'sealing.key')),
+    wrapping: wrappingOptions(config, join(dataDir, 'server', 'pki', 'sealing.key'), credentialsDir),
     rsa: true,
     rotationThresholdMs: server.rootKeyRotationThresholdMs,
     gcIntervalMs: server.rootKeyGcIntervalMs,
@@ -26,8 +30,15 @@ export function keyringOptions(config: CompiledConfig, dataDir: string): Keyring
   };
 }
 
-function wrappingOptions(config: CompiledConfig, file: string): SealingKeyOptions {
-  const { sealingKey } = config.server;
+/** Reads the sealing key from its systemd credential. A key file wins, since a credential outlasts a reset and a restore. */
+function systemdCredential(directory: string | undefined, keyFile: string): Secret | undefined {
+  const path = directory && join(directory, 'SERAI_SEALING_KEY');
+  if (!path || !existsSync(path) || existsSync(keyFile)) return undefined;
+  return new Secret(readFileSync(path, 'utf8'));
+}
+
+function wrappingOptions(config: CompiledConfig, file: string, credentialsDir?: string): SealingKeyOptions {
+  const sealingKey = config.server.sealingKey ?? systemdCredential(credentialsDir, file);
   const active = Object.entries(config.keyring).filter(([, block]) => block.active);
   const [[kind, block] = ['aead', undefined], ...more] = active;
   if (more.length > 0) {

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Environment variables that feed the defaults: files and flags override them.
 
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import type { Scope } from '#hcl';
 import { agentShape } from '../schema/agent.ts';
 import { ConfigNode } from './node.ts';
@@ -34,20 +32,11 @@ const variables: Readonly<Record<string, string>> = {
 /** The agent configuration keys that environment variables can set. */
 export const environmentKeys: readonly string[] = Object.values(variables);
 
-/** Reads the sealing key from the systemd credential with its variable's name, which child processes don't inherit. */
-function systemdCredential(environment: Environment, name: string): string | undefined {
-  const directory = environment['CREDENTIALS_DIRECTORY'];
-  if (!directory || name !== 'SERAI_SEALING_KEY') return undefined;
-
-  const path = join(directory, name);
-  return existsSync(path) ? readFileSync(path, 'utf8').trim() : undefined;
-}
-
 /** Converts environment variables into agent configuration values, which files and flags override. */
 export function environmentLayer(environment: Environment, scope: Scope): ConfigNode {
   const root = new ConfigNode();
   for (const [name, path] of Object.entries(variables)) {
-    const value = environment[name] || systemdCredential(environment, name);
+    const value = environment[name];
     if (value === undefined || value === '') continue;
     const origin = `the environment variable ${name}`;
     setText(root, { origin, path, value }, { shape: agentShape, scope });

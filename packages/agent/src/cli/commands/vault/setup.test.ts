@@ -18,12 +18,17 @@ test("vault setup asks before it changes or deletes an auth method with another 
   const http = await testHttp(t, { dependencies: { rpc: cluster.rpc } });
   let keys: readonly string[] = ['the key of another cluster'];
   let jwksUrl = '';
+  let role = '';
   const requests: string[] = [];
   const vault = createServer(({ method, url }, response) => {
     requests.push(`${method} ${url}`);
+    if (url === '/v1/sys/policies/acl/east')
+      return void response.end(
+        JSON.stringify({ data: { policy: 'path "east/data/{{identity.entity.name}}" {}' } }),
+      );
     const isConfig = method === 'GET' && url === '/v1/auth/jwt-nomad/config';
     const body = isConfig
-      ? { data: { jwt_validation_pubkeys: keys, jwks_url: jwksUrl } }
+      ? { data: { jwt_validation_pubkeys: keys, jwks_url: jwksUrl, default_role: role } }
       : { errors: ['permission denied'] };
     response.writeHead(isConfig ? 200 : 403).end(JSON.stringify(body));
   });
@@ -68,7 +73,13 @@ test("vault setup asks before it changes or deletes an auth method with another 
     assert.doesNotMatch(await setUp(...flags), /fetches its keys|Canceled/);
 
   assert.match(await setUp('-auth-path=unreadable'), /Could not determine.*Canceled/s);
+
+  role = 'east';
+  assert.match(await setUp(), /also lets them read those below secret.*Canceled/s);
+  assert.doesNotMatch(await setUp('-kv-path=east'), /also lets|Canceled/);
+
   isTyped = false;
+  assert.match(await setUp(), /also lets them(?!.*Canceled)/s);
   requests.length = 0;
   assert.match(await setUp('-auth-path=unreadable'), /Could not determine/);
   assert.ok(requests.length > 1, 'a script goes on');

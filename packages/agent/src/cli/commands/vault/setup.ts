@@ -104,6 +104,7 @@ Exits with 1 if -check finds a problem, or if a problem remains that you have to
       return (await performSetup(context, identityRemoval(caller, token, names), changes)) > 0 ? 1 : 0;
     }
     if (!legacy) await guard();
+    if (!legacy && changes) await guardKvPath(context, flags, (path) => caller.call({ path, token }));
     const steps = legacy
       ? tokenSetup(caller, token, 'nomad-cluster')
       : identitySetup(caller, token, await setupOf(context, flags));
@@ -126,6 +127,25 @@ const plain = <Name extends string>(flags: Flags<Name>, name: Name): string =>
 const jwksUrl = ({ env }: CommandContext, flags: FlagsOf<typeof command>): string =>
   flags.text('jwks-url') ||
   `${apiSettings(flags, env).address.replace(/(?<!\/)\/+$/, '')}/.well-known/jwks.json`;
+
+/** Guards a repeated setup that omits its `-kv-path`. If Vault can't be read, the setup's steps report that. */
+async function guardKvPath(
+  context: CommandContext,
+  flags: FlagsOf<typeof command>,
+  read: (path: string) => Promise<{ readonly data: Readonly<Record<string, unknown>> }>,
+): Promise<void> {
+  if (flags.has('kv-path')) return;
+  const field = async (path: string, name: string): Promise<string> =>
+    String((await read(path).catch(() => undefined))?.data[name] ?? '');
+  const role = await field(`auth/${plain(flags, 'auth-path')}/config`, 'default_role');
+  const policy = role && (await field(`sys/policies/acl/${role}`, 'policy'));
+
+  const engine = `${flags.text('kv-path')}/`;
+  const paths: readonly string[] = policy.match(/(?<=path ")[^"{]+(?=\{\{identity\.)/g) ?? [];
+  if (paths.length === 0 || paths.some((path) => path.startsWith(engine))) return;
+  const loss = `Jobs read their secrets below ${paths[0]}. This also lets them read those below ${engine}, which may be another cluster's: pass this cluster's -kv-path.`;
+  await confirmNewLoss(context, [loss], flags.bool('yes'));
+}
 
 /** Describes what in an auth method's configuration suggests that it belongs to another cluster, if anything. */
 async function signOfOtherCluster(

@@ -15,6 +15,8 @@ import {
   Project_Env,
   Project_Release,
   Project_Rollback,
+  Project_Run,
+  ServiceRun,
 } from '@serai/api';
 import { must, systemRandom } from '#base';
 import { convertCompose, projectFiles, readProjectEnv, releaseOptionsOf } from '#compose';
@@ -64,8 +66,7 @@ async function start(t: TestContext, env: string, others: readonly Peer[] = []) 
     writeFileSync(join(directory, name), content);
   write('.env', env);
 
-  /** The CLI of Serai 0.5.0 traces no names. */
-  const up = (services: Record<string, object>, { top = {}, traces = true, status = 'succeeded' } = {}) => {
+  const convert = (services: Record<string, object>, top = {}) => {
     const sections = Object.entries(services).map(([name, each]) => [
       name,
       { image: 'app:1', restart: 'always', ...each },
@@ -91,9 +92,14 @@ async function start(t: TestContext, env: string, others: readonly Peer[] = []) 
       { random: systemRandom, files: localFiles(directory) },
     );
     const { Items } = JSON.parse(stack.secrets ?? '{}');
-    const Options = traces ? releaseOptionsOf(stack) : {};
-    return project.ends(cluster.call(Project_Release, { Job: canonicalizeJob(job), Items, Options }), status);
+    return { Job: canonicalizeJob(job), Items, Options: releaseOptionsOf(stack) };
   };
+  /** The CLI of Serai 0.5.0 traces no names. */
+  const up = (services: Record<string, object>, { top = {}, traces = true, status = 'succeeded' } = {}) =>
+    project.ends(
+      cluster.call(Project_Release, { ...convert(services, top), ...(!traces && { Options: {} }) }),
+      status,
+    );
   const set = async (Items: Record<string, string>, Unset: string[] = []): Promise<void> => {
     await cluster.call(Project_Env, { JobID, Items, Unset });
     await project.idle();
@@ -109,7 +115,7 @@ async function start(t: TestContext, env: string, others: readonly Peer[] = []) 
       expected,
     );
   };
-  return { cluster, node, project, write, up, set, rollback, reads };
+  return { cluster, node, project, write, convert, up, set, rollback, reads };
 }
 
 const app = { environment: { PW: '$PW' } };
@@ -321,4 +327,20 @@ test('env and label files that depend on other values are released, and an empty
   write('b', `owner=\${TEAM:?}`);
   write('web.env', `URL=\${APP_HOST:?}`);
   await up({ db: app, web: { label_file: ['a', 'b'], env_file: 'web.env', environment: [`\${P}_HOST=db`] } });
+});
+
+test('a run from the files gets the rotated value, also in a variable that no release has', async (t) => {
+  const { cluster, project, convert, up, set } = await start(t, 'PW=leaked');
+  await up({ web: app });
+  await set({ PW: 'rotated' });
+
+  const { Options, ...files } = convert({ web: { environment: { PW: '$PW', URL: 'redis://:$PW@db' } } });
+  const Run = make(ServiceRun, { Service: 'web' });
+  const run = await cluster.call(Project_Run, { JobID, Run, ...files, Spans: Options.Spans ?? null });
+
+  const stored = await project.items('task');
+  assert.deepEqual(
+    [...bindingsOf(cluster.job(run.JobID))].sort().map(([, key]) => stored[key]),
+    ['rotated', 'redis://:rotated@db'],
+  );
 });

@@ -20,8 +20,23 @@ import { deferredDump } from './deferred-dump.ts';
 const maxAwaitedFetches = 5;
 
 /** Returns the command that repeats the restore of a dump. */
-export const restoreAgainCommand = ({ ID, Namespace, DeferredDump }: BackupSourceRow): string =>
-  `serai volume restore -namespace=${Namespace} ${DeferredDump ? `-backup=${shellQuote(DeferredDump.Backup)} ` : ''}${shellQuote(ID.slice(0, 8))}`;
+export function restoreAgainCommand({ ID, Namespace, DeferredDump, UndoneLoad }: BackupSourceRow): string {
+  const dump = DeferredDump ?? UndoneLoad;
+  return `serai volume restore -namespace=${Namespace} ${dump ? `-backup=${shellQuote(dump.Backup)} ` : ''}${shellQuote(ID.slice(0, 8))}`;
+}
+
+/** Returns why a job runs on the data from before a restore, if its deferred load failed after `sinceIndex`. */
+export function undoneLoad(state: StateReader, job: Job, sinceIndex: number): string | undefined {
+  const row = (job.TaskGroups ?? [])
+    .filter(({ Name }) => !isHeldGroup(job, Name))
+    .flatMap((group) => volumeUses(job, group, '[0]'))
+    .flatMap((use) => dumpedVolumes(state, job.Namespace, use))
+    .find(({ UndoneLoad }) => UndoneLoad && UndoneLoad.Index > sinceIndex);
+  return (
+    row &&
+    `the dump of ${labelOf(row)} was not loaded (${row.UndoneLoad?.Error}): fix the cause, and run "${restoreAgainCommand(row)}"`
+  );
+}
 
 /** Returns the volumes whose dumps a job version needs, and its allocations wait for. */
 const awaitedVolumes = (state: StateReader, job: Job): BackupSourceRow[] =>

@@ -21,6 +21,7 @@ export function dismiss(
     ...shrinksOf(keeperOf(tx, row)).map(({ Backup }) => Backup),
     ...(isLost ? ['lost'] : []),
     ...(row.EmptyStart && item === 'empty' ? [item] : []),
+    ...(row.UndoneLoad && item === 'restore' ? [item] : []),
   ];
   const chosen = kept.filter((id) => item === 'all' || id.startsWith(item));
   if (item !== 'all' && kept.length + item.length > 0 && chosen.length !== 1)
@@ -36,6 +37,7 @@ export function dismiss(
       chosen.includes(copy.ID) ? { ...copy, Diverged: false, Dismissed: stamp.nowIso } : copy,
     ),
     ...(chosen.includes('lost') && { NodeID: '', Generation: 0, LastUser: null }),
+    ...(item === 'restore' && { UndoneLoad: null }),
     ...(EmptyStart && item === 'empty' && { EmptyStart: { ...EmptyStart, IsDismissed: true } }),
   }));
   if (chosen.includes('lost')) rescheduleUsers(tx, [row], stamp);

@@ -50,7 +50,7 @@ export const copyCleanup: BackupKind<string> = {
     settle: {
       description: 'Set aside or delete the copy',
       isIrreversible: true,
-      run: (run) => awaitWork(run, settleCopy(run)),
+      run: (run) => awaitWork(run, settleDueCopy(run)),
     },
   },
 };
@@ -72,18 +72,22 @@ export function startCopyCleanup(tx: Tx, row: BackupSourceRow, stamp: Stamp): Op
   );
 }
 
-async function settleCopy(run: BackupRun<string>): Promise<void> {
+async function settleDueCopy(run: BackupRun<string>): Promise<void> {
+  const state = run.context.store.snapshot();
+  const row = state.get('backupSources', run.args);
+  const copy = row && dueCopy(state, row, run.context.clock.nowMs());
+  if (row && copy) await settleCopy(run, row, copy);
+}
+
+/** Has its node set a pending copy aside, or delete any other. The operation must have the volume's lock. */
+export async function settleCopy(run: BackupRun, row: BackupSourceRow, copy: KeptCopy): Promise<void> {
   const { store, clock } = run.context;
-  const id = run.args;
   const state = store.snapshot();
-  const row = state.get('backupSources', id);
-  const copy = row && dueCopy(state, row, clock.nowMs());
-  if (!row || !copy) return;
   const { ID: CopyID, NodeID, Pending } = copy;
   // The node may have the volume again, or by now a Docker volume of its own with that name.
   const isCurrent = (other: BackupSourceRow): boolean =>
     volumeNodeId(state, other) === NodeID &&
-    (other.ID === id || (row.Kind === 'docker' && other.Kind === 'docker' && other.Name === row.Name));
+    (other.ID === row.ID || (row.Kind === 'docker' && other.Kind === 'docker' && other.Name === row.Name));
   const needsNode =
     state.node(NodeID) && !copy.InPlace && !(Pending && state.list('backupSources').some(isCurrent));
   const order = { NodeID, Action: Pending ? 'retire' : 'discard', Volumes: [orderedVolume(row)], CopyID };

@@ -44,6 +44,7 @@ import { chooseBackup, movedWith, requireMovable, requireRoom } from './requests
 import { recordRestore, returnToReplacedData } from './restore-outcome.ts';
 import { removeStages, switchOver, undoSwitch } from './switch.ts';
 import {
+  ownFiles,
   planTransfer,
   type Relocation,
   type RelocationArgs,
@@ -255,7 +256,7 @@ function checkAgain(
   const { Kind, Backup, VolumeIDs } = args.Listing;
   if (Kind === 'restore') {
     if (!source.volume) requireRoom(tx, source, context.options.region);
-    if (args.CloneOf === '') chooseBackup(tx, source, Backup);
+    if (args.CloneOf === '' && Backup !== ownFiles) chooseBackup(tx, source, Backup);
     return;
   }
   if (source.nodeId === '') throw new AppError('not-found', 'the volume no longer exists');

@@ -3,12 +3,21 @@
 
 import { isOperationOpen, type Operation } from '@serai/api';
 import { AppError } from '#base';
-import { type OperationRow, type Tx, updateBackupSource, updateOperation } from '#state';
+import {
+  type BackupSourceRow,
+  type OperationRow,
+  type Tx,
+  updateBackupSource,
+  updateOperation,
+} from '#state';
+import { deferredDump } from '../backup/deferred-dump.ts';
+import { isConnectionLost } from '../backup/node-order.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { keeperOf } from '../volumes/replicas/replica-set.ts';
 import { labelOf, type Source, sourceOf, storedSources } from '../volumes/sources.ts';
 import { awaitReady } from './await-ready.ts';
-import { type Relocation, type RelocationArgs, type RelocationRun, volumeRow } from './transfer.ts';
+import { settleCopy } from './kept-copies.ts';
+import { ownFiles, type Relocation, type RelocationArgs, type RelocationRun, volumeRow } from './transfer.ts';
 
 type StartRestore = (
   tx: Tx,
@@ -34,45 +43,57 @@ export function recordRestore(
   }
 }
 
-/** Restores the kept copy of a volume that was emptied for a dump in vain. @throws AppError if that fails too */
+/** Restores the data of a volume that was emptied for a dump in vain. @throws AppError if that fails too */
 export async function returnToReplacedData(run: RelocationRun, start: StartRestore): Promise<void> {
   const { Phase, Transfers: [transfer] = [] } = run.stored().Data;
-  if (
-    Phase !== 'switched' ||
-    !transfer?.LoadsDump ||
-    transfer.AwaitedDump ||
-    transfer.Replaces !== transfer.ID
-  )
-    return;
+  if (Phase !== 'switched' || !transfer?.LoadsDump) return;
   const row = volumeRow(run.context.store.snapshot(), transfer.ID);
-  const { CopyID, NodeID } = transfer;
+  const notBack = (why = ''): AppError => {
+    const { CopyID = ownFiles } = row.ReturnsTo ?? {};
+    const advice =
+      CopyID === ownFiles
+        ? 'restore another backup'
+        : `run "serai volume restore -namespace=${row.Namespace} -backup=${CopyID.slice(0, 8)} ${row.ID.slice(0, 8)}"`;
+    return new AppError('unavailable', `the data from before was not put back (${why}): ${advice}`);
+  };
 
-  if (!run.stored().Data.ReturnID) {
-    const copy = row.Copies.find(({ ID }) => ID === CopyID);
-    if (!row.AwaitsDump || !copy) return;
-    // All members would be rebuilt from a standby, which may lack the latest writes.
-    if (row.ReplicaOf && copy.Member !== 'primary') return;
-    await run.save((tx, stamp) => {
-      updateOperation(tx, run.id, { Locks: [], TakesVolumes: [] });
-      return {
-        ReturnID: start(tx, { sources: [sourceOf(tx, row)], wanted: NodeID, backup: CopyID }, stamp).ID,
-      };
+  if (!run.stored().Data.ReturnID)
+    await startReturn(run, row, start).catch((error: unknown) => {
+      run.signal.throwIfAborted();
+      throw isConnectionLost(error) ? error : notBack(AppError.from(error).message);
     });
-  }
+  const { ReturnID } = run.stored().Data;
+  if (!ReturnID) return;
 
-  const { ReturnID = '' } = run.stored().Data;
   await run.log(`The dump was not loaded, so ${labelOf(row)} returns to its data from before`);
   const { ended } = await run.until((state, watch) => {
     watch.table('operations');
     const found = state.get('operations', ReturnID);
     return !(found && isOperationOpen(found)) && { ended: found };
   });
-  if (ended?.Status !== 'succeeded')
-    throw new AppError(
-      'unavailable',
-      `the data from before was not put back (${ended?.Error}): run "serai volume restore -namespace=${row.Namespace} -backup=${CopyID.slice(0, 8)} ${row.ID.slice(0, 8)}"`,
-    );
+  if (ended?.Status !== 'succeeded') throw notBack(ended?.Error);
 
   await run.log(`The data from before is back in ${labelOf(row)}`);
   if (run.args.AwaitsServices) await awaitReady(run);
+}
+
+/** Starts nothing if there is no data to return to, or if the servers will try the dump again. */
+async function startReturn(run: RelocationRun, row: BackupSourceRow, start: StartRestore): Promise<void> {
+  if (!row.AwaitsDump || !row.ReturnsTo || deferredDump(row)) return;
+  const { VolumeID, CopyID } = row.ReturnsTo;
+  const copy = row.Copies.find(({ ID }) => ID === CopyID);
+  if (!copy && CopyID !== ownFiles) return;
+  if (copy?.Pending) await settleCopy(run, row, copy);
+
+  await run.save((tx, stamp) => {
+    updateOperation(tx, run.id, { Locks: [], TakesVolumes: [] });
+    // Outdated members stay stopped without this operation's hold, which would keep the return from taking them.
+    if (!copy) updateBackupSource(tx, volumeRow(tx, VolumeID), () => ({ HeldBy: '' }));
+    const UndoneLoad = { Backup: run.args.Listing.Backup, Error: run.stored().Error, Index: tx.index };
+    if (run.args.IsDeferred) updateBackupSource(tx, row, () => ({ UndoneLoad }));
+
+    const source = sourceOf(tx, volumeRow(tx, VolumeID));
+    const wanted = copy?.NodeID ?? source.nodeId;
+    return { ReturnID: start(tx, { sources: [source], wanted, backup: CopyID }, stamp).ID };
+  });
 }

@@ -8,7 +8,7 @@ import { NodeOrder, orderCall, orderedVolume } from '../backup/node-order.ts';
 import { openTarget, targetForNodes } from '../backup/target.ts';
 import { labelOf } from '../volumes/sources.ts';
 import { nodeVolumeOrder } from '../volumes/volume-writes.ts';
-import { type RelocationRun, type Transfer, volumeRow } from './transfer.ts';
+import { ownFiles, type RelocationRun, type Transfer, volumeRow } from './transfer.ts';
 
 /** Gives the orders of a transfer. Disposing it closes the streams that are still open. */
 export class TransferOrders {
@@ -44,6 +44,7 @@ export class TransferOrders {
   /** Stages as much as can be while the tasks run, unless an earlier leader has. */
   async stageAhead(): Promise<void> {
     if (['ahead', 'staged'].includes((await this.ask('status')).Stage)) return;
+    if (this.#run.args.Listing.Backup === ownFiles) return await this.#stage('all');
     if (this.#run.args.IsReturn && (await this.#stageKept())) return;
     await this.#stage(this.transfer.From?.CopyID === '' ? 'ahead' : 'all').catch(unlessStale);
   }

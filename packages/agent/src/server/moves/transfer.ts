@@ -22,6 +22,9 @@ import { siblingsOf } from '../volumes/replicas/replica-set.ts';
 import { isCutOff, type Source, volumeSources } from '../volumes/sources.ts';
 import { arrivalOn } from './destination.ts';
 
+/** In place of a backup's ID: the files that a stopped member still has. */
+export const ownFiles = 'itself';
+
 /** The arguments of a restore or move. */
 export interface RelocationArgs {
   readonly Listing: Pick<BackupOperation, 'Kind' | 'VolumeIDs' | 'Backup' | 'NodeID'>;
@@ -105,7 +108,10 @@ export function planTransfer(
   if (replaces) updateBackupSource(tx, replaces, () => ({}));
   const origin = volumeRow(tx, args.CloneOf || row.ID);
   const backup = origin.Backups.find(({ ID }) => ID === Backup);
-  const copy = Kind === 'move' ? { NodeID: nodeId, ID: '' } : origin.Copies.find(({ ID }) => ID === Backup);
+  const copy =
+    Kind === 'move' || Backup === ownFiles
+      ? { NodeID: nodeId, ID: '' }
+      : origin.Copies.find(({ ID }) => ID === Backup);
   if (!backup && !copy && Backup !== 'empty') throw new AppError('not-found', `backup ${Backup} has expired`);
   const replaced = nodeId === node.ID ? row : replaces;
   return {
@@ -212,7 +218,6 @@ export function recordSwitch(
     Spec,
     Copies: Copies.filter((copy) => !(copy.Pending || copy.InPlace) || copy.NodeID !== NodeID),
   }));
-  if (args.Seeds) recordSeed(tx, row, nowMs);
   const { Kind: kind, Backup } = args.Listing;
   if (OldNodeID !== '' && OldNodeID !== NodeID) {
     const Diverged = kind === 'restore' && (transfer.WasCutOff || isCutOff(tx, OldNodeID));
@@ -220,9 +225,13 @@ export function recordSwitch(
     if (copy.Pending) addCopy(tx, ID, copy);
     else if (Diverged) addCopy(tx, ID, { ...copy, InPlace: true });
   }
+  const ReturnsTo = LoadsDump ? dataFromBefore(tx, transfer) : null;
+  if (args.Seeds) recordSeed(tx, row, nowMs);
   if (kind === 'restore')
     updateBackupSource(tx, row, ({ Copies, Shrinks = [] }) => ({
       AwaitsDump: LoadsDump,
+      ReturnsTo,
+      ...(!args.IsReturn && { UndoneLoad: null }),
       DeferredDump: LoadsDump && !dumpLoader(tx, row) ? { Backup, EndedMs: 0 } : null,
       HasData: args.Seeds === true,
       BehindSinceMs: 0,
@@ -233,6 +242,22 @@ export function recordSwitch(
         copy.ID === Backup && copy.Diverged ? { ...copy, Diverged: false, Dismissed: nowIso } : copy,
       ),
     }));
+}
+
+/** Finds the data that a restore has just replaced. Members return only to their primary's, which has all writes. */
+function dataFromBefore(state: StateReader, transfer: Transfer): Required<BackupSourceRow>['ReturnsTo'] {
+  const { ID, CopyID, OldNodeID, NodeID, AwaitedDump } = transfer;
+  const row = volumeRow(state, ID);
+  const hasMoved = OldNodeID !== NodeID;
+  if (hasMoved ? row.AwaitsDump : AwaitedDump) return row.ReturnsTo ?? null;
+
+  const primary = siblingsOf(state, row).find((each) => each.StoppedAs === 'primary' && !each.IsOutdated);
+  if (primary) return { VolumeID: primary.ID, CopyID: ownFiles };
+
+  const copy = row.Copies.find((each) =>
+    hasMoved ? each.Pending && !each.Diverged && each.NodeID === OldNodeID : each.ID === CopyID,
+  );
+  return copy && (!row.ReplicaOf || copy.Member === 'primary') ? { VolumeID: ID, CopyID: copy.ID } : null;
 }
 
 /** The group's keys in the catalog go too: they name a leader and a history that the restored data doesn't have. */

@@ -24,17 +24,17 @@ import {
   type StateReader,
   withReleaseNumber,
 } from '#state';
-import { dumpFailure } from '../backup/dump-waits.ts';
+import { dumpFailure, undoneLoad } from '../backup/dump-waits.ts';
 import { withFailureCause } from '../deployments/failure-cause.ts';
 import { ingressNodeDenial } from '../ingress/nodes.ts';
 import { hasRunningTask, mayStillRun } from '../nodes/lost-allocs.ts';
 import { failingCheckLines } from './failing-check.ts';
 import { awaitsVolume } from './volume-turns.ts';
 
-/** A `blocked` rollout goes on when a node has capacity, or when its dump is loaded. */
+/** A `blocked` rollout goes on when a node has capacity, when its dump is loaded, or when its earlier data has returned. */
 export type RolloutStatus =
   | { readonly kind: 'running' | 'done' }
-  | { readonly kind: 'blocked'; readonly reason: string; readonly awaits: 'node' | 'dump' }
+  | { readonly kind: 'blocked'; readonly reason: string; readonly awaits: 'node' | 'dump' | 'return' }
   | { readonly kind: 'failed' | 'superseded'; readonly reason: string };
 
 /** The triggers of the evaluations that may still start a deployment. */
@@ -53,6 +53,9 @@ export const placementFailures = (state: StateReader, { Namespace, ID }: Job): [
 
 /** Returns the status of a job version. A deployment that succeeded before `sinceIndex` proves nothing about it now. */
 export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): RolloutStatus {
+  const undone = sinceIndex > 0 && !job.Stop && undoneLoad(state, job, sinceIndex);
+  if (undone) return { kind: 'blocked', awaits: 'return', reason: undone };
+
   const deployment = deploymentOfVersion(state, job);
   if (deployment?.Status === 'failed')
     return {

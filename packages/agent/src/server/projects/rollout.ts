@@ -38,6 +38,12 @@ import { downGroups } from './troubles.ts';
 import { undoRollout } from './undo.ts';
 import { withheldFileWarnings } from './withheld-files.ts';
 
+const takesEffect = {
+  node: 'when one can',
+  dump: 'when the dump is loaded',
+  return: 'on the data from before the restore',
+};
+
 /** The change that a rollout would make now. */
 export interface Change {
   readonly job: Job;
@@ -222,7 +228,7 @@ async function deploy(run: Rollout<ProjectName>): Promise<void> {
   if (status.kind === 'blocked' && !hasStoppedFirst(run.stored().Data))
     throw new AppError(
       'unavailable',
-      `${status.reason}. The change takes effect when ${status.awaits === 'node' ? 'one can' : 'the dump is loaded'}`,
+      `${status.reason}. The change takes effect ${takesEffect[status.awaits]}`,
     );
   if ('reason' in status) throw new AppError('unavailable', status.reason);
   await reportOtherServices(run, Target);

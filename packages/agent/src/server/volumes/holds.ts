@@ -115,6 +115,7 @@ export function releaseVolumes(tx: Tx, operationId: string, stamp: Stamp): void 
 export function releaseFromDump(tx: Tx, id: string, stamp: Stamp): undefined {
   const row = tx.get('backupSources', id);
   endDumpWait(tx, id, stamp.nowNs);
+  if (row?.ReturnsTo) updateBackupSource(tx, row, () => ({ ReturnsTo: null }));
   if (row?.AwaitsDump && row.DeferredDump) rescheduleUsers(tx, [row], stamp);
 }
 

@@ -95,6 +95,10 @@ export interface BackupSourceRow {
     /** Set while attempts fail before the load begins. */
     readonly Failure?: { readonly Error: string; readonly Count: number; readonly RetryMs: number };
   } | null;
+  /** Where the data from before is while it awaits a dump: in a kept copy, or in another member. */
+  readonly ReturnsTo?: { readonly VolumeID: string; readonly CopyID: string } | null;
+  /** The deferred dump that failed to load at this state index, after which it returned to the data from before. */
+  readonly UndoneLoad?: { readonly Backup: string; readonly Error: string; readonly Index: number } | null;
   /** What its writers last declared. It outlives their allocations. */
   readonly Policy?: BackupPolicy;
   /** When its last backup and its last cleanup were started, in Unix milliseconds. */

@@ -70,8 +70,9 @@ for (const how of ['stopped', 'scaled to zero', 'purged'])
     assert.deepEqual([disk().get(id), gates(), await scene.attention()], ['loaded rows', [undefined], []]);
   });
 
-test('a job that rejects its deferred dump is reported', async (t) => {
+test('a job that rejects its deferred dump, and has no earlier data, is reported', async (t) => {
   const { scene, id, run, stop, disk, gates } = await dumped(t);
+  disk().clear();
   await stop();
   await scene.restore(id);
   for (const machine of scene.machines) machine.rejectsDump = true;
@@ -101,7 +102,8 @@ for (const [advice, contents] of [
   });
 
 test('another job that writes to the volume starts only once that no longer waits for its dump', async (t) => {
-  const { scene, cluster, id, run, stop } = await dumped(t);
+  const { scene, cluster, id, run, stop, disk } = await dumped(t);
+  disk().clear();
   await stop();
   await scene.restore(id);
   const AccessMode = 'single-node-multi-writer';

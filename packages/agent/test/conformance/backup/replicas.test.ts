@@ -129,6 +129,21 @@ test("a removed machine's member is rebuilt once it has a node and the others ar
   assert.equal((await scene.source(db.volume(0).ID)).Backups?.length, 2);
 });
 
+test("a failed load into a standby returns all members to the primary's data", async (t) => {
+  const db = await replicatedScene(t, { job: replicatedJob({ Backup: dump }) });
+  db.primary = 1;
+  await db.scene.backUp();
+  await db.write('later rows');
+  db.machine(1).disk.set(db.volume(1).ID, 'the very latest rows');
+  db.machine(0).rejectsDump = true;
+
+  const restoring = db.startRestore(0);
+  await db.scene.pass(20_000);
+  await db.pass(90);
+  assert.match(await db.scene.errorsOf(restoring), /restore_command failed$/);
+  assert.deepEqual([db.served(), await db.scene.attention()], [all('the very latest rows'), []]);
+});
+
 test('after the loss of all machines, nothing starts empty, and one member is restored', async (t) => {
   const db = await replicatedScene(t, { job: replicatedJob({ Backup: dump }) });
   const { scene, cluster } = db;

@@ -40,6 +40,7 @@ class ReplicatedScene {
   readonly machines: Machine[];
   /** The indexes of the members whose check fails. */
   readonly failing = new Set<number>();
+  primary = 0;
 
   constructor(scene: Scene) {
     this.scene = scene;
@@ -77,7 +78,7 @@ class ReplicatedScene {
     await this.pass(5);
   }
 
-  /** Lets the members replicate and report their checks for some seconds. The first is the primary. */
+  /** Lets the members replicate and report their checks for some seconds. */
   async pass(seconds: number): Promise<void> {
     for (let left = seconds; left > 0; left -= 5) {
       const [newest = ''] = this.served().toSorted((a = '', b = '') => b.length - a.length);
@@ -100,7 +101,7 @@ class ReplicatedScene {
         const isUp = !this.failing.has(index);
         const Services = [
           service('member', isUp),
-          service('primary', isUp && index === 0, { Readiness: true, Role: 'primary' }),
+          service('primary', isUp && index === this.primary, { Readiness: true, Role: 'primary' }),
         ];
         await this.cluster.call(api.ServiceRegistration_Upsert, { Services, AuthToken: node.node.SecretID });
       }

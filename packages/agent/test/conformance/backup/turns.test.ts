@@ -261,6 +261,7 @@ test('a requested backup that gives way to a move is repeated', async (t) => {
 
 test('a release fails with the error of its deferred load, and its advice helps', async (t) => {
   const { ends, down, restore, up, stall, host, contents, scene, cluster } = await shop(t);
+  host().disk.clear();
   await ends(down());
   await ends(restore());
   const heal = stall();
@@ -544,6 +545,43 @@ test('a failed load returns to the data from before, ahead of a release and acro
   host().rejectsDump = false;
   await ends(restore());
   assert.equal((await scene.source(VolumeID)).LastRestore?.IsRehearsal, false);
+});
+
+test('a failed deferred load returns to the data from before, fails its release and is reported', async (t) => {
+  const { ends, down, restore, up, stall, contents, host, scene, cluster, VolumeID } = await shop(t);
+  host().disk.set(VolumeID, 'later rows');
+  await ends(down());
+  await ends(restore());
+  await ends(restore());
+  host().rejectsDump = true;
+  const heal = stall();
+
+  assert.match(await ends(up('one'), 'failed'), /restore_command failed.*-backup=.*data from before/);
+  heal();
+  await scene.pass(30_000);
+  assert.deepEqual(contents(), ['later rows']);
+  await ends(up('two'));
+  assert.deepEqual(await scene.attention(), ['high backup-not-loaded default/shop--data']);
+
+  await cluster.call(api.Backup_Dismiss, { VolumeID, Item: 'restore' });
+  assert.deepEqual(await scene.attention(), []);
+});
+
+test('a failed load on another node returns to the old node and its data', async (t) => {
+  const { ends, contents, host, scene, cluster, VolumeID } = await shop(t);
+  const old = host();
+  old.disk.set(VolumeID, 'later rows');
+  const other = must(
+    scene.machines.find((each) => each !== old),
+    'machine',
+  );
+  other.rejectsDump = true;
+
+  await ends(
+    cluster.call(api.Backup_RestoreVolume, { Restore: { VolumeID, Backup: '', Node: other.node.id } }),
+    'failed',
+  );
+  assert.deepEqual([host().node.id, contents(), await scene.attention()], [old.node.id, ['later rows'], []]);
 });
 
 test('a node of 0.5.0 returns to the data from before by copying it', async (t) => {

@@ -256,7 +256,7 @@ shrink, and its backups if it is a Docker or static volume that was lost with it
     item: {
       kind: 'text',
       hint: 'id',
-      help: 'The copy or backup to dismiss, "lost" or "all". Required if there is more than one. "empty" accepts a start without the earlier data.',
+      help: 'The copy or backup to dismiss, "lost" or "all". Required if there is more than one. "empty" accepts a start without the earlier data, and "restore" the return to it after a failed restore.',
     },
     yes: { kind: 'bool', help: 'Do not ask for confirmation.' },
   },
@@ -268,6 +268,7 @@ shrink, and its backups if it is a Docker or static volume that was lost with it
     const source = findSource(await readOverview(api), args[0] ?? '', { mayBeLost: true });
     const Item = flags.text('item');
     const chosen = keptItems(source).filter(({ id }) => Item === 'all' || id.startsWith(Item));
+    if (Item === 'restore') chosen.push({ id: Item, effect: 'Its failed restore is no longer reported.' });
     if (Item === 'empty')
       chosen.push({ id: Item, effect: 'Its start without the earlier data is no longer reported.' });
     if (chosen.length === 0)

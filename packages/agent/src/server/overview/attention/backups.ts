@@ -46,6 +46,9 @@ export function backupIssues(state: StateReader): readonly Issue[] {
     ...keptDataIssues(state, source, all),
     ...strandedVolumeIssues(state, source),
     ...emptyStartIssues(source),
+    ...(source.row.UndoneLoad && !source.row.AwaitsDump && source.nodeId !== ''
+      ? [undoneRestore(source)]
+      : []),
     ...vanishedVolumeIssues(source),
     ...replicaIssues(state, source),
   ]);
@@ -151,6 +154,13 @@ const unloadedDump = ({ row }: Source): Issue => ({
   next: 'fix the cause and restore it again',
   command: restoreAgainCommand(row),
   sinceMs: 0,
+});
+
+const undoneRestore = (source: Source): Issue => ({
+  ...unloadedDump(source),
+  what: `The restore of ${labelOf(source.row)} failed when its job started, so it has its data from before`,
+  why: 'its dump could not be loaded: "serai backup list" shows the error',
+  next: `fix the cause and restore it again, or accept that data with "serai backup dismiss -namespace=${source.row.Namespace} -item=restore ${source.row.ID.slice(0, 8)}"`,
 });
 
 /** A job may be stopped on purpose. One that was started has some time to run its task. */

@@ -18,6 +18,7 @@ const titles: Readonly<Record<keyof typeof routes, string>> = {
   mesh: 'Service mesh',
   catalog: 'Catalog services and KV store',
   network: 'Cluster network',
+  machine: 'Machines',
   rebalance: 'Rebalancing',
   ingress: 'Ingress',
   notify: 'Notifications',

@@ -59,6 +59,8 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'operationStallTimeoutMs',
     'maxStepResumptions',
     'maxOperationLines',
+    'maxRebootedMachines',
+    'rebootWaitTimeoutMs',
   ],
   Backups: [
     'maxKeptBackups',

@@ -48,6 +48,7 @@ export { type IdentifiedProcess, removePidFile, runningProcess, writePidFile } f
 export { processIdentity } from './process/process-identity.ts';
 export { useStandardUmask } from './process/umask.ts';
 export { rejoinWithToken } from './rejoin.ts';
+export { SystemdRebooter } from './service/reboot.ts';
 export { AgentService } from './service/service.ts';
 export { isMachineShuttingDown, takeSystemdNotifier } from './service/systemd.ts';
 export { systemdUnit } from './service/units.ts';

@@ -57,6 +57,7 @@ export const destructiveCommands: Readonly<Record<string, Loss | 'computed'>> = 
   'ingress release': named('removes the reservation'),
   'job scale': 'computed',
   'job stop': 'computed',
+  'machine reboot': 'computed',
   'mesh ca rotate': wide('drops the old roots, and closes all mesh connections', 'force'),
   'mesh remove': named('deletes the intention'),
   'namespace apply': 'computed',

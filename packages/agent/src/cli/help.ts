@@ -17,7 +17,7 @@ const sections: Readonly<Record<string, string>> = {
   'Inspect and monitor': 'status attention top monitor notify agent-info',
   'Manage access and security': 'login context acl audit ca cert tls join-token sentinel vault',
   'Operate the cluster':
-    'agent down reset backup restore config node server namespace quota operator plugin system import setup',
+    'agent down reset backup restore config machine node server namespace quota operator plugin system import setup',
   'Shortcuts for job and alloc commands': Object.keys(shortcuts).join(' '),
 };
 

@@ -25,6 +25,7 @@ import type { OverviewContext } from './overview/context.ts';
 import type { PkiContext } from './pki/context.ts';
 import type { PostureContext } from './posture/context.ts';
 import type { QuotaContext } from './quotas/context.ts';
+import type { RebootContext } from './reboot/context.ts';
 import type { SearchEndpointContext } from './search/context.ts';
 import type { VariableContext } from './variables/context.ts';
 import type { VaultContext } from './vault/context.ts';
@@ -51,6 +52,7 @@ export interface ServerContext
     PkiContext,
     PostureContext,
     QuotaContext,
+    RebootContext,
     SearchEndpointContext,
     VariableContext,
     VaultContext,

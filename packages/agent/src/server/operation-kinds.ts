@@ -20,6 +20,7 @@ import { environmentKind } from './projects/environment.ts';
 import { releaseKind } from './projects/release.ts';
 import { rollbackKind } from './projects/rollback.ts';
 import { scaleKind } from './projects/scale.ts';
+import { machineReboot } from './reboot/operation.ts';
 import { machineLockoutKind } from './stolen/steps.ts';
 
 /** The kinds of operation on backups and volumes. A snapshot restore keeps the records of both. */
@@ -49,6 +50,7 @@ export const operationKinds: readonly OperationKind<ServerContext>[] = [
   listed(environmentKind),
   listed(downKind),
   listed(machineLockoutKind),
+  listed(machineReboot),
   listed(personCascadeKind),
   listed(namespaceCascadeKind),
   ...backupKinds,

@@ -73,6 +73,8 @@ export interface ServerDependencies {
   readonly tlsStatus?: (signal: AbortSignal) => Promise<AgentTlsStatus>;
   /** Reports the agent's configuration for the security audit. */
   readonly agentFacts?: (signal: AbortSignal) => Promise<AgentFacts>;
+  /** Reboots the agent's machine if it is still in that boot. Returns why it could not, or ''. */
+  readonly rebootMachine?: (bootId: string) => Promise<string>;
   /** Throws to reject the stored state at startup, or a snapshot before it is restored. */
   readonly checkState?: (tables: TableSet, origin: 'stored' | 'snapshot') => void;
   /** For tests: lower limits make a small cluster pack its allocations. */

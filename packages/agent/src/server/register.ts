@@ -73,6 +73,7 @@ import { postureEndpoints } from './posture/endpoints.ts';
 import { projectEndpoints } from './projects/endpoints.ts';
 import { quotaEndpoints } from './quotas/quota-endpoints.ts';
 import { rebalanceEndpoints } from './rebalance/endpoints.ts';
+import { rebootEndpoints } from './reboot/endpoints.ts';
 import { searchEndpoints } from './search/search-endpoints.ts';
 import { sentinelEndpoints } from './sentinel/endpoints.ts';
 import { serviceEndpoints } from './services/service-endpoints.ts';
@@ -115,6 +116,7 @@ export function serverEndpoints(context: ServerContext): readonly Endpoint[] {
     ...introductionEndpoints(context),
     ...nodeOperationEndpoints(context),
     ...machineEndpoints(context),
+    ...rebootEndpoints(context),
     ...operatorEndpoints(context),
     ...raftPeerEndpoints(context),
     ...etcdUpgradeEndpoints(context),

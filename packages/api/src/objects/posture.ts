@@ -48,10 +48,15 @@ export const AgentFacts = struct('AgentFacts', {
   Version: str,
   /** The day of the build's commit, such as `2027-01-02`, if it is known. */
   BuildDate: opt(str),
+  BuildCommit: opt(str),
   /** The version of the Node.js that runs the agent, such as `24.1.0`. */
   NodeJSVersion: opt(str),
   /** Why the machine awaits a reboot: `requested` by its package manager, or a new `kernel`. Unset if it doesn't. */
   PendingReboot: opt(str),
+  /** Changes with each boot of the machine. */
+  BootID: opt(str),
+  /** Why the agent can't reboot its machine, if it can't. */
+  RebootObstacle: opt(str),
   /** The time on the agent's machine. */
   Now: time,
   /** The user that the agent runs as. */

@@ -15,6 +15,7 @@ import { eventRoutes } from './events.ts';
 import { imageRoutes } from './images.ts';
 import { ingressRoutes } from './ingress.ts';
 import { jobRoutes } from './jobs.ts';
+import { machineRoutes } from './machine.ts';
 import { meshRoutes } from './mesh.ts';
 import { networkRoutes } from './network.ts';
 import { namespaceRoutes, nodePoolRoutes, nodeRoutes } from './nodes.ts';
@@ -53,6 +54,7 @@ export const routes = {
   system: systemRoutes,
   operator: operatorRoutes,
   overview: overviewRoutes,
+  machine: machineRoutes,
   rebalance: rebalanceRoutes,
   usage: usageRoutes,
   events: eventRoutes,

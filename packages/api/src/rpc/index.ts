@@ -29,6 +29,7 @@ export * from './ingress.ts';
 export * from './job.ts';
 export * from './join-check.ts';
 export * from './log-search.ts';
+export * from './machine.ts';
 export * from './mesh.ts';
 export * from './method.ts';
 export * from './namespace.ts';

@@ -3,7 +3,13 @@
 
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type AgentFacts, AgentTls_Status, type AgentTlsStatus, Posture_Agent } from '@serai/api';
+import {
+  type AgentFacts,
+  AgentTls_Status,
+  type AgentTlsStatus,
+  Machine_RebootAgent,
+  Posture_Agent,
+} from '@serai/api';
 import {
   type AuditLog,
   type Auditor,
@@ -40,6 +46,7 @@ import { localCaller, rememberServers, startClient } from './build-client.ts';
 import { type AgentTlsParts, type StartOptions, startTls } from './certificates.ts';
 import { HttpPorts } from './http-ports.ts';
 import type { Late } from './late.ts';
+import { noRebooter, rebootOnce } from './rebooter.ts';
 import { createReloader, type ReloadAgent } from './reload.ts';
 import { startRemoteServers } from './remote-servers.ts';
 import { watchDisks } from './watch-disks.ts';
@@ -92,14 +99,11 @@ export async function buildAgent(
   const initial = new Set([...options.servers, ...autoJoin.servers, ...(late.remembered?.addresses ?? [])]);
   const known = (): readonly string[] => late.remote?.servers.addresses ?? [...initial];
   const { tls, certificate } = await startTls(base, start, known);
-  const { tlsStatus, facts } = selfReports(base, { tls, certificate }, late);
-  const reverse = new Router();
-  reverse
-    .handle(AgentTls_Status, async (_args, { signal }) => ({ Status: await tlsStatus(signal) }))
-    .handle(Posture_Agent, async (_args, { signal }) => ({ Facts: await facts(signal) }));
+  const own = ownHandlers(base, { tls, certificate }, late, start);
+  const reverse = reverseRouter(own);
   const side = await startServer(
     base,
-    { ...audit, tls, tlsStatus, agentFacts: facts, onGossip: autoJoin.followGossip },
+    { ...audit, ...own, tls, onGossip: autoJoin.followGossip },
     { ...hooks, ...start },
   );
   if (side) late.server = side.server;
@@ -141,7 +145,7 @@ export async function buildAgent(
       reload,
       leave: hooks.leave,
       tls: async (wanted) => (wanted ? await tls.configured(base.config.plan().configured.tls) : tls.state()),
-      tlsStatus,
+      tlsStatus: own.tlsStatus,
     }),
     parseJob: jobParser({ ...base, region: options.region }),
     convertCompose,
@@ -174,12 +178,23 @@ function stopSwitches(
   };
 }
 
-/** What the agent reports about its running TLS setup and security settings. */
-function selfReports(
+type OwnHandlers = Pick<ServerSideDependencies, 'tlsStatus' | 'agentFacts' | 'rebootMachine'>;
+
+/** Creates the router for the calls that servers make over a client's connection. */
+function reverseRouter(own: OwnHandlers): Router {
+  return new Router()
+    .handle(AgentTls_Status, async (_args, { signal }) => ({ Status: await own.tlsStatus(signal) }))
+    .handle(Posture_Agent, async (_args, { signal }) => ({ Facts: await own.agentFacts(signal) }))
+    .handle(Machine_RebootAgent, async ({ BootID }) => ({ Refusal: await own.rebootMachine(BootID) }));
+}
+
+/** What an agent of any role does for the servers: it reports its TLS setup and settings, and reboots its machine. */
+function ownHandlers(
   base: AgentBase,
   { tls, certificate }: AgentTlsParts,
   late: Late,
-): { tlsStatus: ServerSideDependencies['tlsStatus']; facts: ServerSideDependencies['agentFacts'] } {
+  { rebooter = noRebooter }: StartOptions,
+): OwnHandlers {
   const { options, clock } = base;
   const tlsStatus = (signal: AbortSignal): Promise<AgentTlsStatus> =>
     tlsReport(
@@ -204,6 +219,7 @@ function selfReports(
         learnedAcl: late.authenticator?.enabled === true,
         tasks: late.client?.auditTasks() ?? [],
         offeredVolumes: late.client?.node.HostVolumes,
+        rebootObstacle: await rebooter.obstacle(),
         defaultToken: late.rpc
           ? await defaultTokenPrivileges(
               { region: options.region, token: late.catalog?.defaultToken() ?? '' },
@@ -214,7 +230,7 @@ function selfReports(
       },
       await tlsStatus(signal),
     );
-  return { tlsStatus, facts };
+  return { tlsStatus, agentFacts: facts, rebootMachine: (bootId) => rebootOnce(rebooter, bootId) };
 }
 
 /** What the HTTP ports need to write their audit records. */
@@ -300,11 +316,7 @@ async function startAudit({ options, hub, clock, random, metrics, lifecycle }: A
 
 async function startServer(
   base: AgentBase,
-  {
-    auditor,
-    auditLog,
-    ...shared
-  }: Audit & Pick<ServerSideDependencies, 'tls' | 'tlsStatus' | 'agentFacts' | 'onGossip'>,
+  { auditor, auditLog, ...shared }: Audit & OwnHandlers & Pick<ServerSideDependencies, 'tls' | 'onGossip'>,
   { restart, signal = new AbortController().signal }: AgentHooks & StartOptions,
 ): Promise<ServerSide | undefined> {
   const { options, hub, random } = base;

@@ -8,6 +8,7 @@ import { nodeIdOf } from '#client';
 import { loadServerId } from '#storage';
 import { canReachStateAlone } from '../servers/state-access.ts';
 import type { AgentBase } from './agent-base.ts';
+import type { Rebooter } from './rebooter.ts';
 
 /**
  * The abort signal and notification callback for an agent startup that has to wait, such as for its first TLS
@@ -18,6 +19,8 @@ export interface StartOptions {
   readonly signal?: AbortSignal;
   /** Called when startup has to wait. The log gives the reason. */
   readonly onWait?: () => void;
+  /** Without it, the agent refuses to reboot its machine. */
+  readonly rebooter?: Rebooter;
 }
 
 /** An agent's TLS configuration and the manager of its certificate. */

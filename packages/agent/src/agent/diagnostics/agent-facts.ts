@@ -17,6 +17,7 @@ import { type Clock, joinHostPort, readBuildInfo } from '#base';
 import { configFilesOf, containsSecrets, diskFiles } from '#config';
 import { parseDockerPlugin, parsePodmanPlugin, pluginCredentialFiles } from '#drivers';
 import { opensHost } from '#model';
+import { readBootId } from '#supervisor';
 import type { AgentOptions } from '../options.ts';
 import type { PendingConfig } from '../pending-config.ts';
 import { runsRawExec } from '../protections/workload-settings.ts';
@@ -50,6 +51,7 @@ export async function agentFacts(
     defaultToken,
     tasks = [],
     offeredVolumes,
+    rebootObstacle = '',
   }: {
     readonly options: AgentOptions;
     readonly pending: PendingConfig | 'invalid';
@@ -60,6 +62,7 @@ export async function agentFacts(
     readonly defaultToken?: DefaultTokenRights | undefined;
     readonly tasks?: readonly PostureTask[];
     readonly offeredVolumes?: Node['HostVolumes'] | undefined;
+    readonly rebootObstacle?: string;
   },
   tls: AgentTlsStatus,
 ): Promise<AgentFacts> {
@@ -74,6 +77,7 @@ export async function agentFacts(
     NodeID: nodeId,
     Server: server !== null,
     ...(await installationFacts(options)),
+    RebootObstacle: rebootObstacle,
     Now: new Date(clock.nowMs()).toISOString(),
     UserID: process.getuid?.() ?? -1,
     LogLevel: options.log.level,
@@ -133,6 +137,8 @@ async function installationFacts({ version, dataDir }: AgentOptions): Promise<Pa
     Version: version.serai,
     NodeJSVersion: process.versions.node,
     SealingKeyInFile: existsSync(join(dataDir, 'server', 'pki', 'sealing.key')),
+    BootID: readBootId(),
+    BuildCommit: build.commit,
     ...(build.date && { BuildDate: build.date }),
     ...(PendingReboot && { PendingReboot }),
   };

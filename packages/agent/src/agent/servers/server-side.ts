@@ -77,6 +77,7 @@ export interface ServerSideDependencies {
   readonly diagnostics: AgentDiagnostics;
   readonly tlsStatus: (signal: AbortSignal) => Promise<AgentTlsStatus>;
   readonly agentFacts: (signal: AbortSignal) => Promise<AgentFacts>;
+  readonly rebootMachine: (bootId: string) => Promise<string>;
   readonly recentCalls: () => readonly LoggedCall[];
   readonly auditor: Auditor;
   readonly checkState: NonNullable<ServerDependencies['checkState']>;
@@ -144,6 +145,7 @@ class ServerStart {
       auditor,
       tlsStatus,
       agentFacts,
+      rebootMachine,
       recentCalls,
       lifecycle,
     } = this.#deps;
@@ -170,6 +172,7 @@ class ServerStart {
         auditor,
         tlsStatus,
         agentFacts,
+        rebootMachine,
         recentCalls,
         tls: tls.store,
         checkState: this.#deps.checkState,

@@ -16,6 +16,7 @@ import {
   AgentStatusFile,
   type ConfigOrigin,
   isMachineShuttingDown,
+  SystemdRebooter,
   takeSystemdNotifier,
   useStandardUmask,
   withoutBootstrapWarning,
@@ -105,6 +106,8 @@ export const agentBuildContext = {
 /** How long log lines are buffered during startup, in milliseconds. After that, they show what the agent waits for. */
 const logBufferMs = 5_000;
 
+const rebooter = new SystemdRebooter();
+
 async function oneAgent(
   context: CommandContext,
   config: CompiledConfig,
@@ -153,7 +156,7 @@ async function oneAgent(
   };
   const late = systemClock.after(logBufferMs, release, { unref: true });
   try {
-    await agent.start({ signal: context.signal, onWait: release });
+    await agent.start({ signal: context.signal, onWait: release, rebooter });
   } catch (error) {
     for (const line of held ?? []) await context.ui.writeError(line);
     throw new Error(`Error starting agent: ${error instanceof Error ? error.message : String(error)}`);
@@ -236,7 +239,7 @@ function announceEnd({ ui }: CommandContext, end: AgentEnd): void {
 
 interface WatchedProcess {
   readonly endTasks: Promise<true>;
-  /** Returns the SIGINT or SIGTERM that was received. */
+  /** Returns the SIGINT or SIGTERM that was received, except in a planned reboot, where `leave_on_terminate` must not apply. */
   readonly lastSignal: () => NodeJS.Signals | undefined;
   readonly forget: () => void;
 }
@@ -263,7 +266,7 @@ function watchProcess(agent: Agent): WatchedProcess {
   process.on('uncaughtException', onBug);
   return {
     endTasks,
-    lastSignal: () => last,
+    lastSignal: () => (rebooter.isRebooting ? undefined : last),
     forget: () => {
       process.off('SIGINT', remember);
       process.off('SIGTERM', remember);

@@ -150,3 +150,18 @@ test('only a read is resent after an open connection times out', async (t) => {
   await assert.rejects(send({ ...get, method: 'PUT' }), /timed out/);
   assert.equal(await (await send(get)).text(), second);
 });
+
+test('a command returns to the first server after each has been away in turn', async (t) => {
+  const { failures, command } = await cluster(t);
+  await command()(get);
+  const send = command();
+  for (const [away, next] of [
+    [first, second],
+    [second, third],
+    [third, first],
+  ] as const) {
+    failures.clear();
+    failures.set(away, 'ECONNREFUSED');
+    assert.equal(await (await send(get)).text(), next);
+  }
+});

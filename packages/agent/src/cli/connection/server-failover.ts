@@ -43,7 +43,8 @@ export function withServerFailover(
   { clock, ui }: Pick<CommandContext, 'clock' | 'ui'>,
 ): ApiTransport {
   const known = readKnownServers(saved.directory);
-  let addresses = serversToTry(saved, known);
+  const all = serversToTry(saved, known);
+  let addresses = all;
   let send = to(addresses[0] ?? saved.address);
   let refreshed = !isServerListStale(known, clock.nowMs());
   const refreshServers = async (): Promise<void> => {
@@ -85,6 +86,8 @@ export function withServerFailover(
           if (isLeaderless && (await followLeader(request))) continue;
           return withText(response, text);
         }
+        // The servers that failed earlier may be back by the time this one fails, as in a rolling reboot.
+        addresses = [...new Set([...addresses, ...all])];
         if (!refreshed || request.path.startsWith(membersPath)) await refreshServers();
         return response;
       } catch (error) {

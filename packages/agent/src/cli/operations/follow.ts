@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Follows an operation that the servers carry out.
 
-import { ApiError, isOperationOpen, type Operation, routes } from '@serai/api';
+import { ApiError, isOperationOpen, machineRebootKind, type Operation, routes } from '@serai/api';
 import { retry } from '#base';
 import type { Api } from '../connection/api.ts';
 import { shortId } from '../output/format.ts';
@@ -9,11 +9,13 @@ import { ProgressDisplay, type Terminal } from './progress.ts';
 
 /** Milliseconds for which an operation is followed through errors, such as those of a leader change. */
 const outageMs = 120_000;
+/** Milliseconds for which a reboot is followed through errors. It may reboot the only server. */
+const rebootOutageMs = 20 * 60_000;
 /** Milliseconds after which a server that does not respond is given up on. */
 const responseMs = 10_000;
 
 interface Following {
-  readonly operation: Pick<Operation, 'ID' | 'Namespace' | 'Description'>;
+  readonly operation: Pick<Operation, 'ID' | 'Namespace' | 'Description'> & { readonly Kind?: string };
   readonly display?: ProgressDisplay;
   /** Whether this command only watches. Otherwise Ctrl-C withdraws an operation that is still queued. */
   readonly isWatching?: boolean;
@@ -103,12 +105,13 @@ export function outcomeOf({ Description, Status, Error: error, UndoError }: Oper
 function nextState(
   terminal: Terminal,
   { client }: Api,
-  { ID, Namespace, ModifyIndex }: Pick<Operation, 'ID' | 'Namespace' | 'ModifyIndex'>,
+  { ID, Namespace, Kind, ModifyIndex }: Following['operation'] & Pick<Operation, 'ModifyIndex'>,
 ): Promise<Operation> {
   const options = { namespace: Namespace || 'default', index: ModifyIndex, wait: '500ms' };
   const when = (error: unknown): boolean =>
     !(error instanceof ApiError) || error.status >= 500 || error.status === 429;
-  return retry(terminal, { everyMs: 500, forMs: outageMs, when }, () =>
+  const forMs = Kind === machineRebootKind ? rebootOutageMs : outageMs;
+  return retry(terminal, { everyMs: 500, forMs, when }, () =>
     withinLimit(terminal, (late) =>
       client.value(routes.operation.get, {
         params: { id: ID },

@@ -70,7 +70,7 @@ export const postureNotes: readonly SecurityNote[] = [
       ({ PendingReboot }) => Boolean(PendingReboot),
       ({ PendingReboot }) => ({
         what: `its machine awaits a reboot for ${PendingReboot === 'kernel' ? 'a new kernel' : 'updated packages'}`,
-        fix: 'drain and reboot one machine at a time: see docs/guides/clients.md',
+        fix: 'run "serai machine reboot -if-needed"',
       }),
     ),
   },

@@ -2,6 +2,7 @@
 // Autopilot's dead server cleanup: removes servers that left, and failed servers that have been replaced.
 
 import type { CoreContext } from '../core/context.ts';
+import { isRebooting } from '../core/reboot-turn.ts';
 import type { ClusterContext } from './context.ts';
 import type { Peer } from './peers.ts';
 import { removeServer, serverEntries } from './server-list.ts';
@@ -41,7 +42,9 @@ export async function cleanUpDeadServers(context: Context): Promise<void> {
   const entries = serverEntries(context);
   const gone = entries.filter(({ status }) => status === 'failed');
   const census = { total: entries.length, alive: entries.length - gone.length, minQuorum: config.MinQuorum };
-  const peer = gone.find((each) => each.peer !== undefined)?.peer;
+  const peer = gone.find(
+    (each) => each.peer !== undefined && !isRebooting(context.store.snapshot(), each.id),
+  )?.peer;
   if (!peer || !mayRemoveFailedServer(census)) return;
   context.log.info('removing a failed server that has been replaced', { server: peer.name });
   await removeServer(context, peer);

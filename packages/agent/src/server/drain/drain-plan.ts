@@ -8,6 +8,7 @@
 //   system         when everything else is gone; IgnoreSystemJobs leaves these and sysbatch alone
 //   deadline passed (or forced)   everything that is left, at once
 //   replicated volume   its last healthy members stay even after the deadline, unless the drain is forced
+//   drain for a reboot   leaves the allocations that the reboot has listed
 
 import type { Allocation, DrainStrategy, Job, TaskGroup } from '@serai/api';
 import {
@@ -32,6 +33,7 @@ import {
   withDependencies,
 } from '#model';
 import type { StateReader } from '#state';
+import { stayingAllocs } from '../core/reboot-turn.ts';
 import { awaitsUpdate, inheritsSurge, isSurging, replacementsOf } from './start-first.ts';
 
 /** A node whose drain has finished. */
@@ -86,7 +88,10 @@ class Planner {
     if (!drain) return;
     const deadlineMs = drainDeadlineMs(drain);
     const deadlineReached = deadlineMs <= this.#nowMs;
-    const left = this.#state.allocsByNode(nodeId).filter((alloc) => !isClientTerminal(alloc));
+    const staying = stayingAllocs(this.#state, nodeId);
+    const left = this.#state
+      .allocsByNode(nodeId)
+      .filter((alloc) => !isClientTerminal(alloc) && !staying.has(alloc.ID));
     const drained = drain.IgnoreSystemJobs ? left.filter((alloc) => !isSystemLike(typeOf(alloc))) : left;
     const system = drained.filter((alloc) => typeOf(alloc) === 'system');
     const others = drained.filter((alloc) => typeOf(alloc) !== 'system');

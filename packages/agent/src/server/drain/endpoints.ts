@@ -14,6 +14,7 @@ import { type Tx, updateNodeDrain } from '#state';
 import type { BackupContext } from '../backup/context.ts';
 import { queueOperation } from '../backup/writes.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
+import { hasRebootDrain } from '../core/reboot-turn.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { drainedVolumes } from '../moves/requests.ts';
 import type { NodeContext } from '../nodes/context.ts';
@@ -60,17 +61,21 @@ async function updateDrain(
   args: Args<typeof Node_UpdateDrain>,
 ): Promise<Reply<typeof Node_UpdateDrain>> {
   const stamp = stampFor(context);
-  const { index, result: evals } = await context.writes.write('update node drain', (tx) =>
-    changeDrain(tx, args, stamp()),
-  );
+  const { index, result: evals } = await context.writes.write('update node drain', (tx) => {
+    if (!args.DrainStrategy) cancelVolumeDrains(tx, args.NodeID);
+    return changeDrain(tx, args, stamp());
+  });
   return { NodeModifyIndex: index, ...evalFields({ index, evals }), Index: index };
 }
 
-/** Returns the evaluations it made. Operation. */
-function changeDrain(tx: Tx, args: Args<typeof Node_UpdateDrain>, stamp: Stamp): Evaluation[] {
+/** Starts, changes or cancels a node's drain. Returns the evaluations that it made. */
+export function changeDrain(
+  tx: Tx,
+  args: Pick<Args<typeof Node_UpdateDrain>, 'NodeID' | 'DrainStrategy' | 'MarkEligible' | 'Meta'>,
+  stamp: Stamp,
+): Evaluation[] {
   const node = knownNode(tx, args.NodeID);
   const drain = args.DrainStrategy && dated(args.DrainStrategy, stamp);
-  if (!drain) cancelVolumeDrains(tx, node.ID);
   if (node.DrainStrategy && !drain) cancelPendingMoves(tx, node.ID, stamp.nowNs);
   // Evaluations are only needed if the node becomes eligible again.
   const opens = !drain && args.MarkEligible;
@@ -79,7 +84,8 @@ function changeDrain(tx: Tx, args: Args<typeof Node_UpdateDrain>, stamp: Stamp):
     nodeId: node.ID,
     drain,
     markEligible: args.MarkEligible,
-    meta: args.Meta,
+    // An operator's drain replaces that of a reboot, and must not inherit its mark.
+    meta: args.Meta ?? (drain && hasRebootDrain(node) ? {} : null),
     evals,
     nowIso: stamp.nowIso,
     event: {

@@ -21,6 +21,7 @@ import { watchForSuccessor } from '../backup/target.ts';
 import { GossipKeyRotator } from '../cluster/gossip/key-rotation.ts';
 import { makeInitialToken } from '../consul/acl/token-writes.ts';
 import { CatalogMirror } from '../consul/catalog-mirror.ts';
+import { isRebooting } from '../core/reboot-turn.ts';
 import { stampFor } from '../core/stamp.ts';
 import { DeploymentWatcher } from '../deployments/deployment-watcher.ts';
 import { ImagePuller } from '../deployments/image-puller.ts';
@@ -204,7 +205,10 @@ export class Leader {
 
   /** Handles a client's missed heartbeat. */
   readonly onNodeSilent = (nodeId: string): void => {
-    this.#term?.tasks.run('node silent', () => this.#markSilent(nodeId));
+    const { store, heartbeats } = this.#context;
+    // What a reboot has left on the node must not be replaced on another, away from its data.
+    if (isRebooting(store.snapshot(), nodeId)) heartbeats.watchAgain(nodeId);
+    else this.#term?.tasks.run('node silent', () => this.#markSilent(nodeId));
   };
 
   /** Retries the evaluations that may be waiting for a node that was absent. */

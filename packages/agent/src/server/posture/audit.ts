@@ -17,7 +17,7 @@ import type { PostureContext } from './context.ts';
 import { MisplacedAllocFinder } from './misplaced-allocs.ts';
 
 /** Maximum number of agents that the security audit queries concurrently. */
-const maxConcurrentAgents = 32;
+export const maxConcurrentAgents = 32;
 /** Timeout for one agent's part of the security audit, which includes probing its own ports, in milliseconds. */
 const agentTimeoutMs = 4_000;
 
@@ -45,14 +45,26 @@ export function auditCluster(
 
 /** Collects the security settings of a region's agents with the server's own certificate instead of a user's token. */
 export function queryAgentsAsServer(context: PostureContext, signal: AbortSignal): Promise<AgentResults> {
+  return queryAgents(context, { ask: askAsServer(context), signal });
+}
+
+/** Returns the facts of one agent, with the server's own certificate. */
+export function queryAgentAsServer(
+  context: PostureContext,
+  target: Omit<Target, 'name'>,
+  signal: AbortSignal,
+): Promise<AgentFacts | null> {
+  return queryAgent(context, { ask: askAsServer(context), signal }, target);
+}
+
+function askAsServer(context: PostureContext): AskAgent {
   const from = Posture_AgentForServer;
-  const ask: AskAgent = async (target, signal) => {
+  return async (target, signal) => {
     const args = make(from.request, { ...target, Region: context.options.region, AllowStale: true });
     const peer = context.servers.livePeers.find(({ id }) => id === target.ServerID);
     if (peer) return await context.calls.to(peer).call(from, args, { signal });
     return await callNode(context, { nodeId: target.NodeID, from, to: Posture_Agent, args, rpc: { signal } });
   };
-  return queryAgents(context, { ask, signal });
 }
 
 function openNetworkJobs(state: StateReader): string[] | undefined {
@@ -166,7 +178,7 @@ async function queryAll(
 async function queryAgent(
   context: PostureContext,
   { ask, signal }: Call,
-  target: Target,
+  target: Omit<Target, 'name'>,
 ): Promise<AgentFacts | null> {
   const { ServerID = '', NodeID = '' } = target;
   if (ServerID === context.options.serverId) return (await context.agentFacts?.(signal)) ?? null;

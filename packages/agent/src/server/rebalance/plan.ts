@@ -154,7 +154,7 @@ function progressOfMoves(state: StateReader, { job, group, allocs, live }: Group
 }
 
 /** Returns why a group's allocations must stay on their nodes, if they must. */
-function whyTied(group: TaskGroup): string | undefined {
+export function whyTied(group: TaskGroup): string | undefined {
   const { EphemeralDisk: disk } = group;
   if (hostRequests(group, '').length > 0) return 'it uses a host volume';
   if (mountsFromNode(group)) return 'a container mounts a volume, path or device of its node';

@@ -112,6 +112,7 @@ const valid: Readonly<Record<string, { readonly query?: string; readonly body?: 
   'nodes.drain': { body: { DrainSpec: null } },
   'nodes.eligibility': { body: { Eligibility: 'eligible' } },
   'nodes.remove-machine': { body: { Machine: 'x1' } },
+  'machine.reboot': { body: { All: true } },
   'nodes.introduce': { body: {} },
   'client.apply-meta': { body: { Meta: { a: 'b' } } },
   'client.alloc-signal': { body: { Signal: 'SIGHUP' } },

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { rebootObstacle, SystemdRebooter } from './reboot.ts';
+
+test("only root's main process of the enabled unit may reboot", async () => {
+  const own = { pid: 7, uid: 0, invocationId: 'a1' };
+  const unit = { MainPID: '7', InvocationID: 'a1', UnitFileState: 'enabled' };
+  assert.equal(rebootObstacle(own, unit), '');
+  assert.match(rebootObstacle({ ...own, uid: 1000 }, unit), /as root/);
+  assert.match(rebootObstacle(own, { ...unit, UnitFileState: 'disabled' }), /would not start again/);
+  // A child of the agent, a process in another PID namespace, and one outside any unit.
+  for (const other of [{ pid: 8 }, { invocationId: 'b2' }, { invocationId: undefined }])
+    assert.match(rebootObstacle({ ...own, ...other }, unit), /does not run as the systemd unit/);
+
+  assert.notEqual(await new SystemdRebooter().obstacle(), '');
+});

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: MPL-2.0
+// Reboots the machine. Only the main process of the agent's systemd unit may, so an agent that a shell or a test has
+// started never reboots its host.
+
+import { AppError } from '#base';
+import { hasSystemd, isMachineShuttingDown, systemctl, unitProperties } from './systemd.ts';
+import { agentUnit } from './units.ts';
+
+interface AgentProcess {
+  readonly pid: number;
+  readonly uid: number | undefined;
+  /** What systemd has put into `INVOCATION_ID`. Unlike a PID, it is unique across PID namespaces. */
+  readonly invocationId: string | undefined;
+}
+
+/** Returns why a process may not reboot its machine, given the properties of the agent's unit, or ''. */
+export function rebootObstacle(own: AgentProcess, unit: Readonly<Record<string, string>>): string {
+  if (own.uid !== 0) return 'its agent does not run as root';
+  if (!own.invocationId || unit['InvocationID'] !== own.invocationId || unit['MainPID'] !== String(own.pid))
+    return `its agent does not run as the systemd unit ${agentUnit}`;
+  if (unit['UnitFileState'] !== 'enabled')
+    return `its agent would not start again: run "systemctl enable ${agentUnit}" there`;
+  return '';
+}
+
+/** Reboots the machine of this agent through systemd. */
+export class SystemdRebooter {
+  /** Whether this agent has asked for a reboot. */
+  isRebooting = false;
+
+  async obstacle(): Promise<string> {
+    const own = { pid: process.pid, uid: process.getuid?.(), invocationId: process.env['INVOCATION_ID'] };
+    if (!own.invocationId || !hasSystemd()) return rebootObstacle(own, {});
+    return await unitProperties(agentUnit, ['MainPID', 'InvocationID', 'UnitFileState']).then(
+      (unit) => rebootObstacle(own, unit),
+      (error: unknown) => AppError.from(error).message,
+    );
+  }
+
+  async reboot(): Promise<string> {
+    if (this.isRebooting) return '';
+    const obstacle = await this.obstacle();
+    if (obstacle) return obstacle;
+
+    this.isRebooting = true;
+    try {
+      await systemctl('reboot');
+    } catch (error) {
+      // The shutdown can cut systemctl off before it has its reply.
+      this.isRebooting = await isMachineShuttingDown();
+      if (!this.isRebooting) return AppError.from(error).message;
+    }
+    return '';
+  }
+}

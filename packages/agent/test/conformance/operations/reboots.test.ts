@@ -1,0 +1,227 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import * as api from '@serai/api';
+import { must } from '#base';
+import { cleanUpDeadServers } from '../../../src/server/cluster/dead-servers.ts';
+import type { RebootData } from '../../../src/server/reboot/turn.ts';
+import { rebootScene, service } from './reboot-scene.ts';
+
+type Scene = Awaited<ReturnType<typeof rebootScene>>;
+
+const all = ['node-0', 'node-1', 'node-2', 'a-server'];
+const eligible = ['eligible', 'eligible', 'eligible'];
+const untilFirstReboot = ({ cluster, rebooted }: Scene) => cluster.until(() => rebooted.length > 0, 60_000);
+
+async function createToken({ call }: Scene, fields: Partial<api.ACLToken>): Promise<api.ACLToken> {
+  const { Tokens } = await call(api.ACL_UpsertTokens, { Tokens: [api.make(api.ACLToken, fields)] });
+  return must(Tokens?.[0], 'token');
+}
+
+test('machines reboot once each, with the leader last, although the leader changes', async (t) => {
+  const scene = await rebootScene(t);
+  const { cluster } = scene;
+  const { Warnings, Operation } = await scene.request({ DryRun: true });
+  assert.equal(Operation, null);
+  assert.match(
+    Warnings?.join('\n') ?? '',
+    /^node-0: default\/db.web will be down, because it uses a host volume\na-server: Serai's API will be down.*$/,
+  );
+
+  const id = await scene.start();
+  await assert.rejects(scene.request(), /is under way: run "serai operation follow/);
+  for (const phase of ['drain', 'reboot']) {
+    await cluster.until(() => (scene.row(id).Data as RebootData).Turn?.Phase === phase, 60_000, 500);
+    await scene.restart();
+  }
+
+  assert.equal((await scene.end(id)).Error, '');
+  assert.deepEqual(scene.rebooted, all);
+  assert.deepEqual(scene.serving, [3, 3, 3]);
+  assert.deepEqual(scene.eligibility(), eligible);
+  assert.deepEqual(
+    cluster.allocs('db').map(({ ClientStatus }) => ClientStatus),
+    ['running'],
+  );
+  assert.equal(new Set(cluster.live('web').map(({ NodeID }) => NodeID)).size, 3);
+});
+
+test('a broken service, an ineligible node and one that is down stay as they are', async (t) => {
+  const scene = await rebootScene(t);
+  const { cluster, agents, call } = scene;
+  for (const { node } of agents)
+    node.outcome = ({ JobID }) =>
+      JobID === 'broken' ? { status: 'pending' } : { status: 'running', healthy: true };
+  await cluster.run(service('broken', { Count: 2 }), { AuthToken: scene.token });
+  (await cluster.addNode()).goSilent();
+  await cluster.advance(60_000);
+  await call(api.Node_UpdateEligibility, { NodeID: agents[0].node.id, Eligibility: 'ineligible' });
+
+  await assert.rejects(scene.request({ Machines: ['node-3'] }), /node-3 can't be rebooted: it is down/);
+  assert.ok((await scene.request({ DryRun: true })).Warnings?.includes('node-3 is down, and is left out'));
+  assert.equal((await scene.end(await scene.start())).Error, '');
+  assert.deepEqual(scene.rebooted, all);
+  assert.deepEqual(scene.eligibility(), ['ineligible', 'eligible', 'eligible']);
+  assert.equal(cluster.state.node(agents[0].node.id)?.LastDrain, null);
+  const { Machines } = await call(api.Machine_List, {});
+  assert.deepEqual(
+    Machines?.map(({ State }) => State),
+    ['ready', 'ineligible', 'ready', 'ready', 'down'],
+  );
+});
+
+test('nothing starts while a machine, a service or an upgrade is in the way', async (t) => {
+  const { cluster, agents, request, call } = await rebootScene(t);
+  assert.deepEqual((await request({ IfNeeded: true })).Operation, null);
+  agents[1].facts = { PendingReboot: 'kernel' };
+  assert.deepEqual(
+    (await request({ IfNeeded: true, DryRun: true })).Machines?.map(({ Name }) => Name),
+    ['node-1'],
+  );
+
+  await assert.rejects(request({ All: false }), /either Machines or All/);
+  await assert.rejects(request({ Machines: ['typo'] }), /no machine matches "typo"/);
+  agents[2].facts = { BootID: '' };
+  await assert.rejects(request({ IfNeeded: true }), /node-2 can't be rebooted: its agent is older/);
+  agents[2].facts = { RebootObstacle: 'not root' };
+  await assert.rejects(request(), /node-2 can't be rebooted: not root/);
+  agents[2].facts = {};
+
+  const failing = must(cluster.live('web')[0], 'instance');
+  cluster.nodeOf(failing).force(failing.ID, { status: 'running', healthy: false });
+  await cluster.settle();
+  await assert.rejects(request(), /too few instances of default\/web.web are healthy/);
+
+  const Var = api.make(api.Variable, { Namespace: 'default', Path: api.machineUpgradeLockPath });
+  await call(api.Variables_Apply, { Op: 'lock-acquire', Var });
+  await assert.rejects(request(), /"serai machine upgrade" is running/);
+
+  t.mock.method(cluster.server.context.servers, 'olderServer', () => ({ name: 'old', version: '0.5.0' }));
+  await cluster.advance(120_000);
+  await assert.rejects(request(), /old runs Serai 0.5.0/);
+  assert.deepEqual([...cluster.state.list('operations')], []);
+});
+
+test('a server does not reboot if the others would lose their quorum', async (t) => {
+  const { cluster, request } = await rebootScene(t);
+  Object.assign(cluster.server.context, { stateMembers: { list: async () => [{}, {}, {}] } });
+  await assert.rejects(request(), /a-server can't be rebooted: too few other servers are healthy/);
+});
+
+const failures: readonly [
+  what: string,
+  arrange: (scene: Scene) => unknown,
+  error: RegExp,
+  reboots: number,
+][] = [
+  [
+    'a machine stays away',
+    ({ agents }) => Object.assign(agents[0], { bootMs: 1e9 }),
+    /node-0 .*not come back/,
+    1,
+  ],
+  [
+    'a service does not return',
+    ({ agents }) => Object.assign(agents[0], { startsTasks: false }),
+    /0 of 1 .*db/,
+    1,
+  ],
+  ['systemd refuses', ({ agents }) => Object.assign(agents[0], { refusal: 'inhibited' }), /inhibited/, 0],
+  ['a drain is stuck', ({ agents }) => Object.assign(agents[0].node, { ignoresStops: true }), /not moved/, 0],
+];
+for (const [what, arrange, error, reboots] of failures)
+  test(`no other machine reboots if ${what}`, async (t) => {
+    const scene = await rebootScene(t);
+    arrange(scene);
+    const ended = await scene.end(await scene.start());
+    assert.match(ended.Error, error);
+    assert.match(ended.Log?.at(-1)?.Text ?? '', /^Not done: .*node-1 node-2 a-server$/);
+    assert.equal(scene.rebooted.length, reboots);
+    assert.deepEqual(scene.eligibility(), eligible);
+  });
+
+test('a service that was not announced is not taken down', async (t) => {
+  const scene = await rebootScene(t);
+  const id = await scene.start();
+  await untilFirstReboot(scene);
+  await scene.cluster.run(service('late', { Count: 1 }), { AuthToken: scene.token });
+  assert.match((await scene.end(id)).Error, /default\/late.web would now be down too/);
+  assert.equal(scene.cluster.allocs('late').length, 1);
+});
+
+test('a canceled reboot waits for the machine that is away', async (t) => {
+  const scene = await rebootScene(t);
+  const OperationID = await scene.start();
+  await untilFirstReboot(scene);
+  await scene.call(api.Operation_Cancel, { OperationID });
+
+  assert.equal((await scene.end(OperationID)).Status, 'canceled');
+  assert.deepEqual(
+    scene.agents.map(({ boots }) => boots),
+    [1, 0, 0],
+  );
+  assert.deepEqual(scene.eligibility(), eligible);
+  assert.equal(scene.cluster.allocs('db').length, 1);
+});
+
+test("an operator's own drain ends the reboot, and stays", async (t) => {
+  const scene = await rebootScene(t);
+  const { node } = scene.agents[0];
+  node.ignoresStops = true;
+  const id = await scene.start();
+  await scene.cluster.advance(5_000);
+  await scene.call(api.Node_UpdateDrain, { NodeID: node.id, DrainStrategy: api.make(api.DrainStrategy, {}) });
+
+  assert.match((await scene.end(id)).Error, /someone has changed the drain of node-0/);
+  assert.ok(scene.cluster.state.node(node.id)?.DrainStrategy);
+});
+
+test('the fourth server is not removed as dead while it reboots', async (t) => {
+  const scene = await rebootScene(t);
+  const { context } = scene.cluster.server;
+  Object.assign(context, { rebootMachine: async () => '' });
+  const removed: string[] = [];
+  const members = [
+    { id: context.options.serverId, status: 'failed' },
+    { status: 'alive' },
+    { status: 'alive' },
+  ];
+  const otherLeader = {
+    ...context,
+    servers: { members, left: [], forget: () => {} },
+    stateMembers: { remove: (id: string) => removed.push(id) },
+  } as never;
+
+  const id = await scene.start({ Machines: ['a-server'] });
+  await scene.cluster.advance(5_000);
+  await cleanUpDeadServers(otherLeader);
+  assert.equal(removed.length, 0);
+
+  await scene.end(id);
+  await cleanUpDeadServers(otherLeader);
+  assert.equal(removed.length, 1);
+});
+
+test('only a management token reboots, and only while it is valid', async (t) => {
+  const scene = await rebootScene(t);
+  const { call } = scene;
+  const Rules = ['node', 'agent', 'operator', 'namespace "*"']
+    .map((name) => `${name} { policy = "write" }`)
+    .join('\n');
+  await call(api.ACL_UpsertPolicies, { Policies: [api.make(api.ACLPolicy, { Name: 'ops', Rules })] });
+  const { SecretID: ops } = await createToken(scene, { Type: 'client', Policies: ['ops'] });
+  for (const AuthToken of ['', ops, scene.agents[0].node.node.SecretID])
+    await assert.rejects(scene.request({ AuthToken, DryRun: true }), /Permission denied/);
+  await assert.rejects(call(api.Machine_List, { AuthToken: '' }), /Permission denied/);
+  assert.equal((await call(api.Machine_List, { AuthToken: ops })).Machines?.length, 4);
+
+  const admin = await createToken(scene, { Type: 'management' });
+  const OperationID = await scene.start({ AuthToken: admin.SecretID });
+  await assert.rejects(call(api.Operation_Cancel, { OperationID, AuthToken: ops }), /not found/);
+  await untilFirstReboot(scene);
+  await call(api.ACL_DeleteTokens, { AccessorIDs: [admin.AccessorID] });
+  assert.equal((await scene.end(OperationID)).Status, 'failed');
+  assert.deepEqual(scene.rebooted, ['node-0']);
+  assert.deepEqual(scene.eligibility(), eligible);
+});

@@ -122,6 +122,11 @@ export class GossipPool {
     return member;
   }
 
+  /** Makes a member receive what is sent to a further address. */
+  alias(host: string, member: PoolMember): void {
+    this.#byAddress.set(host, member);
+  }
+
   /** Makes all members know each other, without running discovery. */
   acquaint(): void {
     const { datagrams } = this;

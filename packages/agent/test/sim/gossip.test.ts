@@ -208,3 +208,37 @@ test('a member is followed to a new address without failing, but a clone does no
   pool.run(60_000);
   assert.ok(isAt('10.9.0.2'));
 });
+
+/** Restarts the third member of a pool at another address. */
+function afterMove(seed: number) {
+  const pool = poolOf(2, seed);
+  const others = [...pool.members];
+  const [first] = others;
+  assert.ok(first);
+  const tags = { role: 'nomad', id: 'one' };
+  pool.join(pool.add('mover', tags, '10.9.0.1'), first);
+  pool.run(5_000);
+
+  const moved = pool.add('mover', tags, '10.9.0.2');
+  for (const other of others) pool.join(moved, other);
+  return { pool, moved, listed: () => others.map(({ serf }) => serf.member('mover')?.address) };
+}
+
+test('a member that has followed a move does not vouch for the old address', () => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const { pool, moved, listed } = afterMove(seed);
+    // As in 0.5.0, the moved member does nothing to correct the others.
+    moved.serf.swim.table.takeMoveMessages = () => [];
+    pool.run(10_000);
+    assert.deepEqual(listed(), ['10.9.0.2', '10.9.0.2'], `seed ${seed}`);
+  }
+});
+
+test('a restarted member is followed to a new address although it still responds at the old one', () => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const { pool, moved, listed } = afterMove(seed);
+    pool.alias('10.9.0.1', moved);
+    pool.run(5_000);
+    assert.deepEqual(listed(), ['10.9.0.2', '10.9.0.2'], `seed ${seed}`);
+  }
+});

@@ -73,6 +73,8 @@ export class PeerTable {
   #order: Peer[] = [];
   /** By name: the announcement of a member at a new address, held back while it may still be at the old one. */
   readonly #moves = new Map<string, Alive>();
+  /** The incarnation with which another member last listed this one at another address. */
+  #listedElsewhere: number | undefined;
   #leaving = false;
 
   constructor(self: SelfDescription, timing: SwimTiming, deps: PeerTableDependencies) {
@@ -195,11 +197,13 @@ export class PeerTable {
   #heardOfSelf(news: Alive): void {
     const { self } = this;
     const address = this.#addressIn(news);
-    if (!sameAddress(address, self.address))
+    if (!sameAddress(address, self.address)) {
+      this.#listedElsewhere = news.Incarnation;
       this.#deps.log.warn(
         "a server at another address has this server's name; unless this one has moved, give it another with -name",
         { name: self.name, address: address.host },
       );
+    }
     if (this.#leaving || news.Incarnation < self.incarnation || news.Incarnation > maxAliveIncarnation)
       return;
     const same =
@@ -295,6 +299,19 @@ export class PeerTable {
   /** Returns the message with which this member announces itself. */
   aliveMessage(): Buffer {
     return encodeMessage('alive', { ...describe(this.self), Node: this.self.name });
+  }
+
+  /**
+   * Returns the messages that make others drop this member's former address, or none. Call it when a probe arrives: a
+   * machine that keeps both addresses never misses one, so it accuses its former self. A clone gets no probes, and where
+   * the current address is listed, the first message voids the second.
+   */
+  takeMoveMessages(): Buffer[] {
+    const Incarnation = this.#listedElsewhere;
+    this.#listedElsewhere = undefined;
+    if (Incarnation === undefined || Incarnation >= this.self.incarnation || this.#leaving) return [];
+    const { name } = this.self;
+    return [this.aliveMessage(), encodeMessage('suspect', { Node: name, From: name, Incarnation })];
   }
 
   /** Broadcasts that this member is leaving. `onBroadcast` is called once that message has been sent. */

@@ -190,6 +190,11 @@ export class Prober {
     if (ping.Node !== '' && ping.Node !== table.self.name) return;
     const ack = encodeMessage('ack', { SeqNo: ping.SeqNo, Payload: ackPayload() });
     send(this.#replyAddress(from, ping), ack);
+
+    const move = table.takeMoveMessages();
+    if (move.length === 0) return;
+    for (const peer of table.order)
+      if (peer !== table.self && isAliveOrSuspect(peer)) send(peer.address, ...move);
   }
 
   /** Probes on behalf of another member. Only known members are probed, so that packets cannot be redirected. */
@@ -199,6 +204,16 @@ export class Prober {
     const requester = this.#replyAddress(from, request);
     const peer = table.get(request.Node);
     if (!peer || peer === table.self) return;
+    // An ack from a member's new address would keep the requester at the old one.
+    if (
+      !sameAddress(peer.address, {
+        host: ipFromBytes(request.Target ?? new Uint8Array()),
+        port: request.Port,
+      })
+    ) {
+      if (request.Nack) send(requester, encodeMessage('nack', { SeqNo: request.SeqNo }));
+      return;
+    }
     const seqNo = this.#nextSeqNo();
     const timeout = timers.after(this.#timing.probeTimeoutMs, () => {
       this.#relays.delete(seqNo);

@@ -6,9 +6,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Secret, writeFileAtomic } from '#base';
-import { type AgentSettings, clientConfigHcl, makeDataDirectory, serverConfigHcl } from './config-file.ts';
+import {
+  type AgentSettings,
+  clientConfigHcl,
+  makeDataDirectory,
+  serverConfigHcl,
+  withAdvertisedHost,
+} from './config-file.ts';
 import { currentDataDirectory, type DataDirLayout, dataDirectory, dataDirLayout } from './layout.ts';
-import { agentEnvironment, readLocalAgent, warningText } from './local-agent.ts';
+import { agentEnvironment, plannedConfig, readLocalAgent, warningText } from './local-agent.ts';
 import { systemdUnit } from './service/units.ts';
 
 async function layout(t: TestContext): Promise<DataDirLayout> {
@@ -186,4 +192,25 @@ test('the audit log of "up" outlasts the 30 days that the check for unused permi
   await writeFileAtomic(at.configFile, text);
   const [sink] = Object.values(readLocalAgent(at, {}).config.audit.sink);
   assert.ok(sink && sink.rotateDurationMs * sink.rotateMaxFiles > 30 * 86_400_000);
+});
+
+test('a new address replaces the advertised one, and keeps forwarded ports and all other text', async (t) => {
+  const at = await layout(t);
+  const chosen = {
+    bind: '0.0.0.0',
+    advertise: '{{ GetInterfaceIP "lo" }}',
+    client: true,
+    gossipKey,
+    uiAddress: '',
+  };
+  const text = serverConfigHcl({ ...place, ...chosen }, at).replace(/http = "\{.*/, 'http = "10.0.0.1:443"');
+  const changed = withAdvertisedHost(text, plannedConfig(at, {}, text), '2001:db8::1');
+  const config = plannedConfig(at, {}, changed);
+  assert.deepEqual(config.advertised, {
+    http: '[2001:db8::1]:443',
+    rpc: '[2001:db8::1]:14647',
+    serf: '[2001:db8::1]:14648',
+  });
+  assert.ok(changed.startsWith(serverConfigHcl({ ...place, ...chosen, advertise: '' }, at)));
+  assert.equal(withAdvertisedHost(changed, config, '2001:db8::1'), changed);
 });

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Generates the secure-by-default configuration file that "serai up" and "serai join" write.
 
-import { makeDurableDirectory, type Secret } from '#base';
+import { chown, stat } from 'node:fs/promises';
+import { joinHostPort, makeDurableDirectory, type Secret, splitHostPort, writeFileAtomic } from '#base';
+import type { CompiledConfig } from '#config';
 import type { DataDirLayout } from './layout.ts';
 
 /** The settings that "serai up" and "serai join" write into any agent's configuration file. */
@@ -261,4 +263,28 @@ function quoted(text: string): string {
 /** Creates the data directory with the agent's mode 0711: other users can traverse it but not list it. */
 export async function makeDataDirectory({ dataDir }: DataDirLayout): Promise<void> {
   await makeDurableDirectory(dataDir, 0o711);
+}
+
+/** Whether an agent advertises all its ports at this host. A client has no gossip address. */
+export const advertisesHost = ({ advertised }: CompiledConfig, host: string): boolean =>
+  Object.values(advertised).every((address) => address === '' || splitHostPort(address)?.host === host);
+
+/** Returns the text of a serai.hcl that advertises a host, with the ports and all other settings as before. */
+export function withAdvertisedHost(text: string, config: CompiledConfig, host: string): string {
+  if (advertisesHost(config, host)) return text;
+  const settings = (['http', 'rpc', 'serf'] as const).map((name): Setting => {
+    const port = splitHostPort(config.advertised[name])?.port ?? config.ports[name];
+    return [name, quoted(port === config.ports[name] ? host : joinHostPort(host, port))];
+  });
+  const others = text.replace(/^advertise\s*\{(?:"(?:\\.|[^"\\])*"|[^"{}])*\}\n*/gm, '');
+  return `${others.trimEnd()}\n\n${block('advertise', settings)}`;
+}
+
+/** Replaces the text of serai.hcl, which keeps its owner and mode. */
+export async function replaceConfigFile({ configFile }: DataDirLayout, text: string): Promise<void> {
+  const { uid, gid, mode } = await stat(configFile);
+  await writeFileAtomic(configFile, text, {
+    mode: mode & 0o777,
+    verify: (temporary) => chown(temporary, uid, gid),
+  });
 }

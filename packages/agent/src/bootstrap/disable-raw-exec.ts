@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // `serai up -raw-exec=false` on an existing cluster: edits serai.hcl and reloads the running agent.
 
-import { chown, readFile, stat } from 'node:fs/promises';
-import { AppError, poll, writeFileAtomic } from '#base';
+import { readFile } from 'node:fs/promises';
+import { AppError, poll } from '#base';
 import type { CompiledConfig } from '#config';
 import { type AgentStatus, readAgentStatus, runsOwnFile } from './agent-status.ts';
+import { replaceConfigFile } from './config-file.ts';
 import type { BootstrapDependencies } from './dependencies.ts';
 import type { DataDirLayout } from './layout.ts';
 import { readLocalAgent } from './local-agent.ts';
@@ -46,12 +47,8 @@ async function editFile({ env, ui }: BootstrapDependencies, layout: DataDirLayou
   const { configFile } = layout;
   const isOn = (): boolean => runsRawExec(readLocalAgent(layout, env).config);
   if (!isOn()) return;
-  const { uid, gid, mode } = await stat(configFile);
   const text = await readFile(configFile, 'utf8');
-  await writeFileAtomic(configFile, text.replace(enabledSetting, '$1false'), {
-    mode: mode & 0o777,
-    verify: (temporary) => chown(temporary, uid, gid),
-  });
+  await replaceConfigFile(layout, text.replace(enabledSetting, '$1false'));
   if (isOn()) throw stillOn(`set enabled = false in the raw_exec block of ${configFile} and send SIGHUP`);
   ui.output(
     `==> Disabled raw_exec in ${configFile}; its running tasks continue until they stop or the agent starts again`,

@@ -15,10 +15,13 @@ export {
 export { prepareFirstStartCleanup } from './attempt.ts';
 export {
   type AgentSettings,
+  advertisesHost,
   clientConfigHcl,
   joinedServerConfigHcl,
   makeDataDirectory,
+  replaceConfigFile,
   serverConfigHcl,
+  withAdvertisedHost,
 } from './config-file.ts';
 export { disableRawExecDriver, runsRawExec } from './disable-raw-exec.ts';
 export {
@@ -35,6 +38,7 @@ export {
   agentEnvironment,
   describeAgent,
   type LocalAgent,
+  localHost,
   plannedConfig,
   readLocalAgent,
   testLeafTtlMs,
@@ -47,6 +51,7 @@ export { type LaunchDependencies, launchInBackground, selfCommand } from './proc
 export { type IdentifiedProcess, removePidFile, runningProcess, writePidFile } from './process/pid-file.ts';
 export { processIdentity } from './process/process-identity.ts';
 export { useStandardUmask } from './process/umask.ts';
+export { checkReadiness } from './readiness.ts';
 export { rejoinWithToken } from './rejoin.ts';
 export { SystemdRebooter } from './service/reboot.ts';
 export { AgentService } from './service/service.ts';

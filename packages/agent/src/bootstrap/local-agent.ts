@@ -127,7 +127,7 @@ export function describeAgent(config: CompiledConfig, layout: DataDirLayout): Om
 }
 
 /** Returns the address at which this machine reaches a bound address. */
-function localHost(bound: string): string {
+export function localHost(bound: string): string {
   if (!isUnspecified(bound)) return bound;
   return bound.includes(':') ? '::1' : '127.0.0.1';
 }

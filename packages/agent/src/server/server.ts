@@ -289,6 +289,7 @@ export class Server {
     };
     return {
       conditions,
+      taskAddresses: new Map(),
       aclReplication: { failure: undefined },
       oldCopy: new OldCopy(servers, shared),
       selfCheck: new SelfCheck(shared),

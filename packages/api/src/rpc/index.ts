@@ -9,6 +9,7 @@ export * from './acl-may.ts';
 export * from './acl-nomad.ts';
 export * from './acl-replication.ts';
 export * from './acl-session.ts';
+export * from './addresses.ts';
 export * from './agent.ts';
 export * from './agent-tls.ts';
 export * from './alloc.ts';

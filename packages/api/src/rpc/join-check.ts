@@ -55,3 +55,14 @@ export const Join_Advertise = method('Join.Advertise', here(openWrites), {
   request: struct('JoinAdvertiseRequest', { Address: str, ...withToken }),
   reply: struct('JoinAdvertiseResponse', {}),
 });
+
+/** RPC with which a server asks for its turn to join. It has the turn if both fields of the reply are empty. */
+export const Join_Turn = method('Join.Turn', here(openWrites), {
+  request: struct('JoinTurnRequest', { NodeName: str, ...withToken }),
+  reply: struct('JoinTurnResponse', {
+    /** The RPC address to ask instead. */
+    Leader: str,
+    /** The name of the server that is joining now. */
+    WaitFor: str,
+  }),
+});

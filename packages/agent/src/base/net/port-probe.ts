@@ -3,6 +3,8 @@
 
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
+import type { Clock } from '../time/clock.ts';
+import { splitHostPort } from './ip.ts';
 
 /** Listens on a TCP port and closes it again. Returns the error, such as `EADDRINUSE`, or undefined if the port is free. */
 export async function probeListenError(
@@ -22,15 +24,7 @@ export async function probeListenError(
 
 /** Whether a TCP port accepts a connection before the signal aborts. Nothing is sent. */
 export async function acceptsConnections(host: string, port: number, signal: AbortSignal): Promise<boolean> {
-  const socket = connect({ host, port });
-  try {
-    await once(socket, 'connect', { signal });
-    return true;
-  } catch {
-    return false;
-  } finally {
-    socket.destroy();
-  }
+  return (await dial(host, port, signal)) === 'open';
 }
 
 /** The errors of a connection attempt to which no machine responded. */
@@ -47,12 +41,35 @@ const noHost: ReadonlySet<string> = new Set([
  * refuses it, however busy the process behind the port is. Nothing is sent.
  */
 export async function isHostUp(host: string, port: number, signal: AbortSignal): Promise<boolean> {
+  return (await dial(host, port, signal)) !== 'silent';
+}
+
+/** What came of a TCP connection attempt. `silent` includes a missing route. */
+export type DialOutcome = 'open' | 'refused' | 'silent';
+
+/** Maximum number of addresses that an agent tries for one request of a server. Further ones are ignored. */
+const maxDials = 8;
+/** Time in milliseconds after which such an address counts as silent. It allows for one lost packet. */
+const dialWaitMs = 2_500;
+
+/** Connects to each `host:port` and hangs up. */
+export async function dialAll(addresses: readonly string[], clock: Clock): Promise<DialOutcome[]> {
+  const late = new AbortController();
+  const timer = clock.after(dialWaitMs, () => late.abort());
+  const attempts = addresses.slice(0, maxDials).map((address) => {
+    const { host, port } = splitHostPort(address) ?? {};
+    return host && port ? dial(host, port, late.signal) : 'silent';
+  });
+  return await Promise.all(attempts).finally(() => timer.cancel());
+}
+
+async function dial(host: string, port: number, signal: AbortSignal): Promise<DialOutcome> {
   const socket = connect({ host, port });
   try {
     await once(socket, 'connect', { signal });
-    return true;
+    return 'open';
   } catch (error) {
-    return !noHost.has((error as NodeJS.ErrnoException).code ?? '');
+    return noHost.has((error as NodeJS.ErrnoException).code ?? '') ? 'silent' : 'refused';
   } finally {
     socket.destroy();
   }

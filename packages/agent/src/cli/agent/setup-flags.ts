@@ -197,7 +197,7 @@ function clusterInterface(network: NetworkInfo, own: string): string {
 }
 
 /** Validates `-advertise`, and spells it as the interfaces do; empty if it is not set. */
-function advertisedAddress(flags: Flags<'advertise'>): string {
+export function advertisedAddress(flags: Flags<'advertise'>): string {
   if (!flags.has('advertise')) return '';
   const address = flags.text('advertise');
   if (isIP(address) === 0 || isUnspecified(address))
@@ -208,7 +208,7 @@ function advertisedAddress(flags: Flags<'advertise'>): string {
 }
 
 /** Rejects an address that can't lead to the bound one. A NAT may translate one that the machine lacks. */
-function requireListener(address: string, bind: string, network: NetworkInfo): void {
+export function requireListener(address: string, bind: string, network: NetworkInfo): void {
   if (isUnspecified(bind) || bind === address) return;
   if (isLoopback(bind) || network.addresses.some((each) => each.address === address))
     throw new UsageError(`the agent cannot advertise ${address}, because its bind address is ${bind}`);

@@ -108,6 +108,10 @@ A client that was offline during a CA rotation can rejoin with a new token and k
     const isNew = !existsSync(layout.configFile) && storedRole(layout) === undefined;
     if (startsNow && !isNew) await warnOfAbsentServer(context, target.server);
     if (existsSync(layout.configFile)) {
+      if (flags.has('advertise'))
+        context.ui.warn(
+          `==> ${layout.configFile} already exists; to change its address, run "serai up -advertise"`,
+        );
       await rejoinWithToken(context, layout, target);
       return await start(context, flags, { layout, server: target.server, forget: async () => {} });
     }

@@ -3,6 +3,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { UsageError, writeFileAtomic } from '#base';
 import {
+  advertisesHost,
   checkNewConfig,
   currentDataDirectory,
   type DataDirLayout,
@@ -23,11 +24,13 @@ import {
 } from '#bootstrap';
 import { systemNetwork } from '#config';
 import { serverRegionIn } from '#pki';
+import { changeAddress } from '../agent/change-address.ts';
 import { runInForeground } from '../agent/foreground.ts';
 import { printHostReport } from '../agent/host-report.ts';
 import { reportPendingChanges } from '../agent/pending-changes.ts';
 import { saveAgentContext } from '../agent/save-context.ts';
 import {
+  advertisedAddress,
   canEnableCatalog,
   dataDirFlag,
   explicitSetupFlags,
@@ -59,8 +62,11 @@ built-in CA with automatic certificate renewal, and mTLS for RPC and the API. It
 ~/.config/serai (or SERAI_CONTEXT), so that later commands need no flags. Where an installed Serai runs as root under
 systemd, the agent runs as serai.service and starts at boot.
 
-The first run writes the flags to serai.hcl in the data directory; after that, edit the file. The exception is
--raw-exec=false, which also disables the driver on an existing cluster. Later runs start the agent if it is stopped.
+The first run writes the flags to serai.hcl in the data directory; after that, edit the file. Two flags also work on
+an existing agent. -raw-exec=false disables the driver. -advertise changes the address, restarts the agent without
+stopping tasks, and waits until the cluster uses it. A server keeps its address if the others can't reach the new one.
+
+Later runs start the agent if it is stopped.
 Otherwise they report the settings it is running with, and the changes in its files that need a reload or a restart.
 Without -data-dir the command uses the agent of the saved context. "serai join-token create" creates a token for other
 machines; "serai down" stops the agent.
@@ -145,13 +151,14 @@ async function prepare(
     const disablesRawExec = !flags.bool('raw-exec');
     if (disablesRawExec) await disableRawExecDriver(context, layout);
     const ignored = explicitSetupFlags(flags, ['no-client', 'ui-port', 'new-config'])
-      .filter((name) => name !== 'raw-exec' || !disablesRawExec)
+      .filter((name) => name !== 'advertise' && (name !== 'raw-exec' || !disablesRawExec))
       .map((name) => `-${name}`);
     if (ignored.length > 0) {
       context.ui.warn(
         `==> ${layout.configFile} already exists and takes precedence; ignoring ${ignored.join(', ')}. Change the file instead.`,
       );
     }
+    if (flags.has('advertise')) await applyAddress(context, flags, layout);
     return async () => {};
   }
   await checkNewConfig(layout, flags.bool('new-config'), 'up');
@@ -168,6 +175,22 @@ async function prepare(
   if (flags.bool('new-config')) await (await import('#agent')).forgetConfigFiles(layout.dataDir);
   await writeFileAtomic(layout.configFile, serverConfigHcl(file, layout));
   return forget;
+}
+
+/** Applies `-advertise` to an existing agent. */
+async function applyAddress(
+  context: CommandContext,
+  flags: FlagsOf<typeof command>,
+  layout: DataDirLayout,
+): Promise<void> {
+  const host = advertisedAddress(flags);
+  const agent = readLocalAgent(layout, context.env);
+  if (flags.bool('systemd') || flags.bool('foreground')) {
+    if (advertisesHost(agent.config, host)) return;
+    throw new UsageError('to change the address of an existing agent, omit -foreground and -systemd');
+  }
+  await confirmNewLoss(context, renamedRegionLines(agent, layout), flags.bool('yes'));
+  await changeAddress(context, layout, host);
 }
 
 async function start(

@@ -55,7 +55,7 @@ type ServerPorts = ReplyOf<typeof Join_Check>['Self'];
 
 const firewallAdvice = "Allow that in the machine's and the provider's firewall";
 /** What to do about servers that this machine can't reach. */
-export const sharedNetworkAdvice = `Allow the servers' ports in the firewalls. If the machines share no private network, set http, rpc and serf in the "advertise" block of each server to its public address. Then, one at a time, stop each server until "serai server members" on another shows it as failed, and start it. Tasks outside cluster mode stay unreachable unless you also change client.network_interface, which makes their ports public`;
+export const sharedNetworkAdvice = `Allow the servers' ports in the firewalls. If the machines share no private network, run "serai up -advertise=<its public address>" on each server, one at a time. Tasks outside cluster mode stay unreachable unless you also change client.network_interface, which makes their ports public`;
 const hostOf = (address: string): string => splitHostPort(address)?.host ?? '';
 const portOf = (address: string): number => splitHostPort(address)?.port ?? 0;
 
@@ -77,7 +77,7 @@ export async function testConnections(trial: Trial): Promise<Findings | NoConnec
     const advice =
       missed.length > 0
         ? `Nor can it reach ${missed.join(', ')}. ${sharedNetworkAdvice}`
-        : `Allow that port in the firewalls, or set http, rpc and serf in the server's "advertise" block to ${given.remote} and restart it`;
+        : `Allow that port in the firewalls, or run "serai up -advertise=${given.remote}" on the server`;
     const unreachable = `the server advertises ${Self.RPC}, which this machine cannot reach. ${advice}`;
     // A client replaces the address that it was given with the advertised ones, of which one is enough.
     return !config.server.enabled && paths.some(Boolean)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // What "serai join" checks before it writes a file or uses up its token. Only what can't work is an error.
 
+import { hostname } from 'node:os';
 import { AppError, poll, splitHostPort } from '#base';
 import { type CompiledConfig, isLoopback } from '#config';
 import { parseJoinToken } from '#pki';
@@ -11,6 +12,9 @@ import { type Findings, type Trial, testConnections } from './connections.ts';
 import { PortListeners, probePort } from './ports.ts';
 import { absentServerText, type Round, restartMs, retryMs, testRepeatedly, untested } from './rounds.ts';
 import { JoinCalls } from './server-calls.ts';
+
+/** How long a joining server waits for those before it, in milliseconds. */
+const turnWaitMs = 300_000;
 
 /**
  * Checks the programs and ports that an agent with this configuration needs, and prints warnings. If all is in order
@@ -30,20 +34,32 @@ export async function preflight(
   const trial = { server, config, calls, clock, signal, testsTunnel: await canTestTunnel(config) };
   const isTyped = context.ask !== undefined && !context.mayBeScript;
   const warn = (text: string): void => ui.warn(text);
-  const findings = await testRepeatedly({ server, isTyped, warn, clock, signal }, () => testOnce(trial));
-  for (const warning of [...warnings, ...findings.warnings]) ui.warn(`==> WARNING: ${warning}`);
-  if (findings.errors.length > 0) {
-    const next =
-      'This machine has not joined, and the token was not used. After the fix, run this command again.';
-    const advice = config.server.enabled ? await firewallAdvice(config) : [];
-    throw new AppError('unavailable', [...findings.errors, ...advice, next].join('\n'));
-  }
-  if (findings.serverAddress !== undefined) {
-    ui.warn(
-      `==> The server's address is not reachable from here: it will advertise ${findings.serverAddress}, which must be a static address. If its serai.hcl sets client.network_interface, its tasks stay on that network: change that key to the new address's interface, and restart the server`,
-    );
-    await correctServerAddress(trial, findings.serverAddress);
-  }
+
+  const printed = new Set<string>();
+  const test = async (): Promise<Findings> => {
+    const findings = await testRepeatedly({ server, isTyped, warn, clock, signal }, () => testOnce(trial));
+    for (const warning of [...warnings, ...findings.warnings]) {
+      if (!printed.has(warning)) ui.warn(`==> WARNING: ${warning}`);
+      printed.add(warning);
+    }
+    if (findings.errors.length > 0) {
+      const next =
+        'This machine has not joined, and the token was not used. After the fix, run this command again.';
+      const advice = config.server.enabled ? await firewallAdvice(config) : [];
+      throw new AppError('unavailable', [...findings.errors, ...advice, next].join('\n'));
+    }
+    if (findings.serverAddress !== undefined) {
+      ui.warn(
+        `==> The server's address is not reachable from here: it will advertise ${findings.serverAddress}, which must be a static address. If its serai.hcl sets client.network_interface, its tasks stay on that network: change that key to the new address's interface, and restart the server`,
+      );
+      await correctServerAddress(trial, findings.serverAddress);
+    }
+    return findings;
+  };
+
+  let findings = await test();
+  // Other servers may have joined, or made the first one change its address, since that test began.
+  if (config.server.enabled && (await awaitTurn(trial, warn))) findings = await test();
   if (findings.natAddress !== undefined)
     ui.warn(
       `==> This machine is behind NAT: its serai.hcl will advertise ${findings.natAddress}, which must be a static address. If all machines reach ${findings.address} directly, remove the "advertise" block there and restart the agent`,
@@ -92,6 +108,28 @@ async function testOnce(trial: Trial): Promise<Round> {
     if (!isTemporary(error)) throw error;
     return AppError.from(error);
   }
+}
+
+/** Waits until no other server is joining. Returns false if the leader's release admits all at once. */
+async function awaitTurn(trial: Trial, warn: (text: string) => void): Promise<boolean> {
+  let obstacle = '';
+  const outcome = await poll(trial, { everyMs: retryMs, forMs: turnWaitMs }, async () => {
+    const before = obstacle;
+    try {
+      const { Leader, WaitFor } = await trial.calls.takeTurn(trial.server, trial.config.name || hostname());
+      if (Leader === '' && WaitFor === '') return 'admitted';
+      obstacle = WaitFor === '' ? 'the leader has changed' : `${WaitFor} is joining`;
+    } catch (error) {
+      if (hasReason(error, 'unknown-method')) return 'unsupported';
+      if (!isTemporary(error)) throw error;
+      obstacle = AppError.from(error).message;
+    }
+    if (before === '') warn(`==> Waiting for this server's turn: ${obstacle}`);
+    return undefined;
+  });
+  if (!outcome)
+    throw new AppError('timeout', `this server was not admitted, and the token was not used: ${obstacle}`);
+  return outcome === 'admitted';
 }
 
 async function correctServerAddress(trial: Trial, address: string): Promise<void> {

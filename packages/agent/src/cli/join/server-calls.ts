@@ -5,6 +5,7 @@ import {
   Join_Advertise,
   Join_Check,
   Join_DialBack,
+  Join_Turn,
   make,
   type ReplyOf,
   type RequestOf,
@@ -56,6 +57,12 @@ export class JoinCalls {
       ports.filter(({ protocol }) => protocol === wanted).map(({ port }) => port);
     const Own = route.localAddress ?? '';
     return this.#call(route, Join_DialBack, { TCP: numbers('TCP'), UDP: numbers('UDP'), Own });
+  }
+
+  /** Asks the leader for this server's turn to join. */
+  async takeTurn(address: string, NodeName: string): Promise<ReplyOf<typeof Join_Turn>> {
+    const reply = await this.#call({ address }, Join_Turn, { NodeName });
+    return reply.Leader === '' ? reply : await this.#call({ address: reply.Leader }, Join_Turn, { NodeName });
   }
 
   async advertise(address: string, reached: string): Promise<void> {

@@ -1,8 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // The list of all RPC endpoints that a client serves.
 
-import { ClientBackup_Run, ClientLogs_Search, ClientUsage_Read, type HostStats } from '@serai/api';
-import type { Clock, Logger, Metrics } from '#base';
+import {
+  ClientBackup_Run,
+  ClientLogs_Search,
+  ClientNetwork_Dial,
+  ClientUsage_Read,
+  type HostStats,
+} from '@serai/api';
+import { type Clock, dialAll, type Logger, type Metrics } from '#base';
 import type { AgentDiagnostics, Router } from '#rpc';
 import type { HostVolumes } from '#volumes';
 import type { AllocRunner } from '../alloc-runner/alloc-runner.ts';
@@ -64,6 +70,9 @@ export function registerClient(router: Router, client: ServedClient): void {
   new FileSystemEndpoint({ clock, timed, runner }).register(router);
   new ExecEndpoint({ timed, log, runner, disabled: client.disableRemoteExec }).register(router);
   registerNetworkTrial(router, { runner, disableRemoteExec: client.disableRemoteExec });
+  router.handle(ClientNetwork_Dial, async ({ Addresses }) => ({
+    Outcomes: await dialAll(Addresses ?? [], clock),
+  }));
   registerAllocations(router, {
     ...own,
     runner,

@@ -10,6 +10,7 @@ import { LeadershipTransfer } from '../cluster/leadership/transfer.ts';
 import { publishServerHealth } from '../cluster/server-health.ts';
 import type { CatalogMirror } from '../consul/catalog-mirror.ts';
 import type { MachineReconciler } from '../machines/reconciler.ts';
+import { probeTaskAddresses } from '../machines/task-addresses.ts';
 import { ReplicaRebuilder } from '../moves/rebuilder.ts';
 import { MoveScheduler } from '../moves/scheduler.ts';
 import type { NotificationService } from '../notify/notifier.ts';
@@ -22,6 +23,8 @@ import { Housekeeping } from './housekeeping.ts';
 const promptMs = 1_000;
 /** Interval at which backups and kept copies that are due are started, in milliseconds. */
 const backupsMs = 5_000;
+/** Interval between the rounds that probe task addresses, in milliseconds. */
+const taskAddressesMs = 15_000;
 /** Interval for the upkeep of the servers' records and health gauges, in milliseconds. */
 const serversMs = 10_000;
 /** Interval between the steps of an automatic rebalancing, in milliseconds. */
@@ -51,6 +54,8 @@ export function leaderDuties(context: LeaderContext, services: DutyServices): Du
   const backups = new BackupScheduler(context);
   const replicas = new ReplicaRebuilder(context);
   const housekeeping = new Housekeeping(context);
+  // The probes of an earlier term are out of date.
+  context.taskAddresses.clear();
   return [
     { name: 'machines', intervalMs: promptMs, run: () => machines.tick() },
     { name: 'notifications', intervalMs: promptMs, run: () => notifications.tick(tasks) },
@@ -66,6 +71,11 @@ export function leaderDuties(context: LeaderContext, services: DutyServices): Du
     ...serverDuties(context, services),
     // No event announces a heartbeat that fails to arrive, so this duty never rests.
     { name: 'silent nodes', intervalMs: silenceMs, run: () => recordSilence(context).then(() => 0) },
+    {
+      name: 'task addresses',
+      intervalMs: taskAddressesMs,
+      run: (signal) => probeTaskAddresses(context, signal).then(restUnless),
+    },
     {
       name: 'rebalance',
       intervalMs: rebalanceMs,

@@ -1,12 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
-// Node.Remove, Node.AdoptVolumes and Status.PingNodes.
+// Node.Remove, Node.AdoptVolumes, Status.PingNodes, and the tests of addresses.
 
-import { Node_AdoptVolumes, Node_Remove, Status_PingNodes } from '@serai/api';
+import {
+  Machine_CheckAddress,
+  Machine_Dial,
+  Machine_PingServer,
+  Node_AdoptVolumes,
+  Node_Remove,
+  Status_PingNodes,
+} from '@serai/api';
 import { AppError } from '#base';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import type { MachineContext } from './context.ts';
+import { dialFromHere } from './dials.ts';
 import { adoptVolumes } from './kept-volumes.ts';
-import { pingOwnNodes } from './probes.ts';
+import { checkOwnAddress } from './own-address.ts';
+import { pingOwnNodes, pingServer } from './probes.ts';
 import { handleRemoval } from './removal.ts';
 
 /** Returns the RPC endpoints that remove a machine, return its volumes to it, and ping nodes for the leader. */
@@ -21,6 +30,14 @@ export function machineEndpoints(context: MachineContext): readonly Endpoint[] {
         return adoptVolumes(tx, node, Volumes ?? [], nowNs);
       });
       return { VolumeIDs: result, Index: index };
+    }),
+    endpoint(Machine_Dial, async (args, { signal }) => ({
+      Outcomes: await dialFromHere(context, args, signal),
+    })),
+    endpoint(Machine_CheckAddress, ({ Host }, { signal }) => checkOwnAddress(context, Host, signal)),
+    endpoint(Machine_PingServer, async ({ Address }, { signal }) => {
+      const peer = context.servers.livePeers.find(({ address }) => address === Address);
+      return { Responds: peer !== undefined && (await pingServer(context, peer, signal)) };
     }),
     endpoint(Status_PingNodes, async ({ NodeIDs }, { signal }) => ({
       NodeIDs: await pingOwnNodes(context, NodeIDs ?? [], signal),

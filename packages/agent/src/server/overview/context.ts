@@ -11,6 +11,7 @@ import type { CoreContext } from '../core/context.ts';
 import type { ImageReplica } from '../images/replica.ts';
 import type { IngressNodes } from '../ingress/nodes.ts';
 import type { Keyring } from '../keyring/keyring.ts';
+import type { TaskAddressProbes } from '../machines/task-addresses.ts';
 import type { Heartbeats } from '../nodes/heartbeats.ts';
 
 /** Server dependencies of the Overview.* RPC endpoints, which return aggregated views of the cluster. */
@@ -23,6 +24,7 @@ export interface OverviewContext extends CoreContext {
   readonly heartbeats: Heartbeats;
   readonly images: ImageReplica;
   readonly ingressNodes: IngressNodes;
+  readonly taskAddresses: TaskAddressProbes;
   readonly vaults: VaultClusters;
   readonly keyring: Keyring;
   readonly aclReplication: ReplicationStatus;

@@ -9,7 +9,7 @@ import { oldProgram } from '../../released/old-program.ts';
 import { runProgram } from '../stage/program.ts';
 import { clusterGroup, fetchScript, pageScript, shellOn } from './stage/cluster-network.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
-import { holds, meshTenant } from './stage/mesh.ts';
+import { holds, meshTenant, onNode, shellTask, taskLines } from './stage/mesh.ts';
 import type { Newcomer } from './stage/newcomer.ts';
 import { configure, links, providerNetwork } from './stage/providers.ts';
 
@@ -153,7 +153,7 @@ for (const [name, { interfaces, prefix }] of Object.entries(providers)) {
   });
 }
 
-test('servers in two regions that cannot all reach each other are reported, with a fix that works', {
+test('a server tests its connections again after another has joined before it', {
   skip: skipSlow,
   timeout,
 }, async (t) => {
@@ -161,7 +161,7 @@ test('servers in two regions that cannot all reach each other are reported, with
   const inVpc = [links.dropletPublic, links.dropletVpc];
   const [m1, m2, m3] = [await boot(1, inVpc), await boot(2, inVpc), await boot(3, [links.dropletPublic])];
   const command = await createCluster(m1);
-  // The agent of m2 starts with its private address, but joins only after m3 has made m1 switch.
+  // m2 passes its first test with its private address, but is admitted only after m3 has made m1 switch.
   const hold = 'FORWARD -s 240.0.0.2 -p tcp -j REJECT --reject-with tcp-reset';
   await configure(router, 'iptables -A FORWARD -d 10.108.0.2 -p udp --dport 4648 -j DROP');
   const second = ok(m2, ...command);
@@ -171,23 +171,83 @@ test('servers in two regions that cannot all reach each other are reported, with
   await configure(router, `iptables -F FORWARD; iptables -A ${hold}`);
   await ok(m3, ...command);
   await configure(router, `iptables -D ${hold}`);
-  assert.match(await second, /private address 10.108.0.2:4647, which .*240.0.0.3:4647.* may not reach/);
-  const m4 = await boot(4, [links.dropletPublic]);
-  const token = (await m1.ok(['join-token', 'create', '-role=server'])).trim();
-  const { stderr } = await serai(m4, 'join', '-server', `${token}@${m1.address}`);
-  assert.match(stderr, /cannot reach 10.108.0.2:4647.*each server.*has not joined/s);
-  await holds('the link is reported', async () => {
+  await second;
+  await untilVoters(m3, '240.0.0.');
+
+  await configure(router, 'iptables -A FORWARD -s 240.0.0.3 -d 240.0.0.2 -p tcp --dport 4647 -j DROP');
+  await holds('a broken link is reported', async () => {
     assert.match((await m1.serai(['attention'])).stdout, /Server m2 cannot be reached from m3/);
     assert.match((await m1.serai(['operator', 'autopilot', 'health'])).stdout, /FailureTolerance += 0/);
   });
+});
 
-  mkdirSync(join(m2.data, 'serai.hcl.d'), { recursive: true });
-  const keys = ['http', 'rpc', 'serf'].map((key) => `${key} = "240.0.0.2"\n`);
-  writeFileSync(join(m2.data, 'serai.hcl.d/advertise.hcl'), `advertise {\n${keys.join('')}}`);
-  await m2.ok(['down']);
-  await holds('m2 has failed', async () => assert.match(await m1.ok(['server', 'members']), /^m2.* failed/m));
-  await ok(m2, 'up');
-  await untilVoters(m3, '240.0.0.');
+const site = (mode: string): string => `group "site" {
+  ${onNode('m2')}
+  network {
+    mode = "${mode}"
+    port "http" { ${mode === 'cluster' ? 'to = 8080' : ''} }
+  }
+  service {
+    name = "site"
+    port = "http"
+    tags = ["ingress.host=site.example.com"]
+  }
+  ${shellTask('site', 'echo started; echo hello >/local/index.html; exec busybox httpd -f -p $NOMAD_PORT_http -h /local')}
+}`;
+
+test('a cluster moves to its public addresses for an outside machine, which reaches only cluster mode', {
+  skip: skipSlow,
+  timeout: 2 * timeout,
+}, async (t) => {
+  const { router, boot } = await providerNetwork(t);
+  const inVpc = [links.dropletPublic, links.dropletVpc];
+  const [m1, m2, m3] = [await boot(1, inVpc), await boot(2, inVpc), await boot(3, inVpc)];
+  const outside = await boot(4, [links.aws]);
+  const move = (node: Newcomer, to = node.address): Promise<string> => ok(node, 'up', `-advertise=${to}`);
+  const refusal = async (node: Newcomer, to: string): Promise<string> => {
+    const before = readFileSync(join(node.data, 'serai.hcl'), 'utf8');
+    const { code, stderr } = await serai(node, 'up', `-advertise=${to}`);
+    assert.deepEqual([code, readFileSync(join(node.data, 'serai.hcl'), 'utf8')], [1, before], stderr);
+    return stderr;
+  };
+
+  const command = await createCluster(m1);
+  await move(m1);
+  await move(m1, '10.108.0.1');
+  await Promise.all([ok(m2, ...command), ok(m3, ...command)]);
+  await untilVoters(m1, '10.108.0.');
+  const tenant = await meshTenant(m1, 'default');
+  await tenant.run([site('host')]);
+  await holds('the site runs', () => taskLines(m2, 'site').length > 0);
+
+  await configure(router, 'iptables -A FORWARD -s 240.0.0.3 -d 240.0.0.2 -p tcp --dport 4650 -j DROP');
+  assert.match(await refusal(m2, m2.address), /: server m3.global cannot reach 240.0.0.2:4650$/m);
+  await configure(router, 'iptables -F FORWARD');
+  for (const node of [m1, m2, m3]) {
+    await move(node);
+    const health = await m1.ok(['operator', 'autopilot', 'health']);
+    assert.match(health, new RegExp(`FailureTolerance += 1.*${node.address}:4647`, 's'));
+  }
+  assert.doesNotMatch(await m2.ok(['up', `-advertise=${m2.address}`]), /Restarting/);
+  assert.deepEqual(taskLines(m2, 'site'), ['started']);
+
+  const token = (await m3.ok(['join-token', 'create'])).trim();
+  await ok(outside, 'join', '-ingress', '-advertise=172.31.17.4', `${token}@${m3.address}`);
+  await move(outside);
+  assert.match(await m1.ok(['node', 'status', '-verbose']), /m4 .*240\.0\.0\.4 /);
+  assert.match(await refusal(m1, '10.108.0.1'), /: client m4 cannot reach 10.108.0.1:4647$/m);
+
+  const attention = async (): Promise<string> => (await tenant.serai('attention')).stdout;
+  await holds('the site is reported', async () =>
+    assert.match(await attention(), /ingress nodes cannot reach service site.*10\.108\.0\.2.*cluster mode/s),
+  );
+  await tenant.run([site('cluster')]);
+  const visit =
+    'curl -sk -m 5 --noproxy "*" --resolve site.example.com:443:127.0.0.1 https://site.example.com';
+  await holds('the advice works', async () => {
+    assert.match(await shellOn(outside.machine, visit), /hello/);
+    assert.doesNotMatch(await attention(), /cannot reach service/);
+  });
 });
 
 test('servers of 0.4.0 and of this release join each other, and an upgrade keeps the address', {

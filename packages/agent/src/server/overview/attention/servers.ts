@@ -110,7 +110,7 @@ function unreachableIssues({ id, name, unreachableFrom = [] }: ServerReport, tol
       name,
       what: `Server ${name} cannot be reached from ${unreachableFrom.join(', ')}`,
       why: `it runs, but every server must reach every other; ${tolerance}`,
-      next: `allow the servers' ports in the firewalls, or set http, rpc and serf in the "advertise" block of ${name} to an address that all servers reach, stop it until it is listed as failed, and start it. For its tasks outside cluster mode, change client.network_interface too, which makes their ports public if that interface is`,
+      next: `allow the servers' ports in the firewalls, or run "serai up -advertise=<address>" on ${name}, with an address that all servers reach. For its tasks outside cluster mode, change client.network_interface too, which makes their ports public if that interface is`,
       command: 'serai server members',
       sinceMs: 0,
     },

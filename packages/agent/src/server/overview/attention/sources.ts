@@ -35,6 +35,7 @@ import {
   unreachableGroupIssues,
 } from './serving.ts';
 import { sharedWriteIssues } from './shared-writes.ts';
+import { taskAddressIssues } from './task-addresses.ts';
 import { ingressOutageIssues, unservedNameIssues, unservedRouteIssues } from './unserved.ts';
 
 /** The tables that decide which instances get traffic. */
@@ -122,6 +123,7 @@ export class IssueSources {
       ...ofCertificates(state),
       ...ofRoutes(state),
       ...ingressOutageIssues(state, routesOf(state), unreachableNodes(context, state)),
+      ...(context.isLeader() ? taskAddressIssues(state, context.taskAddresses, routesOf(state)) : []),
       ...closedRouteIssues(state, ingressRouteHealth(context, state, routesOf(state))),
     ];
   }

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
-import { Join_Advertise, Join_Check, Join_DialBack, make } from '@serai/api';
+import { Join_Advertise, Join_Check, Join_DialBack, Join_Turn, make } from '@serai/api';
 import { parseJoinToken } from '#pki';
 import { PkiServer, TestMachine } from '#testing';
 
@@ -26,6 +26,8 @@ async function setUp(t: TestContext, advertise = '127.0.0.1') {
     const own = { Region: 'global', TokenID: id, Secret: wrong ?? secret.reveal() };
     return {
       claim: () => new TestMachine().claim(t, server, { token }),
+      turn: async (NodeName: string) =>
+        (await channel.call(Join_Turn, make(Join_Turn.request, { ...own, NodeName }))).WaitFor,
       check: () => channel.call(Join_Check, make(Join_Check.request, own)),
       dialBack: (TCP: number[]) =>
         channel.call(Join_DialBack, make(Join_DialBack.request, { ...own, TCP, Own: '127.0.0.1' })),
@@ -83,4 +85,16 @@ test('a joining server may name an address in front of a NAT, if other machines 
     await assert.rejects(joiner.advertise(address), /keeps its address/, address);
   await joiner.advertise('192.0.2.1');
   assert.deepEqual(advertised, ['192.0.2.1']);
+});
+
+test('one server has the turn to join, also while it starts', async (t) => {
+  const { holder } = await setUp(t);
+  await assert.rejects((await holder('client')).turn('c'), /needs the join token of a server/);
+  const first = await holder('server');
+  const second = await holder('server');
+  assert.deepEqual([await first.turn('a'), await second.turn('b'), await first.turn('a')], ['', 'a', '']);
+
+  await first.claim();
+  assert.equal(await second.turn('b'), 'node-a');
+  assert.equal(await second.turn('node-a'), '', 'a machine does not wait for its own failed attempt');
 });

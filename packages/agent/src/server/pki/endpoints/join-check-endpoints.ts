@@ -2,14 +2,16 @@
 // The methods with which a machine tests its connections before it joins.
 
 import { isIP } from 'node:net';
-import { Join_Advertise, Join_Check, Join_DialBack } from '@serai/api';
+import { Join_Advertise, Join_Check, Join_DialBack, Join_Turn } from '@serai/api';
 import { AppError, cidrContains, joinHostPort, parseCidr, parseIp, unmapIpText } from '#base';
 import { canJoin, etcdInstallAdvice } from '#engine';
 import { localAddressTowards, type RpcContext } from '#rpc';
 import { liveCertSubjects } from '#state';
+import { noLeaderError } from '../../cluster/read-index.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
 import type { PkiContext } from '../context.ts';
 import { DialBack } from '../dial-back.ts';
+import { JoinTurns } from '../join-turns.ts';
 import { limited, type PresentedToken, requireJoinToken } from './join-endpoints.ts';
 
 type CheckReply = Reply<typeof Join_Check>;
@@ -17,6 +19,7 @@ type CheckReply = Reply<typeof Join_Check>;
 /** Returns the RPC endpoints that a machine calls with its join token before it uses that up. */
 export function joinCheckEndpoints(context: PkiContext): readonly Endpoint[] {
   const dialBack = new DialBack(context);
+  const turns = new JoinTurns(context);
   const authorize = (args: PresentedToken, rpc: RpcContext, roles: readonly string[]): Promise<string> =>
     limited(context, rpc, async () => {
       // The leader may have just created or deleted the token.
@@ -43,6 +46,13 @@ export function joinCheckEndpoints(context: PkiContext): readonly Endpoint[] {
       const Nonce = dialBack.start(Address, { tcp: args.TCP ?? [], udp: args.UDP ?? [] });
       const own = joinHostPort(args.Own, args.TCP?.[0] ?? 1);
       return { Address, Nonce, Source: isIP(args.Own) === 0 ? '' : await localAddressTowards(own) };
+    }),
+    endpoint(Join_Turn, async (args, rpc) => {
+      await authorize(args, rpc, ['server']);
+      if (context.isLeader()) return { Leader: '', WaitFor: await turns.take(args.NodeName, rpc.signal) };
+      const leader = context.servers.contact.known;
+      if (!leader) throw noLeaderError();
+      return { Leader: leader.address, WaitFor: '' };
     }),
     endpoint(Join_Advertise, async (args, rpc) => {
       const role = await authorize(args, rpc, ['server', 'client']);

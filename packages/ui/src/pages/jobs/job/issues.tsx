@@ -19,6 +19,7 @@ const kinds = [
   'route-degraded',
   'ingress-route-closed',
   'ingress-route-unreachable',
+  'service-address-unreachable',
 ];
 
 /** Returns the allocations that made the deployment of a job's current version fail, or of the one it rolled back. */

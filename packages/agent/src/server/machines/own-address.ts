@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: MPL-2.0
+// Checks an address of this server for "serai up -advertise": before the change, and again after it.
+
+import { type Machine_CheckAddress, Machine_PingServer, make, type ReplyOf } from '@serai/api';
+import { joinHostPort, splitHostPort } from '#base';
+import { serverIdOf } from '../nodes/node-server.ts';
+import type { MachineContext } from './context.ts';
+import { dialFrom } from './dials.ts';
+
+/** Maximum number of clients that try a server's new address. Further ones are not asked. */
+const maxAddressWitnesses = 256;
+/** Time for another server to ping this one and report, in milliseconds. After it, the ping counts as failed. */
+const pingBackTimeoutMs = 3_000;
+
+type Verdict = ReplyOf<typeof Machine_CheckAddress>;
+
+/** Returns what speaks against an IP address. If this server advertises it already, the others must be using it. */
+export async function checkOwnAddress(
+  context: MachineContext,
+  host: string,
+  signal: AbortSignal,
+): Promise<Verdict> {
+  await context.servers.caughtUp(signal);
+  if (host !== context.options.rpcAdvertise.host) return await tryAddress(context, host, signal);
+  return { Obstacles: await whyNotInUse(context, signal), Untested: [] };
+}
+
+/** The `host:port` of this server's etcd. A lone member has no peer port. */
+const etcdAddress = ({ gossip, servers }: MachineContext): string | undefined =>
+  servers.members.length > 0 ? gossip?.membership.self().tags['etcd_addr'] : undefined;
+
+/** The agent listens on all addresses of its machine, so the others can try a new one before it is advertised. */
+async function tryAddress(context: MachineContext, host: string, signal: AbortSignal): Promise<Verdict> {
+  const { options, servers, store } = context;
+  const rpc = joinHostPort(host, options.rpcAdvertise.port);
+  const ports = [rpc, joinHostPort(host, options.serfAdvertise.port)];
+  const etcd = splitHostPort(etcdAddress(context) ?? '');
+  if (etcd?.port && etcd.host === options.rpcAdvertise.host) ports.push(joinHostPort(host, etcd.port));
+
+  const { members } = servers;
+  const state = store.snapshot();
+  const clients = [...state.nodes()]
+    .filter((node) => node.Status === 'ready' && serverIdOf(state, node) === undefined)
+    .slice(0, maxAddressWitnesses);
+  const [ofServers, ofClients] = await Promise.all([
+    dialFrom(context, { IDs: members.map(({ id }) => id), Addresses: ports }, signal),
+    dialFrom(context, { IDs: clients.map(({ ID }) => ID), Addresses: [rpc] }, signal),
+  ]);
+
+  const Obstacles = members.flatMap(({ id, name, address }) => {
+    if (address === rpc) return `server ${name} has that address`;
+    // The restart might also cost the quorum.
+    if (!ofServers[id]) return `server ${name} does not respond, or needs an upgrade`;
+    const missed = ports.filter((_, at) => ofServers[id]?.[at] !== 'open');
+    return missed.length > 0 ? `server ${name} cannot reach ${missed.join(', ')}` : [];
+  });
+  for (const { ID, Name } of clients)
+    if (ofClients[ID]?.includes('open') === false) Obstacles.push(`client ${Name} cannot reach ${rpc}`);
+  return { Obstacles, Untested: clients.filter(({ ID }) => !ofClients[ID]).map(({ Name }) => Name) };
+}
+
+async function whyNotInUse(context: MachineContext, signal: AbortSignal): Promise<string[]> {
+  const { options, servers, calls, stateMembers } = context;
+  const args = make(Machine_PingServer.request, { Region: options.region, Address: context.rpcAddress() });
+  const pings = servers.livePeers.map(async (peer) => {
+    const call = calls.to(peer).call(Machine_PingServer, args, { signal, timeoutMs: pingBackTimeoutMs });
+    const reply = await call.catch(() => undefined);
+    return reply?.Responds ? [] : `server ${peer.name} has not confirmed that it uses ${args.Address}`;
+  });
+  const reasons = (await Promise.all(pings)).flat();
+
+  const inEtcd = (await stateMembers?.list()) ?? [];
+  const listed = inEtcd.find(({ name }) => name === options.serverId)?.peerUrl;
+  if (inEtcd.length > 1 && !listed?.endsWith(`//${etcdAddress(context)}`))
+    reasons.push(`etcd lists this server at ${listed}`);
+  return reasons;
+}

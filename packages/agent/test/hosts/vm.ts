@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Debian 13 with its own kernel under QEMU, in a network namespace without a way out.
 
+import assert from 'node:assert/strict';
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
@@ -105,6 +106,18 @@ export class Vm extends Host {
     const qemu = spawn(program, args, { stdio: ['ignore', 'ignore', 'inherit'] });
     this.#running = { qemu, off: once(qemu, 'exit') };
     await this.until('echo up', /up/);
+  }
+
+  /** Reboots with `serai machine reboot`, which the shutdown cuts off, and waits for its operation to succeed. */
+  override async reboot(): Promise<void> {
+    await this.ok('serai machine reboot -dry-run');
+    const { stdout, stderr } = await this.shell('serai machine reboot');
+    const follow = /serai operation follow \w+/.exec(stdout)?.[0] ?? assert.fail(stdout + stderr);
+    assert.doesNotMatch(stderr, /1 machine failed/);
+    await this.untilOff();
+
+    await this.boot();
+    await this.until(follow, /1 machine succeeded/);
   }
 
   protected override async untilOff(): Promise<void> {

@@ -189,14 +189,15 @@ export class DatabaseCluster {
     await Promise.all(nodes.map(({ machine }) => machine.off()));
   }
 
-  async powerOn(old: Newcomer): Promise<void> {
+  /** Boots a machine again, and runs `atBoot` before its agent. */
+  async powerOn(old: Newcomer, atBoot = 'true'): Promise<void> {
     const node = await this.#equip(await this.machines.reboot(old));
     assert.equal(
       await this.machines.shell('cat /var/lib/unsynced-* || true', node.name),
       '',
       'an unsynced write survived',
     );
-    await this.machines.shell('serai up', node.name);
+    await this.machines.shell(`${atBoot}; serai up`, node.name);
   }
 
   /** Boots an empty machine with Docker. */

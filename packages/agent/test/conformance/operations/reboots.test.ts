@@ -3,9 +3,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as api from '@serai/api';
-import { must } from '#base';
+import { must, runToCompletion } from '#base';
 import { cleanUpDeadServers } from '../../../src/server/cluster/dead-servers.ts';
 import type { RebootData } from '../../../src/server/reboot/turn.ts';
+import { planWorkloads } from '../../../src/server/reboot/workloads.ts';
+import { replicatedScene } from '../backup/replicated-scene.ts';
+import { addMachine } from '../backup/scene.ts';
 import { rebootScene, service } from './reboot-scene.ts';
 
 type Scene = Awaited<ReturnType<typeof rebootScene>>;
@@ -224,4 +227,22 @@ test('only a management token reboots, and only while it is valid', async (t) =>
   assert.equal((await scene.end(OperationID)).Status, 'failed');
   assert.deepEqual(scene.rebooted, ['node-0']);
   assert.deepEqual(scene.eligibility(), eligible);
+});
+
+test('a replica stops in the drain, and waits for its node although another is free', async (t) => {
+  const db = await replicatedScene(t);
+  const { cluster } = db;
+  await addMachine(t, db.scene);
+  const NodeID = db.machine(0).node.id;
+  const plan = () => runToCompletion(planWorkloads(cluster.state, cluster.state.node(NodeID), 'global'));
+  db.failing.add(2);
+  await db.pass(5);
+  assert.equal(plan().blocking.length, 1);
+
+  db.failing.clear();
+  await db.pass(5);
+  assert.deepEqual([...plan().staying, ...plan().blocking, ...plan().outages], []);
+  await cluster.call(api.Node_UpdateDrain, { NodeID, DrainStrategy: api.make(api.DrainStrategy, {}) });
+  await db.pass(300);
+  assert.deepEqual(db.served(), [undefined, 'rows', 'rows']);
 });

@@ -8,7 +8,7 @@ import { systemClock } from './time/clock.ts';
 const keptOutputLength = 1024 * 1024;
 
 interface ProgramOptions extends Pick<SpawnOptions, 'cwd' | 'env' | 'uid' | 'gid' | 'signal' | 'killSignal'> {
-  readonly input?: string;
+  readonly input?: string | Uint8Array;
   /** After this much real time, the program gets `killSignal`. */
   readonly timeoutMs?: number;
   readonly keptLength?: number;

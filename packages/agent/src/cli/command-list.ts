@@ -300,6 +300,8 @@ export const commandList: Readonly<Record<string, Group | string | readonly [str
   machine: group('Manage the machines of a cluster'),
   'machine list': ['List the machines, their versions and pending reboots', () => import('./commands/machine/list.ts')],
   'machine reboot': ['Drain and reboot machines, one at a time', () => import('./commands/machine/reboot.ts')],
+  'machine add': ['Set up machines over SSH, as a new cluster or in this one', () => import('./commands/machine/add.ts')],
+  'machine upgrade': ['Upgrade machines over SSH, one at a time', () => import('./commands/machine/upgrade.ts')],
   mesh: group('Control and inspect mTLS between services', () => import('./commands/mesh/intentions.ts')),
   'mesh allow': 'Allow one mesh service to call another',
   'mesh ca': group('Manage the CA of the service mesh', () => import('./commands/mesh/ca.ts')),

@@ -64,3 +64,23 @@ export async function ask(question: string, warning?: string): Promise<string> {
     terminal?.destroy();
   }
 }
+
+/** Prompts on the terminal without showing the reply. Returns undefined if the input ends. */
+export async function askHidden(question: string): Promise<string | undefined> {
+  const { createInterface } = await import('node:readline/promises');
+  const lines = createInterface({ input: process.stdin, terminal: true, historySize: 0 });
+  const ended = new Promise<undefined>((resolve) => lines.once('close', () => resolve(undefined)));
+  // In raw mode, the terminal does not turn Ctrl-C into a signal.
+  lines.once('SIGINT', () => {
+    process.once('SIGINT', () => lines.close());
+    process.kill(process.pid, 'SIGINT');
+  });
+
+  process.stderr.write(question);
+  try {
+    return await Promise.race([lines.question(''), ended]);
+  } finally {
+    lines.close();
+    process.stderr.write('\n');
+  }
+}

@@ -103,6 +103,7 @@ export const layers: Readonly<Record<string, Imports>> = {
     membership: ['base', 'config', 'state', 'engine', 'pki', 'gossip', 'rpc', 'server', '@serai/api'],
     bootstrap: ['base', 'config', 'pki', '@serai/api'],
     debug: ['base', '@serai/api'],
+    provision: ['base', 'config', '@serai/api'],
     restart: ['base', 'model', '@serai/api'],
     compose: ['base', 'model', 'jobspec', 'images', 'drivers', 'ingress', 'network', '@serai/api'],
     migrate: [
@@ -180,6 +181,7 @@ export const layers: Readonly<Record<string, Imports>> = {
       'host',
       'bootstrap',
       'debug',
+      'provision',
       'restart',
       'compose',
       'migrate',

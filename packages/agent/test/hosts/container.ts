@@ -6,7 +6,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { childrenOf, isAlive, makeCgroup } from '../e2e/machines/stage/machine.ts';
+import { childrenOf, isAlive, type Machine, makeCgroup } from '../e2e/machines/stage/machine.ts';
 import { eventually, waitTimeoutMs } from '../e2e/stage/program.ts';
 import { Host } from './host.ts';
 
@@ -38,11 +38,13 @@ export class Container extends Host {
     ];
   }
 
-  override async boot(): Promise<void> {
+  /** @param network a machine whose network it takes. Without one, it is connected to nothing. */
+  override async boot(network?: Machine): Promise<void> {
     const cgroup = makeCgroup(`serai-test-${crypto.randomUUID()}`);
     if (!cgroup) throw new Error('the host has no cgroup v2 hierarchy');
     const script = join(import.meta.dirname, 'boot-container.sh');
     const args = ['--pdeathsig', 'KILL', 'sh', script, join(this.#image, 'root'), this.#state, cgroup.path];
+    if (network) args.push(String(network.pid));
     const holder = spawn('setpriv', args, { stdio: ['ignore', 'ignore', 'pipe'] });
     let errors = '';
     holder.stderr.on('data', (chunk) => {
@@ -69,7 +71,7 @@ export class Container extends Host {
     });
   }
 
-  protected override async untilOff(): Promise<void> {
+  override async untilOff(): Promise<void> {
     await this.#running?.off;
   }
 

@@ -5,7 +5,7 @@ import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { root } from '../e2e/stage/program.ts';
 
@@ -57,4 +57,10 @@ export async function buildShippedPackage(out: string): Promise<string> {
   await run(process.execPath, ['scripts/bundle.mjs']);
   await run('npm', ['run', 'package', '--', `--out=${out}`]);
   return join(out, readdirSync(out).find((name) => name.endsWith('.deb')) ?? '');
+}
+
+/** Returns the directory of a container image with sshd, sudo and a package repository. */
+export async function sshImage(): Promise<string> {
+  const base = await debianImage('container');
+  return await cached(`ssh-${basename(base)}`, 'add-ssh.sh', base);
 }

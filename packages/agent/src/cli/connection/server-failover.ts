@@ -15,6 +15,7 @@ import {
   writeKnownServers,
 } from '../context/known-servers.ts';
 import type { SavedContext } from '../context/saved-context.ts';
+import { savedServerAddresses } from '../context/saved-hosts.ts';
 import { isLocalUrl, isLoopbackUrl } from './local-endpoint.ts';
 
 /** Error codes of a server that cannot be reached. */
@@ -54,7 +55,7 @@ export function withServerFailover(
       // A server that is cut off lists only itself.
       const kept = live.length === 1 ? known.others : [];
       const others = listToCache(saved.address, addresses[0], [
-        ...otherServerUrls(saved.address, live),
+        ...otherServerUrls(saved.address, [...live, ...savedServerAddresses(saved.directory)]),
         ...kept,
       ]);
       await writeKnownServers(saved.directory, { others, atMs: clock.nowMs() });
@@ -138,7 +139,10 @@ async function hasLeader(send: ApiTransport, { signal }: ApiRequest): Promise<bo
 }
 
 /** Returns a response whose body has been read, so that it can be read again. */
-function withText({ status, headers }: ApiResponse, text: string): ApiResponse {
+export function withText(
+  { status, headers }: Pick<ApiResponse, 'status' | 'headers'>,
+  text: string,
+): ApiResponse {
   return {
     status,
     headers,

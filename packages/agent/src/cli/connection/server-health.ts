@@ -4,7 +4,9 @@ import { ApiError, decode, OperatorHealthResponse, routes, type Static } from '@
 import type { Api } from './api.ts';
 
 /** Fetches the leader's report on the servers. An unhealthy cluster returns it with status 429. */
-export async function fetchServerHealth({ client }: Api): Promise<Static<typeof OperatorHealthResponse>> {
+export async function fetchServerHealth({
+  client,
+}: Pick<Api, 'client'>): Promise<Static<typeof OperatorHealthResponse>> {
   try {
     return await client.value(routes.operator.autopilotHealth, {});
   } catch (error) {

@@ -98,7 +98,7 @@ export function readContextIfValid(env: Environment): SavedContext | undefined {
  * Reads one of the files that hold the CLI's saved address and credentials. Returns undefined if it is missing.
  * @throws AppError if others can write it
  */
-export function readContextFile(path: string): string | undefined {
+export function readContextFile(path: string, maxBytes = maxContextBytes): string | undefined {
   let fd: number;
   try {
     fd = openSync(path, 'r');
@@ -116,7 +116,7 @@ export function readContextFile(path: string): string | undefined {
         `${path} can be written by other users, who could send your commands elsewhere: chmod 600 ${path}`,
       );
     }
-    if (size > maxContextBytes) throw damaged(path, `is larger than ${maxContextBytes} bytes`);
+    if (size > maxBytes) throw damaged(path, `is larger than ${maxBytes} bytes`);
     const buffer = Buffer.alloc(size);
     return buffer.toString('utf8', 0, readSync(fd, buffer));
   } finally {

@@ -62,7 +62,11 @@ code, or with 128 if a signal ended it.`,
     const lockRequest = { ...arg, Lock: { ID: '', TTL, LockDelay } };
     const id = await acquire(context, flags, { api, lockRequest });
     if (id === undefined) return 0;
-    const held = hold(context, api, { ...lockRequest, Items: null, Lock: { ID: id, TTL, LockDelay } });
+    const held = holdVariableLock(context, api, {
+      ...lockRequest,
+      Items: null,
+      Lock: { ID: id, TTL, LockDelay },
+    });
     try {
       const shell = flags.bool('shell');
       const exit = await runLocked(context, held, { argv: program, shell, stdio: 'inherit', processes });
@@ -113,7 +117,11 @@ async function acquire(
 }
 
 /** Renews an acquired lock until it is released or lost. */
-function hold({ clock, ui }: CommandContext, { client }: Api, body: Variable): HeldLock {
+export function holdVariableLock(
+  { clock, ui }: CommandContext,
+  { client }: Pick<Api, 'client'>,
+  body: Variable,
+): HeldLock {
   const [lost, released] = [new AbortController(), new AbortController()];
   const signal = AbortSignal.any([lost.signal, released.signal]);
   const lose = (reason: string): void => lost.abort(`${reason}: terminating the command`);

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: MPL-2.0
+// The requests of `machine add` and `machine upgrade` to a cluster, sent from here or through a server's own CLI.
+
+import { ApiClient, type ApiTransport, routes } from '@serai/api';
+import { AppError, Secret, shellQuote } from '#base';
+import type { Cluster, Machine } from '#provision';
+import type { ApiFlag } from '../../api-flags.ts';
+import type { CommandContext } from '../../command.ts';
+import { connect } from '../../connection/api.ts';
+import { withText } from '../../connection/server-failover.ts';
+import { fetchServerHealth } from '../../connection/server-health.ts';
+import { apiSettings } from '../../connection/settings.ts';
+import type { Flags } from '../../flags.ts';
+
+const joinTokenTtlNs = 15 * 60e9;
+/** Time in milliseconds after which a request counts as failed, because a restarting agent may leave it open. */
+const requestTimeoutMs = 30_000;
+
+/** Returns a client that starts anew with each request, since a connection that has failed over never returns to a server. */
+export function clientFor(context: CommandContext, flags: Flags<ApiFlag>): ApiClient {
+  // Servers are expected to restart, so a failover is no news.
+  const quiet: CommandContext = { ...context, ui: Object.create(context.ui, { warn: { value: () => {} } }) };
+  const transport: ApiTransport = (request) => connect(quiet, flags).client.raw(request);
+  return new ApiClient(
+    { region: apiSettings(flags, context.env).region, namespace: 'default', token: '' },
+    { transport },
+  );
+}
+
+/** Returns the cluster that the CLI is connected to. */
+export const clusterAt = (context: CommandContext, flags: Flags<ApiFlag>): Cluster =>
+  clusterOf(context, clientFor(context, flags));
+
+function clusterOf({ clock }: CommandContext, client: ApiClient): Cluster {
+  const inTime = <T>(request: Promise<T>): Promise<T> => {
+    const { promise, reject } = Promise.withResolvers<never>();
+    const timer = clock.after(requestTimeoutMs, () =>
+      reject(new AppError('timeout', 'the cluster does not respond')),
+    );
+    return Promise.race([request, promise]).finally(() => timer.cancel());
+  };
+
+  return {
+    members: async () => {
+      const { Servers, FailureTolerance } = await inTime(fetchServerHealth({ client }));
+      const nodes = await inTime(client.value(routes.nodes.list, {}));
+      return { servers: Servers ?? [], nodes: nodes ?? [], failureTolerance: FailureTolerance };
+    },
+    ping: async (nodeId) => {
+      await inTime(client.value(routes.client.stats, { query: { node_id: nodeId } }));
+    },
+    joinToken: async (Role) => {
+      const body = { Role, NodePool: '', NodeName: '', TTL: joinTokenTtlNs, Uses: 1 };
+      const { Token, Stub } = await inTime(client.value(routes.pki.createJoinToken, { body }));
+      return { token: new Secret(Token), region: Stub?.Region ?? 'global' };
+    },
+  };
+}
+
+/** Returns the cluster of a server. This needs no context and no open port besides that of SSH. */
+export function clusterOverSsh(context: CommandContext, host: Machine['host']): Cluster {
+  const transport: ApiTransport = async ({ method, path, body }) => {
+    // The status goes to standard error, which is printed after the body.
+    const output = await host.run(
+      `{ log=$(serai operator api -verbose -X ${method} ${shellQuote(path)} 2>&1 >&3) || true; } 3>&1; echo; echo "$log"`,
+      { input: typeof body === 'string' ? body : '' },
+    );
+    const status = /^\* status (\d+)$/m.exec(output)?.[1];
+    if (!status) throw new AppError('unavailable', `${host.name}: ${output.trim().split('\n').at(-1)}`);
+    return withText({ status: Number(status), headers: {} }, output.slice(0, output.indexOf('\n* ')));
+  };
+  return clusterOf(context, new ApiClient({ region: '', namespace: '', token: '' }, { transport }));
+}

@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import { join } from 'node:path';
+import {
+  ApiError,
+  isOperationOpen,
+  machineRebootKind,
+  machineUpgradeLockPath,
+  routes,
+  Variable,
+  zero,
+} from '@serai/api';
+import { AppError, makeDurableDirectory, retry, UsageError } from '#base';
+import { planUpgrade, upgradeMachines } from '#provision';
+import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
+import { readSavedHosts } from '../../context/saved-hosts.ts';
+import { formatTime, shortId } from '../../output/format.ts';
+import type { HeldLock } from '../../run-locked.ts';
+import { holdVariableLock } from '../var/lock.ts';
+import { clientFor, clusterAt } from './cluster.ts';
+import { loginFlags, rememberMachines, requireContextDirectory, withMachines } from './logins.ts';
+
+/** Time in milliseconds after which the lock of a command that was killed expires. */
+const lockTtlMs = 30_000;
+
+type UpgradeFlags = FlagsOf<typeof command>;
+
+/** The `serai machine upgrade` command. */
+export const command = defineCommand({
+  usage: 'machine upgrade [options] [<host> …]',
+  help: `
+Upgrades machines that have Serai's Debian package, over SSH. Tasks keep running. Without arguments, it upgrades the
+machines that were named in an earlier "serai machine add" or "upgrade" on this computer. It needs a management token.
+
+The command saves a snapshot, and upgrades one machine at a time: the followers, the leader, and then the clients. Before
+it goes on, the machine must run the new build, and the cluster must be as healthy as before. It stops at the first
+failure, and says how to go back. After a failure or an interruption, run the same command again.`,
+  flags: loginFlags,
+  usesApi: true,
+  flagsAnywhere: true,
+  finishesWithoutReader: true,
+  run: async (context, flags, args): Promise<number> => {
+    const { ui } = context;
+    const directory = requireContextDirectory(context);
+    const cluster = clusterAt(context, flags);
+    const { servers, nodes } = await cluster.members();
+    const ids = [...servers, ...nodes].map(({ ID }) => ID);
+    const saved = readSavedHosts(directory).filter(({ id }) => ids.includes(id));
+    const destinations = args.length > 0 ? args : saved.map(({ destination }) => destination);
+    if (destinations.length === 0)
+      throw new UsageError(
+        'name the machines as you would for ssh, such as admin@203.0.113.1. They are then remembered',
+      );
+    await refuseDuringReboot(context, flags);
+
+    return await withMachines(context, flags, destinations, async (session, machines) => {
+      const plan = await planUpgrade(session, machines, await cluster.members());
+      session.report('Plan');
+      for (const {
+        host,
+        package: { path },
+      } of plan.done)
+        session.report(`has ${path} already`, host);
+      for (const {
+        host,
+        facts,
+        package: { path },
+      } of plan.pending)
+        session.report(`upgrade from ${facts.version} to ${path}`, host);
+      if (servers.length < 3 && plan.pending.some(({ facts }) => facts.agent?.serverId))
+        ui.warn('==> With fewer than three servers, the API pauses while one restarts. Tasks keep running.');
+
+      if (!flags.bool('dry-run')) {
+        await rememberMachines(directory, machines, ids);
+        await whileLocked(context, flags, async (ensureLocked) => {
+          if (plan.pending.length > 0) await saveSnapshot(context, flags, directory);
+          await upgradeMachines(session, cluster, plan, ensureLocked);
+        });
+      }
+
+      session.report(
+        flags.bool('dry-run') ? 'Dry run: nothing was changed' : `Up to date: ${destinations.join(', ')}`,
+      );
+      if (plan.leftOut.length > 0)
+        ui.warn(
+          `==> Left out: ${plan.leftOut.join(', ')}. To upgrade them too, name their SSH destinations.`,
+        );
+      return 0;
+    });
+  },
+});
+
+async function refuseDuringReboot(context: CommandContext, flags: UpgradeFlags): Promise<void> {
+  const operations = await clientFor(context, flags)
+    .value(routes.operation.list, { options: { namespace: '*' } })
+    .catch((error: unknown) => {
+      // Servers before 0.5.0 have no operations.
+      if (error instanceof ApiError && error.status === 404) return [];
+      throw error;
+    });
+  const reboot = operations?.find((each) => each.Kind === machineRebootKind && isOperationOpen(each));
+  if (reboot)
+    throw new AppError(
+      'conflict',
+      `machines are being rebooted: see "serai operation status ${shortId(reboot.ID)}"`,
+    );
+}
+
+/** The snapshot contains secrets, so it goes into the context's private directory. */
+async function saveSnapshot(context: CommandContext, flags: UpgradeFlags, directory: string): Promise<void> {
+  const time = formatTime(context.clock.nowMs()).replace(/[-:]/g, '');
+  const path = join(directory, 'snapshots', `before-upgrade-${time}.snap`);
+  await makeDurableDirectory(join(path, '..'), 0o700);
+
+  const { saveSnapshotFile } = await import('#storage');
+  await saveSnapshotFile(clientFor(context, flags), { path, stale: false, key: undefined });
+  context.ui.output(`==> Saved a snapshot to ${path}`);
+}
+
+/** Excludes other upgrades and reboots. `ensureLocked` takes the lock again if a server's restart has outlasted it. */
+async function whileLocked(
+  context: CommandContext,
+  flags: UpgradeFlags,
+  work: (ensureLocked: () => Promise<void>) => Promise<void>,
+): Promise<void> {
+  let lock = await acquireLock(context, flags);
+  try {
+    await work(async () => {
+      if (lock.lost.aborted) {
+        await lock.release();
+        lock = await acquireLock(context, flags);
+      }
+      await refuseDuringReboot(context, flags);
+    });
+  } finally {
+    await lock.release();
+  }
+}
+
+async function acquireLock(context: CommandContext, flags: UpgradeFlags): Promise<HeldLock> {
+  const client = clientFor(context, flags);
+  const Lock = { ID: '', TTL: lockTtlMs * 1e6, LockDelay: 1e9 };
+  const body = { ...zero(Variable), Namespace: 'default', Path: machineUpgradeLockPath, Lock };
+  const isHeld = (error: unknown): boolean => error instanceof ApiError && error.status === 409;
+  const onWait = (waits: number): void => {
+    if (waits === 0)
+      context.ui.output('==> Waiting for the lock of another upgrade, which expires if that was killed');
+  };
+
+  const held = await retry(context, { everyMs: 2_000, forMs: 3 * lockTtlMs, when: isHeld, onWait }, () =>
+    client.value(routes.variables.put, {
+      params: { path: body.Path },
+      query: { 'lock-acquire': true },
+      body,
+    }),
+  ).catch((error: unknown) => {
+    throw isHeld(error) ? new AppError('conflict', 'another "serai machine upgrade" is running') : error;
+  });
+  return holdVariableLock(context, { client }, { ...body, Lock: { ...Lock, ID: held.Lock?.ID ?? '' } });
+}

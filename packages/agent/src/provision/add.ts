@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: MPL-2.0
+// Takes bare hosts into a cluster, and creates the cluster if there is none. It never resets or upgrades an agent.
+
+import { isIPv4 } from 'node:net';
+import { ApiError } from '@serai/api';
+import { retry, shellQuote } from '#base';
+import { chooseAddress, probe, targetsOf } from './addresses.ts';
+import type { Cluster, Machine, Members, Session } from './dependencies.ts';
+import { runDetached } from './detached.ts';
+import { certificatesIn, installProblems } from './facts.ts';
+import { untilHealthy } from './health.ts';
+import { forEachMachine, refuseProblems } from './inspect.ts';
+import { install, installDocker, upload } from './install.ts';
+import { withPackages } from './packages.ts';
+import type { RemoteHost } from './ssh.ts';
+
+/** Time in milliseconds for a cluster to respond while one of its servers restarts. */
+const clusterTimeoutMs = 90_000;
+
+/** What the new machines are to be, and which cluster they join. */
+export interface AddRequest {
+  readonly isServer: boolean;
+  readonly runsTasks: boolean;
+  readonly hasIngress: boolean;
+  /** The region of a new cluster. */
+  readonly region: string;
+  /** Further flags of "serai up" and "serai join". */
+  readonly flags: readonly string[];
+  /** The cluster that the CLI is connected to, if any. */
+  readonly connected: { readonly cluster: Cluster; readonly caPem: string } | undefined;
+  /** Returns the cluster of a server, which is asked through that machine's own CLI. */
+  readonly clusterOf: (host: RemoteHost) => Cluster;
+  /** Shows a plan, and returns whether to carry it out. */
+  readonly approve: (lines: readonly string[]) => Promise<boolean>;
+}
+
+/** What happens to one machine. */
+interface Step extends Machine {
+  readonly action: 'create' | 'join' | 'readdress' | 'keep';
+  /** The address that it is to advertise, if it was chosen. */
+  readonly address: string | undefined;
+}
+
+/** Returns the machines as members of the cluster, or undefined if the plan was not approved. */
+export async function addMachines(
+  session: Session,
+  machines: readonly [Machine, ...Machine[]],
+  request: AddRequest,
+): Promise<Machine[] | undefined> {
+  const seed = seedOf(machines);
+  const cas = request.connected ? certificatesIn(request.connected.caPem) : (seed?.facts.agent?.cas ?? []);
+  refuseProblems(machines, (machine) => problemsOf(machine, machines, request, cas));
+
+  const stopped = machines.filter(({ facts }) => facts.agent?.pid === 0);
+  if (stopped.length > 0) {
+    if (!(await request.approve(stopped.map(({ host }) => `${host.name}: first start its agent`))))
+      return undefined;
+    await forEachMachine(session, stopped, (machine) => runDetached(machine.host, upCommand(machine)));
+  }
+
+  const cluster = request.connected?.cluster ?? request.clusterOf((seed ?? machines[0]).host);
+  const members = request.connected || seed ? await patiently(session, () => cluster.members()) : undefined;
+  const steps = await planSteps(session, machines, request, members);
+  const installations = await withPackages(session, machines.filter(isBare));
+  const packages = new Set(installations.map((each) => `Package: ${each.package.path}`));
+  if (!(await request.approve([...packages, ...steps.map((step) => describe(step, request))])))
+    return undefined;
+
+  await forEachMachine(session, installations, async (installation) => {
+    await upload(session, installation);
+    if (request.runsTasks) await installDocker(session, installation);
+    await install(session, installation);
+  });
+
+  const added: Machine[] = [];
+  for (const step of steps)
+    added.push(...(await forEachMachine(session, [step], () => carryOut(session, cluster, step, request))));
+  return added;
+}
+
+const isBare = ({ facts }: Machine): boolean => facts.agent === undefined;
+
+/** Returns a server among the machines, or one whose first start was interrupted before it had a role. */
+const seedOf = (machines: readonly Machine[]): Machine | undefined =>
+  machines.find(({ facts }) => facts.agent?.serverId) ??
+  machines.find(({ facts }) => facts.agent?.nodeId === '');
+
+/** Returns why a machine can't be added to the cluster that has the CAs `cas`. Pure. */
+export function problemsOf(
+  machine: Machine,
+  all: readonly Machine[],
+  { hasIngress }: Pick<AddRequest, 'hasIngress'>,
+  cas: readonly string[],
+): string[] {
+  const { agent, hostname, listeningPorts } = machine.facts;
+  if (agent) {
+    const isUnfinished = agent.cas.length === 0 && agent.runningVersion === '';
+    if (isUnfinished || agent.cas.some((ca) => cas.includes(ca))) return [];
+    return [
+      cas.length === 0
+        ? 'it belongs to a cluster: name one of its servers too, or connect this CLI to it'
+        : 'it belongs to another cluster: leave it out, or remove it from that cluster with "serai reset" there',
+    ];
+  }
+
+  const twin = all.find((other) => other !== machine && other.facts.hostname === hostname);
+  const taken = [4646, ...(hasIngress ? [80, 443] : [])].filter((port) => listeningPorts.includes(port));
+  return [
+    ...installProblems(machine.facts),
+    ...(twin ? [nameProblem(hostname, twin.host.name)] : []),
+    ...taken.map((port) => `another program listens on port ${port}: "ss -ltnp" shows which`),
+  ];
+}
+
+const nameProblem = (hostname: string, other: string): string =>
+  `${other} is also named ${hostname}: rename this machine with "hostnamectl set-hostname NAME"`;
+
+/** Returns the steps in order: members first, since new machines may need their new addresses. */
+async function planSteps(
+  session: Session,
+  machines: readonly Machine[],
+  { isServer }: AddRequest,
+  members: Members | undefined,
+): Promise<Step[]> {
+  const bare = machines.filter(isBare);
+  refuseProblems(bare, ({ facts: { hostname } }) => {
+    const namesake = members?.nodes.find(({ Name }) => Name === hostname);
+    if (!namesake) return [];
+    return namesake.Status === 'ready'
+      ? [nameProblem(hostname, 'a node of the cluster')]
+      : [
+          `the cluster still has a node of this name: first run "serai node remove ${namesake.ID.slice(0, 8)}"`,
+        ];
+  });
+
+  const founder = members ? undefined : bare[0];
+  const newServers = bare.filter((machine) => isServer || machine === founder);
+  const targets = targetsOf(members?.servers ?? [], machines, newServers);
+  session.report('Testing the connections between the machines');
+  const reached = await probe(session, machines, targets);
+  const chosen = targets.map((target) => ({ ...target, address: chooseAddress(target, reached) }));
+  // Otherwise "serai join" finds a new server's address, by having a server connect back.
+  const areAllPairsTested = machines.length > 1 && targets.every(({ machine }) => machine);
+
+  return [...machines.filter((machine) => !isBare(machine)), ...bare].map((machine): Step => {
+    const { address, current } = chosen.find((target) => target.machine === machine) ?? {};
+    if (!isBare(machine)) return { ...machine, address, action: address === current ? 'keep' : 'readdress' };
+    const action = machine === founder ? 'create' : 'join';
+    return { ...machine, action, address: areAllPairsTested ? address : undefined };
+  });
+}
+
+function describe({ host, facts, action, address }: Step, { isServer, runsTasks }: AddRequest): string {
+  const programs = runsTasks && !facts.hasContainerEngine ? 'Serai and Docker' : 'Serai';
+  const at = address ? ` at ${address}` : '';
+  const texts = {
+    create: `install ${programs}, and create the cluster as its first server${at}`,
+    join: `install ${programs}, and join as a ${isServer ? 'server' : 'client'}${at}`,
+    readdress: `restart the server${at}, which all machines reach. Its tasks keep running`,
+    keep: `is a ${facts.agent?.serverId ? 'server' : 'client'} already, and keeps its version and settings`,
+  };
+  return `${host.name}: ${texts[action]}`;
+}
+
+const commandLine = (...words: readonly string[]): string => ['serai', ...words.map(shellQuote)].join(' ');
+
+const upCommand = ({ facts }: Machine, ...flags: readonly string[]): string =>
+  commandLine('up', `-data-dir=${facts.agent?.dataDir}`, ...flags);
+
+/** The first server restarts when the second joins, and one that was stopped needs time to find a leader. */
+function patiently<T>(session: Session, request: () => Promise<T>): Promise<T> {
+  const when = (error: unknown): boolean => !(error instanceof ApiError && error.status < 500);
+  return retry(session, { everyMs: 2_000, forMs: clusterTimeoutMs, when }, request);
+}
+
+async function carryOut(
+  session: Session,
+  cluster: Cluster,
+  step: Step,
+  request: AddRequest,
+): Promise<Machine> {
+  const { host, facts, action, address } = step;
+  // An agent with a single address finds it by itself, and then follows its changes.
+  const isEvident = facts.addresses.filter((each) => isIPv4(each)).join() === address;
+  const flags = [...request.flags, ...(address && !isEvident ? [`-advertise=${address}`] : [])];
+  let output = '';
+
+  if (action === 'readdress') {
+    session.report(`changing its address to ${address}`, host);
+    output = await runDetached(host, upCommand(step, `-advertise=${address}`));
+  } else if (action === 'create') {
+    session.report('creating the cluster', host);
+    output = await runDetached(host, commandLine('up', `-region=${request.region}`, ...flags));
+  } else if (action === 'join') {
+    session.report('joining', host);
+    const role = request.isServer ? 'server' : 'client';
+    const { servers } = await patiently(session, () => cluster.members());
+    const { token, region } = await patiently(session, () => cluster.joinToken(role));
+    const command = commandLine('join', `-server=${request.isServer}`, `-region=${region}`, ...flags, '-');
+    output = await runDetached(
+      host,
+      command,
+      `${token.reveal()}@${servers.find(({ Leader }) => Leader)?.Address}`,
+    );
+  }
+
+  for (const warning of output.match(/(?<=^(==> )?)(WARNING|Firewall).*(\n .*)*/gm) ?? [])
+    session.report(warning.replace(/ += /, ': '), host);
+  const member = await untilHealthy(session, cluster, step, { stableMs: 0 });
+  session.report(`ready, with Serai ${member.facts.agent?.runningVersion}`, host);
+  return member;
+}

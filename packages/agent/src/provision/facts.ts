@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: MPL-2.0
+// The script that describes a host without changing it, and the meaning of its output. Pure.
+
+import { isIP } from 'node:net';
+import { decode, int, str, struct } from '@serai/api';
+import { isContainerInterface } from '#base';
+
+/** Keeps the installed package and its predecessor on each machine. Only root can read it. */
+export const packageCache = '/var/cache/serai-packages';
+/** The version and commit of the installed package. */
+export const buildFile = '/usr/lib/serai/dist/build.json';
+
+/** Prints one `name=value` line for each fact. */
+export const factsScript = `set +e; exec 2>/dev/null
+fact() { printf '%s=%s' "$1" "$2" | tr '[:space:]' ' '; echo; }
+fact hostname "$(uname -n)"
+fact arch "$(command -v apt-get >/dev/null && dpkg --print-architecture)"
+fact systemd "$(ls -d /run/systemd/system)"
+fact free "$(df -Pk /usr /var/cache /var/lib | awk 'NR > 1 { print $4 }' | sort -n | head -n 1)"
+fact engine "$(command -v dockerd || command -v podman || ls /snap/bin/docker)"
+fact addresses "$(ip -o addr show up scope global | awk '!/temporary/ { print $2 "/" $4 }')"
+fact ports "$(ss -Hltn | awk '{ sub(/.*:/, "", $4); print $4 }')"
+fact package "$(dpkg-query -W -f '\${db:Status-Status} \${Version}' serai)"
+fact checksum "$(cmp -s ${buildFile} ${packageCache}/installed.json && cat ${packageCache}/installed.sha256)"
+fact unit "$(systemctl show -p ActiveState --value serai)"
+
+data=$(systemctl show -p Environment -p ExecStart serai | grep -o -- '-data-dir=[^ ";]*' | head -n 1 | cut -d= -f2-)
+data=\${data:-/var/lib/serai}
+pid=$(systemctl show -p MainPID --value serai | grep -vx 0 || head -n 1 "$data/serai.pid")
+grep -qs serai "/proc/\${pid:-none}/cmdline" || pid=0
+# An agent with its own configuration files may have another data directory.
+for open in $(readlink /proc/$pid/fd/* | sed -nE 's#/(server|client|log)/.*##p'); do
+  [ -e "$open/running.json" ] && data=$open
+done
+fact data "$data"
+fact pid "$pid"
+fact program "$(readlink /proc/$pid/exe)"
+fact config "$(ls "$data/serai.hcl")"
+fact server "$(cat "$data/server/node-id")"
+fact node "$(cat "$data/client/client-id")"
+fact ca "$(cat "$data/server/pki/ca.pem" "$data/client/pki/ca.pem")"
+fact status "$(cat "$data/running.json")"`;
+
+/** An agent that is set up on a host, whether or not it runs. */
+export interface AgentFacts {
+  readonly dataDir: string;
+  /** Empty unless it has run as a server. */
+  readonly serverId: string;
+  /** Empty unless it has run as a client. */
+  readonly nodeId: string;
+  /** The certificates of the CAs that it trusts. */
+  readonly cas: readonly string[];
+  /** 0 if it does not run. */
+  readonly pid: number;
+  /** Whether someone has stopped it. An agent that has crashed is not stopped. */
+  readonly isStopped: boolean;
+  /** Whether it runs the package's files as they are now, those that an installation has replaced, or other files. */
+  readonly program: 'installed' | 'replaced' | 'other' | 'none';
+  /** The version that the running process reports. Empty until it has started. */
+  readonly runningVersion: string;
+}
+
+/** What a host is, and what it has of Serai. */
+export interface HostFacts {
+  readonly hostname: string;
+  /** Debian's name for the architecture. Empty on a system without apt. */
+  readonly arch: string;
+  readonly hasSystemd: boolean;
+  readonly freeBytes: number;
+  readonly hasContainerEngine: boolean;
+  /** Its IP addresses, without those of container bridges. */
+  readonly addresses: readonly string[];
+  readonly listeningPorts: readonly number[];
+  /** The version of the installed package, or ''. */
+  readonly version: string;
+  /** The SHA-256 digest of that package, if it was installed completely and from the package cache. */
+  readonly checksum: string;
+  readonly agent: AgentFacts | undefined;
+}
+
+/** Returns the base64 text of each certificate in a PEM file. */
+export const certificatesIn = (pem: string): string[] =>
+  pem
+    .replace(/\s/g, '')
+    .split('-----')
+    .filter((part) => !/^(BEGIN|END|$)/.test(part));
+
+/** Parses the output of `factsScript`. */
+export function parseFacts(output: string): HostFacts {
+  const lines = output.split('\n');
+  const fact = (name: string): string =>
+    (lines.find((line) => line.startsWith(`${name}=`)) ?? '').slice(name.length + 1).trim();
+  const [state = '', version = ''] = fact('package').split(' ');
+
+  return {
+    hostname: fact('hostname'),
+    arch: fact('arch'),
+    hasSystemd: fact('systemd') !== '',
+    freeBytes: Number(fact('free')) * 1024,
+    hasContainerEngine: fact('engine') !== '',
+    addresses: fact('addresses')
+      .split(' ')
+      .map((each) => each.split('/'))
+      .flatMap(([name = '', address = '']) =>
+        isIP(address) && !isContainerInterface(name) ? [address] : [],
+      ),
+    listeningPorts: fact('ports').split(' ').map(Number),
+    version: state === 'config-files' ? '' : version,
+    checksum: state === 'installed' ? fact('checksum') : '',
+    agent: agentOf(fact),
+  };
+}
+
+function agentOf(fact: (name: string) => string): AgentFacts | undefined {
+  const pid = Number(fact('pid')) || 0;
+  if (pid === 0 && ['config', 'server', 'node'].every((name) => fact(name) === '')) return undefined;
+
+  return {
+    dataDir: fact('data'),
+    serverId: fact('server'),
+    nodeId: fact('node'),
+    cas: certificatesIn(fact('ca')),
+    pid,
+    isStopped: pid === 0 && !['activating', 'failed'].includes(fact('unit')),
+    program: programOf(fact('program')),
+    runningVersion: reportedVersion(fact('status'), pid),
+  };
+}
+
+/** dpkg replaces every file of a package, so the kernel marks the executable of an older process as deleted. */
+function programOf(executable: string): AgentFacts['program'] {
+  if (executable === '') return 'none';
+  if (!executable.startsWith('/usr/lib/serai/')) return 'other';
+  return executable.endsWith(' (deleted)') ? 'replaced' : 'installed';
+}
+
+const StatusFile = struct('AgentStatus', { version: str, process: struct('Process', { pid: int }) });
+
+function reportedVersion(text: string, pid: number): string {
+  try {
+    const status = decode(StatusFile, JSON.parse(text));
+    return status.process.pid === pid ? status.version : '';
+  } catch {
+    // The agent has not written the file yet.
+    return '';
+  }
+}
+
+/** Minimum free space in bytes for installing the package, with its cached copies and Docker. */
+const minFreeBytes = 1_200_000_000;
+
+/** Returns why the package can't be installed on a host. */
+export function installProblems({ arch, hasSystemd, freeBytes }: HostFacts): string[] {
+  if (arch === '') return ['it is not a Debian or Ubuntu system: install Serai there by hand'];
+  return [
+    !['amd64', 'arm64'].includes(arch) && `its architecture is ${arch}, but Serai needs amd64 or arm64`,
+    !hasSystemd && 'it does not run systemd: install Serai there by hand',
+    freeBytes < minFreeBytes &&
+      `/usr and /var need ${minFreeBytes / 1e6} MB of free space, but have ${Math.floor(freeBytes / 1e6)} MB`,
+  ].filter((problem) => problem !== false);
+}

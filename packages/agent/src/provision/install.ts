@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: MPL-2.0
+// Uploads the package to a machine, and installs it with apt.
+
+import type { Session } from './dependencies.ts';
+import { changeTimeoutMs, runDetached } from './detached.ts';
+import { buildFile, packageCache } from './facts.ts';
+import type { Installation } from './packages.ts';
+
+/** The package that a machine had before its last installation, if that came from the package cache too. */
+export const previousPackage = `${packageCache}/previous.deb`;
+
+/** Keeps changed configuration files, removes no package, and waits for unattended upgrades. */
+const aptInstall =
+  'apt-get install -qy --no-remove -o DPkg::Lock::Timeout=900 -o Dpkg::Options::=--force-confold -o Dpkg::Use-Pty=0';
+
+/** The lists have a lock of their own, which apt does not wait for. Without a mirror, the old lists may still do. */
+const prepareApt = `export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 LC_ALL=C.UTF-8
+dpkg --force-confold --configure -a || true
+for attempt in $(seq 60); do
+  lists=$(apt-get update -qq 2>&1) && break
+  case $lists in *'Could not get lock'*) sleep 5 ;; *) break ;; esac
+done
+echo "$lists"`;
+
+/** Whether a machine has its package already. */
+export const isInstalled = ({ facts, package: { checksum } }: Installation): boolean =>
+  facts.checksum === checksum;
+
+/** Puts the package into a machine's cache, and checks that it is complete and what its name says. */
+export async function upload(session: Session, installation: Installation): Promise<void> {
+  const { host, facts, package: wanted } = installation;
+  const staged = `${packageCache}/${wanted.checksum}.staged.deb`;
+  if (isInstalled(installation) || (await host.run(`ls ${staged} 2>/dev/null || true`)) !== '') return;
+
+  session.report(`uploading Serai ${wanted.version} (${Math.round(wanted.content.length / 1e6)} MB)`, host);
+  await host.run(
+    `install -d -m 700 ${packageCache}
+cd ${packageCache}
+rm -f ./*.staged.deb ./*.part
+cat >$$.part
+echo "${wanted.checksum}  $$.part" | sha256sum --check --quiet
+found=$(dpkg-deb -W --showformat '\${Package} \${Version} \${Architecture}' $$.part)
+[ "$found" = 'serai ${wanted.version} ${facts.arch}' ] || { echo "the package is misnamed: it contains $found"; exit 1; }
+dpkg-deb --fsys-tarfile $$.part >/dev/null
+sync $$.part
+mv $$.part ${staged}`,
+    { input: wanted.content, timeoutMs: changeTimeoutMs },
+  );
+}
+
+/** Installs the uploaded package. Its own script restarts a running agent. */
+export async function install(session: Session, installation: Installation): Promise<void> {
+  if (isInstalled(installation)) return;
+  const { host, facts, package: wanted } = installation;
+  // A package whose agent never started is not one to go back to.
+  const keepPrevious = facts.checksum === '' ? 'rm -f previous.deb' : 'ln -f installed.deb previous.deb';
+
+  session.report(`installing Serai ${wanted.version}`, host);
+  await runDetached(
+    host,
+    `${prepareApt}
+cd ${packageCache}
+${facts.agent?.runningVersion && facts.agent.program === 'installed' ? keepPrevious : ''}
+${aptInstall} --reinstall --allow-downgrades -o APT::Sandbox::User=root ./${wanted.checksum}.staged.deb
+mv ${wanted.checksum}.staged.deb installed.deb
+echo ${wanted.checksum} >installed.sha256
+cp ${buildFile} installed.json`,
+  );
+}
+
+/** Installs the distribution's Docker, unless the machine has Docker or Podman. */
+export async function installDocker(session: Session, { host, facts }: Installation): Promise<void> {
+  if (facts.hasContainerEngine) return;
+  session.report('installing Docker', host);
+  await runDetached(host, `${prepareApt}\n${aptInstall} docker.io\nsystemctl enable --now docker`);
+}

@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: MPL-2.0
+// Upgrades machines one at a time. Tasks keep running and versions may be mixed, so an interruption leaves nothing to undo.
+
+import { AppError, compareDottedVersions, shellQuote } from '#base';
+import type { Cluster, Machine, Members, Session } from './dependencies.ts';
+import { runDetached } from './detached.ts';
+import { type AgentFacts, installProblems } from './facts.ts';
+import { recordsOf, untilHealthy } from './health.ts';
+import { about, forEachMachine, inspect, refuseProblems } from './inspect.ts';
+import { install, isInstalled, previousPackage, upload } from './install.ts';
+import { type Installation, withPackages } from './packages.ts';
+
+/** Time in milliseconds for which an upgraded machine must stay healthy. The leader's report lags by a few seconds. */
+const stableMs = 10_000;
+
+/** The machines of an upgrade. */
+export interface UpgradePlan {
+  /** Those that run the package already. */
+  readonly done: readonly Installation[];
+  /** The others, in order. */
+  readonly pending: readonly Installation[];
+  /** The names of the cluster's machines that are neither. */
+  readonly leftOut: readonly string[];
+}
+
+/** Checks all machines, and puts them in order. @throws AppError if one can't be upgraded */
+export async function planUpgrade(
+  session: Session,
+  machines: readonly Machine[],
+  members: Members,
+): Promise<UpgradePlan> {
+  refuseProblems(machines, (machine) => hostProblems(machine, members));
+  const all = await withPackages(session, machines);
+  refuseProblems(all, ({ facts, package: { version } }) =>
+    versionProblems(facts.agent?.runningVersion || facts.version, version),
+  );
+
+  const pending = inSafeOrder(
+    all.filter((each) => !isDone(each)),
+    members,
+  );
+  refuseProblems(pending.slice(0, 1), (first) => quorumProblems(first, members));
+
+  const ids = machines.flatMap(({ facts }) => [facts.agent?.serverId, facts.agent?.nodeId]);
+  const servers = members.servers.map(({ ID, Name }) => ({ ID, Name: Name.replace(/\.[^.]*$/, '') }));
+  const leftOut = [...servers, ...members.nodes]
+    .filter(({ ID }) => !ids.includes(ID))
+    .map(({ Name }) => Name);
+  return { done: all.filter(isDone), pending, leftOut: [...new Set(leftOut)] };
+}
+
+function isDone(installation: Installation): boolean {
+  const { agent } = installation.facts;
+  const runsIt = agent?.program === 'installed' && agent.runningVersion !== '';
+  return isInstalled(installation) && (runsIt || agent?.isStopped === true);
+}
+
+function hostProblems({ facts }: Machine, members: Members): string[] {
+  const { server, node } = recordsOf(members, facts.agent);
+  if (!server && !node) return ['it is not a machine of this cluster'];
+  if (facts.version === '' || facts.agent?.program === 'other')
+    return ['its agent was not installed from the Debian package: upgrade it by hand'];
+  return installProblems(facts);
+}
+
+/** Agents work only with those of the previous release. Pure. */
+export function versionProblems(from: string, to: string): string[] {
+  if (compareDottedVersions(to, from) < 0)
+    return [`it has Serai ${from}, which is newer than ${to}: use a newer CLI or -package`];
+
+  const [major = 0, minor = 0] = from.split('.').map(Number);
+  const allowed = [`${major}.${minor}.`, `${major}.${minor + 1}.`, `${major + 1}.0.`];
+  if (allowed.some((prefix) => to.startsWith(prefix))) return [];
+  return [`${from} to ${to} skips a release: first upgrade to ${major}.${minor + 1} with -package`];
+}
+
+/** Sorts machines: failed servers, whose restart costs nothing, then followers, the leader and clients. Pure. */
+export function inSafeOrder<Item extends Machine>(machines: readonly Item[], members: Members): Item[] {
+  const rank = ({ facts }: Machine): number => {
+    const { server } = recordsOf(members, facts.agent);
+    if (!server) return 3;
+    if (server.Leader) return 2;
+    return server.Healthy ? 1 : 0;
+  };
+  return machines.toSorted((a, b) => rank(a) - rank(b));
+}
+
+/** One or two servers can't restart without a pause. With more, no restart may cost the quorum. Pure. */
+export function quorumProblems({ facts }: Machine, members: Members): string[] {
+  const { server } = recordsOf(members, facts.agent);
+  const failed = members.servers.filter(({ Healthy, Voter }) => Voter && !Healthy).map(({ Name }) => Name);
+  if (!server?.Healthy || !server.Voter || members.failureTolerance > 0 || failed.length === 0) return [];
+  return [
+    `its restart would leave the servers without a quorum: first repair ${failed.join(', ')}, or run "serai node remove"`,
+  ];
+}
+
+/** Returns what worked before an agent's upgrade and does not work now. Pure. */
+export function regression(agent: AgentFacts, before: Members, now: Members): string | undefined {
+  const old = recordsOf(before, agent);
+  const { server, node } = recordsOf(now, agent);
+  if ((old.server && !server) || (old.node && !node)) return 'the cluster no longer lists it';
+  if (now.failureTolerance < before.failureTolerance)
+    return `the servers tolerate ${now.failureTolerance} failures instead of ${before.failureTolerance}`;
+
+  const drivers = Object.entries(old.node?.Drivers ?? {});
+  const [broken] = drivers.find(([name, { Healthy }]) => Healthy && !node?.Drivers?.[name]?.Healthy) ?? [];
+  return broken && `its ${broken} driver is no longer healthy`;
+}
+
+/** Carries out a plan, and calls `beforeEach` before each machine. @throws AppError at the first failure */
+export async function upgradeMachines(
+  session: Session,
+  cluster: Cluster,
+  { done, pending }: UpgradePlan,
+  beforeEach: () => Promise<void>,
+): Promise<void> {
+  await forEachMachine(session, pending, (installation) => upload(session, installation));
+
+  // An earlier run may have ended before it had checked these.
+  await forEachMachine(session, done, async (machine) => {
+    if (!machine.facts.agent?.isStopped) await untilHealthy(session, cluster, machine, { stableMs: 0 });
+  });
+
+  const remaining = new Set(pending);
+  while (remaining.size > 0) {
+    await beforeEach();
+    const before = await cluster.members();
+    // The leader may have changed.
+    const [next] = inSafeOrder([...remaining], before) as [Installation];
+    const [problem] = quorumProblems(next, before);
+    if (problem) throw new AppError('unavailable', about(next.host, problem));
+
+    remaining.delete(next);
+    await upgradeMachine(session, cluster, next, before).catch(async (error: unknown) => {
+      session.signal.throwIfAborted();
+      const lines = [
+        about(next.host, AppError.from(error).message),
+        '',
+        ...(await advice(next, [...remaining])),
+      ];
+      throw new AppError('unavailable', lines.join('\n'));
+    });
+  }
+}
+
+async function upgradeMachine(
+  session: Session,
+  cluster: Cluster,
+  installation: Installation,
+  before: Members,
+): Promise<void> {
+  const { host, package: wanted } = installation;
+  await install(session, installation);
+  if (installation.facts.agent?.isStopped)
+    return session.report('upgraded, and its agent stays stopped', host);
+
+  // The package does not restart a failed agent, nor any under a policy-rc.d that forbids it.
+  const installed = await inspect(session, host);
+  if (installed.facts.agent?.program === 'replaced' || installed.facts.agent?.pid === 0)
+    await runDetached(host, 'systemctl restart serai');
+
+  session.report('waiting until it is healthy', host);
+  const problem = (agent: AgentFacts, now: Members): string | undefined =>
+    agent.program === 'installed' && agent.runningVersion === wanted.version
+      ? regression(agent, before, now)
+      : `the agent still runs its earlier build, ${agent.runningVersion}`;
+  await untilHealthy(session, cluster, installed, { stableMs, problem });
+  session.report(`healthy, with Serai ${wanted.version}`, host);
+}
+
+async function advice({ host }: Installation, untouched: readonly Machine[]): Promise<string[]> {
+  const isKept = await host.run(`test -e ${previousPackage}`).then(
+    () => true,
+    () => false,
+  );
+  const file = isKept ? previousPackage : './serai_<version>_<architecture>.deb';
+  const names = untouched.map((each) => each.host.name).join(', ');
+  return [
+    `The upgrade has stopped${names && ` before ${names}`}. Fix the cause and run this command again.`,
+    `To go back instead, ${isKept ? '' : 'copy the earlier package there and '}run this as root on ${shellQuote(host.name)}:`,
+    `  apt-get install -y --reinstall --allow-downgrades ${file} && systemctl restart serai`,
+  ];
+}

@@ -3,11 +3,11 @@
 
 import { isIPv4 } from 'node:net';
 import { ApiError } from '@serai/api';
-import { retry, shellQuote } from '#base';
+import { compareDottedVersions, retry, shellQuote, UsageError } from '#base';
 import { chooseAddress, probe, targetsOf } from './addresses.ts';
 import type { Cluster, Machine, Members, Session } from './dependencies.ts';
 import { runDetached } from './detached.ts';
-import { certificatesIn, installProblems } from './facts.ts';
+import { type AgentFacts, certificatesIn, installProblems } from './facts.ts';
 import { untilHealthy } from './health.ts';
 import { forEachMachine, refuseProblems } from './inspect.ts';
 import { install, installDocker, upload } from './install.ts';
@@ -30,6 +30,8 @@ export interface AddRequest {
   readonly connected: { readonly cluster: Cluster; readonly caPem: string } | undefined;
   /** Returns the cluster of a server, which is asked through that machine's own CLI. */
   readonly clusterOf: (host: RemoteHost) => Cluster;
+  /** Called with the machines that are ready so far, after each. */
+  readonly onReady: (machines: readonly Machine[]) => Promise<void>;
   /** Shows a plan, and returns whether to carry it out. */
   readonly approve: (lines: readonly string[]) => Promise<boolean>;
 }
@@ -50,6 +52,10 @@ export async function addMachines(
   const seed = seedOf(machines);
   const cas = request.connected ? certificatesIn(request.connected.caPem) : (seed?.facts.agent?.cas ?? []);
   refuseProblems(machines, (machine) => problemsOf(machine, machines, request, cas));
+  if (!request.connected && !seed && !request.isServer)
+    throw new UsageError(
+      'this CLI is connected to no cluster: pass -server to create one, or name one of its servers too',
+    );
 
   const stopped = machines.filter(({ facts }) => facts.agent?.pid === 0);
   if (stopped.length > 0) {
@@ -61,6 +67,12 @@ export async function addMachines(
   const cluster = request.connected?.cluster ?? request.clusterOf((seed ?? machines[0]).host);
   const members = request.connected || seed ? await patiently(session, () => cluster.members()) : undefined;
   const steps = await planSteps(session, machines, request, members);
+  refuseProblems(steps, ({ action, facts }) =>
+    action === 'readdress' && compareDottedVersions(facts.version, '0.6.0') < 0
+      ? ['it needs another address, which its release cannot change: first run "serai machine upgrade"']
+      : [],
+  );
+
   const installations = await withPackages(session, machines.filter(isBare));
   const packages = new Set(installations.map((each) => `Package: ${each.package.path}`));
   if (!(await request.approve([...packages, ...steps.map((step) => describe(step, request))])))
@@ -73,8 +85,10 @@ export async function addMachines(
   });
 
   const added: Machine[] = [];
-  for (const step of steps)
+  for (const step of steps) {
     added.push(...(await forEachMachine(session, [step], () => carryOut(session, cluster, step, request))));
+    await request.onReady(added);
+  }
   return added;
 }
 
@@ -89,13 +103,15 @@ const seedOf = (machines: readonly Machine[]): Machine | undefined =>
 export function problemsOf(
   machine: Machine,
   all: readonly Machine[],
-  { hasIngress }: Pick<AddRequest, 'hasIngress'>,
+  { isServer, hasIngress }: Pick<AddRequest, 'isServer' | 'hasIngress'>,
   cas: readonly string[],
 ): string[] {
   const { agent, hostname, listeningPorts } = machine.facts;
   if (agent) {
     const isUnfinished = agent.cas.length === 0 && agent.runningVersion === '';
-    if (isUnfinished || agent.cas.some((ca) => cas.includes(ca))) return [];
+    if (isUnfinished || agent.cas.some((ca) => cas.includes(ca)))
+      // Beside new machines, a member may be named only for its address.
+      return all.some(isBare) ? [] : unmetFlags(agent, isServer, hasIngress);
     return [
       cas.length === 0
         ? 'it belongs to a cluster: name one of its servers too, or connect this CLI to it'
@@ -110,6 +126,18 @@ export function problemsOf(
     ...(twin ? [nameProblem(hostname, twin.host.name)] : []),
     ...taken.map((port) => `another program listens on port ${port}: "ss -ltnp" shows which`),
   ];
+}
+
+function unmetFlags(agent: AgentFacts, isServer: boolean, hasIngress: boolean): string[] {
+  if (agent.runningVersion === '') return [];
+  return [
+    isServer &&
+      agent.serverId === '' &&
+      'it is a client: to make it a server, drain it, run "serai reset" there, and add it again',
+    hasIngress &&
+      !agent.runsIngress &&
+      `it is a member without the ingress: add "ingress { enabled = true }" to ${agent.dataDir}/serai.hcl, and run "systemctl restart serai" there`,
+  ].filter((problem) => problem !== false);
 }
 
 const nameProblem = (hostname: string, other: string): string =>
@@ -134,11 +162,11 @@ async function planSteps(
   });
 
   const founder = members ? undefined : bare[0];
-  const newServers = bare.filter((machine) => isServer || machine === founder);
+  const newServers = isServer ? bare : [];
   const targets = targetsOf(members?.servers ?? [], machines, newServers);
   session.report('Testing the connections between the machines');
-  const reached = await probe(session, machines, targets);
-  const chosen = targets.map((target) => ({ ...target, address: chooseAddress(target, reached) }));
+  const failures = await probe(session, machines, targets);
+  const chosen = targets.map((target) => ({ ...target, address: chooseAddress(target, failures) }));
   // Otherwise "serai join" finds a new server's address, by having a server connect back.
   const areAllPairsTested = machines.length > 1 && targets.every(({ machine }) => machine);
 
@@ -204,7 +232,9 @@ async function carryOut(
     );
   }
 
-  for (const warning of output.match(/(?<=^(==> )?)(WARNING|Firewall).*(\n .*)*/gm) ?? [])
+  for (const warning of output.match(
+    /(?<=^(==> )?)(WARNING|Cluster ports|Published ports|Tunnel).*(\n .*)*/gm,
+  ) ?? [])
     session.report(warning.replace(/ += /, ': '), host);
   const member = await untilHealthy(session, cluster, step, { stableMs: 0 });
   session.report(`ready, with Serai ${member.facts.agent?.runningVersion}`, host);

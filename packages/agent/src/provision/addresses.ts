@@ -3,12 +3,13 @@
 
 import { isIPv6 } from 'node:net';
 import { AppError, joinHostPort, shellQuote, splitHostPort } from '#base';
-import { isPrivate } from '#config';
+import { inNetwork, isPrivate, vpnRange } from '#config';
 import type { Machine, Members, Session } from './dependencies.ts';
 import { forEachMachine } from './inspect.ts';
 
-/** The default RPC port, which new servers use. */
-export const rpcPort = 4647;
+const rpcPort = 4647;
+/** The TCP ports of a new server that only other servers need: gossip and etcd. */
+const peerPorts = [4648, 4650];
 /** Maximum number of addresses of one server that are tried. */
 const maxCandidates = 8;
 /** Time in seconds after which a temporary listener ends by itself. */
@@ -24,8 +25,8 @@ export interface Target {
   readonly port: number;
 }
 
-/** The `host:port` addresses that each machine could connect to. */
-export type Reached = ReadonlyMap<Machine, readonly string[]>;
+/** The `host:port` addresses that each machine tried in vain. */
+export type Failures = ReadonlyMap<Machine, readonly string[]>;
 
 /** Returns a cluster's healthy servers, followed by the new ones. */
 export function targetsOf(
@@ -49,9 +50,10 @@ export function targetsOf(
   return [...present, ...added];
 }
 
-/** Returns a server's possible addresses, best first: the current one, then IPv4 before IPv6, and private before public. */
+/** Returns a server's possible addresses, best first: the current one, then IPv4 before IPv6, and private, public, VPN. */
 function candidatesOf({ machine, current }: Target): string[] {
-  const rank = (address: string): number => (isIPv6(address) ? 2 : 0) + (isPrivate(address) ? 0 : 1);
+  const kind = (address: string): number => (inNetwork(address, vpnRange) ? 2 : Number(!isPrivate(address)));
+  const rank = (address: string): number => (isIPv6(address) ? 3 : 0) + kind(address);
   // Behind 1:1 NAT, only the SSH destination shows the public address.
   const own = [...(machine?.facts.addresses ?? []), machine?.host.address].filter(
     (each) => each !== undefined,
@@ -61,14 +63,18 @@ function candidatesOf({ machine, current }: Target): string[] {
 }
 
 /** Returns the best address of a server that all other machines reach. Pure. @throws AppError if there is none */
-export function chooseAddress(target: Target, reached: Reached): string {
+export function chooseAddress(target: Target, failures: Failures): string {
+  const others = [...failures].filter(([from]) => from !== target.machine);
   const attempts = candidatesOf(target).map((address) => {
-    // A machine that has the same address in another network has only connected to itself.
-    const reaches = (from: Machine): boolean =>
-      !from.facts.addresses.includes(address) &&
-      !!reached.get(from)?.includes(joinHostPort(address, target.port));
-    const blocked = [...reached.keys()].filter((from) => from !== target.machine && !reaches(from));
-    return { address, blocked: blocked.map(({ host }) => host.name) };
+    const blocked = others.flatMap(([{ host, facts }, failed]) => {
+      // It has only connected to itself.
+      if (facts.addresses.includes(address)) return [`${host.name} (which has the same address)`];
+      const ports = [target.port, ...peerPorts].filter((port) =>
+        failed.includes(joinHostPort(address, port)),
+      );
+      return ports.length > 0 ? [`${host.name} (TCP ${ports.join(', ')})`] : [];
+    });
+    return { address, blocked };
   });
   const best = attempts.find(({ blocked }) => blocked.length === 0);
   if (best) return best.address;
@@ -76,9 +82,10 @@ export function chooseAddress(target: Target, reached: Reached): string {
   throw new AppError(
     'unavailable',
     [
-      `the server ${target.name} has no address at which all machines reach its TCP port ${target.port}:`,
+      `the server ${target.name} has no address that all machines reach:`,
       ...attempts.map(({ address, blocked }) => `  ${address} is unreachable from ${blocked.join(', ')}`),
       'Let the firewalls of the machines and of their provider accept all traffic between the machines.',
+      'With ufw, run "ufw allow from ADDRESS" on each machine, for each of the others.',
       ...(target.machine
         ? []
         : ['To move the servers to their other addresses, name them in this command too.']),
@@ -89,18 +96,21 @@ export function chooseAddress(target: Target, reached: Reached): string {
 // Every Debian and Ubuntu system has Perl with this module, so nothing is installed before the addresses are known.
 const perl = (program: string): string => `perl -MIO::Socket::IP -e ${shellQuote(program)} --`;
 
-const listenProgram = `%options = (LocalPort => ${rpcPort}, Listen => 128, ReuseAddr => 1);
-$socket = IO::Socket::IP->new(%options, LocalHost => "::", V6Only => 0) || IO::Socket::IP->new(%options) || die "$@";
+/** The kernel completes connections, so nothing has to accept them. */
+const listenProgram = `for $port (${[rpcPort, ...peerPorts]}) {
+  %options = (LocalPort => $port, Listen => 4096, ReuseAddr => 1);
+  push @sockets, IO::Socket::IP->new(%options, LocalHost => "::", V6Only => 0) || IO::Socket::IP->new(%options) || die "port $port: $@$/"
+}
 exit if fork;
 open PID, ">", $ARGV[0]; print PID $$; close PID;
-$SIG{ALRM} = $SIG{TERM} = sub { close $socket; unlink $ARGV[0]; exit };
+$SIG{ALRM} = $SIG{TERM} = sub { @sockets = (); unlink $ARGV[0]; exit };
 close STDIN; close STDOUT; close STDERR;
 alarm ${listenSeconds};
-$socket->accept while 1`;
+sleep`;
 
 const connectProgram = `for $address (@ARGV) {
   next if fork;
-  print "$address " if IO::Socket::IP->new(PeerAddr => $address, Timeout => 4);
+  print "$address " unless IO::Socket::IP->new(PeerAddr => $address, Timeout => 4);
   exit
 }
 1 while wait > 0`;
@@ -114,16 +124,23 @@ export async function probe(
   session: Session,
   machines: readonly Machine[],
   targets: readonly Target[],
-): Promise<Reached> {
+): Promise<Failures> {
   const listeners = targets.flatMap(({ machine, current }) => (machine && !current ? [machine] : []));
   try {
     await forEachMachine(session, listeners, ({ host }) =>
       host.run(`${stopListening}\n${perl(listenProgram)} ${pidFile}`),
     );
     const results = await forEachMachine(session, machines, async (from) => {
+      const isServer = targets.some(({ machine }) => machine === from);
+      const portsOf = ({ port, current }: Target): number[] =>
+        isServer && !current ? [port, ...peerPorts] : [port];
       const addresses = targets
         .filter(({ machine }) => machine !== from)
-        .flatMap((target) => candidatesOf(target).map((address) => joinHostPort(address, target.port)));
+        .flatMap((target) =>
+          candidatesOf(target).flatMap((address) =>
+            portsOf(target).map((port) => joinHostPort(address, port)),
+          ),
+        );
       const output = await from.host.run(`${perl(connectProgram)} ${addresses.map(shellQuote).join(' ')}`);
       return [from, output.split(' ')] as const;
     });

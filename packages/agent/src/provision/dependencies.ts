@@ -14,7 +14,7 @@ export interface Machine {
 
 /** A cluster's own view of its agents. */
 export interface Members {
-  readonly servers: readonly Pick<ServerHealth, 'ID' | 'Name' | 'Address' | 'Leader' | 'Healthy' | 'Voter'>[];
+  readonly servers: readonly Pick<ServerHealth, 'ID' | 'Name' | 'Address' | 'Leader' | 'Healthy'>[];
   readonly nodes: readonly Pick<NodeListStub, 'ID' | 'Name' | 'Status' | 'Drivers'>[];
   readonly failureTolerance: number;
 }

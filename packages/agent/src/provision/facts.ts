@@ -2,13 +2,22 @@
 // The script that describes a host without changing it, and the meaning of its output. Pure.
 
 import { isIP } from 'node:net';
-import { decode, int, str, struct } from '@serai/api';
+import { bool, decode, int, type Static, str, struct } from '@serai/api';
 import { isContainerInterface } from '#base';
 
 /** Keeps the installed package and its predecessor on each machine. Only root can read it. */
 export const packageCache = '/var/cache/serai-packages';
 /** The version and commit of the installed package. */
 export const buildFile = '/usr/lib/serai/dist/build.json';
+
+/** Exists from the start of a machine's upgrade until it has passed its checks. It lists a `Baseline`'s words. */
+export const baselineFile = `${packageCache}/before-upgrade`;
+
+/** What a machine ran before its upgrade, and which task drivers were healthy. */
+export interface Baseline {
+  readonly version: string;
+  readonly drivers: readonly string[];
+}
 
 /** Prints one `name=value` line for each fact. */
 export const factsScript = `set +e; exec 2>/dev/null
@@ -22,6 +31,7 @@ fact addresses "$(ip -o addr show up scope global | awk '!/temporary/ { print $2
 fact ports "$(ss -Hltn | awk '{ sub(/.*:/, "", $4); print $4 }')"
 fact package "$(dpkg-query -W -f '\${db:Status-Status} \${Version}' serai)"
 fact checksum "$(cmp -s ${buildFile} ${packageCache}/installed.json && cat ${packageCache}/installed.sha256)"
+fact baseline "$(cat ${baselineFile})"
 fact unit "$(systemctl show -p ActiveState --value serai)"
 
 data=$(systemctl show -p Environment -p ExecStart serai | grep -o -- '-data-dir=[^ ";]*' | head -n 1 | cut -d= -f2-)
@@ -58,6 +68,8 @@ export interface AgentFacts {
   readonly program: 'installed' | 'replaced' | 'other' | 'none';
   /** The version that the running process reports. Empty until it has started. */
   readonly runningVersion: string;
+  readonly runsIngress: boolean;
+  readonly httpPort: number;
 }
 
 /** What a host is, and what it has of Serai. */
@@ -75,6 +87,8 @@ export interface HostFacts {
   readonly version: string;
   /** The SHA-256 digest of that package, if it was installed completely and from the package cache. */
   readonly checksum: string;
+  /** Set if an upgrade has begun, but has not passed its checks. */
+  readonly baseline: Baseline | undefined;
   readonly agent: AgentFacts | undefined;
 }
 
@@ -91,6 +105,7 @@ export function parseFacts(output: string): HostFacts {
   const fact = (name: string): string =>
     (lines.find((line) => line.startsWith(`${name}=`)) ?? '').slice(name.length + 1).trim();
   const [state = '', version = ''] = fact('package').split(' ');
+  const [earlier, ...drivers] = fact('baseline').split(' ');
 
   return {
     hostname: fact('hostname'),
@@ -107,6 +122,7 @@ export function parseFacts(output: string): HostFacts {
     listeningPorts: fact('ports').split(' ').map(Number),
     version: state === 'config-files' ? '' : version,
     checksum: state === 'installed' ? fact('checksum') : '',
+    baseline: earlier ? { version: earlier, drivers } : undefined,
     agent: agentOf(fact),
   };
 }
@@ -115,6 +131,7 @@ function agentOf(fact: (name: string) => string): AgentFacts | undefined {
   const pid = Number(fact('pid')) || 0;
   if (pid === 0 && ['config', 'server', 'node'].every((name) => fact(name) === '')) return undefined;
 
+  const status = statusOf(fact('status'), pid);
   return {
     dataDir: fact('data'),
     serverId: fact('server'),
@@ -123,7 +140,9 @@ function agentOf(fact: (name: string) => string): AgentFacts | undefined {
     pid,
     isStopped: pid === 0 && !['activating', 'failed'].includes(fact('unit')),
     program: programOf(fact('program')),
-    runningVersion: reportedVersion(fact('status'), pid),
+    runningVersion: status?.version ?? '',
+    runsIngress: status?.config.ingress.enabled === true,
+    httpPort: status?.config.ports.http ?? 0,
   };
 }
 
@@ -134,15 +153,22 @@ function programOf(executable: string): AgentFacts['program'] {
   return executable.endsWith(' (deleted)') ? 'replaced' : 'installed';
 }
 
-const StatusFile = struct('AgentStatus', { version: str, process: struct('Process', { pid: int }) });
+const StatusFile = struct('AgentStatus', {
+  version: str,
+  process: struct('Process', { pid: int }),
+  config: struct('Config', {
+    ports: struct('Ports', { http: int }),
+    ingress: struct('Ingress', { enabled: bool }),
+  }),
+});
 
-function reportedVersion(text: string, pid: number): string {
+function statusOf(text: string, pid: number): Static<typeof StatusFile> | undefined {
   try {
     const status = decode(StatusFile, JSON.parse(text));
-    return status.process.pid === pid ? status.version : '';
+    return status.process.pid === pid ? status : undefined;
   } catch {
     // The agent has not written the file yet.
-    return '';
+    return undefined;
   }
 }
 

@@ -9,18 +9,25 @@ import type { Installation } from './packages.ts';
 /** The package that a machine had before its last installation, if that came from the package cache too. */
 export const previousPackage = `${packageCache}/previous.deb`;
 
-/** Keeps changed configuration files, removes no package, and waits for unattended upgrades. */
+/** Keeps changed configuration files, and removes no package. */
 const aptInstall =
-  'apt-get install -qy --no-remove -o DPkg::Lock::Timeout=900 -o Dpkg::Options::=--force-confold -o Dpkg::Use-Pty=0';
+  'patient_apt install -qy --no-remove -o Dpkg::Options::=--force-confold -o Dpkg::Use-Pty=0';
 
-/** The lists have a lock of their own, which apt does not wait for. Without a mirror, the old lists may still do. */
+/**
+ * Waits up to 15 minutes for unattended upgrades. apt's own timeout covers only one of its three locks.
+ * Without a mirror, the old lists may still do.
+ */
 const prepareApt = `export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 LC_ALL=C.UTF-8
+patient_apt() {
+  for attempt in $(seq 180); do
+    output=$(apt-get "$@" 2>&1) && return
+    case $output in *'Could not get lock'*) sleep 5 ;; *) break ;; esac
+  done
+  echo "$output"
+  return 1
+}
 dpkg --force-confold --configure -a || true
-for attempt in $(seq 60); do
-  lists=$(apt-get update -qq 2>&1) && break
-  case $lists in *'Could not get lock'*) sleep 5 ;; *) break ;; esac
-done
-echo "$lists"`;
+patient_apt update -qq || true`;
 
 /** Whether a machine has its package already. */
 export const isInstalled = ({ facts, package: { checksum } }: Installation): boolean =>
@@ -52,7 +59,7 @@ mv $$.part ${staged}`,
 export async function install(session: Session, installation: Installation): Promise<void> {
   if (isInstalled(installation)) return;
   const { host, facts, package: wanted } = installation;
-  // A package whose agent never started is not one to go back to.
+  // A package that has not passed its checks is not one to go back to.
   const keepPrevious = facts.checksum === '' ? 'rm -f previous.deb' : 'ln -f installed.deb previous.deb';
 
   session.report(`installing Serai ${wanted.version}`, host);
@@ -60,7 +67,7 @@ export async function install(session: Session, installation: Installation): Pro
     host,
     `${prepareApt}
 cd ${packageCache}
-${facts.agent?.runningVersion && facts.agent.program === 'installed' ? keepPrevious : ''}
+${facts.baseline ? '' : keepPrevious}
 ${aptInstall} --reinstall --allow-downgrades -o APT::Sandbox::User=root ./${wanted.checksum}.staged.deb
 mv ${wanted.checksum}.staged.deb installed.deb
 echo ${wanted.checksum} >installed.sha256

@@ -32,6 +32,8 @@ interface ScriptOptions {
   /** Standard input. Secrets go here, because the script itself appears in process lists. */
   readonly input?: string | Uint8Array;
   readonly timeoutMs?: number;
+  /** Receives the error output as it arrives. */
+  readonly onMessage?: (text: string) => void;
 }
 
 /** A machine that runs scripts as root. */
@@ -49,6 +51,8 @@ interface SshSettings {
   readonly signal: AbortSignal;
   /** The socket through which all scripts share one login. Windows has none. */
   readonly controlPath: string | undefined;
+  /** Shows what ssh prints during the login, such as a request to touch a security key. */
+  readonly onMessage: (text: string) => void;
 }
 
 /** Removes the control characters from a machine's output, so that it can't control the user's terminal. */
@@ -74,7 +78,7 @@ export class SshHost implements RemoteHost {
 
   /** Logs in, and finds the way to root. `passwordFor` is called if sudo needs one, with the number of wrong attempts. */
   async open(passwordFor: (failures: number) => Promise<Secret | undefined>): Promise<void> {
-    const user = await this.run('id -u');
+    const user = await this.run('id -u', { onMessage: this.#settings.onMessage });
     this.address = await this.#resolve();
     if (user.trim() === '0') return;
 
@@ -126,6 +130,7 @@ export class SshHost implements RemoteHost {
       env,
       signal: AbortSignal.any([signal]),
       timeoutMs,
+      onSpawn: ({ stderr }) => stderr?.on('data', (text: string) => options.onMessage?.(printable(text))),
       input: Buffer.concat([Buffer.from(password), typeof input === 'string' ? Buffer.from(input) : input]),
     }).catch((error: NodeJS.ErrnoException) => {
       throw error.code === 'ENOENT' ? new AppError('unsupported', "install OpenSSH's client, ssh") : error;

@@ -4,7 +4,7 @@
 import { AppError, compareDottedVersions, shellQuote } from '#base';
 import type { Cluster, Machine, Members, Session } from './dependencies.ts';
 import { runDetached } from './detached.ts';
-import { type AgentFacts, installProblems } from './facts.ts';
+import { type AgentFacts, type Baseline, baselineFile, installProblems } from './facts.ts';
 import { recordsOf, untilHealthy } from './health.ts';
 import { about, forEachMachine, inspect, refuseProblems } from './inspect.ts';
 import { install, isInstalled, previousPackage, upload } from './install.ts';
@@ -50,9 +50,9 @@ export async function planUpgrade(
 }
 
 function isDone(installation: Installation): boolean {
-  const { agent } = installation.facts;
+  const { agent, baseline } = installation.facts;
   const runsIt = agent?.program === 'installed' && agent.runningVersion !== '';
-  return isInstalled(installation) && (runsIt || agent?.isStopped === true);
+  return isInstalled(installation) && !baseline && (runsIt || agent?.isStopped === true);
 }
 
 function hostProblems({ facts }: Machine, members: Members): string[] {
@@ -88,39 +88,51 @@ export function inSafeOrder<Item extends Machine>(machines: readonly Item[], mem
 /** One or two servers can't restart without a pause. With more, no restart may cost the quorum. Pure. */
 export function quorumProblems({ facts }: Machine, members: Members): string[] {
   const { server } = recordsOf(members, facts.agent);
-  const failed = members.servers.filter(({ Healthy, Voter }) => Voter && !Healthy).map(({ Name }) => Name);
-  if (!server?.Healthy || !server.Voter || members.failureTolerance > 0 || failed.length === 0) return [];
+  const failed = members.servers.filter(({ Healthy }) => !Healthy).map(({ Name }) => Name);
+  if (!server?.Healthy || members.failureTolerance > 0 || failed.length === 0) return [];
   return [
     `its restart would leave the servers without a quorum: first repair ${failed.join(', ')}, or run "serai node remove"`,
   ];
 }
 
 /** Returns what worked before an agent's upgrade and does not work now. Pure. */
-export function regression(agent: AgentFacts, before: Members, now: Members): string | undefined {
+export function regression(
+  agent: AgentFacts,
+  { drivers }: Baseline,
+  before: Members,
+  now: Members,
+): string | undefined {
   const old = recordsOf(before, agent);
   const { server, node } = recordsOf(now, agent);
   if ((old.server && !server) || (old.node && !node)) return 'the cluster no longer lists it';
   if (now.failureTolerance < before.failureTolerance)
     return `the servers tolerate ${now.failureTolerance} failures instead of ${before.failureTolerance}`;
 
-  const drivers = Object.entries(old.node?.Drivers ?? {});
-  const [broken] = drivers.find(([name, { Healthy }]) => Healthy && !node?.Drivers?.[name]?.Healthy) ?? [];
-  return broken && `its ${broken} driver is no longer healthy`;
+  const broken = drivers.find((name) => !node?.Drivers?.[name]?.Healthy);
+  return (
+    broken && `its ${broken} driver is no longer healthy (if that is intended, delete ${baselineFile} there)`
+  );
+}
+
+/** Returns what a machine must match after its upgrade. A repeated run keeps the first one's, so that it accepts no damage. Pure. */
+export function baselineOf({ facts }: Machine, members: Members): Baseline {
+  const drivers = Object.entries(recordsOf(members, facts.agent).node?.Drivers ?? {});
+  return (
+    facts.baseline ?? {
+      version: facts.version,
+      drivers: drivers.filter(([, { Healthy }]) => Healthy).map(([name]) => name),
+    }
+  );
 }
 
 /** Carries out a plan, and calls `beforeEach` before each machine. @throws AppError at the first failure */
 export async function upgradeMachines(
   session: Session,
   cluster: Cluster,
-  { done, pending }: UpgradePlan,
+  { pending }: UpgradePlan,
   beforeEach: () => Promise<void>,
 ): Promise<void> {
   await forEachMachine(session, pending, (installation) => upload(session, installation));
-
-  // An earlier run may have ended before it had checked these.
-  await forEachMachine(session, done, async (machine) => {
-    if (!machine.facts.agent?.isStopped) await untilHealthy(session, cluster, machine, { stableMs: 0 });
-  });
 
   const remaining = new Set(pending);
   while (remaining.size > 0) {
@@ -137,7 +149,7 @@ export async function upgradeMachines(
       const lines = [
         about(next.host, AppError.from(error).message),
         '',
-        ...(await advice(next, [...remaining])),
+        ...(await advice(next, baselineOf(next, before), [...remaining])),
       ];
       throw new AppError('unavailable', lines.join('\n'));
     });
@@ -151,10 +163,24 @@ async function upgradeMachine(
   before: Members,
 ): Promise<void> {
   const { host, package: wanted } = installation;
+  const baseline = baselineOf(installation, before);
+  await host.run(`cat >${baselineFile}`, { input: [baseline.version, ...baseline.drivers].join(' ') });
   await install(session, installation);
-  if (installation.facts.agent?.isStopped)
-    return session.report('upgraded, and its agent stays stopped', host);
 
+  const isStopped = installation.facts.agent?.isStopped;
+  if (!isStopped)
+    await verify(session, cluster, installation, (agent, now) => regression(agent, baseline, before, now));
+  await host.run(`rm -f ${baselineFile}`);
+  session.report(`${isStopped ? 'still stopped' : 'healthy'}, with Serai ${wanted.version}`, host);
+}
+
+/** Waits until the agent runs the installed files, is healthy, and has no regression. */
+async function verify(
+  session: Session,
+  cluster: Cluster,
+  { host, package: wanted }: Installation,
+  regressionOf: (agent: AgentFacts, now: Members) => string | undefined,
+): Promise<void> {
   // The package does not restart a failed agent, nor any under a policy-rc.d that forbids it.
   const installed = await inspect(session, host);
   if (installed.facts.agent?.program === 'replaced' || installed.facts.agent?.pid === 0)
@@ -163,22 +189,25 @@ async function upgradeMachine(
   session.report('waiting until it is healthy', host);
   const problem = (agent: AgentFacts, now: Members): string | undefined =>
     agent.program === 'installed' && agent.runningVersion === wanted.version
-      ? regression(agent, before, now)
+      ? regressionOf(agent, now)
       : `the agent still runs its earlier build, ${agent.runningVersion}`;
   await untilHealthy(session, cluster, installed, { stableMs, problem });
-  session.report(`healthy, with Serai ${wanted.version}`, host);
 }
 
-async function advice({ host }: Installation, untouched: readonly Machine[]): Promise<string[]> {
+async function advice(
+  { host, facts }: Installation,
+  { version }: Baseline,
+  untouched: readonly Machine[],
+): Promise<string[]> {
   const isKept = await host.run(`test -e ${previousPackage}`).then(
     () => true,
     () => false,
   );
-  const file = isKept ? previousPackage : './serai_<version>_<architecture>.deb';
+  const file = isKept ? previousPackage : shellQuote(`./serai_${version}_${facts.arch}.deb`);
   const names = untouched.map((each) => each.host.name).join(', ');
   return [
     `The upgrade has stopped${names && ` before ${names}`}. Fix the cause and run this command again.`,
-    `To go back instead, ${isKept ? '' : 'copy the earlier package there and '}run this as root on ${shellQuote(host.name)}:`,
+    `To go back instead, ${isKept ? '' : 'copy the earlier package there and '}run this as root on ${host.name}, and then on any machine that was upgraded before it:`,
     `  apt-get install -y --reinstall --allow-downgrades ${file} && systemctl restart serai`,
   ];
 }

@@ -50,7 +50,7 @@ test("the arm64 package's agent runs a job with a variable, keeps its log, and s
     await machine.off();
     rmSync(directory, { recursive: true, force: true });
   });
-  const { deb } = await buildPackages(join(directory, 'release'), 'arm64');
+  const { deb } = await buildPackages(join(directory, 'release'), { arch: 'arm64' });
   writeFileSync(join(directory, 'job.hcl'), job);
 
   const namespaces = ['--map-root-user', '--mount', '--net'];

@@ -8,6 +8,7 @@ import { homedir } from 'node:os';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { root } from '../e2e/stage/program.ts';
+import { oldProgram } from '../released/old-program.ts';
 
 const run = (command: string, args: readonly string[]) =>
   promisify(execFile)(command, args, { cwd: root, maxBuffer: Number.POSITIVE_INFINITY });
@@ -43,9 +44,9 @@ async function cached(kind: string, scriptName: string, ...args: readonly string
 /** Builds this checkout's Debian package and archive, without etcd and restic, in a new directory, and returns their paths. */
 export async function buildPackages(
   out: string,
-  arch = process.arch,
+  { arch = process.arch as string, only = 'deb,archive' } = {},
 ): Promise<{ deb: string; archive: string }> {
-  const options = ['--only=deb,archive', '--fast', '--no-go', `--arch=${arch}`, `--out=${out}`];
+  const options = [`--only=${only}`, '--fast', '--no-go', `--arch=${arch}`, `--out=${out}`];
   await run(process.execPath, ['scripts/package.mjs', ...options]);
   const file = (suffix: string): string =>
     join(out, readdirSync(out).find((name) => name.endsWith(suffix)) ?? '');
@@ -56,6 +57,13 @@ export async function buildPackages(
 export async function buildShippedPackage(out: string): Promise<string> {
   await run(process.execPath, ['scripts/bundle.mjs']);
   await run('npm', ['run', 'package', '--', `--out=${out}`]);
+  return join(out, readdirSync(out).find((name) => name.endsWith('.deb')) ?? '');
+}
+
+/** Builds the Debian package of a release, with its own scripts, and returns its path. */
+export async function buildReleasedPackage(version: '0.5.0', out: string): Promise<string> {
+  const script = join(oldProgram(version), '../scripts/package.mjs');
+  await run(process.execPath, [script, '--only=deb', '--fast', `--out=${out}`]);
   return join(out, readdirSync(out).find((name) => name.endsWith('.deb')) ?? '');
 }
 

@@ -17,18 +17,19 @@ import { sshImage } from './images.ts';
 /** The password of `admin` on every server. */
 export const sudoPassword = 'it\'s a "$secret"';
 
+const newDirectory = (): string => mkdtempSync(join(tmpdir(), 'serai-ssh-'));
+
 export class SshSite {
-  readonly directory = mkdtempSync(join(tmpdir(), 'serai-ssh-'));
+  readonly directory: string;
   readonly network: Switch;
   readonly laptop: Newcomer;
-  readonly #machines: Machine[];
+  readonly #machines: Machine[] = [];
   readonly #servers: Container[] = [];
 
-  private constructor(network: Switch, machine: Machine) {
+  constructor(network: Switch, laptop: Newcomer, directory = newDirectory()) {
     this.network = network;
-    this.#machines = [network.machine, machine];
-    this.laptop = new Newcomer({ name: 'laptop', address: '10.77.0.50', machine, directory: this.directory });
-    network.connect(machine, this.laptop.address);
+    this.laptop = laptop;
+    this.directory = directory;
 
     // ssh ignores HOME.
     const { home } = this.laptop;
@@ -44,10 +45,18 @@ export class SshSite {
   }
 
   static async start(): Promise<SshSite> {
-    return new SshSite(await Switch.boot(), await Machine.boot('laptop'));
+    const directory = newDirectory();
+    const network = await Switch.boot();
+    const machine = await Machine.boot('laptop');
+    const laptop = new Newcomer({ name: 'laptop', address: '10.0.0.50', machine, directory });
+    network.connect(machine, laptop.address);
+
+    const site = new SshSite(network, laptop, directory);
+    site.#machines.push(network.machine, machine);
+    return site;
   }
 
-  /** Boots the server `m<number>` at 10.77.0.<number>. Both root and admin accept the laptop's key. */
+  /** Boots the server `m<number>` at 10.0.0.<number>. Both root and admin accept the laptop's key. */
   async addServer(number: number, sshConfig = ''): Promise<Container> {
     const { home } = this.laptop;
     const state = join(this.directory, `m${number}`);
@@ -69,8 +78,8 @@ export class SshSite {
     await server.ok('chpasswd', `admin:${sudoPassword}`);
 
     const hostKey = await server.ok('cat /etc/ssh/ssh_host_ed25519_key.pub');
-    appendFileSync(join(home, 'known_hosts'), `10.77.0.${number} ${hostKey}`);
-    appendFileSync(join(home, 'config'), `Host m${number}\nHostName 10.77.0.${number}\n${sshConfig}\n`);
+    appendFileSync(join(home, 'known_hosts'), `10.0.0.${number} ${hostKey}`);
+    appendFileSync(join(home, 'config'), `Host m${number}\nHostName 10.0.0.${number}\n${sshConfig}\n`);
     return server;
   }
 
@@ -78,7 +87,7 @@ export class SshSite {
   async boot(server: Container, number: number): Promise<void> {
     const machine = await Machine.boot(`m${number}`);
     this.#machines.push(machine);
-    this.network.connect(machine, `10.77.0.${number}`);
+    this.network.connect(machine, `10.0.0.${number}`);
     await server.boot(machine);
   }
 

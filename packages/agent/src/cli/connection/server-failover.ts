@@ -31,7 +31,8 @@ export function serversToTry(
   { others }: KnownServers = readKnownServers(saved.directory),
 ): readonly string[] {
   const isLast = isCopy(saved) || (others.includes(saved.address) && !isLocalUrl(saved.address));
-  return [...new Set(isLast ? [...others, saved.address] : [saved.address, ...others])];
+  const known = isLast ? [...others, saved.address] : [saved.address, ...others];
+  return [...new Set([...known, ...otherServerUrls(saved.address, savedServerAddresses(saved.directory))])];
 }
 
 /**
@@ -55,7 +56,7 @@ export function withServerFailover(
       // A server that is cut off lists only itself.
       const kept = live.length === 1 ? known.others : [];
       const others = listToCache(saved.address, addresses[0], [
-        ...otherServerUrls(saved.address, [...live, ...savedServerAddresses(saved.directory)]),
+        ...otherServerUrls(saved.address, live),
         ...kept,
       ]);
       await writeKnownServers(saved.directory, { others, atMs: clock.nowMs() });

@@ -8,7 +8,7 @@ import { type AddressHistory, natInterface } from './stored-addresses.ts';
 import { privateAddresses, publicAddresses } from './template.ts';
 
 /** The range from which Tailscale and similar VPNs assign addresses. */
-const vpnRange = '100.64.0.0/10';
+export const vpnRange = '100.64.0.0/10';
 
 /**
  * Returns the address that the agent had before, or the one that replaced it on its interface. Otherwise it guesses: a

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Follows docs/tutorials/production-app.md with examples/shop, from a laptop to three machines.
+// Follows docs/tutorials/production-app.md with examples/shop, from a laptop to three machines. These machines have no
+// SSH or systemd, so they are set up by hand, as the guide says. hosts/machine-tutorial.test.ts uses `machine add`.
 
 import assert from 'node:assert/strict';
 import { cpSync, readFileSync } from 'node:fs';
@@ -13,7 +14,7 @@ import { holds } from './stage/mesh.ts';
 import type { Newcomer } from './stage/newcomer.ts';
 import {
   appTutorial,
-  isInstallation,
+  machinesGuide,
   skipWithoutTutorialMachines,
   TutorialMachines,
 } from './stage/tutorial.ts';
@@ -25,14 +26,19 @@ const skip =
 const host = 'shop.example.com';
 const example = join(root, 'examples/shop');
 const { steps } = appTutorial;
+const byHand = (heading: string) => machinesGuide.steps.filter(({ section }) => section === heading);
+const deploysAt = steps.findIndex(({ section }) => section === 'Deploy the app');
 const shipsAt = steps.findIndex(({ section }) => section === 'Ship a change');
 const losesAt = steps.findIndex(({ section }) => section === 'Lose a machine');
 const replacesAt = steps.findIndex(({ section }) => section === 'Replace the machine');
 
-test('the app is live and backed up after 10 commands and 40 lines of configuration', () => {
+test('the app is live and backed up after 5 commands, a .env file and 40 lines of configuration', () => {
   const last = steps.findIndex(({ command }) => command.includes('serai backup setup'));
-  const typed = steps.slice(0, last + 1).filter((step) => !isInstallation(step));
-  assert.equal(typed.flatMap(({ machines }) => machines).length, 10);
+  const typed = steps.slice(0, last + 1);
+  assert.equal(
+    typed.flatMap(({ command, machines }) => (command.endsWith('> .env') ? [] : machines)).length,
+    5,
+  );
   assert.ok(last < shipsAt && shipsAt < losesAt && losesAt < replacesAt);
 
   const read = (name: string): string => readFileSync(join(example, name), 'utf8');
@@ -42,14 +48,18 @@ test('the app is live and backed up after 10 commands and 40 lines of configurat
   assert.ok(lines.length <= 40, String(lines.length));
 });
 
-test('the main tutorial works as written', { skip, timeout: 1_800_000 }, async (t) => {
+test('the main tutorial works on machines that are set up by hand', {
+  skip,
+  timeout: 1_800_000,
+}, async (t) => {
   const machines = await TutorialMachines.boot(t);
   cpSync(example, join(machines.visitor.home, 'shop'), { recursive: true });
   await installLaptopCli(machines);
   const spare = await machines.add();
   await startDocker(t, machines, images(), { containerd: ['laptop', 'm2', 'm4'] });
   await machines.withLogs(t, async () => {
-    for (const step of steps.slice(0, shipsAt)) await machines.follow(step);
+    for (const step of [...byHand('Set up machines by hand'), ...steps.slice(deploysAt, shipsAt)])
+      await machines.follow(step);
     await checkShippedVersions(machines);
     const orders = await shipUnderLoad(machines);
     t.diagnostic(`${orders().length} requests during the releases`);
@@ -156,7 +166,7 @@ async function replaceMachine(
   spare: Newcomer,
 ): Promise<void> {
   let printed = '';
-  for (const step of steps.slice(replacesAt)) {
+  for (const step of byHand('Add a machine by hand')) {
     const command = step.command.replace('203.0.113.1', survivor.address).replace(' -ingress', '');
     printed = await machines.follow({ ...step, command });
   }

@@ -9,11 +9,12 @@ import { setupFlags } from '../../agent/setup-flags.ts';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import { apiSettings } from '../../connection/settings.ts';
+import { readSavedHosts } from '../../context/saved-hosts.ts';
 import { parseFlags } from '../../flags.ts';
 import { confirmLoss } from '../../guard.ts';
 import { tryConnect } from '../../join/ports.ts';
 import { command as contextJoin } from '../context/join.ts';
-import { clusterAt, clusterOverSsh } from './cluster.ts';
+import { clusterAt, clusterOverSsh, isConnected } from './cluster.ts';
 import { loginFlags, rememberMachines, requireContextDirectory, withMachines } from './logins.ts';
 
 const newClusterAdvice = 'To create another cluster instead, set SERAI_CONTEXT to a new directory.';
@@ -27,7 +28,7 @@ Takes Debian or Ubuntu machines into a secured cluster: it installs Serai's pack
 ~/.ssh/config. Its user must be root or be able to use sudo.
 
 The machines join the cluster that this CLI is connected to, which needs a management token. Without one, they join that
-of a server among the hosts, or else the first host creates a cluster. This CLI is then connected to it.
+of a server among the hosts, or else the first host creates a cluster, which needs -server. This CLI is then connected to it.
 
 All hosts are inspected before any is changed. Each server gets an address that all named machines reach, a private one
 if possible. A machine that is a member already keeps its version and settings, so after an interruption, run the same
@@ -54,6 +55,12 @@ command again.`,
       throw new UsageError('-no-client requires -server, and excludes -ingress');
     const directory = requireContextDirectory(context);
     const connected = await connectedCluster(context, flags);
+    const saved = readSavedHosts(directory);
+    if (!connected && saved[0] && !saved.some(({ destination }) => args.includes(destination)))
+      throw new AppError(
+        'conflict',
+        `an earlier run created a cluster on ${saved[0].destination}: name that machine too. ${newClusterAdvice}`,
+      );
 
     const approve = async (lines: readonly string[]): Promise<boolean> => {
       ui.output(['==> Plan', ...lines].join('\n    '));
@@ -63,7 +70,7 @@ command again.`,
       return !flags.bool('dry-run');
     };
 
-    return await withMachines(context, flags, args, async (session, machines) => {
+    return await withMachines(context, flags, { destinations: args }, async (session, machines) => {
       const added = await addMachines(session, machines, {
         isServer: flags.bool('server'),
         runsTasks: !flags.bool('no-client'),
@@ -73,10 +80,11 @@ command again.`,
         connected,
         clusterOf: (host) => clusterOverSsh(context, host),
         approve,
+        onReady: (ready) =>
+          rememberMachines(directory, ready, connected?.memberIds ?? saved.map(({ id }) => id)),
       });
       if (!added) return 0;
 
-      await rememberMachines(directory, added, connected?.memberIds ?? []);
       const server = added.find(({ facts }) => facts.agent?.serverId);
       if (!connected && server) await connectCli(context, server);
       ui.output(
@@ -108,8 +116,8 @@ async function connectedCluster(
   context: CommandContext,
   flags: FlagsOf<typeof command>,
 ): Promise<ConnectedCluster | undefined> {
-  const { saved, anyServer, address, tls } = apiSettings(flags, context.env);
-  if (!saved && anyServer) return undefined;
+  if (!isConnected(context, flags)) return undefined;
+  const { address, tls } = apiSettings(flags, context.env);
 
   try {
     // This needs the same permission as creating a join token.
@@ -134,16 +142,22 @@ async function connectCli(context: CommandContext, { host, facts }: Machine): Pr
 
   const { servers } = await clusterOverSsh(context, host).members();
   const own = splitHostPort(servers.find(({ ID }) => ID === facts.agent?.serverId)?.Address ?? '');
-  const candidates = [...new Set([host.address, own?.host, ...facts.addresses])].flatMap((address) =>
-    address ? [joinHostPort(address, own?.port ?? 0)] : [],
+  const rpcPort = own?.port ?? 0;
+  const ports = [facts.agent?.httpPort ?? 0, rpcPort];
+  const candidates = [...new Set([host.address, own?.host, ...facts.addresses])].filter(
+    (each) => each !== undefined,
   );
-  const paths = await Promise.all(candidates.map((address) => tryConnect(address, clock)));
-  const address = candidates.find((_, at) => paths[at]);
+  const paths = await Promise.all(
+    candidates.map((address) =>
+      Promise.all(ports.map((port) => tryConnect(joinHostPort(address, port), clock))),
+    ),
+  );
+  const address = candidates.find((_, at) => paths[at]?.every(Boolean));
   if (address === undefined)
     throw new AppError(
       'unavailable',
       `the cluster is ready, but this CLI is not connected, because it cannot reach ${candidates.join(' or ')}.
-Open the servers' ports 4646 and 4647 to this machine, directly or through a VPN, and run this command again.
+Open the servers' ports ${ports.join(' and ')} to this machine, directly or through a VPN, and run this command again.
 Until then, use "sudo serai" on ${host.name}.`,
     );
 
@@ -152,5 +166,5 @@ Until then, use "sudo serai" on ${host.name}.`,
   const printed = await host.run(`serai context invite -management ${shellQuote(name)}`);
   const invitation = /serai-1-cli-[^@\s]+/.exec(printed)?.[0] ?? '';
   const { flags } = parseFlags(contextJoin.flags, /-region=\S+/.exec(printed) ?? []);
-  await contextJoin.run(context, flags, [`${invitation}@${address}`]);
+  await contextJoin.run(context, flags, [`${invitation}@${joinHostPort(address, rpcPort)}`]);
 }

@@ -27,6 +27,12 @@ export function clientFor(context: CommandContext, flags: Flags<ApiFlag>): ApiCl
   );
 }
 
+/** Whether a saved context, a flag or the environment names a cluster. */
+export function isConnected({ env }: CommandContext, flags: Flags<ApiFlag>): boolean {
+  const { saved, anyServer } = apiSettings(flags, env);
+  return saved !== undefined || !anyServer;
+}
+
 /** Returns the cluster that the CLI is connected to. */
 export const clusterAt = (context: CommandContext, flags: Flags<ApiFlag>): Cluster =>
   clusterOf(context, clientFor(context, flags));

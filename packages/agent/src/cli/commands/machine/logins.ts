@@ -34,11 +34,14 @@ export const loginFlags = {
 
 type LoginFlags = Flags<keyof typeof loginFlags>;
 
-/** Logs in to all hosts and inspects them, runs `work`, and logs out. */
+/** Logs in to all hosts and inspects them, runs `work`, and logs out. An `optional` host is skipped if its login fails. */
 export async function withMachines<T>(
   context: CommandContext,
   flags: LoginFlags,
-  destinations: readonly string[],
+  {
+    destinations,
+    optional = [],
+  }: { readonly destinations: readonly string[]; readonly optional?: readonly string[] },
   work: (session: Session, machines: readonly [Machine, ...Machine[]]) => Promise<T>,
 ): Promise<T> {
   const { ui, env, clock, signal } = context;
@@ -51,24 +54,30 @@ export async function withMachines<T>(
     report: (text, host) => ui.output(host ? `    ${host.name}: ${text}` : `==> ${text}`),
   };
   const passwordFor = await passwordSource(context, flags);
+  const onMessage = (text: string): void => ui.warn(text.trimEnd());
 
   const sockets = await mkdtemp(join(tmpdir(), 'serai-'));
   const logins: { readonly host: SshHost }[] = [];
   try {
     for (const destination of new Set(destinations)) {
       const controlPath = localPlatform.hasFileModes ? join(sockets, String(logins.length)) : undefined;
-      logins.push({ host: new SshHost(destination, { env, signal, controlPath }) });
+      logins.push({ host: new SshHost(destination, { env, signal, controlPath, onMessage }) });
     }
 
     session.report(`Inspecting ${destinations.join(', ')}`);
+    const opened: typeof logins = [];
+    const open = async ({ host }: (typeof logins)[number]): Promise<void> => {
+      try {
+        await host.open((failures) => passwordFor(host, failures));
+        opened.push({ host });
+      } catch (error) {
+        if (!optional.includes(host.name) || optional.length === logins.length) throw error;
+      }
+    };
     // One at a time, because ssh may ask about a host key or for a password.
-    await forEachMachine(
-      session,
-      logins,
-      ({ host }) => host.open((failures) => passwordFor(host, failures)),
-      1,
-    );
-    const machines = await forEachMachine(session, logins, ({ host }) => inspect(session, host));
+    await forEachMachine(session, logins, open, 1);
+
+    const machines = await forEachMachine(session, opened, ({ host }) => inspect(session, host));
     return await work(session, machines as [Machine, ...Machine[]]);
   } finally {
     if (signal.aborted)

@@ -17,7 +17,7 @@ import { readSavedHosts } from '../../context/saved-hosts.ts';
 import { formatTime, shortId } from '../../output/format.ts';
 import type { HeldLock } from '../../run-locked.ts';
 import { holdVariableLock } from '../var/lock.ts';
-import { clientFor, clusterAt } from './cluster.ts';
+import { clientFor, clusterAt, isConnected } from './cluster.ts';
 import { loginFlags, rememberMachines, requireContextDirectory, withMachines } from './logins.ts';
 
 /** Time in milliseconds after which the lock of a command that was killed expires. */
@@ -42,6 +42,11 @@ failure, and says how to go back. After a failure or an interruption, run the sa
   run: async (context, flags, args): Promise<number> => {
     const { ui } = context;
     const directory = requireContextDirectory(context);
+    if (!isConnected(context, flags))
+      throw new UsageError(
+        'this CLI is connected to no cluster: "serai machine add" with one of its servers connects it',
+      );
+
     const cluster = clusterAt(context, flags);
     const { servers, nodes } = await cluster.members();
     const ids = [...servers, ...nodes].map(({ ID }) => ID);
@@ -51,9 +56,16 @@ failure, and says how to go back. After a failure or an interruption, run the sa
       throw new UsageError(
         'name the machines as you would for ssh, such as admin@203.0.113.1. They are then remembered',
       );
+    const down = [
+      ...servers.filter(({ Healthy }) => !Healthy),
+      ...nodes.filter(({ Status }) => Status !== 'ready'),
+    ];
+    const optional = saved
+      .filter(({ id }) => args.length === 0 && down.some(({ ID }) => ID === id))
+      .map(({ destination }) => destination);
     await refuseDuringReboot(context, flags);
 
-    return await withMachines(context, flags, destinations, async (session, machines) => {
+    return await withMachines(context, flags, { destinations, optional }, async (session, machines) => {
       const plan = await planUpgrade(session, machines, await cluster.members());
       session.report('Plan');
       for (const {
@@ -79,7 +91,9 @@ failure, and says how to go back. After a failure or an interruption, run the sa
       }
 
       session.report(
-        flags.bool('dry-run') ? 'Dry run: nothing was changed' : `Up to date: ${destinations.join(', ')}`,
+        flags.bool('dry-run')
+          ? 'Dry run: nothing was changed'
+          : `Up to date: ${machines.map(({ host }) => host.name).join(', ')}`,
       );
       if (plan.leftOut.length > 0)
         ui.warn(
@@ -134,6 +148,10 @@ async function whileLocked(
     });
   } finally {
     await lock.release();
+    // This fails if another upgrade has the lock by now.
+    await clientFor(context, flags)
+      .value(routes.variables.delete, { params: { path: machineUpgradeLockPath } })
+      .catch(() => {});
   }
 }
 

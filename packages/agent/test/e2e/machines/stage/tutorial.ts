@@ -48,14 +48,15 @@ function readTutorial(name: string, usual: string): { steps: TutorialStep[]; fil
 
 /** The main tutorial, which deploys examples/shop. */
 export const appTutorial = readTutorial('tutorials/production-app', 'laptop');
+/** The steps that replace `machine add` on machines without SSH and systemd. */
+export const machinesGuide = readTutorial('guides/machines', 'laptop');
 /** The tutorial for a job file. */
 export const jobTutorial = readTutorial('tutorials/nomad-job', 'm1');
 /** The guide that deploys examples/postgres. */
 export const databaseGuide = readTutorial('guides/postgresql', 'laptop');
 
 /** Whether a step only builds or installs packages, which the test's host already has. */
-export const isInstallation = ({ command }: TutorialStep): boolean =>
-  /^(apt |systemctl |npm run package)/.test(command);
+export const isInstallation = ({ command }: TutorialStep): boolean => /^(apt |systemctl |npm )/.test(command);
 
 /** A webhook receiver that appends each request's body to a file. */
 const receiver = `require('http').createServer(async (request, response) => {

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { DriverInfo, zero } from '@serai/api';
+import fc from 'fast-check';
+import { problemsOf } from './add.ts';
+import { chooseAddress, targetsOf } from './addresses.ts';
+import type { Machine, Members } from './dependencies.ts';
+import { installProblems, parseFacts } from './facts.ts';
+import { SshHost } from './ssh.ts';
+import { baselineOf, inSafeOrder, quorumProblems, regression, versionProblems } from './upgrade.ts';
+
+function machine(name: string, facts: Record<string, string> = {}, address?: string): Machine {
+  const all = { hostname: name, arch: 'amd64', systemd: '/run/systemd/system', free: '9000000', ...facts };
+  const output = Object.entries(all).map((fact) => fact.join('='));
+  return { host: { name, address, run: () => assert.fail() }, facts: parseFacts(output.join('\n')) };
+}
+
+const server = (ID: string, more = {}) => ({
+  ID,
+  Name: ID,
+  Address: '10.0.0.1:4647',
+  Leader: false,
+  Healthy: true,
+  ...more,
+});
+const running = { pid: '7', status: '{"version":"0.6.0","process":{"pid":7}}' };
+
+test('a server gets a private address only if all machines reach it', () => {
+  const addresses = 'tailscale0/100.64.0.1/32 docker0/172.17.0.1/16 eth0/93.184.216.1/24 eth1/10.0.0.1/24';
+  const m1 = machine('m1', { addresses }, '93.184.216.9');
+  const [target = assert.fail()] = targetsOf([], [m1], [m1]);
+  const chosen = (failed: string[], own = '') =>
+    chooseAddress(
+      target,
+      new Map([
+        [machine('m2'), []],
+        [machine('m3', { addresses: own }), failed],
+      ]),
+    );
+
+  assert.equal(chosen([]), '10.0.0.1');
+  assert.equal(chosen(['10.0.0.1:4650']), '93.184.216.1');
+  assert.equal(chosen([], 'eth1/10.0.0.1/24'), '93.184.216.1');
+  const direct = ['10.0.0.1:4647', '93.184.216.1:4647'];
+  assert.equal(chosen(direct), '93.184.216.9');
+  assert.equal(chosen([...direct, '93.184.216.9:4647']), '100.64.0.1');
+});
+
+test('a member keeps an address that works, and gets another only if it is named', () => {
+  const m1 = machine('m1', { server: 'a', addresses: 'eth1/10.9.9.9/24 eth0/10.0.0.1/24' });
+  const chosen = (named: Machine[], failed: string[]) =>
+    targetsOf([server('a'), server('dead', { Healthy: false })], named, []).map((target) =>
+      chooseAddress(target, new Map([[machine('new'), failed]])),
+    );
+
+  assert.deepEqual(chosen([m1], []), ['10.0.0.1']);
+  assert.deepEqual(chosen([m1], ['10.0.0.1:4647']), ['10.9.9.9']);
+  assert.throws(() => chosen([], ['10.0.0.1:4647']), /name them in this command too/);
+});
+
+test("another cluster's machine is refused, and so are flags that a member contradicts", () => {
+  const ca = '-----BEGIN CERTIFICATE----- b3Vy cw== -----END CERTIFICATE-----';
+  const client = machine('c', { ...running, node: 'n', ca });
+  const problems = (cas: string[], wanted = false) =>
+    problemsOf(client, [client], { isServer: wanted, hasIngress: wanted }, cas).join('\n');
+
+  assert.equal(problems(['b3Vycw==']), '');
+  assert.match(problems(['b3RoZXI=']), /another cluster/);
+  assert.match(problems(['b3Vycw=='], true), /it is a client.*\n.*without the ingress/);
+});
+
+test('hosts that cannot run the package say why', () => {
+  assert.match(installProblems(machine('m', { arch: '' }).facts).join(), /not a Debian/);
+  assert.match(
+    installProblems(machine('m', { arch: 'armhf', systemd: '', free: '1000' }).facts).join(),
+    /armhf.*systemd.*have 1 MB/,
+  );
+});
+
+test('an upgrade goes from failed servers over followers and the leader to clients, and keeps the quorum', () => {
+  const servers = [
+    server('leader', { Leader: true }),
+    server('follower'),
+    server('failed', { Healthy: false }),
+  ];
+  const members: Members = { servers, nodes: [], failureTolerance: 0 };
+  const ordered = inSafeOrder(
+    [machine('client', { node: 'n' }), ...servers.map(({ ID }) => machine(ID, { server: ID }))],
+    members,
+  );
+  const refused = (now: Members) =>
+    ordered.filter((each) => quorumProblems(each, now).length > 0).map(({ host }) => host.name);
+
+  assert.deepEqual(
+    ordered.map(({ host }) => host.name),
+    ['failed', 'follower', 'leader', 'client'],
+  );
+  assert.deepEqual(refused(members), ['follower', 'leader']);
+  assert.deepEqual(refused({ ...members, failureTolerance: 1 }), []);
+  assert.deepEqual(refused({ ...members, servers: servers.slice(0, 1) }), []);
+});
+
+test('an upgrade skips no release and does not go back', () => {
+  for (const to of ['0.9.1', '0.9.2', '0.10.0', '1.0.0']) assert.deepEqual(versionProblems('0.9.1', to), []);
+  assert.match(versionProblems('0.4.0', '0.6.0').join(), /first upgrade to 0.5/);
+  assert.match(versionProblems('0.10.0', '0.9.0').join(), /newer/);
+});
+
+test('a driver that an upgrade broke also stops the next run, but one that was broken before does not', () => {
+  const members = (Healthy: boolean): Members => ({
+    servers: [],
+    failureTolerance: 0,
+    nodes: [{ ID: 'n', Name: 'n', Status: 'ready', Drivers: { docker: { ...zero(DriverInfo), Healthy } } }],
+  });
+  const problem = (before: Members, baseline = '') => {
+    const client = machine('c', { node: 'n', baseline });
+    return (
+      regression(client.facts.agent ?? assert.fail(), baselineOf(client, before), before, members(false)) ??
+      ''
+    );
+  };
+
+  assert.match(problem(members(true)), /docker driver/);
+  assert.match(problem(members(false), '0.5.0 docker'), /docker driver/);
+  assert.equal(problem(members(false)), '');
+});
+
+test('a destination can be neither an option nor a command', () => {
+  const settings = {
+    env: {},
+    signal: new AbortController().signal,
+    controlPath: undefined,
+    onMessage: () => {},
+  };
+  for (const name of ['-oProxyCommand=id', 'a b', 'a$(id)', 'a`id`', 'a\nb', 'ssh://a%3Bid@b', ''])
+    assert.throws(() => new SshHost(name, settings), /not an SSH destination/);
+  for (const name of ['m1', 'ann.lee@2001:db8::1', 'ssh://admin@[2001:db8::1]:2222'])
+    assert.equal(new SshHost(name, settings).name, name);
+});
+
+test("no output of a host breaks its parser, or passes for the running agent's status", () => {
+  const names = fc.constantFrom('addresses', 'ports', 'package', 'baseline', 'pid', 'ca', 'status', 'free');
+  fc.assert(
+    fc.property(fc.dictionary(names, fc.oneof(fc.string(), fc.json())), (facts) => {
+      assert.equal(machine('m', { node: 'n', ...facts }).facts.agent?.runningVersion, '');
+    }),
+  );
+  assert.equal(machine('m', { ...running, pid: '8' }).facts.agent?.runningVersion, '');
+});

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: MPL-2.0
+// `machine add` and `machine upgrade` with Debian 13's sshd, sudo, apt and systemd. The tests are steps on one cluster, in order.
+
+import assert from 'node:assert/strict';
+import { appendFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { skipWithoutMachines } from '../e2e/machines/stage/machine.ts';
+import { withoutShipped } from '../e2e/stage/shipped.ts';
+import type { Container } from './container.ts';
+import { buildPackages, sshImage } from './images.ts';
+import { SshSite, sudoPassword } from './ssh-site.ts';
+
+/** Stands for Docker's own package, which excludes Debian's. */
+const installDockerCe = `mkdir -p ce/DEBIAN; install -D /bin/true ce/usr/bin/dockerd
+printf '%s\\n' 'Package: docker-ce' 'Version: 1' 'Architecture: all' 'Conflicts: docker.io' >ce/DEBIAN/control
+dpkg-deb -b ce; dpkg -i ce.deb
+echo 'APT::Install-Recommends "0";' >/etc/apt/apt.conf.d/small`;
+
+describe('machines over SSH', { skip: skipWithoutMachines() || withoutShipped }, () => {
+  let site: SshSite;
+  let m1: Container;
+  let m2: Container;
+  let m3: Container;
+  let options = '';
+  const add = (): string => `serai machine add -server -ingress ${options} m1 admin@m2 m3`;
+  const agentOf = (server: Container): Promise<string> => server.ok('systemctl show -P MainPID serai');
+
+  before(async () => {
+    site = await SshSite.start();
+    const [{ deb }] = await Promise.all([
+      buildPackages(join(site.directory, 'release'), { only: 'deb' }),
+      sshImage(),
+    ]);
+    options = `-package=${deb} -sudo-password-file=password`;
+    [m1, m2, m3] = await Promise.all([
+      site.addServer(1),
+      site.addServer(2),
+      site.addServer(3, 'ProxyJump m1'),
+    ]);
+    await Promise.all([m2.ok(installDockerCe), m3.ok(`${installDockerCe}; echo 'echo Welcome' >.bashrc`)]);
+  });
+  after(() => site?.close());
+
+  test('no host is changed if one has a problem, or by a dry run', async () => {
+    appendFileSync(
+      join(site.laptop.home, 'config'),
+      'Host stranger\nHostName 10.0.0.3\nHostKeyAlias unknown\n',
+    );
+    const logins = await site.run(
+      'echo wrong | serai machine add -sudo-password-file=- m1 admin@m2 stranger',
+      1,
+    );
+    assert.match(logins, /admin@m2: .*incorrect password.*stranger: Host key verification failed/s);
+    assert.match(await site.run("serai machine add 'm1;touch x'", 1), /not an SSH destination/);
+
+    await m3.ok('hostname m1; systemd-run --unit=squatter busybox httpd -f');
+    assert.match(
+      await site.run(add(), 1),
+      /m3: m1 is also named m1.*\nm3: another program listens on port 80/,
+    );
+    await m3.ok(
+      'hostname m3; systemctl stop squatter; iptables -A OUTPUT -d 10.0.0.2 -p tcp --dport 4650 -j REJECT',
+    );
+    assert.match(await site.run(add(), 1), /10.0.0.2 is unreachable from m3 \(TCP 4650\)/);
+    await m3.ok('iptables -F');
+
+    assert.match(
+      await site.run(`${add()} -dry-run`),
+      /m1: install Serai and Docker, .*\n.*m2: install Serai, /,
+    );
+    for (const server of [m1, m2, m3])
+      assert.equal((await server.shell('ls -d /var/*/serai*; pgrep perl')).stdout, '');
+  });
+
+  test('a command that is killed twice ends in one cluster of three servers, and connects the CLI', async () => {
+    await site.killAt('m2: installing Serai', add());
+    await site.killAt('m2: joining', add());
+    assert.match(await site.run(`serai machine add -server ${options} m3`, 1), /created a cluster on m1/);
+    await site.run(add());
+
+    assert.match(await site.run('serai operator autopilot health'), /FailureTolerance\W+1/);
+    assert.equal((await site.run('serai node status')).match(/ ready/g)?.length, 3);
+    await m1.ok('docker version; systemctl is-enabled serai');
+    await m2.ok('dpkg -s docker-ce');
+  });
+
+  test('no command line had a token or the password', async () => {
+    const commands = await m2.ok('journalctl -a -t sudo');
+    assert.match(commands, /serai join/);
+    assert.ok(!commands.includes(sudoPassword) && !commands.includes('serai-1-'));
+    assert.equal((await m2.shell('grep -rl serai-1- /run/serai-machine')).stdout, '');
+  });
+
+  test('a deployer can neither add nor upgrade machines', async () => {
+    const as = 'SERAI_CONTEXT=$HOME/deployer';
+    await site.run(`${as} $(serai context invite -deployer=default ci)`);
+    for (const command of [add(), `serai machine upgrade ${options} m1`])
+      assert.match(await site.run(`${as} ${command}`, 1), /denied/i);
+  });
+
+  test('an upgrade stops at an agent that does not start, and goes on after the fix', async () => {
+    // As if they had been installed by hand. The package's script may not restart the second.
+    for (const server of [m1, m2]) await server.ok('rm -r /var/cache/serai-packages');
+    const leader = await site.run('serai operator api /v1/status/leader </dev/null');
+    const [first, second] = leader.includes('10.0.0.1:') ? [m2, m1] : [m1, m2];
+    await first.ok(
+      'mkdir -p /var/lib/serai/serai.hcl.d; echo "colour = 1" >/var/lib/serai/serai.hcl.d/typo.hcl',
+    );
+    await second.ok("printf '#!/bin/sh\\nexit 101' | install /dev/stdin /usr/sbin/policy-rc.d");
+    const agents = { second: await agentOf(second), m3: await agentOf(m3) };
+
+    const failed = await site.run(`serai machine upgrade ${options}`, 1);
+    assert.match(failed, /keeps crashing.*colour.*has stopped before .*--allow-downgrades/s);
+    assert.equal(await agentOf(second), agents.second);
+    await site.run(`serai operator snapshot inspect ${/snapshot to (\S+)/.exec(failed)?.[1]}`);
+
+    await first.ok('rm /var/lib/serai/serai.hcl.d/typo.hcl');
+    assert.match(await site.run(`serai machine upgrade ${options}`), /Up to date: m1, admin@m2, m3/);
+    assert.notEqual(await agentOf(second), agents.second);
+    assert.equal(await agentOf(m3), agents.m3);
+    assert.doesNotMatch(await site.run('serai var list'), /machine-upgrade/);
+  });
+});

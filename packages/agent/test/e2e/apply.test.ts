@@ -17,6 +17,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { skipUnlessNightly } from '#testing';
 import { serveGit } from './stage/git-server.ts';
 import { unmountBelow } from './stage/mounts.ts';
 import { endProcessesOf } from './stage/processes.ts';
@@ -200,7 +201,10 @@ test('apply prunes nothing while a Git submodule is not fetched', async () => {
   assert.deepEqual(steps(await ok(check, tenant)), []);
 });
 
-test('a repeated apply waits for an earlier deployment, and keeps failing after a failure', async () => {
+// In CI, integration/server/apply.test.ts covers this.
+test('a repeated apply waits for an earlier deployment, and keeps failing after a failure', {
+  skip: skipUnlessNightly(),
+}, async () => {
   write({ 'again/late.nomad.hcl': job('late') });
   await ok('apply -detach -namespace=shop again', tenant);
   await ok('apply -namespace=shop again', tenant);
@@ -226,7 +230,10 @@ test('apply waits for a renamed job that needs the port of the pruned one', asyn
   assert.match(await ok('apply -prune -namespace=shop rename', tenant), /Deployment "\w+" successful/);
 });
 
-test('apply prunes a replaced dependency after the job that needed it is deployed', async () => {
+// In CI, integration/server/apply.test.ts covers this.
+test('apply prunes a replaced dependency after the job that needed it is deployed', {
+  skip: skipUnlessNightly(),
+}, async () => {
   const files = (name: string) => ({
     'swap/step.nomad.hcl': job(name, { head: 'type = "batch"', command: 'true' }).replace(
       /update \{[^}]*\}/,

@@ -189,20 +189,35 @@ test('one command creates a secured cluster, and later commands need no environm
     for (const [name, pair] of Object.entries({ none: undefined, cli, foreign }))
       assert.equal(await acceptsRpc(user, pair), false, name);
   });
-});
 
-test('profiling a secured agent requires agent write permission', async (t) => {
-  const user = new Newcomer(t);
-  await user.ok(['up', ...user.place]);
-  assert.match((await user.ok('operator api /v1/agent/pprof/heap')).stdout, /"head"/);
-  const policy = join(user.directory, 'looker.hcl');
-  writeFileSync(policy, 'agent {\n  policy = "read"\n}\n');
-  await user.ok(['acl', 'policy', 'apply', 'looker', policy]);
-  const make = ['acl', 'token', 'create', '-policy=looker', '-t', '{{.SecretID}}'];
-  const token = `-token=${(await user.ok(make)).stdout.trim()}`;
-  assert.match((await user.ok(['operator', 'api', token, '/v1/agent/host'])).stdout, /"OS"/);
-  const refused = await user.serai(['operator', 'api', token, '/v1/agent/pprof/heap']);
-  assert.match(refused.stdout + refused.stderr, /Permission denied/);
+  await t.test('profiling a secured agent requires agent write permission', async () => {
+    assert.match((await user.ok('operator api /v1/agent/pprof/heap')).stdout, /"head"/);
+    const policy = join(user.directory, 'looker.hcl');
+    writeFileSync(policy, 'agent {\n  policy = "read"\n}\n');
+    await user.ok(['acl', 'policy', 'apply', 'looker', policy]);
+    const make = ['acl', 'token', 'create', '-policy=looker', '-t', '{{.SecretID}}'];
+    const token = `-token=${(await user.ok(make)).stdout.trim()}`;
+    assert.match((await user.ok(['operator', 'api', token, '/v1/agent/host'])).stdout, /"OS"/);
+    const refused = await user.serai(['operator', 'api', token, '/v1/agent/pprof/heap']);
+    assert.match(refused.stdout + refused.stderr, /Permission denied/);
+  });
+
+  await t.test('a failed start reports the cause and leaves no process or settings behind', async (own) => {
+    const other = new Newcomer(own);
+    const failed = await other.serai(['up', `-data-dir=${other.data}`, `-bind=${user.address}`]);
+    assert.equal(failed.code, 1);
+    assert.match(
+      failed.stderr,
+      /the agent exited during startup .*(another process uses this address|address already in use)/,
+    );
+    assert.deepEqual(await leftBehind(other.data), []);
+    assert.ok(!readdirSync(other.data).includes('serai.hcl'));
+    // With different ports, both run on one machine.
+    const ports = ['-http-port=5646', '-rpc-port=5647', '-serf-port=5648', '-name=second', '-region=eu'];
+    await other.ok(['up', `-data-dir=${other.data}`, `-bind=${user.address}`, ...ports]);
+    assert.match((await other.ok('node status')).stdout, /second/);
+    assert.doesNotMatch((await user.ok('node status')).stdout, /second/);
+  });
 });
 
 test("the caller's own CLI certificate does not block finishing a root CA rotation, and commands keep working", async (t) => {
@@ -263,7 +278,14 @@ test('a lost machine is restored from a snapshot and its sealing key, even when 
 
 test('a second up reports the running agent, and up after down recovers its tasks', async (t) => {
   const user = new Newcomer(t);
-  await user.ok(['up', ...user.place]);
+  await t.test('a stale pid file does not cause an unrelated process to be stopped', async () => {
+    mkdirSync(user.data, { recursive: true });
+    writeFileSync(join(user.data, 'serai.pid'), `${process.pid}\n1 another-boot\n`);
+    assert.match((await user.ok(`down -data-dir=${user.data}`)).stdout, /No agent is running for/);
+    await user.ok(['up', ...user.place]);
+    assert.notEqual(user.pid(), process.pid);
+  });
+
   const first = user.pid();
   const again = await user.ok(['up', ...user.place]);
   assert.match(again.stdout, /The agent is already running/);
@@ -287,35 +309,6 @@ test('a second up reports the running agent, and up after down recovers its task
   assert.deepEqual(tasks(user.data), []);
   await user.ok(`up -data-dir=${user.data}`);
   assert.notEqual(processIdentity(await runningTask(user.data)), task, 'what is still wanted starts anew');
-});
-
-test('a stale pid file does not cause an unrelated process to be stopped', async (t) => {
-  const user = new Newcomer(t);
-  mkdirSync(user.data, { recursive: true });
-  const { writeFileSync } = await import('node:fs');
-  writeFileSync(join(user.data, 'serai.pid'), `${process.pid}\n1 another-boot\n`);
-  assert.match((await user.ok(`down -data-dir=${user.data}`)).stdout, /No agent is running for/);
-  await user.ok(['up', ...user.place]);
-  assert.notEqual(user.pid(), process.pid);
-});
-
-test('a failed start reports the cause and leaves no process or settings behind', async (t) => {
-  const user = new Newcomer(t);
-  const other = new Newcomer(t);
-  await user.ok(['up', ...user.place]);
-  const failed = await other.serai(['up', `-data-dir=${other.data}`, `-bind=${user.address}`]);
-  assert.equal(failed.code, 1);
-  assert.match(
-    failed.stderr,
-    /the agent exited during startup .*(another process uses this address|address already in use)/,
-  );
-  assert.deepEqual(await leftBehind(other.data), []);
-  assert.ok(!readdirSync(other.data).includes('serai.hcl'));
-  // With different ports, both run on one machine.
-  const ports = ['-http-port=5646', '-rpc-port=5647', '-serf-port=5648', '-name=second', '-region=eu'];
-  await other.ok(['up', `-data-dir=${other.data}`, `-bind=${user.address}`, ...ports]);
-  assert.match((await other.ok('node status')).stdout, /second/);
-  assert.doesNotMatch((await user.ok('node status')).stdout, /second/);
 });
 
 test('an agent on another machine joins with a single-use token', async (t) => {

@@ -6,6 +6,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { skipUnlessNightly } from '#testing';
 import { codeBlocks, pages } from '../arch/pages.ts';
 import { skipWithoutMachines } from '../e2e/machines/stage/machine.ts';
 import { Container } from './container.ts';
@@ -162,7 +163,8 @@ describe('Debian 13 with systemd', { skip: skipWithoutMachines() }, () => {
     assert.deepEqual(stops.sort(), ['app saved', 'db saved', 'shipper saved']);
   });
 
-  test('after a power cut, the tasks start again', async () => {
+  // In CI, the reboots above and power-cut.test.ts cover this.
+  test('after a power cut, the tasks start again', { skip: skipUnlessNightly() }, async () => {
     await host.ok(': > /srv/events');
     await host.cutPower();
     await host.boot();

@@ -10,9 +10,10 @@ import { machineSuite } from './stage/suite.ts';
 /** The time that clients have to send a heartbeat after a new leader takes over, in milliseconds. */
 const failoverMs = 10_000;
 // The long grace period tolerates any outage of under a minute, even on a busy machine.
-const { scenario } = machineSuite({ heartbeatGrace: '60s', failoverMs });
+const { scenario, nightlyScenario } = machineSuite({ heartbeatGrace: '60s', failoverMs });
 
-scenario(
+// In CI, e2e/survive.test.ts covers this.
+nightlyScenario(
   'tasks outlive their agent, and are found again before anybody misses it',
   async ({ cluster, truth }) => {
     await cluster.run('web2', jobText('web2', { count: 6 }));

@@ -6,7 +6,7 @@ import { eventually, waitTimeoutMs } from '../stage/program.ts';
 import { jobText } from './stage/job-text.ts';
 import { type MachineSuite, machineSuite, type OnMachines } from './stage/suite.ts';
 
-const { scenario }: MachineSuite = machineSuite({ heartbeatGrace: '60s' });
+const { scenario, nightlyScenario }: MachineSuite = machineSuite({ heartbeatGrace: '60s' });
 
 const migrateOne = 'migrate {\n max_parallel = 1\n min_healthy_time = "500ms"\n healthy_deadline = "20s"\n }';
 /** Prefers the first client while it is eligible, so that all migrated allocations come from it. */
@@ -54,7 +54,8 @@ scenario('allocations leave one after another, each moves once, system jobs go l
   await truth.settled({ web1: 3, agents1: 3 });
 });
 
-scenario('at the deadline everything that is left goes at once', async (on) => {
+// In CI, integration/server/nodes.test.ts covers this.
+nightlyScenario('at the deadline everything that is left goes at once', async (on) => {
   const { cluster, truth } = on;
   // No allocation becomes healthy in time, so only the deadline migrates them.
   const slow = 'migrate {\n max_parallel = 1\n min_healthy_time = "50s"\n healthy_deadline = "60s"\n }';
@@ -94,7 +95,8 @@ scenario(
   },
 );
 
-scenario('a drain that is ended leaves what has not moved', async (on) => {
+// In CI, integration/server/nodes.test.ts covers this.
+nightlyScenario('a drain that is ended leaves what has not moved', async (on) => {
   const { cluster, truth } = on;
   const never = 'migrate {\n max_parallel = 1\n min_healthy_time = "50s"\n healthy_deadline = "60s"\n }';
   await cluster.run('web4', jobText('web4', { count: 4, job: preferFirst, group: never }));

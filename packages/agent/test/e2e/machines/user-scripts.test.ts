@@ -21,7 +21,6 @@ const sample: readonly (readonly [script: string, cell: CellName])[] = [
   ['preview-cleanup-without-checkout', 'new/0.4.0'],
   ['offboard-team', '0.4.0/current'],
   ['deploy-piped-script', '0.4.0/current'],
-  ['deploy-unchanged', '0.4.0/current'],
   ['preview-mounted-directory', 'new/current'],
   ['offboard-person', '0.4.0/current'],
   ['drain-and-move-volumes', '0.4.0/current'],

@@ -21,6 +21,7 @@ import { gzipSync } from 'node:zlib';
 import { AllocatedMemoryResources, AllocatedTaskResources, make } from '@serai/api';
 import { systemClock } from '#base';
 import { adoptedContainer, type TaskStart } from '#drivers';
+import { skipUnlessNightly } from '#testing';
 import { DockerDaemon } from './docker-box.ts';
 import { type Config, DockerFixture, never, openDriver, testImage } from './docker-fixture.ts';
 import { checkForeignPlatform, checkSkippedLayer } from './incomplete-images.ts';
@@ -29,6 +30,9 @@ import { registryUser, startRegistry } from './registry.ts';
 
 const daemon = await DockerDaemon.start();
 after(() => daemon.stop());
+
+/** Options of a test that does not depend on the image store. CI runs it only with the host's Docker. */
+const anyStore = { skip: process.env['SERAI_DOCKER_STORE'] === 'containerd' && skipUnlessNightly() };
 
 const memory = (MemoryMB: number): AllocatedTaskResources =>
   make(AllocatedTaskResources, { Memory: make(AllocatedMemoryResources, { MemoryMB }) });
@@ -155,7 +159,7 @@ test('a container gets the MAC address that its job names', async (t) => {
   assert.equal((await docker.run('cat /sys/class/net/eth0/address', config)).output, '02:00:00:12:34:56\n');
 });
 
-test('a group port is forwarded to the container', async (t) => {
+test('a group port is forwarded to the container', anyStore, async (t) => {
   const docker = new DockerFixture(t, daemon);
   const ports = [{ Label: 'http', Value: 20_080, To: 8080, HostIP: '127.0.0.1' }];
   const server = { command: 'nc', args: ['-ll', '-p', '8080', '-e', 'echo', 'hello'] };
@@ -214,7 +218,7 @@ function hasHiddenCgroups(): boolean {
   return names.some((name) => !mounts.some((line) => line.split(' - cgroup ')[1]?.includes(name)));
 }
 
-test('exceeding the memory limit is reported as an OOM kill', async (t) => {
+test('exceeding the memory limit is reported as an OOM kill', anyStore, async (t) => {
   if (hasHiddenCgroups()) return t.skip('Docker can not tell it on this machine at the moment');
   const docker = new DockerFixture(t, daemon);
   const resources = memory(16);
@@ -230,18 +234,22 @@ test('exceeding the memory limit is reported as an OOM kill', async (t) => {
 const untilSize = (size: string): string =>
   `until [ "$(stty size 2>/dev/null)" = "${size}" ]; do sleep 0.02; done`;
 
-test('an exec command in a terminal gets the terminal size and reports its exit code', async (t) => {
-  const docker = new DockerFixture(t, daemon);
-  const { task } = await docker.begin({ network_mode: 'none', command: 'sleep', args: ['1000'] });
-  const session = await docker.driver.exec(task.id, {
-    ...task,
-    command: ['sh', '-c', `${untilSize('31 91')}; echo small; ${untilSize('33 99')}; exit 7`],
-    terminal: { rows: 31, columns: 91 },
-  });
-  assert.equal(String(await once(session.stdout, 'data')), 'small\r\n');
-  session.resize({ rows: 33, columns: 99 });
-  assert.equal((await session.wait()).exitCode, 7);
-});
+test(
+  'an exec command in a terminal gets the terminal size and reports its exit code',
+  anyStore,
+  async (t) => {
+    const docker = new DockerFixture(t, daemon);
+    const { task } = await docker.begin({ network_mode: 'none', command: 'sleep', args: ['1000'] });
+    const session = await docker.driver.exec(task.id, {
+      ...task,
+      command: ['sh', '-c', `${untilSize('31 91')}; echo small; ${untilSize('33 99')}; exit 7`],
+      terminal: { rows: 31, columns: 91 },
+    });
+    assert.equal(String(await once(session.stdout, 'data')), 'small\r\n');
+    session.resize({ rows: 33, columns: 99 });
+    assert.equal((await session.wait()).exitCode, 7);
+  },
+);
 
 const isClassic = (): boolean => !daemon.docker('info', '--format={{.DriverStatus}}').includes('containerd');
 
@@ -284,24 +292,28 @@ test('a container cannot be recovered from a copied state directory', async (t) 
   assert.equal(daemon.docker('inspect', '-f', '{{.State.Running}}', `web-${task.allocId}`), 'true');
 });
 
-test('containers left by a killed agent are replaced by the next start or garbage collected', async (t) => {
-  const docker = new DockerFixture(t, daemon);
-  const sleeps = { network_mode: 'none', command: 'sleep', args: ['1000'] };
-  const first = await docker.begin(sleeps);
-  const next = openDriver(daemon, docker.sandbox);
-  const again = docker.sandbox.task(next, { config: { image: 'serai/test:1', ...sleeps } });
-  await next.start(again);
-  // The first container was killed, because a task has only one container.
-  assert.equal((await docker.driver.wait(first.task.id, never)).exitCode === 0, false);
-  const containers = (): string => daemon.docker('ps', '-aq', '--filter', `name=${again.allocId}`);
-  const sweeper = openDriver(daemon, docker.sandbox);
-  assert.equal(await sweeper.sweep?.(() => true), 0);
-  assert.notEqual(containers(), '');
-  assert.equal(await sweeper.sweep?.((allocId) => allocId !== again.allocId), 1);
-  assert.equal(containers(), '');
-});
+test(
+  'containers left by a killed agent are replaced by the next start or garbage collected',
+  anyStore,
+  async (t) => {
+    const docker = new DockerFixture(t, daemon);
+    const sleeps = { network_mode: 'none', command: 'sleep', args: ['1000'] };
+    const first = await docker.begin(sleeps);
+    const next = openDriver(daemon, docker.sandbox);
+    const again = docker.sandbox.task(next, { config: { image: 'serai/test:1', ...sleeps } });
+    await next.start(again);
+    // The first container was killed, because a task has only one container.
+    assert.equal((await docker.driver.wait(first.task.id, never)).exitCode === 0, false);
+    const containers = (): string => daemon.docker('ps', '-aq', '--filter', `name=${again.allocId}`);
+    const sweeper = openDriver(daemon, docker.sandbox);
+    assert.equal(await sweeper.sweep?.(() => true), 0);
+    assert.notEqual(containers(), '');
+    assert.equal(await sweeper.sweep?.((allocId) => allocId !== again.allocId), 1);
+    assert.equal(containers(), '');
+  },
+);
 
-test('tasks of a group share the network that the driver creates', async (t) => {
+test('tasks of a group share the network that the driver creates', anyStore, async (t) => {
   const docker = new DockerFixture(t, daemon);
   const { namespaces } = docker.driver;
   assert.ok(namespaces);
@@ -392,14 +404,18 @@ test('an archive sets no tags, so it replaces nothing and no other job finds its
   while (daemon.docker('images', '-q', '--no-trunc').includes(mine)) await systemClock.sleep(20);
 });
 
-test('output is captured with a TTY, and the log notes when another logging driver is used', async (t) => {
-  const docker = new DockerFixture(t, daemon);
-  const long = await docker.run('head -c 40000 /dev/zero | tr "\\0" x; echo; echo end', { tty: true });
-  assert.equal(long.output, `${'x'.repeat(40_000)}\r\nend\r\n`);
-  const elsewhere = { logging: [{ type: 'none' }] };
-  const none = await docker.run('echo lost', elsewhere, { taskName: 'quiet' });
-  assert.match(none.output, /logging driver sends it elsewhere/);
-});
+test(
+  'output is captured with a TTY, and the log notes when another logging driver is used',
+  anyStore,
+  async (t) => {
+    const docker = new DockerFixture(t, daemon);
+    const long = await docker.run('head -c 40000 /dev/zero | tr "\\0" x; echo; echo end', { tty: true });
+    assert.equal(long.output, `${'x'.repeat(40_000)}\r\nend\r\n`);
+    const elsewhere = { logging: [{ type: 'none' }] };
+    const none = await docker.run('echo lost', elsewhere, { taskName: 'quiet' });
+    assert.match(none.output, /logging driver sends it elsewhere/);
+  },
+);
 
 test('a private image requires credentials, is pulled once for concurrent tasks, and is removed after its last task', async (t) => {
   const home = daemon.directory('registry');
@@ -461,20 +477,24 @@ test('a private image requires credentials, is pulled once for concurrent tasks,
   assert.notEqual(daemon.docker('images', '-q', 'serai/test'), '');
 });
 
-test('a container adopted from a Nomad client keeps running, and its output is not duplicated', async (t) => {
-  const { driver, sandbox } = new DockerFixture(t, daemon);
-  const script = 'echo before; while [ ! -e /tmp/go ]; do sleep 0.05; done; echo after; exit 3';
-  const id = daemon.docker('run', '-d', '--network=none', testImage, 'sh', '-c', script);
-  const task = sandbox.task(driver, { config: { image: testImage } });
-  while (daemon.docker('logs', id) === '') await systemClock.sleep(20);
-  const handle = adoptedContainer(id, { ...task, atMs: Date.now() });
-  assert.equal(await driver.recover(task, handle), true);
-  daemon.docker('exec', id, 'touch', '/tmp/go');
-  assert.equal((await driver.wait(task.id, never)).exitCode, 3);
-  assert.equal(sandbox.output('stdout', task.taskName).toString(), 'after\n');
-  await driver.destroy(task.id);
-  assert.equal(daemon.docker('ps', '-aq', '--filter', `id=${id}`), '');
-});
+test(
+  'a container adopted from a Nomad client keeps running, and its output is not duplicated',
+  anyStore,
+  async (t) => {
+    const { driver, sandbox } = new DockerFixture(t, daemon);
+    const script = 'echo before; while [ ! -e /tmp/go ]; do sleep 0.05; done; echo after; exit 3';
+    const id = daemon.docker('run', '-d', '--network=none', testImage, 'sh', '-c', script);
+    const task = sandbox.task(driver, { config: { image: testImage } });
+    while (daemon.docker('logs', id) === '') await systemClock.sleep(20);
+    const handle = adoptedContainer(id, { ...task, atMs: Date.now() });
+    assert.equal(await driver.recover(task, handle), true);
+    daemon.docker('exec', id, 'touch', '/tmp/go');
+    assert.equal((await driver.wait(task.id, never)).exitCode, 3);
+    assert.equal(sandbox.output('stdout', task.taskName).toString(), 'after\n');
+    await driver.destroy(task.id);
+    assert.equal(daemon.docker('ps', '-aq', '--filter', `id=${id}`), '');
+  },
+);
 
 test('a container with secret variables runs the command line that Docker would have composed', async (t) => {
   const base = daemon.docker('create', 'serai/test:1', 'sh');

@@ -30,6 +30,7 @@ export async function play(checkout: string, steps: readonly Step[]): Promise<Ou
       env: {
         PATH: `${process.env['PATH']}:/usr/sbin`,
         HOME: '/var/lib/home',
+        NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
         SERAI_TEST_NO_DISK_ALERTS: '1',
         TZ: 'UTC',
       },

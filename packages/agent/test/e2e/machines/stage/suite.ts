@@ -4,6 +4,7 @@
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { skipUnlessNightly } from '#testing';
 import { Cluster } from './cluster.ts';
 import type { Heartbeats } from './configuration.ts';
 import { skipWithoutMachines } from './machine.ts';
@@ -24,6 +25,8 @@ const scenarioMs = 400_000;
 
 export interface MachineSuite {
   scenario(name: string, run: (on: OnMachines) => Promise<void>): void;
+  /** A scenario that only `npm run nightly` runs, because quicker tests cover the same behavior. */
+  nightlyScenario(name: string, run: (on: OnMachines) => Promise<void>): void;
 }
 
 /** Sets up the shared cluster. Call it once per file. */
@@ -38,9 +41,10 @@ export function machineSuite(options: Heartbeats = {}): MachineSuite {
   after(async () => {
     await on?.cluster.close();
   });
-  return {
-    scenario: (name, run) =>
-      void test(name, { skip, timeout: scenarioMs }, async (t) => {
+  const scenarioUnless =
+    (reason: string | false): MachineSuite['scenario'] =>
+    (name, run) =>
+      void test(name, { skip: reason, timeout: scenarioMs }, async (t) => {
         assert.ok(on, 'the cluster is there');
         try {
           await run(on);
@@ -49,8 +53,8 @@ export function machineSuite(options: Heartbeats = {}): MachineSuite {
           for (const host of on.cluster.hosts) t.diagnostic(`${host.name}:\n${lastLines(host.output)}`);
           throw error;
         }
-      }),
-  };
+      });
+  return { scenario: scenarioUnless(skip), nightlyScenario: scenarioUnless(skipUnlessNightly() || skip) };
 }
 
 /** Stops all jobs and checks that no task is still running. */

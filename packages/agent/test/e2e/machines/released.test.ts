@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // The data directory, CLI context and snapshot written by 0.2.0 to 0.5.0 load without data loss. Their agents listen
-// on the default ports, so each test needs its own machine.
+// on the default ports, so each test needs its own machine. CI loads only 0.5.0 here: ../released.test.ts loads
+// 0.1.0, and user-scripts.test.ts upgrades a cluster of 0.4.0.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { skipUnlessNightly } from '#testing';
 import { root } from '../stage/program.ts';
 import { GuideMachine } from './stage/guide.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
@@ -31,7 +33,7 @@ function unpack(guide: GuideMachine, version: string): void {
 }
 
 test('all data from a 0.2.0 machine loads intact, and its snapshot restores', {
-  skip: skipWithoutMachines(),
+  skip: skipUnlessNightly() || skipWithoutMachines(),
 }, async (t) => {
   const guide = await GuideMachine.boot(t);
   unpack(guide, '0.2.0');
@@ -54,7 +56,7 @@ test('all data from a 0.2.0 machine loads intact, and its snapshot restores', {
 });
 
 test('all data from a 0.3.0 machine loads intact, and its snapshot restores', {
-  skip: skipWithoutMachines(),
+  skip: skipUnlessNightly() || skipWithoutMachines(),
 }, async (t) => {
   const guide = await GuideMachine.boot(t);
   unpack(guide, '0.3.0');
@@ -92,7 +94,7 @@ const projects = {
 // The archives have neither the backup repository nor the image's base layer, which are too large.
 for (const [version, own] of Object.entries(projects))
   test(`the Compose project of a ${version} machine loads with its secret, image, volume and backups`, {
-    skip: skipWithoutMachines(),
+    skip: (version === '0.4.0' && skipUnlessNightly()) || skipWithoutMachines(),
   }, async (t) => {
     const guide = await GuideMachine.boot(t);
     unpack(guide, version);

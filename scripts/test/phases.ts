@@ -35,6 +35,7 @@ export const longFiles: readonly string[] = [
   'e2e/compose-migration',
   'e2e/replay',
   'e2e/up',
+  'hosts/machines',
 ].map((name) => `${tests}/${name}.test.ts`);
 
 /** The phases in the order in which they start. A file belongs to the first phase that lists it. */

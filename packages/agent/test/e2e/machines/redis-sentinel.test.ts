@@ -4,11 +4,12 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { skipUnlessNightly } from '#testing';
 import { holds } from './stage/mesh.ts';
 import { skipWithoutTutorialMachines, TutorialMachines } from './stage/tutorial.ts';
 
 test('Redis with Sentinel fails over, and is restored as a group', {
-  skip: skipWithoutTutorialMachines('redis-server', 'redis-cli', 'runc'),
+  skip: skipUnlessNightly() || skipWithoutTutorialMachines('redis-server', 'redis-cli', 'runc'),
   timeout: 900_000,
 }, async (t) => {
   const machines = await TutorialMachines.boot(t, { nodes: 1, hasBackupTarget: false });

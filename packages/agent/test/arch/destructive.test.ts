@@ -15,7 +15,7 @@ const harmlessCommands = list(`
   acl binding-rule list, acl binding-rule update, acl bootstrap, acl explain, acl policy generate, acl policy info,
   acl policy list, acl policy self, acl policy test, acl policy validate, acl role info, acl role list,
   acl role update, acl session end, acl session list, acl status, acl token create, acl token info, acl token list,
-  audit credentials, machine list,
+  audit credentials, machine add, machine list, machine upgrade,
   acl token self, acl token update, acl who, agent, agent-info, alloc checks, alloc exec, alloc fs, alloc logs,
   alloc port-forward, alloc restart, alloc signal, alloc status, alloc stop, attention, audit posture, audit search,
   audit verify, backup cp, backup list, backup run, backup verify, ca import, ca status, cert list, check, completion,

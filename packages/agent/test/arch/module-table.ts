@@ -201,6 +201,8 @@ export const dynamicOnly: Imports = {
 
 /** Only these modules may start processes. */
 export const processModules = [
+  // Runs the user's ssh, and the package build of a clone.
+  'provision',
   'runtime',
   'images',
   'backup',

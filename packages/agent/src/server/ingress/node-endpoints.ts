@@ -144,7 +144,7 @@ function nodeView(
 }
 
 /** A node that has taken work since its last drain is merely ineligible, and keeps its traffic. */
-function isDrained(
+export function isDrained(
   state: StateReader,
   { ID, DrainStrategy, LastDrain, SchedulingEligibility }: Node,
 ): boolean {

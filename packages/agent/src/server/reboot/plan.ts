@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Decides which machines reboot, whether that is safe, and what will be unavailable meanwhile.
 
+import { isDrained } from '../ingress/node-endpoints.ts';
 import type { Machine_Reboot, MachineStatus } from '@serai/api';
 import { AppError, runCooperatively } from '#base';
 import { serverHealth } from '../cluster/server-health.ts';
@@ -99,9 +100,10 @@ export async function assessReboot(
   const node = state.node(machine.NodeID);
   const workloads = await runCooperatively(planWorkloads(state, node, context.options.region));
 
-  const [ingress, otherIngress] = activeIngressNodes(state);
-  if (ingress?.ID === machine.NodeID && !otherIngress)
-    workloads.outages.set(ingressName, 'no other machine runs it');
+  const ingresses = activeIngressNodes(state);
+  const hasSpare = ingresses.some((each) => each.ID !== machine.NodeID && !isDrained(state, each));
+  if (!hasSpare && ingresses.some(({ ID }) => ID === machine.NodeID))
+    workloads.outages.set(ingressName, 'no other machine serves it');
   if (machine.ServerID && context.servers.members.length < 2)
     workloads.outages.set(
       "Serai's API",

@@ -87,6 +87,15 @@ async function awaitOtherOperations(run: RebootRun): Promise<void> {
   }
 }
 
+/** Returns why a machine must not reboot now, which includes an outage that was not announced, or ''. */
+function obstacleOf(
+  { Outages }: RebootArgs,
+  { obstacle, outages }: Awaited<ReturnType<typeof assessReboot>>,
+): string {
+  const [name, why] = [...outages].find(([each]) => !Outages.includes(each)) ?? [];
+  return obstacle || (name ? `${name} would now be down too, because ${why}` : '');
+}
+
 /** Begins a machine's turn and its drain, once the cluster can spare it. */
 export async function beginTurn(run: RebootRun, machine: MachineRef): Promise<void> {
   const { context, args, signal } = run;
@@ -96,9 +105,8 @@ export async function beginTurn(run: RebootRun, machine: MachineRef): Promise<vo
     requireStarter(run);
     const status = await machineStatus(context, machine, signal);
     const effects = await assessReboot(context, status, signal);
-    if (effects.obstacle) return effects.obstacle;
-    for (const [name, why] of effects.outages)
-      if (!args.Outages.includes(name)) return `${name} would now be down too, because ${why}`;
+    const obstacle = obstacleOf(args, effects);
+    if (obstacle) return obstacle;
 
     await run.warn(...interruptionWarnings(machine, effects));
     const turn = { ...machine, BootID: status.BootID, Staying: effects.staying, Groups: effects.groups };
@@ -146,7 +154,8 @@ async function drain(run: RebootRun, turn: Turn): Promise<void> {
   await untilClear(run, turn, async () => {
     const status = await machineStatus(context, turn, signal);
     return (
-      (await assessReboot(context, status, signal)).obstacle || drainProblem(context.store.snapshot(), turn)
+      obstacleOf(run.args, await assessReboot(context, status, signal)) ||
+      drainProblem(context.store.snapshot(), turn)
     );
   });
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
+import { ingressNodeAttribute } from '#state';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as api from '@serai/api';
@@ -151,6 +152,29 @@ test('a service that was not announced is not taken down', async (t) => {
   await scene.cluster.run(service('late', { Count: 1 }), { AuthToken: scene.token });
   assert.match((await scene.end(id)).Error, /default\/late.web would now be down too/);
   assert.equal(scene.cluster.allocs('late').length, 1);
+});
+
+test('a drained ingress is no spare, also if it is drained during the turn', async (t) => {
+  const scene = await rebootScene(t);
+  const [, first, spare] = scene.agents;
+  for (const { node } of [first, spare]) {
+    Object.assign(node.node, { Attributes: { ...node.node.Attributes, [ingressNodeAttribute]: 'true' } });
+    await node.register();
+  }
+  const selection = { All: false, Machines: [first.node.id] };
+  const id = (await scene.request(selection)).Operation?.ID ?? '';
+  await scene.cluster.until(() => (scene.row(id).Data as RebootData).Turn?.Phase === 'drain', 60_000, 100);
+  await scene.call(api.Node_UpdateDrain, {
+    NodeID: spare.node.id,
+    DrainStrategy: api.make(api.DrainStrategy, {}),
+  });
+
+  assert.match((await scene.end(id)).Error, /the ingress would now be down too/);
+  assert.deepEqual(scene.rebooted, []);
+  assert.match(
+    String((await scene.request({ ...selection, DryRun: true })).Warnings),
+    /the ingress will be down/,
+  );
 });
 
 test('a canceled reboot waits for the machine that is away', async (t) => {

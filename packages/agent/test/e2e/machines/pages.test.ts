@@ -44,7 +44,10 @@ const firstPages = ['README.md', 'docs/guides/getting-started.md', 'docs/securit
 /** Commands that are skipped, because other tests cover them or they need something that no test machine has. */
 const leftOut: readonly (readonly [pattern: RegExp, because: string])[] = [
   [/^(?!(\w+=\S+ )*(\.\/)?serai |grep |openssl rand)/, 'a program that is not ours'],
-  [/serai (up|down|join|agent|login)\b/, 'starts or ends agents, or needs a provider: tests of their own'],
+  [
+    /serai (up|down|join|agent|login|machine reboot)\b/,
+    'starts or ends agents, or needs a provider: tests of their own',
+  ],
   [
     /serai (server (migrate-state|recover-state)|operator snapshot agent)/,
     'needs an agent that is stopped, or never ends',

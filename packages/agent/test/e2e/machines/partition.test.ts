@@ -173,7 +173,7 @@ async function backWith(on: OnMachines, job: string): Promise<ReadonlySet<string
   return new Set(on.truth.pids().keys());
 }
 
-scenario('keep_original: the replacements go, the original processes have never stopped', async (on) => {
+scenario('keep_original: the replacements stop, and the original processes keep running', async (on) => {
   const group = disconnect('lost_after = "1h"\n reconcile = "keep_original"');
   const { far, pids } = await cutOff(on, 'original', group);
   await replaced(on, 'original');

@@ -16,7 +16,7 @@ const joinTokenTtlNs = 15 * 60e9;
 /** Time in milliseconds after which a request counts as failed, because a restarting agent may leave it open. */
 const requestTimeoutMs = 30_000;
 
-/** Returns a client that starts anew with each request, since a connection stays with the last server once all have failed. */
+/** Returns a client that reconnects for each request, since a connection stays with the last server once all have failed. */
 export function clientFor(context: CommandContext, flags: Flags<ApiFlag>): ApiClient {
   // Servers are expected to restart, so a failover is no news.
   const quiet: CommandContext = { ...context, ui: Object.create(context.ui, { warn: { value: () => {} } }) };

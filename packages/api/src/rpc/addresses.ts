@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // The calls with which servers find out who reaches an address. Not in Nomad.
 
-import { itself, onNode, open } from '../permissions/access.ts';
+import { here, onNode, open } from '../permissions/access.ts';
 import { bool, list, map, str, struct } from '../schema.ts';
 import { method, queryOptions } from './method.ts';
 
-const amongServers = itself({ ...open, callers: ['server'] });
+const amongServers = here({ ...open, callers: ['server'] });
 
 /** Node RPC that connects to TCP addresses without sending data. Each outcome is `open`, `refused` or `silent`. */
 export const ClientNetwork_Dial = method('ClientNetwork.Dial', onNode, {

@@ -15,6 +15,8 @@ import { JoinCalls } from './server-calls.ts';
 
 /** How long a joining server waits for those before it, in milliseconds. */
 const turnWaitMs = 300_000;
+/** Milliseconds between its requests meanwhile. Each counts toward the servers' rate limit for joins. */
+const turnPollMs = 3_000;
 
 /**
  * Checks the programs and ports that an agent with this configuration needs, and prints warnings. If all is in order
@@ -113,7 +115,7 @@ async function testOnce(trial: Trial): Promise<Round> {
 /** Waits until no other server is joining. Returns false if the leader's release admits all at once. */
 async function awaitTurn(trial: Trial, warn: (text: string) => void): Promise<boolean> {
   let obstacle = '';
-  const outcome = await poll(trial, { everyMs: retryMs, forMs: turnWaitMs }, async () => {
+  const outcome = await poll(trial, { everyMs: turnPollMs, forMs: turnWaitMs }, async () => {
     const before = obstacle;
     try {
       const { Leader, WaitFor } = await trial.calls.takeTurn(trial.server, trial.config.name || hostname());

@@ -9,7 +9,7 @@ import { skipWithoutMachines } from '../e2e/machines/stage/machine.ts';
 import { withoutShipped } from '../e2e/stage/shipped.ts';
 import type { Container } from './container.ts';
 import { buildPackages, sshImage } from './images.ts';
-import { SshSite, sudoPassword } from './ssh-site.ts';
+import { SshSite } from './ssh-site.ts';
 
 /** Stands for Docker's own package, which excludes Debian's. */
 const installDockerCe = `mkdir -p ce/DEBIAN; install -D /bin/true ce/usr/bin/dockerd
@@ -88,7 +88,8 @@ describe('machines over SSH', { skip: skipWithoutMachines() || withoutShipped },
   test('no command line had a token or the password', async () => {
     const commands = await m2.ok('journalctl -a -t sudo');
     assert.match(commands, /serai join/);
-    assert.ok(!commands.includes(sudoPassword) && !commands.includes('serai-1-'));
+    // A command line would have the password with other quotes.
+    assert.doesNotMatch(commands, /\$secret|serai-1-/);
     assert.equal((await m2.shell('grep -rl serai-1- /run/serai-machine')).stdout, '');
   });
 

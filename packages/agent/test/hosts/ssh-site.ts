@@ -15,7 +15,7 @@ import { Container } from './container.ts';
 import { sshImage } from './images.ts';
 
 /** The password of `admin` on every server. */
-export const sudoPassword = 'it\'s a "$secret"';
+const sudoPassword = 'it\'s a "$secret"';
 
 const newDirectory = (): string => mkdtempSync(join(tmpdir(), 'serai-ssh-'));
 

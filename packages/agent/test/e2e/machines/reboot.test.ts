@@ -7,6 +7,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { MachineStatus } from '@serai/api';
+import { skipUnlessNightly } from '#testing';
 import { eventually, root } from '../stage/program.ts';
 import { DatabaseCluster, skipWithoutDatabase } from './database/cluster.ts';
 import { curlOn, type Load, startLoad, startOn } from './stage/ingress.ts';
@@ -15,9 +16,7 @@ import type { Newcomer } from './stage/newcomer.ts';
 
 const haproxy = '/usr/sbin/haproxy';
 const skip =
-  (!process.env['SERAI_TEST_FULL'] && 'needs SERAI_TEST_FULL') ||
-  (!existsSync(haproxy) && 'needs HAProxy (Debian: haproxy)') ||
-  skipWithoutDatabase();
+  skipUnlessNightly() || (!existsSync(haproxy) && 'needs HAProxy (Debian: haproxy)') || skipWithoutDatabase();
 const host = 'shop.example.com';
 const turnTimeoutMs = 400_000;
 const agentPid = '$(head -n 1 /var/lib/serai/serai.pid)';

@@ -4,6 +4,7 @@
 import { ApiClient, type ApiTransport, routes } from '@serai/api';
 import { AppError, Secret, shellQuote } from '#base';
 import type { Cluster, Machine } from '#provision';
+import { deadline } from '#rpc';
 import type { ApiFlag } from '../../api-flags.ts';
 import type { CommandContext } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
@@ -39,11 +40,8 @@ export const clusterAt = (context: CommandContext, flags: Flags<ApiFlag>): Clust
 
 function clusterOf({ clock }: CommandContext, client: ApiClient): Cluster {
   const inTime = <T>(request: Promise<T>): Promise<T> => {
-    const { promise, reject } = Promise.withResolvers<never>();
-    const timer = clock.after(requestTimeoutMs, () =>
-      reject(new AppError('timeout', 'the cluster does not respond')),
-    );
-    return Promise.race([request, promise]).finally(() => timer.cancel());
+    const limit = deadline(clock, { timeoutMs: requestTimeoutMs }, 'request to the cluster');
+    return limit.race(request).finally(() => limit.done());
   };
 
   return {

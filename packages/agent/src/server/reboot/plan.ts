@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // Decides which machines reboot, whether that is safe, and what will be unavailable meanwhile.
 
-import { isDrained } from '../ingress/node-endpoints.ts';
 import type { Machine_Reboot, MachineStatus } from '@serai/api';
 import { AppError, runCooperatively } from '#base';
 import { serverHealth } from '../cluster/server-health.ts';
 import type { Args } from '../core/endpoint.ts';
 import type { MachineRef } from '../core/reboot-turn.ts';
+import { isDrained } from '../ingress/node-endpoints.ts';
 import { activeIngressNodes } from '../ingress/nodes.ts';
 import { listMachines, type Machine, matchingMachines } from '../machines/machine.ts';
 import type { RebootContext } from './context.ts';

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { ingressNodeAttribute } from '#state';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as api from '@serai/api';
 import { must, runToCompletion } from '#base';
+import { ingressNodeAttribute } from '#state';
 import { cleanUpDeadServers } from '../../../src/server/cluster/dead-servers.ts';
 import type { RebootData } from '../../../src/server/reboot/turn.ts';
 import { planWorkloads } from '../../../src/server/reboot/workloads.ts';

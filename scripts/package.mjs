@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run package`: chooses the packages, reports everything that their build lacks, and starts it on the pinned Node.
+// `npm run package`: chooses the packages, reports everything that their build lacks, and starts it.
 // It must get as far as that report in a fresh clone and on Node 12, so it uses no dependency and no newer syntax.
 
 import { spawnSync } from 'node:child_process';
@@ -9,7 +9,9 @@ import { fileURLToPath } from 'node:url';
 import util from 'node:util';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
-const node = join(root, `node_modules/node-linux-${process.arch}/bin/node`);
+const isLinux = process.platform === 'linux';
+/** The Node that runs the build. npm installs the pinned one only on Linux. */
+const node = isLinux ? join(root, `node_modules/node-linux-${process.arch}/bin/node`) : process.execPath;
 const kinds = ['npm', 'cli', 'archive', 'deb', 'rpm', 'image'];
 const archs = ['x64', 'arm64'];
 
@@ -50,6 +52,7 @@ function chosen(text, known) {
 }
 
 function ownKind() {
+  if (!isLinux) return 'deb';
   const release = existsSync('/etc/os-release') ? readFileSync('/etc/os-release', 'utf8') : '';
   if (/^ID(_LIKE)?=.*(debian|ubuntu)/m.test(release)) return 'deb';
   return /^ID(_LIKE)?=.*(fedora|rhel|suse)/m.test(release) ? 'rpm' : 'archive';
@@ -70,10 +73,10 @@ function planOf(options) {
 function needsOf(plan) {
   const has = (kind) => plan.kinds.includes(kind);
   return [
-    { name: 'node', oldest: '20', fix: 'see https://nodejs.org/en/download' },
+    { name: 'node', oldest: isLinux ? '18.19' : '22.18', fix: 'see https://nodejs.org/en/download' },
     plan.hasGoPrograms && { name: 'go', oldest: '1.21', fix: 'see https://go.dev/doc/install' },
-    ...['git', 'tar', 'gzip'].map((name) => ({ name, fix: `install the package ${name}` })),
-    (has('deb') || has('image')) && { name: 'dpkg-deb', fix: 'install the package dpkg' },
+    ...['git', 'tar'].map((name) => ({ name, fix: `install the package ${name}` })),
+    has('image') && { name: 'dpkg-deb', fix: 'install the package dpkg' },
     has('rpm') && { name: 'rpmbuild', fix: 'install the package rpm-build (on Debian and Ubuntu: rpm)' },
     has('image') && { name: 'apt-get', fix: 'build the image on Debian 12' },
   ].filter(Boolean);
@@ -126,8 +129,10 @@ function installDependencies() {
 }
 
 function main(options) {
-  if (process.platform !== 'linux') stop('packages are built on Linux: run this on one of your machines');
+  if (!isLinux && process.platform !== 'darwin') stop('packages are built on Linux or macOS');
   const plan = planOf(options);
+  if (!isLinux && plan.kinds.some((kind) => kind === 'rpm' || kind === 'image'))
+    stop('the rpm package and the image are built on Linux: choose other kinds with --only');
   const needs = needsOf(plan);
   console.log(`Building ${plan.kinds.join(', ')} for ${plan.archs.join(', ')}.`);
   console.log(`This needs ${needs.map(titleOf).join(', ')}, and internet access.`);

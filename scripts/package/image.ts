@@ -3,16 +3,17 @@
 // The archive is both an OCI image layout and valid input for `docker load`.
 
 import { createHash } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
+import { tarOf } from './archive.ts';
 import type { Part } from './parts-list.ts';
-import { type Arch, archive, type Release, run } from './release.ts';
+import { type Arch, type Release, run } from './release.ts';
 import { programTree } from './tree.ts';
 
 /**
- * Debian packages and their licenses: Node's libraries, a shell for the launcher and for tasks, and the etcd that
- * clusters of earlier images keep until they are upgraded.
+ * Debian packages and their licenses: Node's libraries, a shell for the launcher and for tasks, the etcd that
+ * clusters of earlier images keep until they are upgraded, and what backups need.
  */
 const debianPackages: Readonly<Record<string, string>> = {
   libc6: 'LGPL-2.1-or-later',
@@ -20,8 +21,21 @@ const debianPackages: Readonly<Record<string, string>> = {
   'libgcc-s1': 'GPL-3.0-or-later WITH GCC-exception-3.1',
   'busybox-static': 'GPL-2.0-only',
   'etcd-server': 'Apache-2.0',
+  'ca-certificates': 'MPL-2.0',
+  'util-linux': 'GPL-2.0-or-later',
+  'openssh-client': 'SSH-OpenSSH',
 };
-const tools = 'sh cat cp env grep head id kill ls mkdir mv ps readlink rm sleep tail tar uname'.split(' ');
+/** What setpriv and ssh are linked with. Their licenses are in the image's /usr/share/doc. */
+const libraries = [
+  ...['libcap-ng0', 'libselinux1', 'libpcre2-8-0', 'libssl3', 'zlib1g', 'libgssapi-krb5-2'],
+  ...['libkrb5-3', 'libkrb5support0', 'libk5crypto3', 'libcom-err2', 'libkeyutils1'],
+];
+/** Of these packages, the image takes one program. The others would lack libraries, and some are setuid. */
+const onlyProgram: Readonly<Record<string, string>> = {
+  'util-linux': 'usr/bin/setpriv',
+  'openssh-client': 'usr/bin/ssh',
+};
+const tools = 'sh cat cp env grep head id kill ls mkdir mv ps readlink rm sleep tail tar test uname';
 
 const debianName = { x64: 'amd64', arm64: 'arm64' } as const;
 
@@ -40,7 +54,7 @@ export function containerImage(release: Release, arch: Arch): readonly Part[] {
   const image = join(work, 'image');
   writeImage({ image, blobs, layers }, { release, arch });
   const to = join(release.out, `serai-${release.version}-image-${arch}.tar`);
-  archive(release, { folder: image, names: readdirSync(image).sort(), to });
+  writeFileSync(to, tarOf(release, image, readdirSync(image)));
   return parts;
 }
 
@@ -61,19 +75,40 @@ function debianBase({ work }: Release, { arch, to }: { arch: Arch; to: string })
   };
   const options = Object.entries(settings).flatMap(([key, value]) => ['-o', `${key}=${value}`]);
   run('apt-get', [...options, '-q', 'update']);
-  run('apt-get', [...options, '-q', 'download', ...Object.keys(debianPackages)], { cwd: join(apt, 'debs') });
+  const packages = [...Object.keys(debianPackages), ...libraries];
+  run('apt-get', [...options, '-q', 'download', ...packages], { cwd: join(apt, 'debs') });
   const debs = readdirSync(join(apt, 'debs')).sort();
-  for (const deb of debs) run('dpkg-deb', ['--extract', join(apt, 'debs', deb), to]);
+  for (const deb of debs) unpack(join(apt, 'debs', deb), to);
+  bundleRootCertificates(to);
   for (const folder of ['etc', 'tmp', 'root', 'var/lib/serai', 'bin'])
     mkdirSync(join(to, folder), { recursive: true });
   writeFileSync(join(to, 'etc/passwd'), 'root:x:0:0:root:/root:/bin/sh\n');
   writeFileSync(join(to, 'etc/group'), 'root:x:0:\n');
-  for (const tool of tools) symlinkSync('busybox', join(to, 'bin', tool));
+  for (const tool of tools.split(' ')) symlinkSync('busybox', join(to, 'bin', tool));
   return debs.map((deb) => {
     const [title = '', version = ''] = deb.split('_');
     const license = debianPackages[title] ?? 'NOASSERTION';
     return { name: title, version: decodeURIComponent(version), license, from: 'Debian' };
   });
+}
+
+function unpack(deb: string, to: string): void {
+  const [name = ''] = basename(deb).split('_');
+  const program = onlyProgram[name];
+  const whole = program ? `${deb}.files` : to;
+  run('dpkg-deb', ['--extract', deb, whole]);
+  if (!program) return;
+
+  for (const path of [program, `usr/share/doc/${name}/copyright`]) cpSync(join(whole, path), join(to, path));
+}
+
+/** Replaces the separate certificates with the one file that restic reads, which Debian's install script would write. */
+function bundleRootCertificates(root: string): void {
+  const from = join(root, 'usr/share/ca-certificates/mozilla');
+  const names = readdirSync(from).sort();
+  const certificates = names.map((name) => readFileSync(join(from, name), 'utf8'));
+  writeFileSync(join(root, 'etc/ssl/certs/ca-certificates.crt'), certificates.join('\n'));
+  rmSync(from, { recursive: true });
 }
 
 interface Blob {
@@ -88,13 +123,10 @@ interface Layer extends Blob {
 const sha256 = (data: Uint8Array | string): string => createHash('sha256').update(data).digest('hex');
 
 function layer(release: Release, { folder, blobs }: { folder: string; blobs: string }): Layer {
-  const plain = `${folder}.tar`;
-  archive(release, { folder, names: readdirSync(folder).sort(), to: plain });
-  const data = readFileSync(plain);
-  const packed = gzipSync(data, { level: 6 });
+  const data = tarOf(release, folder, readdirSync(folder));
+  const packed = gzipSync(data, { level: release.gzipLevel });
   const digest = sha256(packed);
   writeFileSync(join(blobs, digest), packed);
-  renameSync(plain, join(folder, '..', 'last-layer.tar'));
   return { digest, size: packed.length, diffId: `sha256:${sha256(data)}` };
 }
 
@@ -141,11 +173,15 @@ function writeImage(
     manifests: [
       {
         ...oci('manifest.v1+json', manifest),
-        annotations: { 'org.opencontainers.image.ref.name': release.version },
+        annotations: {
+          'org.opencontainers.image.ref.name': release.version,
+          // Docker's containerd image store takes the name from here.
+          'io.containerd.image.name': `docker.io/library/serai:${release.version}`,
+        },
       },
     ],
   });
-  // The manifest that `docker load` reads.
+  // The manifest that Docker's classic image store reads.
   const path = ({ digest }: Blob): string => `blobs/sha256/${digest}`;
   put('manifest.json', [
     { Config: path(config), RepoTags: [`serai:${release.version}`], Layers: layers.map(path) },

@@ -4,7 +4,9 @@
 
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Arch, archive, type Release, root, run } from './release.ts';
+import { gzipSync } from 'node:zlib';
+import { tarOf } from './archive.ts';
+import { type Arch, type Release, root, run } from './release.ts';
 import { copyManual, packageFile, programTree } from './tree.ts';
 
 export function plainArchive(release: Release, arch: Arch): string {
@@ -12,7 +14,7 @@ export function plainArchive(release: Release, arch: Arch): string {
   programTree(release, { to: join(release.work, name), arch, installed: 'archive' });
   copyManual(join(release.work, name));
   const to = join(release.out, `${name}.tar.gz`);
-  archive(release, { folder: release.work, names: [name], to });
+  writeFileSync(to, gzipSync(tarOf(release, release.work, [name]), { level: release.gzipLevel }));
   return to;
 }
 
@@ -22,7 +24,9 @@ export function npmPackage(release: Release): string {
   const { scripts, devDependencies, workspaces, bundleDependencies, ...kept } = JSON.parse(
     readFileSync(join(root, 'package.json'), 'utf8'),
   );
-  writeFileSync(join(folder, 'package.json'), `${JSON.stringify(kept, undefined, 2)}\n`);
+  // macOS has the CLI's package.
+  const manifest = { ...kept, os: ['linux'] };
+  writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest, undefined, 2)}\n`);
   for (const name of ['serai', 'LICENSE']) cpSync(join(root, name), join(folder, name));
   copyManual(folder);
   cpSync(join(release.work, 'bundle'), join(folder, 'dist'), { recursive: true });

@@ -20,7 +20,7 @@ export interface Release {
   readonly out: string;
   /** Whether the packages for an architecture contain etcd and restic. */
   readonly hasGoPrograms: boolean;
-  /** compression level of the archive and the Debian package */
+  /** compression level of the archive, the image and the Debian package */
   readonly gzipLevel: number;
 }
 
@@ -49,15 +49,4 @@ export function manifest(): { version: string; optionalDependencies: Record<stri
 export function releaseEpoch(): number {
   const given = process.env['SOURCE_DATE_EPOCH'];
   return Number(given ?? run('git', ['log', '-1', '--format=%ct']).trim());
-}
-
-/** Creates a reproducible archive of `names` in `folder`. The result depends only on the files. */
-export function archive(
-  release: Release,
-  of: { folder: string; names: readonly string[]; to: string },
-): void {
-  const order = '--sort=name --owner=0 --group=0 --numeric-owner --format=gnu';
-  const script = `tar ${order} --mtime=@${release.epoch} -C "$0" -cf - "$@"`;
-  const pack = of.to.endsWith('.gz') ? ` | gzip -n -${release.gzipLevel}` : '';
-  run('sh', ['-c', `set -e; ${script}${pack} > "$TO"`, of.folder, ...of.names], { env: { TO: of.to } });
 }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Builds the Debian (dpkg-deb) and RPM (rpmbuild) packages from the same files and scripts.
+// Builds the Debian and RPM packages from the same files and scripts.
 
-import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { debOf, tarOf } from './archive.ts';
 import { type Arch, type Release, run } from './release.ts';
 import { packageFile, systemTree } from './tree.ts';
 
@@ -14,10 +14,11 @@ const needrestartFile = '/etc/needrestart/conf.d/serai.conf';
 export function debianPackage(release: Release, arch: Arch): string {
   const tree = join(release.work, `deb-${arch}`);
   systemTree(release, { to: tree, arch, installed: 'Debian package' });
-  const control = join(tree, 'DEBIAN');
+  const data = tarOf(release, tree);
+
+  const control = `${tree}-control`;
   mkdirSync(control, { mode: 0o755 });
   const name = { x64: 'amd64', arm64: 'arm64' }[arch];
-  const size = execFileSync('du', ['-sk', '--apparent-size', tree], { encoding: 'utf8' }).split('\t')[0];
   // Earlier releases recommended lego and restic. As suggestions, "apt autoremove" keeps them.
   writeFileSync(
     join(control, 'control'),
@@ -25,7 +26,7 @@ export function debianPackage(release: Release, arch: Arch): string {
 Version: ${release.version}
 Architecture: ${name}
 Maintainer: Serai <packages@serai.invalid>
-Installed-Size: ${size}
+Installed-Size: ${Math.ceil(data.length / 1024)}
 Depends: libc6 (>= 2.28), libstdc++6, libgcc-s1 | libgcc1, passwd
 Recommends: runc | crun, iproute2, iptables, conntrack, containernetworking-plugins, nftables, wireguard-tools
 Suggests: lego, restic
@@ -45,9 +46,7 @@ Description: ${summary}
   script('prerm', 'remove', packageFile('before-remove.sh'));
   script('postrm', 'remove', 'if [ -d /run/systemd/system ]; then systemctl daemon-reload || true; fi\n');
   const to = join(release.out, `serai_${release.version}_${name}.deb`);
-  run('dpkg-deb', ['--root-owner-group', '-Zgzip', `-z${release.gzipLevel}`, '--build', tree, to], {
-    env: { SOURCE_DATE_EPOCH: String(release.epoch) },
-  });
+  writeFileSync(to, debOf(release, { control: tarOf(release, control), data }));
   return to;
 }
 

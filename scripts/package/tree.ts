@@ -71,7 +71,12 @@ export function programTree(release: Release, of: { to: string; arch: Arch; inst
 /** Copies the manual and the examples into a directory, in the repository's layout so that their links work. */
 export function copyManual(to: string): void {
   const paths = globSync('{*.md,examples,docs/*}', { cwd: root, exclude: ['docs/site'] });
-  for (const path of paths) cpSync(join(root, path), join(to, path), { recursive: true });
+  // People deploy the examples from their clone, so untracked files there, such as .env, may hold secrets.
+  const isClone = existsSync(join(root, '.git'));
+  const shipped = isClone ? run('git', ['ls-files', '-z', '--', ...paths]).split('\0') : paths;
+  for (const path of shipped)
+    if (path !== '' && existsSync(join(root, path)))
+      cpSync(join(root, path), join(to, path), { recursive: true });
 }
 
 function linkOrCopy(from: string, to: string): void {

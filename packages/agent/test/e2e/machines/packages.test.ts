@@ -146,13 +146,7 @@ test('the build names everything that it lacks, before it does anything', () => 
   const { status, stderr } = spawnSync(process.execPath, args, { env: { PATH: bin }, encoding: 'utf8' });
   assert.equal(status, 1);
   assert.match(stderr, /go 1\.19\.8 is too old: see https:/);
-  assert.deepEqual(stderr.match(/\S+(?= is not installed: install)/g), [
-    'git',
-    'tar',
-    'gzip',
-    'dpkg-deb',
-    'rpmbuild',
-  ]);
+  assert.deepEqual(stderr.match(/\S+(?= is not installed: install)/g), ['git', 'tar', 'rpmbuild']);
   assert.ok(!readdirSync(directory).includes('unused'));
   const withoutGo = spawnSync(process.execPath, [...args, '--no-etcd'], {
     env: { PATH: bin },
@@ -263,12 +257,19 @@ test('the rpm package installs and runs', { skip: skipUnlessAll }, async (t) => 
   runsJob(clean, 'serai');
 });
 
-test('the image contains a root file system that runs a server', { skip: skipUnlessAll }, async (t) => {
+test('the image contains a root file system that runs a server and backs it up', {
+  skip: skipUnlessAll,
+}, async (t) => {
   const [image, lower] = [join(directory, 'image'), join(directory, 'image-root')];
   for (const folder of [image, lower]) mkdirSync(folder);
   execFileSync('tar', ['xf', file(/-image-.*\.tar$/), '-C', image]);
-  const [{ Layers: layers }] = JSON.parse(readFileSync(join(image, 'manifest.json'), 'utf8'));
+  const [{ Layers: layers, RepoTags: tags }] = JSON.parse(readFileSync(join(image, 'manifest.json'), 'utf8'));
   for (const layer of layers) execFileSync('tar', ['xzf', join(image, layer), '-C', lower]);
   const clean = await machine(t, lower);
   clean.ok('/usr/bin/serai up -no-client -bind=127.0.0.1 && /usr/bin/serai server members');
+  clean.ok('mkdir /tmp/backups && serai backup setup /tmp/backups && serai backup verify && ssh -V');
+  assert.ok(Number(clean.ok('grep -c BEGIN /etc/ssl/certs/ca-certificates.crt')) > 100);
+
+  const [{ annotations }] = JSON.parse(readFileSync(join(image, 'index.json'), 'utf8')).manifests;
+  assert.equal(annotations['io.containerd.image.name'], `docker.io/library/${tags[0]}`);
 });

@@ -8,7 +8,7 @@ import { chooseAddress, probe, targetsOf } from './addresses.ts';
 import type { Cluster, Machine, Members, Session } from './dependencies.ts';
 import { runDetached } from './detached.ts';
 import { type AgentFacts, certificatesIn, installProblems } from './facts.ts';
-import { untilHealthy } from './health.ts';
+import { recordsOf, untilHealthy } from './health.ts';
 import { forEachMachine, refuseProblems } from './inspect.ts';
 import { install, installDocker, upload } from './install.ts';
 import { withPackages } from './packages.ts';
@@ -236,7 +236,12 @@ async function carryOut(
     /(?<=^(==> )?)(WARNING|Cluster ports|Published ports|Tunnel).*(\n .*)*/gm,
   ) ?? [])
     session.report(warning.replace(/ += /, ': '), host);
-  const member = await untilHealthy(session, cluster, step, { stableMs: 0 });
+  const needsNode = request.runsTasks && isBare(step);
+  const member = await untilHealthy(session, cluster, step, {
+    stableMs: 0,
+    problem: (agent, members) =>
+      needsNode && !recordsOf(members, agent).node ? 'its node has not registered' : undefined,
+  });
   session.report(`ready, with Serai ${member.facts.agent?.runningVersion}`, host);
   return member;
 }

@@ -110,7 +110,7 @@ sleep`;
 
 const connectProgram = `for $address (@ARGV) {
   next if fork;
-  print "$address " unless IO::Socket::IP->new(PeerAddr => $address, Timeout => 4);
+  print "$address " if IO::Socket::IP->new(PeerAddr => $address, Timeout => 4);
   exit
 }
 1 while wait > 0`;
@@ -142,7 +142,8 @@ export async function probe(
           ),
         );
       const output = await from.host.run(`${perl(connectProgram)} ${addresses.map(shellQuote).join(' ')}`);
-      return [from, output.split(' ')] as const;
+      const reached = output.split(' ');
+      return [from, addresses.filter((address) => !reached.includes(address))] as const;
     });
     return new Map(results);
   } finally {

@@ -10,6 +10,7 @@ test("only root's main process of the enabled unit may reboot", async () => {
   assert.equal(rebootObstacle(own, unit), '');
   assert.match(rebootObstacle({ ...own, uid: 1000 }, unit), /as root/);
   assert.match(rebootObstacle(own, { ...unit, UnitFileState: 'disabled' }), /would not start again/);
+  assert.match(rebootObstacle(own, unit, ['VAULT_TOKEN']), /would lose VAULT_TOKEN: .*service\.env/);
   // A child of the agent, a process in another PID namespace, and one outside any unit.
   for (const other of [{ pid: 8 }, { invocationId: 'b2' }, { invocationId: undefined }])
     assert.match(rebootObstacle({ ...own, ...other }, unit), /does not run as the systemd unit/);

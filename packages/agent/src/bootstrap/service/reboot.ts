@@ -3,8 +3,9 @@
 // started never reboots its host.
 
 import { AppError } from '#base';
+import { secretsLostAtBoot } from './service.ts';
 import { hasSystemd, isMachineShuttingDown, systemctl, unitProperties } from './systemd.ts';
-import { agentUnit } from './units.ts';
+import { agentUnit, operatorEnvironmentFile, secretEnvironmentFile } from './units.ts';
 
 interface AgentProcess {
   readonly pid: number;
@@ -14,12 +15,18 @@ interface AgentProcess {
 }
 
 /** Returns why a process may not reboot its machine, given the properties of the agent's unit, or ''. */
-export function rebootObstacle(own: AgentProcess, unit: Readonly<Record<string, string>>): string {
+export function rebootObstacle(
+  own: AgentProcess,
+  unit: Readonly<Record<string, string>>,
+  lostSecrets: readonly string[] = [],
+): string {
   if (own.uid !== 0) return 'its agent does not run as root';
   if (!own.invocationId || unit['InvocationID'] !== own.invocationId || unit['MainPID'] !== String(own.pid))
     return `its agent does not run as the systemd unit ${agentUnit}`;
   if (unit['UnitFileState'] !== 'enabled')
     return `its agent would not start again: run "systemctl enable ${agentUnit}" there`;
+  if (lostSecrets.length > 0)
+    return `its agent would lose ${lostSecrets.join(', ')}: add what it needs to ${operatorEnvironmentFile} there, and delete ${secretEnvironmentFile}`;
   return '';
 }
 
@@ -30,9 +37,9 @@ export class SystemdRebooter {
 
   async obstacle(): Promise<string> {
     const own = { pid: process.pid, uid: process.getuid?.(), invocationId: process.env['INVOCATION_ID'] };
-    if (!own.invocationId || !hasSystemd()) return rebootObstacle(own, {});
+    if (own.uid !== 0 || !own.invocationId || !hasSystemd()) return rebootObstacle(own, {});
     return await unitProperties(agentUnit, ['MainPID', 'InvocationID', 'UnitFileState']).then(
-      (unit) => rebootObstacle(own, unit),
+      (unit) => rebootObstacle(own, unit, secretsLostAtBoot()),
       (error: unknown) => AppError.from(error).message,
     );
   }

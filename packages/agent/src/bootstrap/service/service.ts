@@ -35,6 +35,13 @@ const generatedMark =
 const textOf = (path: string): string => (existsSync(path) ? readFileSync(path, 'utf8') : '');
 const realPathOf = (path: string): string => (existsSync(path) ? realpathSync(path) : path);
 
+/** Returns the names of the secret variables that the agent's unit has now, but not after the next boot. */
+export function secretsLostAtBoot(): string[] {
+  const ofOperator = textOf(operatorEnvironmentFile);
+  const names = textOf(secretEnvironmentFile).match(/^\w+(?==")/gm) ?? [];
+  return names.filter((name) => variableIn(ofOperator, name) === undefined);
+}
+
 /** serai.service, as the way to run the agent of one data directory. */
 export class AgentService {
   readonly #layout: DataDirLayout;
@@ -86,10 +93,7 @@ export class AgentService {
     else if (changed.length > 0) await systemctl('daemon-reload');
     // A power cut must not lose the link that systemctl has made.
     await syncDirectory(join(unitDirectory, 'multi-user.target.wants'));
-    const ofOperator = textOf(operatorEnvironmentFile);
-    return describeBootStart(
-      Object.keys(secret).filter((name) => variableIn(ofOperator, name) === undefined),
-    );
+    return describeBootStart(secretsLostAtBoot());
   }
 
   /** Starts the service, unless it is running, and returns its agent. */

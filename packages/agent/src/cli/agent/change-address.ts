@@ -24,6 +24,7 @@ import { readTlsFileContents, TlsStore, tlsMaterial } from '#pki';
 import { ConnectionPool, secureDial, serverPool } from '#rpc';
 import type { CommandContext } from '../command.ts';
 import { agentTransport } from '../connection/agent-transport.ts';
+import { confirmLoss } from '../guard.ts';
 import { reportPendingChanges } from './pending-changes.ts';
 import { requireListener } from './setup-flags.ts';
 import { stopAgent } from './stop-agent.ts';
@@ -35,51 +36,95 @@ const adoptionMs = 120_000;
 
 type Verdict = ReplyOf<typeof Machine_CheckAddress>;
 
+interface AddressChange {
+  readonly host: string;
+  /** Whether to skip the trial and the undo. Both need the present address to work. */
+  readonly isForced: boolean;
+  /** Whether to go on without asking if some clients can't try the address. */
+  readonly isConfirmed: boolean;
+}
+
+const unchanged = (host: string, why: string): AppError =>
+  new AppError('conflict', `the address was not changed to ${host}: ${why}`);
+
+const forceAdvice = 'If the present address no longer works, add -force.';
+
 /** Makes an existing agent advertise an IP address. @throws AppError unless the cluster uses it afterward */
 export async function changeAddress(
   context: CommandContext,
   layout: DataDirLayout,
-  host: string,
+  change: AddressChange,
 ): Promise<void> {
   const { ui, env } = context;
-  const unchanged = (why: string): AppError =>
-    new AppError('conflict', `the address was not changed to ${host}: ${why}`);
+  const { host, isForced } = change;
   const agent = readLocalAgent(layout, env);
   requireListener(host, agent.config.bind.rpc, systemNetwork());
   const before = await readFile(layout.configFile, 'utf8');
   const after = withAdvertisedHost(before, agent.config, host);
   if (!advertisesHost(plannedConfig(layout, env, after), host))
-    throw unchanged(`remove the "advertise" block from the files in ${layout.configFile}.d`);
+    throw unchanged(host, `remove the "advertise" block from the files in ${layout.configFile}.d`);
 
-  await startAgent({ ...context, connect: agentTransport }, layout, agent);
-  const status = await poll(context, { everyMs: 200, forMs: trialMs }, async () => readAgentStatus(layout));
-  if (!status || !runsOwnFile(status.config, layout))
+  const { config } = readAgentStatus(layout) ?? agent;
+  if (!runsOwnFile(config, layout))
     throw unchanged(
-      'the agent has no quorum, or runs another version or configuration. Edit its "advertise" block instead',
+      host,
+      'the agent runs with other configuration files. Edit their "advertise" block instead',
+    );
+  const isNew = !advertisesHost(config, host);
+  if (isNew && config.leaveOnTerminate)
+    throw unchanged(
+      host,
+      'the agent would leave the cluster at its restart: first turn off leave_on_terminate',
     );
 
-  const isNew = !advertisesHost(status.config, host);
-  if (isNew) {
-    if (!(await reportPendingChanges(context, layout, status)))
-      throw unchanged('fix the configuration first');
-    const obstacles = await lastingObstacles(context, agent, { host, forMs: trialMs });
-    if (obstacles !== '') throw unchanged(obstacles);
-    ui.output(`==> Restarting the agent with the address ${host}; its tasks keep running`);
-  }
+  if (!isForced) await startAgent({ ...context, connect: agentTransport }, layout, agent);
+  if (!isForced && isNew) await tryAddress(context, layout, agent, change);
 
   if (after !== before) await replaceConfigFile(layout, after);
   try {
-    if (isNew) await restart(context, layout);
-    const obstacles = await lastingObstacles(context, agent, { host, forMs: adoptionMs });
-    if (obstacles !== '') throw new AppError('unavailable', obstacles);
+    if (isNew || isForced) {
+      ui.output(`==> Restarting the agent with the address ${host}; its tasks keep running`);
+      await restart(context, layout);
+    }
+    const { Obstacles } = await lastVerdict(context, agent, { host, forMs: adoptionMs });
+    if (Obstacles?.length) throw new AppError('unavailable', Obstacles.join('; '));
   } catch (error) {
-    if (!isNew || after === before || context.signal.aborted) throw error;
+    const { code, message } = AppError.from(error);
+    if (isForced || !isNew || after === before || context.signal.aborted)
+      throw new AppError(
+        code,
+        `serai.hcl has the address ${host}, but the cluster has not confirmed it: ${message}\nTo use another, run "serai up -force -advertise=ADDRESS".`,
+      );
     ui.warn('==> The new address does not work: restarting the agent with the previous one');
     await replaceConfigFile(layout, before);
     await restart(context, layout);
-    throw unchanged(AppError.from(error).message);
+    throw unchanged(host, message);
   }
   ui.output(`==> The cluster uses the address ${host}`);
+}
+
+/** Has the other machines connect to a new address of the running agent. @throws AppError if one can't */
+async function tryAddress(
+  context: CommandContext,
+  layout: DataDirLayout,
+  agent: LocalAgent,
+  { host, isConfirmed }: AddressChange,
+): Promise<void> {
+  const status = await poll(context, { everyMs: 200, forMs: trialMs }, async () => readAgentStatus(layout));
+  if (!status) throw unchanged(host, `the agent has no quorum, or runs another version\n${forceAdvice}`);
+  if (!(await reportPendingChanges(context, layout, status)))
+    throw unchanged(host, 'fix the configuration first');
+
+  const { Obstacles, Untested } = await lastVerdict(context, agent, { host, forMs: trialMs });
+  if (Obstacles?.length) throw unchanged(host, `${Obstacles.join('; ')}\n${forceAdvice}`);
+  if (Untested?.length)
+    await confirmLoss(
+      context,
+      [
+        `==> WARNING: these clients are down or too old to try the address, and lose this server if they cannot reach it: ${Untested.join(', ')}`,
+      ],
+      isConfirmed,
+    );
 }
 
 /** Restarts the agent. An interrupt must not leave it stopped. */
@@ -90,12 +135,12 @@ async function restart(context: CommandContext, layout: DataDirLayout): Promise<
   await startAgent(steady, layout, readLocalAgent(layout, context.env));
 }
 
-/** Waits until the agent is ready and nothing speaks against an address. Returns what still does, or ''. */
-async function lastingObstacles(
+/** Waits until the agent is ready and nothing speaks against an address. Returns what still does. */
+async function lastVerdict(
   context: CommandContext,
   agent: LocalAgent,
   { host, forMs }: { readonly host: string; readonly forMs: number },
-): Promise<string> {
+): Promise<Partial<Verdict>> {
   const check = async (): Promise<Partial<Verdict>> => {
     await checkReadiness(agent, agentTransport, context.clock.nowMs());
     // A client needs no inbound port.
@@ -106,10 +151,7 @@ async function lastingObstacles(
     verdict = await check().catch((error: unknown) => ({ Obstacles: [AppError.from(error).message] }));
     return !verdict.Obstacles?.length && !verdict.Untested?.length;
   });
-
-  if (verdict.Untested?.length)
-    context.ui.warn(`==> WARNING: these clients could not try the address: ${verdict.Untested.join(', ')}`);
-  return verdict.Obstacles?.join('; ') ?? '';
+  return verdict;
 }
 
 /** Calls the local server with its own certificate, since this machine may have no token. */

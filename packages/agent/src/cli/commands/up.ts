@@ -79,12 +79,17 @@ given.`,
     ...setupFlags,
     ...uiPortFlag,
     'no-client': { kind: 'bool', help: 'Run only a server, without tasks on this machine.' },
+    force: {
+      kind: 'bool',
+      help: 'With -advertise: use the address without trying it first, and keep it even if it fails.',
+    },
     ...startFlags,
     ...newConfigFlag,
     ...guardFlags,
   },
   run: async (context, flags, args): Promise<number> => {
     if (args.length > 0) throw new UsageError('this command takes no arguments');
+    if (flags.bool('force') && !flags.has('advertise')) throw new UsageError('-force requires -advertise');
     useStandardUmask();
     const isRoot = process.getuid?.() === 0;
     const saved = readContextIfValid(context.env)?.dataDir;
@@ -190,7 +195,11 @@ async function applyAddress(
     throw new UsageError('to change the address of an existing agent, omit -foreground and -systemd');
   }
   await confirmNewLoss(context, renamedRegionLines(agent, layout), flags.bool('yes'));
-  await changeAddress(context, layout, host);
+  await changeAddress(context, layout, {
+    host,
+    isForced: flags.bool('force'),
+    isConfirmed: flags.bool('yes'),
+  });
 }
 
 async function start(

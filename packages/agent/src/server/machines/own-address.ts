@@ -40,7 +40,7 @@ async function tryAddress(context: MachineContext, host: string, signal: AbortSi
   const { members } = servers;
   const state = store.snapshot();
   const clients = [...state.nodes()]
-    .filter((node) => node.Status === 'ready' && serverIdOf(state, node) === undefined)
+    .filter((node) => serverIdOf(state, node) === undefined)
     .slice(0, maxAddressWitnesses);
   const [ofServers, ofClients] = await Promise.all([
     dialFrom(context, { IDs: members.map(({ id }) => id), Addresses: ports }, signal),

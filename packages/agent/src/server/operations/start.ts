@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Starts operations, and presents them to callers.
 
-import { isOperationOpen, type Operation, zeroTime } from '@serai/api';
+import { isOperationOpen, machineRebootKind, type Operation, zeroTime } from '@serai/api';
 import { must } from '#base';
 import {
   blockerOf,
@@ -113,8 +113,12 @@ function replaceEarlierLockouts(tx: Tx, row: OperationRow): void {
 }
 
 /** Names an operation to the readers of a namespace, who learn nothing about that of another namespace. */
-export function mention({ ID, Namespace, Description, StartedBy }: OperationRow, readers: string): string {
-  if (readers !== '' && Namespace !== readers) return 'an operation outside this namespace';
+export function mention(
+  { ID, Kind, Namespace, Description, StartedBy }: OperationRow,
+  readers: string,
+): string {
+  if (readers !== '' && Namespace !== readers)
+    return Kind === machineRebootKind ? 'a machine to reboot' : 'an operation outside this namespace';
   return `the ${Description} (operation ${ID.slice(0, 8)}${StartedBy && `, started by ${StartedBy}`})`;
 }
 
@@ -125,6 +129,7 @@ export function operationView(state: StateReader, row: OperationRow, activity?: 
     Data: { Cause },
     CreateIndex: _index,
     Locks: _locks,
+    Holds: _holds,
     UsesVolumes: _uses,
     TakesVolumes: _takes,
     Overtakes: _overtakes,

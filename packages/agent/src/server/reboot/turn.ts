@@ -3,8 +3,8 @@
 
 import { formatDuration, Machine_RebootAgent, millisecond, type Node, zeroTime } from '@serai/api';
 import { AppError, must, poll } from '#base';
-import { bootIdAttribute, findTaskGroup, isClientTerminal, reportedHealth } from '#model';
-import { openOperations, type StateReader, type Tx } from '#state';
+import { bootIdAttribute, findTaskGroup, isClientTerminal, projectLock, reportedHealth } from '#model';
+import { type OperationRow, openOperations, type StateReader, type Tx, updateOperation } from '#state';
 import { serverHealth } from '../cluster/server-health.ts';
 import { hasRebootDrain, type MachineRef, type RebootTurn, rebootDrainMessage } from '../core/reboot-turn.ts';
 import type { Stamp } from '../core/stamp.ts';
@@ -74,18 +74,28 @@ function requireStarter({ context, stored }: RebootRun): void {
     throw new AppError('denied', `${StartedBy} is no longer a management token`);
 }
 
-/** Lets the releases, backups and other operations end that are running now. Later ones could hold it up forever. */
-async function awaitOtherOperations(run: RebootRun): Promise<void> {
-  const running = (state: StateReader) =>
-    openOperations(state).filter(({ ID, Status, Needs }) => ID !== run.id && Status !== 'queued' && !Needs);
-  for (const other of running(run.context.store.snapshot())) {
-    const ended = run.until((state, watch) => {
-      watch.row('operations', other.ID);
-      return !running(state).some(({ ID }) => ID === other.ID);
-    });
-    await run.waitFor(mention(other, ''), ended);
-  }
+/** Returns a check that names one of the operations that are running now. Later ones could hold a reboot up forever. */
+function watchOtherOperations({ context, id }: RebootRun): () => string {
+  const running = () =>
+    openOperations(context.store.snapshot()).filter(
+      ({ ID, Status, Needs }) => ID !== id && Status !== 'queued' && !Needs,
+    );
+  const ids = new Set(running().map(({ ID }) => ID));
+  return () => unfinished(running().find(({ ID }) => ids.has(ID)));
 }
+
+const unfinished = (row: OperationRow | undefined): string =>
+  row ? `${mention(row, '')} has not ended` : '';
+
+/** Returns the locks of the projects that can't be released while the node is ineligible, because they need it. */
+const boundProjects = (groups: readonly ServingGroup[]): string[] => [
+  ...new Set(
+    groups.filter(({ Moves }) => !Moves).map(({ Namespace, JobID }) => projectLock({ Namespace, ID: JobID })),
+  ),
+];
+
+const operationOn = (state: StateReader, locks: readonly string[]): OperationRow | undefined =>
+  openOperations(state).find(({ Locks }) => Locks.some((lock) => locks.includes(lock)));
 
 /** Returns why a machine must not reboot now, which includes an outage that was not announced, or ''. */
 function obstacleOf(
@@ -99,20 +109,27 @@ function obstacleOf(
 /** Begins a machine's turn and its drain, once the cluster can spare it. */
 export async function beginTurn(run: RebootRun, machine: MachineRef): Promise<void> {
   const { context, args, signal } = run;
-  await awaitOtherOperations(run);
+  const otherOperation = watchOtherOperations(run);
+  await untilClear(run, machine, async () => otherOperation());
 
   await untilClear(run, machine, async () => {
     requireStarter(run);
     const status = await machineStatus(context, machine, signal);
     const effects = await assessReboot(context, status, signal);
-    const obstacle = obstacleOf(args, effects);
+    const Holds = boundProjects(effects.groups);
+    const obstacle = unfinished(operationOn(context.store.snapshot(), Holds)) || obstacleOf(args, effects);
     if (obstacle) return obstacle;
 
     await run.warn(...interruptionWarnings(machine, effects));
     const turn = { ...machine, BootID: status.BootID, Staying: effects.staying, Groups: effects.groups };
-    await run.save((tx, stamp) => ({
-      Turn: { ...turn, Phase: 'drain', Cordon: startDrain(tx, machine, stamp) },
-    }));
+    const moved = effects.groups.filter(({ Moves }) => Moves).map(groupName);
+    await run.save((tx, stamp) => {
+      updateOperation(tx, run.id, { Holds });
+      return {
+        Turn: { ...turn, Phase: 'drain', Cordon: startDrain(tx, machine, stamp) },
+        Moved: [...new Set([...(run.stored().Data.Moved ?? []), ...moved])],
+      };
+    });
     return '';
   });
 }
@@ -147,23 +164,41 @@ const startTimes = (state: StateReader, allocId: string): string =>
 async function drain(run: RebootRun, turn: Turn): Promise<void> {
   const { context, signal } = run;
   if (turn.NodeID) await run.log(`Draining ${turn.Name}`);
-  await untilClear(run, turn, async () => drainProblem(context.store.snapshot(), turn));
 
-  await awaitOtherOperations(run);
-  // The cluster may have changed during those waits.
-  await untilClear(run, turn, async () => {
-    const status = await machineStatus(context, turn, signal);
-    return (
-      obstacleOf(run.args, await assessReboot(context, status, signal)) ||
-      drainProblem(context.store.snapshot(), turn)
-    );
-  });
+  // A release of a project that needs this node goes first. It may be the fix that the drain waits for.
+  let release: OperationRow | undefined;
+  const until = (check: () => Promise<string>): Promise<void> =>
+    untilClear(run, turn, async () => {
+      release ??= operationOn(context.store.snapshot(), boundProjects(turn.Groups));
+      return release ? '' : await check();
+    });
+  await until(async () => drainProblem(context.store.snapshot(), turn));
+
+  // The cluster may have changed during the drain.
+  const otherOperation = watchOtherOperations(run);
+  await until(
+    async () =>
+      otherOperation() ||
+      obstacleOf(run.args, await assessReboot(context, await machineStatus(context, turn, signal), signal)) ||
+      drainProblem(context.store.snapshot(), turn),
+  );
+  if (release) return await giveWay(run, turn, release);
 
   requireStarter(run);
   const RoutesIndex = context.ingressNodes.get(turn.NodeID)?.routesIndex ?? 0;
   await run.save((tx) => {
     const Starts = Object.fromEntries(turn.Staying.map((id) => [id, startTimes(tx, id)]));
     return { Turn: { ...turn, Phase: 'reboot', Starts, RoutesIndex } };
+  });
+}
+
+/** Ends a turn before its reboot. The machine gets another. */
+async function giveWay(run: RebootRun, turn: Turn, other: OperationRow): Promise<void> {
+  await run.log(`${turn.Name} takes tasks again until ${mention(other, '')} has ended`);
+  await run.save((tx, stamp) => {
+    restoreNode(tx, turn, stamp);
+    updateOperation(tx, run.id, { Holds: [] });
+    return { Turn: null };
   });
 }
 
@@ -205,6 +240,7 @@ async function reboot(run: RebootRun, turn: Turn): Promise<void> {
 
   await run.save((tx, stamp) => {
     restoreNode(tx, turn, stamp);
+    updateOperation(tx, run.id, { Holds: [] });
     return { Turn: { ...turn, Phase: 'recover' }, Rebooted: [...(run.stored().Data.Rebooted ?? []), ID] };
   });
 }
@@ -253,21 +289,24 @@ async function recover(run: RebootRun, turn: Turn): Promise<void> {
   if (turn.RoutesIndex && !isLast)
     await run.waitFor(`load balancers to notice ${turn.Name}`, context.clock.sleep(balancerDelayMs, signal));
   await run.log(`${turn.Name} is back`);
-  const moved = turn.Groups.filter(({ Moves }) => Moves).map(groupName);
-  await run.save(() => ({ Turn: null, Moved: [...new Set([...(run.stored().Data.Moved ?? []), ...moved])] }));
+  await run.save(() => ({ Turn: null }));
 }
 
 /** Names a group that serves with fewer instances than before the turn, unless its job now wants fewer. */
-function servingProblem(state: StateReader, { Starts = {} }: Turn, groups: readonly ServingGroup[]): string {
+function servingProblem(
+  state: StateReader,
+  { NodeID, Starts = {} }: Turn,
+  groups: readonly ServingGroup[],
+): string {
   for (const each of groups) {
     const job = state.job(each.Namespace, each.JobID);
     const group = findTaskGroup(job, each.TaskGroup);
     if (!job || job.Stop || !group) continue;
-    const wanted = job.Type === 'system' ? each.Serving : Math.min(each.Serving, group.Count);
+    const wanted = job.Type === 'system' ? 1 : Math.min(each.Serving, group.Count);
     const serving = servingAllocs(state, each).filter(({ ID }) => Starts[ID] !== startTimes(state, ID));
-    // A new instance counts once it has passed its `min_healthy_time`.
-    const { length } = serving.filter(
-      (alloc) => job.Type === 'system' || reportedHealth(alloc) !== undefined,
+    // A system job counts on this node alone. A service's new instance counts once it has passed its `min_healthy_time`.
+    const { length } = serving.filter((alloc) =>
+      job.Type === 'system' ? alloc.NodeID === NodeID : reportedHealth(alloc) !== undefined,
     );
     if (length < wanted) return `${length} of ${wanted} instances of ${groupName(each)} are healthy`;
   }

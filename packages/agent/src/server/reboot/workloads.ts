@@ -3,7 +3,7 @@
 
 import type { Allocation, Node, TaskGroup } from '@serai/api';
 import { type SlicedWork, seededRandom } from '#base';
-import { findTaskGroup, isTerminal, runsOnce, servingLevel, servingLevelOf } from '#model';
+import { findTaskGroup, isTerminal, runsOnce, servingLevel, servingLevelOf, withDependencies } from '#model';
 import { simulateMoves } from '#scheduler';
 import type { StateReader } from '#state';
 import { drainObstacles, hasReplica } from '../drain/drain-plan.ts';
@@ -80,14 +80,26 @@ export function* planWorkloads(
     plan.groups.push({ Namespace, JobID, TaskGroup, Moves, Serving: serving.length });
 
     const isOnlyHere = staying.length === allocs.length && !servesElsewhere;
-    if (isOnlyHere) plan.outages.set(name, whyTied(group) ?? 'no other machine can run it');
+    const announce = (why: string) => plan.outages.set(name, why + dependentsNote(state, first));
+    if (isOnlyHere) announce(whyTied(group) ?? 'no other machine can run it');
     else if (!servesElsewhere && isInterruptedByDrain(state, first))
-      plan.outages.set(name, 'its only instance stops before it starts on another machine');
+      announce('its only instance stops before it starts on another machine');
     // A group that no other node runs or can run has nothing to wait for.
     const isSpread = !isOnlyHere || (allocs.length < group.Count && hasOtherNodes);
     if (isSpread && allocs.some(({ ID }) => obstacles.get(ID))) plan.blocking.push(name);
   }
   return plan;
+}
+
+/** Names the services that declare a dependency on a group, directly or not, as a sentence to append. */
+function dependentsNote(state: StateReader, { Namespace, JobID, TaskGroup }: GroupRef): string {
+  const job = state.job(Namespace, JobID);
+  const names = job?.TaskGroups?.filter(
+    (each) => each.Name !== TaskGroup && each.Count > 0 && !runsOnce(each),
+  )
+    .map(({ Name }) => Name)
+    .filter((name) => withDependencies(job, [name]).has(TaskGroup));
+  return names?.length ? `. These depend on it: ${names.join(', ')}` : '';
 }
 
 /** Returns the IDs of the service instances that fit on another node. A group that serves nothing would stall the drain. */

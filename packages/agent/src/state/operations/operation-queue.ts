@@ -65,8 +65,10 @@ export const volumeBlockerOf = (state: StateReader, row: OperationRow): Operatio
 /** Returns the operation that a queued one must wait for. */
 export function blockerOf(state: StateReader, row: OperationRow): OperationRow | undefined {
   if (row.Status !== 'queued') return undefined;
+  const open = openOperations(state);
   return (
-    openOperations(state).find((other) => other.Sequence < row.Sequence && sharesLock(row, other)) ??
+    open.find((other) => other.Sequence < row.Sequence && sharesLock(row, other)) ??
+    open.find(({ Holds }) => Holds?.some((lock) => row.Locks.includes(lock))) ??
     volumeBlockerOf(state, row)
   );
 }

@@ -19,6 +19,8 @@ export interface OperationRow<Args = unknown, Data = unknown>
   readonly Data: Partial<Data> & Pick<Operation, 'Cause'>;
   /** The objects on which it takes turns with others. */
   readonly Locks: readonly string[];
+  /** Further objects on which no operation may begin for now, whenever it was queued. */
+  readonly Holds?: readonly string[];
   /** The names of the volumes that a project's operation needs in place. It takes turns with those that take one. */
   readonly UsesVolumes?: readonly string[];
   /** The names of the volumes that it moves or restores. */

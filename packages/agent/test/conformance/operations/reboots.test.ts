@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import * as api from '@serai/api';
 import { must, runToCompletion } from '#base';
 import { ingressNodeAttribute } from '#state';
+import { mockJob, mockSystemJob, mockTask, mockTaskGroup } from '#testing';
 import { cleanUpDeadServers } from '../../../src/server/cluster/dead-servers.ts';
 import type { RebootData } from '../../../src/server/reboot/turn.ts';
 import { planWorkloads } from '../../../src/server/reboot/workloads.ts';
@@ -176,6 +177,56 @@ test('a drained ingress is no spare, also if it is drained during the turn', asy
     /the ingress will be down/,
   );
 });
+
+test("a system job's loss of another node does not fail the reboot", async (t) => {
+  const scene = await rebootScene(t);
+  const other = await scene.cluster.addNode();
+  await scene.cluster.run(mockSystemJob(), { AuthToken: scene.token });
+  const id = await scene.start({ Machines: ['node-1'] });
+  await untilFirstReboot(scene);
+  other.goSilent();
+  assert.equal((await scene.end(id)).Error, '');
+});
+
+/** Runs a project whose `db` is bound to a node's volume, and returns that node's agent. */
+async function runShop({ cluster, token, agents }: Scene) {
+  const Volumes = { data: api.make(api.VolumeRequest, { Name: 'data', Type: 'host', Source: 'data' }) };
+  const Constraints = [{ LTarget: '${node.unique.name}', Operand: '=', RTarget: 'node-1' }];
+  const TaskGroups = [
+    mockTaskGroup({ Name: 'db', Count: 1, Volumes, Constraints, Tasks: [mockTask({ Name: 'db' })] }),
+    mockTaskGroup({ Name: 'app', Count: 2, DependsOn: [{ Name: 'db', Condition: 'started' }] }),
+  ];
+  await cluster.run(
+    mockJob({
+      ID: 'shop',
+      TaskGroups,
+      Meta: { compose_project: 'shop', compose_layout: 'group-per-service' },
+    }),
+    { AuthToken: token },
+  );
+  return agents[1];
+}
+
+for (const phase of ['drain', 'reboot'])
+  test(`a project's command takes turns with the ${phase} of a node that it needs`, async (t) => {
+    const scene = await rebootScene(t);
+    const { node } = await runShop(scene);
+    const { Operation: reboot, Warnings } = await scene.request({ Machines: [node.id] });
+    assert.match(String(Warnings), /shop.db will be down, .*These depend on it: app/);
+
+    const id = reboot?.ID ?? '';
+    await scene.cluster.until(() => (scene.row(id).Data as RebootData).Turn?.Phase === phase, 60_000, 100);
+    const { Operation } = await scene.call(api.Project_Control, {
+      JobID: 'shop',
+      Action: 'restart',
+      Services: ['db'],
+    });
+    assert.equal(Operation?.WaitingFor, 'a machine to reboot');
+    assert.equal((await scene.end(Operation.ID)).Error, '');
+    assert.equal(scene.agents[1].boots, phase === 'drain' ? 0 : 1);
+    assert.equal((await scene.end(id)).Error, '');
+    assert.deepEqual(scene.rebooted, ['node-1']);
+  });
 
 test('a canceled reboot waits for the machine that is away', async (t) => {
   const scene = await rebootScene(t);

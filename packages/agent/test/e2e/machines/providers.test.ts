@@ -248,6 +248,12 @@ test('a cluster moves to its public addresses for an outside machine, which reac
     assert.match(await shellOn(outside.machine, visit), /hello/);
     assert.doesNotMatch(await attention(), /cannot reach service/);
   });
+
+  // The provider has taken the address of a stopped server away.
+  await m3.ok(['down']);
+  const file = join(m3.data, 'serai.hcl');
+  writeFileSync(file, readFileSync(file, 'utf8').replaceAll(m3.address, '240.0.0.99'));
+  assert.match(await m3.ok(['up', '-force', `-advertise=${m3.address}`]), /The cluster uses the address/);
 });
 
 test('servers of 0.4.0 and of this release join each other, and an upgrade keeps the address', {

@@ -21,7 +21,7 @@ function some(names: readonly string[]): string {
 export function taskAddressIssues(
   state: StateReader,
   probes: TaskAddressProbes,
-  routes: readonly Pick<IngressRoute, 'Namespace' | 'JobID'>[],
+  routes: readonly Pick<IngressRoute, 'Namespace' | 'JobID' | 'Service'>[],
 ): Issue[] {
   const isReady = (id: string): boolean => state.node(id)?.Status === 'ready';
   const cutOff = [...probes].flatMap(([id, { missedBy, sinceMs, atMs }]) => {
@@ -35,9 +35,10 @@ export function taskAddressIssues(
       if (!all[0]) return [];
       const { Namespace: namespace, JobID: id, sinceMs } = all[0];
       const from = all.flatMap((each) => each.from);
-      const failsVisitors =
-        routes.some(({ Namespace, JobID }) => Namespace === namespace && JobID === id) &&
-        activeIngressNodes(state).some(({ ID }) => from.includes(ID));
+      const published = routes.filter(({ Namespace, JobID }) => Namespace === namespace && JobID === id);
+      const failsVisitors = all
+        .filter(({ ServiceName }) => published.some(({ Service }) => Service === ServiceName))
+        .some((each) => activeIngressNodes(state).some(({ ID }) => each.from.includes(ID)));
       return {
         kind: 'service-address-unreachable',
         object: 'job',

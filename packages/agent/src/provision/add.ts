@@ -243,5 +243,16 @@ async function carryOut(
       needsNode && !recordsOf(members, agent).node ? 'its node has not registered' : undefined,
   });
   session.report(`ready, with Serai ${member.facts.agent?.runningVersion}`, host);
+  if (needsNode) await warnWithoutContainers(session, cluster, member);
   return member;
+}
+
+async function warnWithoutContainers(
+  session: Session,
+  cluster: Cluster,
+  { host, facts }: Machine,
+): Promise<void> {
+  const drivers = recordsOf(await patiently(session, () => cluster.members()), facts.agent).node?.Drivers;
+  if (drivers?.['docker']?.Healthy || drivers?.['podman']?.Healthy) return;
+  session.report(`WARNING: it cannot run containers yet: ${drivers?.['docker']?.HealthDescription}`, host);
 }

@@ -13,10 +13,11 @@ export const buildFile = '/usr/lib/serai/dist/build.json';
 /** Exists from the start of a machine's upgrade until it has passed its checks. It lists a `Baseline`'s words. */
 export const baselineFile = `${packageCache}/before-upgrade`;
 
-/** What a machine ran before its upgrade, and which task drivers were healthy. */
+/** What a machine ran before its upgrade, and what worked on it. */
 export interface Baseline {
   readonly version: string;
-  readonly drivers: readonly string[];
+  /** The names of task drivers, and `ingress`. */
+  readonly parts: readonly string[];
 }
 
 /** Prints one `name=value` line for each fact. */
@@ -105,7 +106,7 @@ export function parseFacts(output: string): HostFacts {
   const fact = (name: string): string =>
     (lines.find((line) => line.startsWith(`${name}=`)) ?? '').slice(name.length + 1).trim();
   const [state = '', version = ''] = fact('package').split(' ');
-  const [earlier, ...drivers] = fact('baseline').split(' ');
+  const [earlier, ...parts] = fact('baseline').split(' ');
 
   return {
     hostname: fact('hostname'),
@@ -122,7 +123,7 @@ export function parseFacts(output: string): HostFacts {
     listeningPorts: fact('ports').split(' ').map(Number),
     version: state === 'config-files' ? '' : version,
     checksum: state === 'installed' ? fact('checksum') : '',
-    baseline: earlier ? { version: earlier, drivers } : undefined,
+    baseline: earlier ? { version: earlier, parts } : undefined,
     agent: agentOf(fact),
   };
 }
@@ -174,14 +175,17 @@ function statusOf(text: string, pid: number): Static<typeof StatusFile> | undefi
 
 /** Minimum free space in bytes for installing the package, with its cached copies and Docker. */
 const minFreeBytes = 1_200_000_000;
+/** Minimum free space in bytes on a machine that has a package of Serai already. */
+const minUpgradeFreeBytes = 500_000_000;
 
 /** Returns why the package can't be installed on a host. */
-export function installProblems({ arch, hasSystemd, freeBytes }: HostFacts): string[] {
+export function installProblems({ arch, hasSystemd, freeBytes, version }: HostFacts): string[] {
   if (arch === '') return ['it is not a Debian or Ubuntu system: install Serai there by hand'];
+  const neededBytes = version === '' ? minFreeBytes : minUpgradeFreeBytes;
   return [
     !['amd64', 'arm64'].includes(arch) && `its architecture is ${arch}, but Serai needs amd64 or arm64`,
     !hasSystemd && 'it does not run systemd: install Serai there by hand',
-    freeBytes < minFreeBytes &&
-      `/usr and /var need ${minFreeBytes / 1e6} MB of free space, but have ${Math.floor(freeBytes / 1e6)} MB`,
+    freeBytes < neededBytes &&
+      `/usr and /var need ${neededBytes / 1e6} MB of free space, but have ${Math.floor(freeBytes / 1e6)} MB`,
   ].filter((problem) => problem !== false);
 }

@@ -29,6 +29,12 @@ patient_apt() {
 dpkg --force-confold --configure -a || true
 patient_apt update -qq || true`;
 
+/** Defines a command that succeeds if a package file's build is installed. apt also fails for other, broken packages. */
+const defineHasBuild = `has_build() {
+  [ "$(dpkg-query -W -f '\${db:Status-Status}' serai)" = installed ] &&
+    dpkg-deb --fsys-tarfile "$1" | tar -xO .${buildFile} | cmp -s - ${buildFile}
+} 2>/dev/null`;
+
 /** Whether a machine has its package already. */
 export const isInstalled = ({ facts, package: { checksum } }: Installation): boolean =>
   facts.checksum === checksum;
@@ -59,17 +65,22 @@ mv $$.part ${staged}`,
 export async function install(session: Session, installation: Installation): Promise<void> {
   if (isInstalled(installation)) return;
   const { host, facts, package: wanted } = installation;
+  const staged = `./${wanted.checksum}.staged.deb`;
   // A package that has not passed its checks is not one to go back to.
-  const keepPrevious = facts.checksum === '' ? 'rm -f previous.deb' : 'ln -f installed.deb previous.deb';
+  const keepPrevious =
+    facts.checksum === ''
+      ? 'has_build previous.deb || rm -f previous.deb'
+      : 'ln -f installed.deb previous.deb';
 
   session.report(`installing Serai ${wanted.version}`, host);
   await runDetached(
     host,
     `${prepareApt}
+${defineHasBuild}
 cd ${packageCache}
 ${facts.baseline ? '' : keepPrevious}
-${aptInstall} --reinstall --allow-downgrades -o APT::Sandbox::User=root ./${wanted.checksum}.staged.deb
-mv ${wanted.checksum}.staged.deb installed.deb
+${aptInstall} --reinstall --allow-downgrades -o APT::Sandbox::User=root ${staged} || has_build ${staged}
+mv ${staged} installed.deb
 echo ${wanted.checksum} >installed.sha256
 cp ${buildFile} installed.json`,
   );
@@ -79,5 +90,8 @@ cp ${buildFile} installed.json`,
 export async function installDocker(session: Session, { host, facts }: Installation): Promise<void> {
   if (facts.hasContainerEngine) return;
   session.report('installing Docker', host);
-  await runDetached(host, `${prepareApt}\n${aptInstall} docker.io\nsystemctl enable --now docker`);
+  await runDetached(
+    host,
+    `${prepareApt}\n${aptInstall} docker.io || command -v dockerd\nsystemctl enable --now docker`,
+  );
 }

@@ -85,9 +85,18 @@ test('an upgrade goes from failed servers over followers and the leader to clien
     server('follower'),
     server('failed', { Healthy: false }),
   ];
-  const members: Members = { servers, nodes: [], failureTolerance: 0 };
+  const members: Members = {
+    servers,
+    nodes: [{ ID: 'n', Name: 'n', Status: 'ready', Drivers: null }],
+    ingresses: [],
+    failureTolerance: 0,
+  };
   const ordered = inSafeOrder(
-    [machine('client', { node: 'n' }), ...servers.map(({ ID }) => machine(ID, { server: ID }))],
+    [
+      machine('down', { node: 'd' }),
+      machine('client', { node: 'n' }),
+      ...servers.map(({ ID }) => machine(ID, { server: ID })),
+    ],
     members,
   );
   const refused = (now: Members) =>
@@ -95,7 +104,7 @@ test('an upgrade goes from failed servers over followers and the leader to clien
 
   assert.deepEqual(
     ordered.map(({ host }) => host.name),
-    ['failed', 'follower', 'leader', 'client'],
+    ['failed', 'follower', 'leader', 'client', 'down'],
   );
   assert.deepEqual(refused(members), ['follower', 'leader']);
   assert.deepEqual(refused({ ...members, failureTolerance: 1 }), []);
@@ -108,9 +117,10 @@ test('an upgrade skips no release and does not go back', () => {
   assert.match(versionProblems('0.10.0', '0.9.0').join(), /newer/);
 });
 
-test('a driver that an upgrade broke also stops the next run, but one that was broken before does not', () => {
+test('a driver or ingress that an upgrade broke also stops the next run, but one that was broken before does not', () => {
   const members = (Healthy: boolean): Members => ({
     servers: [],
+    ingresses: [],
     failureTolerance: 0,
     nodes: [{ ID: 'n', Name: 'n', Status: 'ready', Drivers: { docker: { ...zero(DriverInfo), Healthy } } }],
   });
@@ -124,6 +134,7 @@ test('a driver that an upgrade broke also stops the next run, but one that was b
 
   assert.match(problem(members(true)), /docker driver/);
   assert.match(problem(members(false), '0.5.0 docker'), /docker driver/);
+  assert.match(problem({ ...members(false), ingresses: ['n'] }), /its ingress is no longer healthy/);
   assert.equal(problem(members(false)), '');
 });
 

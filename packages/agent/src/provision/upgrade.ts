@@ -74,11 +74,11 @@ export function versionProblems(from: string, to: string): string[] {
   return [`${from} to ${to} skips a release: first upgrade to ${major}.${minor + 1} with -package`];
 }
 
-/** Sorts machines: failed servers, whose restart costs nothing, then followers, the leader and clients. Pure. */
+/** Sorts machines: failed servers, whose restart costs nothing, then followers, the leader, clients and failed clients. Pure. */
 export function inSafeOrder<Item extends Machine>(machines: readonly Item[], members: Members): Item[] {
   const rank = ({ facts }: Machine): number => {
-    const { server } = recordsOf(members, facts.agent);
-    if (!server) return 3;
+    const { server, node } = recordsOf(members, facts.agent);
+    if (!server) return node?.Status === 'ready' ? 3 : 4;
     if (server.Leader) return 2;
     return server.Healthy ? 1 : 0;
   };
@@ -98,7 +98,7 @@ export function quorumProblems({ facts }: Machine, members: Members): string[] {
 /** Returns what worked before an agent's upgrade and does not work now. Pure. */
 export function regression(
   agent: AgentFacts,
-  { drivers }: Baseline,
+  { parts }: Baseline,
   before: Members,
   now: Members,
 ): string | undefined {
@@ -108,21 +108,22 @@ export function regression(
   if (now.failureTolerance < before.failureTolerance)
     return `the servers tolerate ${now.failureTolerance} failures instead of ${before.failureTolerance}`;
 
-  const broken = drivers.find((name) => !node?.Drivers?.[name]?.Healthy);
-  return (
-    broken && `its ${broken} driver is no longer healthy (if that is intended, delete ${baselineFile} there)`
+  const broken = parts.find((name) => !workingParts(now, agent).includes(name));
+  const part = broken === 'ingress' ? broken : `${broken} driver`;
+  return broken && `its ${part} is no longer healthy (if that is intended, delete ${baselineFile} there)`;
+}
+
+function workingParts(members: Members, agent: AgentFacts | undefined): string[] {
+  const { node } = recordsOf(members, agent);
+  const drivers = Object.entries(node?.Drivers ?? {}).flatMap(([name, { Healthy }]) =>
+    Healthy ? [name] : [],
   );
+  return node && members.ingresses.includes(node.ID) ? [...drivers, 'ingress'] : drivers;
 }
 
 /** Returns what a machine must match after its upgrade. A repeated run keeps the first one's, so that it accepts no damage. Pure. */
 export function baselineOf({ facts }: Machine, members: Members): Baseline {
-  const drivers = Object.entries(recordsOf(members, facts.agent).node?.Drivers ?? {});
-  return (
-    facts.baseline ?? {
-      version: facts.version,
-      drivers: drivers.filter(([, { Healthy }]) => Healthy).map(([name]) => name),
-    }
-  );
+  return facts.baseline ?? { version: facts.version, parts: workingParts(members, facts.agent) };
 }
 
 /** Carries out a plan, and calls `beforeEach` before each machine. @throws AppError at the first failure */
@@ -164,7 +165,7 @@ async function upgradeMachine(
 ): Promise<void> {
   const { host, package: wanted } = installation;
   const baseline = baselineOf(installation, before);
-  await host.run(`cat >${baselineFile}`, { input: [baseline.version, ...baseline.drivers].join(' ') });
+  await host.run(`cat >${baselineFile}`, { input: [baseline.version, ...baseline.parts].join(' ') });
   await install(session, installation);
 
   const isStopped = installation.facts.agent?.isStopped;
@@ -208,6 +209,6 @@ async function advice(
   return [
     `The upgrade has stopped${names && ` before ${names}`}. Fix the cause and run this command again.`,
     `To go back instead, ${isKept ? '' : 'copy the earlier package there and '}run this as root on ${host.name}, and then on any machine that was upgraded before it:`,
-    `  apt-get install -y --reinstall --allow-downgrades ${file} && systemctl restart serai`,
+    `  apt-get install -y --reinstall --allow-downgrades ${file}; systemctl restart serai`,
   ];
 }

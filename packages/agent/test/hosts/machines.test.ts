@@ -17,6 +17,11 @@ printf '%s\\n' 'Package: docker-ce' 'Version: 1' 'Architecture: all' 'Conflicts:
 dpkg-deb -b ce; dpkg -i ce.deb
 echo 'APT::Install-Recommends "0";' >/etc/apt/apt.conf.d/small`;
 
+/** Makes every later installation with apt exit with an error. */
+const installBrokenPackage = `mkdir -p bad/DEBIAN; printf '#!/bin/sh\\nexit 1' | install /dev/stdin bad/DEBIAN/postinst
+printf '%s\\n' 'Package: bad' 'Version: 1' 'Architecture: all' >bad/DEBIAN/control
+dpkg-deb -b bad; ! dpkg -i bad.deb`;
+
 describe('machines over SSH', { skip: skipWithoutMachines() || withoutShipped }, () => {
   let site: SshSite;
   let m1: Container;
@@ -77,7 +82,7 @@ describe('machines over SSH', { skip: skipWithoutMachines() || withoutShipped },
     await site.killAt('m2: installing Serai', add());
     await site.killAt('m2: joining', add());
     assert.match(await site.run(`serai machine add -server ${options} m3`, 1), /created a cluster on m1/);
-    await site.run(add());
+    assert.match(await site.run(add()), /m3: WARNING: it cannot run containers/);
 
     assert.match(await site.run('serai operator autopilot health'), /FailureTolerance\W+1/);
     assert.equal((await site.run('serai node status')).match(/ ready/g)?.length, 3);
@@ -109,6 +114,7 @@ describe('machines over SSH', { skip: skipWithoutMachines() || withoutShipped },
       'mkdir -p /var/lib/serai/serai.hcl.d; echo "colour = 1" >/var/lib/serai/serai.hcl.d/typo.hcl',
     );
     await second.ok("printf '#!/bin/sh\\nexit 101' | install /dev/stdin /usr/sbin/policy-rc.d");
+    await second.ok(installBrokenPackage);
     const agents = { second: await agentOf(second), m3: await agentOf(m3) };
 
     const failed = await site.run(`serai machine upgrade ${options}`, 1);

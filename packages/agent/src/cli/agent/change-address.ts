@@ -90,7 +90,7 @@ export async function changeAddress(
     if (Obstacles?.length) throw new AppError('unavailable', Obstacles.join('; '));
   } catch (error) {
     const { code, message } = AppError.from(error);
-    if (isForced || !isNew || after === before || context.signal.aborted)
+    if (isForced || !isNew || after === before)
       throw new AppError(
         code,
         `serai.hcl has the address ${host}, but the cluster has not confirmed it: ${message}\nTo use another, run "serai up -force -advertise=ADDRESS".`,

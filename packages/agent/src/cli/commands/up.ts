@@ -51,6 +51,7 @@ import { readContextIfValid } from '../context/saved-context.ts';
 import type { Flags } from '../flags.ts';
 import { newGossipKey } from '../gossip-key.ts';
 import { confirmNewLoss, guardFlags } from '../guard.ts';
+import { withHangupAsInterrupt } from '../hangup.ts';
 import { fetchNodeCapabilitiesText } from '../sections/node-capabilities.ts';
 
 /** The `serai up` command. */
@@ -195,11 +196,10 @@ async function applyAddress(
     throw new UsageError('to change the address of an existing agent, omit -foreground and -systemd');
   }
   await confirmNewLoss(context, renamedRegionLines(agent, layout), flags.bool('yes'));
-  await changeAddress(context, layout, {
-    host,
-    isForced: flags.bool('force'),
-    isConfirmed: flags.bool('yes'),
-  });
+  const change = { host, isForced: flags.bool('force'), isConfirmed: flags.bool('yes') };
+  await withHangupAsInterrupt(context.signal, (signal) =>
+    changeAddress({ ...context, signal }, layout, change),
+  );
 }
 
 async function start(

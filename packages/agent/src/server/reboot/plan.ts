@@ -35,8 +35,14 @@ export async function planReboot(
   const selected = await machineStatuses(context, selectMachines(context, request), signal);
   const down = selected.filter(({ State }) => request.All && State === 'down');
   // An agent that reports no boot ID has not said whether it needs a reboot.
-  const machines = selected
-    .filter((each) => !down.includes(each) && (!request.IfNeeded || each.PendingReboot || !each.BootID))
+  const wanted = selected.filter(
+    (each) => !down.includes(each) && (!request.IfNeeded || each.PendingReboot || !each.BootID),
+  );
+  // Agents that can't reboot their machines don't hold up those that can.
+  const hasAble = request.All && wanted.some(({ RebootObstacle }) => !RebootObstacle);
+  const unable = wanted.filter(({ RebootObstacle }) => hasAble && RebootObstacle);
+  const machines = wanted
+    .filter((each) => !unable.includes(each))
     .sort((a, b) => Number(a.Leader) - Number(b.Leader));
   if (machines.length > maxRebootedMachines)
     throw new AppError(
@@ -44,7 +50,9 @@ export async function planReboot(
       `one reboot covers at most ${maxRebootedMachines} machines: name some of them`,
     );
 
-  const warnings = down.map(({ Name }) => `${Name} is down, and is left out`);
+  const warnings = [...down, ...unable].map(
+    ({ Name, RebootObstacle }) => `${Name} is left out, because ${RebootObstacle}`,
+  );
   const outages = new Set<string>();
   const obstacles: string[] = [];
   for (const machine of machines) {

@@ -64,7 +64,9 @@ test('a broken service, an ineligible node and one that is down stay as they are
   await call(api.Node_UpdateEligibility, { NodeID: agents[0].node.id, Eligibility: 'ineligible' });
 
   await assert.rejects(scene.request({ Machines: ['node-3'] }), /node-3 can't be rebooted: it is down/);
-  assert.ok((await scene.request({ DryRun: true })).Warnings?.includes('node-3 is down, and is left out'));
+  assert.ok(
+    (await scene.request({ DryRun: true })).Warnings?.includes('node-3 is left out, because it is down'),
+  );
   assert.equal((await scene.end(await scene.start())).Error, '');
   assert.deepEqual(scene.rebooted, all);
   assert.deepEqual(scene.eligibility(), ['ineligible', 'eligible', 'eligible']);
@@ -88,9 +90,14 @@ test('nothing starts while a machine, a service or an upgrade is in the way', as
   await assert.rejects(request({ All: false }), /either Machines or All/);
   await assert.rejects(request({ Machines: ['typo'] }), /no machine matches "typo"/);
   agents[2].facts = { BootID: '' };
+  assert.match(
+    String((await request({ IfNeeded: true, DryRun: true })).Warnings),
+    /node-2 is left out, because its agent is older/,
+  );
+  agents[1].facts = {};
   await assert.rejects(request({ IfNeeded: true }), /node-2 can't be rebooted: its agent is older/);
   agents[2].facts = { RebootObstacle: 'not root' };
-  await assert.rejects(request(), /node-2 can't be rebooted: not root/);
+  await assert.rejects(request({ Machines: ['node-1', 'node-2'] }), /node-2 can't be rebooted: not root/);
   agents[2].facts = {};
 
   const failing = must(cluster.live('web')[0], 'instance');

@@ -17,7 +17,7 @@ import { readSavedHosts } from '../../context/saved-hosts.ts';
 import { formatTime, shortId } from '../../output/format.ts';
 import type { HeldLock } from '../../run-locked.ts';
 import { holdVariableLock } from '../var/lock.ts';
-import { clientFor, clusterAt, isConnected } from './cluster.ts';
+import { clientFor, clusterAt, ignoreUnknownRoute, isConnected } from './cluster.ts';
 import { loginFlags, rememberMachines, requireContextDirectory, withMachines } from './logins.ts';
 
 /** Time in milliseconds after which the lock of a command that was killed expires. */
@@ -68,17 +68,11 @@ failure, and says how to go back. After a failure or an interruption, run the sa
     return await withMachines(context, flags, { destinations, optional }, async (session, machines) => {
       const plan = await planUpgrade(session, machines, await cluster.members());
       session.report('Plan');
-      for (const {
-        host,
-        package: { path },
-      } of plan.done)
-        session.report(`has ${path} already`, host);
-      for (const {
-        host,
-        facts,
-        package: { path },
-      } of plan.pending)
-        session.report(`upgrade from ${facts.version} to ${path}`, host);
+      for (const each of plan.done) session.report(`has ${each.package.path} already`, each.host);
+      for (const each of plan.pending)
+        session.report(`upgrade from ${each.facts.version} to ${each.package.path}`, each.host);
+      if (plan.pending.some(({ facts }) => facts.checksum === '' && !facts.baseline))
+        ui.warn('==> The present package was installed by hand. Keep its file, which you need to go back.');
       if (servers.length < 3 && plan.pending.some(({ facts }) => facts.agent?.serverId))
         ui.warn('==> With fewer than three servers, the API pauses while one restarts. Tasks keep running.');
 
@@ -107,11 +101,7 @@ failure, and says how to go back. After a failure or an interruption, run the sa
 async function refuseDuringReboot(context: CommandContext, flags: UpgradeFlags): Promise<void> {
   const operations = await clientFor(context, flags)
     .value(routes.operation.list, { options: { namespace: '*' } })
-    .catch((error: unknown) => {
-      // Servers before 0.5.0 have no operations.
-      if (error instanceof ApiError && error.status === 404) return [];
-      throw error;
-    });
+    .catch(ignoreUnknownRoute);
   const reboot = operations?.find((each) => each.Kind === machineRebootKind && isOperationOpen(each));
   if (reboot)
     throw new AppError(

@@ -46,23 +46,26 @@ async function boot(
   const servers = await Promise.all([1, 2, 3].map((number) => site.addServer(number)));
   // The host's kernel may lack WireGuard.
   for (const server of servers)
-    await server.ok('echo 10.0.0.50 ca.test >>/etc/hosts; apt-get update; apt-get install -y wireguard-go');
+    await server.ok(`echo 10.0.0.50 ca.test >>/etc/hosts; echo nameserver 10.0.0.50 >/etc/resolv.conf
+      apt-get update; apt-get install -y wireguard-go`);
   return { machines, site, servers };
 }
 
-/** Gives the servers the images that they would pull, and follows the tutorial until the shop serves. */
+/** Follows the tutorial until the shop serves. A failure shows the agents' logs. */
 async function deployShop(
   machines: TutorialMachines,
   servers: Container[],
   adapt = (command: string) => command,
 ) {
-  for (const server of servers)
-    await server.ok(
-      'docker load; docker create postgres:17; docker create redis:7',
-      readFileSync(join(machines.visitor.home, 'images.tar')),
+  try {
+    for (const step of sections('Deploy the app', 'Set up backups'))
+      await machines.follow({ ...step, command: adapt(step.command) });
+  } catch (error) {
+    const logs = await Promise.all(
+      servers.map((server) => server.ok('tail -n 50 /var/lib/serai/log/serai.log')),
     );
-  for (const step of sections('Deploy the app', 'Set up backups'))
-    await machines.follow({ ...step, command: adapt(step.command) });
+    assert.fail([error, ...logs].join('\n'));
+  }
 }
 
 test(

@@ -106,6 +106,7 @@ export * from './project/shared-data.ts';
 export * from './project/spans.ts';
 export * from './project/stops.ts';
 export * from './pushed-images.ts';
+export { canSpareServer } from './quorum.ts';
 export * from './quota.ts';
 export * from './readiness.ts';
 export { unqualifiedVolumeName, withCreatedVolumes } from './release/created-volumes.ts';

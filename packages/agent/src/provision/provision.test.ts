@@ -107,7 +107,7 @@ test('an upgrade goes from failed servers over followers and the leader to clien
     ['failed', 'follower', 'leader', 'client', 'down'],
   );
   assert.deepEqual(refused(members), ['follower', 'leader']);
-  assert.deepEqual(refused({ ...members, failureTolerance: 1 }), []);
+  assert.deepEqual(refused({ ...members, servers: [...servers, server('fourth'), server('fifth')] }), []);
   assert.deepEqual(refused({ ...members, servers: servers.slice(0, 1) }), []);
 });
 

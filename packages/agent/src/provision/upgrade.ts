@@ -2,6 +2,7 @@
 // Upgrades machines one at a time. Tasks keep running and versions may be mixed, so an interruption leaves nothing to undo.
 
 import { AppError, compareDottedVersions, shellQuote } from '#base';
+import { canSpareServer } from '#model';
 import type { Cluster, Machine, Members, Session } from './dependencies.ts';
 import { runDetached } from './detached.ts';
 import { type AgentFacts, type Baseline, baselineFile, installProblems } from './facts.ts';
@@ -85,11 +86,11 @@ export function inSafeOrder<Item extends Machine>(machines: readonly Item[], mem
   return machines.toSorted((a, b) => rank(a) - rank(b));
 }
 
-/** One or two servers can't restart without a pause. With more, no restart may cost the quorum. Pure. */
+/** Returns why a machine's agent must not restart now. Pure. */
 export function quorumProblems({ facts }: Machine, members: Members): string[] {
   const { server } = recordsOf(members, facts.agent);
   const failed = members.servers.filter(({ Healthy }) => !Healthy).map(({ Name }) => Name);
-  if (!server?.Healthy || members.failureTolerance > 0 || failed.length === 0) return [];
+  if (!server?.Healthy || canSpareServer(members.servers, server.ID)) return [];
   return [
     `its restart would leave the servers without a quorum: first repair ${failed.join(', ')}, or run "serai node remove"`,
   ];

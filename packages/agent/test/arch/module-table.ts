@@ -103,7 +103,7 @@ export const layers: Readonly<Record<string, Imports>> = {
     membership: ['base', 'config', 'state', 'engine', 'pki', 'gossip', 'rpc', 'server', '@serai/api'],
     bootstrap: ['base', 'config', 'pki', '@serai/api'],
     debug: ['base', '@serai/api'],
-    provision: ['base', 'config', '@serai/api'],
+    provision: ['base', 'model', 'config', '@serai/api'],
     restart: ['base', 'model', '@serai/api'],
     compose: ['base', 'model', 'jobspec', 'images', 'drivers', 'ingress', 'network', '@serai/api'],
     migrate: [

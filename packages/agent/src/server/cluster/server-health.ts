@@ -1,13 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Server health in the form of Nomad's autopilot.
 
-import {
-  make,
-  type OperatorHealthReply,
-  parseDuration,
-  type ServerHealth,
-  Status_RaftStats,
-} from '@serai/api';
+import { make, type OperatorHealthReply, parseDuration, ServerHealth, Status_RaftStats } from '@serai/api';
 import { AppError } from '#base';
 import type { ClusterContext } from './context.ts';
 import { raftStats } from './self.ts';
@@ -22,7 +16,7 @@ type Stats = Awaited<ReturnType<typeof raftStats>>;
 /** Queries every server of the region and returns their health and the failure tolerance. */
 export async function serverHealth(context: Context, signal: AbortSignal): Promise<OperatorHealthReply> {
   const config = context.store.snapshot().autopilotConfig();
-  const Servers = await Promise.all(
+  const known = await Promise.all(
     serverEntries(context).map(async (entry): Promise<ServerHealth> => {
       const stats = await statsOf(context, entry, signal);
       const lastContact = parseDuration(stats?.LastContact ?? '') ?? 0;
@@ -54,6 +48,7 @@ export async function serverHealth(context: Context, signal: AbortSignal): Promi
       };
     }),
   );
+  const Servers = [...known, ...forgottenServers(context, known)];
   const well = Servers.filter(({ Healthy }) => Healthy).length;
   const needed = Math.floor(Servers.length / 2) + 1;
   return {
@@ -61,6 +56,19 @@ export async function serverHealth(context: Context, signal: AbortSignal): Promi
     FailureTolerance: Math.max(0, well - needed),
     Servers,
   };
+}
+
+/** Gossip forgets a server that has been away for long, but it still counts toward the quorum. */
+function forgottenServers(
+  { serverReports, servers }: Context,
+  known: readonly ServerHealth[],
+): ServerHealth[] {
+  const inGossip = [...known.map(({ ID }) => ID), ...servers.left.map(({ id }) => id)];
+  return serverReports.all.flatMap(({ id, name, downSinceMs }) => {
+    if (downSinceMs === undefined || inGossip.includes(id)) return [];
+    const StableSince = new Date(downSinceMs).toISOString();
+    return make(ServerHealth, { ID: id, Name: name, SerfStatus: 'failed', Voter: true, StableSince });
+  });
 }
 
 /** Publishes the servers' health and the failure tolerance as Nomad's autopilot gauges. */

@@ -3,6 +3,7 @@
 
 import type { Machine_Reboot, MachineStatus } from '@serai/api';
 import { AppError, runCooperatively } from '#base';
+import { canSpareServer } from '#model';
 import { serverHealth } from '../cluster/server-health.ts';
 import type { Args } from '../core/endpoint.ts';
 import type { MachineRef } from '../core/reboot-turn.ts';
@@ -125,7 +126,7 @@ export async function assessReboot(
   return { ...workloads, obstacle: machine.RebootObstacle || quorum || draining || needed };
 }
 
-/** Returns why the servers can't spare a machine, or ''. One or two healthy servers accept the loss of their quorum. */
+/** Returns why the servers can't spare a machine, or ''. */
 async function quorumObstacle(
   context: RebootContext,
   { ServerID }: MachineRef,
@@ -133,12 +134,6 @@ async function quorumObstacle(
 ): Promise<string> {
   if (!ServerID) return '';
   const servers = (await serverHealth(context, signal)).Servers ?? [];
-  const healthyOthers = servers.filter(({ ID, Healthy }) => Healthy && ID !== ServerID).length;
-  // Gossip forgets a server that has been away for long, but it still counts toward the quorum.
-  const voters = await context.stateMembers?.list().catch(() => null);
-  if (voters === null) return 'etcd does not respond';
-
-  const total = Math.max(servers.length, voters?.length ?? 0);
-  if (healthyOthers > total / 2 || healthyOthers === total - 1) return '';
+  if (canSpareServer(servers, ServerID)) return '';
   return 'too few other servers are healthy to keep the quorum: see "serai operator autopilot health"';
 }

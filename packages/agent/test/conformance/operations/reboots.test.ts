@@ -116,8 +116,10 @@ test('nothing starts while a machine, a service or an upgrade is in the way', as
 });
 
 test('a server does not reboot if the others would lose their quorum', async (t) => {
-  const { cluster, request } = await rebootScene(t);
-  Object.assign(cluster.server.context, { stateMembers: { list: async () => [{}, {}, {}] } });
+  const { cluster, request, call } = await rebootScene(t);
+  const forgotten = { id: 'gone', name: 'gone', conditions: [], downSinceMs: 1 };
+  t.mock.getter(cluster.server.context.serverReports, 'all', () => [forgotten]);
+  assert.equal((await call(api.Operator_ServerHealth, {})).Healthy, false);
   await assert.rejects(request(), /a-server can't be rebooted: too few other servers are healthy/);
 });
 

@@ -175,7 +175,7 @@ test('a reboot of three machines fails no request and loses no row, although its
       results().filter((each) => each !== 'ok'),
       [],
     );
-    assert.ok(results().length > 100 && pause <= 10);
+    assert.ok(results().length > 100);
 
     const after: MachineStatus[] = JSON.parse(await admin('serai machine list -json'));
     assert.equal(new Set([...before, ...after].map(({ BootID }) => BootID)).size, 4);

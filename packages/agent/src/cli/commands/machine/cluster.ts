@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The requests of `machine add` and `machine upgrade` to a cluster, sent from here or through a server's own CLI.
 
-import { ApiClient, ApiError, type ApiTransport, routes } from '@serai/api';
+import { ApiClient, type ApiTransport, routes, unlessStatus } from '@serai/api';
 import { AppError, Secret, shellQuote } from '#base';
 import type { Cluster, Machine } from '#provision';
 import { deadline } from '#rpc';
@@ -38,12 +38,6 @@ export function isConnected({ env }: CommandContext, flags: Flags<ApiFlag>): boo
 export const clusterAt = (context: CommandContext, flags: Flags<ApiFlag>): Cluster =>
   clusterOf(context, clientFor(context, flags));
 
-/** Rethrows an error, unless the servers' release lacks the requested route. */
-export function ignoreUnknownRoute(error: unknown): undefined {
-  if (error instanceof ApiError && error.status === 404) return undefined;
-  throw error;
-}
-
 function clusterOf({ clock }: CommandContext, client: ApiClient): Cluster {
   const inTime = <T>(request: Promise<T>): Promise<T> => {
     const limit = deadline(clock, { timeoutMs: requestTimeoutMs }, 'request to the cluster');
@@ -54,7 +48,7 @@ function clusterOf({ clock }: CommandContext, client: ApiClient): Cluster {
     members: async () => {
       const { Servers, FailureTolerance } = await inTime(fetchServerHealth({ client }));
       const nodes = await inTime(client.value(routes.nodes.list, {}));
-      const ingress = await inTime(client.value(routes.ingress.status, {}).catch(ignoreUnknownRoute));
+      const ingress = await inTime(unlessStatus([404], client.value(routes.ingress.status, {})));
       const ingresses = ingress?.Nodes?.filter(({ Problem }) => Problem === '').map(({ ID }) => ID) ?? [];
       return { servers: Servers ?? [], nodes: nodes ?? [], ingresses, failureTolerance: FailureTolerance };
     },

@@ -19,7 +19,7 @@ or updated packages. It needs a token with node:read and agent:read.`,
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
     const { client } = connect(context, flags);
-    const machines = (await client.value(routes.machine.list, {}).catch(explainOlderAgent)) ?? [];
+    const machines = (await client.value(routes.machine.list, {}).catch(explainRefusal)) ?? [];
     if (await printData(context, flags, { value: machines, schema: schemaOf(routes.machine.list) })) return 0;
 
     const header = ['ID', 'Name', 'Roles', 'State', 'Version', 'Build', 'Pending Reboot'];
@@ -35,8 +35,10 @@ function rowOf(machine: MachineStatus): string[] {
   return [shortId(ID), Name, roles, State, Version, Commit.slice(0, 9), pending];
 }
 
-/** Rethrows the error of a request about machines, with an explanation if the agent lacks the route. */
-export function explainOlderAgent(error: unknown): never {
+/** Rethrows the error of a request about machines, as a sentence if the servers refuse it or lack the route. */
+export function explainRefusal(error: unknown): never {
+  if (error instanceof ApiError && [400, 409].includes(error.status))
+    throw new Error(error.text.trim(), { cause: error });
   if (!(error instanceof ApiError) || error.status !== 404) throw error;
   throw new Error('This command needs Serai 0.6.0 or later on the cluster: upgrade it first', {
     cause: error,

@@ -6,7 +6,7 @@ import { connect } from '../../connection/api.ts';
 import { confirmLoss } from '../../guard.ts';
 import { followOperation, outcomeOf } from '../../operations/follow.ts';
 import { shortId } from '../../output/format.ts';
-import { explainOlderAgent } from './list.ts';
+import { explainRefusal } from './list.ts';
 
 /** The `serai machine reboot` command. */
 export const command = defineCommand({
@@ -31,7 +31,7 @@ in the systemd unit serai.service.`,
     const api = connect(context, flags);
     const request = (Machines: readonly string[], DryRun: boolean) => {
       const body = { Machines, All: Machines.length === 0, IfNeeded: flags.bool('if-needed'), DryRun };
-      return api.client.value(routes.machine.reboot, { body }).catch(explainOlderAgent);
+      return api.client.value(routes.machine.reboot, { body }).catch(explainRefusal);
     };
 
     const plan = await request(names, true);

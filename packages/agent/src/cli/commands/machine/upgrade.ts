@@ -7,6 +7,7 @@ import {
   machineRebootKind,
   machineUpgradeLockPath,
   routes,
+  unlessStatus,
   Variable,
   zero,
 } from '@serai/api';
@@ -17,7 +18,7 @@ import { readSavedHosts } from '../../context/saved-hosts.ts';
 import { formatTime, shortId } from '../../output/format.ts';
 import type { HeldLock } from '../../run-locked.ts';
 import { holdVariableLock } from '../var/lock.ts';
-import { clientFor, clusterAt, ignoreUnknownRoute, isConnected } from './cluster.ts';
+import { clientFor, clusterAt, isConnected } from './cluster.ts';
 import { loginFlags, rememberMachines, requireContextDirectory, withMachines } from './logins.ts';
 
 /** Time in milliseconds after which the lock of a command that was killed expires. */
@@ -99,9 +100,11 @@ failure, and says how to go back. After a failure or an interruption, run the sa
 });
 
 async function refuseDuringReboot(context: CommandContext, flags: UpgradeFlags): Promise<void> {
-  const operations = await clientFor(context, flags)
-    .value(routes.operation.list, { options: { namespace: '*' } })
-    .catch(ignoreUnknownRoute);
+  // Servers before 0.6.0 have no reboots, and may lack the route.
+  const operations = await unlessStatus(
+    [404],
+    clientFor(context, flags).value(routes.operation.list, { options: { namespace: '*' } }),
+  );
   const reboot = operations?.find((each) => each.Kind === machineRebootKind && isOperationOpen(each));
   if (reboot)
     throw new AppError(

@@ -79,7 +79,7 @@ export async function untilHealthy(
 
   const file = shellQuote(`${facts.agent?.dataDir}/log/serai.log`);
   const log = await host
-    .run(`tail -n 10 ${file} || true; journalctl -q -u serai -n 20 -o cat`)
+    .run(`journalctl -q -u serai -n 20 -o cat | grep . || tail -n 20 ${file}`)
     .catch(() => '');
   const reason =
     outcome === 'crashing' ? 'the agent keeps crashing' : (problem ?? 'it does not stay healthy');

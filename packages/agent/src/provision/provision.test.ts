@@ -4,12 +4,20 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DriverInfo, zero } from '@serai/api';
 import fc from 'fast-check';
+import { VirtualClock } from '#testing';
 import { problemsOf } from './add.ts';
 import { chooseAddress, targetsOf } from './addresses.ts';
 import type { Machine, Members } from './dependencies.ts';
 import { installProblems, parseFacts } from './facts.ts';
 import { SshHost } from './ssh.ts';
-import { baselineOf, inSafeOrder, quorumProblems, regression, versionProblems } from './upgrade.ts';
+import {
+  awaitNext,
+  baselineOf,
+  inSafeOrder,
+  quorumProblems,
+  regression,
+  versionProblems,
+} from './upgrade.ts';
 
 function machine(name: string, facts: Record<string, string> = {}, address?: string): Machine {
   const all = { hostname: name, arch: 'amd64', systemd: '/run/systemd/system', free: '9000000', ...facts };
@@ -109,6 +117,20 @@ test('an upgrade goes from failed servers over followers and the leader to clien
   assert.deepEqual(refused(members), ['follower', 'leader']);
   assert.deepEqual(refused({ ...members, servers: [...servers, server('fourth'), server('fifth')] }), []);
   assert.deepEqual(refused({ ...members, servers: servers.slice(0, 1) }), []);
+});
+
+test('an upgrade waits for a server that has failed one health check', async () => {
+  const clock = new VirtualClock();
+  const health = [false, true];
+  const members = async (): Promise<Members> => {
+    const servers = [server('a'), server('b'), server('busy', { Healthy: health.shift() })];
+    return { servers, nodes: [], ingresses: [], failureTolerance: 0 };
+  };
+  const turn = awaitNext({ clock, signal: new AbortController().signal }, { members }, [
+    machine('a', { server: 'a' }),
+  ]);
+  await clock.advance(10_000);
+  assert.equal((await turn).before.servers[2]?.Healthy, true);
 });
 
 test('an upgrade skips no release and does not go back', () => {

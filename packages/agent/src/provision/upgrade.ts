@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Upgrades machines one at a time. Tasks keep running and versions may be mixed, so an interruption leaves nothing to undo.
 
-import { AppError, compareDottedVersions, shellQuote } from '#base';
+import { AppError, compareDottedVersions, retry, shellQuote } from '#base';
 import { canSpareServer } from '#model';
 import type { Cluster, Machine, Members, Session } from './dependencies.ts';
 import { runDetached } from './detached.ts';
@@ -13,6 +13,10 @@ import { type Installation, withPackages } from './packages.ts';
 
 /** Time in milliseconds for which an upgraded machine must stay healthy. The leader's report lags by a few seconds. */
 const stableMs = 10_000;
+/** The same with an ingress, whose report from before the restart counts for that long. */
+const ingressStableMs = 30_000;
+/** Time in milliseconds for the servers to become able to spare the next one. After it, the upgrade stops. */
+const quorumWaitMs = 60_000;
 
 /** The machines of an upgrade. */
 export interface UpgradePlan {
@@ -92,7 +96,7 @@ export function quorumProblems({ facts }: Machine, members: Members): string[] {
   const failed = members.servers.filter(({ Healthy }) => !Healthy).map(({ Name }) => Name);
   if (!server?.Healthy || canSpareServer(members.servers, server.ID)) return [];
   return [
-    `its restart would leave the servers without a quorum: first repair ${failed.join(', ')}, or run "serai node remove"`,
+    `its restart would leave the servers without a quorum. Repair or replace ${failed.join(', ')} (see "serai attention"), and run this command again`,
   ];
 }
 
@@ -139,12 +143,7 @@ export async function upgradeMachines(
   const remaining = new Set(pending);
   while (remaining.size > 0) {
     await beforeEach();
-    const before = await cluster.members();
-    // The leader may have changed.
-    const [next] = inSafeOrder([...remaining], before) as [Installation];
-    const [problem] = quorumProblems(next, before);
-    if (problem) throw new AppError('unavailable', about(next.host, problem));
-
+    const { next, before } = await awaitNext(session, cluster, [...remaining]);
     remaining.delete(next);
     await upgradeMachine(session, cluster, next, before).catch(async (error: unknown) => {
       session.signal.throwIfAborted();
@@ -156,6 +155,22 @@ export async function upgradeMachines(
       throw new AppError('unavailable', lines.join('\n'));
     });
   }
+}
+
+/** Returns the machine whose turn it is, once the cluster can spare it. A busy server can fail a single health check. */
+export function awaitNext<Item extends Machine>(
+  session: Pick<Session, 'clock' | 'signal'>,
+  cluster: Pick<Cluster, 'members'>,
+  remaining: readonly Item[],
+): Promise<{ readonly next: Item; readonly before: Members }> {
+  return retry(session, { everyMs: 2_000, forMs: quorumWaitMs, when: () => true }, async () => {
+    const before = await cluster.members();
+    // The leader may have changed.
+    const [next] = inSafeOrder(remaining, before) as [Item];
+    const [problem] = quorumProblems(next, before);
+    if (problem) throw new AppError('unavailable', about(next.host, problem));
+    return { next, before };
+  });
 }
 
 async function upgradeMachine(
@@ -193,7 +208,11 @@ async function verify(
     agent.program === 'installed' && agent.runningVersion === wanted.version
       ? regressionOf(agent, now)
       : `the agent still runs its earlier build, ${agent.runningVersion}`;
-  await untilHealthy(session, cluster, installed, { stableMs, problem });
+  const hasIngress = installed.facts.baseline?.parts.includes('ingress');
+  await untilHealthy(session, cluster, installed, {
+    stableMs: hasIngress ? ingressStableMs : stableMs,
+    problem,
+  });
 }
 
 async function advice(

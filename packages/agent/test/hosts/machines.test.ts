@@ -123,7 +123,11 @@ describe('machines over SSH', { skip: skipWithoutMachines() || withoutShipped },
     await site.run(`serai operator snapshot inspect ${/snapshot to (\S+)/.exec(failed)?.[1]}`);
 
     await first.ok('rm /var/lib/serai/serai.hcl.d/typo.hcl');
-    assert.match(await site.run(`serai machine upgrade ${options}`), /Up to date: m1, admin@m2, m3/);
+    const upgraded = await site.run(`serai machine upgrade ${options} &
+      while kill -0 $!; do ss -Htn state established dport 4646 | wc -l >>connections; sleep 1; done; wait $!`);
+    assert.match(upgraded, /Up to date: m1, admin@m2, m3/);
+    // A server accepts only 100 from one address.
+    assert.ok(Number(await site.run('sort -n connections | tail -n 1')) < 10);
     assert.notEqual(await agentOf(second), agents.second);
     assert.equal(await agentOf(m3), agents.m3);
     assert.doesNotMatch(await site.run('serai var list'), /machine-upgrade/);

@@ -102,6 +102,19 @@ test('a request that may have been delivered is not resent to another server', a
   await assert.rejects(command()(get), /ECONNREFUSED/);
 });
 
+test('after all servers have failed, a command finds whichever returns', async (t) => {
+  const { ui, failures, command } = await cluster(t);
+  await command()(get);
+  const send = command();
+  for (const address of [first, second, third]) failures.set(address, 'ECONNREFUSED');
+  await assert.rejects(send(get), /ECONNREFUSED/);
+  const warned = ui.err;
+
+  failures.delete(second);
+  assert.equal(await (await send(get)).text(), second);
+  assert.equal(ui.err, warned);
+});
+
 test('a server without a leader is left for one that has a leader, if there is one', async (t) => {
   const { directory, clock, ui, cutOff, command } = await cluster(t);
   await command()(get);

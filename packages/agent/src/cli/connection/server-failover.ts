@@ -48,6 +48,8 @@ export function withServerFailover(
   const all = serversToTry(saved, known);
   let addresses = all;
   let send = to(addresses[0] ?? saved.address);
+  /** Whether every server has failed since the last response. Further rounds are silent. */
+  let haveAllFailed = false;
   let refreshed = !isServerListStale(known, clock.nowMs());
   const refreshServers = async (): Promise<void> => {
     refreshed = true;
@@ -90,6 +92,7 @@ export function withServerFailover(
         }
         // The servers that failed earlier may be back by the time this one fails, as in a rolling reboot.
         addresses = [...new Set([...addresses, ...all])];
+        haveAllFailed = false;
         if (!refreshed || request.path.startsWith(membersPath)) await refreshServers();
         return response;
       } catch (error) {
@@ -98,15 +101,23 @@ export function withServerFailover(
         const [failed, next] = addresses;
         // A concurrent request has failed over already.
         if (failed !== tried) continue;
-        if (next === undefined) throw error;
+        if (next === undefined) {
+          haveAllFailed = true;
+          throw error;
+        }
         addresses = addresses.slice(1);
-        if (!isOtherAgent) ui.warn(`==> ${failed} is unreachable: trying ${next}`);
+        if (!isOtherAgent && !haveAllFailed) ui.warn(`==> ${failed} is unreachable: trying ${next}`);
         if (!isLocalUrl(saved.address)) refreshed = false;
         send = to(next);
       }
     }
   };
   return async (request) => {
+    // Any of them may be the first to return.
+    if (haveAllFailed && addresses.length === 1 && all.length > 1) {
+      addresses = all;
+      send = to(all[0] ?? saved.address);
+    }
     // A streamed body cannot be resent, so find a reachable server first.
     if (!isRepeatable(request)) (await sendWithFailover(leaderRequest)).close();
     return await sendWithFailover(request);

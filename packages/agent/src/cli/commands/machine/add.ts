@@ -7,14 +7,13 @@ import { AppError, joinHostPort, shellQuote, splitHostPort, UsageError } from '#
 import { addMachines, type Cluster, type Machine } from '#provision';
 import { setupFlags } from '../../agent/setup-flags.ts';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
-import { connect } from '../../connection/api.ts';
 import { apiSettings } from '../../connection/settings.ts';
 import { readSavedHosts } from '../../context/saved-hosts.ts';
 import { parseFlags } from '../../flags.ts';
 import { confirmLoss } from '../../guard.ts';
 import { tryConnect } from '../../join/ports.ts';
 import { command as contextJoin } from '../context/join.ts';
-import { clusterAt, clusterOverSsh, isConnected } from './cluster.ts';
+import { clientFor, clusterOf, clusterOverSsh, isConnected } from './cluster.ts';
 import { loginFlags, rememberMachines, requireContextDirectory, withMachines } from './logins.ts';
 
 const newClusterAdvice = 'To create another cluster instead, set SERAI_CONTEXT to a new directory.';
@@ -120,9 +119,10 @@ async function connectedCluster(
   const { address, tls } = apiSettings(flags, context.env);
 
   try {
+    const client = clientFor(context, flags);
     // This needs the same permission as creating a join token.
-    await connect(context, flags).client.value(routes.pki.joinTokens, {});
-    const cluster = clusterAt(context, flags);
+    await client.value(routes.pki.joinTokens, {});
+    const cluster = clusterOf(context, client);
     const { servers, nodes } = await cluster.members();
     const caPem = tls.caCert === '' ? '' : await readFile(tls.caCert, 'utf8');
     return { cluster, address, caPem, memberIds: [...servers, ...nodes].map(({ ID }) => ID) };

@@ -17,11 +17,12 @@ const joinTokenTtlNs = 15 * 60e9;
 /** Time in milliseconds after which a request counts as failed, because a restarting agent may leave it open. */
 const requestTimeoutMs = 30_000;
 
-/** Returns a client that reconnects for each request, since a connection stays with the last server once all have failed. */
+/** Returns a client for the default namespace, whatever the context's is. */
 export function clientFor(context: CommandContext, flags: Flags<ApiFlag>): ApiClient {
   // Servers are expected to restart, so a failover is no news.
   const quiet: CommandContext = { ...context, ui: Object.create(context.ui, { warn: { value: () => {} } }) };
-  const transport: ApiTransport = (request) => connect(quiet, flags).client.raw(request);
+  const { client } = connect(quiet, flags);
+  const transport: ApiTransport = (request) => client.raw(request);
   return new ApiClient(
     { region: apiSettings(flags, context.env).region, namespace: 'default', token: '' },
     { transport },
@@ -34,11 +35,8 @@ export function isConnected({ env }: CommandContext, flags: Flags<ApiFlag>): boo
   return saved !== undefined || !anyServer;
 }
 
-/** Returns the cluster that the CLI is connected to. */
-export const clusterAt = (context: CommandContext, flags: Flags<ApiFlag>): Cluster =>
-  clusterOf(context, clientFor(context, flags));
-
-function clusterOf({ clock }: CommandContext, client: ApiClient): Cluster {
+/** Returns the cluster that a client talks to. */
+export function clusterOf({ clock }: CommandContext, client: ApiClient): Cluster {
   const inTime = <T>(request: Promise<T>): Promise<T> => {
     const limit = deadline(clock, { timeoutMs: requestTimeoutMs }, 'request to the cluster');
     return limit.race(request).finally(() => limit.done());

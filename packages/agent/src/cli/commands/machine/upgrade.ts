@@ -2,6 +2,7 @@
 
 import { join } from 'node:path';
 import {
+  type ApiClient,
   ApiError,
   isOperationOpen,
   machineRebootKind,
@@ -13,18 +14,16 @@ import {
 } from '@serai/api';
 import { AppError, makeDurableDirectory, retry, UsageError } from '#base';
 import { planUpgrade, upgradeMachines } from '#provision';
-import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
+import { type CommandContext, defineCommand } from '../../command.ts';
 import { readSavedHosts } from '../../context/saved-hosts.ts';
 import { formatTime, shortId } from '../../output/format.ts';
 import type { HeldLock } from '../../run-locked.ts';
 import { holdVariableLock } from '../var/lock.ts';
-import { clientFor, clusterAt, isConnected } from './cluster.ts';
+import { clientFor, clusterOf, isConnected } from './cluster.ts';
 import { loginFlags, rememberMachines, requireContextDirectory, withMachines } from './logins.ts';
 
 /** Time in milliseconds after which the lock of a command that was killed expires. */
 const lockTtlMs = 30_000;
-
-type UpgradeFlags = FlagsOf<typeof command>;
 
 /** The `serai machine upgrade` command. */
 export const command = defineCommand({
@@ -48,7 +47,8 @@ failure, and says how to go back. After a failure or an interruption, run the sa
         'this CLI is connected to no cluster: "serai machine add" with one of its servers connects it',
       );
 
-    const cluster = clusterAt(context, flags);
+    const client = clientFor(context, flags);
+    const cluster = clusterOf(context, client);
     const { servers, nodes } = await cluster.members();
     const ids = [...servers, ...nodes].map(({ ID }) => ID);
     const saved = readSavedHosts(directory).filter(({ id }) => ids.includes(id));
@@ -64,7 +64,7 @@ failure, and says how to go back. After a failure or an interruption, run the sa
     const optional = saved
       .filter(({ id }) => args.length === 0 && down.some(({ ID }) => ID === id))
       .map(({ destination }) => destination);
-    await refuseDuringReboot(context, flags);
+    await refuseDuringReboot(client);
 
     return await withMachines(context, flags, { destinations, optional }, async (session, machines) => {
       const plan = await planUpgrade(session, machines, await cluster.members());
@@ -79,8 +79,8 @@ failure, and says how to go back. After a failure or an interruption, run the sa
 
       if (!flags.bool('dry-run')) {
         await rememberMachines(directory, machines, ids);
-        await whileLocked(context, flags, async (ensureLocked) => {
-          if (plan.pending.length > 0) await saveSnapshot(context, flags, directory);
+        await whileLocked(context, client, async (ensureLocked) => {
+          if (plan.pending.length > 0) await saveSnapshot(context, client, directory);
           await upgradeMachines(session, cluster, plan, ensureLocked);
         });
       }
@@ -99,11 +99,11 @@ failure, and says how to go back. After a failure or an interruption, run the sa
   },
 });
 
-async function refuseDuringReboot(context: CommandContext, flags: UpgradeFlags): Promise<void> {
+async function refuseDuringReboot(client: ApiClient): Promise<void> {
   // Servers before 0.6.0 have no reboots, and may lack the route.
   const operations = await unlessStatus(
     [404],
-    clientFor(context, flags).value(routes.operation.list, { options: { namespace: '*' } }),
+    client.value(routes.operation.list, { options: { namespace: '*' } }),
   );
   const reboot = operations?.find((each) => each.Kind === machineRebootKind && isOperationOpen(each));
   if (reboot)
@@ -114,42 +114,39 @@ async function refuseDuringReboot(context: CommandContext, flags: UpgradeFlags):
 }
 
 /** The snapshot contains secrets, so it goes into the context's private directory. */
-async function saveSnapshot(context: CommandContext, flags: UpgradeFlags, directory: string): Promise<void> {
+async function saveSnapshot(context: CommandContext, client: ApiClient, directory: string): Promise<void> {
   const time = formatTime(context.clock.nowMs()).replace(/[-:]/g, '');
   const path = join(directory, 'snapshots', `before-upgrade-${time}.snap`);
   await makeDurableDirectory(join(path, '..'), 0o700);
 
   const { saveSnapshotFile } = await import('#storage');
-  await saveSnapshotFile(clientFor(context, flags), { path, stale: false, key: undefined });
+  await saveSnapshotFile(client, { path, stale: false, key: undefined });
   context.ui.output(`==> Saved a snapshot to ${path}`);
 }
 
 /** Excludes other upgrades and reboots. `ensureLocked` takes the lock again if a server's restart has outlasted it. */
 async function whileLocked(
   context: CommandContext,
-  flags: UpgradeFlags,
+  client: ApiClient,
   work: (ensureLocked: () => Promise<void>) => Promise<void>,
 ): Promise<void> {
-  let lock = await acquireLock(context, flags);
+  let lock = await acquireLock(context, client);
   try {
     await work(async () => {
       if (lock.lost.aborted) {
         await lock.release();
-        lock = await acquireLock(context, flags);
+        lock = await acquireLock(context, client);
       }
-      await refuseDuringReboot(context, flags);
+      await refuseDuringReboot(client);
     });
   } finally {
     await lock.release();
     // This fails if another upgrade has the lock by now.
-    await clientFor(context, flags)
-      .value(routes.variables.delete, { params: { path: machineUpgradeLockPath } })
-      .catch(() => {});
+    await client.value(routes.variables.delete, { params: { path: machineUpgradeLockPath } }).catch(() => {});
   }
 }
 
-async function acquireLock(context: CommandContext, flags: UpgradeFlags): Promise<HeldLock> {
-  const client = clientFor(context, flags);
+async function acquireLock(context: CommandContext, client: ApiClient): Promise<HeldLock> {
   const Lock = { ID: '', TTL: lockTtlMs * 1e6, LockDelay: 1e9 };
   const body = { ...zero(Variable), Namespace: 'default', Path: machineUpgradeLockPath, Lock };
   const isHeld = (error: unknown): boolean => error instanceof ApiError && error.status === 409;

@@ -30,7 +30,7 @@ import {
 } from '../volumes/sources.ts';
 import { awaitsJob } from './deferred-dump.ts';
 import { dumpBetweenMigrations } from './migration-turns.ts';
-import { NodeOrder, orderCall, orderedVolume } from './node-order.ts';
+import { NodeOrder, orderCall, orderedVolume, whileReconnecting } from './node-order.ts';
 import {
   asBackedUp,
   awaitWork,
@@ -256,13 +256,16 @@ async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> 
     MaxPause: Math.min(...readers.map(({ policy }) => policy.MaxPause)),
   };
   const Time = run.context.clock.nowIso();
-  const results = await NodeOrder.carryOut(order, {
+  const call = {
     ...orderCall(run, rows.map(asBackedUp).map(labelOf).join(', ')),
-    onDiscarded: (discarded) => expire(run, pairs, discarded),
-  }).catch((error: unknown) => {
-    const isGone = readers.every((reader) => wasDeleted(run.context.store.snapshot(), reader));
-    throw isGone ? deletedError() : error;
-  });
+    onDiscarded: (discarded: readonly BackupOrderResult[]) => expire(run, pairs, discarded),
+  };
+  const results = await whileReconnecting(run, () => NodeOrder.carryOut(order, call)).catch(
+    (error: unknown) => {
+      const isGone = readers.every((reader) => wasDeleted(run.context.store.snapshot(), reader));
+      throw isGone ? deletedError() : error;
+    },
+  );
   for (const { source, reader } of pairs) {
     const result = results.find(({ VolumeID, Missing }) => VolumeID === reader.row.ID && !Missing);
     if (wasDeleted(run.context.store.snapshot(), reader)) {

@@ -12,7 +12,7 @@ import {
   OrderedVolume,
 } from '@serai/api';
 import { repositoryAt } from '#backup';
-import { AppError, Notifier } from '#base';
+import { AppError, Notifier, retry } from '#base';
 import { releasesAttribute } from '#model';
 import { frameError, type RpcStream } from '#rpc';
 import type { BackupSourceRow } from '#state';
@@ -28,6 +28,8 @@ const nodeSilenceTimeoutMs = 120_000;
 const oldBackupTimeoutMs = 3_600_000;
 /** Timeout in milliseconds for its other orders, some of which report no progress. */
 const oldOrderTimeoutMs = 86_400_000;
+/** Maximum number of times that a backup, a rehearsal, or a step of a restore or move is repeated because the connection to a node broke. */
+const maxReconnections = 3;
 const reconnectMs = 1_000;
 
 /** What the leader gives and takes during an order. */
@@ -53,6 +55,17 @@ export const orderCall = ({ context, signal, report }: BackupRun, name: string):
 /** Whether an order failed because the connection to its node broke, as when a server between them stops. */
 export const isConnectionLost = (error: unknown): boolean =>
   AppError.from(error).context['isConnectionLost'] === true;
+
+/** Repeats work whose connection to a node breaks, as it does when the node's agent is upgraded. */
+export const whileReconnecting = <T>(
+  { context, signal }: Pick<OrderCall, 'context' | 'signal'>,
+  work: () => Promise<T>,
+): Promise<T> =>
+  retry(
+    { clock: context.clock, signal },
+    { everyMs: reconnectMs, retries: maxReconnections, when: isConnectionLost },
+    work,
+  );
 
 /** Returns a volume for an order. With `secrets`, the node can open its repository. */
 export function orderedVolume(row: BackupSourceRow, secrets?: TargetSecrets): OrderedVolume {

@@ -17,7 +17,7 @@ import {
 import type { Stamp } from '../core/stamp.ts';
 import { startOperation } from '../operations/start.ts';
 import { isBackedUp, labelOf, type Source, storedSources } from '../volumes/sources.ts';
-import { NodeOrder, orderCall, orderedVolume } from './node-order.ts';
+import { NodeOrder, orderCall, orderedVolume, whileReconnecting } from './node-order.ts';
 import {
   asBackedUp,
   awaitWork,
@@ -131,17 +131,16 @@ async function restoreOnNode(
     );
 
   const open = openTarget(run.context);
-  const [result] = await NodeOrder.carryOut(
-    {
-      NodeID: nodeId,
-      Action: 'rehearse',
-      Volumes: [orderedVolume(row, open)],
-      Target: targetForNodes(open),
-      Backup: ID,
-      Mode,
-      Bytes,
-    },
-    orderCall(run, labelOf(asBackedUp(row))),
-  );
+  const order = {
+    NodeID: nodeId,
+    Action: 'rehearse',
+    Volumes: [orderedVolume(row, open)],
+    Target: targetForNodes(open),
+    Backup: ID,
+    Mode,
+    Bytes,
+  };
+  const call = orderCall(run, labelOf(asBackedUp(row)));
+  const [result] = await whileReconnecting(run, () => NodeOrder.carryOut(order, call));
   return result?.Notes ?? [];
 }

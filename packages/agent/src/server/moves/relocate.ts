@@ -3,7 +3,7 @@
 // any failure before the switch leaves the volume as it was.
 
 import { backupOperationText, nodeConditions, type Operation, serverAttribute } from '@serai/api';
-import { AppError, backoffMs, must, retry } from '#base';
+import { AppError, backoffMs, must } from '#base';
 import { withoutReplicaIndex } from '#model';
 import {
   cancelOperation,
@@ -20,7 +20,7 @@ import type { Principal } from '../authz/principal.ts';
 import { sourceBackup } from '../backup/back-up.ts';
 import type { BackupContext } from '../backup/context.ts';
 import { deferredDump, dueDumpAction } from '../backup/deferred-dump.ts';
-import { isConnectionLost } from '../backup/node-order.ts';
+import { whileReconnecting } from '../backup/node-order.ts';
 import { attend, awaitWork, type BackupKind, coverageOf, replacePermissions } from '../backup/operation.ts';
 import { rehearsal, rehearsalLock } from '../backup/rehearsal.ts';
 import { repositoryCheck } from '../backup/repositories.ts';
@@ -53,9 +53,6 @@ import {
 } from './transfer.ts';
 import { ordersOf } from './transfer-orders.ts';
 
-/** Maximum number of times that a step of a restore or move is repeated because the connection to a node broke. */
-const maxReconnections = 3;
-const reconnectMs = 1_000;
 /** Milliseconds of copying after which the images are pulled again, since a node keeps unused ones only for a while. */
 const pullAgainMs = 600_000;
 const deferredLoadBackoff = { minMs: 5_000, maxMs: 300_000 };
@@ -64,11 +61,7 @@ const deferredLoadBackoff = { minMs: 5_000, maxMs: 300_000 };
 const onNodes =
   (work: (run: RelocationRun) => Promise<void>) =>
   (run: RelocationRun): Promise<void> =>
-    retry(
-      { clock: run.context.clock, signal: run.signal },
-      { everyMs: reconnectMs, retries: maxReconnections, when: isConnectionLost },
-      () => awaitWork(run, work(run)),
-    );
+    whileReconnecting(run, () => awaitWork(run, work(run)));
 
 /** The move of the volumes that some allocations use. */
 export const volumeMove: BackupKind<RelocationArgs, Relocation> = {

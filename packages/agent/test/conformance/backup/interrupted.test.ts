@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import * as api from '@serai/api';
 import { AppError, must } from '#base';
+import { openOperations } from '#state';
 import { stampNow } from '../../../src/server/core/stamp.ts';
 import { startClusterRestore } from '../../../src/server/moves/cluster-restore.ts';
 import { holdVolumes } from '../../../src/server/volumes/holds.ts';
@@ -116,6 +117,24 @@ test('a move reconnects a few times, and then removes the volume that it has cre
     [scene.orders('commit').length, to.disk.has(VolumeID), await served()],
     [4, false, 'later rows on node-0'],
   );
+});
+
+test("a backup and a rehearsal outlast a restart of their node's agent", async (t) => {
+  const { scene, cluster } = await prepare(t);
+  const [machine] = scene.machines;
+  const toBreak = new Set(['backup', 'rehearse']);
+  machine.before = async ({ Action }) => {
+    if (!toBreak.delete(Action)) return;
+    machine.missedOrders = 10;
+    throw new AppError('unavailable', 'connection reset');
+  };
+  for (const method of [api.Backup_Run, api.Backup_Rehearse]) {
+    const started = cluster.call(method, {});
+    await started;
+    await cluster.until(() => openOperations(cluster.state).length === 0, 120_000, 100);
+    assert.equal(await scene.errorsOf(started), '');
+  }
+  assert.equal(toBreak.size, 0);
 });
 
 test('of what a leader of 0.4.0 has left, a backup is repeated, and a restore fails without a false promise', async (t) => {

@@ -2,7 +2,7 @@
 // Searches all that a cluster shows or stores for the marker in the secrets of the project `guarded`.
 
 import assert from 'node:assert/strict';
-import { globSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { globSync, readdirSync, readFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
@@ -40,12 +40,9 @@ export async function searchFiles(machine: ComposeMachine, viewer: RunOptions): 
     });
   for (const place of [/saved\.snap/, /bundle/]) assert.match(having('guarded').join(), place);
 
-  // The ingress keeps its routes, so that it can start without the servers.
-  const routes = join(data, 'client/ingress/config.json');
   // A build argument is part of its image.
   const images = having('HUSHbuild').filter((path) => path.includes('/server/images/'));
-  assert.deepEqual(having('HUSH').sort(), [routes, ...images].sort());
-  assert.equal(statSync(routes).mode & 0o007, 0);
+  assert.deepEqual(having('HUSH').sort(), images.sort());
 }
 
 /** Searches every declared route as a viewer. */

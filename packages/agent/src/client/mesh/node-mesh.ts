@@ -15,6 +15,7 @@ import {
   type Logger,
   type Metrics,
   Notifier,
+  type Random,
   TaskSet,
   type Timer,
 } from '#base';
@@ -108,6 +109,7 @@ const retry = { minMs: 250, maxMs: 2_000 };
 export interface NodeMeshDependencies {
   readonly rpc: RpcCaller;
   readonly clock: Clock;
+  readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
   readonly node: () => Node;
@@ -166,6 +168,7 @@ export class NodeMesh {
       { name: 'mesh', directory: join(stateDir, 'mesh', 'proxy'), entry, uid: proxyUid, nodeFlags },
       {
         clock,
+        random: dependencies.random,
         log,
         onReport: (report, pid) => {
           this.#traffic.add(report, { pid, nowMs: clock.monotonicMs(), local: this.#identities() });

@@ -81,7 +81,8 @@ export class KeeperDirectory {
 
   /** Removes what an earlier keeper was given, which includes private keys. */
   clear(): void {
-    removeSharedMemory(this.path);
+    for (const name of [keeperFiles.sharedMemory, keeperFiles.configKeyId])
+      removeSharedMemory(join(this.path, name));
     for (const name of [keeperFiles.sockets, keeperFiles.config, keeperFiles.command])
       rmSync(join(this.path, name), { recursive: true, force: true });
   }

@@ -7,9 +7,19 @@ import { once } from 'node:events';
 import { closeSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { AppError, type Clock, type Logger, makeDirectory, Notifier, TaskSet, Ticker } from '#base';
+import {
+  AppError,
+  type Clock,
+  type Logger,
+  makeDirectory,
+  Notifier,
+  type Random,
+  TaskSet,
+  Ticker,
+} from '#base';
 import { KeeperDirectory } from './keeper-directory.ts';
 import { keeperFiles, onKeeperMessages, type SocketGrant, type WorkerMessage } from './protocol.ts';
+import { encryptConfig, readConfigText } from './stored-config.ts';
 
 /** Timeout in milliseconds for a proxy process to start and confirm a configuration. */
 const applyTimeoutMs = 60_000;
@@ -40,6 +50,7 @@ export interface KeptProcessOptions {
  */
 export interface KeptProcessDependencies<Report> {
   readonly clock: Clock;
+  readonly random: Random;
   readonly log: Logger;
   /** Receives the reports of all workers, including draining ones. Their content is untrusted. */
   readonly onReport: (report: Report, pid: number) => void;
@@ -79,6 +90,7 @@ export class KeptProcess<Config, Report> {
   /** The last revision that was handled, and the message that sends its configuration. */
   #sent = { revision: 0, line: '' };
   #isSyncing = false;
+  #isUnencrypted = false;
   #failure = '';
   #build = '';
   #listener: { readonly server: Server; readonly directoryFd: number; readonly checks: Ticker } | undefined;
@@ -104,7 +116,7 @@ export class KeptProcess<Config, Report> {
 
   /** Returns the configuration of a process that is already running, as JSON, or ''. */
   async runningConfig(): Promise<string> {
-    return this.#directory.send('') ? await this.#directory.read(keeperFiles.config) : '';
+    return this.#directory.send('') ? readConfigText(this.#directory.path) : '';
   }
 
   /** Sets what the worker serves, starting it if needed. Null ends it and its connections. Calls are coalesced. */
@@ -214,9 +226,18 @@ export class KeptProcess<Config, Report> {
       this.#publish({ revision, line: `{"revision":${revision},"config":${config}}\n` });
     }
     if (!this.#listener) await this.#listen();
-    await directory.write(keeperFiles.config, config);
+    await this.#writeConfig(config);
     await this.#writeCommand();
     if (!isRunning) await directory.start(this.#options.name);
+  }
+
+  async #writeConfig(json: string): Promise<void> {
+    const encrypted = encryptConfig(this.#directory.path, json, this.#deps.random);
+    if (!encrypted && !this.#isUnencrypted)
+      this.#deps.log.warn("the process's configuration is stored unencrypted: /dev/shm is missing or full");
+    this.#isUnencrypted = !encrypted;
+
+    await this.#directory.write(keeperFiles.config, encrypted ?? json);
   }
 
   /** Points the keeper to this installation. If its worker is from another one, it starts a second worker. */

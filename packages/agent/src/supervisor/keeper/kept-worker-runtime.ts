@@ -2,18 +2,12 @@
 // The worker's side of the socket keeper: drops privileges, requests sockets, and receives its configuration from disk
 // and from the agent.
 
-import { readFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
 import { getSystemErrorMessage, getSystemErrorName } from 'node:util';
 import { AppError, type Clock, installPaths, Ticker } from '#base';
-import {
-  type AgentMessage,
-  agentGrantName,
-  keeperFiles,
-  onKeeperMessages,
-  type WorkerMessage,
-} from './protocol.ts';
+import { type AgentMessage, agentGrantName, onKeeperMessages, type WorkerMessage } from './protocol.ts';
+import { readConfigText } from './stored-config.ts';
 
 /** Interval in milliseconds at which a kept worker looks for a missing agent. */
 const reconnectMs = 250;
@@ -114,7 +108,7 @@ function loadSocketAddon(): { openSocket(name: string): number; exitWithKeeper()
 /** A missing or damaged file only means that the worker waits for its agent. */
 function readStoredConfig<Config>(): Config | undefined {
   try {
-    return JSON.parse(readFileSync(keeperFiles.config, 'utf8'));
+    return JSON.parse(readConfigText('.'));
   } catch {
     return undefined;
   }

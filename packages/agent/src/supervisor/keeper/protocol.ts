@@ -28,6 +28,7 @@ export const keeperFiles = {
   control: 'ctl',
   sockets: 'sockets',
   config: 'config.json',
+  configKeyId: 'config-key-id',
   agentSocket: 'agent.sock',
   log: 'worker.log',
   sharedMemory: 'shared-memory',

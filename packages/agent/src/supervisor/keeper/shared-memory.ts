@@ -70,9 +70,29 @@ export function openSharedMemory(directory: string, newId: string): SharedMemory
   return memory;
 }
 
-/** Removes the shared memory of the socket keeper in a directory, if it has any. */
-export function removeSharedMemory(directory: string): void {
-  const idFile = join(directory, keeperFiles.sharedMemory);
+/** Returns all of the shared memory that a file names, if it still exists. */
+export function readSharedBytes(idFile: string): Buffer | undefined {
+  const fd = attempt(() => openExisting(idFile));
+  if (fd === undefined) return undefined;
+
+  const bytes = attempt(() => readFileSync(fd));
+  closeSync(fd);
+  return bytes;
+}
+
+/** Replaces the shared memory that a file names. Returns false if /dev/shm is missing or full. */
+export function createSharedBytes(idFile: string, newId: string, bytes: Uint8Array): boolean {
+  removeSharedMemory(idFile);
+  const fd = attempt(() => create(idFile, newId));
+  if (fd === undefined) return false;
+
+  const written = attempt(() => writeSync(fd, bytes));
+  closeSync(fd);
+  return written === bytes.length;
+}
+
+/** Removes the shared memory that a file names, and that file. */
+export function removeSharedMemory(idFile: string): void {
   attempt(() => rmSync(pathOf(readFileSync(idFile, 'utf8'))));
   rmSync(idFile, { force: true });
 }

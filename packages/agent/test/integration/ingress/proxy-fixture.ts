@@ -132,7 +132,7 @@ export function keptIngress(
   const entry = fileURLToPath(installPaths.worker('ingress/proxy/ingress-worker'));
   return new KeptProcess(
     { name: 'ingress', directory, entry, uid: 65_529, nodeFlags },
-    { clock: systemClock, log: nullLogger, onReport },
+    { clock: systemClock, random: systemRandom, log: nullLogger, onReport },
   );
 }
 

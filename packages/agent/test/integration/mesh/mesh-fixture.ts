@@ -82,7 +82,7 @@ export class TestMeshProxy {
     };
     return new KeptProcess(
       { name: 'mesh', directory: this.#directory, entry: this.#entry, uid: 65_530, nodeFlags },
-      { clock: systemClock, log: nullLogger, onReport },
+      { clock: systemClock, random: systemRandom, log: nullLogger, onReport },
     );
   }
 

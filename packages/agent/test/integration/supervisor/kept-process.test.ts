@@ -2,13 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { nullLogger, systemClock } from '#base';
+import { nullLogger, systemClock, systemRandom } from '#base';
 import { KeptProcess, type SocketGrant, socketGrantName } from '#supervisor';
 import { freePort, until } from '#testing';
 import type { EchoConfig } from './kept-echo.ts';
@@ -26,7 +26,7 @@ test('a kept worker outlives its agent, a crash and an upgrade, and gets only gr
 }, async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'kept-'));
   const agent = (nodeFlags: string[]): KeptProcess<EchoConfig, never> => {
-    const dependencies = { clock: systemClock, log: nullLogger, onReport: () => {} };
+    const dependencies = { clock: systemClock, random: systemRandom, log: nullLogger, onReport: () => {} };
     const kept = new KeptProcess<EchoConfig, never>(
       { name: 'test', directory, entry, uid, nodeFlags },
       dependencies,
@@ -56,6 +56,8 @@ test('a kept worker outlives its agent, a crash and an upgrade, and gets only gr
   assert.equal(before.uid, process.getuid?.() === 0 ? uid : process.getuid?.());
   assert.match(readFileSync(`/proc/${before.pid}/status`, 'utf8'), /CapPrm:\s+0+\n.*NoNewPrivs:\s+1/s);
 
+  assert.doesNotMatch(readFileSync(join(directory, 'config.json'), 'utf8'), /"one"/);
+
   await first.stop();
   process.kill(before.pid, 'SIGKILL');
   await until(() => !existsSync(`/proc/${before.pid}`));
@@ -68,6 +70,13 @@ test('a kept worker outlives its agent, a crash and an upgrade, and gets only gr
   );
 
   const upgraded = agent(['--no-warnings']);
+  const keyPath = (): string => `/dev/shm/serai-${readFileSync(join(directory, 'config-key-id'), 'utf8')}`;
+  assert.match(await upgraded.runningConfig(), /"one"/);
+  rmSync(keyPath());
+  assert.equal(await upgraded.runningConfig(), '', 'the disk alone does not decrypt it');
+  writeFileSync(join(directory, 'config.json'), JSON.stringify(setup('unencrypted').config));
+  assert.match(await upgraded.runningConfig(), /"unencrypted"/, 'as 0.5.0 stored it');
+
   upgraded.set(setup('two'));
   await upgraded.applied();
   assert.notEqual(upgraded.pid, restarted.pid);
@@ -78,8 +87,13 @@ test('a kept worker outlives its agent, a crash and an upgrade, and gets only gr
   const { pid } = await ask(dial());
   assert.equal(pid, upgraded.pid);
 
+  assert.match(await upgraded.runningConfig(), /"two"/);
+  const key = keyPath();
+  assert.ok(existsSync(key), 'a lost key is replaced');
+
   upgraded.set(null);
   await upgraded.applied();
+  assert.equal(existsSync(key), false);
   assert.equal(existsSync(`/proc/${pid}`), false);
   assert.equal(existsSync(join(directory, 'config.json')), false);
   await assert.rejects(once(dial(), 'connect'), { code: 'ECONNREFUSED' });
@@ -90,7 +104,7 @@ test('a worker that is waiting for its agent ends when its directory is deleted'
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   const kept = new KeptProcess<EchoConfig, never>(
     { name: 'test', directory, entry, uid, nodeFlags: [] },
-    { clock: systemClock, log: nullLogger, onReport: () => {} },
+    { clock: systemClock, random: systemRandom, log: nullLogger, onReport: () => {} },
   );
   t.after(() => kept.stop());
   const grant: SocketGrant = { kind: 'listen', address: '127.0.0.1', port: await freePort() };

@@ -9,6 +9,8 @@ const keptOutputLength = 1024 * 1024;
 
 interface ProgramOptions extends Pick<SpawnOptions, 'cwd' | 'env' | 'uid' | 'gid' | 'signal' | 'killSignal'> {
   readonly input?: string | Uint8Array;
+  /** What follows `input`, once it is known. */
+  readonly laterInput?: Promise<string | Uint8Array>;
   /** After this much real time, the program gets `killSignal`. */
   readonly timeoutMs?: number;
   readonly keptLength?: number;
@@ -27,7 +29,7 @@ export interface ProgramResult {
 export function runProgram(
   file: string,
   args: readonly string[],
-  { input, timeoutMs, keptLength = keptOutputLength, onSpawn, ...options }: ProgramOptions = {},
+  { input, laterInput, timeoutMs, keptLength = keptOutputLength, onSpawn, ...options }: ProgramOptions = {},
 ): Promise<ProgramResult> {
   return new Promise((resolve, reject) => {
     const child = spawn(file, args, {
@@ -50,7 +52,11 @@ export function runProgram(
       resolve({ exitCode: code ?? -1, ...output });
     });
     // It may exit without reading its input.
-    child.stdin?.on('error', () => {}).end(input);
+    const stdin = child.stdin?.on('error', () => {});
+    if (laterInput) {
+      stdin?.write(input ?? '');
+      laterInput.then((rest) => stdin?.end(rest), stop);
+    } else stdin?.end(input);
     onSpawn?.(child);
   });
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Runs shell scripts on another machine as root, through the system's ssh and sudo.
 
+import type { ChildProcess } from 'node:child_process';
 import { lookup } from 'node:dns/promises';
 import { AppError, type ProgramResult, runProgram, type Secret, shellQuote, UsageError } from '#base';
 import { isLoopback } from '#config';
@@ -126,12 +127,24 @@ export class SshHost implements RemoteHost {
     const password = this.#password ? `${this.#password.reveal()}\n` : '';
     const command = `${this.#sudo}sh -c ${shellQuote(`${preamble}\n${script}`)}`;
 
+    // sudo-rs discards what it reads beyond the password, so the input waits until the script runs.
+    const afterStart = Promise.withResolvers<typeof input>();
+    let printed = '';
+    const onSpawn = ({ stdout, stderr }: ChildProcess): void => {
+      stderr?.on('data', (text: string) => options.onMessage?.(printable(text)));
+      stdout?.on('data', (text: string) => {
+        printed = printed.slice(-outputMarker.length) + text;
+        if (printed.includes(outputMarker)) afterStart.resolve(input);
+      });
+    };
+
     return await runProgram('ssh', [...this.#arguments(), command], {
       env,
       signal: AbortSignal.any([signal]),
       timeoutMs,
-      onSpawn: ({ stderr }) => stderr?.on('data', (text: string) => options.onMessage?.(printable(text))),
-      input: Buffer.concat([Buffer.from(password), typeof input === 'string' ? Buffer.from(input) : input]),
+      onSpawn,
+      input: password,
+      ...(input.length > 0 && { laterInput: afterStart.promise }),
     }).catch((error: NodeJS.ErrnoException) => {
       throw error.code === 'ENOENT' ? new AppError('unsupported', "install OpenSSH's client, ssh") : error;
     });

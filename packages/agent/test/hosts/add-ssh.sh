@@ -15,7 +15,7 @@ echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/test"
 
 DEBIAN_FRONTEND=noninteractive chroot "$root" sh -ec '
   apt-get update
-  apt-get install -y --no-install-recommends openssh-server sudo
+  apt-get install -y --no-install-recommends openssh-server sudo sudo-rs
   apt-get clean
   apt-get install -y --no-install-recommends --download-only docker.io docker-cli conntrack containernetworking-plugins \
     nftables wireguard-tools wireguard-go

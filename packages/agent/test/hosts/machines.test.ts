@@ -108,6 +108,8 @@ describe('machines over SSH', { skip: skipWithoutMachines() || withoutShipped },
   test('an upgrade stops at an agent that does not start, and goes on after the fix', async () => {
     // As if they had been installed by hand. The package's script may not restart the second.
     for (const server of [m1, m2]) await server.ok('rm -r /var/cache/serai-packages');
+    // Ubuntu's sudo since 25.10.
+    await m2.ok('install -m 4755 /usr/bin/sudo-rs /usr/local/bin/sudo');
     const leader = await site.run('serai operator api /v1/status/leader </dev/null');
     const [first, second] = leader.includes('10.0.0.1:') ? [m2, m1] : [m1, m2];
     await first.ok(

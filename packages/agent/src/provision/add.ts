@@ -143,6 +143,23 @@ function unmetFlags(agent: AgentFacts, isServer: boolean, hasIngress: boolean): 
 const nameProblem = (hostname: string, other: string): string =>
   `${other} is also named ${hostname}: rename this machine with "hostnamectl set-hostname NAME"`;
 
+/** Returns how a machine's own files contradict the cluster's list of agents. Pure. */
+export function membershipProblems({ facts: { agent, hostname } }: Machine, members: Members): string[] {
+  if (agent) {
+    const { server, node } = recordsOf(members, agent);
+    if (server || node || (agent.serverId === '' && agent.nodeId === '')) return [];
+    return [
+      `the cluster does not list its agent. If it was removed, run "serai reset" there. Otherwise see ${agent.dataDir}/log/serai.log`,
+    ];
+  }
+
+  const namesake = members.nodes.find(({ Name }) => Name === hostname);
+  if (!namesake) return [];
+  return namesake.Status === 'ready'
+    ? [nameProblem(hostname, 'a node of the cluster')]
+    : [`the cluster still has a node of this name: first run "serai node remove ${namesake.ID.slice(0, 8)}"`];
+}
+
 /** Returns the steps in order: members first, since new machines may need their new addresses. */
 async function planSteps(
   session: Session,
@@ -151,15 +168,7 @@ async function planSteps(
   members: Members | undefined,
 ): Promise<Step[]> {
   const bare = machines.filter(isBare);
-  refuseProblems(bare, ({ facts: { hostname } }) => {
-    const namesake = members?.nodes.find(({ Name }) => Name === hostname);
-    if (!namesake) return [];
-    return namesake.Status === 'ready'
-      ? [nameProblem(hostname, 'a node of the cluster')]
-      : [
-          `the cluster still has a node of this name: first run "serai node remove ${namesake.ID.slice(0, 8)}"`,
-        ];
-  });
+  if (members) refuseProblems(machines, (machine) => membershipProblems(machine, members));
 
   const founder = members ? undefined : bare[0];
   const newServers = isServer ? bare : [];

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { DriverInfo, zero } from '@serai/api';
 import fc from 'fast-check';
 import { VirtualClock } from '#testing';
-import { problemsOf } from './add.ts';
+import { membershipProblems, problemsOf } from './add.ts';
 import { chooseAddress, targetsOf } from './addresses.ts';
 import type { Machine, Members } from './dependencies.ts';
 import { installProblems, parseFacts } from './facts.ts';
@@ -77,6 +77,12 @@ test("another cluster's machine is refused, and so are flags that a member contr
   assert.equal(problems(['b3Vycw==']), '');
   assert.match(problems(['b3RoZXI=']), /another cluster/);
   assert.match(problems(['b3Vycw=='], true), /it is a client.*\n.*without the ingress/);
+});
+
+test('a server that the cluster has removed is no member', () => {
+  const members: Members = { servers: [server('a')], nodes: [], ingresses: [], failureTolerance: 0 };
+  assert.deepEqual(membershipProblems(machine('m1', { server: 'a' }), members), []);
+  assert.match(membershipProblems(machine('m2', { server: 'b' }), members).join(), /"serai reset"/);
 });
 
 test('hosts that cannot run the package say why', () => {

@@ -7,7 +7,8 @@ import type { ServerHealth } from '@serai/api';
 export function canSpareServer(
   servers: readonly Pick<ServerHealth, 'ID' | 'Healthy'>[],
   id: string,
+  voters: number = servers.length,
 ): boolean {
   const healthyOthers = servers.filter(({ ID, Healthy }) => Healthy && ID !== id).length;
-  return healthyOthers > servers.length / 2 || healthyOthers === servers.length - 1;
+  return healthyOthers > voters / 2 || healthyOthers === voters - 1;
 }

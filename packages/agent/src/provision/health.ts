@@ -79,7 +79,7 @@ export async function untilHealthy(
 
   const file = shellQuote(`${facts.agent?.dataDir}/log/serai.log`);
   const log = await host
-    .run(`journalctl -q -u serai -n 20 -o cat | grep . || tail -n 20 ${file}`)
+    .run(`journalctl -q -u serai --since=-10min -n 20 -o cat | grep . || tail -n 20 ${file}`)
     .catch(() => '');
   const reason =
     outcome === 'crashing' ? 'the agent keeps crashing' : (problem ?? 'it does not stay healthy');

@@ -41,6 +41,7 @@ async function tryAddress(context: MachineContext, host: string, signal: AbortSi
   const state = store.snapshot();
   const clients = [...state.nodes()]
     .filter((node) => serverIdOf(state, node) === undefined)
+    .sort((a, b) => Number(b.Status === 'ready') - Number(a.Status === 'ready'))
     .slice(0, maxAddressWitnesses);
   const [ofServers, ofClients] = await Promise.all([
     dialFrom(context, { IDs: members.map(({ id }) => id), Addresses: ports }, signal),

@@ -134,6 +134,10 @@ async function quorumObstacle(
 ): Promise<string> {
   if (!ServerID) return '';
   const servers = (await serverHealth(context, signal)).Servers ?? [];
-  if (canSpareServer(servers, ServerID)) return '';
+  // The servers' health lags behind etcd's members while one joins or leaves.
+  const voters = await context.stateMembers?.list().catch(() => null);
+  if (voters === null) return 'etcd does not respond';
+
+  if (canSpareServer(servers, ServerID, Math.max(servers.length, voters?.length ?? 0))) return '';
   return 'too few other servers are healthy to keep the quorum: see "serai operator autopilot health"';
 }

@@ -117,6 +117,10 @@ test('nothing starts while a machine, a service or an upgrade is in the way', as
 
 test('a server does not reboot if the others would lose their quorum', async (t) => {
   const { cluster, request, call } = await rebootScene(t);
+  Object.assign(cluster.server.context, { stateMembers: { list: async () => [{}, {}, {}] } });
+  await assert.rejects(request(), /a-server can't be rebooted: too few other servers are healthy/);
+
+  Object.assign(cluster.server.context, { stateMembers: undefined });
   const forgotten = { id: 'gone', name: 'gone', conditions: [], downSinceMs: 1 };
   t.mock.getter(cluster.server.context.serverReports, 'all', () => [forgotten]);
   assert.equal((await call(api.Operator_ServerHealth, {})).Healthy, false);

@@ -2,6 +2,7 @@
 // Compares HTTP requests with ACLs and a token against the same requests without ACLs. Two full servers run in separate
 // processes and are queried alternately. The results are ratios: of requests per second and, for a busy machine, of
 // server CPU time per request. Target: at least 90%.
+// With BENCH_BASELINE set to another checkout, it compares with that one's server, which then has ACLs too.
 
 import { type ChildProcess, fork, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -121,15 +122,23 @@ async function load(sides: readonly object[]): Promise<readonly Answered[]> {
 }
 
 async function compare(): Promise<void> {
-  const start = (BENCH_SERVER: string) =>
-    fork(fileURLToPath(import.meta.url), { env: { ...process.env, BENCH_SERVER } });
-  const servers = [start('off'), start('on')];
+  const checkout = process.env['BENCH_BASELINE'];
+  const start = (BENCH_SERVER: string, file = fileURLToPath(import.meta.url)) =>
+    fork(file, { env: { ...process.env, BENCH_SERVER } });
+  const baseline = checkout
+    ? start('on', `${checkout}/packages/agent/test/bench/token-requests.bench.ts`)
+    : start('off');
+  const servers = [baseline, start('on')];
   await Promise.all(servers.map(told));
   const all = '/v1/jobs?namespace=*';
   const ports = await Promise.all(servers.map(ask));
   // Warm up the JIT compiler.
   await load(
-    ports.map(({ port }, at) => ({ port, path: '/v1/job/web-7', token: at === 0 ? '' : secrets.client })),
+    ports.map(({ port }, at) => ({
+      port,
+      path: '/v1/job/web-7',
+      token: at === 0 && !checkout ? '' : secrets.client,
+    })),
   );
   for (const [name, path, token] of [
     ['one job, management token', '/v1/job/web-7', secrets.management],
@@ -140,15 +149,17 @@ async function compare(): Promise<void> {
     ['… in pages of 100', `${all}&per_page=100`, secrets.client],
   ] as const) {
     const before = await Promise.all(servers.map(ask));
-    const answered = await load(before.map(({ port }, at) => ({ port, path, token: at === 0 ? '' : token })));
+    const answered = await load(
+      before.map(({ port }, at) => ({ port, path, token: at === 0 && !checkout ? '' : token })),
+    );
     const after = await Promise.all(servers.map(ask));
     const rate = (at: number): number => (1_000 * (answered[at]?.requests ?? 0)) / (answered[at]?.ms ?? 1);
     const us = (at: number): number =>
       ((after[at]?.us ?? 0) - (before[at]?.us ?? 0)) / (answered[at]?.requests ?? 1);
     const percent = (share: number): string => `${Math.round(100 * share)} %`;
     console.log(
-      `${name.padEnd(48)} ${Math.round(rate(1))}/s, without ACLs ${Math.round(rate(0))}/s: ${percent(rate(1) / rate(0))}; ` +
-        `processor ${us(1).toFixed(0)} us, without ${us(0).toFixed(0)}: ${percent(us(0) / us(1))}`,
+      `${name.padEnd(48)} ${Math.round(rate(1))}/s, ${checkout ? 'baseline' : 'without ACLs'} ${Math.round(rate(0))}/s: ${percent(rate(1) / rate(0))}; ` +
+        `processor ${us(1).toFixed(0)} us, against ${us(0).toFixed(0)}: ${percent(us(0) / us(1))}`,
     );
   }
   for (const server of servers) server.disconnect();

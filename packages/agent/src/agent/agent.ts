@@ -82,6 +82,11 @@ export class Agent {
     await lifecycle.stop();
   }
 
+  /** Has load balancers stop sending traffic here, until the agent has started again. */
+  async withdrawIngress(): Promise<void> {
+    await this.#running?.client?.withdrawIngress();
+  }
+
   /** Where the HTTP API listens. */
   get httpAddresses(): ReturnType<HttpServer['addresses']> {
     return must(this.#running, 'agent').http.addresses();

@@ -186,9 +186,14 @@ export class Client {
     this.#endsTasks = true;
   }
 
+  /** Fails the load balancers' checks of the ingress until a client runs here again. */
+  async withdrawIngress(): Promise<void> {
+    await this.#ingress?.announceStop();
+  }
+
   /** Stops the tasks' processes for a shutdown of the machine. Call it before `stop`, while servers are still reached. */
   async interruptTasks(): Promise<void> {
-    await this.#ingress?.announceStop();
+    await this.withdrawIngress();
     await this.#parts?.allocs.interruptAll();
   }
 

@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { skipUnlessNightly } from '#testing';
 import { skipWithoutMachines } from '../e2e/machines/stage/machine.ts';
 import { withoutShipped } from '../e2e/stage/shipped.ts';
 import type { Container } from './container.ts';
@@ -133,5 +134,18 @@ describe('machines over SSH', { skip: skipWithoutMachines() || withoutShipped },
     assert.notEqual(await agentOf(second), agents.second);
     assert.equal(await agentOf(m3), agents.m3);
     assert.doesNotMatch(await site.run('serai var list'), /machine-upgrade/);
+  });
+
+  test('a removed server that returns is not ready, and can be reset and added again', {
+    skip: skipUnlessNightly(),
+  }, async () => {
+    await m3.ok('ip link set eth0 down');
+    await m1.until('serai node remove m3 || true', /is removed/);
+    await m3.ok('ip link set eth0 up');
+    await m1.until('busybox wget -O- http://10.0.0.3/.well-known/serai/ready 2>&1 || true', /503/);
+
+    await m3.until('journalctl -u serai', /restarting and rejoining/);
+    await m3.ok('serai reset -yes');
+    assert.match(await site.run(add()), /m3: joining/);
   });
 });

@@ -221,4 +221,12 @@ describe('Debian 13 with systemd', { skip: skipWithoutMachines() }, () => {
       /^\d+\n.*\nactive\nactive\n$/,
     );
   });
+
+  test('a reset also ends the restarts of an agent that has crashed', async () => {
+    await host.ok(`printf '[Service]\\nRestartSec=1h' >/etc/systemd/system/serai.service.d/late.conf
+      systemctl daemon-reload; systemctl kill -s KILL --kill-whom=main serai`);
+    await host.until('systemctl show -P SubState serai', /auto-restart/);
+    await host.ok('serai reset -yes -data-dir=/srv/node');
+    assert.match(await host.ok('systemctl show -P ActiveState serai'), /^(inactive|failed)/);
+  });
 });

@@ -115,8 +115,10 @@ export class AgentService {
     };
   }
 
-  /** Keeps the service from starting at boot. */
+  /** Keeps the service from starting at boot, and from restarting an agent that has just failed. */
   async disable(): Promise<void> {
+    const { ActiveState } = await unitProperties(agentUnit, ['ActiveState']);
+    if (ActiveState !== 'inactive') await systemctl('stop', agentUnit);
     for (const path of [dropInFile, storedEnvironmentFile, secretEnvironmentFile])
       await rm(path, { force: true });
     await systemctl('disable', agentUnit);

@@ -225,7 +225,12 @@ async function untilEnd(
   const watch = watchAddresses(used, { clock: systemClock, network: systemNetwork, onReplaced });
   try {
     const alone = agent.joinFailed.catch((): AgentEnd => 'alone');
-    return await Promise.race([...ends, alone, agent.mustRestart, moved.promise]);
+    const end = await Promise.race([...ends, alone, agent.mustRestart, moved.promise]);
+    if (end !== 'removed') return end;
+
+    // The others may never admit it again, and its routes go stale meanwhile. A request to stop still goes first.
+    await agent.withdrawIngress();
+    return await Promise.race([...ends, end]);
   } finally {
     watch.cancel();
   }

@@ -5,10 +5,11 @@ import type { CoreContext } from '../core/context.ts';
 import { isRebooting } from '../core/reboot-turn.ts';
 import type { ClusterContext } from './context.ts';
 import type { Peer } from './peers.ts';
+import { forgottenServers } from './server-health.ts';
 import { removeServer, serverEntries } from './server-list.ts';
 import type { StateMembers } from './state-members.ts';
 
-type Context = CoreContext & Pick<ClusterContext, 'servers' | 'stateMembers'>;
+type Context = CoreContext & Pick<ClusterContext, 'servers' | 'serverReports' | 'stateMembers'>;
 
 /** The server counts that decide whether autopilot may remove a failed server. */
 interface ServerCounts {
@@ -42,12 +43,29 @@ export async function cleanUpDeadServers(context: Context): Promise<void> {
   const entries = serverEntries(context);
   const gone = entries.filter(({ status }) => status === 'failed');
   const census = { total: entries.length, alive: entries.length - gone.length, minQuorum: config.MinQuorum };
+  if (gone.length === 0) return await removeForgotten(context, context.stateMembers, census);
   const peer = gone.find(
     (each) => each.peer !== undefined && !isRebooting(context.store.snapshot(), each.id),
   )?.peer;
   if (!peer || !mayRemoveFailedServer(census)) return;
   context.log.info('removing a failed server that has been replaced', { server: peer.name });
   await removeServer(context, peer);
+}
+
+/** Removes a server that gossip has forgotten, once another waits to join. etcd admits none beside it. */
+async function removeForgotten(
+  context: Context,
+  stateMembers: StateMembers,
+  census: ServerCounts,
+): Promise<void> {
+  const forgotten = forgottenServers(context);
+  const server = forgotten.find(({ ID }) => !isRebooting(context.store.snapshot(), ID));
+  if (!server || !mayRemoveFailedServer({ ...census, total: census.total + forgotten.length })) return;
+
+  const inEtcd = (await stateMembers.list()).map(({ name }) => name);
+  if (context.servers.livePeers.every(({ id }) => inEtcd.includes(id))) return;
+  context.log.info('removing a failed server that has been replaced', { server: server.Name });
+  await stateMembers.remove(server.ID);
 }
 
 /** Removes a server that left without removing itself, for example after a force-leave. */

@@ -48,7 +48,7 @@ export async function serverHealth(context: Context, signal: AbortSignal): Promi
       };
     }),
   );
-  const Servers = [...known, ...forgottenServers(context, known)];
+  const Servers = [...known, ...forgottenServers(context)];
   const well = Servers.filter(({ Healthy }) => Healthy).length;
   const needed = Math.floor(Servers.length / 2) + 1;
   return {
@@ -59,11 +59,11 @@ export async function serverHealth(context: Context, signal: AbortSignal): Promi
 }
 
 /** Gossip forgets a server that has been away for long, but it still counts toward the quorum. */
-function forgottenServers(
-  { serverReports, servers }: Context,
-  known: readonly ServerHealth[],
-): ServerHealth[] {
-  const inGossip = [...known.map(({ ID }) => ID), ...servers.left.map(({ id }) => id)];
+export function forgottenServers({
+  serverReports,
+  servers,
+}: Pick<Context, 'serverReports' | 'servers'>): ServerHealth[] {
+  const inGossip = [...servers.members, ...servers.left].map(({ id }) => id);
   return serverReports.all.flatMap(({ id, name, downSinceMs }) => {
     if (downSinceMs === undefined || inGossip.includes(id)) return [];
     const StableSince = new Date(downSinceMs).toISOString();

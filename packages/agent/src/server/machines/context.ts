@@ -8,7 +8,7 @@ import type { Heartbeats } from '../nodes/heartbeats.ts';
 /** The services with which a server keeps the records of each machine consistent. */
 export interface MachineContext
   extends CoreContext,
-    Pick<ClusterContext, 'servers' | 'calls' | 'stateMembers' | 'gossip'> {
+    Pick<ClusterContext, 'servers' | 'serverReports' | 'calls' | 'stateMembers' | 'gossip'> {
   readonly heartbeats: Heartbeats;
   readonly keyring: Keyring;
   /** Returns false if no machine responds at an address before the signal aborts. */

@@ -16,6 +16,7 @@ import {
 } from '#state';
 import type { Args, Reply } from '../core/endpoint.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
+import { ingressNodeDenial } from '../ingress/nodes.ts';
 import { purgeNodes } from '../nodes/node-status.ts';
 import { backupsOf, hasIntactSibling } from '../volumes/replicas/replica-set.ts';
 import type { MachineContext } from './context.ts';
@@ -106,6 +107,9 @@ function effectsOf({ store, servers }: MachineContext, { serverId, nodeId }: Mac
     ...(allocs > 0 ? [`reschedules ${allocs} of its allocations`] : []),
     ...(isMember ? [`removes its server, which leaves ${servers.members.length}`] : []),
     ...(hasCertificate ? ['revokes its certificates: it can return only after "serai reset"'] : []),
+    ...(ingressNodeDenial(state, node)
+      ? []
+      : ['cuts off its ingress: take its address out of your DNS records and load balancers']),
     ...(aclToken(state, serverId ?? '') ? ['deletes the management token of its CLI'] : []),
     ...abandonedVolumes(state, nodeId).map((volume) => effectOnVolume(state, volume)),
   ];

@@ -294,6 +294,27 @@ test('the fourth server is not removed as dead while it reboots', async (t) => {
   assert.equal(removed.length, 1);
 });
 
+test('a dead server that gossip has forgotten makes way for one that waits to join', async (t) => {
+  const { context } = (await rebootScene(t)).cluster.server;
+  const members = ['second', 'new'].map((id) => ({ id, status: 'alive' }));
+  const removedFrom = async (inEtcd: string[]): Promise<string[]> => {
+    const removed: string[] = [];
+    await cleanUpDeadServers({
+      ...context,
+      servers: { members, livePeers: members, left: [] },
+      serverReports: { all: [{ id: 'dead', name: 'dead', downSinceMs: 1 }] },
+      stateMembers: {
+        list: async () => inEtcd.map((name) => ({ name })),
+        remove: (id: string) => removed.push(id),
+      },
+    } as never);
+    return removed;
+  };
+
+  assert.deepEqual(await removedFrom(['second', 'dead']), ['dead']);
+  assert.deepEqual(await removedFrom(['second', 'dead', 'new']), []);
+});
+
 test('only a management token reboots, and only while it is valid', async (t) => {
   const scene = await rebootScene(t);
   const { call } = scene;

@@ -90,6 +90,8 @@ failure, and says how to go back. After a failure or an interruption, run the sa
           ? 'Dry run: nothing was changed'
           : `Up to date: ${machines.map(({ host }) => host.name).join(', ')}`,
       );
+      for (const { host } of machines.filter(({ facts }) => facts.agent?.isStopped))
+        ui.warn(`==> The agent on ${host.name} is stopped. "serai machine add ${host.name}" starts it.`);
       if (plan.leftOut.length > 0)
         ui.warn(
           `==> Left out: ${plan.leftOut.join(', ')}. To upgrade them too, name their SSH destinations.`,

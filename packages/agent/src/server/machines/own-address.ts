@@ -3,6 +3,7 @@
 
 import { type Machine_CheckAddress, Machine_PingServer, make, type ReplyOf } from '@serai/api';
 import { joinHostPort, splitHostPort } from '#base';
+import { forgottenServers } from '../cluster/server-health.ts';
 import { serverIdOf } from '../nodes/node-server.ts';
 import type { MachineContext } from './context.ts';
 import { dialFrom } from './dials.ts';
@@ -55,6 +56,7 @@ async function tryAddress(context: MachineContext, host: string, signal: AbortSi
     const missed = ports.filter((_, at) => ofServers[id]?.[at] !== 'open');
     return missed.length > 0 ? `server ${name} cannot reach ${missed.join(', ')}` : [];
   });
+  for (const { Name } of forgottenServers(context)) Obstacles.push(`server ${Name} does not respond`);
   for (const { ID, Name } of clients)
     if (ofClients[ID]?.includes('open') === false) Obstacles.push(`client ${Name} cannot reach ${rpc}`);
   return { Obstacles, Untested: clients.filter(({ ID }) => !ofClients[ID]).map(({ Name }) => Name) };

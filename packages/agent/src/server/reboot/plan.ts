@@ -110,7 +110,10 @@ export async function assessReboot(
   const workloads = await runCooperatively(planWorkloads(state, node, context.options.region));
 
   const ingresses = activeIngressNodes(state);
-  const hasSpare = ingresses.some((each) => each.ID !== machine.NodeID && !isDrained(state, each));
+  const hasSpare = ingresses.some(
+    (each) =>
+      each.ID !== machine.NodeID && !isDrained(state, each) && !context.ingressNodes.get(each.ID)?.problem,
+  );
   if (!hasSpare && ingresses.some(({ ID }) => ID === machine.NodeID))
     workloads.outages.set(ingressName, 'no other machine serves it');
   if (machine.ServerID && context.servers.members.length < 2)

@@ -3,7 +3,7 @@
 
 import { formatDuration, Machine_RebootAgent, millisecond, type Node, zeroTime } from '@serai/api';
 import { AppError, must, poll } from '#base';
-import { bootIdAttribute, findTaskGroup, isClientTerminal, projectLock, reportedHealth } from '#model';
+import { bootIdAttribute, findTaskGroup, isClientTerminal, reportedHealth } from '#model';
 import { type OperationRow, openOperations, type StateReader, type Tx, updateOperation } from '#state';
 import { serverHealth } from '../cluster/server-health.ts';
 import { hasRebootDrain, type MachineRef, type RebootTurn, rebootDrainMessage } from '../core/reboot-turn.ts';
@@ -14,7 +14,7 @@ import { mention } from '../operations/start.ts';
 import type { RebootContext } from './context.ts';
 import { assessReboot, interruptionWarnings } from './plan.ts';
 import { agentOf, machineStatus } from './status.ts';
-import { groupName, type ServingGroup, servingAllocs } from './workloads.ts';
+import { boundProjects, groupName, type ServingGroup, servingAllocs } from './workloads.ts';
 
 /** Milliseconds for which a reboot waits for each machine's drain, its return, and its services. Then it fails. */
 export const rebootWaitTimeoutMs = 20 * 60_000;
@@ -87,13 +87,6 @@ function watchOtherOperations({ context, id }: RebootRun): () => string {
 const unfinished = (row: OperationRow | undefined): string =>
   row ? `${mention(row, '')} has not ended` : '';
 
-/** Returns the locks of the projects that can't be released while the node is ineligible, because they need it. */
-const boundProjects = (groups: readonly ServingGroup[]): string[] => [
-  ...new Set(
-    groups.filter(({ Moves }) => !Moves).map(({ Namespace, JobID }) => projectLock({ Namespace, ID: JobID })),
-  ),
-];
-
 const operationOn = (state: StateReader, locks: readonly string[]): OperationRow | undefined =>
   openOperations(state).find(({ Locks }) => Locks.some((lock) => locks.includes(lock)));
 
@@ -116,8 +109,9 @@ export async function beginTurn(run: RebootRun, machine: MachineRef): Promise<vo
     requireStarter(run);
     const status = await machineStatus(context, machine, signal);
     const effects = await assessReboot(context, status, signal);
-    const Holds = boundProjects(effects.groups);
-    const obstacle = unfinished(operationOn(context.store.snapshot(), Holds)) || obstacleOf(args, effects);
+    const state = context.store.snapshot();
+    const Holds = boundProjects(state, machine.NodeID, effects);
+    const obstacle = unfinished(operationOn(state, Holds)) || obstacleOf(args, effects);
     if (obstacle) return obstacle;
 
     await run.warn(...interruptionWarnings(machine, effects));
@@ -169,7 +163,7 @@ async function drain(run: RebootRun, turn: Turn): Promise<void> {
   let release: OperationRow | undefined;
   const until = (check: () => Promise<string>): Promise<void> =>
     untilClear(run, turn, async () => {
-      release ??= operationOn(context.store.snapshot(), boundProjects(turn.Groups));
+      release ??= operationOn(context.store.snapshot(), run.stored().Holds ?? []);
       return release ? '' : await check();
     });
   await until(async () => drainProblem(context.store.snapshot(), turn));

@@ -3,7 +3,15 @@
 
 import type { Allocation, Node, TaskGroup } from '@serai/api';
 import { type SlicedWork, seededRandom } from '#base';
-import { findTaskGroup, isTerminal, runsOnce, servingLevel, servingLevelOf, withDependencies } from '#model';
+import {
+  findTaskGroup,
+  isTerminal,
+  projectLock,
+  runsOnce,
+  servingLevel,
+  servingLevelOf,
+  withDependencies,
+} from '#model';
 import { simulateMoves } from '#scheduler';
 import type { StateReader } from '#state';
 import { drainObstacles, hasReplica } from '../drain/drain-plan.ts';
@@ -89,6 +97,17 @@ export function* planWorkloads(
     if (isSpread && allocs.some(({ ID }) => obstacles.get(ID))) plan.blocking.push(name);
   }
   return plan;
+}
+
+/** Returns the locks of the projects that can't be released while a node is ineligible, because they need it. */
+export function boundProjects(state: StateReader, nodeId: string, { staying }: Workloads): string[] {
+  const volumes = state.node(nodeId)?.HostVolumes ?? {};
+  const hasVolumeHere = ({ Volumes }: TaskGroup): boolean =>
+    Object.values(Volumes ?? {}).some((each) => each?.Type === 'host' && Object.hasOwn(volumes, each.Source));
+
+  const ofVolumes = [...state.jobs()].filter(({ TaskGroups }) => TaskGroups?.some(hasVolumeHere));
+  const ofAllocs = staying.flatMap((id) => state.alloc(id)?.Job ?? []);
+  return [...new Set([...ofVolumes, ...ofAllocs].map(projectLock))];
 }
 
 /** Names the services that declare a dependency on a group, directly or not, as a sentence to append. */

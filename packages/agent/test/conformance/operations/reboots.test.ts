@@ -7,6 +7,7 @@ import { must, runToCompletion } from '#base';
 import { ingressNodeAttribute } from '#state';
 import { mockJob, mockSystemJob, mockTask, mockTaskGroup } from '#testing';
 import { cleanUpDeadServers } from '../../../src/server/cluster/dead-servers.ts';
+import { checkOwnAddress } from '../../../src/server/machines/own-address.ts';
 import type { RebootData } from '../../../src/server/reboot/turn.ts';
 import { planWorkloads } from '../../../src/server/reboot/workloads.ts';
 import { replicatedScene } from '../backup/replicated-scene.ts';
@@ -125,6 +126,8 @@ test('a server does not reboot if the others would lose their quorum', async (t)
   t.mock.getter(cluster.server.context.serverReports, 'all', () => [forgotten]);
   assert.equal((await call(api.Operator_ServerHealth, {})).Healthy, false);
   await assert.rejects(request(), /a-server can't be rebooted: too few other servers are healthy/);
+  const { Obstacles } = await checkOwnAddress(cluster.server.context, '127.0.0.2', t.signal);
+  assert.ok(Obstacles?.includes('server gone does not respond'));
 });
 
 const failures: readonly [
@@ -191,6 +194,24 @@ test('a drained ingress is no spare, also if it is drained during the turn', asy
   );
 });
 
+test('an ingress that reports a problem is no spare', async (t) => {
+  const { agents, cluster, request } = await rebootScene(t);
+  const [, first, spare] = agents;
+  for (const { node } of [first, spare]) {
+    Object.assign(node.node, { Attributes: { ...node.node.Attributes, [ingressNodeAttribute]: 'true' } });
+    await node.register();
+  }
+  const warnings = async (Problem: string): Promise<string> => {
+    cluster.server.context.ingressNodes.record(
+      api.make(api.Ingress_Report.request, { NodeID: spare.node.id, Problem }),
+    );
+    return String((await request({ Machines: [first.node.id], DryRun: true })).Warnings);
+  };
+
+  assert.doesNotMatch(await warnings(''), /the ingress will be down/);
+  assert.match(await warnings('port 443 is in use'), /the ingress will be down/);
+});
+
 test("a system job's loss of another node does not fail the reboot", async (t) => {
   const scene = await rebootScene(t);
   const other = await scene.cluster.addNode();
@@ -240,6 +261,22 @@ for (const phase of ['drain', 'reboot'])
     assert.equal((await scene.end(id)).Error, '');
     assert.deepEqual(scene.rebooted, ['node-1']);
   });
+
+test('a drain gives way to the start of a stopped service whose volume is on the node', async (t) => {
+  const scene = await rebootScene(t);
+  const { node } = await runShop(scene);
+  const control = async (Action: string): Promise<string> => {
+    const { Operation } = await scene.call(api.Project_Control, { JobID: 'shop', Action, Services: ['db'] });
+    return (await scene.end(must(Operation, 'operation').ID)).Error;
+  };
+  assert.equal(await control('stop'), '');
+
+  const id = await scene.start({ Machines: [node.id] });
+  await scene.cluster.until(() => (scene.row(id).Data as RebootData).Turn?.Phase === 'drain', 60_000, 100);
+  assert.equal(await control('start'), '');
+  assert.deepEqual(scene.rebooted, []);
+  assert.match((await scene.end(id)).Error, /shop.db would now be down too/);
+});
 
 test('a canceled reboot waits for the machine that is away', async (t) => {
   const scene = await rebootScene(t);

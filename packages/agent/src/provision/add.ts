@@ -7,7 +7,7 @@ import { compareDottedVersions, retry, shellQuote, UsageError } from '#base';
 import { chooseAddress, probe, targetsOf } from './addresses.ts';
 import type { Cluster, Machine, Members, Session } from './dependencies.ts';
 import { runDetached } from './detached.ts';
-import { type AgentFacts, certificatesIn, installProblems } from './facts.ts';
+import { type AgentFacts, certificatesIn, installProblems, unknownAgentProblem } from './facts.ts';
 import { recordsOf, untilHealthy } from './health.ts';
 import { forEachMachine, refuseProblems } from './inspect.ts';
 import { install, installDocker, upload } from './install.ts';
@@ -75,7 +75,7 @@ export async function addMachines(
 
   const installations = await withPackages(session, machines.filter(isBare));
   const packages = new Set(installations.map((each) => `Package: ${each.package.path}`));
-  if (!(await request.approve([...packages, ...steps.map((step) => describe(step, request))])))
+  if (!(await request.approve([...packages, ...steps.flatMap((step) => describe(step, request))])))
     return undefined;
 
   await forEachMachine(session, installations, async (installation) => {
@@ -103,15 +103,15 @@ const seedOf = (machines: readonly Machine[]): Machine | undefined =>
 export function problemsOf(
   machine: Machine,
   all: readonly Machine[],
-  { isServer, hasIngress }: Pick<AddRequest, 'isServer' | 'hasIngress'>,
+  request: Pick<AddRequest, 'isServer' | 'hasIngress' | 'connected'>,
   cas: readonly string[],
 ): string[] {
   const { agent, hostname, listeningPorts } = machine.facts;
   if (agent) {
     const isUnfinished = agent.cas.length === 0 && agent.runningVersion === '';
     if (isUnfinished || agent.cas.some((ca) => cas.includes(ca)))
-      // Beside new machines, a member may be named only for its address.
-      return all.some(isBare) ? [] : unmetFlags(agent, isServer, hasIngress);
+      // A member may be named only for its address, or to connect the CLI. The plan then lists the differences.
+      return all.some(isBare) || !request.connected ? [] : unmetFlags(agent, request);
     return [
       cas.length === 0
         ? 'it belongs to a cluster: name one of its servers too, or connect this CLI to it'
@@ -119,8 +119,13 @@ export function problemsOf(
     ];
   }
 
+  const unknown = unknownAgentProblem(machine.facts);
+  if (unknown) return [unknown];
+
   const twin = all.find((other) => other !== machine && other.facts.hostname === hostname);
-  const taken = [4646, ...(hasIngress ? [80, 443] : [])].filter((port) => listeningPorts.includes(port));
+  const taken = [4646, ...(request.hasIngress ? [80, 443] : [])].filter((port) =>
+    listeningPorts.includes(port),
+  );
   return [
     ...installProblems(machine.facts),
     ...(twin ? [nameProblem(hostname, twin.host.name)] : []),
@@ -128,8 +133,11 @@ export function problemsOf(
   ];
 }
 
-function unmetFlags(agent: AgentFacts, isServer: boolean, hasIngress: boolean): string[] {
-  if (agent.runningVersion === '') return [];
+function unmetFlags(
+  agent: AgentFacts | undefined,
+  { isServer, hasIngress }: Pick<AddRequest, 'isServer' | 'hasIngress'>,
+): string[] {
+  if (!agent?.runningVersion) return [];
   return [
     isServer &&
       agent.serverId === '' &&
@@ -187,7 +195,8 @@ async function planSteps(
   });
 }
 
-function describe({ host, facts, action, address }: Step, { isServer, runsTasks }: AddRequest): string {
+function describe({ host, facts, action, address }: Step, request: AddRequest): string[] {
+  const { isServer, runsTasks } = request;
   const programs = runsTasks && !facts.hasContainerEngine ? 'Serai and Docker' : 'Serai';
   const at = address ? ` at ${address}` : '';
   const texts = {
@@ -196,7 +205,8 @@ function describe({ host, facts, action, address }: Step, { isServer, runsTasks 
     readdress: `restart the server${at}, which all machines reach. Its tasks keep running`,
     keep: `is a ${facts.agent?.serverId ? 'server' : 'client'} already, and keeps its version and settings`,
   };
-  return `${host.name}: ${texts[action]}`;
+  const warnings = unmetFlags(facts.agent, request).map((problem) => `WARNING: ${problem}`);
+  return [texts[action], ...warnings].map((line) => `${host.name}: ${line}`);
 }
 
 const commandLine = (...words: readonly string[]): string => ['serai', ...words.map(shellQuote)].join(' ');

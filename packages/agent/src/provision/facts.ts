@@ -34,6 +34,7 @@ fact package "$(dpkg-query -W -f '\${db:Status-Status} \${Version}' serai)"
 fact checksum "$(cmp -s ${buildFile} ${packageCache}/installed.json && cat ${packageCache}/installed.sha256)"
 fact baseline "$(cat ${baselineFile})"
 fact unit "$(systemctl show -p ActiveState --value serai)"
+fact args "$({ systemctl show -p ExecStart serai; grep ^SERAI_ARGS= /etc/serai/service.env; } | grep -o -- '-config[= ]')"
 
 data=$(systemctl show -p Environment -p ExecStart serai | grep -o -- '-data-dir=[^ ";]*' | head -n 1 | cut -d= -f2-)
 data=\${data:-/var/lib/serai}
@@ -48,6 +49,7 @@ fact pid "$pid"
 fact program "$(readlink /proc/$pid/exe)"
 fact config "$(ls "$data/serai.hcl")"
 fact server "$(cat "$data/server/node-id")"
+fact voters "$(grep -o '"peerUrl"' "$data/server/etcd/peers.json" | wc -l)"
 fact node "$(cat "$data/client/client-id")"
 fact ca "$(cat "$data/server/pki/ca.pem" "$data/client/pki/ca.pem")"
 fact status "$(cat "$data/running.json")"`;
@@ -57,6 +59,8 @@ export interface AgentFacts {
   readonly dataDir: string;
   /** Empty unless it has run as a server. */
   readonly serverId: string;
+  /** The number of etcd members that its server saw last, or 0. It includes those that gossip has forgotten. */
+  readonly voters: number;
   /** Empty unless it has run as a client. */
   readonly nodeId: string;
   /** The certificates of the CAs that it trusts. */
@@ -91,6 +95,8 @@ export interface HostFacts {
   /** Set if an upgrade has begun, but has not passed its checks. */
   readonly baseline: Baseline | undefined;
   readonly agent: AgentFacts | undefined;
+  /** Whether its service names configuration files of the operator's. */
+  readonly hasOwnConfig: boolean;
 }
 
 /** Returns the base64 text of each certificate in a PEM file. */
@@ -125,6 +131,7 @@ export function parseFacts(output: string): HostFacts {
     checksum: state === 'installed' ? fact('checksum') : '',
     baseline: earlier ? { version: earlier, parts } : undefined,
     agent: agentOf(fact),
+    hasOwnConfig: fact('args') !== '',
   };
 }
 
@@ -136,6 +143,7 @@ function agentOf(fact: (name: string) => string): AgentFacts | undefined {
   return {
     dataDir: fact('data'),
     serverId: fact('server'),
+    voters: Number(fact('voters')) || 0,
     nodeId: fact('node'),
     cas: certificatesIn(fact('ca')),
     pid,
@@ -172,6 +180,12 @@ function statusOf(text: string, pid: number): Static<typeof StatusFile> | undefi
     return undefined;
   }
 }
+
+/** Returns why it is unknown whether a host has an agent. Only a running one shows a data directory of the operator's. */
+export const unknownAgentProblem = ({ agent, hasOwnConfig }: HostFacts): string | undefined =>
+  !agent && hasOwnConfig
+    ? 'its agent has its own configuration, and is not running: start it with "systemctl start serai"'
+    : undefined;
 
 /** Minimum free space in bytes for installing the package, with its cached copies and Docker. */
 const minFreeBytes = 1_200_000_000;

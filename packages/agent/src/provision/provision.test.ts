@@ -71,12 +71,20 @@ test('a member keeps an address that works, and gets another only if it is named
 test("another cluster's machine is refused, and so are flags that a member contradicts", () => {
   const ca = '-----BEGIN CERTIFICATE----- b3Vy cw== -----END CERTIFICATE-----';
   const client = machine('c', { ...running, node: 'n', ca });
-  const problems = (cas: string[], wanted = false) =>
-    problemsOf(client, [client], { isServer: wanted, hasIngress: wanted }, cas).join('\n');
+  const problems = (cas: string[], wanted = false, connected: object | null = {}) =>
+    problemsOf(client, [client], { isServer: wanted, hasIngress: wanted, connected } as never, cas).join(
+      '\n',
+    );
 
   assert.equal(problems(['b3Vycw==']), '');
   assert.match(problems(['b3RoZXI=']), /another cluster/);
   assert.match(problems(['b3Vycw=='], true), /it is a client.*\n.*without the ingress/);
+  assert.equal(problems(['b3Vycw=='], true, null), '', 'a repeated run still has to connect the CLI');
+});
+
+test('a stopped agent with its own configuration is not taken for a bare machine', () => {
+  const stopped = machine('m', { args: '-config' });
+  assert.match(problemsOf(stopped, [stopped], {} as never, []).join(), /"systemctl start serai"/);
 });
 
 test('a server that the cluster has removed is no member', () => {
@@ -123,6 +131,26 @@ test('an upgrade goes from failed servers over followers and the leader to clien
   assert.deepEqual(refused(members), ['follower', 'leader']);
   assert.deepEqual(refused({ ...members, servers: [...servers, server('fourth'), server('fifth')] }), []);
   assert.deepEqual(refused({ ...members, servers: servers.slice(0, 1) }), []);
+});
+
+test('an upgrade counts the voters that the servers have forgotten, and those that fail a health check', () => {
+  const problems = (servers: Members['servers']) =>
+    quorumProblems(machine('m1', { server: 'a', voters: '3' }), {
+      servers,
+      nodes: [],
+      ingresses: [],
+      failureTolerance: 0,
+    }).join();
+
+  assert.equal(problems([server('a'), server('b'), server('c')]), '');
+  assert.match(
+    problems([server('a'), server('b')]),
+    /without a quorum. Repair or replace the server that is down/,
+  );
+  assert.match(
+    problems([server('a', { Healthy: false }), server('b'), server('c', { Healthy: false })]),
+    /without a quorum. Repair or replace c /,
+  );
 });
 
 test('an upgrade waits for a server that has failed one health check', async () => {

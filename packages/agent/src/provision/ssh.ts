@@ -8,6 +8,8 @@ import { isLoopback } from '#config';
 
 /** Time in milliseconds after which a script counts as hung, unless its caller sets another. It allows for ssh's prompts. */
 const scriptTimeoutMs = 300_000;
+/** Time in seconds for which an idle login stays open. It outlasts a package's build, or the other machines' upgrades. */
+const idleLoginSeconds = 3_600;
 /** Maximum number of sudo passwords that are tried for one host. */
 const maxPasswordAttempts = 3;
 /** Maximum number of lines of a failed script's output in an error. */
@@ -117,7 +119,9 @@ export class SshHost implements RemoteHost {
 
   #arguments(): string[] {
     const { controlPath } = this.#settings;
-    const sharing = controlPath ? ['-S', controlPath, '-oControlMaster=auto', '-oControlPersist=300'] : [];
+    const sharing = controlPath
+      ? ['-S', controlPath, '-oControlMaster=auto', `-oControlPersist=${idleLoginSeconds}`]
+      : [];
     return [...sshOptions.map((option) => `-o${option}`), ...sharing, '--', this.name];
   }
 

@@ -5,7 +5,13 @@ import { AppError, compareDottedVersions, retry, shellQuote } from '#base';
 import { canSpareServer } from '#model';
 import type { Cluster, Machine, Members, Session } from './dependencies.ts';
 import { runDetached } from './detached.ts';
-import { type AgentFacts, type Baseline, baselineFile, installProblems } from './facts.ts';
+import {
+  type AgentFacts,
+  type Baseline,
+  baselineFile,
+  installProblems,
+  unknownAgentProblem,
+} from './facts.ts';
 import { recordsOf, untilHealthy } from './health.ts';
 import { about, forEachMachine, inspect, refuseProblems } from './inspect.ts';
 import { install, isInstalled, previousPackage, upload } from './install.ts';
@@ -62,7 +68,7 @@ function isDone(installation: Installation): boolean {
 
 function hostProblems({ facts }: Machine, members: Members): string[] {
   const { server, node } = recordsOf(members, facts.agent);
-  if (!server && !node) return ['it is not a machine of this cluster'];
+  if (!server && !node) return [unknownAgentProblem(facts) ?? 'it is not a machine of this cluster'];
   if (facts.version === '' || facts.agent?.program === 'other')
     return ['its agent was not installed from the Debian package: upgrade it by hand'];
   return installProblems(facts);
@@ -79,7 +85,7 @@ export function versionProblems(from: string, to: string): string[] {
   return [`${from} to ${to} skips a release: first upgrade to ${major}.${minor + 1} with -package`];
 }
 
-/** Sorts machines: failed servers, whose restart costs nothing, then followers, the leader, clients and failed clients. Pure. */
+/** Sorts machines: unhealthy servers, which the others need least, then followers, the leader, clients and failed clients. Pure. */
 export function inSafeOrder<Item extends Machine>(machines: readonly Item[], members: Members): Item[] {
   const rank = ({ facts }: Machine): number => {
     const { server, node } = recordsOf(members, facts.agent);
@@ -93,10 +99,12 @@ export function inSafeOrder<Item extends Machine>(machines: readonly Item[], mem
 /** Returns why a machine's agent must not restart now. Pure. */
 export function quorumProblems({ facts }: Machine, members: Members): string[] {
   const { server } = recordsOf(members, facts.agent);
-  const failed = members.servers.filter(({ Healthy }) => !Healthy).map(({ Name }) => Name);
-  if (!server?.Healthy || canSpareServer(members.servers, server.ID)) return [];
+  const voters = Math.max(members.servers.length, facts.agent?.voters ?? 0);
+  if (!server || canSpareServer(members.servers, server.ID, voters)) return [];
+
+  const failed = members.servers.filter((each) => each !== server && !each.Healthy).map(({ Name }) => Name);
   return [
-    `its restart would leave the servers without a quorum. Repair or replace ${failed.join(', ')} (see "serai attention"), and run this command again`,
+    `its restart would leave the servers without a quorum. Repair or replace ${failed.join(', ') || 'the server that is down'} (see "serai attention"), and run this command again`,
   ];
 }
 

@@ -13,7 +13,7 @@ import { parseFlags } from '../../flags.ts';
 import { confirmLoss } from '../../guard.ts';
 import { tryConnect } from '../../join/ports.ts';
 import { command as contextJoin } from '../context/join.ts';
-import { clientFor, clusterOf, clusterOverSsh, isConnected } from './cluster.ts';
+import { allMembers, clientFor, clusterOf, clusterOverSsh, isConnected } from './cluster.ts';
 import { loginFlags, rememberMachines, requireContextDirectory, withMachines } from './logins.ts';
 
 const newClusterAdvice = 'To create another cluster instead, set SERAI_CONTEXT to a new directory.';
@@ -61,9 +61,11 @@ command again.`,
         `an earlier run created a cluster on ${saved[0].destination}: name that machine too. ${newClusterAdvice}`,
       );
 
+    if (connected) ui.output(`==> Using the cluster at ${connected.address}. ${newClusterAdvice}`);
+
     const approve = async (lines: readonly string[]): Promise<boolean> => {
       ui.output(['==> Plan', ...lines].join('\n    '));
-      const notice = connected ? [`The cluster is the one at ${connected.address}. ${newClusterAdvice}`] : [];
+      const notice = connected ? [`This changes the cluster at ${connected.address}.`] : [];
       await confirmLoss(context, notice, flags.bool('yes') || flags.bool('dry-run'));
       ui.output(flags.bool('dry-run') ? '==> Dry run: nothing was changed' : '==> Setting up');
       return !flags.bool('dry-run');
@@ -123,7 +125,7 @@ async function connectedCluster(
     // This needs the same permission as creating a join token.
     await client.value(routes.pki.joinTokens, {});
     const cluster = clusterOf(context, client);
-    const { servers, nodes } = await cluster.members();
+    const { servers, nodes } = await allMembers(cluster, client);
     const caPem = tls.caCert === '' ? '' : await readFile(tls.caCert, 'utf8');
     return { cluster, address, caPem, memberIds: [...servers, ...nodes].map(({ ID }) => ID) };
   } catch (error) {

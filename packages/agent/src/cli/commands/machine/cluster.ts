@@ -3,7 +3,7 @@
 
 import { ApiClient, type ApiTransport, routes, unlessStatus } from '@serai/api';
 import { AppError, Secret, shellQuote } from '#base';
-import type { Cluster, Machine } from '#provision';
+import type { Cluster, Machine, Members } from '#provision';
 import { deadline } from '#rpc';
 import type { ApiFlag } from '../../api-flags.ts';
 import type { CommandContext } from '../../command.ts';
@@ -59,6 +59,17 @@ export function clusterOf({ clock }: CommandContext, client: ApiClient): Cluster
       return { token: new Secret(Token), region: Stub?.Region ?? 'global' };
     },
   };
+}
+
+/** Returns a cluster's members, including the clients that have been off for so long that their nodes were collected. */
+export async function allMembers(cluster: Cluster, client: ApiClient): Promise<Members> {
+  const members = await cluster.members();
+  // A server before 0.6.0 lacks the route, and as the leader it fails the request of a newer one.
+  const machines = (await unlessStatus([404, 500], client.value(routes.machine.list, {}))) ?? [];
+  const collected = machines
+    .filter(({ NodeID }) => NodeID !== '' && !members.nodes.some(({ ID }) => ID === NodeID))
+    .map(({ NodeID, Name }) => ({ ID: NodeID, Name, Status: 'down', Drivers: null }));
+  return { ...members, nodes: [...members.nodes, ...collected] };
 }
 
 /** Returns the cluster of a server. This needs no context and no open port besides that of SSH. */

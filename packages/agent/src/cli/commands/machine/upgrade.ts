@@ -19,7 +19,7 @@ import { readSavedHosts } from '../../context/saved-hosts.ts';
 import { formatTime, shortId } from '../../output/format.ts';
 import type { HeldLock } from '../../run-locked.ts';
 import { holdVariableLock } from '../var/lock.ts';
-import { clientFor, clusterOf, isConnected } from './cluster.ts';
+import { allMembers, clientFor, clusterOf, isConnected } from './cluster.ts';
 import { loginFlags, rememberMachines, requireContextDirectory, withMachines } from './logins.ts';
 
 /** Time in milliseconds after which the lock of a command that was killed expires. */
@@ -49,7 +49,7 @@ failure, and says how to go back. After a failure or an interruption, run the sa
 
     const client = clientFor(context, flags);
     const cluster = clusterOf(context, client);
-    const { servers, nodes } = await cluster.members();
+    const { servers, nodes } = await allMembers(cluster, client);
     const ids = [...servers, ...nodes].map(({ ID }) => ID);
     const saved = readSavedHosts(directory).filter(({ id }) => ids.includes(id));
     const destinations = args.length > 0 ? args : saved.map(({ destination }) => destination);
@@ -67,7 +67,7 @@ failure, and says how to go back. After a failure or an interruption, run the sa
     await refuseDuringReboot(client);
 
     return await withMachines(context, flags, { destinations, optional }, async (session, machines) => {
-      const plan = await planUpgrade(session, machines, await cluster.members());
+      const plan = await planUpgrade(session, machines, await allMembers(cluster, client));
       session.report('Plan');
       for (const each of plan.done) session.report(`has ${each.package.path} already`, each.host);
       for (const each of plan.pending)

@@ -13,6 +13,7 @@ import {
   deleteNodes,
   markExposureGap,
   recordNewGossipKey,
+  restoreTokenName,
   revokeCertSubject,
   rewrapRootKey,
   secretHash,
@@ -64,7 +65,7 @@ export function adoptRecoveredState(tx: Tx, recovery: Recovery, stamp: Stamp): N
   recordNewGossipKey(tx, stamp.nowNs);
   const { SecretID: _, ...token } = make(ACLToken, {
     AccessorID: stamp.uuid(),
-    Name: 'Restore Token',
+    Name: restoreTokenName,
     Type: 'management',
     CreateTime: stamp.nowIso,
   });

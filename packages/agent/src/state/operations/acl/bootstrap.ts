@@ -41,15 +41,25 @@ export function bootstrapAcl(tx: Tx, token: NewAclToken, resetIndex: number): Ac
   return upsertAclTokens(tx, [token])[0];
 }
 
-/** The token in a server's `operator-token`: its own if it joined, or the bootstrap token if it created the cluster. */
+/** Name of the token with which `serai restore` bootstraps the ACLs again. Nothing else in the state marks it. */
+export const restoreTokenName = 'Restore Token';
+
+/** The token in a server's `operator-token`: its own if it joined, or else that with which it created or restored the cluster. */
 export function operatorToken(
   state: StateReader,
   { CreateIndex, Holder }: CertSubjectRow,
 ): string | undefined {
   if (state.get('aclTokens', Holder)) return Holder;
-  const bootstrapped = state.get('aclBootstrap', aclBootstrapKey)?.ResetIndex ?? 0;
-  if (CreateIndex > bootstrapped) return undefined;
-  return state
-    .list('aclTokens')
-    .find((token) => token.CreateIndex === bootstrapped && token.Type === 'management')?.AccessorID;
+  const { CreateIndex: first = 0, ResetIndex: last = 0 } = aclBootstrap(state) ?? {};
+  const tokenAt = (index: number) =>
+    state.list('aclTokens').find((token) => token.CreateIndex === index && token.Type === 'management');
+  const latest = tokenAt(last);
+  if (latest?.Name !== restoreTokenName) return CreateIndex > last ? undefined : latest?.AccessorID;
+  if (CreateIndex <= first) return tokenAt(first)?.AccessorID;
+
+  // A restore stores its token before its server gets a certificate.
+  const isLater = state
+    .list('pkiHolders', { prefix: 'server/' })
+    .some((other) => other.CreateIndex > last && other.CreateIndex < CreateIndex);
+  return CreateIndex > last && !isLater ? latest.AccessorID : undefined;
 }

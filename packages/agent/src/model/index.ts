@@ -100,7 +100,13 @@ export * from './project/changes.ts';
 export * from './project/interpolated.ts';
 export * from './project/mounts.ts';
 export * from './project/project.ts';
-export { concealRoutes, isSecretMiddlewareOption, routeItemKey, secretTags } from './project/route-items.ts';
+export {
+  concealRoutes,
+  isSecretMiddlewareOption,
+  plainSecretTags,
+  routeItemKey,
+  secretTags,
+} from './project/route-items.ts';
 export * from './project/scope.ts';
 export * from './project/shared-data.ts';
 export * from './project/spans.ts';

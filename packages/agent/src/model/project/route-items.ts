@@ -41,6 +41,10 @@ export const secretTags = (job: Job): SecretTag[] =>
     (Services ?? []).flatMap(({ Tags }) => Tags ?? []).flatMap((tag) => secretTagOf(Name, tag) ?? []),
   );
 
+/** Lists those of a job's secret tags that show their values. */
+export const plainSecretTags = (job: Job): SecretTag[] =>
+  secretTags(job).filter(({ value }) => !routeItemKey(value));
+
 const referenceTo = (key: string, option: string): string =>
   `@${key}${option.endsWith('.basicauth.users') ? impossibleHash : ''}`;
 

@@ -18,7 +18,7 @@ import { jobEvaluation } from '../evals/evaluations.ts';
 import type { JobContext } from './context.ts';
 import { requireJobPermissions, submitterOf, tokenIdOf } from './job-permissions.ts';
 import { forceReschedule, jobNeedsEvaluation, jobRegisterResponse } from './job-writes.ts';
-import { keptValueNotes, saveLiveSecrets, withLiveSecrets } from './project-edits.ts';
+import { inheritedSubmission, keptValueNotes, saveLiveSecrets, withLiveSecrets } from './project-edits.ts';
 import { ProjectValues } from './project-values.ts';
 
 /** Returns the RPC endpoints that evaluate a job, revert it and mark a version as stable. */
@@ -95,7 +95,7 @@ async function revert(
         SubmitTime: at.nowNs,
         NomadTokenID: tokenIdOf(submitter),
       },
-      submission: tx.jobSubmission(namespace, args.JobID, args.JobVersion) ?? null,
+      submission: inheritedSubmission(tx, target),
       evals,
       trackedVersions: context.options.jobTrackedVersions,
     });

@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
 // Applies the values that were set in the cluster to the items of a release, a rollback or a revert.
 
-import type { Job } from '@serai/api';
+import type { Job, JobSubmission } from '@serai/api';
 import {
   bindingsOf,
+  concealRoutes,
   hasCopy,
   isPositionalItem,
+  plainSecretTags,
   refilled,
+  secretTags,
   unversionedKey,
   wholeValue,
   withBindings,
+  withKeys,
 } from '#model';
 import {
   clusterKeys,
@@ -84,19 +88,39 @@ export function leftoverWarnings(keys: Iterable<string>, values: ProjectValues, 
   );
 }
 
+/** Moves the route secrets that an earlier version has in its tags to items, if the project keeps its present ones there. */
+function withRoutesInItems(state: StateReader, job: Job, values: ProjectValues): Job {
+  const set = clusterKeys(findProject(state, job.Namespace, job.ID));
+  const present = [...bindingsOf(state.job(job.Namespace, job.ID)).keys(), ...set.keys()];
+  if (!present.some((name) => name.startsWith('Ingress_'))) return job;
+
+  const { job: concealed, items } = concealRoutes(job, '');
+  return withKeys(concealed, new Map([...items].map(([name, value]) => [name, values.add(name, value)])));
+}
+
+/** Returns the job file of the version that a job derives from, unless it shows route secrets that the job conceals. */
+export function inheritedSubmission(state: StateReader, job: Job): JobSubmission | null {
+  const source = state.jobVersion(job.Namespace, job.ID, job.Version);
+  if (source && plainSecretTags(source).length > plainSecretTags(job).length) return null;
+  return state.jobSubmission(job.Namespace, job.ID, job.Version) ?? null;
+}
+
 /** Makes an earlier version of a project's job read the values that were set in the cluster. */
 export function withLiveSecrets(state: StateReader, job: Job, values: ProjectValues): Job {
   const project = findProject(state, job.Namespace, job.ID);
   const set = clusterKeys(project);
   const edits = nameEdits(project, values);
-  return withBindings(job, (key) => editedKey(key, set.get(unversionedKey(key)), values, edits));
+  return withBindings(withRoutesInItems(state, job, values), (key) =>
+    editedKey(key, set.get(unversionedKey(key)), values, edits),
+  );
 }
 
 /** Says which values of its own a result of `withLiveSecrets` does not get, and which replaced ones it does. */
 export function keptValueNotes(state: StateReader, job: Job, values: ProjectValues): string[] {
   const project = findProject(state, job.Namespace, job.ID);
   const edits = nameEdits(project, values);
-  const own = bindingsOf(state.jobVersion(job.Namespace, job.ID, job.Version));
+  const stored = state.jobVersion(job.Namespace, job.ID, job.Version);
+  const own = bindingsOf(stored && withRoutesInItems(state, stored, values));
   const kept = [...bindingsOf(job)].filter(([name, key]) => own.get(name) !== key);
   const fixed = releaseOf(project, job)?.Inputs.Fixed?.filter((name) => edits.get(name)?.value) ?? [];
   return [
@@ -111,7 +135,7 @@ const releaseOf = (project: ProjectRow | undefined, { Version }: Job) =>
 
 /** Stores the new items of a result of `withLiveSecrets`, once that is the project's job. */
 export function saveLiveSecrets(tx: Tx, job: Job, values: ProjectValues): void {
-  if (values.nameEdits.length === 0) return;
+  if (values.nameEdits.length === 0 && secretTags(job).length === 0) return;
 
   updateProject(tx, job, (project) => {
     // The history can't read values, so it has not recognized the release.

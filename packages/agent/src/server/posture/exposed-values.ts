@@ -2,12 +2,11 @@
 // Finds the values that the jobs of Compose projects show in plain text, as releases up to 0.5.0 did.
 
 import type { Job } from '@serai/api';
-import { isComposeJob, isOneOffJob, routeItemKey, secretTags, tasksOf } from '#model';
+import { isComposeJob, isOneOffJob, plainSecretTags, tasksOf } from '#model';
 import type { ClusterFacts } from '#posture';
 import type { StateReader } from '#state';
 
-const plainOptions = (job: Job): string[] =>
-  secretTags(job).flatMap(({ option, value }) => (routeItemKey(value) ? [] : option));
+const plainOptions = (job: Job): string[] => plainSecretTags(job).map(({ option }) => option);
 
 const plainVariables = (job: Job): string[] => tasksOf(job).flatMap(({ Env }) => Object.keys(Env ?? {}));
 

@@ -10,10 +10,9 @@ import {
   hasCopy,
   interpolatedName,
   itemUses,
+  plainSecretTags,
   projectVariablePath,
   refilled,
-  routeItemKey,
-  secretTags,
   tasksOf,
 } from '#model';
 import {
@@ -133,7 +132,7 @@ function checkNames(
   const bound = new Map(itemUses(job).map((use) => [use.name, use]));
   const uses = nameUses(items);
   const others = uses.filter(({ key, name }) => bound.has(key) && !changes.has(name));
-  const plainTags = secretTags(job).filter(({ value }) => !routeItemKey(value));
+  const plainTags = plainSecretTags(job);
   const backups = new Map(tasksOf(job).map(({ Name, Backup }) => [Name, JSON.stringify(Backup)]));
   const hasUntracedUse = ({ key, text, isRecorded }: (typeof uses)[number]): boolean => {
     const { service = '', variable } = bound.get(key) ?? {};
@@ -167,7 +166,7 @@ function checkNames(
     if (value !== null && copies.length > 0)
       throw new AppError(
         'invalid',
-        `the value of ${name} is also in ${[...new Set(copies.map((each) => each.name))].join(', ')}: set them in one command, and repeat the present value of any that is unrelated`,
+        `the value of ${name} is also in ${[...new Set(copies.map((each) => each.name))].join(', ')}: set them in one command, where "-" reads NAME=value lines from standard input, and repeat the present value of any that is unrelated`,
       );
   }
 }

@@ -344,3 +344,37 @@ test('a run from the files gets the rotated value, also in a variable that no re
     ['rotated', 'redis://:rotated@db'],
   );
 });
+
+for (const how of ['rollback', 'revert'])
+  test(`a ${how} to a release with a secret in its tags conceals it, and keeps a rotated one`, async (t) => {
+    const peer = { id: 'b', name: 'b', region: 'global', datacenter: '', address: '', build: '' };
+    const others: Peer[] = [{ ...peer, status: 'failed', version: '0.5.0' }];
+    const { cluster, project, write, convert, up, set, rollback, reads } = await start(t, 'PW=older', others);
+    const web = { ...guarded('headers.customrequestheaders.X-Token'), environment: {} };
+    await project.ends(cluster.call(Project_Release, { ...convert({ web }), Options: { Source: 'older' } }));
+    assert.equal(cluster.state.jobSubmission('default', JobID, 0)?.Source, 'older');
+    write('.env', 'PW=leaked');
+    await up({ web }, { traces: false });
+    others.pop();
+    await up({ web });
+
+    const back = async (JobVersion: number): Promise<string> => {
+      const notes =
+        how === 'revert'
+          ? (await cluster.call(Job_Revert, { JobID, JobVersion })).Warnings
+          : await rollback(JobVersion + 1);
+      const job = cluster.job(JobID);
+      const submission = cluster.state.jobSubmission('default', JobID, job.Version);
+      assert.doesNotMatch(JSON.stringify([job, submission]), /leaked|older/);
+      return notes;
+    };
+    assert.doesNotMatch(await back(0), /keeps the value/);
+    await reads('older');
+
+    await up({ web });
+    await set({ PW: 'rotated' });
+    for (const version of [1, 0]) {
+      await back(version);
+      await reads('rotated');
+    }
+  });

@@ -20,6 +20,7 @@ import { interruptedDumpLines } from '../backup/migration-turns.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import { jobNeedsEvaluation } from '../jobs/job-writes.ts';
+import { inheritedSubmission } from '../jobs/project-edits.ts';
 import { restartGraceMs } from '../nodes/heartbeats.ts';
 import type { OperationRun } from '../operations/kind.ts';
 import type { ProjectContext, ProjectName } from './context.ts';
@@ -83,7 +84,7 @@ export function storeVersion(
       SubmitTime: stamp.nowNs,
       NomadTokenID: Starter?.Kind === 'token' ? Starter.ID : inherited,
     },
-    submission: tx.jobSubmission(job.Namespace, job.ID, job.Version) ?? null,
+    submission: inheritedSubmission(tx, job),
     evals: jobNeedsEvaluation(job) ? [jobEvaluation(job, { triggeredBy }, stamp)] : [],
     trackedVersions: context.options.jobTrackedVersions,
   });

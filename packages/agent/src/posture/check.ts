@@ -33,6 +33,8 @@ export interface ClusterFacts {
   readonly tokens: readonly Omit<ACLToken, 'SecretID'>[];
   /** The IDs of the servers, which are also the accessor IDs of the tokens that joined servers have for their CLIs. */
   readonly serverIds?: readonly string[];
+  /** The names of the invited CLI contexts, by the accessor IDs of their tokens. */
+  readonly invitedContexts?: ReadonlyMap<string, string>;
   readonly policies: readonly (ACLPolicy & { readonly parsed: readonly PolicyRule[] })[];
   readonly roles: readonly ACLRole[];
   readonly authMethods: readonly ACLAuthMethod[];

@@ -3,6 +3,7 @@
 // facts are gathered.
 
 export * from './check.ts';
+export { tokenRotationAdvice } from './checks/access.ts';
 export {
   abbreviateNames,
   confineTenantsCommand,

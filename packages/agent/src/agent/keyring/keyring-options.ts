@@ -51,7 +51,8 @@ function wrappingOptions(config: CompiledConfig, file: string, credentialsDir?: 
       `keyring "${kind}": use "aead" (a file or the environment) or "transit"`,
     );
   }
-  return sealingKey ? { kind: 'given', keys: sealingKey } : { kind: 'file', path: file };
+  if (!sealingKey) return { kind: 'file', path: file };
+  return { kind: 'given', keys: sealingKey, isCredential: !config.server.sealingKey };
 }
 
 const names = (blocks: readonly (readonly [string, KeyringBlock])[]): string =>

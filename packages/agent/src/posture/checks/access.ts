@@ -11,8 +11,15 @@ const named = ({ AccessorID, Name }: Token): string =>
 const isForEver = ({ ExpirationTime }: Token): boolean => ExpirationTime === null;
 const ageMs = ({ CreateTime, RotateTime }: Token, nowMs: number): number =>
   nowMs - Date.parse(RotateTime ?? CreateTime);
-const rotateToken = ({ AccessorID }: Token): string => `serai acl token rotate ${AccessorID}`;
 const deleteToken = ({ AccessorID }: Token): string => `serai acl token delete ${AccessorID}`;
+
+/** Says how to replace a token's secret. A rotation would not give the new one to an invited context. */
+export function tokenRotationAdvice(token: Token, invited: ClusterFacts['invitedContexts']): string {
+  const name = invited?.get(token.AccessorID);
+  return name === undefined
+    ? `serai acl token rotate ${token.AccessorID}`
+    : `serai context invite -rotate-token <its permissions> ${name}, and once its users have joined, ${deleteToken(token)}`;
+}
 
 /** Builds a check that reports each policy with a matching rule. */
 function ofPolicies(
@@ -102,7 +109,7 @@ export const accessChecks: readonly SecurityCheck[] = [
     severity: 'low',
     title: 'Management tokens are rotated',
     why: 'an old token may have been copied unnoticed',
-    find: ({ tokens, nowMs }) =>
+    find: ({ tokens, nowMs, invitedContexts }) =>
       tokens
         .filter(
           (token) => token.Type === 'management' && isForEver(token) && ageMs(token, nowMs) > 365 * dayMs,
@@ -110,7 +117,7 @@ export const accessChecks: readonly SecurityCheck[] = [
         .map((token) => ({
           where: named(token),
           what: 'it is more than a year old',
-          fix: rotateToken(token),
+          fix: tokenRotationAdvice(token, invitedContexts),
         })),
   },
   {
@@ -118,13 +125,13 @@ export const accessChecks: readonly SecurityCheck[] = [
     severity: 'low',
     title: 'Client tokens expire or are rotated within 90 days',
     why: 'a forgotten token works forever',
-    find: ({ tokens, nowMs }) =>
+    find: ({ tokens, nowMs, invitedContexts }) =>
       tokens
         .filter((token) => token.Type === 'client' && isForEver(token) && ageMs(token, nowMs) > 90 * dayMs)
         .map((token) => ({
           where: named(token),
           what: 'it is more than 90 days old and never expires',
-          fix: rotateToken(token),
+          fix: tokenRotationAdvice(token, invitedContexts),
         })),
   },
   {

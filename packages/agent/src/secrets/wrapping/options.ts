@@ -12,8 +12,8 @@ import { type TransitOptions, transitWrapping } from './transit-key.ts';
  */
 export type SealingKeyOptions =
   | { readonly kind: 'file'; readonly path: string }
-  /** One or more base64 keys, separated by newlines or commas. */
-  | { readonly kind: 'given'; readonly keys: Secret }
+  /** One or more base64 keys, separated by newlines or commas. `isCredential`: they come from a systemd credential. */
+  | { readonly kind: 'given'; readonly keys: Secret; readonly isCredential?: boolean }
   /** `file` has the keys from before the move to Vault, which still unwrap older root keys. */
   | { readonly kind: 'transit'; readonly transit: TransitOptions; readonly file: string };
 

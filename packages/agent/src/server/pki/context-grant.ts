@@ -78,6 +78,16 @@ export const contextHolder = (name: string, accessorId: string): string => `${na
 export const tokenOfContext = (state: StateReader, holder: string): AclTokenRow | undefined =>
   aclToken(state, holder.slice(-accessorLength));
 
+/** Returns the names of the invited contexts, by the accessor IDs of their tokens. */
+export function invitedContexts(state: StateReader): Map<string, string> {
+  return new Map(
+    state
+      .list('pkiHolders', { prefix: 'cli/' })
+      .filter(({ Holder }) => tokenOfContext(state, Holder))
+      .map(({ Holder }) => [Holder.slice(-accessorLength), Holder.slice(0, -accessorLength - 1)]),
+  );
+}
+
 /** Whether the ACL token named in an invited user's CLI certificate still exists and has not expired. */
 export function hasLiveContextToken(state: StateReader, holder: string, nowMs: number): boolean {
   const token = tokenOfContext(state, holder);

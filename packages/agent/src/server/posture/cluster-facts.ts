@@ -18,6 +18,7 @@ import {
 } from '#state';
 import type { CatalogTokenResolver } from '../consul/acl/token-resolver.ts';
 import { versionsInUse } from '../core/versions-in-use.ts';
+import { invitedContexts } from '../pki/context-grant.ts';
 import { keyTimes } from './credentials.ts';
 import { exposedValues } from './exposed-values.ts';
 
@@ -30,6 +31,7 @@ export function auditInputFromState(state: StateReader): OfState {
     serverIds: [...state.list('pkiHolders')]
       .filter(({ Role }) => Role === 'server')
       .map(({ Holder }) => Holder),
+    invitedContexts: invitedContexts(state),
     policies: [...state.list('aclPolicies')].map((policy) => ({
       ...policy,
       parsed: rulesOf(policy.Name, policy.Rules),

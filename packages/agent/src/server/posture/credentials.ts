@@ -6,6 +6,7 @@ import { type CredentialSummary, consulAnonymousTokenId } from '@serai/api';
 import { maxMeshLeafMs } from '#mesh';
 import { maxTunnelKeyAgeMs } from '#network';
 import { backdateMs } from '#pki';
+import { tokenRotationAdvice } from '#posture';
 import {
   activeCa,
   activeRootKey,
@@ -19,7 +20,8 @@ import {
   rootKeys,
   type StateReader,
 } from '#state';
-import { tokenOfContext } from '../pki/context-grant.ts';
+import { sealingKeyAdvice } from '../keyring/sealing-key-advice.ts';
+import { invitedContexts, tokenOfContext } from '../pki/context-grant.ts';
 import type { PostureContext } from './context.ts';
 
 /** One credential. Times are Unix milliseconds. */
@@ -97,19 +99,14 @@ function* keys(state: StateReader, { options, keyring }: PostureContext): Genera
     command: 'serai operator gossip keyring rotate',
   };
 
-  const rotate = 'serai operator root keyring rotate -full';
   const waiting = rootKeys(state).find(({ State }) => State === 'prepublished');
   const nextMs = waiting ? waiting.PublishTime / 1e6 : rootKeyMs + keyring.options.rotationThresholdMs;
-  yield { kind: 'Root key', sinceMs: rootKeyMs, nextMs, command: rotate };
+  yield { kind: 'Root key', sinceMs: rootKeyMs, nextMs, command: 'serai operator root keyring rotate -full' };
 
-  const { kind } = keyring.options.wrapping;
-  const command = {
-    file: `${rotate} -sealing-key`,
-    given: `restart with SERAI_SEALING_KEY=<new>,<old>, then ${rotate}`,
-    transit: `rotate it in Vault, then ${rotate}`,
-  }[kind];
-  const sinceMs = kind === 'transit' ? undefined : (activeRootKey(state)?.SealingKeyMs ?? createdMs(state));
-  yield { kind: 'Sealing key', sinceMs, command };
+  const { wrapping } = keyring.options;
+  const sinceMs =
+    wrapping.kind === 'transit' ? undefined : (activeRootKey(state)?.SealingKeyMs ?? createdMs(state));
+  yield { kind: 'Sealing key', sinceMs, command: sealingKeyAdvice(wrapping) };
 }
 
 function* tokens(state: StateReader, nowMs: number): Generator<Credential> {
@@ -119,11 +116,12 @@ function* tokens(state: StateReader, nowMs: number): Generator<Credential> {
     renewals.set(tokenOfContext(state, Holder)?.AccessorID, halfwayMs(issued, NotAfter));
   }
 
+  const invited = invitedContexts(state);
   for (const token of state.list('aclTokens').filter((each) => !isTokenExpired(each, nowMs))) {
     const { AccessorID, Type, CreateTime, RotateTime, RotatesOnRenewal } = token;
     const common = {
       sinceMs: Date.parse(RotateTime ?? CreateTime),
-      command: `serai acl token rotate ${AccessorID}`,
+      command: tokenRotationAdvice(token, invited),
     };
     if (RotatesOnRenewal)
       yield {

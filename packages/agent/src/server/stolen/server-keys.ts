@@ -14,6 +14,7 @@ import { installSealingKeys, maxSealingKeys } from '#secrets';
 import { isHolderRevoked, recordNewGossipKey } from '#state';
 import type { CoreContext } from '../core/context.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
+import { sealingKeyAdvice } from '../keyring/sealing-key-advice.ts';
 import { mustBeServer } from '../pki/endpoints/server-join-endpoints.ts';
 import type { StolenContext } from './context.ts';
 
@@ -41,11 +42,9 @@ export function serverKeyEndpoints(context: StolenContext): readonly Endpoint[] 
       return { Servers, Index: index };
     }),
     endpoint(Pki_ReplaceSealingKey, async (_, { signal }) => {
-      if (context.keyring.options.wrapping.kind !== 'file')
-        throw new AppError(
-          'invalid',
-          'the sealing key comes from SERAI_SEALING_KEY or from Vault: replace it there',
-        );
+      const { wrapping } = context.keyring.options;
+      if (wrapping.kind !== 'file')
+        throw new AppError('invalid', `the sealing key is not in a file: ${sealingKeyAdvice(wrapping)}`);
       requireAllServers(context);
       await addSealingKey(context, signal);
       return { Index: context.store.index };

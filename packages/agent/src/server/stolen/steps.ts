@@ -14,6 +14,7 @@ import {
   trustedRoots,
 } from '#state';
 import { dropIngressKeys } from '../ingress/certificates.ts';
+import { sealingKeyAdvice } from '../keyring/sealing-key-advice.ts';
 import { stolenCommand } from '../keyring/unfinished-lockouts.ts';
 import { withdrawIdentities } from '../keyring/withdrawal.ts';
 import { updateMeshAuthority } from '../mesh/authority.ts';
@@ -149,12 +150,15 @@ export const steps: Readonly<Record<string, Step>> = {
   sealing: {
     description: 'Replace the sealing key on all servers',
     run: async (context, { signal }) => {
+      const { wrapping } = context.keyring.options;
+      if (wrapping.kind === 'given')
+        return { remaining: [`replace the sealing key: ${sealingKeyAdvice(wrapping)}`] };
       const byHand = {
         remaining: [
-          'replace SERAI_SEALING_KEY or the transit token on the servers, then: serai operator root keyring rotate -full',
+          'replace SERAI_SEALING_KEY, its systemd credential or the transit token on the servers, then: serai operator root keyring rotate -full',
         ],
       };
-      if (context.keyring.options.wrapping.kind !== 'file') return byHand;
+      if (wrapping.kind !== 'file') return byHand;
       try {
         await addSealingKey(context, signal);
       } catch (error) {

@@ -46,6 +46,7 @@ a rotation, those that have not renewed yet.`,
     const waiting = status.Waiting ?? [];
     if (waiting.length > 0) context.ui.output(`\nNot on the active root yet\n${waiting.join('\n')}`);
     if (status.Absent?.length) context.ui.output(`\n${absentText(status.Absent)}`);
+    if (isRotating(status)) context.ui.output(`\n${copiesText}`);
     return 0;
   },
 });
@@ -53,11 +54,17 @@ a rotation, those that have not renewed yet.`,
 const absentText = (names: readonly string[]): string =>
   `These have been away since their certificates expired. Unless they return before the rotation finishes, they must join again:\n${names.join('\n')}`;
 
-function rotationState({ Authorities, Waiting }: Status): string {
-  const trusted = (Authorities ?? []).filter(({ Kind, State }) => Kind === 'root' && State === 'trusted');
+const copiesText = `Serai can't see clients that have a copy of ca.pem or of a CLI context, such as pipelines and Terraform. Before you
+finish, replace those copies, or they stop working. A renewed context (by default ~/.config/serai) has the new ca.pem.`;
+
+const isRotating = ({ Authorities }: Status): boolean =>
+  (Authorities ?? []).some(({ Kind, State }) => Kind === 'root' && State === 'trusted');
+
+function rotationState(status: Status): string {
+  const { Authorities, Waiting } = status;
   const pending = (Authorities ?? []).some(({ State }) => State === 'pending');
   const waits = pending ? ', a CA signing request is pending' : '';
-  if (trusted.length === 0) return `steady${waits}`;
+  if (!isRotating(status)) return `steady${waits}`;
   const count = (Waiting ?? []).length;
   return count > 0
     ? `rotating: ${count} not renewed yet${waits}`
@@ -137,7 +144,7 @@ chain with -cert.`,
     else {
       await renewCliCertificate(context, flags);
       context.ui.output(
-        `The root CA is ${reply.ActiveRootID} now. Agents renew their certificates automatically: check "serai ca status", then finish with "serai ca rotate -finish".`,
+        `The root CA is ${reply.ActiveRootID} now. Agents renew their certificates automatically: check "serai ca status", then finish with "serai ca rotate -finish".\n${copiesText}`,
       );
     }
     return 0;
@@ -199,7 +206,7 @@ The key is sent to the servers over your API connection and stored encrypted. De
       }),
     );
     context.ui.output(
-      `The imported CA ${reply.ActiveRootID} is the root now. Agents renew their certificates automatically: check "serai ca status", then finish with "serai ca rotate -finish".`,
+      `The imported CA ${reply.ActiveRootID} is the root now. Agents renew their certificates automatically: check "serai ca status", then finish with "serai ca rotate -finish".\n${copiesText}`,
     );
     return 0;
   },

@@ -80,7 +80,7 @@ test('a rotation can be followed from start to finish', async (t) => {
   await machine.claim(t, server, { token: await server.token() });
   assert.match((await run('ca status')).out, /State += steady/);
   assert.match((await run('ca rotate -finish')).err, /still have certificates|no rotation is in progress/);
-  assert.equal((await run('ca rotate')).code, 0);
+  assert.match((await run('ca rotate')).out, /copy of ca\.pem/);
   assert.match((await run('ca status')).out, new RegExp(`client/${machine.id}`));
   assert.match((await run('ca rotate -finish')).err, /still have certificates of an old root/);
   const { rpc } = machine.connect(t, server);
@@ -89,9 +89,10 @@ test('a rotation can be followed from start to finish', async (t) => {
     make(Pki_Renew.request, { Region: 'global', RequestPEM: await machine.request() }),
   );
   while (/server\//.test((await run('ca status')).out)) await new Promise((resolve) => setImmediate(resolve));
-  assert.match((await run('ca status')).out, /all renewed/);
+  assert.match((await run('ca status')).out, /all renewed.*copy of ca\.pem/s);
   const finished = await run('ca rotate -finish');
   assert.equal(finished.code, 0, finished.err);
+  assert.doesNotMatch((await run('ca status')).out, /ca\.pem/);
   assert.match((await run('ca status')).out, /State += steady/);
 });
 
@@ -101,6 +102,7 @@ test('a CA from tls ca create is imported using the default file names', async (
   assert.equal((await run('tls ca create')).code, 0);
   const imported = await run('ca import');
   assert.equal(imported.code, 0, imported.err);
+  assert.match(imported.out, /copy of ca\.pem/);
   assert.match((await run('ca status')).out, /rotating/);
   assert.match((await run('ca import')).err, /is active already/);
 });

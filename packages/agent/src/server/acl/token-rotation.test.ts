@@ -7,12 +7,16 @@ import {
   ACL_CreateSession,
   type ACLTokenResponse,
   type CredentialSummary,
+  GitSource_Put,
+  GitSourceSpec,
   make,
   Operator_SnapshotRestore,
 } from '@serai/api';
+import { must } from '#base';
 import { frameError } from '#rpc';
 import { ensureCluster, secretHash, writeArchive } from '#state';
 import { aclCluster } from '#testing';
+import { openGitSecrets } from '../keyring/git-secrets.ts';
 import { rotationOnRenewal } from './token-rotation.ts';
 
 async function scene(t: TestContext, options: Parameters<typeof aclCluster>[1] = {}) {
@@ -32,7 +36,14 @@ async function scene(t: TestContext, options: Parameters<typeof aclCluster>[1] =
       tokens.map(async ({ SecretID }) => (await acl.ask(SecretID, 'GET /v1/acl/policies')).status === 200),
     );
   const manager = () => acl.value<ACLTokenResponse>(acl.root, 'PUT /v1/acl/token', { Type: 'management' });
-  return { ...acl, context: acl.cluster.server.context, path, begin, finish, rotate, work, manager };
+  const restore = async (Payload: Buffer) => {
+    const request = make(Operator_SnapshotRestore.request, { Region: 'global', AuthToken: acl.root });
+    const stream = await acl.cluster.server.localCaller().stream(Operator_SnapshotRestore, request);
+    await stream.send({ Error: null, Payload });
+    await stream.send({ Error: { Message: 'EOF', Code: null }, Payload: null });
+    for await (const frame of stream.frames()) assert.ifError(frameError(frame));
+  };
+  return { ...acl, context: acl.cluster.server.context, path, begin, finish, rotate, work, manager, restore };
 }
 
 test('an old secret and its sessions work until the overlap ends, also after an update of the token', async (t) => {
@@ -130,7 +141,7 @@ test('a readable secret and the age of a token follow its rotation', async (t) =
 });
 
 test('a snapshot brings back no rotated secret, nor a token that was rotated and then deleted', async (t) => {
-  const { cluster, context, root, token, value, path, rotate, work } = await scene(t);
+  const { cluster, context, root, token, value, path, rotate, work, restore } = await scene(t);
   const kept = await token('reader');
   const deleted = await token('reader');
   await context.writes.write('name cluster', (tx) => ensureCluster(tx, { id: 'cluster', nowNs: 1 }));
@@ -142,14 +153,36 @@ test('a snapshot brings back no rotated secret, nor a token that was rotated and
   await rotate(deleted, 0);
   await value(root, `DELETE ${path(deleted)}`);
 
-  const request = make(Operator_SnapshotRestore.request, { Region: 'global', AuthToken: root });
-  const stream = await cluster.server.localCaller().stream(Operator_SnapshotRestore, request);
-  await stream.send({ Error: null, Payload });
-  await stream.send({ Error: { Message: 'EOF', Code: null }, Payload: null });
-  for await (const frame of stream.frames()) assert.ifError(frameError(frame));
+  await restore(Payload);
   assert.deepEqual(await work(kept, deleted, next), [false, false, true]);
   assert.throws(() => context.authorizer.resolve(session.Secret), /not found/);
 });
+
+for (const URL of ['https://git.invalid/site', 'https://other.invalid/site'])
+  test(`a Git source that is now at ${URL} keeps its rotated token through a snapshot restore`, async (t) => {
+    const { cluster, context, root, value, rotate, work, restore } = await scene(t, {
+      dependencies: { readGitSource: () => assert.fail('a paused source is not fetched') },
+    });
+    const row = () => must(cluster.state.get('gitSources', 'site'), 'source');
+    const put = (spec: Partial<GitSourceSpec>) => {
+      const Source = make(GitSourceSpec, { Paused: true, Management: true, ...spec });
+      return cluster.call(GitSource_Put, { Name: 'site', Source, AuthToken: root });
+    };
+    await context.keyring.settled();
+    await context.writes.write('name cluster', (tx) => ensureCluster(tx, { id: 'cluster', nowNs: 1 }));
+    await put({ URL: 'https://git.invalid/site', Password: 'first' });
+    const old = await value<ACLTokenResponse>(root, `GET /v1/acl/token/${row().AccessorID}`);
+    const SecretID = openGitSecrets(context.keyring, row()).Token;
+    const snapshot = await buffer((await writeArchive(context)).body);
+
+    await put({ URL, Password: 'second', ModifyIndex: row().ModifyIndex });
+    const next = await rotate(old, 0);
+    await restore(snapshot);
+
+    assert.deepEqual(await work({ SecretID }, next), [false, true]);
+    const { Token, Password } = openGitSecrets(context.keyring, row());
+    assert.deepEqual([Token, Password, row().URL], [next.SecretID, 'second', URL]);
+  });
 
 test('a renewal repeats its last secret, but not after an operator has rotated the token', async (t) => {
   const { context, token, rotate } = await scene(t);

@@ -59,6 +59,7 @@ export function preserveTrust(restored: Tx, current: StateReader): void {
   preserveCertificates(restored, current);
   preserveExposure(restored, current);
   preserveJoinTokens(restored, current);
+  preserveGitSecrets(restored, current);
   preserveTokenRotations(restored, current);
   preserveDeletedTokens(restored, current);
   preserveBackups(restored, current);
@@ -143,13 +144,23 @@ function preserveExposure(restored: Tx, current: StateReader): void {
       recordTokenExposure(restored, token, current);
 }
 
-/** Keeps the secrets that the tokens' owners have now. A Git source's own copy returns with the snapshot. */
+/** Keeps the credentials of each Git source whose token was rotated since the snapshot, because they include its secret. */
+function preserveGitSecrets(restored: Tx, current: StateReader): void {
+  for (const row of current.list('gitSources')) {
+    const rotatedAt = (state: StateReader): string =>
+      state.get('aclTokens', row.AccessorID)?.RotateTime ?? '';
+    const old = restored.get('gitSources', row.Name);
+    if (old?.AccessorID !== row.AccessorID || rotatedAt(current) <= rotatedAt(restored)) continue;
+    // Credentials are never sent to another repository than the one that they were given for.
+    restored.put('gitSources', old.URL === row.URL ? { ...old, Sealed: row.Sealed } : row);
+  }
+}
+
+/** Keeps the secrets that the tokens' owners have now. */
 function preserveTokenRotations(restored: Tx, current: StateReader): void {
-  const ofGitSources = new Set(restored.list('gitSources').map(({ AccessorID }) => AccessorID));
   for (const { SealedSecret: _, ...token } of current.list('aclTokens')) {
     const old = restored.get('aclTokens', token.AccessorID);
-    if (!old || ofGitSources.has(old.AccessorID) || (old.RotateTime ?? '') > (token.RotateTime ?? ''))
-      continue;
+    if (!old || (old.RotateTime ?? '') > (token.RotateTime ?? '')) continue;
     if (token.OtherSecrets || token.FormerCreatorSecret)
       restored.put('aclTokens', {
         ...(old.SecretHash === token.SecretHash && old),
@@ -205,7 +216,8 @@ function preserveRootKeys(restored: Tx, current: StateReader): void {
       if (!isDeepStrictEqual(row, restored.get('rootKeys', row.KeyID))) restored.put('rootKeys', row);
   }
   const ofCas = [...listCas(restored), ...restored.list('meshAuthority')].map(({ SealedKey }) => SealedKey);
-  for (const sealed of [...ofCas, backupSettings(restored)?.Sealed ?? '']) {
+  const ofGitSources = restored.list('gitSources').map(({ Sealed }) => Sealed);
+  for (const sealed of [...ofCas, ...ofGitSources, backupSettings(restored)?.Sealed ?? '']) {
     const row = current.get('rootKeys', rootKeyIdOf(sealed) ?? '');
     if (row && !restored.get('rootKeys', row.KeyID)) restored.put('rootKeys', { ...row, ...retired });
   }

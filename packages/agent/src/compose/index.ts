@@ -10,6 +10,7 @@ export { defaultCpuMhz } from './convert/service.ts';
 export { type ConvertedStack, releaseOptionsOf } from './convert/stack.ts';
 export { copyFromBackup, copyFromContainer, copyIntoContainer } from './copy/copy.ts';
 export { readLocalDockerSettings } from './docker/local-settings.ts';
+export { parseEnvFile } from './read/env-file.ts';
 export {
   composeEnvFiles,
   defaultEnvPaths,

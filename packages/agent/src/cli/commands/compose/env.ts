@@ -2,7 +2,7 @@
 
 import { type Project, routes } from '@serai/api';
 import { AppError, UsageError } from '#base';
-import { checkServersRelease } from '#compose';
+import { checkServersRelease, parseEnvFile } from '#compose';
 import { maxProjectEnvironmentBytes } from '#model';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { formatList } from '../../output/ui.ts';
@@ -52,13 +52,16 @@ Lists the names in a project's environment with the services that use them, and 
 
 /** The `serai compose env set` command. */
 export const set = defineCommand({
-  usage: 'compose env set [options] <name>[=<value>]...',
+  usage: 'compose env set [options] <name>[=<value>]... | -',
   help: `
 Changes values by their names in .env, in all services that use them, and waits for the rollout. If a service fails,
 the change is undone. Releases and rollbacks keep the new value until the one in your files changes.
 
 A single name without a value reads it from standard input. One line loses its line break, and several lines are
-kept as they are. So are the bytes of a binary secret, which is in base64 as an argument.`,
+kept as they are. So are the bytes of a binary secret, which is in base64 as an argument.
+
+"-" reads several NAME=value lines from standard input, with the syntax of .env. Put a value that contains "$" or " #"
+in single quotes.`,
   flags: composeGlobalFlags,
   usesApi: true,
   flagsAnywhere: true,
@@ -97,7 +100,10 @@ async function valuesOf(
   if (name && args.every((arg) => arg.indexOf('=') > 0))
     return Object.fromEntries(args.map((arg) => arg.split(/=(.*)/s, 2)));
   if (!name || args.length > 1 || name.includes('=') || !context.stdinIsPiped)
-    throw new UsageError('this command takes NAME=value, or one NAME with its value on standard input');
+    throw new UsageError(
+      'this command takes NAME=value, one NAME with its value on standard input, or "-" with NAME=value lines there',
+    );
+  if (name === '-') return valuesInLines(await context.readInput('-', maxProjectEnvironmentBytes));
 
   const { EnvNames } = await readProject(selected);
   const value = EnvNames?.some(({ Name, IsBinary }) => Name === name && IsBinary)
@@ -106,6 +112,24 @@ async function valuesOf(
   // A failed command in a pipeline must not erase a secret.
   if (value === '') throw new UsageError('standard input is empty: for an empty value, pass NAME=');
   return { [name]: value };
+}
+
+function valuesInLines(text: string): Record<string, string> {
+  const incomplete: string[] = [];
+  let values: Record<string, string> = {};
+  try {
+    values = parseEnvFile(text, 'standard input', {}, { onIncomplete: (name) => incomplete.push(name) });
+  } catch {
+    // The parser's errors quote the input.
+  }
+
+  if (Object.keys(values).length === 0)
+    throw new UsageError('standard input must have NAME=value lines, as in .env');
+  if (incomplete.length > 0)
+    throw new UsageError(
+      `the value of ${incomplete[0]} refers to an unset variable: put it in single quotes`,
+    );
+  return values;
 }
 
 async function change(

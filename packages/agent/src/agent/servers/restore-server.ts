@@ -58,6 +58,8 @@ interface RestoreDependencies {
 interface RestoredServer {
   readonly region: string;
   readonly lost: readonly Node[];
+  /** The names of the tokens that rotate themselves, and so may have newer secrets than the backup. */
+  readonly selfRotating: readonly string[];
 }
 
 /** Downloads a backup of the state, and stores it as that of a single server with a new sealing key. */
@@ -83,6 +85,7 @@ export async function restoreServer(
   );
   let keys: Pick<Recovery, 'wrapped' | 'sealer'> | undefined;
   let lost: readonly Node[] = [];
+  const selfRotating: string[] = [];
   try {
     const store = new StateStore({}, deps);
     await store.load(await engine.open());
@@ -103,6 +106,8 @@ export async function restoreServer(
         },
         amend: {
           apply: (tx) => {
+            for (const token of tx.list('aclTokens'))
+              if (token.RotatesOnRenewal) selfRotating.push(token.Name);
             lost = adoptRecoveredState(
               tx,
               { ...request, ...must(keys, 'root keys'), backup },
@@ -125,7 +130,7 @@ export async function restoreServer(
     await syncDirectory(directory);
   }
   await rm(download, { recursive: true, force: true });
-  return { region, lost };
+  return { region, lost, selfRotating };
 }
 
 async function bytesBelow(directory: string): Promise<number> {

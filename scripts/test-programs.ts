@@ -65,7 +65,11 @@ const programs: Readonly<Record<string, string>> = {
   'redis-server': 'redis-server',
   '/usr/bin/pip3': 'python3-pip',
   // Only `npm run nightly` uses these.
-  ...(process.env['SERAI_TEST_FULL'] === '1' && { strace: 'strace', faketime: 'faketime' }),
+  ...(process.env['SERAI_TEST_FULL'] === '1' && {
+    strace: 'strace',
+    faketime: 'faketime',
+    '/usr/share/postgresql/*/extension/postgis.control': 'postgresql-postgis',
+  }),
   ...(process.arch === 'x64' && process.env['SERAI_TEST_FULL'] === '1' && { wine: 'wine' }),
 };
 

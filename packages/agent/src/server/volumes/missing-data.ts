@@ -6,8 +6,23 @@ import { hasWrittenTo, isBeingDeleted, isSystemLike, newVolumeDetail, volumeGene
 import { activeRelocation, type BackupSourceRow, type StateReader } from '#state';
 import { areRivals, isNamesake, isPerNode, lastUserOf, type Source, usersOn } from './sources.ts';
 
-/** Milliseconds for which a new allocation is examined. What happens to other volumes later says nothing about it. */
-const newAllocMs = 3_600_000;
+/** Milliseconds for which a start is examined. What happens to other volumes later says nothing about it. */
+const recentStartMs = 3_600_000;
+
+/** A task's report that its start creates a Docker volume. */
+interface Creation {
+  /** In Unix nanoseconds. */
+  readonly time: number;
+  /** Whether that task had run before, and so had the volume. */
+  readonly isRestart: boolean;
+}
+
+/** An allocation's latest start on a volume, and the volumes with the same name. */
+interface Start {
+  readonly alloc: Allocation;
+  readonly creation: Creation | undefined;
+  readonly namesakes: readonly Source[];
+}
 
 /** Returns what a volume's record should newly say about missing data, if anything. */
 export function missingDataChange(
@@ -22,13 +37,28 @@ export function missingDataChange(
 
   const users = mode === 'off' ? [] : usersOn(state, row, nodeId);
   for (const alloc of users) {
-    const { JobID, CreateIndex, CreateTime } = alloc;
-    if (CreateIndex <= (row.EmptyStart?.CreateIndex ?? 0) || nowMs - CreateTime / 1e6 > newAllocMs) continue;
+    const creation = lastCreation(alloc, row);
+    const SinceMs = (creation?.time ?? alloc.CreateTime) / 1e6;
+    if (SinceMs <= (row.EmptyStart?.SinceMs ?? 0) || nowMs - SinceMs > recentStartMs) continue;
     const namesakes = all.filter((other) => isNamesake(other.row, row));
-    const FormerNodeID = formerNodeId(state, { ...source, users }, { alloc, namesakes });
-    if (FormerNodeID !== undefined) return { EmptyStart: { JobID, CreateIndex, CreateTime, FormerNodeID } };
+    const FormerNodeID = formerNodeId(state, { ...source, users }, { alloc, creation, namesakes });
+    if (FormerNodeID !== undefined) return { EmptyStart: { JobID: alloc.JobID, SinceMs, FormerNodeID } };
   }
   return undefined;
+}
+
+const tasksOf = ({ TaskStates }: Allocation) => Object.values(TaskStates ?? {});
+
+function lastCreation(alloc: Allocation, { Kind, Name }: BackupSourceRow): Creation | undefined {
+  if (Kind !== 'docker') return undefined;
+  const creations = tasksOf(alloc).flatMap((task) => {
+    const events = task.Events ?? [];
+    const at = events.findLastIndex(({ Details }) => Details?.[newVolumeDetail] === Name);
+    const event = events[at];
+    if (!event) return [];
+    return { time: event.Time, isRestart: events.slice(0, at).some(({ Type }) => Type === 'Started') };
+  });
+  return creations.sort((a, b) => b.time - a.time)[0];
 }
 
 /** Whether a node lacks its dynamic host volume, such as after restoring a snapshot from before the deletion. */
@@ -44,22 +74,18 @@ function hasVanished(state: StateReader, { row, nodeId, volume, users }: Source)
 function formerNodeId(
   state: StateReader,
   source: Source,
-  { alloc, namesakes }: { readonly alloc: Allocation; readonly namesakes: readonly Source[] },
+  { alloc, creation, namesakes }: Start,
 ): string | undefined {
   const { row, users } = source;
   const isEarlier = (time: string, ns: number): boolean =>
     Date.parse(time) > 0 && Date.parse(time) < ns / 1e6;
-  const tasksOf = ({ TaskStates }: Allocation) => Object.values(TaskStates ?? {});
-  const creation = tasksOf(alloc)
-    .flatMap(({ Events }) => Events ?? [])
-    .find(({ Details }) => row.Kind === 'docker' && Details?.[newVolumeDetail] === row.Name);
   const writers = users.filter((each) => each.CreateIndex < alloc.CreateIndex && hasWrittenTo(each, row));
-  const hadBackup = row.Backups.some(({ Time }) => isEarlier(Time, alloc.CreateTime));
+  const hadBackup = row.Backups.some(({ Time }) => isEarlier(Time, creation?.time ?? alloc.CreateTime));
 
   if (creation && users.some((each) => each.CreateIndex >= alloc.CreateIndex && hasWrittenTo(each, row))) {
     const hasEnded = (each: Allocation): boolean =>
-      tasksOf(each).every((task) => isEarlier(task.FinishedAt, creation.Time));
-    if (hadBackup || writers.some(hasEnded)) return '';
+      tasksOf(each).every((task) => isEarlier(task.FinishedAt, creation.time));
+    if (hadBackup || creation.isRestart || writers.some(hasEnded)) return '';
     const former = namesakes.find(
       (other) =>
         (lastUserOf(other)?.CreateIndex ?? Infinity) < alloc.CreateIndex && !areRivals(state, other, source),

@@ -2,7 +2,6 @@
 // The rows of backups.
 
 import type {
-  Allocation,
   BackupEntry,
   BackupSettings,
   HostVolume,
@@ -148,8 +147,10 @@ export interface BackupSourceRow {
   } | null;
   /** The name of its node at its last backup. A machine that joins again has only that in common with its former node. */
   readonly NodeName?: string;
-  /** The latest allocation that started on it without the data that its name had. */
-  readonly EmptyStart?: Pick<Allocation, 'JobID' | 'CreateIndex' | 'CreateTime'> & {
+  /** The latest start or restart on it without the data that its name had. */
+  readonly EmptyStart?: {
+    readonly JobID: string;
+    readonly SinceMs: number;
     /** The node that kept that data, or '' if it was deleted. */
     readonly FormerNodeID: string;
     readonly IsDismissed?: boolean;

@@ -270,3 +270,33 @@ test('a restore onto a node with a filling disk warns, and goes on', async (t) =
   const restore = cluster.state.list('operations').find(({ Kind }) => Kind === 'volume-restore');
   assert.match(restore?.Log?.find(({ IsWarning }) => IsWarning)?.Text ?? '', /short of disk space/);
 });
+
+for (const evidence of ['backup', 'start'])
+  test(`an old allocation that restarts on a vanished volume is alerted each time (earlier ${evidence})`, async (t) => {
+    const scene = await Scene.start(t);
+    const { cluster } = scene;
+    await cluster.run(mockJob({ ID: 'db', TaskGroups: groups() }));
+    await scene.pass(10_000);
+    if (evidence === 'backup') {
+      await scene.setUp();
+      await scene.backUp();
+    }
+    const alloc = must(cluster.live('db')[0], 'allocation');
+    const event = (Type: string, Details: api.TaskEvent['Details'] = null) =>
+      api.make(api.TaskEvent, { Type, Details, Time: cluster.clock.nowMs() * 1e6 });
+    const Events = evidence === 'start' ? [event('Started')] : [];
+    cluster.clock.set(2 * 3_600_000);
+
+    for (let round = 0; round < 2; round++) {
+      await scene.pass(10_000);
+      assert.ok(!(await isAlerted(scene)));
+      Events.push(event('Driver', { new_volume: 'files' }));
+      const web = { ...must(alloc.TaskStates?.['web'], 'task'), Events: [...Events] };
+      await cluster.call(api.Node_UpdateAlloc, { Alloc: [{ ...alloc, TaskStates: { web } }] });
+      await scene.pass(10_000);
+      assert.ok(await isAlerted(scene));
+
+      const { ID } = must(cluster.state.volumeRecords('default', 'files')[0], 'volume');
+      await cluster.call(api.Backup_Dismiss, { VolumeID: ID, Item: 'empty' });
+    }
+  });

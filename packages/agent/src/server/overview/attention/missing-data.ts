@@ -16,8 +16,7 @@ const subjectOf = ({ row }: Source) =>
 export function emptyStartIssues(source: Source): Issue[] {
   const { row, nodeId, mode } = source;
   if (!row.EmptyStart || nodeId === '' || mode === 'off') return [];
-  const { JobID, CreateTime, FormerNodeID, IsDismissed } = row.EmptyStart;
-  const sinceMs = CreateTime / 1e6;
+  const { JobID, SinceMs: sinceMs, FormerNodeID, IsDismissed } = row.EmptyStart;
   if (IsDismissed || (row.RestoredMs ?? 0) >= sinceMs) return [];
 
   return [

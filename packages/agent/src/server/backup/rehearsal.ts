@@ -73,6 +73,10 @@ export function rehearsalDueMs(source: Source, { RehearsalInterval }: BackupSett
   return RehearsedMs + Math.min(RehearsalInterval / 1e6, hasSucceeded ? Infinity : rehearsalRetryMs);
 }
 
+/** Whether a backup's restore ends the last failure. The files of a stopped database say nothing about its dumps. */
+export const endsRehearsalError = ({ row, mode }: Source, restored: RecordedBackup): boolean =>
+  restored.Mode === 'dump' || row.UnrestorableMode !== 'dump' || mode !== 'dump';
+
 /** Starts the rehearsal of a volume's restore. */
 export function startRehearsal(tx: Tx, { row, nodeId }: Source, stamp: Stamp): Operation {
   updateBackupSource(tx, row, () => ({ RehearsedMs: stamp.nowMs }));
@@ -102,7 +106,7 @@ async function rehearse(run: Run): Promise<void> {
     const { code, message } = AppError.from(error);
     if (backupFaultOf(error) === 'not-restorable') {
       const RehearsalError = `backup ${backup.ID} could not be restored: ${message}`;
-      await record({ RehearsalError });
+      await record({ RehearsalError, UnrestorableMode: backup.Mode });
       throw new AppError('invalid', `${label}: ${RehearsalError}`);
     }
     const RehearsalObstacle = code === 'unsupported' ? `${message} (rehearsals need Serai 0.6.0)` : message;
@@ -112,7 +116,7 @@ async function rehearse(run: Run): Promise<void> {
 
   const Duration = Math.round(clock.monotonicMs() - beganMs) * 1e6;
   await record({
-    RehearsalError: '',
+    ...(endsRehearsalError(source, backup) && { RehearsalError: '' }),
     LastRestore: { Backup: backup.ID, Time: clock.nowIso(), Duration, IsRehearsal: true },
   });
   await run.log(`Backup ${backup.ID} of ${label} restores: ${notes.join('; ')}`);

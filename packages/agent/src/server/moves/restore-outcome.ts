@@ -12,6 +12,7 @@ import {
 } from '#state';
 import { deferredDump } from '../backup/deferred-dump.ts';
 import { isConnectionLost } from '../backup/node-order.ts';
+import { endsRehearsalError } from '../backup/rehearsal.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { keeperOf } from '../volumes/replicas/replica-set.ts';
 import { labelOf, type Source, sourceOf, storedSources } from '../volumes/sources.ts';
@@ -35,11 +36,16 @@ export function recordRestore(
   const LastRestore = { Backup, Time: Ended, Duration, IsRehearsal: false };
   for (const { row } of storedSources(tx, VolumeIDs ?? [])) {
     const at = row.Backups.findIndex(({ ID }) => ID === Backup);
-    if (row.AwaitsDump || at < 0) continue;
-    updateBackupSource(tx, keeperOf(tx, row), ({ RehearsedMs = 0 }) => {
-      const wasNewerRehearsed = row.Backups.slice(0, at).some(({ Time }) => Date.parse(Time) <= RehearsedMs);
-      return { LastRestore, ...(!wasNewerRehearsed && { RehearsalError: '', RehearsalObstacle: '' }) };
-    });
+    const restored = row.Backups[at];
+    if (row.AwaitsDump || !restored) continue;
+    const keeper = sourceOf(tx, keeperOf(tx, row));
+    const { RehearsedMs = 0 } = keeper.row;
+    const wasNewerRehearsed = row.Backups.slice(0, at).some(({ Time }) => Date.parse(Time) <= RehearsedMs);
+    const isProof = !wasNewerRehearsed && endsRehearsalError(keeper, restored);
+    updateBackupSource(tx, keeper.row, () => ({
+      LastRestore,
+      ...(isProof && { RehearsalError: '', RehearsalObstacle: '' }),
+    }));
   }
 }
 

@@ -109,6 +109,8 @@ export interface BackupSourceRow {
   readonly LastRestore?: RestoreRecord;
   readonly RehearsalError?: string;
   readonly RehearsalObstacle?: string;
+  /** The mode of the backup that `RehearsalError` is about. */
+  readonly UnrestorableMode?: string;
   /** Why its recipe may not restore its newest dump. */
   readonly RecipeProblem?: string;
   /** When its last rehearsal was started, in Unix milliseconds. */

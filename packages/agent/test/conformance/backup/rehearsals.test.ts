@@ -125,3 +125,23 @@ test('a volume can opt out of rehearsals', async (t) => {
   await scene.pass(70_000);
   assert.equal(scene.orders('rehearse').length, 1);
 });
+
+const dumping = { Mode: 'dump', DumpCommand: ['dump'], RestoreCommand: ['load'] };
+
+test('files that restore say nothing about the dumps that did not', async (t) => {
+  const { scene, id, rehearseWith } = await backedUp(t, dumping);
+  await rehearseWith('not-restorable');
+  const [machine] = scene.machines;
+  const backUpAndRehearse = async (Mode: string): Promise<void> => {
+    machine.before = async (order) => void Object.assign(order, { Mode });
+    await scene.backUp();
+    assert.equal(await scene.errorsOf(scene.cluster.call(api.Backup_Rehearse, {})), '');
+  };
+
+  await backUpAndRehearse('freeze');
+  assert.deepEqual(await scene.attention(), ['high backup-unrestorable data']);
+  await scene.restore(id);
+  assert.deepEqual(await scene.attention(), ['high backup-unrestorable data']);
+  await backUpAndRehearse('dump');
+  assert.deepEqual(await scene.attention(), []);
+});

@@ -5,17 +5,24 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { backupFaultOf, VolumeStore } from '#backup';
+import { backupError, backupFaultOf, VolumeStore } from '#backup';
 import { AppError, nullLogger, systemClock } from '#base';
 import { mockJob, mockTask, mockTaskGroup } from '#testing';
 import { Rehearsals } from './rehearsals.ts';
 
 /** Rehearses a dump in a copy that runs no command, and then has this status. */
-async function failure(t: TestContext, status: object, { hasLessMemory = false, Bytes = 1 } = {}) {
+async function failure(
+  t: TestContext,
+  status: object,
+  { hasLessMemory = false, Bytes = 1, download = () => {} } = {},
+) {
   const root = mkdtempSync(join(tmpdir(), 'serai-rehearsal-'));
   t.after(() => rmSync(root, { recursive: true }));
   const deps = { clock: systemClock, log: nullLogger };
-  const downloadDump = t.mock.fn(async (_session: unknown, file: string) => writeFileSync(file, 'rows'));
+  const downloadDump = t.mock.fn(async (_session: unknown, file: string) => {
+    download();
+    writeFileSync(file, 'rows');
+  });
   const parts = { ...deps, store: new VolumeStore(root, deps), drivers: { get: () => ({}) }, downloadDump };
 
   const events: unknown[] = [];
@@ -79,4 +86,9 @@ test("Docker's faults and a lowered memory limit say nothing about the backup", 
 test('a backup that cannot fit is not downloaded', linux, async (t) => {
   const { fault, downloads } = await failure(t, {}, { Bytes: 2 ** 50 });
   assert.deepEqual([fault, downloads], ['not-rehearsed', 0]);
+});
+
+test('a target that denies access says nothing about the backup', linux, async (t) => {
+  const download = (): void => assert.fail(backupError('target-denied', 'the backup target denied access'));
+  assert.equal((await failure(t, {}, { download })).fault, 'target-denied');
 });

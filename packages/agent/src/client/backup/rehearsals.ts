@@ -26,7 +26,7 @@ const watchMs = 250;
 /** The exit codes of a container that was stopped from outside, as by a restart of Docker. */
 const stoppedCodes = [0, 137, 143, 255];
 /** The faults that say nothing about the backup. */
-const obstacles = ['not-rehearsed', 'disk-full', 'target-stalled', 'target-unreachable'];
+const obstacles = ['not-rehearsed', 'disk-full', 'target-denied', 'target-stalled', 'target-unreachable'];
 
 interface RehearsalDependencies {
   readonly clock: Clock;

@@ -32,6 +32,8 @@ import { openTarget, targetForNodes } from './target.ts';
 const rehearsalsAtOnce = 4;
 /** Milliseconds after which the schedule repeats a rehearsal that did not succeed, if its interval is longer. */
 const rehearsalRetryMs = 86_400_000;
+/** Minimum milliseconds before it does so once there is a newer backup. The wait doubles with each attempt. */
+const earlyRetryMs = 600_000;
 
 interface Args {
   readonly ID: string;
@@ -65,12 +67,18 @@ export const rehearsalBlocker = (state: StateReader, { row, nodeId }: Source): O
 
 /** Returns when a volume's scheduled rehearsal is due, in Unix milliseconds, or Infinity. */
 export function rehearsalDueMs(source: Source, { RehearsalInterval }: BackupSettingsRow): number {
-  const { Backups, RehearsedMs, LastRestore } = source.row;
+  const { Backups, RehearsedMs, FirstTriedMs = 0, RehearsalError, LastRestore } = source.row;
   if (!RehearsalInterval || source.policy.SkipRehearsal || !isBackedUp(source) || Backups.length === 0)
     return Infinity;
   if (RehearsedMs === undefined) return 0;
-  const hasSucceeded = LastRestore && Date.parse(LastRestore.Time) >= RehearsedMs;
-  return RehearsedMs + Math.min(RehearsalInterval / 1e6, hasSucceeded ? Infinity : rehearsalRetryMs);
+  const intervalMs = RehearsalInterval / 1e6;
+  if (!RehearsalError && LastRestore && Date.parse(LastRestore.Time) >= RehearsedMs)
+    return RehearsedMs + intervalMs;
+
+  // A newer backup shows that the target and the node work.
+  const hasNewerBackup = Backups.some(({ Time }) => Date.parse(Time) > RehearsedMs);
+  const waitMs = hasNewerBackup ? Math.max(earlyRetryMs, RehearsedMs - FirstTriedMs) : Infinity;
+  return RehearsedMs + Math.min(intervalMs, rehearsalRetryMs, waitMs);
 }
 
 /** Whether a backup's restore ends the last failure. The files of a stopped database say nothing about its dumps. */
@@ -79,7 +87,10 @@ export const endsRehearsalError = ({ row, mode }: Source, restored: RecordedBack
 
 /** Starts the rehearsal of a volume's restore. */
 export function startRehearsal(tx: Tx, { row, nodeId }: Source, stamp: Stamp): Operation {
-  updateBackupSource(tx, row, () => ({ RehearsedMs: stamp.nowMs }));
+  updateBackupSource(tx, row, ({ RehearsalError, RehearsalObstacle }) => ({
+    RehearsedMs: stamp.nowMs,
+    ...(!RehearsalError && !RehearsalObstacle && { FirstTriedMs: stamp.nowMs }),
+  }));
   const request = {
     kind: rehearsal,
     namespace: row.Namespace,

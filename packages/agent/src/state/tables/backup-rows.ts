@@ -115,6 +115,8 @@ export interface BackupSourceRow {
   readonly RecipeProblem?: string;
   /** When its last rehearsal was started, in Unix milliseconds. */
   readonly RehearsedMs?: number;
+  /** When the first of its rehearsals since the last successful one was started, in Unix milliseconds. */
+  readonly FirstTriedMs?: number;
   /** When a move or restore last put its data in place, in Unix milliseconds. */
   readonly SwitchedMs?: number;
   /** Set while its pauses are too long under this policy, so that the schedule skips it. */

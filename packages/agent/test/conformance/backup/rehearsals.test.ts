@@ -145,3 +145,34 @@ test('files that restore say nothing about the dumps that did not', async (t) =>
   await backUpAndRehearse('dump');
   assert.deepEqual(await scene.attention(), []);
 });
+
+test('rehearsals that stay impossible are alerted', async (t) => {
+  const { scene, rehearseWith } = await backedUp(t);
+  await rehearseWith('not-rehearsed');
+  await scene.setUp({ RehearsalInterval: 3_600 * api.second, Interval: 0 });
+  for (const severity of ['low', 'medium']) {
+    scene.cluster.clock.set(3_600_000);
+    await scene.pass(70_000);
+    assert.deepEqual(await scene.attention(), [`${severity} backup-unrehearsed data`]);
+  }
+});
+
+test('a failed rehearsal is repeated after later backups, at growing intervals', async (t) => {
+  const { scene, rehearseWith } = await backedUp(t);
+  await rehearseWith('not-restorable');
+  await scene.setUp({ RehearsalInterval: 86_400 * api.second, Interval: 0 });
+  const rehearsalsAnHourLater = async ({ withBackup = true } = {}): Promise<number> => {
+    scene.cluster.clock.set(3_600_000);
+    if (withBackup) await scene.backUp();
+    await scene.pass(70_000);
+    return scene.orders('rehearse').length;
+  };
+
+  assert.equal(await rehearsalsAnHourLater({ withBackup: false }), 1);
+  assert.equal(await rehearsalsAnHourLater(), 2);
+  assert.equal(await rehearsalsAnHourLater(), 2);
+  scene.machines[0].before = async () => {};
+  await rehearsalsAnHourLater();
+  await rehearsalsAnHourLater();
+  assert.deepEqual([scene.orders('rehearse').length, await scene.attention()], [3, []]);
+});

@@ -36,6 +36,8 @@ const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;
 /** Milliseconds after which a restore that still loads its dump is reported. */
 const slowLoadMs = hourMs / 4;
+/** Number of the schedule's intervals after which a rehearsal that still can't be tried is alerted. */
+const unrehearsedIntervals = 2;
 
 /** Returns the problems of backups. Those of one volume have its namespace. */
 export function backupIssues(state: StateReader): readonly Issue[] {
@@ -97,7 +99,13 @@ function rehearsalIssues({ row, policy }: Source, { RehearsalInterval }: BackupS
 
   const what = `The restore of ${label} was not rehearsed`;
   const next = 'remove the obstacle and rehearse again, or set skip_rehearsal in its backup policy';
-  return [{ ...failed, kind: 'backup-unrehearsed', severity: 'low', what, why: row.RehearsalObstacle, next }];
+  const sinceMs = row.FirstTriedMs ?? 0;
+  const lastingMs = sinceMs + (unrehearsedIntervals * RehearsalInterval) / 1e6;
+  const issue = { ...failed, kind: 'backup-unrehearsed', what, next, sinceMs };
+  return [
+    { ...issue, severity: 'low', why: row.RehearsalObstacle, goneMs: lastingMs },
+    { ...issue, severity: 'medium', fromMs: lastingMs },
+  ];
 }
 
 const wrongRecipe = ({ row }: Source): Issue => ({

@@ -194,11 +194,13 @@ export class Client {
   /** Stops the tasks' processes for a shutdown of the machine. Call it before `stop`, while servers are still reached. */
   async interruptTasks(): Promise<void> {
     await this.withdrawIngress();
+    this.#parts?.backups.interrupt();
     await this.#parts?.allocs.interruptAll();
   }
 
   /** Leaves the tasks running, unless the options or `endTasksOnStop` say otherwise. */
   async stop(): Promise<void> {
+    this.#parts?.backups.interrupt();
     await this.#lifecycle.stop();
   }
 

@@ -203,7 +203,7 @@ test('a dump releases its locks for a migration, and is repeated', async () => {
   assert.match(await backup, /gave way to the migration "migrate".*succeeded/s);
 });
 
-test('a rehearsal is isolated, cleans up after a crash and a cancellation, and waits for slow init scripts', async (t) => {
+test('a rehearsal is isolated, outlasts a crash and a restart, cleans up after a cancellation, and waits for slow init scripts', async (t) => {
   setInitScript('sleep 130');
   t.after(() => setInitScript(''));
   await machine.ok(`${rehearse} -detach`, tenant);
@@ -212,9 +212,14 @@ test('a rehearsal is isolated, cleans up after a crash and a cancellation, and w
   assert.equal(daemon.docker('exec', first, 'ls', '/sys/class/net'), 'lo');
   assert.doesNotMatch(daemon.docker('inspect', first), /a-long-password|"Memory": 0/);
 
-  process.kill(Number.parseInt(fs.readFileSync(join(directory, 'data/serai.pid'), 'utf8'), 10), 'SIGKILL');
-  await eventually('the agent is back', waitTimeoutMs, () => machine.ok('up'));
-  await until('the rehearsal is repeated', () => !['', first].includes(container('serai-rehearsal')));
+  for (const signal of ['SIGKILL', 'SIGTERM']) {
+    const copy = container('serai-rehearsal');
+    const pid = Number.parseInt(fs.readFileSync(join(directory, 'data/serai.pid'), 'utf8'), 10);
+    process.kill(pid, signal);
+    await until('the agent has exited', () => !fs.existsSync(`/proc/${pid}/fd/1`));
+    await eventually('the agent is back', waitTimeoutMs, () => machine.ok('up'));
+    await until('the rehearsal is repeated', () => !['', copy].includes(container('serai-rehearsal')));
+  }
   const { Operations } = JSON.parse((await machine.serai('backup list -json')).stdout) as BackupOverview;
   await machine.ok(`operation cancel ${Operations?.find(({ Kind }) => Kind === 'rehearsal')?.ID}`);
   await until('nothing is left', () => leftovers() === '');

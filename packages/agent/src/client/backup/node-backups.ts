@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Carries out the leader's orders for this node's volumes: backing up, sending, receiving and retiring them.
 
+import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
 import { mkdir, open, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -16,6 +17,7 @@ import { backUpVolumes, type LocatedVolume } from './back-up.ts';
 import { ChangeTracker } from './change-tracker.ts';
 import { loadDump } from './dump.ts';
 import { NodeVolumes } from './node-volumes.ts';
+import { awaitRecovery } from './pause.ts';
 import { recipeProblems } from './recipe-problems.ts';
 import { Rehearsals } from './rehearsals.ts';
 import { payloadSender, payloadsOf, repositoryOf, type Session, serveOrder } from './session.ts';
@@ -84,15 +86,26 @@ export class NodeBackups {
     this.#stopping.signal.addEventListener('abort', () => expiry.cancel());
   }
 
-  async stop(): Promise<void> {
+  /** Ends all orders. Call it before tasks stop or are detached, which would fail their dumps and loads. */
+  interrupt(): void {
     this.#stopping.abort(new AppError('unavailable', "the node's agent is shutting down"));
+  }
+
+  async stop(): Promise<void> {
+    this.interrupt();
     await this.#rehearsals.idle();
   }
 
   /** Carries out an order, and reports its progress and results on its stream. */
   async run(order: BackupOrder, stream: RpcStream, gone: AbortSignal): Promise<void> {
     const call = { stream, clock: this.#deps.clock, gone: AbortSignal.any([gone, this.#stopping.signal]) };
-    await serveOrder(order, call, (session) => this.#carryOut(session));
+    try {
+      await serveOrder(order, call, (session) => this.#carryOut(session));
+    } catch (error) {
+      // The leader takes an error as final, but repeats an order whose connection closes.
+      if (this.#stopping.signal.aborted && !gone.aborted) await once(gone, 'abort');
+      throw error;
+    }
   }
 
   async #carryOut(session: Session): Promise<BackupOrderResult[]> {
@@ -103,10 +116,8 @@ export class NodeBackups {
     switch (order.Action) {
       case 'backup':
         return await this.#withProblem(session, await this.#backUp(session));
-      case 'rehearse': {
-        const original = { path: await this.#sourceOf(session), tasks: () => this.#tasksOf(volume) };
-        return result({ Notes: await this.#rehearsals.run(session, original) });
-      }
+      case 'rehearse':
+        return result({ Notes: await this.#rehearse(session) });
       case 'send':
         await this.#send(session);
         return result();
@@ -155,6 +166,13 @@ export class NodeBackups {
       await this.#changes.track(await this.#runOn(path, session.signal), Repository);
     const deps = { ...this.#deps, restic: this.#restic, freezer: this.#freezer, trackChanges };
     return [...(await backUpVolumes(session, located, deps)), ...missing];
+  }
+
+  async #rehearse(session: Session): Promise<string[]> {
+    const { order, volume, signal } = session;
+    if (order.Mode === 'dump') await awaitRecovery({ volumes: [volume], signal }, this.#deps);
+    const original = { path: await this.#sourceOf(session), tasks: () => this.#tasksOf(volume) };
+    return await this.#rehearsals.run(session, original);
   }
 
   /** A dump that its recipe can't restore is still stored, since a person can load it. */

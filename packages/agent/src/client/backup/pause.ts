@@ -46,7 +46,7 @@ const isUnattached = ({ task }: VolumeTask): boolean => task.state.State === 'ru
 /** Waits for the writers that the agent has yet to find or start again, as after a reboot. */
 export async function awaitRecovery(
   { volumes, signal }: Pick<Pause, 'volumes' | 'signal'>,
-  deps: PauseDependencies,
+  deps: Pick<PauseDependencies, 'clock' | 'runners'>,
 ): Promise<void> {
   const { clock } = deps;
   const awaited = writersOf(deps, volumes).filter(isUnattached);

@@ -82,9 +82,10 @@ export async function serveOrder(
       Signal: 'done',
       Results: await work({ order, volume, signal, send, receive, step, cancel }),
     });
-  } catch (error) {
+  } catch (thrown) {
+    const error: unknown = signal.aborted ? signal.reason : thrown;
     const Reason = backupFaultOf(error);
-    if (Reason) await send({ Reason }).catch(() => {});
+    if (Reason) await stream.send(make(BackupFrame, { Reason })).catch(() => {});
     throw error;
   } finally {
     timer.cancel();

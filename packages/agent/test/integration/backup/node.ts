@@ -54,6 +54,7 @@ export function testNode(
   const run = async (
     fields: Partial<BackupOrder>,
     input: Iterable<BackupFrame> | AsyncIterable<BackupFrame> = [],
+    gone = t.signal,
   ) => {
     const frames: BackupFrame[] = [];
     const stream = {
@@ -64,7 +65,7 @@ export function testNode(
       make(OrderedVolume, { Kind: 'docker', Name: 'db', Repository: 'repository', Password: 'key' }),
     ];
     const order = make(BackupOrder, { Volumes, StageID: '0000aaaa', ...fields });
-    const error = await backups.run(order, stream as unknown as RpcStream, t.signal).then(() => '', String);
+    const error = await backups.run(order, stream as unknown as RpcStream, gone).then(() => '', String);
     const result = frames.at(-1)?.Results?.[0];
     const relayed = [
       ...frames.filter(({ Payload }) => Payload?.length),
@@ -74,7 +75,7 @@ export function testNode(
   };
   const sh = (script: string): string =>
     execFileSync('sh', ['-ec', `mkdir -p db; cd db; ${script}`], { cwd: root, encoding: 'latin1' });
-  return { root, path, run, restart, sh };
+  return { root, path, run, restart, sh, stop: () => backups.stop() };
 }
 
 /** Maps a file into another process, and returns a function that writes its first byte through that mapping. */

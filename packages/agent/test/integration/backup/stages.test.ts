@@ -7,8 +7,9 @@ import { once } from 'node:events';
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { BackupFrame } from '@serai/api';
+import { type BackupFrame, make, TaskBackup } from '@serai/api';
 import { systemClock } from '#base';
+import { mockJob, mockTask, mockTaskGroup } from '#testing';
 import { onVolume, runCommand } from '../../../src/backup/command.ts';
 import { mapFile, settle, skip, testNode } from './node.ts';
 
@@ -160,4 +161,45 @@ test('a kept copy is renamed back, and outlasts a stage that is given up', { ski
   }
   await node.run({ ...back, Action: 'unstage' });
   assert.deepEqual([node.sh('ls -i'), node.sh('ls ../kept')], [before, '']);
+});
+
+/** Returns the input of a transfer that has begun, and then never continues. */
+function stalledInput(onBegin: () => unknown): AsyncIterable<BackupFrame> {
+  const next = async (): Promise<never> => {
+    await onBegin();
+    return await new Promise<never>(() => {});
+  };
+  return { [Symbol.asyncIterator]: () => ({ next }) };
+}
+
+test('an agent that stops ends its orders only with its connection, as in a crash', { skip }, async (t) => {
+  const node = testNode(t);
+  const [begun, connection] = [Promise.withResolvers<void>(), new AbortController()];
+  const running = node.run(stage, stalledInput(begun.resolve), connection.signal);
+  await begun.promise;
+  await node.stop();
+  assert.equal(await Promise.race([running, systemClock.sleep(300)]), undefined);
+
+  connection.abort();
+  assert.ok((await running).frames.every(({ Reason }) => !Reason));
+});
+
+test('a rehearsal waits for the task that a restarted agent has yet to find', { skip }, async (t) => {
+  const task = { name: 'db', isRunning: false, state: { State: 'running' } };
+  const Tasks = [
+    mockTask({
+      Name: 'db',
+      Driver: 'docker',
+      Config: { mount: [{ type: 'volume', source: 'db', target: '/data' }] },
+      Backup: make(TaskBackup, { Mode: 'dump' }),
+    }),
+  ];
+  const Job = mockJob({ TaskGroups: [mockTaskGroup({ Name: 'db', Tasks })] });
+  const alloc = { Name: 'db[0]', Namespace: '', TaskGroup: 'db', Job };
+  t.mock.method(systemClock, 'sleep', async () => void Object.assign(task, { isRunning: true }));
+  const node = testNode(t, { runners: () => [{ alloc, tasks: new Map([['db', task]]) } as never] });
+  node.sh('true');
+
+  const { error } = await node.run({ Action: 'rehearse', Mode: 'dump', Bytes: 2 ** 50 });
+  assert.deepEqual([task.isRunning, /too little free space/.test(error)], [true, true]);
 });

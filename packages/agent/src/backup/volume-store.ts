@@ -20,7 +20,15 @@ import {
 } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { bool, decode, type Static, str, struct } from '@serai/api';
-import { AppError, type Clock, type Logger, syncDirectory, writeFileAtomic } from '#base';
+import {
+  AppError,
+  type Clock,
+  type FileSystemUsage,
+  fileSystemUsage,
+  type Logger,
+  syncDirectory,
+  writeFileAtomic,
+} from '#base';
 import { requireOneFileSystem, requireSuccess, syncFileSystem } from './command.ts';
 
 /** The directory of a volume. */
@@ -119,6 +127,12 @@ export class VolumeStore {
       // A journal remains only if the old contents could not be put back. The next agent tries again.
       if (!this.isInstalling(work)) await this.remove(work);
     }
+  }
+
+  /** Measures the file system on which contents are staged. */
+  async diskUsage(): Promise<FileSystemUsage> {
+    await mkdir(this.#staging, { recursive: true, mode: 0o700 });
+    return await fileSystemUsage(this.#staging);
   }
 
   /** Makes staged contents survive a power loss. */

@@ -43,7 +43,8 @@ export function diskLevel(disk: FileSystemUsage, before?: DiskLevel): DiskLevel 
   return percent >= noticePercent - (before ? calmPercent : 0) ? 'notice' : undefined;
 }
 
-const sizeText = (bytes: number): string =>
+/** Formats a number of bytes in MiB or GiB. */
+export const sizeText = (bytes: number): string =>
   bytes < 2 ** 30 ? `${Math.round(bytes / 2 ** 20)} MiB` : `${(bytes / 2 ** 30).toFixed(1)} GiB`;
 
 /** Says how full the disk of a directory is. */

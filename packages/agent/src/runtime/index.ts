@@ -3,7 +3,7 @@
 // returning idle memory. Must not know about clusters.
 
 export { DiskMonitor } from './disk-monitor.ts';
-export { type DiskUser, diskLevel } from './disk-report.ts';
+export { type DiskUser, diskLevel, sizeText } from './disk-report.ts';
 export { hostData } from './host-data.ts';
 export { HostHealthMonitor } from './host-health.ts';
 export { releaseMemoryWhenIdle } from './idle-memory.ts';

@@ -172,7 +172,7 @@ export const BackupOrder = struct('BackupOrder', {
   MaxPause: duration,
   /** The snapshot to receive or load. `receive` takes a tar archive if this is '', and nothing if it is `empty`. */
   Backup: str,
-  /** The size of the snapshot to rehearse. */
+  /** The size of the snapshot to rehearse, or for `status` of the data that is about to be staged. */
   Bytes: opt(int),
   /** Whether `load` must fail if the running database is on another volume. */
   ProtectsOthers: opt(bool),
@@ -214,7 +214,7 @@ export const BackupOrderResult = struct('BackupOrderResult', {
   Stage: str,
   /** Whether the stage is a kept copy, which is gone after the commit. */
   TookCopy: opt(bool),
-  /** Why the dump that was just stored may not be restored. */
+  /** Why the dump that was just stored may not be restored, or why the `Bytes` of a `status` may not fit. */
   Problem: opt(str),
   /** What a rehearsal has checked, and what it has left out. */
   Notes: opt(list(str)),

@@ -40,17 +40,18 @@ export function usedPercent(disk: FileSystemUsage): { readonly bytes: number; re
 }
 
 /**
- * Returns the available bytes below which pushed images are rejected, retained logs are deleted, allocations are evicted
- * and a server skips its own snapshots.
+ * Returns the available bytes below which pushed images are rejected, retained logs are deleted, allocations are evicted,
+ * a server skips its own snapshots, and restores and moves fail.
  */
 export function diskReserves(
   sizeBytes: number,
-): Readonly<Record<'images' | 'logs' | 'allocations' | 'snapshots', number>> {
+): Readonly<Record<'images' | 'logs' | 'allocations' | 'snapshots' | 'restores', number>> {
   const tenth = sizeBytes / 10;
   return {
     images: Math.min(2 * gib, tenth),
     logs: Math.min(gib, tenth),
     allocations: Math.min(gib, tenth),
     snapshots: gib,
+    restores: Math.min(gib / 4, sizeBytes / 100),
   };
 }

@@ -16,6 +16,7 @@ import type { VolumeGate } from '../volumes/volume-gate.ts';
 import { backUpVolumes, type LocatedVolume } from './back-up.ts';
 import { ChangeTracker } from './change-tracker.ts';
 import { loadDump } from './dump.ts';
+import { unlessDiskFills } from './free-space.ts';
 import { NodeVolumes } from './node-volumes.ts';
 import { awaitRecovery } from './pause.ts';
 import { recipeProblems } from './recipe-problems.ts';
@@ -210,14 +211,16 @@ export class NodeBackups {
     const { order, volume, signal, send, receive, step } = session;
     if (order.MustBeNew) await this.#volumes.requireNew(volume);
     return await this.#store.withStaged(async (staged) => {
-      if (order.Backup === '') await unpackVolume(await this.#runOn(staged, signal), payloadsOf(session));
-      else if (order.Backup !== 'empty') {
-        const what = { id: order.Backup, into: { volume: staged } };
-        await this.#restic.restore(repositoryOf(order, volume), what, {
-          onProgress: step('downloading'),
-          signal,
-        });
-      }
+      await this.#unlessDiskFills(session, async () => {
+        if (order.Backup === '') await unpackVolume(await this.#runOn(staged, signal), payloadsOf(session));
+        else if (order.Backup !== 'empty') {
+          const what = { id: order.Backup, into: { volume: staged } };
+          await this.#restic.restore(repositoryOf(order, volume), what, {
+            onProgress: step('downloading'),
+            signal,
+          });
+        }
+      });
       step('writing to disk');
       await this.#store.sync(staged);
       step('waiting for tasks to stop');
@@ -240,7 +243,7 @@ export class NodeBackups {
 
     await this.#store.withStaged(async (staged) => {
       const file = join(staged, 'dump');
-      await this.#downloadDump(session, file);
+      await this.#unlessDiskFills(session, () => this.#downloadDump(session, file));
       step('waiting for the volume');
       await send({ Signal: 'staged' });
       if ((await receive()).Signal !== 'commit') throw new AppError('canceled', 'the leader did not commit');
@@ -254,6 +257,10 @@ export class NodeBackups {
         sizeBytes: size,
       });
     });
+  }
+
+  #unlessDiskFills(session: Session, work: () => Promise<void>): Promise<void> {
+    return unlessDiskFills(session, { clock: this.#deps.clock, store: this.#store }, work);
   }
 
   async #downloadDump({ order, volume, signal, step }: Session, file: string): Promise<void> {

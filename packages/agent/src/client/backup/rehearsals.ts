@@ -14,14 +14,13 @@ import type { TaskDrivers } from '../options.ts';
 import type { ScratchProcess } from '../task-runner/task-process.ts';
 import { type DumpTask, dumpingTask, loadDump, withDump } from './dump.ts';
 import { censusOf, compareDumps } from './dump-census.ts';
+import { watchSpace } from './free-space.ts';
 import { recipeProblems } from './recipe-problems.ts';
 import { repositoryOf, type Session } from './session.ts';
 import type { VolumeTask } from './volume-tasks.ts';
 
 /** Maximum share of its file system's free space and of the node's available memory that a rehearsal takes. */
 const usableShare = 0.5;
-/** Interval in milliseconds at which the free space is checked. */
-const watchMs = 250;
 
 /** The exit codes of a container that was stopped from outside, as by a restart of Docker. */
 const stoppedCodes = [0, 137, 143, 255];
@@ -84,20 +83,14 @@ export class Rehearsals {
   }
 
   async #restore(session: Session, original: Original, directory: string): Promise<string[]> {
-    // The session's own signal would also keep the reason from being sent.
-    const stopped = new AbortController();
-    const signal = AbortSignal.any([session.signal, stopped.signal]);
-    const { order, volume, step } = session;
+    const { order, volume, signal, step } = session;
 
     const checkSpace = await spaceGuard(directory, signal);
     // A dump is on the disk beside the database that it becomes.
     await checkSpace((order.Bytes ?? 0) * (order.Mode === 'dump' ? 2 : 1));
-    const timer = this.#deps.clock.every(
-      watchMs,
-      () => void checkSpace(0).catch((error: unknown) => stopped.abort(error)),
-    );
     try {
-      if (order.Mode === 'dump') return await this.#restoreDump({ ...session, signal }, original, directory);
+      using _watch = watchSpace(session, this.#deps.clock, () => checkSpace(0));
+      if (order.Mode === 'dump') return await this.#restoreDump(session, original, directory);
       const what = { id: order.Backup, into: { volume: directory } };
       await this.#deps.restic.restore(repositoryOf(order, volume), what, {
         onProgress: step('downloading'),
@@ -110,7 +103,6 @@ export class Rehearsals {
         ? error
         : backupError('not-restorable', AppError.from(error).message);
     } finally {
-      timer.cancel();
       await this.removeCopy();
     }
   }

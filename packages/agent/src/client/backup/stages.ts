@@ -27,6 +27,7 @@ import {
   type VolumeStore,
 } from '#backup';
 import { AppError, type Clock, writeFileAtomic } from '#base';
+import { spaceProblem, unlessDiskFills } from './free-space.ts';
 import type { NodeVolumes } from './node-volumes.ts';
 import { payloadSender, payloadsOf, repositoryOf, type Session } from './session.ts';
 
@@ -80,8 +81,8 @@ export class Stages {
   }
 
   async stage(session: Session): Promise<Result> {
-    const { order, volume, signal, step } = session;
-    const { store, volumes, restic } = this.#deps;
+    const { order, volume, step } = session;
+    const { store, volumes } = this.#deps;
     return await this.#change(session, async (directory, record) => {
       const isSame = order.Backup !== '' && order.Backup === record.backup;
       if (isSame && record.state === 'staged') return {};
@@ -95,19 +96,27 @@ export class Stages {
       if (order.Backup !== '' || record.backup !== '') await store.remove(contents);
       if (order.Backup === 'kept') await store.stageKept(contents, order.CopyID);
       else await mkdir(contents, { recursive: true, mode: 0o700 });
-      let isComplete = true;
-      if (order.Backup === '')
-        isComplete = await receivePass(await this.#runIn(directory, contents, session), payloadsOf(session));
-      else if (order.Mode === 'dump') await this.#deps.downloadDump(session, join(contents, 'dump'));
-      else if (order.Backup !== 'empty' && order.Backup !== 'kept') {
-        const what = { id: order.Backup, into: { volume: contents } };
-        await restic.restore(repositoryOf(order, volume), what, { onProgress: step('downloading'), signal });
-      }
+      const isComplete = await unlessDiskFills(session, this.#deps, () => this.#fill(session, directory));
       step('writing to disk');
       await store.sync(contents);
       await save(isComplete ? 'staged' : 'ahead');
       return {};
     });
+  }
+
+  /** Writes a stage's contents. Returns false if they were only copied ahead. */
+  async #fill(session: Session, directory: string): Promise<boolean> {
+    const { order, volume, signal, step } = session;
+    const { restic, downloadDump } = this.#deps;
+    const contents = contentsOf(directory);
+    if (order.Backup === '')
+      return await receivePass(await this.#runIn(directory, contents, session), payloadsOf(session));
+    if (order.Mode === 'dump') await downloadDump(session, join(contents, 'dump'));
+    else if (order.Backup !== 'empty' && order.Backup !== 'kept') {
+      const what = { id: order.Backup, into: { volume: contents } };
+      await restic.restore(repositoryOf(order, volume), what, { onProgress: step('downloading'), signal });
+    }
+    return true;
   }
 
   async commit(session: Session): Promise<Result> {
@@ -137,7 +146,9 @@ export class Stages {
     const directory = this.#deps.store.stageDirectory(order.StageID);
     const running = this.#running.get(directory);
     if (running?.session.order.Action !== 'stage') await running?.ended;
-    return { Stage: await this.#stateOf(directory) };
+    const Stage = await this.#stateOf(directory);
+    if (Stage !== '' || !order.Bytes) return { Stage };
+    return { Stage, Problem: await spaceProblem(this.#deps.store, order.Bytes) };
   }
 
   /** Carries out `unstage` and `abandon`. */

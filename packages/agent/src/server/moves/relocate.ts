@@ -51,7 +51,7 @@ import {
   type RelocationRun,
   volumeRow,
 } from './transfer.ts';
-import { ordersOf } from './transfer-orders.ts';
+import { ordersOf, type TransferOrders } from './transfer-orders.ts';
 
 /** Milliseconds of copying after which the images are pulled again, since a node keeps unused ones only for a while. */
 const pullAgainMs = 600_000;
@@ -285,6 +285,13 @@ async function checkDestination({ context, args, stored, warn }: RelocationRun):
     await warn(`Node ${NodeName} is short of disk space, so the data may not fit: see "serai attention"`);
 }
 
+/** An estimate only warns. The node itself stops a transfer that really fills its disk. */
+async function checkSpace({ stored, warn }: RelocationRun, all: readonly TransferOrders[]): Promise<void> {
+  const bytes = all.reduce((sum, { neededBytes }) => sum + neededBytes, 0);
+  const problem = bytes > 0 && (await all[0]?.spaceProblem(bytes));
+  if (problem) await warn(`The data may not fit on node ${stored().Data.Node?.NodeName}: ${problem}`);
+}
+
 async function stageAhead(run: RelocationRun): Promise<void> {
   const all = ordersOf(run);
   const HasStages = await must(all[0], 'transfer').haveStages();
@@ -294,6 +301,7 @@ async function stageAhead(run: RelocationRun): Promise<void> {
       'a node that runs Serai 0.4.0 cannot restore under another name: upgrade it',
     );
   await run.save(() => ({ HasStages }));
+  if (HasStages && !run.args.IsReturn) await checkSpace(run, all);
 
   const { clock } = run.context;
   if (run.args.AwaitsServices) {

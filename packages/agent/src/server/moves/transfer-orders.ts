@@ -41,6 +41,22 @@ export class TransferOrders {
     }
   }
 
+  /** Estimates the space that the destination needs. For files that are relayed, the newest backup is the only clue. */
+  get neededBytes(): number {
+    const { context, args } = this.#run;
+    const { ID, From, LoadsDump } = this.transfer;
+    const { Backups } = volumeRow(context.store.snapshot(), args.CloneOf || ID);
+    const backup = From ? Backups[0] : Backups.find((each) => each.ID === args.Listing.Backup);
+    // A dump is on the disk beside the database that it becomes.
+    return (backup?.Bytes ?? 0) * (LoadsDump ? 2 : 1);
+  }
+
+  /** Returns why the destination may not hold so many bytes, or ''. Nodes before 0.6.0 don't know. */
+  async spaceProblem(Bytes: number): Promise<string> {
+    using order = await this.#start({ Action: 'status', Bytes });
+    return (await order.until('done'))[0]?.Problem ?? '';
+  }
+
   /** Stages as much as can be while the tasks run, unless an earlier leader has. */
   async stageAhead(): Promise<void> {
     if (['ahead', 'staged'].includes((await this.ask('status')).Stage)) return;

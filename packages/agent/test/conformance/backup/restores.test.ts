@@ -447,3 +447,25 @@ test('the restore of a lost Docker volume replaces the empty one on which its jo
     [['rows'], ['high volume-diverged files']],
   );
 });
+
+test('a restore, a restore under another name and a move warn if their data may not fit', async (t) => {
+  const scene = await Scene.start(t);
+  const { cluster } = scene;
+  const VolumeID = await scene.addVolume();
+  await scene.setUp();
+  await scene.backUp();
+  for (const machine of scene.machines) machine.problem = 'it needs more';
+
+  for (const start of [
+    () => cluster.call(Backup_RestoreVolume, { Restore: { VolumeID, Backup: '', Node: '' } }),
+    () => cluster.call(Backup_Clone, { Clone: { VolumeID, Backup: '', Node: '', As: 'yesterday' } }),
+    () => move(scene, VolumeID),
+  ]) {
+    for (const { orders } of scene.machines) orders.length = 0;
+    const started = start();
+    assert.equal(await scene.errorsOf(started), '');
+    const { Log } = cluster.state.get('operations', (await started).Operation.ID) ?? {};
+    assert.match(Log?.find(({ IsWarning }) => IsWarning)?.Text ?? '', /may not fit.*it needs more/);
+    assert.ok(scene.orders('status').some(({ Bytes }) => Bytes === 'rows'.length));
+  }
+});

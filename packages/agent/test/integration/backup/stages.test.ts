@@ -203,3 +203,33 @@ test('a rehearsal waits for the task that a restarted agent has yet to find', { 
   const { error } = await node.run({ Action: 'rehearse', Mode: 'dump', Bytes: 2 ** 50 });
   assert.deepEqual([task.isRunning, /too little free space/.test(error)], [true, true]);
 });
+
+test('a transfer is announced if it may not fit, and stopped only before the disk is full', {
+  skip,
+}, async (t) => {
+  const [from, to] = [testNode(t), testNode(t)];
+  const staging = join(to.root, 'staging');
+  to.sh(`echo old >rows; mkdir ${staging}; mount -t tmpfs -o size=10m staging ${staging}`);
+  using _mounted = { [Symbol.dispose]: () => void to.sh(`umount -l ${staging}`) };
+  const problemOf = async (Bytes: number) =>
+    (await to.run({ Action: 'status', Bytes })).result?.Problem ?? '';
+  assert.equal(await problemOf(8 * 2 ** 20), '');
+  assert.match(await problemOf(9.5 * 2 ** 20), /about 10 MiB.*10 MiB free/);
+
+  const fill = (kib: number) => writeFileSync(join(staging, 'other'), Buffer.alloc(kib * 1024));
+  for (const Action of ['stage', 'receive']) {
+    fill(0);
+    const input = stalledInput(() => fill(10_150));
+    const { outcome, error } = await to.run({ Action }, input, AbortSignal.timeout(20_000));
+    assert.deepEqual([outcome, to.sh('cat rows')], ['disk-full', 'old\n'], error);
+  }
+
+  // A disk that is almost full still takes what fits.
+  from.sh('echo new >rows');
+  const { relayed } = await from.run({ Action: 'copy', Pass: 'all' });
+  const slowly = async function* (): AsyncGenerator<BackupFrame> {
+    await systemClock.sleep(300);
+    yield* relayed;
+  };
+  assert.equal((await to.run({ Action: 'stage' }, slowly())).outcome, 'staged');
+});

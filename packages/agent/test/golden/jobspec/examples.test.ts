@@ -90,3 +90,10 @@ test('each example of job init -template is a valid job, and formatted', () => {
   const names = exampleTemplates.map(({ name }) => name);
   assert.deepEqual(names, [...new Set(names)].sort());
 });
+
+test('the replicated database opts out of rehearsals, which cannot start its members', () => {
+  const filename = 'postgres.nomad.hcl';
+  const source = readFileSync(new URL(`../postgres/${filename}`, directory), 'utf8');
+  const { job } = parseJob({ source, filename }, { random: seededRandom(1) });
+  assert.equal(canonicalizeJob(job).TaskGroups?.[0]?.Tasks?.[0]?.Backup?.SkipRehearsal, true);
+});

@@ -3,7 +3,7 @@
 // The dump gives way as soon as a migration is placed, however its job was submitted, so no release waits.
 
 import type { Allocation, Job } from '@serai/api';
-import { findTaskGroup, isClientTerminal, runsOnce } from '#model';
+import { findTaskGroup, isClientTerminal, isOneOffJob, runsOnce } from '#model';
 import { type BackupSourceRow, jobKey, openOperations, type StateReader } from '#state';
 import { groupsUsing, isCutOff, labelOf } from '../volumes/sources.ts';
 import { asBackedUp, type BackupRun, type Listed, type Outcome } from './operation.ts';
@@ -20,14 +20,28 @@ const isRequestedSince = (state: StateReader, { ID }: BackupSourceRow, migration
     .map(({ Args }) => (Args as Listed).Listing?.VolumeIDs ?? [])
     .some((ids) => ids.length === 0 || ids.includes(ID));
 
+/** Returns the jobs that use a volume, and their one-off runs. */
+const jobsAround = (state: StateReader, row: BackupSourceRow): Job[] =>
+  groupsUsing(state, row).flatMap(({ job }) => [
+    job,
+    ...state.jobsByParent(job.Namespace, job.ID).filter(isOneOffJob),
+  ]);
+
+/** The group of a one-off run no longer says that it is a migration, but its parent's does. */
+function isMigration(state: StateReader, { Job: job, Namespace, TaskGroup }: Allocation): boolean {
+  return runsOnce(
+    findTaskGroup(job && isOneOffJob(job) ? state.job(Namespace, job.ParentID) : job, TaskGroup),
+  );
+}
+
 /** Returns a migration to which a volume's dump gives way. One that has missed its deadline may hang for good. */
 export const migrationOn = (state: StateReader, row: BackupSourceRow): Allocation | undefined =>
-  groupsUsing(state, row)
-    .flatMap(({ job }) => state.allocsByJob(job.Namespace, job.ID))
+  jobsAround(state, row)
+    .flatMap((job) => state.allocsByJob(job.Namespace, job.ID))
     .find(
       (alloc) =>
-        runsOnce(findTaskGroup(alloc.Job, alloc.TaskGroup)) &&
         !isClientTerminal(alloc) &&
+        isMigration(state, alloc) &&
         alloc.DeploymentStatus?.Healthy !== false &&
         !isCutOff(state, alloc.NodeID) &&
         !isRequestedSince(state, row, alloc),
@@ -57,8 +71,7 @@ export async function dumpBetweenMigrations(
   const until = <T>(look: (migration: Allocation | undefined) => T | false | undefined): Promise<T> =>
     run.until((state, watch) => {
       watch.table('jobs').table('nodes').table('operations');
-      for (const { job } of groupsUsing(state, row))
-        watch.index('allocs', 'job', jobKey(job.Namespace, job.ID));
+      for (const job of jobsAround(state, row)) watch.index('allocs', 'job', jobKey(job.Namespace, job.ID));
       return look(migrationOn(state, row));
     });
 

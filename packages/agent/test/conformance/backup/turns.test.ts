@@ -640,3 +640,28 @@ test('a dump that its recipe may not restore succeeds, with a warning and an iss
   await scene.backUp();
   assert.deepEqual(await scene.attention(), []);
 });
+
+test('a dump gives way to a one-off run of a migration, but not of another service', async (t) => {
+  const { ends, holdUp, read, scene, cluster, VolumeID } = await shop(t);
+  let status: 'running' | 'complete' = 'complete';
+  for (const { node } of scene.machines) {
+    const { outcome } = node;
+    node.outcome = (alloc) =>
+      alloc.TaskGroup === 'migrate' ? { status, healthy: true, event: 'Terminated' } : outcome(alloc);
+  }
+  await ends(new TestProject(cluster).submit(job('two', true)));
+  const resume = holdUp('backup');
+  const backup = scene.startBackup(VolumeID);
+  await scene.pass(5_000);
+
+  status = 'running';
+  for (const Group of ['web', 'migrate']) {
+    await cluster.call(api.Job_RunTask, { JobID: 'shop', Group });
+    await scene.pass(5_000);
+    const step = (await read(backup)).Progress?.[0]?.Step;
+    assert.equal(step === 'waiting for the migration "migrate"', Group === 'migrate');
+  }
+  status = 'complete';
+  resume();
+  await ends(backup);
+});

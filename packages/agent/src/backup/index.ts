@@ -33,4 +33,4 @@ export {
   recoveryFiles,
 } from './state-backup.ts';
 export { checkNodeTarget, checkTarget, normalTargetUrl, targetKind } from './target.ts';
-export { hasFiles, stageRecordName, VolumeStore } from './volume-store.ts';
+export { hasFiles, stageRecordName, storeDirectories, VolumeStore } from './volume-store.ts';

@@ -51,6 +51,12 @@ const stageLifetimeMs = 7 * 86_400_000;
 /** A replacement is never canceled halfway. */
 const never = new AbortController().signal;
 
+/** Returns where a store in a directory has its staged contents and its kept copies. */
+export const storeDirectories = (directory: string): Readonly<Record<'staging' | 'kept', string>> => ({
+  staging: join(directory, 'staging'),
+  kept: join(directory, 'kept'),
+});
+
 /** Holds the staged contents and the kept copies of a node's volumes. */
 export class VolumeStore {
   readonly #staging: string;
@@ -59,8 +65,7 @@ export class VolumeStore {
 
   /** `directory` should be on the file system of most volumes, so that their contents can be renamed. */
   constructor(directory: string, dependencies: { readonly clock: Clock; readonly log: Logger }) {
-    this.#staging = join(directory, 'staging');
-    this.#kept = join(directory, 'kept');
+    ({ staging: this.#staging, kept: this.#kept } = storeDirectories(directory));
     this.#deps = dependencies;
   }
 

@@ -36,3 +36,4 @@ export type { NodeHttpRequest } from './task/disk-reader.ts';
 export type { ResolverClient, TaskResolvers } from './task/task-resolvers.ts';
 export { adoptArtifacts } from './task-runner/hooks/artifacts.ts';
 export { stopParameters } from './task-runner/kill-options.ts';
+export { hostVolumesDirectory } from './volumes/open.ts';

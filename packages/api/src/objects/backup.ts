@@ -84,6 +84,8 @@ export const KeptCopy = struct('KeptCopy', {
   Member: opt(str),
   /** When a diverged copy was given up. Its days count from then. */
   Dismissed: opt(str),
+  /** Whether its deletion was requested, which happens as soon as its node is ready. */
+  Unwanted: opt(bool),
   /** Whether it is a static volume's directory, which is only reported, and never moved or deleted. */
   InPlace: opt(bool),
 });
@@ -265,6 +267,8 @@ export const VolumeDismissal = struct('VolumeDismissal', {
   VolumeID: str,
   /** The ID prefix of a copy or backup, `lost` or `all`. It is required if more than one thing is kept. */
   Item: opt(str),
+  /** Whether to delete the kept copy `Item` now. A diverged one must be dismissed first. */
+  Delete: opt(bool),
 });
 
 /** A request to move a node's volumes to other nodes, and then to drain it. */

@@ -107,7 +107,12 @@ export const Backup_Download = streamMethod('Backup.Download', atLeader({ ...toR
 
 /** RPC that lets the data expire that is kept of a volume until someone decides. */
 export const Backup_Dismiss = method('Backup.Dismiss', toReplace, {
-  request: struct('VolumeDismissRequest', { VolumeID: str, Item: opt(str), ...writeRequest }),
+  request: struct('VolumeDismissRequest', {
+    VolumeID: str,
+    Item: opt(str),
+    Delete: opt(bool),
+    ...writeRequest,
+  }),
   reply: struct('VolumeDismissResponse', { ...writeMeta }),
 });
 

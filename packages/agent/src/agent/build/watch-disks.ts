@@ -3,7 +3,9 @@
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { storeDirectories } from '#backup';
 import { mountOf, parseMountInfo } from '#base';
+import { hostVolumesDirectory } from '#client';
 import { DiskMonitor, type DiskUser } from '#runtime';
 import type { AgentBase } from './agent-base.ts';
 import type { Late } from './late.ts';
@@ -35,7 +37,7 @@ export function watchDisks(base: AgentBase, late: Late): void {
         askedAt = docker.UpdateTime;
       }
       await monitor.check(
-        [...ownUsers(base), ...(await volumeUsers(late)), ...dockerUsers(dockerRoot)],
+        [...ownUsers(base), ...(await volumeUsers(base, late)), ...dockerUsers(dockerRoot)],
         signal,
       );
     }
@@ -72,13 +74,25 @@ function dockerUsers(root: string | undefined): DiskUser[] {
   ];
 }
 
-async function volumeUsers({ client }: Late): Promise<DiskUser[]> {
+async function volumeUsers({ options }: AgentBase, { client }: Late): Promise<DiskUser[]> {
   const mounts = parseMountInfo(await readFile('/proc/self/mountinfo', 'utf8').catch(() => ''));
-  return Object.entries(client?.node.HostVolumes ?? {})
-    .filter(([, { ReadOnly, Path }]) => !ReadOnly && !remoteTypes.test(mountOf(mounts, Path)?.type ?? ''))
+  const volumes = Object.entries(client?.node.HostVolumes ?? {})
+    .filter(([, { ReadOnly }]) => !ReadOnly)
     .map(([name, { ID, Path }]) => ({
       label: `host volume ${ID ? ID.slice(0, 8) : name}`,
       path: Path,
       hidesPath: Boolean(ID),
     }));
+  const restores = options.client ? restoreUsers(hostVolumesDirectory(options.client)) : [];
+  return [...volumes, ...restores].filter(({ path }) => !remoteTypes.test(mountOf(mounts, path)?.type ?? ''));
+}
+
+function restoreUsers(directory: string): DiskUser[] {
+  const { kept, staging } = storeDirectories(directory);
+  const cleanup =
+    '"serai backup list <volume>" shows the copies that restores and moves kept, and "serai backup dismiss -delete" deletes one that you no longer need';
+  return [
+    { label: 'kept copies of volumes', path: kept, cleanup },
+    { label: 'staged restores and moves', path: staging },
+  ];
 }

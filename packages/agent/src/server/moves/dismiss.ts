@@ -6,7 +6,7 @@ import { requireSettledVolume, type Tx, updateBackupSource } from '#state';
 import { shrinksOf } from '../backup/records.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { rescheduleUsers } from '../volumes/holds.ts';
-import { keeperOf } from '../volumes/replicas/replica-set.ts';
+import { keeperOf, siblingsOf } from '../volumes/replicas/replica-set.ts';
 import { labelOf, type Source } from '../volumes/sources.ts';
 
 /** Lets one item, or `all`, expire. Nothing is deleted at once. @throws AppError unless `item` is unambiguous */
@@ -41,4 +41,24 @@ export function dismiss(
     ...(EmptyStart && item === 'empty' && { EmptyStart: { ...EmptyStart, IsDismissed: true } }),
   }));
   if (chosen.includes('lost')) rescheduleUsers(tx, [row], stamp);
+}
+
+/** Has a kept copy deleted before its time. @throws AppError unless `item` names one that no decision or restore needs */
+export function deleteCopy(tx: Tx, { row }: Source, item: string): void {
+  const refusal = (why: string): AppError => new AppError('invalid', `nothing was deleted: ${why}`);
+  const members = [row, ...siblingsOf(tx, row)];
+  for (const member of members) requireSettledVolume(tx, member);
+  if (members.some(({ AwaitsDump, IsIncomplete }) => AwaitsDump || IsIncomplete))
+    throw refusal(`the last restore is not complete, so ${labelOf(row)} may need its kept copies`);
+
+  const [copy, ...others] = members.flatMap(({ Copies }) => Copies).filter(({ ID }) => ID.startsWith(item));
+  if (item === '' || !copy || others.length > 0)
+    throw refusal(`-item must name one kept copy of ${labelOf(row)}. See "serai backup list"`);
+  if (copy.InPlace) throw refusal("that copy is a static volume's directory, which only you can delete");
+  if (copy.Diverged) throw refusal('that copy has diverged, so dismiss it without -delete first');
+
+  for (const member of members.filter(({ Copies }) => Copies.includes(copy)))
+    updateBackupSource(tx, member, ({ Copies }) => ({
+      Copies: Copies.map((each) => (each.ID === copy.ID ? { ...each, Unwanted: true } : each)),
+    }));
 }

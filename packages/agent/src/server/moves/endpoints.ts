@@ -14,9 +14,9 @@ import { findSource } from '../backup/overview.ts';
 import { queueOperation, type Started, startListed } from '../backup/writes.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { stampFor } from '../core/stamp.ts';
-import { volumeSources } from '../volumes/sources.ts';
+import { sourceOf, volumeSources } from '../volumes/sources.ts';
 import { resumeClusterRestore } from './cluster-restore.ts';
-import { dismiss } from './dismiss.ts';
+import { deleteCopy, dismiss } from './dismiss.ts';
 import { startRelocation } from './relocate.ts';
 import {
   chooseBackup,
@@ -59,12 +59,14 @@ export function moveEndpoints(context: BackupContext): readonly Endpoint[] {
     endpoint(Backup_Resume, ({ Restore }) =>
       queueOperation(context, (tx, stamp) => resumeClusterRestore(tx, Restore, stamp)),
     ),
-    endpoint(Backup_Dismiss, async ({ VolumeID, Item }, { guard }) => {
+    endpoint(Backup_Dismiss, async ({ VolumeID, Item = '', Delete }, { guard }) => {
       const source = findSource(guard, volumeSources(store.snapshot()), VolumeID);
       requireReplaceable(guard, [source]);
       const stamp = stampFor(context);
       const { index } = await context.writes.write('dismiss kept data', (tx) =>
-        dismiss(tx, { source, item: Item ?? '' }, stamp()),
+        Delete
+          ? deleteCopy(tx, sourceOf(tx, source.row), Item)
+          : dismiss(tx, { source, item: Item }, stamp()),
       );
       return { Index: index };
     }),

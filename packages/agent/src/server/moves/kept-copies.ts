@@ -37,7 +37,10 @@ export function dueCopy(
     if (!node) return ageMs > lostCopyMs;
     return (
       node.Status === 'ready' &&
-      (copy.Pending || (ageMs > maxKeptCopyAgeMs && !copy.Diverged) || kept.indexOf(copy) >= maxKeptCopies)
+      (copy.Pending ||
+        copy.Unwanted ||
+        (ageMs > maxKeptCopyAgeMs && !copy.Diverged) ||
+        kept.indexOf(copy) >= maxKeptCopies)
     );
   });
 }

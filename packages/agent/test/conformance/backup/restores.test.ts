@@ -135,6 +135,10 @@ test("a lost node's volume is restored elsewhere, and its old copy is reported a
     return [lost.disk.size, await scene.attention()];
   };
   assert.deepEqual(await afterAWeek(), [1, ['high volume-diverged data']]);
+  await assert.rejects(
+    cluster.call(Backup_Dismiss, { VolumeID: id, Item: copy?.ID ?? '', Delete: true }),
+    /diverged/,
+  );
   await cluster.call(Backup_Dismiss, { VolumeID: id });
   assert.deepEqual(await afterAWeek(), [0, []]);
 });
@@ -468,4 +472,33 @@ test('a restore, a restore under another name and a move warn if their data may 
     assert.match(Log?.find(({ IsWarning }) => IsWarning)?.Text ?? '', /may not fit.*it needs more/);
     assert.ok(scene.orders('status').some(({ Bytes }) => Bytes === 'rows'.length));
   }
+});
+
+test('a kept copy is deleted early only on an explicit request', async (t) => {
+  const scene = await Scene.start(t);
+  const { cluster, machines } = scene;
+  const VolumeID = await scene.addVolume();
+  await scene.setUp();
+  await scene.backUp();
+  for (let round = 0; round < 2; round++) await scene.restore(VolumeID);
+  const [newer = '', older = ''] = (await scene.source(VolumeID)).Copies?.map(({ ID }) => ID) ?? [];
+  const kept = async (): Promise<boolean[]> => {
+    await scene.pass(10_000);
+    return [newer, older].map((id) => machines[0].disk.has(id));
+  };
+
+  await cluster.call(Backup_Dismiss, { VolumeID, Item: 'all' });
+  for (const request of [{ Item: older }, { Delete: true }, { Item: 'all', Delete: true }])
+    await assert.rejects(cluster.call(Backup_Dismiss, { VolumeID, ...request }), /nothing was/);
+  assert.deepEqual(await kept(), [true, true]);
+
+  const row = must(cluster.state.get('backupSources', VolumeID), 'row');
+  const setAwaitsDump = (AwaitsDump: boolean) =>
+    cluster.server.context.writes.write('test', (tx) => updateBackupSource(tx, row, () => ({ AwaitsDump })));
+  const deletion = { VolumeID, Item: older.slice(0, 8), Delete: true };
+  await setAwaitsDump(true);
+  await assert.rejects(cluster.call(Backup_Dismiss, deletion), /restore is not complete/);
+  await setAwaitsDump(false);
+  await cluster.call(Backup_Dismiss, deletion);
+  assert.deepEqual(await kept(), [true, false]);
 });

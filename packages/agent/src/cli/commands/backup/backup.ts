@@ -251,13 +251,17 @@ export const dismiss = defineCommand({
   usage: 'backup dismiss [options] <volume>',
   help: `
 Lets the data expire that is kept of a volume until you decide: its diverged copies, its backup from before a sharp
-shrink, and its backups if it is a Docker or static volume that was lost with its node. This ends their alerts.`,
+shrink, and its backups if it is a Docker or static volume that was lost with its node. This ends their alerts.
+
+With -delete, it frees the space of one copy that a restore or move has kept, instead of waiting 7 days. That restore
+can then no longer be undone.`,
   flags: {
     item: {
       kind: 'text',
       hint: 'id',
       help: 'The copy or backup to dismiss, "lost" or "all". Required if there is more than one. "empty" accepts a start without the earlier data, and "restore" the return to it after a failed restore.',
     },
+    delete: { kind: 'bool', help: 'Delete the kept copy -item now. A diverged one must be dismissed first.' },
     yes: { kind: 'bool', help: 'Do not ask for confirmation.' },
   },
   usesApi: true,
@@ -267,6 +271,14 @@ shrink, and its backups if it is a Docker or static volume that was lost with it
     const api = connect(context, flags);
     const source = findSource(await readOverview(api), args[0] ?? '', { mayBeLost: true });
     const Item = flags.text('item');
+    if (flags.bool('delete')) {
+      await confirmLoss(context, [deletionText(source, Item)], flags.bool('yes'));
+      await api.client.value(routes.backup.dismiss, { body: { VolumeID: source.ID, Item, Delete: true } });
+      context.ui.output(
+        `==> Copy ${Item} of volume ${sourceName(source)} is deleted as soon as its node is ready`,
+      );
+      return 0;
+    }
     const chosen = keptItems(source).filter(({ id }) => Item === 'all' || id.startsWith(Item));
     if (Item === 'restore') chosen.push({ id: Item, effect: 'Its failed restore is no longer reported.' });
     if (Item === 'empty')
@@ -289,6 +301,18 @@ shrink, and its backups if it is a Docker or static volume that was lost with it
     return 0;
   },
 });
+
+/** Describes the loss of a kept copy. @throws Error unless `item` names exactly one that may be deleted */
+function deletionText(source: BackupSource, item: string): string {
+  const [copy, ...others] = (source.Copies ?? []).filter(({ ID }) => ID.startsWith(item));
+  if (item === '' || !copy || others.length > 0)
+    throw new Error(
+      `-delete needs the ID of one kept copy in -item: see "serai backup list ${source.ID.slice(0, 8)}"`,
+    );
+  // A server up to 0.5.0 would ignore Delete, and dismiss it.
+  if (copy.Diverged) throw new Error('That copy has diverged: dismiss it without -delete first');
+  return `The copy from ${copy.Time} on node ${copy.NodeName} is deleted now. What it has beyond the backups is lost.`;
+}
 
 function keptItems({
   Kind,

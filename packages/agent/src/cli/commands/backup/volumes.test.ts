@@ -64,6 +64,15 @@ test('a dismissal with two shrinks only asks to choose', async () => {
   assert.equal(path, '/v1/backups');
 });
 
+test('only -delete takes an ordinary kept copy, and announces the loss', async () => {
+  const dismiss = (...flags: string[]) =>
+    run([{ Copies: [{ ID: 'c0', NodeName: 'm1' }] }], 'backup', 'dismiss', ...flags);
+  for (const flags of [['-item=c'], ['-item=all'], ['-delete'], ['-delete', '-item=d']])
+    assert.equal((await dismiss(...flags)).path, '/v1/backups');
+  const { path, warnings } = await dismiss('-delete', '-item=c');
+  assert.deepEqual([path, /on node m1 is deleted now/.test(warnings)], ['/v1/backup/dismiss', true]);
+});
+
 test('a shorter retention is announced as a loss', async () => {
   assert.match((await run([], 'backup', 'setup', '-keep-last=1')).warnings, /lowers -keep-last from 24/);
   assert.doesNotMatch((await run([], 'backup', 'setup', '-keep-last=48')).warnings, /lowers/);

@@ -300,12 +300,20 @@ async function failDump({ shop }: Scene): Promise<void> {
 async function rehearse({ shop, orders }: Scene): Promise<void> {
   const before = daemon.docker('ps', '-aq');
   // The task's copy writes to its own `db`, so the dump that checks the result reads what was loaded.
-  const block = `backup {
-    dump_command    = ["sh", "-c", "cd /data; sqlite3 -cmd '.timeout 20000' $(ls rehearsed || echo db) .dump"]
-    restore_command = ["sqlite3", "-bail", "/data/rehearsed"]
-  }`;
-  await machine.ok(`job run ${machine.file('shop.nomad.hcl', job('host', block))}`, shop);
+  const loadWith = (command: readonly string[]): Promise<string> => {
+    const block = `backup {
+      dump_command    = ["sh", "-c", "cd /data; sqlite3 -cmd '.timeout 20000' $(ls rehearsed || echo db) .dump"]
+      restore_command = ${JSON.stringify(command)}
+    }`;
+    return machine.ok(`job run ${machine.file('shop.nomad.hcl', job('host', block))}`, shop);
+  };
+  // The dump creates this table again.
+  await loadWith(['sqlite3', '-bail', '-cmd', 'CREATE TABLE IF NOT EXISTS t (v)', '/data/rehearsed']);
   await machine.ok('backup run orders', shop);
+  await fails('backup verify -rehearse orders', /could not be restored.*exited with code 1/, shop);
+  assert.match((await machine.serai('attention', shop)).stdout, /orders could not be restored/);
+
+  await loadWith(['sqlite3', '-bail', '/data/rehearsed']);
   assert.match(await machine.ok('backup verify -rehearse orders', shop), /has 2 of 2 tables and 100%/);
   assert.deepEqual([daemon.docker('ps', '-aq'), fs.existsSync(join(orders, 'rehearsed'))], [before, false]);
 }
@@ -380,7 +388,7 @@ const steps: readonly (readonly [name: string, run: (scene: Scene) => Promise<vo
   ['a wrong key changes nothing, and the right one also opens a new SFTP target', changeToSftp],
   ['a new policy restarts nothing, and a hung dump fails and is killed', hangDump],
   ["a failed dump's output is only in the file that its error names", failDump],
-  ['a rehearsal loads a dump into a copy of its task', rehearse],
+  ['a rehearsal loads a dump into a copy of its task, and alerts one that fails', rehearse],
   ['tasks can be stopped or dumped instead of frozen', stopAndDump, true],
   ["the guide's block restores a whole PostgreSQL server", () => dumpAndRestorePostgres(machine), true],
   ['expired backups are removed from the target, and the others stay whole', expire, true],

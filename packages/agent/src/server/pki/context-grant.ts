@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// The ACL token and certificate name of a CLI context that is created from an invitation: a join token of the role `cli`.
+// The ACL token of a CLI context that is created from an invitation: a join token of the role `cli`.
 
 import { ACLToken, type ContextGrant, make } from '@serai/api';
 import { AppError } from '#base';
-import { type AclTokenRow, aclRoleByName, aclToken, isTokenExpired, type StateReader } from '#state';
+import { aclRoleByName } from '#state';
 import { grantedPolicies, rawExecWarnings } from '../acl/raw-exec.ts';
 import { admitToken } from '../acl/token.ts';
 import { requireRotationSupport } from '../acl/token-rotation.ts';
@@ -13,7 +13,6 @@ import type { PkiContext } from './context.ts';
 const namePattern = /^[A-Za-z0-9_.-]{1,64}$/;
 /** Maximum number of policies and roles together in one invitation for a CLI context. */
 const maxGrantedNames = 64;
-const accessorLength = 36;
 
 /**
  * Validates the name, ACL policies and roles that a user invitation (a join token that sets up CLI access to the
@@ -66,30 +65,4 @@ export function contextToken(
   });
   const { row, secret } = admitToken(token, { at: 0, state: context.store.snapshot(), issuer }, context);
   return { row: grant.RotateToken ? { ...row, RotatesOnRenewal: true } : row, secret };
-}
-
-/**
- * Returns `<name>.<accessor ID>`, the holder name in the CLI certificate of a user who was invited to the cluster. It
- * ties the certificate to the user's ACL token.
- */
-export const contextHolder = (name: string, accessorId: string): string => `${name}.${accessorId}`;
-
-/** Finds the ACL token that an invited user's CLI certificate names. */
-export const tokenOfContext = (state: StateReader, holder: string): AclTokenRow | undefined =>
-  aclToken(state, holder.slice(-accessorLength));
-
-/** Returns the names of the invited contexts, by the accessor IDs of their tokens. */
-export function invitedContexts(state: StateReader): Map<string, string> {
-  return new Map(
-    state
-      .list('pkiHolders', { prefix: 'cli/' })
-      .filter(({ Holder }) => tokenOfContext(state, Holder))
-      .map(({ Holder }) => [Holder.slice(-accessorLength), Holder.slice(0, -accessorLength - 1)]),
-  );
-}
-
-/** Whether the ACL token named in an invited user's CLI certificate still exists and has not expired. */
-export function hasLiveContextToken(state: StateReader, holder: string, nowMs: number): boolean {
-  const token = tokenOfContext(state, holder);
-  return token !== undefined && !isTokenExpired(token, nowMs);
 }

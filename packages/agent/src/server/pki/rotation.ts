@@ -30,6 +30,7 @@ import {
 } from '#state';
 import type { CaSigner } from '#vault';
 import type { CaKeyStore } from './ca-key-store.ts';
+import { isEndedContext } from './context-holder.ts';
 import { type ImportedCa, parseImportedCa, pemOf } from './imported-ca.ts';
 import type { PkiDependencies, PkiServerIdentity } from './options.ts';
 
@@ -39,7 +40,9 @@ export const maxWaitingShown = 100;
 /** Returns the IDs of the holders of valid certificates that still chain to an old root CA during a CA rotation. */
 export function subjectsOnOldRoots(state: StateReader, nowMs: number): string[] {
   const old = trustedRoots(state).flatMap(({ ID, State }) => (State === 'trusted' ? [ID] : []));
-  return [...liveCertSubjects(state, nowMs)].filter(({ RootID }) => old.includes(RootID)).map(({ ID }) => ID);
+  return [...liveCertSubjects(state, nowMs)]
+    .filter((holder) => old.includes(holder.RootID) && !isEndedContext(state, holder, nowMs))
+    .map(({ ID }) => ID);
 }
 
 /** Names the holders whose certificates under an old root have expired. They can't verify the servers without it. */

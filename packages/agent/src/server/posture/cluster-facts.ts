@@ -18,7 +18,7 @@ import {
 } from '#state';
 import type { CatalogTokenResolver } from '../consul/acl/token-resolver.ts';
 import { versionsInUse } from '../core/versions-in-use.ts';
-import { invitedContexts } from '../pki/context-grant.ts';
+import { invitedContexts } from '../pki/context-holder.ts';
 import { keyTimes } from './credentials.ts';
 import { exposedValues } from './exposed-values.ts';
 

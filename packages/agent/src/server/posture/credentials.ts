@@ -21,7 +21,7 @@ import {
   type StateReader,
 } from '#state';
 import { sealingKeyAdvice } from '../keyring/sealing-key-advice.ts';
-import { invitedContexts, tokenOfContext } from '../pki/context-grant.ts';
+import { invitedContexts, tokenOfContext } from '../pki/context-holder.ts';
 import type { PostureContext } from './context.ts';
 
 /** One credential. Times are Unix milliseconds. */

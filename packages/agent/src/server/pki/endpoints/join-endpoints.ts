@@ -21,7 +21,8 @@ import { serverAddresses } from '../../cluster/self.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
 import { noAltNames } from '../alt-names.ts';
 import type { PkiContext } from '../context.ts';
-import { contextHolder, contextToken, hasLiveContextToken, tokenOfContext } from '../context-grant.ts';
+import { contextToken } from '../context-grant.ts';
+import { contextHolder, hasLiveContextToken, tokenOfContext } from '../context-holder.ts';
 import { requirePki } from './require-pki.ts';
 
 /** A node id, or a server id. */

@@ -19,6 +19,7 @@ export { defaultEvalBrokerOptions } from './evals/eval-broker.ts';
 export { rootKeyPurpose } from './keyring/keyring.ts';
 export type { KeyringOptions } from './keyring/options.ts';
 export { adoptRecoveredState } from './moves/recovered-state.ts';
+export { restoreWarnings } from './moves/restore-warnings.ts';
 export type { HeartbeatOptions } from './nodes/heartbeats.ts';
 export type { IntroductionOptions } from './nodes/options.ts';
 export * from './options.ts';

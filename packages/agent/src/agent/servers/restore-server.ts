@@ -29,7 +29,7 @@ import {
 } from '#base';
 import { encodeRowStream, openEngine } from '#engine';
 import { KeyRing, type RootKey, sealingKeyFile, staticSealingKeys, unpackRootKey } from '#secrets';
-import { adoptRecoveredState, rootKeyPurpose, stampNow } from '#server';
+import { adoptRecoveredState, restoreWarnings, rootKeyPurpose, stampNow } from '#server';
 import { type RootKeyRow, readArchive, StateStore, stateSourceId, type TableSet } from '#state';
 import { loadServerId } from '#storage';
 
@@ -58,8 +58,7 @@ interface RestoreDependencies {
 interface RestoredServer {
   readonly region: string;
   readonly lost: readonly Node[];
-  /** The names of the tokens that rotate themselves, and so may have newer secrets than the backup. */
-  readonly selfRotating: readonly string[];
+  readonly warnings: readonly string[];
 }
 
 /** Downloads a backup of the state, and stores it as that of a single server with a new sealing key. */
@@ -85,7 +84,7 @@ export async function restoreServer(
   );
   let keys: Pick<Recovery, 'wrapped' | 'sealer'> | undefined;
   let lost: readonly Node[] = [];
-  const selfRotating: string[] = [];
+  let warnings: readonly string[] = [];
   try {
     const store = new StateStore({}, deps);
     await store.load(await engine.open());
@@ -106,8 +105,7 @@ export async function restoreServer(
         },
         amend: {
           apply: (tx) => {
-            for (const token of tx.list('aclTokens'))
-              if (token.RotatesOnRenewal) selfRotating.push(token.Name);
+            warnings = restoreWarnings(tx);
             lost = adoptRecoveredState(
               tx,
               { ...request, ...must(keys, 'root keys'), backup },
@@ -130,7 +128,7 @@ export async function restoreServer(
     await syncDirectory(directory);
   }
   await rm(download, { recursive: true, force: true });
-  return { region, lost, selfRotating };
+  return { region, lost, warnings };
 }
 
 async function bytesBelow(directory: string): Promise<number> {

@@ -196,7 +196,7 @@ async function download(
     onProgress(0, 0);
     const { restoreServer } = await import('#agent');
     const log = new LogHub(clock, 'error').logger('restore');
-    const { region, lost, selfRotating } = await restoreServer(
+    const { region, lost, warnings } = await restoreServer(
       {
         ...access,
         dataDir: layout.dataDir,
@@ -209,10 +209,7 @@ async function download(
       { restic, onProgress, signal, clock, random: systemRandom, log, metrics: nullMetrics },
     );
     await writeFileAtomic(layout.operatorTokenFile, `${token.reveal()}\n`);
-    if (selfRotating.length > 0)
-      ui.warn(
-        `==> These contexts rotate their tokens. Any that has done so since the backup is denied, and needs a new "serai context invite": ${selfRotating.join(', ')}`,
-      );
+    for (const warning of warnings) ui.warn(`==> ${warning}`);
     if (lost.some(({ Attributes }) => Attributes?.['driver.docker.volumes.enabled'] === 'true'))
       await writeFileAtomic(join(`${layout.configFile}.d`, '00-restored.hcl'), dockerVolumes, {
         directoryMode: 0o700,

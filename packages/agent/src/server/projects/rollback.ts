@@ -126,7 +126,7 @@ function plan(state: StateReader, run: Rollout<RollbackArgs>): Change {
   if (!target)
     throw new AppError(
       'not-found',
-      `the project "${args.ID}" has no earlier release ${args.Release ? `${args.Release} ` : ''}that succeeded and differs from the current one: see "serai compose rollback -list"`,
+      `the project "${args.ID}" has no earlier release ${args.Release ? `${args.Release} ` : ''}that succeeded and differs from the current one: see "serai compose rollback -list". A rollback keeps the values that were set in the cluster, so set those again instead`,
     );
   if (target.isCurrent && !current.Stop) {
     checkNotPaused(state, current);

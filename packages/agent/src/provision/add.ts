@@ -4,7 +4,7 @@
 import { isIPv4 } from 'node:net';
 import { ApiError } from '@serai/api';
 import { compareDottedVersions, retry, shellQuote, UsageError } from '#base';
-import { chooseAddress, probe, targetsOf } from './addresses.ts';
+import { chooseAddress, privateNetworkWarnings, probe, targetsOf } from './addresses.ts';
 import type { Cluster, Machine, Members, Session } from './dependencies.ts';
 import { runDetached } from './detached.ts';
 import { type AgentFacts, certificatesIn, installProblems, unknownAgentProblem } from './facts.ts';
@@ -66,7 +66,7 @@ export async function addMachines(
 
   const cluster = request.connected?.cluster ?? request.clusterOf((seed ?? machines[0]).host);
   const members = request.connected || seed ? await patiently(session, () => cluster.members()) : undefined;
-  const steps = await planSteps(session, machines, request, members);
+  const { steps, warnings } = await planSteps(session, machines, request, members);
   refuseProblems(steps, ({ action, facts }) =>
     action === 'readdress' && compareDottedVersions(facts.version, '0.6.0') < 0
       ? ['it needs another address, which its release cannot change: first run "serai machine upgrade"']
@@ -75,7 +75,9 @@ export async function addMachines(
 
   const installations = await withPackages(session, machines.filter(isBare));
   const packages = new Set(installations.map((each) => `Package: ${each.package.path}`));
-  if (!(await request.approve([...packages, ...steps.flatMap((step) => describe(step, request))])))
+  if (
+    !(await request.approve([...packages, ...steps.flatMap((step) => describe(step, request)), ...warnings]))
+  )
     return undefined;
 
   await forEachMachine(session, installations, async (installation) => {
@@ -172,9 +174,9 @@ export function membershipProblems({ facts: { agent, hostname } }: Machine, memb
 async function planSteps(
   session: Session,
   machines: readonly Machine[],
-  { isServer }: AddRequest,
+  { isServer, runsTasks }: AddRequest,
   members: Members | undefined,
-): Promise<Step[]> {
+): Promise<{ readonly steps: Step[]; readonly warnings: string[] }> {
   const bare = machines.filter(isBare);
   if (members) refuseProblems(machines, (machine) => membershipProblems(machine, members));
 
@@ -187,12 +189,13 @@ async function planSteps(
   // Otherwise "serai join" finds a new server's address, by having a server connect back.
   const areAllPairsTested = machines.length > 1 && targets.every(({ machine }) => machine);
 
-  return [...machines.filter((machine) => !isBare(machine)), ...bare].map((machine): Step => {
+  const steps = [...machines.filter((machine) => !isBare(machine)), ...bare].map((machine): Step => {
     const { address, current } = chosen.find((target) => target.machine === machine) ?? {};
     if (!isBare(machine)) return { ...machine, address, action: address === current ? 'keep' : 'readdress' };
     const action = machine === founder ? 'create' : 'join';
     return { ...machine, action, address: areAllPairsTested ? address : undefined };
   });
+  return { steps, warnings: runsTasks ? privateNetworkWarnings(targets, failures) : [] };
 }
 
 function describe({ host, facts, action, address }: Step, request: AddRequest): string[] {

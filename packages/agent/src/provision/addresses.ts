@@ -84,13 +84,33 @@ export function chooseAddress(target: Target, failures: Failures): string {
     [
       `the server ${target.name} has no address that all machines reach:`,
       ...attempts.map(({ address, blocked }) => `  ${address} is unreachable from ${blocked.join(', ')}`),
-      'Let the firewalls of the machines and of their provider accept all traffic between the machines.',
-      'With ufw, run "ufw allow from ADDRESS" on each machine, for each of the others.',
       ...(target.machine
         ? []
-        : ['To move the servers to their other addresses, name them in this command too.']),
+        : [
+            'If that is their private network, name the servers in this command too, which moves them to their other addresses.',
+          ]),
+      'Let the firewalls of the machines and of their provider accept all traffic between the machines.',
+      'With ufw, run "ufw allow from ADDRESS" on each machine, for each of the others.',
     ].join('\n'),
   );
+}
+
+/** Warns of each machine that is outside a server's private network, where that server's task ports stay. Pure. */
+export function privateNetworkWarnings(targets: readonly Target[], failures: Failures): string[] {
+  return [...failures].flatMap(([from, failed]) => {
+    const names = targets
+      .filter((target) => {
+        const addresses = candidatesOf(target).filter(
+          (each) => isPrivate(each) && !inNetwork(each, vpnRange),
+        );
+        return (
+          addresses.length > 0 && addresses.every((each) => failed.includes(joinHostPort(each, target.port)))
+        );
+      })
+      .map(({ name }) => name);
+    if (names.length === 0) return [];
+    return `${from.host.name}: WARNING: it is outside the private network of ${names.join(', ')}. Its tasks and ingress reach their services only in cluster mode, as in Compose projects`;
+  });
 }
 
 // Every Debian and Ubuntu system has Perl with this module, so nothing is installed before the addresses are known.

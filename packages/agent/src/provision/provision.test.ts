@@ -6,7 +6,7 @@ import { DriverInfo, zero } from '@serai/api';
 import fc from 'fast-check';
 import { VirtualClock } from '#testing';
 import { membershipProblems, problemsOf } from './add.ts';
-import { chooseAddress, targetsOf } from './addresses.ts';
+import { chooseAddress, privateNetworkWarnings, targetsOf } from './addresses.ts';
 import type { Machine, Members } from './dependencies.ts';
 import { installProblems, parseFacts } from './facts.ts';
 import { SshHost } from './ssh.ts';
@@ -65,7 +65,20 @@ test('a member keeps an address that works, and gets another only if it is named
 
   assert.deepEqual(chosen([m1], []), ['10.0.0.1']);
   assert.deepEqual(chosen([m1], ['10.0.0.1:4647']), ['10.9.9.9']);
-  assert.throws(() => chosen([], ['10.0.0.1:4647']), /name them in this command too/);
+  assert.throws(() => chosen([], ['10.0.0.1:4647']), /name the servers in this command too/);
+});
+
+test('a machine that reaches a server only at its public address is warned of', () => {
+  const m1 = machine('m1', { server: 'a', addresses: 'eth0/93.184.216.1/24 eth1/10.0.0.1/24' });
+  const failures = new Map([
+    [m1, []],
+    [machine('inside'), ['93.184.216.1:4647']],
+    [machine('outside'), ['10.0.0.1:4647']],
+  ]);
+  assert.match(
+    privateNetworkWarnings(targetsOf([server('a')], [m1], []), failures).join('\n'),
+    /^outside: WARNING: it is outside the private network of m1\. [^\n]*$/,
+  );
 });
 
 test("another cluster's machine is refused, and so are flags that a member contradicts", () => {

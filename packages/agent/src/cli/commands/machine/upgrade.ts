@@ -94,7 +94,7 @@ failure, and says how to go back. After a failure or an interruption, run the sa
         ui.warn(`==> The agent on ${host.name} is stopped. "serai machine add ${host.name}" starts it.`);
       if (plan.leftOut.length > 0)
         ui.warn(
-          `==> Left out: ${plan.leftOut.join(', ')}. To upgrade them too, name their SSH destinations.`,
+          `==> Left out: ${plan.leftOut.join(', ')}. To upgrade them too, run this command again when they are up, and name any that it has not logged in to before.`,
         );
       return 0;
     });

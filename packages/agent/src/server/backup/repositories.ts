@@ -26,6 +26,8 @@ import { passWaitingMoves } from './waiting-moves.ts';
 const cleanIntervalMs = 23 * 3_600_000;
 /** Milliseconds before a cleanup is tried again. */
 const cleanRetryMs = 3_600_000;
+/** Milliseconds before a rehearsal within which a verification rules out damage, as in `backup verify -rehearse`. */
+const recentCheckMs = 3_600_000;
 /** Number of daily checks that together read all data of a repository. */
 const sampleParts = 30;
 
@@ -93,6 +95,15 @@ export const repositoryCheck: BackupKind<Args> = {
   },
 };
 
+/** Whether rehearsals have begun to fail, and no check at or after that time has looked for damage as the cause. */
+export const mayBeDamaged = ({
+  RehearsalError,
+  RepositoryError,
+  VerifiedMs,
+  FirstTriedMs = 0,
+}: BackupSourceRow): boolean =>
+  Boolean(RehearsalError) && RepositoryError === '' && VerifiedMs < FirstTriedMs - recentCheckMs;
+
 /** Starts some steps of `repositoryCheck`. */
 export function startRepositoryCheck(
   tx: Tx,
@@ -109,7 +120,7 @@ export function startRepositoryCheck(
     locks: [volumeLock(row.ID)],
     args: { ID: row.ID, RunsOn: '' },
     by: null,
-    steps: isUnexplained && steps.includes('sample') ? [...steps, 'verify'] : steps,
+    steps: (isUnexplained || mayBeDamaged(row)) && steps.includes('sample') ? [...steps, 'verify'] : steps,
   };
   return passWaitingMoves(tx, startOperation(tx, request, stamp));
 }
@@ -118,7 +129,10 @@ export function startRepositoryCheck(
 export function isCleanupDue(state: StateReader, row: BackupSourceRow): boolean {
   const { Repository, CleanedMs, CleanAttemptedMs = 0 } = row;
   const [last] = stateSourceRow(state).Backups;
-  const dueMs = Math.max(CleanedMs + cleanIntervalMs, CleanAttemptedMs + cleanRetryMs);
+  const dueMs = Math.max(
+    mayBeDamaged(row) ? 0 : CleanedMs + cleanIntervalMs,
+    CleanAttemptedMs + cleanRetryMs,
+  );
   return (
     Repository !== '' &&
     last?.Index !== undefined &&

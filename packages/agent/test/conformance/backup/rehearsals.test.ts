@@ -6,6 +6,7 @@ import * as api from '@serai/api';
 import { backupError } from '#backup';
 import { AppError } from '#base';
 import { openOperations } from '#state';
+import { resticError } from '../../../src/backup/restic-errors.ts';
 import { replicatedScene } from './replicated-scene.ts';
 import { database, Scene } from './scene.ts';
 
@@ -175,4 +176,20 @@ test('a failed rehearsal is repeated after later backups, at growing intervals',
   await rehearsalsAnHourLater();
   await rehearsalsAnHourLater();
   assert.deepEqual([scene.orders('rehearse').length, await scene.attention()], [3, []]);
+});
+
+test('damage that a scheduled rehearsal runs into is diagnosed, and fails the next backup', async (t) => {
+  const { scene, id } = await backedUp(t);
+  const damage = resticError({ exitCode: 1, errors: ['Fatal: repository contains errors'] }, '/own');
+  t.mock.method(scene.restic, 'check', async (_: unknown, { readData }: { readData: true | string }) => {
+    if (readData === true) throw damage;
+  });
+  scene.machines[0].before = async ({ Action }) => {
+    if (Action === 'rehearse') throw backupError('not-restorable', 'ciphertext verification failed');
+  };
+  await scene.setUp({ RehearsalInterval: 86_400 * api.second });
+  await scene.pass(20_000);
+
+  assert.ok((await scene.attention()).includes('high backup-unverified data'));
+  assert.match(await scene.errorsOf(scene.startBackup(id)), /Repair a damaged repository/);
 });

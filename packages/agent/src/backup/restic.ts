@@ -93,6 +93,7 @@ const digHoles = [
 ];
 
 const Snapshots = list(struct('Snapshot', { id: str, time: str, tags: list(str) }));
+const Stats = struct('Stats', { total_size: float, total_uncompressed_size: float });
 const Message = struct('Message', {
   message_type: str,
   bytes_done: float,
@@ -133,6 +134,18 @@ export class Restic {
       timeMs: Date.parse(time),
       tags: tags ?? [],
     }));
+  }
+
+  /** Returns the size of a snapshot's data without holes and repetitions. Version 0.14 reports only its compressed size. */
+  async distinctBytes(repository: Repository, id: string, signal: AbortSignal): Promise<number> {
+    let text = '';
+    const onLine = (line: string): void => {
+      text = line;
+    };
+    await this.#run(repository, ['stats', '--json', '--no-lock', '--mode=raw-data', id], { signal, onLine });
+
+    const stats = decode(Stats, JSON.parse(text));
+    return stats.total_uncompressed_size || stats.total_size;
   }
 
   /** Makes a snapshot. One that lacks files is removed again, and is an error. */

@@ -177,7 +177,7 @@ export const BackupOrder = struct('BackupOrder', {
   MaxPause: duration,
   /** The snapshot to receive or load. `receive` takes a tar archive if this is '', and nothing if it is `empty`. */
   Backup: str,
-  /** The size of the snapshot to rehearse, or for `status` of the data that is about to be staged. */
+  /** The size of the snapshot to rehearse or stage, or for `status` of the data that is about to be staged. */
   Bytes: opt(int),
   /** Whether `load` must fail if the running database is on another volume. */
   ProtectsOthers: opt(bool),

@@ -1,13 +1,22 @@
 // SPDX-License-Identifier: MPL-2.0
 // Keeps restores, moves and rehearsals from filling the disk on which they stage their data.
 
-import { backupError, type VolumeStore } from '#backup';
-import { type Clock, diskReserves } from '#base';
+import { statfs } from 'node:fs/promises';
+import { backupError, type Restic, type VolumeStore } from '#backup';
+import { type Clock, diskReserves, fileSystemUsage } from '#base';
 import { sizeText } from '#runtime';
-import type { Session } from './session.ts';
+import { repositoryOf, type Session } from './session.ts';
 
 /** Interval in milliseconds at which the free space is checked. */
 const watchMs = 100;
+/** The types of Btrfs, ZFS and bcachefs, on which data can take less space than its size. */
+const compressingFileSystems = [0x9123683e, 0x2fc12fc1, 0xca451a4e];
+
+const diskFull = (): Error =>
+  backupError(
+    'disk-full',
+    'the data does not fit on the disk of its host_volumes_dir: free space there, or choose another node',
+  );
 
 interface SpaceDependencies {
   readonly clock: Clock;
@@ -38,13 +47,22 @@ export async function unlessDiskFills<T>(
   // A small volume can still be restored on a disk that is already below its reserve.
   const floorBytes = Math.min(diskReserves(before.size).restores, before.available / 2);
   using _watch = watchSpace(session, clock, async () => {
-    if ((await store.diskUsage()).available < floorBytes)
-      throw backupError(
-        'disk-full',
-        'the data does not fit on the disk of its host_volumes_dir: free space there, or choose another node',
-      );
+    if ((await store.diskUsage()).available < floorBytes) throw diskFull();
   });
   return await work();
+}
+
+/** Refuses a backup that can't fit into a directory. restic allocates a whole file at once, faster than any watch. */
+export async function requireSpaceForBackup(
+  { order, volume, signal }: Session,
+  restic: Restic,
+  directory: string,
+): Promise<void> {
+  const { available } = await fileSystemUsage(directory);
+  if ((order.Bytes ?? 0) <= available || compressingFileSystems.includes((await statfs(directory)).type))
+    return;
+  if ((await restic.distinctBytes(repositoryOf(order, volume), order.Backup, signal)) > available)
+    throw diskFull();
 }
 
 /** Says why so many bytes may not fit, or returns ''. Sparse files and compression can make them fit anyway. */

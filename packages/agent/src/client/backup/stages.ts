@@ -27,7 +27,7 @@ import {
   type VolumeStore,
 } from '#backup';
 import { AppError, type Clock, writeFileAtomic } from '#base';
-import { spaceProblem, unlessDiskFills } from './free-space.ts';
+import { requireSpaceForBackup, spaceProblem, unlessDiskFills } from './free-space.ts';
 import type { NodeVolumes } from './node-volumes.ts';
 import { payloadSender, payloadsOf, repositoryOf, type Session } from './session.ts';
 
@@ -113,6 +113,7 @@ export class Stages {
       return await receivePass(await this.#runIn(directory, contents, session), payloadsOf(session));
     if (order.Mode === 'dump') await downloadDump(session, join(contents, 'dump'));
     else if (order.Backup !== 'empty' && order.Backup !== 'kept') {
+      await requireSpaceForBackup(session, restic, contents);
       const what = { id: order.Backup, into: { volume: contents } };
       await restic.restore(repositoryOf(order, volume), what, { onProgress: step('downloading'), signal });
     }

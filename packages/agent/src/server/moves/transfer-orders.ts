@@ -152,12 +152,8 @@ export class TransferOrders {
     const { Repository, Backups } = volumeRow(state, args.CloneOf || ID);
     const { Backup } = args.Listing;
     const Volumes = [orderedVolume({ ...volumeRow(state, ID), Kind, Repository }, open)];
-    return {
-      Volumes,
-      Target: targetForNodes(open),
-      Backup,
-      Mode: Backups.find((each) => each.ID === Backup)?.Mode ?? '',
-    };
+    const { Mode = '', Bytes = 0 } = Backups.find((each) => each.ID === Backup) ?? {};
+    return { Volumes, Target: targetForNodes(open), Backup, Mode, Bytes };
   }
 
   #start(fields: Partial<BackupOrder>): Promise<NodeOrder> {

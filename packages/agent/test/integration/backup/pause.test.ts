@@ -7,6 +7,7 @@ import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { BackupTargetSpec, hour, make, TaskState } from '@serai/api';
+import { Restic } from '#backup';
 import { type Clock, systemClock } from '#base';
 import { mockAlloc, mockJob, mockTask, mockTaskGroup, skipUnlessNightly } from '#testing';
 import type { BackedUpAlloc } from '../../../src/client/backup/volume-tasks.ts';
@@ -100,6 +101,25 @@ test('the pause reads only changed files, but all that were written through mmap
   // Its page is still dirty, so this write sets no time. A live backup has no second reading that could notice it.
   await busy('c');
   assert.equal(plain('dump', (await backUp('live')).result?.Backup ?? '', '/data/busy'), 'c');
+});
+
+test('a backup that cannot fit is refused before restic allocates it, but a sparse one is not', {
+  skip,
+}, async (t) => {
+  const { root, sh, backUp, run, Target } = scene(t);
+  const staging = join(root, 'staging');
+  sh(`mkdir -p ${staging}; mount -t tmpfs -o size=10m staging ${staging}`);
+  using _mounted = { [Symbol.dispose]: () => void sh(`umount -l ${staging}`) };
+  const stage = async (script: string) => {
+    sh(script);
+    const { Backup = '', Bytes = 0 } = (await backUp()).result ?? {};
+    return await run({ Action: 'stage', Backup, Bytes, Target });
+  };
+
+  assert.equal((await stage('truncate -s 64M sparse')).outcome, 'staged');
+  const restore = t.mock.method(Restic.prototype, 'restore');
+  assert.equal((await stage('head -c 12M /dev/urandom >large')).outcome, 'disk-full');
+  assert.equal(restore.mock.callCount(), 0);
 });
 
 test('an unchanged volume is not frozen or read again, and is restored sparse', { skip }, async (t) => {

@@ -26,7 +26,7 @@ const escapes: Readonly<Record<string, string>> = {
 /**
  * Parses a Compose env file. `name` is used in errors, and `known` is the environment for interpolation. `earlier` has
  * the variables of preceding files, which have the lowest precedence. `onIncomplete` gets the name of each variable whose
- * value refers to an unset one.
+ * value refers to an unset one. `onBareName` is called for a line that has only a name.
  */
 export function parseEnvFile(
   text: string,
@@ -35,10 +35,12 @@ export function parseEnvFile(
   {
     earlier = {},
     onIncomplete,
+    onBareName,
     mark,
   }: Pick<Interpolation, 'mark'> & {
     readonly earlier?: Interpolation['values'];
     readonly onIncomplete?: (name: string) => void;
+    readonly onBareName?: () => void;
   } = {},
 ): Record<string, string> {
   const values: Record<string, string> = {};
@@ -66,6 +68,7 @@ export function parseEnvFile(
       );
     const [, key = '', rest] = match;
     if (rest === undefined) {
+      onBareName?.();
       // A bare name takes its value from the environment.
       const value = Object.hasOwn(known, key) ? known[key] : undefined;
       if (value !== undefined) set(key, value);

@@ -45,7 +45,7 @@ test('standard input carries one value, or several as in .env, and no error quot
   assert.match(await set('-', "# both\nA='HUSH$1'\nB=${A}\n"), /^0 /);
   assert.equal(await project.running(), 'one:HUSH$1 HUSH$1');
 
-  for (const input of ['', 'HUSH', 'A=1\nHUSH HUSH', 'A=${HUSH', 'A="HUSH'])
+  for (const input of ['', 'HUSH', 'A=1\nB=1\nHUSH', 'A=1\nHUSH HUSH', 'A=${HUSH', 'A="HUSH'])
     assert.match(await set('-', input), /^1 .*NAME=value/s);
   assert.match(await set('-', 'A=x$HUSH\nB=x'), /^1 .*value of A .*single quotes/s);
 

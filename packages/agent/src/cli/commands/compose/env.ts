@@ -116,14 +116,25 @@ async function valuesOf(
 
 function valuesInLines(text: string): Record<string, string> {
   const incomplete: string[] = [];
+  let hasBareName = false;
   let values: Record<string, string> = {};
   try {
-    values = parseEnvFile(text, 'standard input', {}, { onIncomplete: (name) => incomplete.push(name) });
+    values = parseEnvFile(
+      text,
+      'standard input',
+      {},
+      {
+        onIncomplete: (name) => incomplete.push(name),
+        onBareName: () => {
+          hasBareName = true;
+        },
+      },
+    );
   } catch {
     // The parser's errors quote the input.
   }
 
-  if (Object.keys(values).length === 0)
+  if (hasBareName || Object.keys(values).length === 0)
     throw new UsageError('standard input must have NAME=value lines, as in .env');
   if (incomplete.length > 0)
     throw new UsageError(

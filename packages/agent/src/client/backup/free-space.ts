@@ -3,7 +3,7 @@
 
 import { statfs } from 'node:fs/promises';
 import { backupError, type Restic, type VolumeStore } from '#backup';
-import { type Clock, diskReserves, fileSystemUsage } from '#base';
+import { type Clock, diskReserves, type FileSystemUsage, fileSystemUsage } from '#base';
 import { sizeText } from '#runtime';
 import { repositoryOf, type Session } from './session.ts';
 
@@ -22,6 +22,10 @@ interface SpaceDependencies {
   readonly clock: Clock;
   readonly store: VolumeStore;
 }
+
+/** Returns which space a transfer may use. Once tasks have filled a disk, only root's reserve is left to restore into. */
+const usableSpace = ({ size, available }: FileSystemUsage): 'free' | 'available' =>
+  process.getuid?.() === 0 && available < diskReserves(size).restores ? 'free' : 'available';
 
 /** Cancels an order as soon as `check` throws, until the result is disposed. */
 export function watchSpace({ cancel }: Session, clock: Clock, check: () => Promise<void>): Disposable {
@@ -44,10 +48,11 @@ export async function unlessDiskFills<T>(
   work: () => Promise<T>,
 ): Promise<T> {
   const before = await store.diskUsage();
+  const space = usableSpace(before);
   // A small volume can still be restored on a disk that is already below its reserve.
-  const floorBytes = Math.min(diskReserves(before.size).restores, before.available / 2);
+  const floorBytes = Math.min(diskReserves(before.size).restores, before[space] / 2);
   using _watch = watchSpace(session, clock, async () => {
-    if ((await store.diskUsage()).available < floorBytes) throw diskFull();
+    if ((await store.diskUsage())[space] < floorBytes) throw diskFull();
   });
   return await work();
 }
@@ -58,10 +63,11 @@ export async function requireSpaceForBackup(
   restic: Restic,
   directory: string,
 ): Promise<void> {
-  const { available } = await fileSystemUsage(directory);
-  if ((order.Bytes ?? 0) <= available || compressingFileSystems.includes((await statfs(directory)).type))
+  const disk = await fileSystemUsage(directory);
+  const usableBytes = disk[usableSpace(disk)];
+  if ((order.Bytes ?? 0) <= usableBytes || compressingFileSystems.includes((await statfs(directory)).type))
     return;
-  if ((await restic.distinctBytes(repositoryOf(order, volume), order.Backup, signal)) > available)
+  if ((await restic.distinctBytes(repositoryOf(order, volume), order.Backup, signal)) > usableBytes)
     throw diskFull();
 }
 

@@ -122,6 +122,24 @@ test('a backup that cannot fit is refused before restic allocates it, but a spar
   assert.equal(restore.mock.callCount(), 0);
 });
 
+test("a small backup is restored into root's reserve of a disk that tasks have filled", {
+  skip,
+}, async (t) => {
+  const { root, sh, backUp, run, Target } = scene(t);
+  const staging = join(root, 'staging');
+  sh(
+    `mkdir -p ${staging}; truncate -s 64M ../disk; /sbin/mkfs.ext4 -q -m 30 ../disk; mount -o loop ../disk ${staging}`,
+  );
+  using _mounted = { [Symbol.dispose]: () => void sh(`umount -l ${staging}`) };
+  sh(
+    `fallocate -l $(($(df --output=avail ${staging} | tail -n 1) + 100))K ${staging}/full; head -c 1M /dev/urandom >rows`,
+  );
+  assert.equal(fs.statfsSync(staging).bavail, 0);
+
+  const { Backup = '', Bytes = 0 } = (await backUp()).result ?? {};
+  assert.equal((await run({ Action: 'stage', Backup, Bytes, Target })).outcome, 'staged');
+});
+
 test('an unchanged volume is not frozen or read again, and is restored sparse', { skip }, async (t) => {
   const { path, sh, backUp, cgroupState, run, restart, timesRead, Target } = scene(t);
   sh('truncate -s 64M sparse; touch -d @1000 sparse');

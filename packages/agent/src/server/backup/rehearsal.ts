@@ -34,6 +34,8 @@ const rehearsalsAtOnce = 4;
 const rehearsalRetryMs = 86_400_000;
 /** Minimum milliseconds before it does so once there is a newer backup. The wait doubles with each attempt. */
 const earlyRetryMs = 600_000;
+/** Milliseconds before a rehearsal within which a verification rules out damage, as in `backup verify -rehearse`. */
+const recentCheckMs = 3_600_000;
 
 interface Args {
   readonly ID: string;
@@ -72,8 +74,9 @@ export function rehearsalDueMs(source: Source, { RehearsalInterval }: BackupSett
     return Infinity;
   if (RehearsedMs === undefined) return 0;
   const intervalMs = RehearsalInterval / 1e6;
-  if (!RehearsalError && LastRestore && Date.parse(LastRestore.Time) >= RehearsedMs)
-    return RehearsedMs + intervalMs;
+  const hasRestored = LastRestore && Date.parse(LastRestore.Time) >= RehearsedMs;
+  const couldEndError = RehearsalError && Backups[0] && endsRehearsalError(source, Backups[0]);
+  if (hasRestored && !couldEndError) return RehearsedMs + intervalMs;
 
   // A newer backup shows that the target and the node work.
   const hasNewerBackup = Backups.some(({ Time }) => Date.parse(Time) > RehearsedMs);
@@ -117,7 +120,13 @@ async function rehearse(run: Run): Promise<void> {
     const { code, message } = AppError.from(error);
     if (backupFaultOf(error) === 'not-restorable') {
       const RehearsalError = `backup ${backup.ID} could not be restored: ${message}`;
-      await record({ RehearsalError, UnrestorableMode: backup.Mode });
+      const isSuspect =
+        !source.row.RehearsalError && source.row.VerifiedMs < (source.row.RehearsedMs ?? 0) - recentCheckMs;
+      await record({
+        RehearsalError,
+        UnrestorableMode: backup.Mode,
+        ...(isSuspect && { MayBeDamaged: true }),
+      });
       throw new AppError('invalid', `${label}: ${RehearsalError}`);
     }
     const RehearsalObstacle = code === 'unsupported' ? `${message} (rehearsals need Serai 0.6.0)` : message;

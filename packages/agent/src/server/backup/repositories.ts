@@ -26,8 +26,6 @@ import { passWaitingMoves } from './waiting-moves.ts';
 const cleanIntervalMs = 23 * 3_600_000;
 /** Milliseconds before a cleanup is tried again. */
 const cleanRetryMs = 3_600_000;
-/** Milliseconds before a rehearsal within which a verification rules out damage, as in `backup verify -rehearse`. */
-const recentCheckMs = 3_600_000;
 /** Number of daily checks that together read all data of a repository. */
 const sampleParts = 30;
 
@@ -95,15 +93,6 @@ export const repositoryCheck: BackupKind<Args> = {
   },
 };
 
-/** Whether rehearsals have begun to fail, and no check at or after that time has looked for damage as the cause. */
-export const mayBeDamaged = ({
-  RehearsalError,
-  RepositoryError,
-  VerifiedMs,
-  FirstTriedMs = 0,
-}: BackupSourceRow): boolean =>
-  Boolean(RehearsalError) && RepositoryError === '' && VerifiedMs < FirstTriedMs - recentCheckMs;
-
 /** Starts some steps of `repositoryCheck`. */
 export function startRepositoryCheck(
   tx: Tx,
@@ -113,6 +102,10 @@ export function startRepositoryCheck(
   if (steps.includes('sample')) updateBackupSource(tx, row, () => ({ CleanAttemptedMs: stamp.nowMs }));
   // Serai 0.5.0 did not record whether a failure was damage.
   const isUnexplained = row.RepositoryError !== '' && row.RetriedError === undefined;
+  const addsVerify = (isUnexplained || row.MayBeDamaged) && steps.includes('sample');
+  if (row.MayBeDamaged && (addsVerify || steps.includes('verify')))
+    updateBackupSource(tx, row, () => ({ MayBeDamaged: false }));
+
   const request = {
     kind: repositoryCheck,
     namespace: row.Namespace,
@@ -120,7 +113,7 @@ export function startRepositoryCheck(
     locks: [volumeLock(row.ID)],
     args: { ID: row.ID, RunsOn: '' },
     by: null,
-    steps: (isUnexplained || mayBeDamaged(row)) && steps.includes('sample') ? [...steps, 'verify'] : steps,
+    steps: addsVerify ? [...steps, 'verify'] : steps,
   };
   return passWaitingMoves(tx, startOperation(tx, request, stamp));
 }
@@ -129,10 +122,7 @@ export function startRepositoryCheck(
 export function isCleanupDue(state: StateReader, row: BackupSourceRow): boolean {
   const { Repository, CleanedMs, CleanAttemptedMs = 0 } = row;
   const [last] = stateSourceRow(state).Backups;
-  const dueMs = Math.max(
-    mayBeDamaged(row) ? 0 : CleanedMs + cleanIntervalMs,
-    CleanAttemptedMs + cleanRetryMs,
-  );
+  const dueMs = Math.max(row.MayBeDamaged ? 0 : CleanedMs + cleanIntervalMs, CleanAttemptedMs + cleanRetryMs);
   return (
     Repository !== '' &&
     last?.Index !== undefined &&

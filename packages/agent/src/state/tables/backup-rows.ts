@@ -75,6 +75,8 @@ export interface BackupSourceRow {
   readonly RetriedError?: string;
   /** Whether restic has found damage since the last successful verification. */
   readonly IsDamaged?: boolean;
+  /** Set when its rehearsals begin to fail, until a check that reads all data has been started. */
+  readonly MayBeDamaged?: boolean;
   /** This and the next two are in Unix milliseconds, or 0. */
   readonly FailingSinceMs: number;
   readonly VerifiedMs: number;

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import * as api from '@serai/api';
-import { backupError } from '#backup';
+import { backupError, type Restic } from '#backup';
 import { AppError } from '#base';
 import { openOperations } from '#state';
 import { resticError } from '../../../src/backup/restic-errors.ts';
@@ -192,4 +192,46 @@ test('damage that a scheduled rehearsal runs into is diagnosed, and fails the ne
 
   assert.ok((await scene.attention()).includes('high backup-unverified data'));
   assert.match(await scene.errorsOf(scene.startBackup(id)), /Repair a damaged repository/);
+});
+
+test('a failing rehearsal has its repository read once, also after an obstacle, and even if that is canceled', async (t) => {
+  const { scene, rehearseWith } = await backedUp(t);
+  await rehearseWith('not-rehearsed');
+  let reads = 0;
+  t.mock.method(
+    scene.restic,
+    'check',
+    async (_: unknown, { readData, signal }: Parameters<Restic['check']>[1]) => {
+      if (readData !== true) return;
+      reads += 1;
+      await scene.cluster.clock.sleep(86_400_000, signal);
+    },
+  );
+  scene.machines[0].before = async ({ Action }) => {
+    if (Action === 'rehearse') throw backupError('not-restorable', 'ciphertext verification failed');
+  };
+
+  await scene.setUp({ RehearsalInterval: 3_600 * api.second });
+  for (let round = 0; round < 4; round++) {
+    scene.cluster.clock.set(2 * 3_600_000);
+    await scene.pass(90_000);
+    for (const { ID, Kind } of openOperations(scene.cluster.state))
+      if (Kind === 'backup-check') await scene.cluster.call(api.Operation_Cancel, { OperationID: ID });
+    await scene.pass(10_000);
+  }
+  assert.equal(reads, 1);
+});
+
+test("a stopped database's files are rehearsed on schedule, although its dump has failed", async (t) => {
+  const { scene, rehearseWith } = await backedUp(t, dumping);
+  await rehearseWith('not-restorable');
+  scene.machines[0].before = async (order) => void Object.assign(order, { Mode: 'freeze' });
+  await scene.setUp({ RehearsalInterval: 720 * 3_600 * api.second, Interval: 0 });
+
+  for (let round = 0; round < 3; round++) {
+    scene.cluster.clock.set(25 * 3_600_000);
+    await scene.backUp();
+    await scene.pass(70_000);
+  }
+  assert.equal(scene.orders('rehearse').length, 2);
 });

@@ -24,5 +24,5 @@ test('a client whose node was collected is still a member', async () => {
 });
 
 test('servers that cannot list machines still have their nodes', async () => {
-  for (const status of [404, 500]) assert.deepEqual(await nodesWith(status, []), ['m1 ready']);
+  for (const status of [404, 501]) assert.deepEqual(await nodesWith(status, []), ['m1 ready']);
 });

@@ -64,8 +64,8 @@ export function clusterOf({ clock }: CommandContext, client: ApiClient): Cluster
 /** Returns a cluster's members, including the clients that have been off for so long that their nodes were collected. */
 export async function allMembers(cluster: Cluster, client: ApiClient): Promise<Members> {
   const members = await cluster.members();
-  // A server before 0.6.0 lacks the route, and as the leader it fails the request of a newer one.
-  const machines = (await unlessStatus([404, 500], client.value(routes.machine.list, {}))) ?? [];
+  // A server before 0.6.0 has neither the route nor the RPC to which a newer client forwards it.
+  const machines = (await unlessStatus([404, 501], client.value(routes.machine.list, {}))) ?? [];
   const collected = machines
     .filter(({ NodeID }) => NodeID !== '' && !members.nodes.some(({ ID }) => ID === NodeID))
     .map(({ NodeID, Name }) => ({ ID: NodeID, Name, Status: 'down', Drivers: null }));

@@ -40,7 +40,7 @@ function rowOf(machine: MachineStatus): string[] {
 export function explainRefusal(error: unknown): never {
   if (error instanceof ApiError && [400, 409].includes(error.status))
     throw new Error(error.text.trim(), { cause: error });
-  if (!(error instanceof ApiError) || error.status !== 404) throw error;
+  if (!(error instanceof ApiError) || ![404, 501].includes(error.status)) throw error;
   throw new Error('This command needs Serai 0.6.0 or later on the cluster: upgrade it first', {
     cause: error,
   });

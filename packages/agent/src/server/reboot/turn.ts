@@ -258,6 +258,8 @@ async function requestReboot(run: RebootRun, turn: Turn): Promise<string> {
 /** After a cancellation, waits for a machine that is rebooting, so that its services aren't moved. Another one ends the wait. */
 export async function awaitCanceledReboot(run: RebootRun, turn: Turn): Promise<void> {
   const { context, signal } = run;
+  await run.log(`${turn.Name} is rebooting, so the cancellation waits for it. Cancel again to stop waiting`);
+
   const returned = poll(
     { clock: context.clock, signal },
     { everyMs: rebootPollMs, forMs: rebootWaitTimeoutMs },
@@ -265,7 +267,7 @@ export async function awaitCanceledReboot(run: RebootRun, turn: Turn): Promise<v
       run.stored().IsUndoCanceled ||
       hasReturned(context, turn, (await machineStatus(context, turn, signal)).BootID),
   );
-  await run.waitFor(`${turn.Name} to come back. Cancel again to stop waiting`, returned);
+  await run.waitFor(`${turn.Name} to come back`, returned);
 }
 
 async function recover(run: RebootRun, turn: Turn): Promise<void> {

@@ -284,7 +284,9 @@ test('a canceled reboot waits for the machine that is away', async (t) => {
   await untilFirstReboot(scene);
   await scene.call(api.Operation_Cancel, { OperationID });
 
-  assert.equal((await scene.end(OperationID)).Status, 'canceled');
+  const { Status, Log } = await scene.end(OperationID);
+  assert.equal(Status, 'canceled');
+  assert.match(Log?.map(({ Text }) => Text).join() ?? '', /Cancel again to stop waiting/);
   assert.deepEqual(
     scene.agents.map(({ boots }) => boots),
     [1, 0, 0],

@@ -27,6 +27,10 @@ interface SpaceDependencies {
 const usableSpace = ({ size, available }: FileSystemUsage): 'free' | 'available' =>
   process.getuid?.() === 0 && available < diskReserves(size).restores ? 'free' : 'available';
 
+/** Returns the bytes that a transfer leaves. A small volume can still be restored on a disk that is below its reserve. */
+const floorOf = (disk: FileSystemUsage): number =>
+  Math.min(diskReserves(disk.size).restores, disk[usableSpace(disk)] / 2);
+
 /** Cancels an order as soon as `check` throws, until the result is disposed. */
 export function watchSpace({ cancel }: Session, clock: Clock, check: () => Promise<void>): Disposable {
   let isWatching = true;
@@ -49,8 +53,7 @@ export async function unlessDiskFills<T>(
 ): Promise<T> {
   const before = await store.diskUsage();
   const space = usableSpace(before);
-  // A small volume can still be restored on a disk that is already below its reserve.
-  const floorBytes = Math.min(diskReserves(before.size).restores, before[space] / 2);
+  const floorBytes = floorOf(before);
   using _watch = watchSpace(session, clock, async () => {
     if ((await store.diskUsage())[space] < floorBytes) throw diskFull();
   });
@@ -64,7 +67,7 @@ export async function requireSpaceForBackup(
   directory: string,
 ): Promise<void> {
   const disk = await fileSystemUsage(directory);
-  const usableBytes = disk[usableSpace(disk)];
+  const usableBytes = disk[usableSpace(disk)] - floorOf(disk);
   if ((order.Bytes ?? 0) <= usableBytes || compressingFileSystems.includes((await statfs(directory)).type))
     return;
   if ((await restic.distinctBytes(repositoryOf(order, volume), order.Backup, signal)) > usableBytes)

@@ -118,7 +118,7 @@ test('a backup that cannot fit is refused before restic allocates it, but a spar
 
   assert.equal((await stage('truncate -s 64M sparse')).outcome, 'staged');
   const restore = t.mock.method(Restic.prototype, 'restore');
-  assert.equal((await stage('head -c 12M /dev/urandom >large')).outcome, 'disk-full');
+  assert.equal((await stage('rm sparse; head -c 10180K /dev/urandom >large')).outcome, 'disk-full');
   assert.equal(restore.mock.callCount(), 0);
 });
 

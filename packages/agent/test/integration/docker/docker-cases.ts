@@ -251,6 +251,25 @@ test(
   },
 );
 
+test('an exec command that is killed while it starts or forks leaves no process', anyStore, async (t) => {
+  const docker = new DockerFixture(t, daemon);
+  const config = { network_mode: 'none', command: 'sleep', args: ['1000'] };
+  const { task } = await docker.begin(config, { taskName: 'killed' });
+  const processes = () => daemon.docker('top', daemon.docker('ps', '-qf', 'name=^killed-'));
+  const command = ['sh', '-c', 'echo started; for each in $(seq 200); do sleep 7777 & done; wait'];
+
+  for (const killsAt of ['start', 'first output']) {
+    const session = await docker.driver.exec(task.id, { ...task, command });
+    if (killsAt === 'first output') await once(session.stdout, 'data');
+    session.stdout.resume();
+    session.kill();
+    assert.equal((await session.wait()).exitCode, 137);
+    // Gives a command that was missed the time to start.
+    await (await docker.driver.exec(task.id, { ...task, command: ['sleep', '0.3'] })).wait();
+    assert.doesNotMatch(processes(), /7777/, killsAt);
+  }
+});
+
 const isClassic = (): boolean => !daemon.docker('info', '--format={{.DriverStatus}}').includes('containerd');
 
 test('containers keep running during a daemon outage, and their exit is reported afterward', async (t) => {

@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { bool, float, ptr, type Static, str, struct } from '@serai/api';
-import { AppError, type Clock } from '#base';
+import { AppError, type Clock, poll } from '#base';
 import type { ExecSession, ExitResult, TaskExec, TerminalSize } from '../../contract.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { hasErrorCode } from '../engine/engine-error.ts';
@@ -20,6 +20,8 @@ const pollIntervalMs = 10;
  * appears, the process is treated as killed.
  */
 const maxPolls = 500;
+/** How long a kill waits for the daemon to start the command's process, in milliseconds. */
+const processStartMs = 30_000;
 const killedCode = 137;
 const notStartedCode = 126;
 
@@ -94,7 +96,7 @@ class ExecProcess extends ProcessStreams implements ExecSession {
   /** Resizes the terminal, retrying until the process has started. */
   async size({ rows, columns }: TerminalSize): Promise<void> {
     const { engine, clock } = this.#deps;
-    for (let poll = 0; poll < maxPolls && !this.#of.socket.destroyed; poll++) {
+    for (let attempt = 0; attempt < maxPolls && !this.#of.socket.destroyed; attempt++) {
       try {
         await engine.call('POST', `/exec/${this.#of.id}/resize`, {
           what: 'resizing the terminal',
@@ -124,7 +126,7 @@ class ExecProcess extends ProcessStreams implements ExecSession {
   }
 
   async #kill(): Promise<void> {
-    const { Pid, Running } = await this.#inspect();
+    const { Pid, Running } = await this.#untilStarted();
     if (!Running) return;
     // The daemon may be in another PID namespace.
     const isOurs = Pid > 0 && cgroupOf(Pid).includes(this.#of.containerId);
@@ -133,6 +135,16 @@ class ExecProcess extends ProcessStreams implements ExecSession {
       this.#isCutShort = true;
       await killCommand({ pid: Pid, initPid: State.Pid }, this.#deps.clock);
     } else this.#of.socket.destroy();
+  }
+
+  /** The daemon accepts the connection before it starts the process, and closing that does not cancel the start. */
+  async #untilStarted(): Promise<ExecInspect> {
+    const started = await poll(this.#deps, { everyMs: pollIntervalMs, forMs: processStartMs }, async () => {
+      const state = await this.#inspect();
+      return (state.Pid > 0 || state.ExitCode !== null || this.#of.socket.destroyed) && state;
+    });
+    if (!started) throw new AppError('timeout', 'the daemon did not start the command');
+    return started;
   }
 
   async #end(): Promise<ExitResult> {
@@ -145,7 +157,7 @@ class ExecProcess extends ProcessStreams implements ExecSession {
 
   /** Returns undefined if the process was killed with its container. */
   async #exitCode(): Promise<number | undefined> {
-    for (let poll = 0; poll < maxPolls; poll++) {
+    for (let attempt = 0; attempt < maxPolls; attempt++) {
       try {
         const { Running, ExitCode } = await this.#inspect();
         if (!Running && ExitCode !== null) return (await this.#wasCut(ExitCode)) ? undefined : ExitCode;

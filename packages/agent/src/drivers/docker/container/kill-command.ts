@@ -6,7 +6,7 @@ import { descendantsOf, isRunning, processesOfSession, readName, readStat } from
 
 /** As PID 1, these take an orphan that was killed for a crashed backend, and drop all connections. */
 const orphanSensitive = ['postgres', 'postmaster'];
-/** Maximum number of times that the childless processes of a command are killed, before only its first one is. */
+/** Maximum number of times that a command's remaining processes are listed and killed. */
 const maxKillRounds = 20;
 /** Maximum number of a command's processes that one round looks at. */
 const maxCommandProcesses = 4_096;
@@ -20,7 +20,20 @@ export async function killCommand(
   clock: Clock,
 ): Promise<void> {
   if (orphanSensitive.includes(readName(initPid))) await killLeavesFirst(pid, clock);
-  else for (const each of processesOfSession(pid)) send(each.pid, 'SIGKILL');
+  else killSession(pid);
+}
+
+/** A process may fork between being listed and being killed, so the listing repeats until it has nothing new. */
+function killSession(session: number): void {
+  const killed = new Set<number>();
+  for (let round = 0; round < maxKillRounds; round++) {
+    const found = processesOfSession(session).filter(({ pid }) => !killed.has(pid));
+    if (found.length === 0) return;
+    for (const { pid } of found) {
+      send(pid, 'SIGKILL');
+      killed.add(pid);
+    }
+  }
 }
 
 /** Lets each parent reap its children. It must run for that, so a script may begin its next command. */

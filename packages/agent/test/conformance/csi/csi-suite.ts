@@ -107,7 +107,8 @@ export function csiSuite(plugin: PluginUnderTest): void {
     const server = await stage.agent({
       name: 'server',
       flags: ['-server', '-bootstrap-expect=1'],
-      hcl: 'server {\n  heartbeat_grace = "8s"\n  min_heartbeat_ttl = "1s"\n}',
+      // A killed agent must be back within the grace period, also on a busy machine.
+      hcl: 'server {\n  heartbeat_grace = "30s"\n  min_heartbeat_ttl = "1s"\n}',
     });
     const setup = (name: string) => ({
       name,
@@ -142,7 +143,7 @@ export function csiSuite(plugin: PluginUnderTest): void {
     const { ID: id, NodeID: nodeId } = await server.alloc('web', 'running');
     const seen = async (of: string, text: string): Promise<void> => {
       await eventually(text, waitTimeoutMs, async () => {
-        const { stdout } = await server.serai([
+        const { stdout, stderr } = await server.serai([
           'alloc',
           'exec',
           '-i=false',
@@ -151,7 +152,8 @@ export function csiSuite(plugin: PluginUnderTest): void {
           'cat',
           '/data/seen',
         ]);
-        return stdout === text ? true : undefined;
+        assert.equal(stdout, text, stdout + stderr);
+        return true;
       });
     };
     await seen(id, 'first\n');

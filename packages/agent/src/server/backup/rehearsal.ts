@@ -120,12 +120,11 @@ async function rehearse(run: Run): Promise<void> {
     const { code, message } = AppError.from(error);
     if (backupFaultOf(error) === 'not-restorable') {
       const RehearsalError = `backup ${backup.ID} could not be restored: ${message}`;
-      const isSuspect =
-        !source.row.RehearsalError && source.row.VerifiedMs < (source.row.RehearsedMs ?? 0) - recentCheckMs;
+      const isSuspect = source.row.VerifiedMs < (source.row.RehearsedMs ?? 0) - recentCheckMs;
       await record({
         RehearsalError,
         UnrestorableMode: backup.Mode,
-        ...(isSuspect && { MayBeDamaged: true }),
+        ...(!source.row.RehearsalError && { MayBeDamaged: isSuspect }),
       });
       throw new AppError('invalid', `${label}: ${RehearsalError}`);
     }

@@ -63,7 +63,11 @@ const step = (
     const change = await awaitWork(run, work(run, row)).catch(
       (error: unknown): Change => checkFailure(row, AppError.from(error), work === verify),
     );
-    await run.save((tx) => void updateBackupSource(tx, row, () => change));
+    const wasRead = work === verify && row.MayBeDamaged;
+    await run.save(
+      (tx) =>
+        void updateBackupSource(tx, row, () => ({ ...change, ...(wasRead && { MayBeDamaged: false }) })),
+    );
     if (change.RepositoryError)
       throw new AppError('unavailable', `${labelOf(row)}: ${change.RepositoryError}`);
   },
@@ -91,7 +95,17 @@ export const repositoryCheck: BackupKind<Args> = {
     }),
     verify: step('Read all data back', 'reading all data back', verify),
   },
+  onEnd: (tx, { Args, IsCanceled, IsPreempted }) => {
+    const row = tx.get('backupSources', Args.ID);
+    // A read that a user has canceled must not start again by itself.
+    if (row?.MayBeDamaged && IsCanceled && !IsPreempted)
+      updateBackupSource(tx, row, () => ({ MayBeDamaged: false }));
+  },
 };
+
+/** Whether a repository's rehearsals fail, and no full read has yet shown whether damage is the cause. */
+export const mayBeDamaged = ({ MayBeDamaged, RehearsalError, IsDamaged }: BackupSourceRow): boolean =>
+  Boolean(MayBeDamaged && RehearsalError && !IsDamaged);
 
 /** Starts some steps of `repositoryCheck`. */
 export function startRepositoryCheck(
@@ -102,9 +116,7 @@ export function startRepositoryCheck(
   if (steps.includes('sample')) updateBackupSource(tx, row, () => ({ CleanAttemptedMs: stamp.nowMs }));
   // Serai 0.5.0 did not record whether a failure was damage.
   const isUnexplained = row.RepositoryError !== '' && row.RetriedError === undefined;
-  const addsVerify = (isUnexplained || row.MayBeDamaged) && steps.includes('sample');
-  if (row.MayBeDamaged && (addsVerify || steps.includes('verify')))
-    updateBackupSource(tx, row, () => ({ MayBeDamaged: false }));
+  const addsVerify = (isUnexplained || mayBeDamaged(row)) && steps.includes('sample');
 
   const request = {
     kind: repositoryCheck,
@@ -122,7 +134,10 @@ export function startRepositoryCheck(
 export function isCleanupDue(state: StateReader, row: BackupSourceRow): boolean {
   const { Repository, CleanedMs, CleanAttemptedMs = 0 } = row;
   const [last] = stateSourceRow(state).Backups;
-  const dueMs = Math.max(row.MayBeDamaged ? 0 : CleanedMs + cleanIntervalMs, CleanAttemptedMs + cleanRetryMs);
+  const dueMs = Math.max(
+    mayBeDamaged(row) ? 0 : CleanedMs + cleanIntervalMs,
+    CleanAttemptedMs + cleanRetryMs,
+  );
   return (
     Repository !== '' &&
     last?.Index !== undefined &&

@@ -25,7 +25,7 @@ import { type BackupKind, type BackupRun, runPermissions } from './operation.ts'
 import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from './parts.ts';
 import { retained } from './records.ts';
 import { rehearsalBlocker, startRehearsal } from './rehearsal.ts';
-import { startRepositoryCheck } from './repositories.ts';
+import { mayBeDamaged, startRepositoryCheck } from './repositories.ts';
 import { awaitsRestart, hasRoom, skipReason } from './schedule.ts';
 import { openTarget, requireOwnTarget } from './target.ts';
 import { backupBlocker } from './waiting-moves.ts';
@@ -175,7 +175,7 @@ async function checkDoubtful(run: Run): Promise<void> {
   const sources = isNamed(run) ? volumesOf(run) : [...volumesOf(run).filter(isBackedUp), stateOf(run)];
   await check(
     run,
-    sources.filter(({ row }) => row.IsDamaged || row.MayBeDamaged),
+    sources.filter(({ row }) => row.IsDamaged || mayBeDamaged(row)),
     'verify',
   );
 

@@ -222,6 +222,34 @@ test('a failing rehearsal has its repository read once, also after an obstacle, 
   assert.equal(reads, 1);
 });
 
+for (const [sequel, expectedReads] of [
+  ['its first check fails early', 1],
+  ['rehearsals are then turned off', 0],
+] as const)
+  test(`a failed rehearsal leads to ${expectedReads} full reads if ${sequel}`, async (t) => {
+    const { scene, id } = await backedUp(t);
+    let isReachable = false;
+    let reads = 0;
+    t.mock.method(scene.restic, 'check', async (_: unknown, { readData }: { readData: true | string }) => {
+      if (!isReachable) throw resticError({ exitCode: 1, errors: ['dial tcp: connection refused'] }, '/own');
+      if (readData === true) reads += 1;
+    });
+    scene.machines[0].before = async ({ Action }) => {
+      if (Action === 'rehearse') throw backupError('not-restorable', 'it failed');
+    };
+    await scene.setUp({ RehearsalInterval: 3_600 * api.second });
+    await scene.pass(20_000);
+    assert.match((await scene.source(id)).RehearsalError ?? '', /it failed/);
+
+    isReachable = true;
+    if (expectedReads === 0) await scene.setUp({ RehearsalInterval: 0 });
+    for (let round = 0; round < 3; round++) {
+      scene.cluster.clock.set(2 * 3_600_000);
+      await scene.pass(90_000);
+    }
+    assert.equal(reads, expectedReads);
+  });
+
 test("a stopped database's files are rehearsed on schedule, although its dump has failed", async (t) => {
   const { scene, rehearseWith } = await backedUp(t, dumping);
   await rehearseWith('not-restorable');

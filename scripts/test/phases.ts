@@ -36,6 +36,8 @@ export const longFiles: readonly string[] = [
   'e2e/replay',
   'e2e/up',
   'hosts/machines',
+  'conformance/input/payload',
+  'conformance/backup/backups',
 ].map((name) => `${tests}/${name}.test.ts`);
 
 /** The phases in the order in which they start. A file belongs to the first phase that lists it. */

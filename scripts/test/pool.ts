@@ -17,11 +17,10 @@ const workers: readonly (readonly JobKind[])[] = [
   ['compute', 'waiting'],
   ['waiting', 'compute'],
   ['waiting'],
-  ['waiting'],
 ];
 
 /** Number of additional jobs that may run. Each starts only while the workers leave CPU time unused. */
-const maxExtraJobs = 3;
+const maxExtraJobs = 4;
 /** An additional job starts after at least this many cores were idle, on average, for `idleWindowMs`. */
 const minIdleCores = 0.4;
 const idleWindowMs = 3_000;

@@ -7,22 +7,16 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, lstatSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
-import { basename, dirname, join, relative } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { commonChunk, directImports, importedNames } from './bundle-chunks.mjs';
+import { uiBuildOptions } from './bundle-ui.mjs';
 
 /** Milliseconds after which files of earlier builds are removed. */
 const keepMs = 3_600_000;
 /** The oldest supported Node.js. Newer syntax is rewritten for it. */
 const nodeTarget = 'node22.18';
-/** The assets that index.html references, and the source file of each. */
-const uiEntries = {
-  'first.js': 'first.ts',
-  'main.js': 'main.tsx',
-  'style.css': 'style.css',
-  'icon.svg': 'icon.svg',
-};
 
 /** The entry points of the agent's helper processes and threads. */
 const workerEntries = [
@@ -217,51 +211,9 @@ async function bundle(outdir) {
   ]);
 }
 
-/** Returns the files that a script imports, directly or transitively. */
-function loadedWith(outputs, file, found = new Set()) {
-  for (const { path, kind } of outputs[file]?.imports ?? []) {
-    if (kind !== 'import-statement' || found.has(path)) continue;
-    found.add(path);
-    loadedWith(outputs, path, found);
-  }
-  return [...found];
-}
-
-/**
- * Bundles the web UI with a chunk per page. File names contain content hashes, so that browsers can cache them forever.
- * index.html references the entry points.
- */
+/** Bundles the web UI for production. */
 async function bundleUi(outdir) {
-  const source = join(root, 'packages/ui/src');
-  const built = await build({
-    entryPoints: Object.values(uiEntries).map((file) => join(source, file)),
-    outdir,
-    bundle: true,
-    splitting: true,
-    minify: true,
-    format: 'esm',
-    target: 'es2022',
-    jsx: 'automatic',
-    jsxImportSource: 'preact',
-    loader: { '.svg': 'copy' },
-    legalComments: 'none',
-    entryNames: 'assets/[name]-[hash]',
-    chunkNames: 'assets/[name]-[hash]',
-    logLevel: 'warning',
-    metafile: true,
-  });
-  const { outputs } = built.metafile;
-  let page = readFileSync(join(source, 'index.html'), 'utf8');
-  const early = new Set();
-  for (const [plain, file] of Object.entries(uiEntries)) {
-    const path = join('packages/ui/src', file);
-    const [output] = Object.entries(outputs).find(([, { entryPoint }]) => entryPoint === path) ?? [];
-    page = page.replace(`./assets/${plain}`, `./assets/${basename(output)}`);
-    for (const needed of loadedWith(outputs, output)) early.add(basename(needed));
-  }
-  // Preloads these files, so that the browser doesn't wait for the first script before it requests them.
-  const links = [...early].map((name) => `    <link rel="modulepreload" href="./assets/${name}" />\n`);
-  await writeFile(join(outdir, 'index.html'), page.replace('  </head>', `${links.join('')}  </head>`));
+  const built = await build({ ...uiBuildOptions(outdir), minify: true });
   await compressFiles(join(outdir, 'assets'));
   return built;
 }

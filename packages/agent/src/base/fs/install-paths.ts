@@ -16,7 +16,7 @@ export interface InstallPaths {
   /** The installation directory. */
   readonly root: string;
   readonly launcher: string;
-  /** Directory of the built web UI. */
+  /** Directory of the built web UI. `npm run dev` has a build of its own, which only the sources can use. */
   readonly ui: string;
   /** Directory of the native helper binaries and their sources. */
   readonly native: string;
@@ -43,7 +43,7 @@ export function installPathsOf(module: string): InstallPaths {
   return {
     root,
     launcher: join(root, 'serai'),
-    ui: join(dist, 'ui'),
+    ui: (isSource && process.env['SERAI_DEV_UI']) || join(dist, 'ui'),
     native: isSource ? join(sources, 'supervisor/native') : join(dist, 'native'),
     build: isSource ? join(root, 'package.json') : join(dist, 'build.json'),
     worker: (source) =>

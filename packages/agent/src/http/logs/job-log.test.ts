@@ -8,6 +8,7 @@ import { JobLog, LineSplitter, maxBufferedLogChars, maxLineLength } from './job-
 
 const source = (Task: string, ...pieces: readonly (string | Error)[]) => ({
   of: { Alloc: 'a', Group: 'g', Task, Node: 'n', Stream: 'stdout' },
+  untimedMs: Date.parse('2026-01-02T00:00:00Z'),
   open: async () =>
     (async function* () {
       for (const piece of pieces) {

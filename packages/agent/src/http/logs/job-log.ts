@@ -60,7 +60,14 @@ export class LineSplitter {
 /** One task's log stream that is merged into a job's logs. */
 export interface LogSource {
   readonly of: Pick<JobLogLine, 'Alloc' | 'Group' | 'Task' | 'Node' | 'Stream'>;
+  /** The time, in Unix milliseconds, at which existing lines are sorted until one has a timestamp. */
+  readonly untimedMs: number;
   readonly open: () => Promise<AsyncIterable<Uint8Array>>;
+}
+
+/** Where existing lines are sorted, in Unix milliseconds. Those before a log's first timestamp share one. */
+interface Position {
+  ms: number;
 }
 
 /** Existing lines arrive in a burst. After this many milliseconds without one, further lines count as new. */
@@ -88,7 +95,7 @@ export class JobLog {
   readonly #clock: Clock;
   readonly #waiting: JobLogLine[] = [];
   /** Earlier lines, buffered until they are sorted. */
-  #before: JobLogLine[] | undefined = [];
+  #before: { readonly line: JobLogLine; readonly position: Position }[] | undefined = [];
   #bufferedChars = 0;
   #open = 0;
   #wake = (): void => {};
@@ -101,18 +108,21 @@ export class JobLog {
   }
 
   /** Reads a source to its end. Never rejects: a failure is reported as an error line. */
-  async add({ of, open }: LogSource): Promise<void> {
+  async add({ of, open, untimedMs }: LogSource): Promise<void> {
     this.#open += 1;
     const lines = new LineSplitter();
     // A line without a time belongs to the one before it: a stack trace.
     let atMs: number | undefined;
+    const start: Position = { ms: untimedMs };
+    const position = (): Position => (atMs === undefined ? start : { ms: atMs });
     const take = async (texts: readonly string[]): Promise<void> => {
       for (const Text of texts) {
         const loggedMs = timestampInLogLine(Text);
+        if (atMs === undefined && loggedMs !== undefined) start.ms = Math.min(start.ms, loggedMs);
         atMs = loggedMs ?? atMs;
         const shownMs = this.#before ? atMs : (loggedMs ?? this.#clock.nowMs());
         const Time = shownMs === undefined ? '' : new Date(shownMs).toISOString();
-        await this.#put({ ...of, Time, Text, Error: '' });
+        await this.#put({ ...of, Time, Text, Error: '' }, position());
       }
     };
     let idle: Timer | undefined;
@@ -127,7 +137,7 @@ export class JobLog {
     } catch (error) {
       idle?.cancel();
       await take(lines.flush());
-      await this.#put({ ...of, Time: this.#clock.nowIso(), Text: '', Error: messageOf(error) });
+      await this.#put({ ...of, Time: this.#clock.nowIso(), Text: '', Error: messageOf(error) }, position());
     } finally {
       this.#open -= 1;
       this.#wake();
@@ -138,9 +148,10 @@ export class JobLog {
     return this.#bufferedChars > maxBufferedLogChars;
   }
 
-  async #put(line: JobLogLine): Promise<void> {
+  async #put(line: JobLogLine, position: Position): Promise<void> {
     this.#lastMs = this.#clock.monotonicMs();
-    (this.#before ?? this.#waiting).push(line);
+    if (this.#before) this.#before.push({ line, position });
+    else this.#waiting.push(line);
     this.#bufferedChars += sizeOf(line);
     // Existing lines are only collected, and waking the reader for each would cost a timer per line.
     if (!this.#before || this.#isFull) this.#wake();
@@ -156,7 +167,7 @@ export class JobLog {
 
   /** Yields batches of lines, and an empty batch as a heartbeat. Ends when all sources have, unless more may come. */
   async *lines(signal: AbortSignal, moreMayCome: () => boolean): AsyncGenerator<readonly JobLogLine[]> {
-    yield* this.#batches(await this.#sorted(signal));
+    yield* this.#batches(await this.#sorted(signal, moreMayCome() ? quietMs : longestMs));
     while (!signal.aborted) {
       const lines = this.#waiting.splice(0);
       if (lines.length > 0) yield* this.#batches(lines);
@@ -184,19 +195,19 @@ export class JobLog {
     yield batch;
   }
 
-  /** Collects the existing lines and sorts them by timestamp. */
-  async #sorted(signal: AbortSignal): Promise<readonly JobLogLine[]> {
+  /** Collects the existing lines, until all sources have ended or have been silent for `silenceMs`, and sorts them. */
+  async #sorted(signal: AbortSignal, silenceMs: number): Promise<readonly JobLogLine[]> {
     const startMs = this.#clock.monotonicMs();
     while (this.#open > 0 && !signal.aborted && !this.#isFull) {
       const nowMs = this.#clock.monotonicMs();
-      const endMs = Math.min(Math.max(this.#lastMs, startMs) + quietMs, startMs + longestMs);
+      const endMs = Math.min(Math.max(this.#lastMs, startMs) + silenceMs, startMs + longestMs);
       if (nowMs >= endMs) break;
       await this.#change(signal, endMs - nowMs);
     }
     const before = this.#before ?? [];
     this.#before = undefined;
-    // The sort is stable, so lines with equal or missing times keep their arrival order.
-    return before.sort((a, b) => (a.Time < b.Time ? -1 : a.Time > b.Time ? 1 : 0));
+    // The sort is stable, so lines with equal times keep their arrival order.
+    return before.sort((a, b) => a.position.ms - b.position.ms).map(({ line }) => line);
   }
 
   /** Waits for a line or the end of a source. Returns false on timeout. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
+import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { FileSystem_Logs } from '@serai/api';
 import { VirtualClock } from '#testing';
@@ -49,4 +50,41 @@ test('streams that have ended make room for new allocations, but not for older o
 
 test('at most 200 streams are open at a time', async () => {
   assert.equal((await followed([range(200), range(202)], { ends: false })).length, 200);
+});
+
+test('lines without timestamps are in the order of their tasks, and those of the running one come last', async () => {
+  const at = (minute: number): string => `2026-01-01T00:0${minute}:00Z`;
+  const stub = (ID: string, started: number, finished?: number) => ({
+    ID,
+    CreateIndex: started,
+    ClientStatus: finished ? 'complete' : 'running',
+    TaskStates: {
+      web: {
+        State: finished ? 'dead' : 'running',
+        StartedAt: at(started),
+        FinishedAt: finished ? at(finished) : '',
+      },
+    },
+  });
+  const Allocations = [stub('v1', 1, 3), stub('v2', 2, 5), stub('serving', 4), stub('failed', 6, 7)];
+  const clock = new VirtualClock();
+  const rpc = {
+    call: async () => ({ Index: 1, Allocations }),
+    stream: async (_method: unknown, { AllocID }: { readonly AllocID: string }) => {
+      // The oldest one's node is slow.
+      if (AllocID === 'v1') await clock.sleep(1_000);
+      throw new Error('the log is gone');
+    },
+  };
+  const call = {
+    query: { type: 'stdout', ended: true, follow: false },
+    params: { id: 'web' },
+    signal: new AbortController().signal,
+    read: () => ({}),
+    services: { clock, rpc },
+  };
+  const outcome = await jobLogs(call as never, FileSystem_Logs);
+  const body = text((outcome as { readonly source: AsyncIterable<Uint8Array> }).source);
+  await clock.advance(2_000);
+  assert.deepEqual((await body).match(/(?<="Alloc":")\w+/g), ['v1', 'v2', 'failed', 'serving']);
 });

@@ -7,6 +7,7 @@ import {
   Job_Allocations,
   type JobLogLine,
   type routes,
+  type TaskState,
 } from '@serai/api';
 import { AppError } from '#base';
 import { payloads } from '#rpc';
@@ -98,6 +99,12 @@ function sourcesOf(reading: Reading, allocs: readonly AllocListStub[]): LogSourc
     (group === '' || alloc.TaskGroup === group) &&
     (wanted.length === 0 || wanted.some((prefix) => alloc.ID.startsWith(prefix))) &&
     (ended || alloc.ClientStatus === 'running' || alloc.ClientStatus === 'pending');
+  // Without timestamps, the output of a running task follows that of all tasks that have exited.
+  const lastExitMs = allocs
+    .flatMap(({ TaskStates }) => Object.values(TaskStates ?? {}))
+    .reduce((latest, { FinishedAt }) => Math.max(latest, Date.parse(FinishedAt) || 0), 0);
+  const untimedMsOf = ({ State, StartedAt }: TaskState, { ClientStatus }: AllocListStub): number =>
+    Math.max(Date.parse(StartedAt), State !== 'dead' && ClientStatus === 'running' ? lastExitMs + 1 : 0);
   return allocs
     .filter(isWanted)
     .toSorted((a, b) => b.CreateIndex - a.CreateIndex)
@@ -105,7 +112,7 @@ function sourcesOf(reading: Reading, allocs: readonly AllocListStub[]): LogSourc
       Object.entries(alloc.TaskStates ?? {})
         // One that has not run yet has no output: it is looked at again when it has.
         .filter(([name, state]) => (task === '' || name === task) && Date.parse(state.StartedAt) > 0)
-        .flatMap(([Task]) =>
+        .flatMap(([Task, state]) =>
           (type === '' ? ['stdout', 'stderr'] : [type]).map((LogType): LogSource => {
             const of = {
               Alloc: alloc.ID,
@@ -124,7 +131,7 @@ function sourcesOf(reading: Reading, allocs: readonly AllocListStub[]): LogSourc
               PlainText: true,
               Follow: follow && alloc.ClientStatus === 'running',
             };
-            return { of, open: async () => await read(reading, args) };
+            return { of, untimedMs: untimedMsOf(state, alloc), open: async () => await read(reading, args) };
           }),
         ),
     );

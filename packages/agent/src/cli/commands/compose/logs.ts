@@ -24,7 +24,10 @@ export const command = defineCommand({
   usage: 'compose logs [options] [<service>...]',
   help: `
 Merges the output of the services of a Compose project, or of those named, into one stream. Each line is prefixed with
-its allocation and service. A scheduled service shows its last run.`,
+its allocation and service. A scheduled service shows its last run.
+
+Lines are ordered by the timestamps that they contain, or else by the start of their container, with the running ones
+last. -timestamps orders them by when they were written.`,
   flags: {
     ...composeGlobalFlags,
     file: fileFlag,
@@ -94,6 +97,9 @@ its allocation and service. A scheduled service shows its last run.`,
       ({ Service }) => args.length === 0 || args.includes(Service),
     );
     const runs = scheduled.flatMap(({ Schedule }) => Schedule?.LastRun?.JobID ?? []);
-    return Math.max(...(await Promise.all([job.ID, ...runs].map(print))));
+    if (follow) return Math.max(...(await Promise.all([job.ID, ...runs].map(print))));
+    let code = 0;
+    for (const id of [...runs, job.ID]) code = Math.max(code, await print(id));
+    return code;
   },
 });

@@ -15,8 +15,8 @@ export const command = defineCommand({
   usage: 'job logs [options] <job>',
   help: `
 Merges the standard output and standard error of all allocations of a job, including stopped ones, into one stream.
-Each line is prefixed with its allocation and task. Existing lines are ordered by the timestamps that they contain. -f
-follows the logs, including those of new allocations.
+Each line is prefixed with its allocation and task. Existing lines are ordered by the timestamps that they contain, or
+else by the start of their task, with the running ones last. -f follows the logs, including those of new allocations.
 
 -since, -until, -grep and -limit search the logs on all nodes instead, including those of garbage-collected allocations,
 purged jobs, and launched or dispatched jobs. A search takes the job's full ID, and prints the newest matches with their

@@ -4,13 +4,13 @@
 import { type Clock, splitHostPort } from '#base';
 import { allowListOf, type CompiledConfig } from '#config';
 import type { ExpectedPorts } from '#host';
-import { formatKeyValue } from '../output/ui.ts';
 import type { Ui } from '../terminal.ts';
+import type { SummaryRow } from './summary.ts';
 
 const isLoopback = (address: string): boolean => /^(127\.|::1$|localhost$)/.test(address);
 
-/** Checks this machine for an agent with this configuration, and prints what its operator should know or fix. */
-export async function printHostReport(ui: Pick<Ui, 'output'>, config: CompiledConfig): Promise<void> {
+/** Checks this machine for an agent with this configuration, and returns what its operator should know or fix. */
+export async function hostReportRows(config: CompiledConfig): Promise<SummaryRow[]> {
   const { checkHost, HostFactReader } = await import('#host');
   const { listFirewall, networkHost, tryTunnel } = await import('#network');
   const [facts, listing, tunnelProblem] = await Promise.all([
@@ -25,8 +25,7 @@ export async function printHostReport(ui: Pick<Ui, 'output'>, config: CompiledCo
     published: config.client.enabled ? [] : undefined,
     allowFrom: allowListOf(config.client),
   });
-  const rows = [...notes, ...conditions.map(({ what, fix }) => ['WARNING', `${what}. Fix: ${fix}`] as const)];
-  if (rows.length > 0) ui.output(`\n${formatKeyValue(rows)}`);
+  return [...notes, ...conditions.map(({ what, fix }) => ['WARNING', `${what}. Fix: ${fix}`] as const)];
 }
 
 /** Returns a line with the commands that open the cluster's ports, if this machine's firewall blocks any. */

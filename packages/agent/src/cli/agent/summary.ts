@@ -12,7 +12,6 @@ import {
   type NetworkInfo,
   systemNetwork,
 } from '#config';
-import { formatKeyValue } from '../output/ui.ts';
 
 /** What the summary of "serai up" and "serai join" describes. */
 interface AgentSummary {
@@ -25,14 +24,35 @@ interface AgentSummary {
   readonly hasContext?: boolean;
 }
 
-/** Formats the table of an agent's addresses, security settings and files. */
-export function formatAgentSummary({ agent, layout, running, context, hasContext }: AgentSummary): string {
+/** A line of the summary. */
+export type SummaryRow = readonly [label: string, text: string];
+
+/** The rows that the short summary leaves out, unless they warn. */
+const detailLabels: ReadonlySet<string> = new Set([
+  ...['Agent', 'Region', 'Node', 'RPC', 'Catalog', 'Catalog HTTP', 'Catalog DNS', 'Certificates', 'Gossip'],
+  ...['Access control', 'Audit log', 'Configuration', 'Log', 'Commands use', 'For backups'],
+]);
+/** Matches the texts that report a missing protection. Plain HTTP counts unless it is on loopback. */
+const warning = /\b(NOT|OFF|OPEN)\b|plain connections|http:\/\/(?!127\.|\[::1\])/;
+
+/** Returns the rows that a new user needs, and all warnings. */
+export const shortSummary = (rows: readonly SummaryRow[]): SummaryRow[] =>
+  rows.filter(([label, text]) => !detailLabels.has(label) || warning.test(text));
+
+/** Returns the rows with an agent's addresses, security settings and files. */
+export function agentSummaryRows({
+  agent,
+  layout,
+  running,
+  context,
+  hasContext,
+}: AgentSummary): SummaryRow[] {
   const { config } = agent;
   const { nodeId, nodeName, inheritsAcl = false } = running.readiness;
   const roles = [config.server.enabled ? 'server' : '', config.client.enabled ? 'client' : ''].filter(
     Boolean,
   );
-  const rows: [string, string][] = [
+  return [
     ['Agent', `${nodeName} (${roles.join(' and ')}), pid ${running.process.pid}`],
     ['Starts at boot', running.atBoot],
     ['Region', `${config.region}, datacenter ${config.datacenter}`],
@@ -41,6 +61,7 @@ export function formatAgentSummary({ agent, layout, running, context, hasContext
     ...(config.ui.address === ''
       ? []
       : ([['Web UI', `https://${config.ui.address}: serai ui -authenticate`]] as [string, string][])),
+    ...ingressRows(config),
     ['RPC', `${config.server.enabled ? config.advertised.rpc : 'outbound only'}, ${rpcSecurity(config.tls)}`],
     ...(config.client.enabled
       ? taskAddressRows(config.advertised.rpc, config.client.networkInterface, systemNetwork())
@@ -56,7 +77,11 @@ export function formatAgentSummary({ agent, layout, running, context, hasContext
     ['Log', config.logFile || 'standard output of the agent'],
     ...(hasContext && context === undefined ? [] : contextRows(agent, context)),
   ];
-  return formatKeyValue(rows);
+}
+
+function ingressRows({ client, ingress }: CompiledConfig): SummaryRow[] {
+  if (!client.enabled || !ingress.enabled) return [];
+  return [['Ingress', `ports ${ingress.httpPort} and ${ingress.httpsPort}: serai ingress status`]];
 }
 
 /** Points out that tasks are behind NAT, or use another interface than the agent or the default route. */
@@ -147,10 +172,16 @@ function catalogRows({ catalog, tls, server }: CompiledConfig): [string, string]
   ];
 }
 
-/** The commands that "serai up" suggests after its summary. */
-export const nextSteps = `Next:
-  serai node status
-  serai job init -short && serai job run example.nomad.hcl
+const firstSteps = `Next:
+  serai compose up                         in the directory of a Compose file
+  serai job run <file>                     for a job file; "serai job init -short" writes one`;
+
+/** The commands that "serai up" suggests after its short and its full summary. */
+export const nextSteps = {
+  short: `${firstSteps}
+  serai up -verbose                        all settings, and how to add a machine or stop`,
+  full: `${firstSteps}
   serai join-token create -role client     then "serai join <token>@<host>" there
   serai context invite -management laptop  for the CLI and web UI on another machine
-  serai down`;
+  serai down`,
+} as const;

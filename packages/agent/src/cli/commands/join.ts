@@ -28,7 +28,7 @@ import { storeReachedAddress, systemNetwork } from '#config';
 import { parseJoinToken } from '#pki';
 import { localAddressTowards } from '#rpc';
 import { runInForeground } from '../agent/foreground.ts';
-import { printHostReport, warnOfBlockedTunnel } from '../agent/host-report.ts';
+import { hostReportRows, warnOfBlockedTunnel } from '../agent/host-report.ts';
 import { clusterHasIngress, missingIngressWarning } from '../agent/ingress-notice.ts';
 import { saveAgentContext } from '../agent/save-context.ts';
 import {
@@ -41,7 +41,7 @@ import {
   startFlags,
   uiPortFlag,
 } from '../agent/setup-flags.ts';
-import { formatAgentSummary } from '../agent/summary.ts';
+import { agentSummaryRows } from '../agent/summary.ts';
 import { apiFlags } from '../api-flags.ts';
 import { type CommandContext, defineCommand } from '../command.ts';
 import { agentTransport } from '../connection/agent-transport.ts';
@@ -51,7 +51,8 @@ import type { Flags } from '../flags.ts';
 import { checkPeers, fetchLivePeers, type PeerView } from '../join/peers.ts';
 import { tryConnect } from '../join/ports.ts';
 import { preflight, warnOfAbsentServer } from '../join/preflight.ts';
-import { fetchNodeCapabilitiesText } from '../sections/node-capabilities.ts';
+import { formatKeyValue } from '../output/ui.ts';
+import { nodeCapabilityRows } from '../sections/node-capabilities.ts';
 
 const rpcPort = 4647;
 const form = 'serai-1-…@host[:port]';
@@ -229,14 +230,14 @@ async function start(
   await forgetToken();
   const saved = await saveAgentContext(context, layout, agent);
   ui.output('==> This machine has joined; its agent is running in the background\n');
-  ui.output(formatAgentSummary({ agent, layout, running, context: saved }));
-  await printHostReport(ui, agent.config);
+  const rows = agentSummaryRows({ agent, layout, running, context: saved });
+  ui.output(formatKeyValue([...rows, ...(await hostReportRows(agent.config))]));
   await warnOfBlockedTunnel(context, agent.config, serverHost ?? splitHostPort(server)?.host ?? '');
   // A client has no token to ask with. Its operator was told of the ingress when the join token was created.
   if (saved === undefined) return 0;
   const api = connect(context, flags.withDefaults(apiFlags));
-  const capabilities = await fetchNodeCapabilitiesText(api, running.readiness.nodeId);
-  if (capabilities !== '') ui.output(`\n${capabilities}`);
+  const capabilities = await nodeCapabilityRows(api, running.readiness.nodeId);
+  if (capabilities.length > 0) ui.output(`\n${formatKeyValue(capabilities)}`);
   const lacksIngress = agent.config.client.enabled && !agent.config.ingress.enabled && !flags.has('ingress');
   if (lacksIngress && (await clusterHasIngress(api))) ui.output(`\n${missingIngressWarning(layout)}`);
   const { error, warning } = await checkPeers(peerView(context, agent, api));

@@ -4,6 +4,7 @@ import { existsSync, statSync } from 'node:fs';
 import { UsageError, writeFileAtomic } from '#base';
 import {
   advertisesHost,
+  type BackgroundAgent,
   checkNewConfig,
   currentDataDirectory,
   type DataDirLayout,
@@ -26,7 +27,7 @@ import { systemNetwork } from '#config';
 import { serverRegionIn } from '#pki';
 import { changeAddress } from '../agent/change-address.ts';
 import { runInForeground } from '../agent/foreground.ts';
-import { printHostReport } from '../agent/host-report.ts';
+import { hostReportRows } from '../agent/host-report.ts';
 import { reportPendingChanges } from '../agent/pending-changes.ts';
 import { saveAgentContext } from '../agent/save-context.ts';
 import {
@@ -41,7 +42,7 @@ import {
   uiAddressOf,
   uiPortFlag,
 } from '../agent/setup-flags.ts';
-import { formatAgentSummary, nextSteps } from '../agent/summary.ts';
+import { agentSummaryRows, nextSteps, shortSummary } from '../agent/summary.ts';
 import { describeUnreadyAgent, serverRole } from '../agent/unready-agent.ts';
 import { apiFlags } from '../api-flags.ts';
 import { type CommandContext, defineCommand, type FlagsOf } from '../command.ts';
@@ -52,7 +53,8 @@ import type { Flags } from '../flags.ts';
 import { newGossipKey } from '../gossip-key.ts';
 import { confirmNewLoss, guardFlags } from '../guard.ts';
 import { withHangupAsInterrupt } from '../hangup.ts';
-import { fetchNodeCapabilitiesText } from '../sections/node-capabilities.ts';
+import { formatKeyValue } from '../output/ui.ts';
+import { nodeCapabilityRows } from '../sections/node-capabilities.ts';
 
 /** The `serai up` command. */
 export const command = defineCommand({
@@ -84,6 +86,7 @@ given.`,
       kind: 'bool',
       help: 'With -advertise: use the address without trying it first, and keep it even if it fails.',
     },
+    verbose: { kind: 'bool', help: 'Show all settings. Default: only if the output is not a terminal.' },
     ...startFlags,
     ...newConfigFlag,
     ...guardFlags,
@@ -204,7 +207,7 @@ async function applyAddress(
 
 async function start(
   context: CommandContext,
-  flags: Flags<'systemd' | 'foreground' | 'yes'>,
+  flags: Flags<'systemd' | 'foreground' | 'yes' | 'verbose'>,
   { layout, forget }: StartAttempt,
 ): Promise<number> {
   const { ui } = context;
@@ -241,25 +244,35 @@ async function start(
     else ui.output(text);
     return Math.max(await exitCode(), Number(failed));
   }
-  const saved = await saveAgentContext(context, layout, agent);
-  ui.output(
-    running.ranBefore ? '==> The agent is already running\n' : '==> The agent is running in the background\n',
-  );
-  const hasContext = readContextIfValid(context.env) !== undefined;
-  ui.output(formatAgentSummary({ agent, layout, running, context: saved, hasContext }));
-  await printHostReport(ui, agent.config);
-  if (saved !== undefined) {
-    const capabilities = await fetchNodeCapabilitiesText(
-      connect(context, flags.withDefaults(apiFlags)),
-      running.readiness.nodeId,
-    );
-    if (capabilities !== '') ui.output(`\n${capabilities}`);
-    ui.output(`\n${nextSteps}`);
-  }
+  await printSummary(context, flags, { agent, layout, running });
   if (running.ranBefore && !readAgentStatus(layout)) {
     ui.warn(
       `==> The running agent does not report its settings, so the summary describes ${layout.configFile}. If it is another version, restart it.`,
     );
   }
   return await exitCode();
+}
+
+/** Saves the CLI's context, and prints the settings and next steps. A pipe gets every row, since scripts read them. */
+async function printSummary(
+  context: CommandContext,
+  flags: Flags<'verbose'>,
+  of: { readonly agent: LocalAgent; readonly layout: DataDirLayout; readonly running: BackgroundAgent },
+): Promise<void> {
+  const { ui } = context;
+  const { agent, layout, running } = of;
+  const saved = await saveAgentContext(context, layout, agent);
+  ui.output(
+    running.ranBefore ? '==> The agent is already running' : '==> The agent is running in the background',
+  );
+  const hasContext = readContextIfValid(context.env) !== undefined;
+  const api = saved === undefined ? undefined : connect(context, flags.withDefaults(apiFlags));
+  const rows = [
+    ...agentSummaryRows({ ...of, context: saved, hasContext }),
+    ...(api ? await nodeCapabilityRows(api, running.readiness.nodeId) : []),
+    ...(await hostReportRows(agent.config)),
+  ];
+  const isShort = ui.interactive && !flags.bool('verbose');
+  ui.output(formatKeyValue(isShort ? shortSummary(rows) : rows));
+  if (api) ui.output(`\n${isShort ? nextSteps.short : nextSteps.full}`);
 }

@@ -330,7 +330,7 @@ export class Restic {
     if (exitCode !== 0)
       throw backupError(
         'target-unreachable',
-        `the backup target is unreachable: this machine has no directory ${target.URL}`,
+        `the backup target is unreachable: this machine has no directory ${target.URL}. Mount its file system, or create it if it is a new target`,
       );
   }
 

@@ -6,7 +6,6 @@ import { installPaths, localPlatform, stripEnvCarriageReturns, systemClock, Usag
 import { apiFlags } from './api-flags.ts';
 import type { Command, CommandContext } from './command.ts';
 import { type CommandEntry, commandTable, resolveCommand } from './command-table.ts';
-import { withProjectInAdvice } from './compose-advice.ts';
 import { composeFlagEquivalent } from './compose-line.ts';
 import { FlagError, type FlagSpecs, type Flags, parseFlags } from './flags.ts';
 import { commandHelp, groupHelp, mainHelp } from './help.ts';
@@ -156,7 +155,10 @@ async function runCommand(
     });
     positional = args;
     parsed = flags;
-    scoped = { ...context, ui: withProjectInAdvice(context.ui, entry.name, flags) };
+    if (/^(compose|backup) /.test(entry.name)) {
+      const { withProjectMessages } = await import('./project-messages.ts');
+      scoped = { ...context, ui: withProjectMessages(context.ui, entry.name, flags) };
+    }
     hasAddress ||= flags.has('address');
     if (command.rejectsLateFlags) rejectLateFlags(argv, args);
     if (command.flags['t']?.kind === 'text') await checkDataFlags(flags);

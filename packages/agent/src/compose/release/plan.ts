@@ -34,6 +34,7 @@ import {
   scaledDownByMigration,
 } from './migration-changes.ts';
 import { checkWithoutVariable, variableItems } from './secrets.ts';
+import { withAcceptedSharing } from './start-first.ts';
 import { abandonedVolumeNotes } from './volumes.ts';
 
 /** A release of a Compose project. */
@@ -108,7 +109,7 @@ export function planRelease(
           ]
         : []),
     ]),
-    ...stack.findings,
+    ...withAcceptedSharing(stack.findings, previous, job),
   ];
   return {
     ...converted,

@@ -162,7 +162,7 @@ async function stopFirst<Args extends ProjectName>(
       return { From, Written: storeVersion(tx, run, { job: { ...current, Stop: true }, stamp }).Version };
     });
   if (run.stored().Data.Written !== undefined)
-    await run.log('Services move to other groups, so the project stops first');
+    await run.log('The services cannot be replaced one at a time, so the project stops first');
   await awaitStopped(run);
 }
 

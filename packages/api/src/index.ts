@@ -28,6 +28,7 @@ export * from './objects/deployment.ts';
 export * from './objects/diff.ts';
 export { EtcdStatus } from './objects/etcd.ts';
 export * from './objects/evaluation.ts';
+export type * from './objects/features.ts';
 export * from './objects/fleet-map.ts';
 export * from './objects/image.ts';
 export * from './objects/impact.ts';

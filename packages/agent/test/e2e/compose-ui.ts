@@ -64,7 +64,7 @@ async function assertMenu(page: Page, shown: readonly string[], hidden: readonly
   const entry = (path: string) => page.locator(`nav.menu a[href="/ui/${path}"]`);
   await entry('apps').waitFor();
   for (const path of hidden) await entry(path).waitFor({ state: 'detached' });
-  for (const path of shown) await entry(path).waitFor();
+  for (const path of shown) await entry(path).waitFor({ state: 'attached' });
 }
 
 const operatorPages = ['clients', 'servers', 'kv', 'access-control', 'audit'];

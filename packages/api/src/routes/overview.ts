@@ -19,11 +19,12 @@ import {
   Overview_ChangeImpact,
   Overview_Changes,
   Overview_Drivers,
+  Overview_Features,
   Overview_Impact,
   Overview_NodeMap,
   Overview_RecentCalls,
 } from '../rpc/overview.ts';
-import { list } from '../schema.ts';
+import { list, str } from '../schema.ts';
 import { route, routeGroup } from './declare.ts';
 import { forward, found } from './forward.ts';
 import { flag, flagOn, text, textOr, texts, time, whole, wholeOr } from './query.ts';
@@ -57,6 +58,13 @@ export const overviewRoutes = routeGroup('overview', {
     path: '/v1/jobs/drivers',
     response: json(list(DriverOffer)),
     result: (reply) => reply.Drivers ?? [],
+  }),
+  /** Serai extension: lists the optional features that are in use, such as `sentinel`, as far as the token can see. */
+  features: forward({
+    by: Overview_Features,
+    path: '/v1/operator/features',
+    response: json(list(str)),
+    result: (reply) => reply.Features ?? [],
   }),
   /** Serai extension: lists jobs with their health, sorted and filtered. */
   jobs: forward({
@@ -120,17 +128,18 @@ export const overviewRoutes = routeGroup('overview', {
     args: ({ body }) => body,
     result: (reply) => found(reply.Impact, 'impact report not found'),
   }),
-  /** Serai extension: lists who changed what, newest first. `since` is in Unix nanoseconds. */
+  /** Serai extension: lists who changed what, newest first. `since` is in Unix nanoseconds. With `merged`, each action is one entry. */
   changes: forward({
     by: Overview_Changes,
     path: '/v1/operator/changes',
-    query: { since: time, job: text },
+    query: { since: time, job: text, merged: flag },
     response: json(list(Change)),
     security: { rate: 'expensive' },
     args: ({ query, namespace }) => ({
       Namespace: namespace || '*',
       Since: query.since ?? 0,
       JobID: query.job ?? '',
+      Merged: query.merged,
     }),
     result: (reply) => reply.Changes ?? [],
   }),

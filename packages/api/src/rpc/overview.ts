@@ -8,7 +8,7 @@ import { ChangeImpact, changeFields, Impact } from '../objects/impact.ts';
 import { JobLaunchTimes, JobOverviewPage } from '../objects/job-overview.ts';
 import { DriverOffer, GroupPlacement } from '../objects/placement.ts';
 import { betweenServers, here, lists, reads, readsShared, rescues } from '../permissions/access.ts';
-import { int, list, ptr, str, struct, uint } from '../schema.ts';
+import { bool, int, list, opt, ptr, str, struct, uint } from '../schema.ts';
 import { GenericRequest, method, queryMeta, queryOptions } from './method.ts';
 
 /**
@@ -79,12 +79,18 @@ export const Overview_Impact = method('Overview.Impact', readsShared('by_kind', 
   reply: struct('ImpactResponse', { Impact: ptr(Impact), ...queryMeta }),
 });
 
+/** RPC that lists the optional features that are in use, as far as the caller may see their objects. */
+export const Overview_Features = method('Overview.Features', readsShared('by_kind', 'list'), {
+  request: struct('FeaturesRequest', { ...queryOptions }),
+  reply: struct('FeaturesResponse', { Features: list(str), ...queryMeta }),
+});
+
 /**
  * RPC that lists the recent change history of one job, or of the whole cluster if JobID is ''. Since is in Unix
- * nanoseconds.
+ * nanoseconds. With Merged, each action is one entry, and those on Compose projects have the kind `app`.
  */
 export const Overview_Changes = method('Overview.Changes', readsShared('by_kind', 'list'), {
-  request: struct('ChangesRequest', { Since: int, JobID: str, ...queryOptions }),
+  request: struct('ChangesRequest', { Since: int, JobID: str, Merged: opt(bool), ...queryOptions }),
   reply: struct('ChangesResponse', { Changes: list(Change), ...queryMeta }),
 });
 

@@ -10,6 +10,7 @@ import { frameStrings as strings } from '../strings/frame.ts';
 import { EnvironmentLabel } from './environment-label.tsx';
 import { focusAdjacentRow, type Shortcuts, useFocusAfterNavigation, useShortcuts } from './keyboard.ts';
 import { navigate, region, to, useLocation } from './location.ts';
+import { Navigation } from './navigation.tsx';
 import type { PageEntry } from './page.ts';
 import { usePermissions } from './permissions.ts';
 import { SearchPalette } from './search/palette.tsx';
@@ -131,40 +132,6 @@ function Regions(): JSX.Element | null {
       onChange={choose}
     />
   );
-}
-
-const groups = ['top', 'run', 'cluster', 'access'] as const;
-
-function Navigation({ pages, current }: Pick<FrameProps, 'pages' | 'current'>): JSX.Element {
-  return (
-    <nav class="menu" aria-label={strings.navigation}>
-      {groups.map((group) => {
-        const entries = pages.filter(({ menu }) => menu?.group === group);
-        if (entries.length === 0) return null;
-        return (
-          <section key={group}>
-            {group !== 'top' && <h2>{strings.groups[group]}</h2>}
-            {entries.map((page) => (
-              <a
-                key={page.path}
-                href={to(page.path)}
-                aria-current={isWithin(page, current) ? 'page' : undefined}
-              >
-                {page.menu && <Icon name={page.menu.icon} />}
-                {page.title}
-              </a>
-            ))}
-          </section>
-        );
-      })}
-    </nav>
-  );
-}
-
-/** Whether the current page belongs under a menu entry, as `jobs/:job*@:namespace` does under `jobs`. */
-function isWithin(entry: PageEntry, current: PageEntry | undefined): boolean {
-  if (!current) return false;
-  return entry.path === current.path || (entry.path !== '' && current.path.startsWith(`${entry.path}/`));
 }
 
 /** The token's expiration is shown once it is this close, in milliseconds. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The contract between pages and the application frame.
 
+import type { OptionalFeature } from '@serai/api';
 import type { ComponentType } from 'preact';
 import type { IconName } from '../design/index.ts';
 
@@ -18,8 +19,10 @@ export interface PageModule {
 
 /** A page's entry in the web UI's navigation menu. `key` is its keyboard shortcut, pressed after `g`. */
 export interface MenuItem {
-  /** `search` is found by the global search, but not listed in the menu. */
-  readonly group: 'top' | 'run' | 'cluster' | 'access' | 'search';
+  /** `more` is listed under "More". `search` is found by the global search, but not listed in the menu. */
+  readonly group: 'top' | 'run' | 'cluster' | 'access' | 'more' | 'search';
+  /** The entry is under "More" until this feature is in use. */
+  readonly feature?: OptionalFeature;
   readonly icon: IconName;
   readonly key?: string;
   /** Actions in the syntax of `acl explain`. The menu omits the entry if the token is denied all of them. */
@@ -34,4 +37,6 @@ export interface PageEntry {
   /** Loads the page's chunk. */
   readonly load: () => Promise<PageModule>;
   readonly menu?: MenuItem;
+  /** The path of the menu entry that the page belongs under, unless its own path starts with that. */
+  readonly under?: string;
 }

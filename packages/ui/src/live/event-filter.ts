@@ -35,6 +35,7 @@ const byRoute: Readonly<Record<string, readonly string[]>> = {
   'usage.job': ['Deployment'],
   // A search reaches every node, so no event repeats it.
   'overview.log-search': [],
+  'overview.features': [],
   'overview.changes': ['Job', 'Node'],
   'overview.launch-times': ['Job'],
   'jobs.get': ['Job'],

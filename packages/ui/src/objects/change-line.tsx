@@ -13,7 +13,7 @@ import { changeTone } from './state.ts';
  * this because requests about other kinds, such as nodes, name a namespace too.
  */
 export const isNamespacedKind = (kind: string): boolean =>
-  /^(job|scaling|variable|alloc|allocation|fs|deployment|volume|csi|service)s?$/.test(kind);
+  /^(app|job|scaling|variable|alloc|allocation|fs|deployment|volume|csi|service)s?$/.test(kind);
 
 /** Returns a string that identifies an entry of the cluster's change history, for use as its Preact list key. */
 export const changeKey = ({ Time: at, Operation, Object: name, What }: Change): string =>
@@ -22,18 +22,18 @@ export const changeKey = ({ Time: at, Operation, Object: name, What }: Change): 
 /** One entry of the change history: what changed, who changed it, why and when. */
 export function ChangeLine({ change }: { readonly change: Change }): JSX.Element {
   const { Kind, Object: name, Namespace, What, Who, Why, Time: at } = change;
-  const isJob = Kind === 'job' || Kind === 'scaling';
+  const link = Kind === 'app' ? linkTo.app : Kind === 'job' || Kind === 'scaling' ? linkTo.job : undefined;
   return (
     <li>
       <StatusIcon tone={changeTone(change)} />
       <div>
         <p>
           <span class="muted">{Kind}</span>{' '}
-          {isJob ? <a href={linkTo.job({ ID: name, Namespace })}>{name}</a> : <b>{name}</b>}{' '}
+          {link ? <a href={link({ ID: name, Namespace })}>{name}</a> : <b>{name}</b>}{' '}
           {Namespace !== '' && isNamespacedKind(Kind) && <span class="tag">{Namespace}</span>} {What}
         </p>
         {(Who !== '' || Why !== '') && (
-          <p class="muted">
+          <p class="muted long">
             {Who !== '' && `${strings.by} ${Who}`}
             {Who !== '' && Why !== '' && ' · '}
             {Why}

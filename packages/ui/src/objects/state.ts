@@ -143,5 +143,5 @@ export function taskState(
 export function changeTone({ Kind, Operation }: Pick<Change, 'Kind' | 'Operation'>): Tone {
   if (Operation.endsWith('.fail')) return 'bad';
   if (Kind === 'variable') return 'warn';
-  return ['job', 'scaling'].includes(Kind) && Operation !== 'job.deregister' ? 'busy' : 'off';
+  return ['app', 'job', 'scaling'].includes(Kind) && Operation !== 'job.deregister' ? 'busy' : 'off';
 }

@@ -7,7 +7,7 @@ export const frameStrings = {
   skip: 'Skip to content',
   menu: 'Menu',
   navigation: 'Main navigation',
-  groups: { run: 'Workloads', cluster: 'Cluster', access: 'Security' },
+  groups: { run: 'Workloads', cluster: 'Cluster', access: 'Security', more: 'More' },
   search: 'Search',
   searchHint: 'Search or paste an ID',
   noResults: (text: string): string => `No results for “${text}” that you have permission to see.`,

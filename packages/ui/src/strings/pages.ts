@@ -4,6 +4,7 @@
 /** The titles of the web UI's pages, for the navigation menu, the browser window and page headers. */
 export const pageTitles = {
   home: 'Overview',
+  activity: 'Activity',
   apps: 'Apps',
   operations: 'Operations',
   jobs: 'Jobs',

@@ -7,6 +7,7 @@ import type { KeyringContext } from '../keyring/context.ts';
 import { attentionEndpoint } from './attention/endpoint.ts';
 import { changesEndpoints } from './changes/endpoints.ts';
 import type { OverviewContext } from './context.ts';
+import { featuresEndpoint } from './features.ts';
 import { changeImpactEndpoint } from './impact/change.ts';
 import { impactEndpoint } from './impact/endpoint.ts';
 import { jobOverviewEndpoints } from './jobs/endpoint.ts';
@@ -24,6 +25,7 @@ export function overviewEndpoints(
     ...jobOverviewEndpoints(context),
     nodeMapEndpoint(context),
     driversEndpoint(context),
+    featuresEndpoint(context),
     impactEndpoint(context),
     changeImpactEndpoint(context),
     ...changesEndpoints(context),

@@ -95,6 +95,7 @@ const ours = new Set([
   'GET /v1/usage/nodes',
   'GET /v1/operator/impact',
   'GET /v1/operator/changes',
+  'GET /v1/operator/features',
   'GET /v1/operator/calls',
   'GET /v1/acl/refusal/:x',
   // Added in Nomad 1.7.

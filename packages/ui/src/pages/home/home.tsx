@@ -22,7 +22,7 @@ import { homeStrings as strings } from '../../strings/home.ts';
 import { AttentionRow } from './item.tsx';
 
 const hourMs = 3_600_000;
-/** Number of recent changes shown. The Changes page has the rest. */
+/** Number of recent changes shown. The activity page has the rest. */
 const maxChanges = 5;
 /** Job states that rule out "healthy", even before they have lasted long enough to be an issue. */
 const unreadyStates: readonly JobState[] = ['failing', 'degraded', 'starting', 'deploying'];
@@ -111,7 +111,7 @@ function Jobs({ value }: { readonly value: JobCounts }): JSX.Element {
 /** The changes of the last hour, which are often the cause of an issue. */
 function Changed(): JSX.Element | null {
   const since = useMemo(() => (nowMs() - hourMs) * 1e6, []);
-  const { value } = useLive(routes.overview.changes, { query: { since } });
+  const { value } = useLive(routes.overview.changes, { query: { since, merged: true } });
   if (!value) return null;
   const newest = value
     .filter((change) => (parseTimestamp(change.Time) ?? 0) > nowMs() - hourMs)

@@ -63,6 +63,8 @@ export function parseListQuery(query: URLSearchParams, state: string): ListQuery
 
 interface ListPageProps<T> {
   readonly title: string;
+  /** Replaces the heading with the title. */
+  readonly header?: JSX.Element;
   readonly chosen: ListQuery;
   readonly answer: LiveResult<readonly T[] | null>;
   readonly states: Readonly<Record<string, string>>;
@@ -92,7 +94,7 @@ export function ListPage<T extends { readonly Namespace: string }>(props: ListPa
   );
   return (
     <>
-      <PageHeader title={title} />
+      {props.header ?? <PageHeader title={title} />}
       {children}
       <div class="filters">
         <Field

@@ -2,9 +2,10 @@
 // The change timeline. Job versions, scaling events and node events come from the tables. Everything else, and who made
 // each change, comes from the servers' recent calls.
 
-import type { Change, Job, JobDiff, RecentCall } from '@serai/api';
+import { type Change, isOperationOpen, type Job, type JobDiff, type RecentCall } from '@serai/api';
 import { diffJobs, jobBytes } from '#model';
-import type { StateReader } from '#state';
+import { isProjectOperation, type StateReader } from '#state';
+import { isStepOf, mergeActions, type ProjectOperation } from './actions.ts';
 
 /** Maximum number of entries in the cluster overview's timeline of recent changes. */
 export const maxChanges = 300;
@@ -22,6 +23,8 @@ interface ChangesQuery {
   readonly jobId: string;
   readonly namespace: string;
   readonly calls: readonly RecentCall[];
+  /** Whether each action is one entry. */
+  readonly merged?: boolean | undefined;
 }
 
 /** Returns the cluster overview's timeline of recent changes, newest first. */
@@ -29,10 +32,24 @@ export function changeTimeline(state: StateReader, wanted: ChangesQuery): readon
   const ofTables = wanted.jobId === '' ? nodeEvents(state, wanted) : [];
   const ofVersions = versions(state, wanted);
   const listed = new Set(ofVersions.map(({ call }) => call));
-  const ofCalls = calls(state, { ...wanted, calls: wanted.calls.filter((call) => !listed.has(call)) });
-  return [...ofVersions.map(({ change }) => change), ...scalings(state, wanted), ...ofCalls, ...ofTables]
-    .sort((a, b) => (a.Time < b.Time ? 1 : a.Time > b.Time ? -1 : 0))
-    .slice(0, maxChanges);
+  const operations = wanted.merged ? projectOperations(state, wanted) : [];
+  const unlisted = wanted.calls.filter(
+    (call) => !listed.has(call) && !operations.some((row) => isStepOf(row, call)),
+  );
+  const ofCalls = calls(state, { ...wanted, calls: unlisted });
+  const others = [...scalings(state, wanted), ...ofCalls, ...ofTables];
+  const all = wanted.merged
+    ? mergeActions(state, { versions: ofVersions, others, operations })
+    : [...ofVersions.map(({ change }) => change), ...others];
+  return all.sort((a, b) => (a.Time < b.Time ? 1 : a.Time > b.Time ? -1 : 0)).slice(0, maxChanges);
+}
+
+/** Returns the operations on Compose projects that were open in the period. */
+function projectOperations(state: StateReader, wanted: ChangesQuery): ProjectOperation[] {
+  return [...state.list('operations')]
+    .filter((row): row is ProjectOperation => isProjectOperation(row))
+    .filter((row) => isWanted(wanted, { Namespace: row.Namespace, JobID: row.Args.ID }))
+    .filter((row) => isOperationOpen(row) || Date.parse(row.Ended) >= wanted.sinceMs);
 }
 
 const iso = (ms: number): string => new Date(ms).toISOString();
@@ -81,7 +98,7 @@ function author(call: RecentCall | undefined): Pick<Change, 'Who' | 'AccessorID'
 function versions(
   state: StateReader,
   wanted: ChangesQuery,
-): { change: Change; call: RecentCall | undefined }[] {
+): { change: Change; job: Job; call: RecentCall | undefined }[] {
   const candidates = successfulCalls(wanted, versionOperations).filter(({ Purge }) => !Purge);
   const anonymous = candidates.filter(({ AccessorID }) => ['', 'anonymous'].includes(AccessorID));
   const found: { readonly job: Job; readonly atMs: number }[] = [];
@@ -109,7 +126,7 @@ function versions(
         Why: job.VersionTag?.Description ?? '',
         ...author(by),
       };
-      return { change, call: by };
+      return { change, job, call: by };
     });
 }
 

@@ -41,6 +41,7 @@ export function changesEndpoints(context: OverviewContext): readonly Endpoint[] 
         sinceMs: sinceOf(args.Since),
         jobId: args.JobID,
         namespace: args.Namespace,
+        merged: args.Merged,
         calls: calls.filter(({ Operation, Namespace, Object: name }) =>
           isVisible({ Kind: Operation.split('.', 1)[0] ?? '', Namespace, Object: name }),
         ),
@@ -56,6 +57,7 @@ export function changesEndpoints(context: OverviewContext): readonly Endpoint[] 
 }
 
 const ofJobs: ReadonlySet<string> = new Set([
+  'app',
   'job',
   'scaling',
   'deployment',

@@ -144,7 +144,11 @@ export const clusterChecks: readonly UiCheck[] = [
       await page.goto(new URL('/ui/', own.link).href);
       await page.getByRole('heading', { name: 'Sign in to Serai' }).waitFor();
       await page.goto(own.link);
-      await page.getByRole('link', { name: 'Certificates', exact: true }).click();
+      const menu = page.getByRole('navigation', { name: 'Main navigation' });
+      await menu.getByRole('link', { name: 'Overview' }).waitFor();
+      assert.ok((await menu.locator('a:visible, summary').count()) <= 12, "a new cluster's menu is short");
+      await menu.getByText('More').click();
+      await menu.getByRole('link', { name: 'Certificates' }).click();
       await page.getByRole('row', { name: /CLI valid/ }).waitFor();
       await assertAccessible(page, 'certificates');
       await visit(page, 'machines/join');

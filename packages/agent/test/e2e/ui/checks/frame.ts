@@ -64,6 +64,14 @@ export const frameChecks: readonly UiCheck[] = [
       await page.keyboard.press('g');
       await page.keyboard.press('j');
       await page.getByRole('heading', { name: 'Jobs', exact: true }).waitFor();
+      // The cluster has jobs, but no Sentinel policy.
+      const menu = page.getByRole('navigation', { name: 'Main navigation' });
+      await menu.getByRole('link', { name: 'Usage' }).waitFor();
+      await menu.locator('details a', { hasText: 'Sentinel' }).waitFor({ state: 'attached' });
+      await page.keyboard.press('g');
+      await page.keyboard.press('d');
+      await menu.locator('[aria-current]', { hasText: 'Activity' }).waitFor();
+      await page.getByRole('table', { name: 'Deployments' }).waitFor();
       await page.keyboard.press('?');
       await page.getByRole('heading', { name: 'Keyboard' }).waitFor();
       await page.keyboard.press('Escape');

@@ -10,6 +10,7 @@ import { deploymentState } from '../../objects/index.ts';
 import { listStrings, deploymentStrings as strings } from '../../strings/lists.ts';
 import { stateStrings } from '../../strings/objects.ts';
 import { ListPage, parseListQuery } from '../../widgets/lists/index.ts';
+import { ActivityHeader } from './tabs.tsx';
 
 function healthOf({ TaskGroups }: Deployment): string {
   const groups = Object.values(TaskGroups ?? {});
@@ -44,6 +45,7 @@ export function Page({ query }: PageProps): JSX.Element {
   return (
     <ListPage
       title={strings.title}
+      header={<ActivityHeader current="deployments" />}
       chosen={chosen}
       answer={useLive(routes.deployments.list, { options })}
       states={stateStrings.deployments}

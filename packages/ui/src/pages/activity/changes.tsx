@@ -5,10 +5,11 @@ import { routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { type PageProps, ProblemNotice, setQuery, useTitle } from '../../app/index.ts';
-import { EmptyState, Loading, nowMs, PageHeader, Select } from '../../design/index.ts';
+import { EmptyState, Loading, nowMs, Select } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { ChangeLine, changeKey } from '../../objects/index.ts';
 import { changeStrings as strings } from '../../strings/security.ts';
+import { ActivityHeader } from './tabs.tsx';
 
 const hoursOf: Readonly<Record<string, number>> = { '1h': 1, '24h': 24, '168h': 168 };
 
@@ -18,13 +19,13 @@ export function Page({ query }: PageProps): JSX.Element {
   const span = query.get('since') || '24h';
   const kind = query.get('kind') ?? '';
   const since = useMemo(() => Math.floor(nowMs() - (hoursOf[span] ?? 24) * 3_600_000) * 1e6, [span]);
-  const { value, error, retry } = useLive(routes.overview.changes, { query: { since } });
+  const { value, error, retry } = useLive(routes.overview.changes, { query: { since, merged: true } });
   const changes = value ?? [];
   const kinds = [...new Set(changes.map(({ Kind }) => Kind))].sort();
   const shown = changes.filter(({ Kind }) => kind === '' || Kind === kind);
   return (
     <>
-      <PageHeader title={strings.title} />
+      <ActivityHeader current="changes" />
       <div class="filters">
         <Select
           bare

@@ -10,7 +10,6 @@ import {
   type Column,
   capitalize,
   EmptyState,
-  PageHeader,
   parseTimestamp,
   Table,
   Time,
@@ -19,6 +18,7 @@ import { useLive } from '../../live/index.ts';
 import { Loaded, NamespaceFilter, operationActivity, statusBadge } from '../../objects/index.ts';
 import { operationStrings as strings } from '../../strings/operations.ts';
 import { pageTitles } from '../../strings/pages.ts';
+import { ActivityHeader } from './tabs.tsx';
 
 const rowsPerPage = 50;
 
@@ -52,7 +52,7 @@ export function Page({ query }: PageProps): JSX.Element {
   );
   return (
     <>
-      <PageHeader title={pageTitles.operations} />
+      <ActivityHeader current="operations" />
       <div class="filters">
         <NamespaceFilter value={namespace} />
       </div>

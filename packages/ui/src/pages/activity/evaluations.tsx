@@ -8,7 +8,8 @@ import { useLive } from '../../live/index.ts';
 import { evaluationColumns } from '../../objects/index.ts';
 import { evaluationStrings as strings } from '../../strings/lists.ts';
 import { ListPage, parseListQuery } from '../../widgets/lists/index.ts';
-import { EvaluationDetails } from './details.tsx';
+import { EvaluationDetails } from './evaluation-details.tsx';
+import { ActivityHeader } from './tabs.tsx';
 
 /** The page that lists all evaluations, with the details of the one selected by `?id=`. */
 export function Page({ query }: PageProps): JSX.Element {
@@ -21,6 +22,7 @@ export function Page({ query }: PageProps): JSX.Element {
   return (
     <ListPage
       title={strings.title}
+      header={<ActivityHeader current="evaluations" />}
       chosen={chosen}
       answer={answer}
       states={strings.states}

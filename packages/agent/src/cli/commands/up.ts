@@ -86,7 +86,7 @@ given.`,
       kind: 'bool',
       help: 'With -advertise: use the address without trying it first, and keep it even if it fails.',
     },
-    verbose: { kind: 'bool', help: 'Show all settings. Default: only if the output is not a terminal.' },
+    verbose: { kind: 'bool', help: 'Show all settings. Default: only in scripts and pipes.' },
     ...startFlags,
     ...newConfigFlag,
     ...guardFlags,
@@ -253,7 +253,7 @@ async function start(
   return await exitCode();
 }
 
-/** Saves the CLI's context, and prints the settings and next steps. A pipe gets every row, since scripts read them. */
+/** Saves the CLI's context, and prints the settings and next steps. Scripts get every row, since they may read them. */
 async function printSummary(
   context: CommandContext,
   flags: Flags<'verbose'>,
@@ -272,7 +272,8 @@ async function printSummary(
     ...(api ? await nodeCapabilityRows(api, running.readiness.nodeId) : []),
     ...(await hostReportRows(agent.config)),
   ];
-  const isShort = ui.interactive && !flags.bool('verbose');
+  const isTyped = ui.interactive && context.ask !== undefined && !context.mayBeScript;
+  const isShort = isTyped && !flags.bool('verbose');
   ui.output(formatKeyValue(isShort ? shortSummary(rows) : rows));
   if (api) ui.output(`\n${isShort ? nextSteps.short : nextSteps.full}`);
 }

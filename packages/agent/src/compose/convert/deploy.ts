@@ -76,10 +76,6 @@ export function groupPlacement(service: YamlMapping, remark: (text: string) => v
   return [...required, ...(most > 0 ? [block('constraint', [], perNode)] : []), ...spreads];
 }
 
-/** The warning for a service with data that asks to start first. */
-export const sharedVolumesRisk =
-  'with "order: start-first", two instances write to its volumes during a release. That is safe for uploads, but corrupts a database';
-
 /** What decides how a group is updated, besides its service's own settings. */
 export interface UpdatePolicy {
   readonly remark: (text: string, kind?: 'risk') => void;
@@ -110,7 +106,11 @@ export function groupUpdate(
   const handover = overlap === 'data' ? handoverModes.withVolumes : handoverModes.ports;
   if (isAsked && !startsFirst && !runsOnce)
     remark('"order: start-first" is left out: it is global, has devices, or has no network of its own');
-  if (isAsked && overlap === 'data') remark(sharedVolumesRisk, 'risk');
+  if (isAsked && overlap === 'data')
+    remark(
+      'with "order: start-first", two instances write to its volumes during a release. That is safe for uploads, but corrupts a database',
+      'risk',
+    );
   if (onFailure === 'continue') remark('"failure_action: continue" is left out: a failed update stops');
   const waitNs = durationNs(scalarString(config['monitor'])) + durationNs(scalarString(config['delay']));
   const healthyNs = waitNs || composeHealthyNs;

@@ -411,15 +411,3 @@ test('only the release that first declares files warns about its undo', () => {
   assert.match(notes(first), /undoing this release may not restore/);
   assert.equal(notes(plan(declaring('files'), after(first))), '');
 });
-
-test('start-first with data warns when it is set, and again when the mounts change', () => {
-  const deploy = { update_config: { order: 'start-first' } };
-  const web = { ...declaring('data'), deploy };
-  const kindIn = ({ findings }: ReleasePlan) =>
-    findings.find(({ text }) => text.includes('start-first'))?.kind;
-  const first = plan(web, after(plan(declaring('data'))));
-
-  assert.equal(kindIn(first), 'risk');
-  assert.equal(kindIn(plan({ ...web, command: 'other' }, after(first))), 'detail');
-  assert.equal(kindIn(plan({ volumes: [...web.volumes, './db:/db'], deploy }, after(first))), 'risk');
-});

@@ -34,7 +34,6 @@ import {
   scaledDownByMigration,
 } from './migration-changes.ts';
 import { checkWithoutVariable, variableItems } from './secrets.ts';
-import { withAcceptedSharing } from './start-first.ts';
 import { abandonedVolumeNotes } from './volumes.ts';
 
 /** A release of a Compose project. */
@@ -109,7 +108,7 @@ export function planRelease(
           ]
         : []),
     ]),
-    ...withAcceptedSharing(stack.findings, previous, job),
+    ...stack.findings,
   ];
   return {
     ...converted,

@@ -66,7 +66,14 @@ test('lines without timestamps are in the order of their tasks, and those of the
       },
     },
   });
-  const Allocations = [stub('v1', 1, 3), stub('v2', 2, 5), stub('serving', 4), stub('failed', 6, 7)];
+  const restarting = { ...stub('restarting', 0), ClientStatus: 'pending' };
+  const Allocations = [
+    stub('v1', 1, 3),
+    stub('v2', 2, 5),
+    stub('serving', 4),
+    stub('failed', 6, 7),
+    restarting,
+  ];
   const clock = new VirtualClock();
   const rpc = {
     call: async () => ({ Index: 1, Allocations }),
@@ -86,5 +93,7 @@ test('lines without timestamps are in the order of their tasks, and those of the
   const outcome = await jobLogs(call as never, FileSystem_Logs);
   const body = text((outcome as { readonly source: AsyncIterable<Uint8Array> }).source);
   await clock.advance(2_000);
-  assert.deepEqual((await body).match(/(?<="Alloc":")\w+/g), ['v1', 'v2', 'failed', 'serving']);
+  const order = (await body).match(/(?<="Alloc":")\w+/g) ?? [];
+  assert.deepEqual(order.slice(0, 3), ['v1', 'v2', 'failed']);
+  assert.deepEqual(order.slice(3).sort(), ['restarting', 'serving']);
 });

@@ -99,12 +99,14 @@ function sourcesOf(reading: Reading, allocs: readonly AllocListStub[]): LogSourc
     (group === '' || alloc.TaskGroup === group) &&
     (wanted.length === 0 || wanted.some((prefix) => alloc.ID.startsWith(prefix))) &&
     (ended || alloc.ClientStatus === 'running' || alloc.ClientStatus === 'pending');
-  // Without timestamps, the output of a running task follows that of all tasks that have exited.
+  // Without timestamps, the output of a task that runs or waits to restart follows that of all tasks that have exited.
   const lastExitMs = allocs
     .flatMap(({ TaskStates }) => Object.values(TaskStates ?? {}))
     .reduce((latest, { FinishedAt }) => Math.max(latest, Date.parse(FinishedAt) || 0), 0);
-  const untimedMsOf = ({ State, StartedAt }: TaskState, { ClientStatus }: AllocListStub): number =>
-    Math.max(Date.parse(StartedAt), State !== 'dead' && ClientStatus === 'running' ? lastExitMs + 1 : 0);
+  const untimedMsOf = ({ State, StartedAt }: TaskState, { ClientStatus }: AllocListStub): number => {
+    const isCurrent = State !== 'dead' && (ClientStatus === 'running' || ClientStatus === 'pending');
+    return Math.max(Date.parse(StartedAt), isCurrent ? lastExitMs + 1 : 0);
+  };
   return allocs
     .filter(isWanted)
     .toSorted((a, b) => b.CreateIndex - a.CreateIndex)

@@ -78,19 +78,25 @@ last. -timestamps orders them by when they were written.`,
     };
     // Only a search knows when a line was written.
     const searches = flags.has('since') || flags.has('until') || flags.bool('timestamps');
-    const streams = follow || !searches;
     const past = searches ? 0 : (tail ?? Infinity);
+    const search = async (ids: readonly string[]): Promise<number> => {
+      const range = { services: args, since: flags.text('since'), until: flags.text('until'), tail };
+      const found = await Promise.all(ids.map((id) => searchServiceLogs(api, { ...range, id })));
+      const lines = found
+        .flatMap((each) => each.lines)
+        .sort((a, b) => Date.parse(a.Time) - Date.parse(b.Time));
+      for (const line of lines) context.ui.output(json ? JSON.stringify(line) : format(line));
+      const problem = found.find((each) => each.problem !== '')?.problem;
+      if (problem) context.ui.warn(problem);
+      return problem ? 2 : 0;
+    };
     const print = async (id: string): Promise<number> => {
       // A followed log does not say where its past ends, so the lines are counted first.
-      const skip =
-        streams && Number.isFinite(past) ? await linesBeforeTail(await read(id, false), past) : undefined;
-      const chunks = streams && (await read(id, follow));
-      const range = { id, services: args, since: flags.text('since'), until: flags.text('until'), tail };
-      const { lines, problem } = searches ? await searchServiceLogs(api, range) : { lines: [], problem: '' };
-      for (const line of lines) context.ui.output(json ? JSON.stringify(line) : format(line));
-      if (problem !== '') context.ui.warn(problem);
-      if (chunks) await printJobLogs(context, chunks, { json, tasks: args, skip, format });
-      return problem === '' ? 0 : 2;
+      const skip = Number.isFinite(past) ? await linesBeforeTail(await read(id, false), past) : undefined;
+      const chunks = await read(id, follow);
+      const code = searches ? await search([id]) : 0;
+      await printJobLogs(context, chunks, { json, tasks: args, skip, format });
+      return code;
     };
 
     const scheduled = (await scheduledServices(api, job)).filter(
@@ -98,8 +104,8 @@ last. -timestamps orders them by when they were written.`,
     );
     const runs = scheduled.flatMap(({ Schedule }) => Schedule?.LastRun?.JobID ?? []);
     if (follow) return Math.max(...(await Promise.all([job.ID, ...runs].map(print))));
-    let code = 0;
-    for (const id of [...runs, job.ID]) code = Math.max(code, await print(id));
-    return code;
+    if (searches) return await search([...runs, job.ID]);
+    for (const id of [...runs, job.ID]) await print(id);
+    return 0;
   },
 });

@@ -2,7 +2,16 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Job_Scale, make, Project_Control, Project_Down, Project_Scale, RecentCall } from '@serai/api';
+import {
+  Job_Deregister,
+  Job_Scale,
+  make,
+  Project_Control,
+  Project_Down,
+  Project_Scale,
+  RecentCall,
+} from '@serai/api';
+import { must } from '#base';
 import { mockJob, mockProjectJob, mockTaskGroup, TestCluster, TestProject } from '#testing';
 import { changeTimeline } from './changes.ts';
 
@@ -69,7 +78,39 @@ test("a project's job that is changed directly is listed in the same terms", asy
   await cluster.run(mockProjectJob('one'));
   await project.idle();
   await cluster.call(Job_Scale, { JobID: 'shop', Target: { Group: 'web' }, Count: 2 });
-  assert.deepEqual(history(cluster), ['app release 1: web: added; side: added', 'app scaling: web to 2']);
+  await cluster.advance(2_000);
+  await cluster.call(Job_Scale, { JobID: 'shop', Target: { Group: 'web' }, Error: true, Message: 'no data' });
+  assert.deepEqual(history(cluster).toSorted(), [
+    'app release 1: web: added; side: added',
+    'scaling service web: 1 → 2',
+    'scaling service web: failed',
+  ]);
+});
+
+test('a stop during a release, and a value that nothing rolls out, have entries of their own', async (t) => {
+  const cluster = await TestCluster.start(t);
+  const project = await new TestProject(cluster).addNode();
+  const call = (Operation: string): RecentCall =>
+    make(RecentCall, {
+      Time: cluster.clock.nowIso(),
+      Namespace: 'default',
+      Object: 'shop',
+      Operation,
+      Address: '10.0.0.1',
+    });
+  await project.release('one');
+  cluster.nodeOf(must(cluster.live('shop')[0], 'allocation')).outcome = () => ({ status: 'running' });
+  await project.submit(mockProjectJob('two'));
+  await cluster.advance(3_000);
+  const calls = [call('job.deregister')];
+  await cluster.call(Job_Deregister, { JobID: 'shop' });
+  await project.idle();
+  calls.push(call('project.env'));
+
+  assert.deepEqual(
+    history(cluster, calls).map((entry) => entry.split(':')[0]),
+    ['app release 1', 'app release 2 failed', 'app shutdown', 'project env'],
+  );
 });
 
 test('scaling a job is one entry', async (t) => {

@@ -16,15 +16,22 @@ export type ProjectOperation = OperationRow<
   { readonly Written: number }
 >;
 
+/** A job version with its entry, and the request that created it if that is known. */
+interface Version {
+  readonly change: Change;
+  readonly job: Job;
+  readonly call: RecentCall | undefined;
+}
+
 interface Traces {
-  readonly versions: readonly { readonly change: Change; readonly job: Job }[];
+  readonly versions: readonly Version[];
   readonly operations: readonly ProjectOperation[];
   /** The entries from scaling events, node events and requests. */
   readonly others: readonly Change[];
 }
 
 /** The requests that only start an operation on a project, or push what a later job version runs. */
-const preparations = /^(project\.(?!run$)|image\.(upload|commit)$)/;
+const preparations = /^(project\.(?!run$|env$)|image\.(upload|commit)$)/;
 /** Maximum time between a write to a project's variable and the operation that rolls it out, in milliseconds. */
 const rolloutDelayMs = 2_000;
 
@@ -35,15 +42,21 @@ export function mergeActions(state: StateReader, { versions, operations, others 
   const operationsOn = (namespace: string, id: string): ProjectOperation[] =>
     byJob.get(jobKey(namespace, id)) ?? [];
 
-  const ofVersions = versions.flatMap(({ change, job }) => {
-    if (!isProjectJob(job)) return isScaling(state, job) ? [] : [change];
-    if (operationsOn(job.Namespace, job.ID).some((row) => hasWritten(row, job))) return [];
+  const ofVersions = versions.flatMap((version) => {
+    const { change, job } = version;
+    if (isScaling(state, job)) return [];
+    if (!isProjectJob(job)) return [change];
+    if (operationsOn(job.Namespace, job.ID).some((row) => hasWritten(row, version))) return [];
     return [{ ...change, Kind: 'app', What: projectVersionText(state, job) }];
   });
   const isRepeated = ({ Kind, Operation, Namespace, Object: name, Time }: Change): boolean => {
-    if (Kind === 'scaling') return isProjectJob(state.job(Namespace, name));
-    if (Operation !== 'variable.put') return preparations.test(Operation);
-    return operationsOn(Namespace, /^nomad\/jobs\/(.+)/.exec(name)?.[1] ?? '').some(
+    if (Kind === 'scaling')
+      return operationsOn(Namespace, name).some(
+        (row) => row.Kind === 'project-scale' && wasOpenAt(row, Time),
+      );
+    if (Operation !== 'variable.put' && Operation !== 'project.env') return preparations.test(Operation);
+    const id = Operation === 'project.env' ? name : (/^nomad\/jobs\/(.+)/.exec(name)?.[1] ?? '');
+    return operationsOn(Namespace, id).some(
       (row) =>
         row.Kind === 'project-environment' &&
         Math.abs(Date.parse(row.Created) - Date.parse(Time)) < rolloutDelayMs,
@@ -61,16 +74,20 @@ export const isStepOf = (row: ProjectOperation, call: RecentCall): boolean =>
   call.Address === '' &&
   call.Namespace === row.Namespace &&
   call.TokenName === row.StartedBy &&
-  Date.parse(call.Time) >= Date.parse(row.Created) &&
-  (isOperationOpen(row) || Date.parse(call.Time) <= Date.parse(row.Ended));
+  wasOpenAt(row, call.Time);
+
+const wasOpenAt = (row: ProjectOperation, time: string): boolean =>
+  Date.parse(time) >= Date.parse(row.Created) &&
+  (isOperationOpen(row) || Date.parse(time) <= Date.parse(row.Ended));
 
 /** An operation that is queued, was refused or found nothing to do has stored no job. A shutdown saves no such data. */
 const hasChangedProject = ({ Kind, Position, Data }: ProjectOperation): boolean =>
   Kind === 'project-down' ? Position > 0 : Data.Written !== undefined;
 
-/** Whether a job version is from the time of an operation. That includes the one that undoes a failure. */
-const hasWritten = (row: ProjectOperation, job: Job): boolean =>
+/** Whether a job version is from the time of an operation, like the one that undoes a failure, and no other request created it. */
+const hasWritten = (row: ProjectOperation, { job, call }: Version): boolean =>
   job.JobModifyIndex >= row.CreateIndex &&
+  (!call?.Address || job.Version === row.Data.Written) &&
   (isOperationOpen(row) ||
     (job.JobModifyIndex <= row.ModifyIndex && job.SubmitTime / 1e6 < Date.parse(row.Ended) + 1));
 
@@ -134,10 +151,6 @@ function projectVersionText(state: StateReader, job: Job): string {
   const before = state.jobVersion(Namespace, ID, Version - 1);
   if (job.Stop || before?.Stop) return job.Stop ? 'shutdown' : 'start';
   if (!before) return 'change';
-  const counts = (job.TaskGroups ?? [])
-    .filter(({ Name, Count }) => Count !== (findTaskGroup(before, Name)?.Count ?? Count))
-    .map(({ Name, Count }) => [Name, Count] as const);
-  if (counts.length > 0) return `scaling: ${scaledText(counts)}`;
   return actionText(
     job.Release?.IsRollback ? 'rollback' : 'change',
     undefined,

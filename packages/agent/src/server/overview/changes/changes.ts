@@ -3,7 +3,7 @@
 // each change, comes from the servers' recent calls.
 
 import { type Change, isOperationOpen, type Job, type JobDiff, type RecentCall } from '@serai/api';
-import { diffJobs, jobBytes } from '#model';
+import { diffJobs, isProjectJob, jobBytes } from '#model';
 import { isProjectOperation, type StateReader } from '#state';
 import { isStepOf, mergeActions, type ProjectOperation } from './actions.ts';
 
@@ -187,6 +187,8 @@ function scaledVersion(
 
 function scalings(state: StateReader, wanted: ChangesQuery): Change[] {
   const candidates = successfulCalls(wanted, [scaleOperation]);
+  const nounOf = (namespace: string, id: string): string =>
+    wanted.merged && isProjectJob(state.job(namespace, id)) ? 'service' : 'group';
   return [...state.list('scalingEvents')]
     .filter((events) => isWanted(wanted, events))
     .flatMap(({ Namespace, JobID, ScalingEvents }) =>
@@ -201,8 +203,8 @@ function scalings(state: StateReader, wanted: ChangesQuery): Change[] {
             Object: JobID,
             What:
               Count === null
-                ? `group ${group}${failed ? ': failed' : ''}`
-                : `group ${group}: ${PreviousCount} → ${Count}`,
+                ? `${nounOf(Namespace, JobID)} ${group}${failed ? ': failed' : ''}`
+                : `${nounOf(Namespace, JobID)} ${group}: ${PreviousCount} → ${Count}`,
             Why: Message,
             ...author(
               closestCall(

@@ -19,6 +19,8 @@ export const AttentionItem = struct('AttentionItem', {
   /** The ID of a node, token or certificate, or the name of a job. */
   ID: str,
   Name: str,
+  /** The Compose service or the job's group, or '' if the issue is not about a single one. */
+  Service: str,
   /** A one-sentence summary. */
   What: str,
   /** The cause, with supporting numbers. */

@@ -75,6 +75,17 @@ export const ProjectService = struct('ProjectService', {
   ScalingProblem: str,
   /** Its published ports, as `ip:port`. */
   Addresses: list(str),
+  /**
+   * `healthy`, `starting`, `degraded` (some instances fail or are missing, others serve), `crashing`, `unhealthy` (a check
+   * fails, and none serves), `down` (unplaced or lost), `stopped`, `completed` or `scheduled`. Servers before 0.6.0 leave it out.
+   */
+  Status: opt(str),
+  /** The cause of its problem in one phrase, such as `exit code 1`. */
+  StatusReason: opt(str),
+  /** When its problem began, in Unix nanoseconds. */
+  StatusSince: opt(int),
+  /** The number of its recent crashes. */
+  Restarts: opt(int),
 });
 export interface ProjectService extends Static<typeof ProjectService> {}
 
@@ -142,7 +153,7 @@ export interface ProjectPlace extends Static<typeof ProjectPlace> {}
 const summary = {
   Namespace: str,
   ID: str,
-  /** `stopped`, `releasing`, `healthy` or `unhealthy`. */
+  /** `stopped`, `releasing`, `healthy`, or `unhealthy` if a service has a problem. */
   Status: str,
   URLs: list(str),
   Services: list(ProjectService),

@@ -13,17 +13,22 @@ const tones: Readonly<Record<string, Tone>> = {
   healthy: 'good',
   succeeded: 'good',
   successful: 'good',
+  completed: 'good',
   live: 'good',
   queued: 'busy',
   running: 'busy',
   releasing: 'busy',
   pending: 'busy',
+  starting: 'busy',
   undoing: 'warn',
+  degraded: 'warn',
   unhealthy: 'bad',
+  crashing: 'bad',
+  down: 'bad',
   failed: 'bad',
 };
 
-/** Returns the badge for the status of an operation, an app, a release or an item of an environment. */
+/** Returns the badge for the status of an operation, an app, a service, a release or an item of an environment. */
 export const statusBadge = (status: string): { readonly tone: Tone; readonly label: string } => ({
   tone: tones[status] ?? 'off',
   label: capitalize(status),

@@ -33,6 +33,7 @@ export {
 } from './confinement.ts';
 export * from './connect-proxy.ts';
 export * from './consul-token.ts';
+export * from './crash-series.ts';
 export * from './cron/cron.ts';
 export * from './csi-claims.ts';
 export * from './deployment-health.ts';

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AttentionItem, make } from '@serai/api';
-import { type Alert, AlertTracker, type AnnouncedAlert, withOverflow } from './alerts.ts';
+import type { Alert, AnnouncedAlert } from './alert.ts';
+import { AlertTracker, withOverflow } from './alerts.ts';
 
 const alert = (key: string, fields: Partial<AttentionItem> = {}, isHeld = false): Alert => ({
   key,
@@ -19,9 +20,10 @@ function messages(
   at: (second: number) => Alert[],
   Namespaces: string[] = [],
   termSeconds = seconds,
+  stored: readonly AnnouncedAlert[] = [],
 ): string[] {
   let tracker = new AlertTracker();
-  let Announced: readonly AnnouncedAlert[] = [];
+  let Announced = stored;
   const sent: string[] = [];
   for (let second = 0; second < seconds; second++) {
     const current = new Map(at(second).map((each) => [each.key, each]));
@@ -148,4 +150,74 @@ test("one namespace's flood does not crowd out another's problem", () => {
   const [message = '', ...more] = messages(10, () => limited);
   assert.deepEqual([message.split(', ').length, more], [52, []]);
   assert.match(message, /4950 more problems are not announced one by one, firing mine$/);
+});
+
+const shopKey = '["failing","job","a","shop",""]';
+/** An alert of the job `shop`. Without `isOwn`, it is the one that the job's services share. */
+const ofShop = (Service: string, isOwn = true, fields: Partial<AttentionItem> = {}): Alert => ({
+  ...down(shopKey + (isOwn ? Service : ''), {
+    Kind: 'task-crashing',
+    ID: 'shop',
+    Service,
+    What: Service,
+    ...fields,
+  }),
+  part: isOwn ? Service : '',
+});
+const during = (second: number, from: number, to: number, each: Alert): Alert[] =>
+  second >= from && second < to ? [each] : [];
+
+test('no alert of a job is resolved while one of its services fails, and one that fails again is announced', () => {
+  const at = (second: number): Alert[] => [
+    ...during(second, 0, 10, ofShop('mailer', true, { Severity: 'medium' })),
+    ...during(second, 200, 210, ofShop('mailer', true, { Severity: 'medium' })),
+    // The gap is too short to end this one.
+    ...during(second, 5, 100, ofShop('db')),
+    ...during(second, 105, 300, ofShop('db')),
+  ];
+  for (const term of [400, 15])
+    assert.deepEqual(messages(400, at, [], term), [
+      '2: firing mailer',
+      '7: firing db',
+      '202: firing mailer',
+      '360: resolved mailer, resolved db',
+    ]);
+});
+
+test("a service's failure is announced once, although its cause is found later", () => {
+  const at = (second: number): Alert[] => during(second, 0, 90, ofShop('db', second >= 30 && second < 60));
+  assert.deepEqual(messages(200, at), ['2: firing db', '152: resolved db']);
+});
+
+test('what 0.5.0 has announced for a job is not repeated, and ends with its last service', () => {
+  const { Service: _, ...item } = ofShop('mailer').item;
+  const failed = { ...item, Kind: 'deployment-failed', What: 'release' };
+  const stored = [
+    { ...item, Key: shopKey },
+    { ...failed, Key: 'deployment', Command: 'serai job status' },
+  ];
+  const at = (second: number): Alert[] => [
+    ...during(second, 0, 10, ofShop('mailer')),
+    ...during(second, 0, 200, ofShop('db')),
+    ...during(second, 100, 150, ofShop('api')),
+    ...during(second, 0, 150, down('deployment', { ...failed, Command: 'serai compose ps' })),
+  ];
+  assert.deepEqual(messages(300, at, [], 15, stored), [
+    '102: firing api',
+    '260: resolved mailer, resolved db, resolved release, resolved api',
+  ]);
+});
+
+// maxWaitingResolutions
+test('the alerts that wait for another service are limited, and keep the key that 0.5.0 knows', () => {
+  const Announced = Array.from({ length: 60 }, (_, at) => ({
+    ...ofShop(`s${at}`).item,
+    Key: shopKey,
+    Part: `s${at}`,
+    ...(at > 0 && { AbsentSinceMs: 0 }),
+  }));
+  const clock = { nowMs: () => 100_000, monotonicMs: () => 0 };
+  const current = new Map([[`${shopKey}s0`, ofShop('s0')]]);
+  const due = new AlertTracker().next(current, { Namespaces: [], Severity: 'medium', Announced }, clock);
+  assert.deepEqual([due?.changes, due?.announced.map(({ Key }) => Key)], [[], Array(51).fill(shopKey)]);
 });

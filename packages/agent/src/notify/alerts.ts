@@ -1,36 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // Decides which problems a notification target is told about, and when. Pure: the time is passed in.
 
+import { isDeepStrictEqual } from 'node:util';
 import { AttentionItem, make, type NotifyTarget } from '@serai/api';
 import type { Clock } from '#base';
+import type { Alert, AnnouncedAlert } from './alert.ts';
 import { CommandChanges, type OngoingProblem } from './command-changes.ts';
-
-/** A problem in the cluster that may be announced to notification targets. */
-export interface Alert {
-  /** Stays the same for as long as the problem lasts. */
-  readonly key: string;
-  readonly item: AttentionItem;
-  /** It is not announced now. If it was announced earlier, it is not resolved either. */
-  readonly isHeld?: boolean;
-  /** Its command only shows the problem's latest stage, so a different one is not announced. */
-  readonly isStaged?: boolean;
-  /** Computes details that are too expensive to know for every problem. */
-  readonly explain?: (() => Partial<AttentionItem>) | undefined;
-}
-
-/** A problem that a notification target was told about and that is not resolved yet. */
-export interface AnnouncedAlert
-  extends Pick<AttentionItem, 'Kind' | 'Severity' | 'Object' | 'Namespace' | 'ID' | 'Name' | 'What'> {
-  readonly Key: string;
-  /** When it was first missing, in Unix milliseconds. It is stored, so that a new leader does not start counting again. */
-  readonly AbsentSinceMs?: number;
-  /** How often it has returned and was announced again. */
-  readonly Repeats?: number;
-  /** The command of its last alert. Releases before 0.4 did not store it. */
-  readonly Command?: string;
-  /** How often it was announced with another command. */
-  readonly Revisions?: number;
-}
+import { keyOf, resolvable, sharedKeyOf, withCurrentKeys } from './job-alerts.ts';
 
 /** A problem in a notification: one that has begun, or one that is over. */
 export interface AlertChange extends AttentionItem {
@@ -123,13 +99,21 @@ export class AlertTracker {
     const covers = ({ Namespace }: Pick<AttentionItem, 'Namespace'>): boolean =>
       !target.Namespaces?.length || target.Namespaces.includes(Namespace);
     const stored = target.Announced.filter(covers);
-    const updated = stored.map((told) => this.#withAbsence(told, current.get(told.Key), nowMs));
-    const announced = new Map(updated.map((told) => [told.Key, told]));
+    const updated = withCurrentKeys(stored, current).map((told) =>
+      this.#withAbsence(told, current.get(keyOf(told)), nowMs),
+    );
+    const announced = new Map(updated.map((told) => [keyOf(told), told]));
     const wanted = [...current.values()].filter(
       ({ item, isHeld }) => !isHeld && covers(item) && rank(item.Severity) >= rank(target.Severity),
     );
     const started = this.#news(wanted, announced, tickMs);
-    const ended = updated.filter((told) => !current.has(told.Key) && absentMs(told, nowMs) >= resolveAfterMs);
+    const absent = updated.filter((told) => !current.has(keyOf(told)));
+    const isOver = (told: AnnouncedAlert): boolean => absentMs(told, nowMs) >= resolveAfterMs;
+    const { resolved: ended, dropped } = resolvable(absent.filter(isOver), [
+      ...current.values().map(({ item }) => item),
+      ...absent.filter((told) => !isOver(told)),
+    ]);
+    for (const told of dropped) announced.delete(keyOf(told));
     const keys = started.map(({ key }) => key);
     this.#pendingSinceMs = firstSeen(this.#pendingSinceMs, keys, tickMs);
     const ages = [
@@ -139,8 +123,8 @@ export class AlertTracker {
     const hasNodes = [...started.map(({ item }) => item), ...ended].some((each) => each.Object === 'node');
     if (isDue(ages, hasNodes ? maxGroupWaitMs : groupWaitMs))
       return notificationOf({ started, ended, announced, current });
-    const isChanged = updated.some((told, at) => told.AbsentSinceMs !== stored[at]?.AbsentSinceMs);
-    return isChanged ? { changes: [], announced: updated } : undefined;
+    const kept = [...announced.values()];
+    return isDeepStrictEqual(kept, stored) ? undefined : { changes: [], announced: kept };
   }
 
   /** Returns the alerts that are new, have become more severe, or have another command. */
@@ -169,6 +153,8 @@ export class AlertTracker {
         ? present
         : { ...present, AbsentSinceMs: Math.min(AbsentSinceMs, nowMs) };
     const neededMs = Math.min(resolveAfterMs, newOutageAfterMs * 2 ** (told.Repeats ?? 0));
+    // Its resolution has only waited for another service of its job.
+    if (told.Object === 'job' && absentMs(told, nowMs) >= resolveAfterMs) return told;
     return isOutage(told) && (alert.isHeld || absentMs(told, nowMs) >= neededMs) ? told : present;
   }
 }
@@ -180,6 +166,8 @@ const explainsCommand = ({ item, explain }: Alert): boolean => explain !== undef
 function ongoing(alert: Alert, told: AnnouncedAlert | undefined): OngoingProblem[] {
   const { key, item, isStaged } = alert;
   if (told?.Command === undefined || told.AbsentSinceMs !== undefined || isStaged) return [];
+  // Releases before 0.6.0 advised commands for jobs where the same fix now has one for projects.
+  if (told.Service === undefined && item.Object === 'job') return [];
   const explain = explainsCommand(alert) ? alert.explain : undefined;
   return [{ key, item, explain, sent: told.Command, revisions: told.Revisions ?? 0 }];
 }
@@ -215,8 +203,9 @@ function notificationOf(of: {
     ({ item: a }, { item: b }) =>
       rank(b.Severity) - rank(a.Severity) || a.Namespace.localeCompare(b.Namespace),
   );
-  for (const { key, item, explain } of started.slice(0, maxAlertsPerMessage)) {
-    const { Kind, Severity, Namespace, ID, Name, What } = item;
+  for (const alert of started.slice(0, maxAlertsPerMessage)) {
+    const { key, part, item, explain } = alert;
+    const { Kind, Severity, Namespace, ID, Name, Service, What } = item;
     // A job's newest failed deployment stands for the earlier ones, so that they don't pile up.
     for (const old of isFailedDeploymentAlert(item) ? announced.values() : [])
       if (
@@ -228,18 +217,24 @@ function notificationOf(of: {
         announced.delete(old.Key);
     const told = announced.get(key);
     const Repeats = (told?.Repeats ?? 0) + Number(told?.AbsentSinceMs !== undefined);
-    const subject = { Kind, Severity, Object: item.Object, Namespace, ID, Name, What };
+    const subject = { Kind, Severity, Object: item.Object, Namespace, ID, Name, Service, What };
     const explained = { ...item, ...(changes.length < maxExplained ? explain?.() : {}) };
     const { Command } = explained;
     const Revisions = (told?.Revisions ?? 0) + Number((told?.Command ?? Command) !== Command);
     const counts = { ...(Repeats > 0 ? { Repeats } : {}), ...(Revisions > 0 ? { Revisions } : {}) };
-    announced.set(key, { Key: key, ...subject, Command, ...counts });
+    announced.set(key, {
+      Key: sharedKeyOf(alert),
+      ...(part && { Part: part }),
+      ...subject,
+      Command,
+      ...counts,
+    });
     changes.push({ ...explained, Status: 'firing' });
   }
   for (const ended of of.ended.slice(0, maxAlertsPerMessage - changes.length)) {
-    const { Key, Kind, Severity, Namespace, ID, Name, What } = ended;
-    const item = { Kind, Severity, Object: ended.Object, Namespace, ID, Name, What };
-    announced.delete(Key);
+    const { Kind, Severity, Namespace, ID, Name, Service = '', What } = ended;
+    const item = { Kind, Severity, Object: ended.Object, Namespace, ID, Name, Service, What };
+    announced.delete(keyOf(ended));
     changes.push({ ...make(AttentionItem, item), Status: 'resolved' });
   }
   return { changes, announced: [...announced.values()] };

@@ -121,6 +121,8 @@ export const TaskState = struct('TaskState', {
   Paused: opt(str),
   /** Serai extension: the verdict of a running container's health check with Docker's rules, even if it has no service. */
   Healthcheck: opt(ServiceCheckState),
+  /** Serai extension: when its latest series of crashes began, in Unix nanoseconds. A run of a minute ends a series. */
+  CrashingSince: opt(int),
 });
 export interface TaskState extends Static<typeof TaskState> {}
 

@@ -32,4 +32,12 @@ test("task events are recorded in the task's state and in the log", () => {
     /\[INFO\] {2}client\.task: Task event: task=web type=Received msg="Task received by client" failed=false\n$/,
   );
   assert.match(lines[2] ?? '', /type="Setup Failure" msg="no such file" failed=true/);
+
+  const { CrashingSince } = machine.state;
+  clock.set(5_000);
+  machine.restart(taskEvents.restarting(1_000, 'Restart within policy'));
+  assert.deepEqual(
+    [CrashingSince, machine.state.CrashingSince],
+    Array(2).fill(machine.state.Events?.[2]?.Time),
+  );
 });

@@ -4,6 +4,7 @@
 import type { ServiceCheckState, TaskState } from '@serai/api';
 import { make, TaskState as TaskStateSchema, zeroTime } from '@serai/api';
 import type { Clock, Logger } from '#base';
+import { crashingSince } from '#model';
 import type { Redactor } from '../task/redactor.ts';
 import { appendEvent, type TaskEventDraft } from '../task/task-events.ts';
 
@@ -104,8 +105,11 @@ export class TaskStateMachine {
   /** Records a restart. The task is "pending" again, as before its first start. */
   restart(event: TaskEventDraft): void {
     this.add(event);
+    const { CrashingSince: _, ...state } = this.#state;
+    const CrashingSince = crashingSince(this.#state);
     this.#state = {
-      ...this.#state,
+      ...state,
+      ...(CrashingSince && { CrashingSince }),
       State: 'pending',
       Restarts: this.#state.Restarts + 1,
       LastRestart: this.#clock.nowIso(),

@@ -4,8 +4,9 @@
 import type { Deployment, Job, UndeployedJob } from '@serai/api';
 import { dependencyWaitMessage, hasBatchJobFailed, hasBatchJobTimedOut, isOrdinaryWait } from '#scheduler';
 import type { StateReader } from '#state';
-import { jobCommand, jobView } from '../overview/attention/job-view.ts';
-import { unreplacedFailures } from '../overview/attention/jobs.ts';
+import { jobCommand } from '../overview/attention/job-words.ts';
+import { unreplacedFailures } from '../overview/status/absence.ts';
+import { jobView } from '../overview/status/service.ts';
 
 /** Returns the deployment of a job's current version, if it has one. */
 export function deploymentOfCurrentVersion(state: StateReader, job: Job): Deployment | undefined {

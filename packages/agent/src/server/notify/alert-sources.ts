@@ -2,11 +2,18 @@
 // Collects what notifications report: the attention list, high security findings and bursts of denied requests.
 
 import { AttentionItem, make, Notify_CountDenied, type PostureFinding } from '@serai/api';
-import { type Alert, type AnnouncedAlert, isFailedDeploymentAlert, withOverflow } from '#notify';
+import {
+  type Alert,
+  type AnnouncedAlert,
+  isFailedDeploymentAlert,
+  isFailingKind,
+  withOverflow,
+} from '#notify';
 import { isJobHeldByGitSource, isTerminalDeployment, type StateSnapshot } from '#state';
-import { type Issue, isIssueActive, toAttentionItem } from '../overview/attention/issue.ts';
+import { type Issue, isIssueActive, onlyService, toAttentionItem } from '../overview/attention/issue.ts';
 import { oneIssuePerMachine } from '../overview/attention/machines.ts';
 import { nodeIssuesOneByOne } from '../overview/attention/nodes.ts';
+import { isOwnFault } from '../overview/attention/services.ts';
 import { IssueSources } from '../overview/attention/sources.ts';
 import { type AgentResults, auditCluster, queryAgentsAsServer } from '../posture/audit.ts';
 import { MisplacedAllocFinder } from '../posture/misplaced-allocs.ts';
@@ -21,20 +28,6 @@ const postureIntervalMs = 30_000;
 const agentFactsIntervalMs = 300_000;
 /** Time that another server has to report its denied requests, in milliseconds. */
 const countTimeoutMs = 2_000;
-
-/** The stages of one failing job. They are one alert, so that a crash loop is announced once. */
-const failingKinds = [
-  'task-crashing',
-  'check-failing',
-  'job-incomplete',
-  'alloc-starting',
-  'deployment-unhealthy',
-  'job-down',
-  'check-flapping',
-  'name-down',
-  'route-down',
-  'route-degraded',
-];
 
 /** Finds the problems that the leader sends notifications about. */
 export class AlertSources {
@@ -66,10 +59,14 @@ export class AlertSources {
     const nowMs = this.#context.clock.nowMs();
     const active = this.#issues.all(state).filter((issue) => isIssueActive(issue, nowMs));
     const issues = oneIssuePerMachine(state, active);
-    const distinct = [...Map.groupBy(issues, alertKey)].flatMap(([key, same]) => {
-      const issue = leadingIssue(same, nowMs);
-      return issue ? [this.#alertOf(state, key, issue)] : [];
-    });
+    const partOf = servicePart(issues);
+    const distinct = [...Map.groupBy(issues, (issue) => alertKey(issue) + partOf(issue))].flatMap(
+      ([key, same]) => {
+        const issue = leadingIssue(same, nowMs);
+        const service = onlyService(same.map((each) => each.service));
+        return issue ? [{ ...this.#alertOf(state, key, { ...issue, service }), part: partOf(issue) }] : [];
+      },
+    );
     const alerts = withOverflow([...distinct, ...this.#findings, ...this.#denied]);
     return new Map(alerts.map((alert) => [alert.key, alert]));
   }
@@ -85,7 +82,7 @@ export class AlertSources {
     // Only targets for all namespaces get the alerts of machines, which name volumes.
     const explain = (): Partial<AttentionItem> =>
       toAttentionItem({ ...issue, ...issue.detail?.(this.#issues.details(state, false, () => true)) });
-    const isStaged = failingKinds.includes(issue.kind);
+    const isStaged = isFailingKind(issue.kind);
     // While older allocations still serve, the outcome of the deployment is the news.
     const deployment =
       isStaged && issue.severity !== 'high' && state.latestDeployment(item.Namespace, issue.id);
@@ -171,6 +168,15 @@ export function leadingIssue(same: readonly Issue[], nowMs: number): Issue | und
   return lasting.find(({ severity }) => severity === 'high') ?? lasting[0] ?? same[0];
 }
 
+/**
+ * Returns the function that gives a service with a fault of its own a separate alert, which includes the effects of that
+ * fault. A job's other services share one alert, so that a lost machine is not announced for each.
+ */
+function servicePart(issues: readonly Issue[]): (issue: Issue) => string {
+  const faulty = new Set(issues.filter(isOwnFault).map((issue) => alertKey(issue) + issue.service));
+  return (issue) => (issue.service && faulty.has(alertKey(issue) + issue.service) ? issue.service : '');
+}
+
 /** The kinds of issues that are a stage of another kind's problem. */
 const sameProblemAs: Readonly<Record<string, string>> = {
   'node-silent': 'node-down',
@@ -180,9 +186,9 @@ const sameProblemAs: Readonly<Record<string, string>> = {
 /** Returns the key under which an issue is announced. It stays the same for as long as the problem lasts. */
 export function alertKey({ kind, object, namespace = '', id, part = '', what, cause }: Issue): string {
   if (cause !== undefined) return cause;
-  // Each failed deployment is news, and so is each unhealthy driver of a node.
-  const detail = ['deployment-failed', 'deployment-rolled-back', 'node-driver'].includes(kind) ? what : part;
-  const problem = failingKinds.includes(kind) ? 'failing' : (sameProblemAs[kind] ?? kind);
+  // Each unhealthy driver of a node is news.
+  const detail = kind === 'node-driver' ? what : part;
+  const problem = isFailingKind(kind) ? 'failing' : (sameProblemAs[kind] ?? kind);
   return JSON.stringify([problem, object, namespace, id, detail]);
 }
 

@@ -31,6 +31,7 @@ import { keptSubmission } from '../jobs/job-writes.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { releaseDraftPurpose } from '../keyring/sealed-fields.ts';
 import { startOperation } from '../operations/start.ts';
+import { unreachableNodes } from '../overview/status/unreachable.ts';
 import { versionObstacle, withConcealedRoutes } from './conceal.ts';
 import { onProject, type ProjectContext, type ProjectName } from './context.ts';
 import { controlActions, controlKind } from './control.ts';
@@ -43,7 +44,7 @@ import { lastSettledRelease, rollbackKind } from './rollback.ts';
 import { projectJob } from './rollout.ts';
 import { runService } from './run.ts';
 import { scaleKind } from './scale.ts';
-import { projectStub, projectView } from './view.ts';
+import { projectStub, projectView, type Surroundings } from './view.ts';
 
 /** Maximum size in bytes of the commit, profiles and variable names that a release records. More is rejected. */
 const maxReleaseNoteBytes = 16 * 1024;
@@ -67,6 +68,12 @@ const defaultsEndpoint = ({ store }: ProjectContext): Endpoint =>
     ComposeDefaults: store.snapshot().schedulerConfig().ComposeDefaults ?? '',
   }));
 
+const surroundings = (context: ProjectContext, guard: AccessGuard): Surroundings => ({
+  routes: ingressStatus(context, guard).Routes ?? [],
+  nowMs: context.clock.nowMs(),
+  unreachable: unreachableNodes(context, context.store.snapshot()),
+});
+
 /** Returns the `Project.*` endpoints. */
 export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
   const { store, keyring } = context;
@@ -74,12 +81,12 @@ export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
     defaultsEndpoint(context),
     endpoint(Project_List, (_, { guard }) => {
       const [state, isListed] = [store.snapshot(), guard.listFilter()];
-      const routes = ingressStatus(context, guard).Routes ?? [];
+      const around = surroundings(context, guard);
       const jobs = [...state.jobs()].filter((job) => isProjectJob(job) && isListed(job));
       const projects = jobs.flatMap(({ Namespace, ID }) => findProject(state, Namespace, ID) ?? []);
       return {
         ...queryMetaAt(state.index),
-        Projects: projects.map((each) => projectStub(state, each, routes)),
+        Projects: projects.map((each) => projectStub(state, each, around)),
       };
     }),
     endpoint(Project_Get, async (args, { guard }) => {
@@ -87,9 +94,11 @@ export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
       const project = findProject(state, namespaceOf(args), args.JobID);
       if (!project) return { ...queryMetaAt(state.index), Project: null };
       await keyring.settled();
-      const routes = ingressStatus(context, guard).Routes ?? [];
       const values = new ProjectValues(context, state, project);
-      return { ...queryMetaAt(state.index), Project: projectView(state, project, { routes, values, guard }) };
+      return {
+        ...queryMetaAt(state.index),
+        Project: projectView(state, project, { ...surroundings(context, guard), values, guard }),
+      };
     }),
     endpoint(Project_Release, (args, { guard }) => release(context, args, guard)),
     endpoint(Project_Rollback, (request, { guard }) => {

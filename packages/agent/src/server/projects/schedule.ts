@@ -11,11 +11,9 @@ import {
   hasFinished,
   hasRunOnce,
   isScheduledRun,
-  isServing,
   isStoppedGroup,
   isTerminal,
   nextRunMs,
-  readinessOf,
   runsOnce,
   tasksUpdated,
   withDependencies,
@@ -40,6 +38,7 @@ import { requireNoDeferredDump } from '../backup/dump-waits.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import { oneOffId } from '../jobs/launch/child-job.ts';
 import type { ServiceSchedules } from '../jobs/launch/periodic.ts';
+import { isReady } from '../overview/status/failing-checks.ts';
 import { plainRun } from './run.ts';
 import { awaitsVolume } from './volume-turns.ts';
 
@@ -135,7 +134,5 @@ function isMet(state: StateReader, job: Job, { Name, Condition }: GroupDependenc
   const allocs = state.allocsByJob(job.Namespace, job.ID).filter(({ TaskGroup }) => TaskGroup === Name);
   const running = allocs.filter((alloc) => alloc.ClientStatus === 'running' && !isTerminal(alloc));
   if (Condition === 'started') return running.length > 0 || allocs.some(hasFinished);
-  return running.some(({ ID }) =>
-    isServing(readinessOf({ Checks: state.checksOfAlloc(ID).map(({ check }) => check) })),
-  );
+  return running.some((alloc) => isReady(state, alloc));
 }

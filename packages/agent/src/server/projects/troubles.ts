@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Says what is wrong with the services of a project that no deployment judges. Pure.
+// Decides which services a release waits for or fails on, of those that no deployment judges. It also compares them with
+// the release, and lets a repaired one pass sooner than its status does (`overview/status`). Pure.
 
 import { type Allocation, type Job, millisecond, type TaskGroup, type TaskState } from '@serai/api';
 import {

@@ -2,7 +2,6 @@
 // Presents a project as its owner thinks of it.
 
 import {
-  type Allocation,
   type IngressRoute,
   type Job,
   type Project,
@@ -18,15 +17,12 @@ import {
   composeDefaults,
   hasFinished,
   isScheduledGroup,
-  isServerTerminal,
-  isServing,
   isSharedVolume,
   isStoppedGroup,
   itemUses,
   projectMounts,
   projectVariablePath,
   publishedClusterPorts,
-  readinessOf,
   runsOnce,
   scalingProblem,
   scheduleOfGroup,
@@ -46,80 +42,77 @@ import {
 } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import type { ProjectValues } from '../jobs/project-values.ts';
+import { isOnTrial } from '../overview/status/crashes.ts';
+import { isReady } from '../overview/status/failing-checks.ts';
+import { jobView } from '../overview/status/service.ts';
+import { type ServiceReport, serviceReports, statusAt } from '../overview/status/status.ts';
 import { envNamesView, namedItems } from './env-names.ts';
 import { basisOf } from './release.ts';
 import { rollbackTargets } from './rollback.ts';
 import { projectJob } from './rollout.ts';
 import { otherUser } from './shared-volumes.ts';
 
+/** What a project's status depends on besides the state. */
+export interface Surroundings {
+  readonly routes: readonly IngressRoute[];
+  readonly nowMs: number;
+  /** The last sign of life of each node that is silent or down, by ID. */
+  readonly unreachable: ReadonlyMap<string, number>;
+}
+
 /** Returns a project's entry in a list. */
-export function projectStub(
-  state: StateReader,
-  project: ProjectRow,
-  routes: readonly IngressRoute[],
-): ProjectStub {
+export function projectStub(state: StateReader, project: ProjectRow, around: Surroundings): ProjectStub {
   const job = projectJob(state, project);
-  const Services = servicesOf(state, job);
+  const Services = serviceReports(jobView(state, job)).map((report) => serviceView(report, around));
   const deployment = deploymentOfVersion(state, job);
-  const isHealthy = Services.every(
-    ({ RunsOnce, Ready, Completed, Count }) => RunsOnce || Ready + Completed >= Count,
-  );
   const isStopped =
     job.Stop ||
     (Services.some(({ IsStopped }) => IsStopped) &&
       Services.every(({ Count, RunsOnce, Schedule }) => RunsOnce || (Count === 0 && !Schedule?.NextRun)));
-  const health = isHealthy ? 'healthy' : 'unhealthy';
+  const isFine = ({ Status = '', RunsOnce }: ProjectService): boolean =>
+    ['healthy', 'completed', 'stopped', 'scheduled'].includes(Status) || (RunsOnce && Status === 'starting');
+  const health = Services.every(isFine) ? 'healthy' : 'unhealthy';
   return {
     Namespace: job.Namespace,
     ID: job.ID,
     Status: isStopped ? 'stopped' : deployment && !isTerminalDeployment(deployment) ? 'releasing' : health,
-    URLs: routeUrls(routes, job),
+    URLs: routeUrls(around.routes, job),
     Services,
     Release: project.Current,
   };
 }
 
-function isCrashing(alloc: Allocation, task: string): boolean {
-  const { DeploymentID, DeploymentStatus, NextAllocation, TaskStates } = alloc;
-  if (!DeploymentID || DeploymentStatus?.Healthy || NextAllocation) return false;
-  return (
-    TaskStates?.[task]?.Events?.some(({ Type, ExitCode }) => Type === 'Terminated' && ExitCode !== 0) === true
+function serviceView(report: ServiceReport, { nowMs, unreachable }: Surroundings): ProjectService {
+  const { state, job, group, name: Name, allocs, live } = report.service;
+  const running = live.filter(
+    ({ ClientStatus, TaskStates }) => ClientStatus === 'running' && TaskStates?.[Name]?.State === 'running',
   );
-}
+  const publishes = Name === group.Name && (group.Networks ?? []).flatMap(publishedClusterPorts).length > 0;
+  const ports = publishes
+    ? running.flatMap(({ AllocatedResources }) => AllocatedResources?.Shared.Ports ?? [])
+    : [];
 
-function servicesOf(state: StateReader, job: Job): ProjectService[] {
-  const wanted = state.allocsByJob(job.Namespace, job.ID).filter((alloc) => !isServerTerminal(alloc));
-  const isReady = ({ ID }: Allocation): boolean =>
-    isServing(readinessOf({ Checks: state.checksOfAlloc(ID).map(({ check }) => check) }));
-  return (job.TaskGroups ?? []).flatMap((group) => {
-    const allocs = wanted.filter(({ TaskGroup }) => TaskGroup === group.Name);
-    const publishes = (group.Networks ?? []).flatMap(publishedClusterPorts).length > 0;
-    return (group.Tasks ?? []).map(({ Name, Config }) => {
-      const running = allocs.filter(
-        ({ ClientStatus, TaskStates }) =>
-          ClientStatus === 'running' && TaskStates?.[Name]?.State === 'running',
-      );
-      const ports =
-        publishes && Name === group.Name
-          ? running.flatMap(({ AllocatedResources }) => AllocatedResources?.Shared.Ports ?? [])
-          : [];
-      return {
-        Name,
-        Group: group.Name,
-        Image: String(Config?.['image'] ?? ''),
-        Count: group.Count,
-        Running: running.length,
-        Ready: running.filter(isReady).length,
-        Completed: Math.min(group.Count, allocs.filter(hasFinished).length),
-        Crashing: allocs.filter((alloc) => isCrashing(alloc, Name)).length,
-        RunsOnce: runsOnce(group),
-        ...(isStoppedGroup(group) && { IsStopped: true }),
-        ...(isScheduledGroup(group) && { Schedule: scheduleView(state, job, group) }),
-        ScalingProblem: scalingProblem(job, Name, 2) ?? '',
-        Addresses: [...new Set(ports.map(({ HostIP, Value }) => `${HostIP}:${Value}`))],
-      };
-    });
-  });
+  const { status, reason, sinceMs = 0 } = statusAt(report, nowMs, unreachable);
+  const recent = report.crashes.filter(({ goneMs }) => goneMs > nowMs);
+  const Restarts = recent.reduce((sum, { restarts }) => sum + Math.max(1, restarts), 0);
+  return {
+    Name,
+    Group: group.Name,
+    Image: String(group.Tasks?.find((task) => task.Name === Name)?.Config?.['image'] ?? ''),
+    Count: group.Count,
+    Running: running.length,
+    Ready: running.filter((alloc) => isReady(state, alloc)).length,
+    Completed: Math.min(group.Count, allocs.filter(hasFinished).length),
+    Crashing: recent.filter(({ alloc }) => isOnTrial(alloc) && !alloc.NextAllocation).length,
+    RunsOnce: runsOnce(group),
+    ...(isStoppedGroup(group) && { IsStopped: true }),
+    ...(isScheduledGroup(group) && { Schedule: scheduleView(state, job, group) }),
+    ScalingProblem: scalingProblem(job, Name, 2) ?? '',
+    Addresses: [...new Set(ports.map(({ HostIP, Value }) => `${HostIP}:${Value}`))],
+    Status: status,
+    ...(reason !== undefined && { StatusReason: reason, StatusSince: Math.round(sinceMs) * 1e6 }),
+    ...(Restarts > 0 && { Restarts }),
+  };
 }
 
 function scheduleView(state: StateReader, job: Job, group: TaskGroup): ServiceSchedule {
@@ -137,8 +130,7 @@ function scheduleView(state: StateReader, job: Job, group: TaskGroup): ServiceSc
   return { ...schedule, LastRun: { JobID: newest.ID, Time: newest.SubmitTime, Status: status, ...place } };
 }
 
-interface Reading {
-  readonly routes: readonly IngressRoute[];
+interface Reading extends Surroundings {
   readonly values: ProjectValues;
   readonly guard: AccessGuard;
 }
@@ -152,7 +144,7 @@ export function projectView(state: StateReader, project: ProjectRow, reading: Re
     : [];
   const targets = rollbackTargets(state, job, reading.values).map(({ release }) => release.Number);
   return {
-    ...projectStub(state, project, reading.routes),
+    ...projectStub(state, project, reading),
     Releases: project.Releases.toReversed().map(
       ({ Inputs: _inputs, Files: _files, ...release }): ProjectRelease => ({
         ...release,

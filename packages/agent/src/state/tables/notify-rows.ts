@@ -12,6 +12,10 @@ export interface NotifyTargetRow extends Omit<NotifyTarget, 'Firing' | 'Queued'>
     'Kind' | 'Severity' | 'Object' | 'Namespace' | 'ID' | 'Name' | 'What'
   > & {
     readonly Key: string;
+    /** Tells the entries with one key apart, if several services of a job fail. */
+    readonly Part?: string;
+    /** Releases before 0.6.0 did not store it. */
+    readonly Service?: string;
     /** When it was first missing, in Unix milliseconds. */
     readonly AbsentSinceMs?: number;
     /** How often it has returned and was announced again. */

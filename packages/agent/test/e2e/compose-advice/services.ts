@@ -91,7 +91,14 @@ export const serviceAdvice: readonly Advice[] = [
       await app.machine.until(`compose ps ${app.scope} -p ${app.name}`, /unhealthy/);
       return await app.compose('scale web=2');
     },
-    follow: prints(/^side .*unhealthy/m),
+    follow: async (app, command) => {
+      await prints(/^side .*unhealthy/m)(app, command);
+      await prints(/"ServiceStatus": "unhealthy"/)(app, `${command} -json`);
+      const issues = await app.ok(`attention ${app.scope}`);
+      const [, advised] =
+        /service side of services fails.*?\$ serai ([^\n]+)/s.exec(issues) ?? assert.fail(issues);
+      await app.ok(advised ?? '');
+    },
   },
   {
     file: 'model/project/project.ts',

@@ -151,7 +151,7 @@ async function loseDatabase(machines: TutorialMachines): Promise<Newcomer> {
     'exec works after the loss',
   );
   const reports = machines.alerts + (await onLaptop(machines, 'serai attention || true'));
-  if (/Task worker of shop (crashed|keeps crashing)/.test(reports))
+  if (/Service worker of shop (crashed|keeps crashing)/.test(reports))
     assert.fail(`the worker crashed:\n${await onLaptop(machines, 'serai compose logs worker 2>&1')}`);
   return survivor;
 }

@@ -30,7 +30,8 @@ const outageMs = 70 * second;
 /** An item that names the cause replaces `job-down`, and has a high severity if a whole group is down. */
 const saysJobIsDown = ({ Kind, Severity }: api.AttentionItem): boolean =>
   Kind === 'job-down' ||
-  (['job-unplaced', 'task-crashing', 'check-failing'].includes(Kind) && Severity === 'high');
+  (['job-unplaced', 'job-incomplete', 'task-crashing', 'check-failing'].includes(Kind) &&
+    Severity === 'high');
 
 /** Whether a result other than the intended one is acceptable. */
 type Excuse = (result: Result) => boolean;

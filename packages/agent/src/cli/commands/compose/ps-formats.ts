@@ -22,6 +22,9 @@ export interface ServiceInstance {
   readonly Restarts: number;
   readonly Ports: readonly string[];
   readonly Schedule?: ServiceSchedule;
+  /** How its service is doing as a whole, and why not well. */
+  readonly ServiceStatus?: string;
+  readonly StatusReason?: string;
 }
 
 /** The flags of `compose ps` that use the terms of Docker Compose. */

@@ -5,6 +5,7 @@ import {
   type Deployment,
   type Evaluation,
   type Job,
+  type ProjectService,
   routes,
   type TaskState,
 } from '@serai/api';
@@ -13,7 +14,7 @@ import { allocIndex, errorExitCode, groupRelease, isScheduledGroup, isStoppedGro
 import { defineCommand } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { dataFlags, printData } from '../../output/data.ts';
-import { shortId } from '../../output/format.ts';
+import { formatAge, shortId } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 import { placementFailures } from '../../sections/placement-failures.ts';
 import { composeGlobalFlags, composeSession, ignoredSwitch, selectedComposeNames } from './project.ts';
@@ -29,7 +30,7 @@ import { describeSchedule, scheduledServices } from './schedules.ts';
 /** The `serai compose ps` command. */
 export const command = defineCommand({
   usage: 'compose ps [options] [<service>...]',
-  help: 'Lists the instances of the services of a Compose project, with their state, health and published ports.',
+  help: 'Lists the instances of the services of a Compose project, with their state, health and published ports. A service that is failing is also named on stderr, with the cause.',
   flags: {
     ...composeGlobalFlags,
     all: { kind: 'bool', alias: 'a', help: 'Include instances that were stopped or replaced.' },
@@ -71,7 +72,9 @@ export const command = defineCommand({
       await printDockerFormat(context, flags, containers);
       return 0;
     }
-    if (await printData(context, flags, { value: instances })) return 0;
+    const services = await serviceStatuses(api, id);
+    const value = instances.map((instance) => withStatus(instance, services));
+    if (await printData(context, flags, { value })) return 0;
     const rows = instances.map(({ Service, Allocation, Node, State, ExitCode, Health, Restarts, Ports }) => [
       Service,
       shortId(Allocation) || '-',
@@ -86,12 +89,34 @@ export const command = defineCommand({
       if (Reason) context.ui.output(`${Service} is not placed: ${Reason}`);
     for (const { Service, Schedule } of instances)
       if (Schedule) context.ui.output(`${Service}: ${describeSchedule(Schedule)}`);
+    for (const service of services)
+      if (service.StatusReason && (args.length === 0 || args.includes(service.Name)))
+        context.ui.warn(describeProblem(service, context.clock.nowMs()));
     if (!job.Stop && deployment?.Status === 'running') context.ui.warn('A release is in progress');
     if (!job.Stop && deployment?.Status === 'failed')
       context.ui.warn(`The latest release did not succeed: ${deployment.StatusDescription}`);
     return 0;
   },
 });
+
+/** Returns a project's services. Servers before 0.5.0 don't know projects, and those before 0.6.0 no statuses. */
+async function serviceStatuses({ client }: Api, id: string): Promise<readonly ProjectService[]> {
+  const project = await client.value(routes.project.get, { params: { id } }).catch(() => undefined);
+  return project?.Services ?? [];
+}
+
+function withStatus(instance: ServiceInstance, services: readonly ProjectService[]): ServiceInstance {
+  const { Status, StatusReason } = services.find(({ Name }) => Name === instance.Service) ?? {};
+  return { ...instance, ...(Status && { ServiceStatus: Status }), ...(StatusReason && { StatusReason }) };
+}
+
+function describeProblem(
+  { Name, Status, StatusReason, StatusSince = 0 }: ProjectService,
+  nowMs: number,
+): string {
+  const since = StatusSince > 0 ? ` (since ${formatAge(StatusSince / 1e6, nowMs)})` : '';
+  return `${Name} is ${Status}: ${StatusReason}${since}`;
+}
 
 type Listed = Pick<
   AllocListStub,

@@ -48,7 +48,14 @@ function folded(issues: Iterable<Issue>, nowMs: number): Issue[] {
   const byObject = new Map<string, Issue>();
   for (const issue of issues) {
     if (!isIssueActive(issue, nowMs)) continue;
-    const key = JSON.stringify([issue.kind, issue.object, issue.namespace, issue.id, issue.what]);
+    const key = JSON.stringify([
+      issue.kind,
+      issue.object,
+      issue.namespace,
+      issue.id,
+      issue.service,
+      issue.what,
+    ]);
     const known = byObject.get(key);
     byObject.set(key, known ? joined(known, issue) : issue);
   }

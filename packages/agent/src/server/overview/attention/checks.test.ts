@@ -2,14 +2,23 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Allocation } from '@serai/api';
 import type { StateReader } from '#state';
 import { mockAlloc, mockJob } from '#testing';
-import { failingCheckIssue } from './checks.ts';
+import type { Issue } from './issue.ts';
+import { jobIssues } from './jobs.ts';
 
 const Since = '2026-01-01T00:00:00Z';
 
+function failingCheckIssue(live: readonly Allocation[], own: object): Issue | undefined {
+  const none = () => [];
+  const empty = { evalsByJob: none, deploymentsByJob: none, servicesByAlloc: none };
+  const state = { ...empty, allocsByJob: () => live, latestDeployment: () => undefined, ...own };
+  return jobIssues(state as unknown as StateReader, mockJob())[0];
+}
+
 /** Returns the issue of a job with one allocation per check status, all of which a deployment waits for. */
-function issueDuringDeployment(...statuses: string[]): ReturnType<typeof failingCheckIssue> {
+function issueDuringDeployment(...statuses: string[]): Issue | undefined {
   const live = statuses.map((_, index) => ({ ...mockAlloc(), ID: `${index}`, ClientStatus: 'running' }));
   const state = {
     checksOfAlloc: (id: string) => [
@@ -19,8 +28,8 @@ function issueDuringDeployment(...statuses: string[]): ReturnType<typeof failing
       },
     ],
     get: () => ({ Status: 'running' }),
-  } as unknown as StateReader;
-  return failingCheckIssue({ state, job: mockJob(), allocs: live, live });
+  };
+  return failingCheckIssue(live, state);
 }
 
 test('a deployment that leaves a service without a passing instance is reported after 30 seconds', () => {
@@ -41,7 +50,7 @@ test('a failing check is listed at once, but notified only after 30 seconds', ()
   const state = {
     checksOfAlloc: () => Checks.map((check) => ({ service: 'web', check })),
     get: () => undefined,
-  } as unknown as StateReader;
-  const issue = failingCheckIssue({ state, job: mockJob(), allocs: live, live });
+  };
+  const issue = failingCheckIssue(live, state);
   assert.deepEqual([issue?.fromMs, issue?.notifyFromMs], [undefined, Date.parse(Since) + 30_000]);
 });

@@ -2,12 +2,13 @@
 // The attention issue for a group whose allocations all run on one node, although rebalancing could spread them.
 
 import { runCooperatively, shellQuote } from '#base';
+import { isProjectJob } from '#model';
 import type { StateSnapshot } from '#state';
 import type { CoreContext } from '../../core/context.ts';
 import { acceptsAllocs } from '../../nodes/node-evaluations.ts';
 import { planRebalance } from '../../rebalance/plan.ts';
 import type { Issue } from './issue.ts';
-import { jobIssueSubject } from './job-view.ts';
+import { instancesText, jobIssueSubject } from './job-words.ts';
 import type { RunningGroup } from './serving.ts';
 
 /** How long it is remembered whether a group can be spread, in milliseconds. Finding out looks at every node. */
@@ -71,10 +72,11 @@ export class ConcentrationFinder {
         ...jobIssueSubject(job),
         kind: 'job-concentrated',
         part: name,
+        service: name,
         // The leader is likely to fix it by itself.
         severity: state.schedulerConfig().AutoRebalance ? 'low' : 'medium',
-        what: `All ${count} allocations of group ${name} of ${job.ID} run on one node`,
-        why: 'if that machine fails, the group is down, although another node has capacity for it',
+        what: `All ${instancesText(job, count)} of ${isProjectJob(job) ? 'service' : 'group'} ${name} of ${job.ID} run on one node`,
+        why: 'if that machine fails, it is down, although another node has capacity for it',
         next: 'spread them over the nodes',
         command: `serai operator rebalance -namespace=${shellQuote(job.Namespace)} -job=${shellQuote(job.ID)}`,
         sinceMs: 0,

@@ -2,7 +2,7 @@
 // Attention issues for the conditions that servers and nodes report about themselves.
 
 import type { NodeCondition } from '@serai/api';
-import { truncateMessage } from './failures.ts';
+import { truncateMessage } from '../status/failures.ts';
 import type { Issue } from './issue.ts';
 
 const states: Readonly<Partial<Record<NodeCondition['kind'], string>>> = {

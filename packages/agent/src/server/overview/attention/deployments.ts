@@ -3,11 +3,13 @@
 
 import type { Deployment, DeploymentState, Job } from '@serai/api';
 import { shellQuote } from '#base';
-import { findTaskGroup, jobSpecChanged, restoredVersion } from '#model';
-import { awaitsPromotion } from '#state';
-import { lastFailure } from './failures.ts';
+import { findTaskGroup, isProjectJob, jobSpecChanged, restoredVersion } from '#model';
+import { awaitsPromotion, findProject, withReleaseNumber } from '#state';
+import { lastFailure } from '../status/failures.ts';
+import type { JobView } from '../status/service.ts';
 import type { Issue } from './issue.ts';
-import { type JobView, jobCommand, jobIssueSubject } from './job-view.ts';
+import { composeCommand, jobCommand, jobIssueSubject, statusCommand } from './job-words.ts';
+import { rollbackTarget } from './releases.ts';
 
 /**
  * Returns a problem for the operator's attention list if a job's current deployment failed, is unhealthy, is paused or
@@ -21,6 +23,16 @@ export function deploymentIssues(view: JobView): readonly Issue[] {
 const rolledBackMs = 3_600_000;
 /** How long healthy canaries wait for promotion before a notification is sent, in milliseconds. */
 const promotionAlertDelayMs = 60_000;
+
+const projectOf = ({ state, job }: JobView) => findProject(state, job.Namespace, job.ID);
+
+/** Names the deployment of a job version. In a project, a scaling or a restart has no release number. */
+function titleOf(view: JobView, version = view.job.Version): string {
+  const { job } = view;
+  if (!isProjectJob(job)) return `Deployment of ${job.ID} version ${version}`;
+  const release = projectOf(view)?.Releases.findLast(({ JobVersion }) => JobVersion === version);
+  return release ? `Release ${release.Number} of ${job.ID}` : `A change to ${job.ID}`;
+}
 
 /** Whether a version of a job differs from the one before it in its counts, and in nothing else. */
 function isScaled(job: Job, before: Job): boolean {
@@ -51,15 +63,21 @@ function rolledBack(view: JobView): readonly Issue[] {
   const { job } = view;
   const { previous, restored } = rollback;
   const sinceMs = restored.SubmitTime / 1e6;
+  // Stored alerts have this text in their key.
+  const part = `Version ${previous.JobVersion} of ${job.ID} failed and was rolled back to version ${restoredVersion(restored, previous)}`;
+  const project = isProjectJob(job) ? projectOf(view) : undefined;
   return [
     {
       ...jobIssueSubject(job),
       kind: 'deployment-rolled-back',
       severity: 'medium',
-      what: `Version ${previous.JobVersion} of ${job.ID} failed and was rolled back to version ${restoredVersion(restored, previous)}`,
+      part,
+      what: project
+        ? `${titleOf(view, previous.JobVersion)} failed and was rolled back to release ${project.Current}`
+        : part,
       why: reason(view, previous),
       next: 'fix the error, then deploy again',
-      command: jobCommand('job deployments', job),
+      command: project ? composeCommand(job, 'rollback -list') : jobCommand('job deployments', job),
       sinceMs,
       goneMs: sinceMs + rolledBackMs,
     },
@@ -89,47 +107,53 @@ function currentDeploymentIssues(view: JobView): readonly Issue[] {
 const sum = (groups: readonly DeploymentState[], field: 'HealthyAllocs' | 'DesiredTotal'): number =>
   groups.reduce((total, group) => total + group[field], 0);
 
+const progressText = (job: Job, groups: readonly DeploymentState[]): string =>
+  `${sum(groups, 'HealthyAllocs')} of ${sum(groups, 'DesiredTotal')} ${isProjectJob(job) ? 'instances' : 'allocations'} are healthy`;
+
 function failed(view: JobView, latest: Deployment, groups: readonly DeploymentState[]): Issue {
-  const { state, job, live } = view;
-  const good = state
-    .jobVersions(job.Namespace, job.ID)
-    .find(({ Version, Stable }) => Stable && Version < job.Version);
+  const { job, live } = view;
+  const good = rollbackTarget(view);
   const runs = live.some(({ ClientStatus }) => ClientStatus === 'running');
   return {
     ...jobIssueSubject(job),
     kind: 'deployment-failed',
     severity: runs ? 'medium' : 'high',
-    what: `Deployment of ${job.ID} version ${job.Version} failed`,
-    why: `${sum(groups, 'HealthyAllocs')} of ${sum(groups, 'DesiredTotal')} allocations are healthy; ${reason(view, latest)}`,
-    next: good
-      ? `roll back to version ${good.Version}, the last stable version`
-      : 'fix the error, then deploy again',
-    command: good ? `${jobCommand('job revert', job)} ${good.Version}` : jobCommand('job status', job),
+    // Stored alerts have this text in their key.
+    part: `Deployment of ${job.ID} version ${job.Version} failed`,
+    what: `${titleOf(view)} failed`,
+    why: `${progressText(job, groups)}; ${reason(view, latest)}`,
+    next: good ? `roll back to ${good.name}, the last stable one` : 'fix the error, then deploy again',
+    command: good?.command ?? statusCommand(job),
     sinceMs: job.SubmitTime / 1e6,
   };
 }
 
 /** Returns the latest allocation failure, or else the deployment's status description. */
-function reason({ allocs }: JobView, { ID, StatusDescription }: Deployment): string {
-  const failures = allocs
-    .filter((alloc) => alloc.DeploymentID === ID && alloc.DeploymentStatus?.Healthy === false)
-    .flatMap((alloc) => lastFailure(alloc) ?? [])
-    .sort((a, b) => b.atMs - a.atMs);
-  const [last] = failures;
-  return last ? `task ${last.task}: ${last.text}` : StatusDescription;
+function reason(view: JobView, { ID, StatusDescription }: Deployment): string {
+  const { job, allocs } = view;
+  const unhealthy = allocs.filter(
+    (alloc) => alloc.DeploymentID === ID && alloc.DeploymentStatus?.Healthy === false,
+  );
+  const [last] = unhealthy.flatMap((alloc) => lastFailure(alloc) ?? []).sort((a, b) => b.atMs - a.atMs);
+  if (!isProjectJob(job)) return last ? `task ${last.task}: ${last.text}` : StatusDescription;
+  if (last) return `service ${last.task}: ${last.text}`;
+  return unhealthy[0]
+    ? `service ${unhealthy[0].TaskGroup} did not become healthy`
+    : withReleaseNumber(projectOf(view), StatusDescription);
 }
 
 function waiting(
-  { job }: JobView,
+  view: JobView,
   { ID }: Deployment,
   { kind, verb }: { readonly kind: string; readonly verb: 'promote' | 'resume' },
 ): Issue {
+  const { job } = view;
   const isPromotion = verb === 'promote';
   return {
     ...jobIssueSubject(job),
     kind,
     severity: isPromotion ? 'medium' : 'low',
-    what: `Deployment of ${job.ID} version ${job.Version} ${isPromotion ? 'needs promotion' : 'is paused'}`,
+    what: `${titleOf(view)} ${isPromotion ? 'needs promotion' : 'is paused'}`,
     why: isPromotion ? 'its canaries are healthy' : 'a user paused it',
     next: isPromotion ? 'promote or fail the deployment' : 'resume or fail the deployment',
     command: `serai deployment ${verb} -namespace=${job.Namespace} ${shellQuote(ID.slice(0, 8))}`,
@@ -153,10 +177,12 @@ function unhealthy(view: JobView, latest: Deployment, groups: readonly Deploymen
     ...jobIssueSubject(job),
     kind: 'deployment-unhealthy',
     severity: 'medium',
-    what: `Deployment of ${job.ID} version ${job.Version} is unhealthy`,
-    why: `${sum(groups, 'HealthyAllocs')} of ${sum(groups, 'DesiredTotal')} allocations are healthy; ${reason(view, latest)}`,
-    next: 'check the task logs, or fail the deployment',
-    command: `serai deployment status -namespace=${job.Namespace} ${shellQuote(latest.ID.slice(0, 8))}`,
+    what: `${titleOf(view)} is unhealthy`,
+    why: `${progressText(job, groups)}; ${reason(view, latest)}`,
+    next: isProjectJob(job) ? 'check the logs' : 'check the task logs, or fail the deployment',
+    command: isProjectJob(job)
+      ? statusCommand(job)
+      : `serai deployment status -namespace=${job.Namespace} ${shellQuote(latest.ID.slice(0, 8))}`,
     sinceMs: job.SubmitTime / 1e6,
     ...(due.length > 0 ? { untilMs: Math.min(...due) } : {}),
   };

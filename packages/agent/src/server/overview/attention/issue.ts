@@ -29,6 +29,8 @@ export interface Issue {
   readonly namespace?: string;
   readonly id: string;
   readonly name: string;
+  /** The Compose service or the job's group, if the issue is about a single one. */
+  readonly service?: string | undefined;
   /** Distinguishes the issues of one kind that an object can have at once, such as the ID of a condition. */
   readonly part?: string;
   /** The key of its alert, if issues of several kinds stand for the same problem. */
@@ -64,6 +66,10 @@ export const downMachineAdvice = (name: string): Pick<Issue, 'next' | 'command'>
   command: 'serai up',
 });
 
+/** Returns the service of an issue that is about these, or undefined if they are several. */
+export const onlyService = (names: readonly (string | undefined)[]): string | undefined =>
+  new Set(names).size === 1 ? names[0] : undefined;
+
 /** Whether a cluster problem should be listed as needing an operator's attention at this time. */
 export function isIssueActive({ fromMs = 0, goneMs = Infinity }: Issue, nowMs: number): boolean {
   return fromMs <= nowMs && nowMs < goneMs;
@@ -91,6 +97,7 @@ export function toAttentionItem(issue: Issue): AttentionItem {
     Namespace: issue.namespace ?? '',
     ID: issue.id,
     Name: issue.name,
+    Service: issue.service ?? '',
     What: issue.what,
     Why: issue.why,
     Next: issue.next,

@@ -7,6 +7,19 @@ import type { StateReader } from '#state';
 import { mockAlloc, mockJob } from '#testing';
 import { jobIssues } from './jobs.ts';
 
+/** Returns a state that has nothing but this. */
+const stateWith = (own: object): StateReader =>
+  ({
+    jobVersions: () => [],
+    evalsByJob: () => [],
+    latestDeployment: () => undefined,
+    deploymentsByJob: () => [],
+    get: () => undefined,
+    checksOfAlloc: () => [],
+    servicesByAlloc: () => [],
+    ...own,
+  }) as unknown as StateReader;
+
 test('crashes of an earlier version are no issue once a later version is healthy', () => {
   const job = mockJob({ Version: 1 });
   const earlier = [job];
@@ -21,12 +34,9 @@ test('crashes of an earlier version are no issue once a later version is healthy
   const state = {
     allocsByJob: () => [crashed],
     jobVersions: () => earlier,
-    evalsByJob: () => [],
-    latestDeployment: () => undefined,
-    deploymentsByJob: () => [],
-  } as unknown as StateReader;
+  };
   const kinds = (Version: number, Stable: boolean): string[] =>
-    jobIssues(state, { ...job, Version, Stable }).map(({ kind }) => kind);
+    jobIssues(stateWith(state), { ...job, Version, Stable }).map(({ kind }) => kind);
   assert.deepEqual(kinds(1, true), ['task-crashing']);
   assert.deepEqual(kinds(2, false), ['task-crashing']);
   assert.deepEqual(kinds(2, true), []);
@@ -48,17 +58,8 @@ test('the first crash is an issue only if the group has no other running instanc
   const issues = (...allocs: readonly unknown[]): unknown[] => {
     const state = {
       allocsByJob: () => allocs,
-      evalsByJob: () => [],
-      latestDeployment: () => undefined,
-      get: () => undefined,
-      checksOfAlloc: () => [],
-      deploymentsByJob: () => [],
     };
-    return jobIssues(state as unknown as StateReader, job).map(({ kind, severity, goneMs }) => [
-      kind,
-      severity,
-      goneMs,
-    ]);
+    return jobIssues(stateWith(state), job).map(({ kind, severity, goneMs }) => [kind, severity, goneMs]);
   };
   const waiting = alloc('pending', { Restarts: 1, Events });
   assert.deepEqual(issues(waiting), [['task-crashing', 'high', undefined]]);
@@ -80,13 +81,8 @@ test('requested restarts are not crashes, even if the oldest request is no longe
     const TaskStates = { web: make(TaskState, { State: 'running', Restarts: 5, Events }) };
     const state = {
       allocsByJob: () => [{ ...mockAlloc(), Job: job, ClientStatus: 'running', TaskStates }],
-      evalsByJob: () => [],
-      latestDeployment: () => undefined,
-      get: () => undefined,
-      checksOfAlloc: () => [],
-      deploymentsByJob: () => [],
     };
-    return jobIssues(state as unknown as StateReader, job).map(({ why }) => why);
+    return jobIssues(stateWith(state), job).map(({ why }) => why);
   };
   assert.deepEqual(issues([...exit(''), ...requested]), []);
   assert.deepEqual(issues([...requested, ...crash]), ['killed by signal 2; it was restarted']);
@@ -102,11 +98,8 @@ test('a start after a reboot is not slow because the allocation is old', () => {
       allocsByJob: () => [
         { ...mockAlloc(), ...times, Job: job, ClientStatus: 'pending', TaskStates: { web } },
       ],
-      evalsByJob: () => [],
-      latestDeployment: () => undefined,
-      deploymentsByJob: () => [],
     };
-    return jobIssues(state as unknown as StateReader, job)[0]?.fromMs;
+    return jobIssues(stateWith(state), job)[0]?.fromMs;
   };
   assert.deepEqual([reportedFromMs('Received'), reportedFromMs('Started')], [121_000, 1_120_000]);
 });
@@ -119,17 +112,13 @@ test('a crash is reported throughout a reschedule delay, and until its replaceme
   const goneTimes = (...allocs: readonly unknown[]): unknown[] => {
     const state = {
       allocsByJob: () => allocs,
-      evalsByJob: () => [],
-      latestDeployment: () => undefined,
-      checksOfAlloc: () => [],
-      deploymentsByJob: () => [],
     };
-    return jobIssues(state as unknown as StateReader, job).map(({ goneMs }) => goneMs);
+    return jobIssues(stateWith(state), job).map(({ goneMs }) => goneMs);
   };
   assert.deepEqual(goneTimes(failed), [undefined]);
-  assert.deepEqual(goneTimes({ ...failed, DesiredStatus: 'stop' }), [901_000]);
+  assert.deepEqual(goneTimes({ ...failed, DesiredStatus: 'stop' }), [121_000]);
   const next = { ...mockAlloc(), ID: 'next', Job: job, ClientStatus: 'running', CreateTime: 3_600e9 };
-  assert.deepEqual(goneTimes({ ...failed, NextAllocation: 'next' }, next), [4_500_000]);
+  assert.deepEqual(goneTimes({ ...failed, NextAllocation: 'next' }, next), [3_720_000]);
 });
 
 test('tasks that each restarted once, as after a restart of Docker, are not reported as crashing repeatedly', () => {
@@ -149,12 +138,8 @@ test('tasks that each restarted once, as after a restart of Docker, are not repo
     const state = {
       allocsByJob: () => [alloc],
       jobVersions: () => [job],
-      evalsByJob: () => [],
-      latestDeployment: () => undefined,
-      checksOfAlloc: () => [],
-      deploymentsByJob: () => [],
-    } as unknown as StateReader;
-    return jobIssues(state, job)
+    };
+    return jobIssues(stateWith(state), job)
       .map(({ what }) => what)
       .join();
   };
@@ -169,11 +154,8 @@ test('the alert for a failed one-off run waits for the CLI to stop it, but not t
     const failed = { ...mockAlloc(), Job: job, TaskGroup, ClientStatus: 'failed', ModifyTime: 0 };
     const state = {
       allocsByJob: () => [failed],
-      evalsByJob: () => [],
-      latestDeployment: () => undefined,
-      deploymentsByJob: () => [],
     };
-    return jobIssues(state as unknown as StateReader, job).map(({ notifyFromMs = 0 }) => notifyFromMs);
+    return jobIssues(stateWith(state), job).map(({ notifyFromMs = 0 }) => notifyFromMs);
   };
   assert.deepEqual(delays('shop/run-1798712550-6a2b0424'), [30_000]);
   assert.deepEqual(delays('shop/run-1798712550-6a2b0424', { Stop: true }), []);
@@ -202,11 +184,9 @@ test('a rollback stays an issue when the job is scaled, and ends with its next r
     const state = {
       allocsByJob: () => [],
       jobVersions: () => versions,
-      evalsByJob: () => [],
-      latestDeployment: () => undefined,
       deploymentsByJob: () => [failed],
     };
-    return jobIssues(state as unknown as StateReader, job).map(({ what }) => what);
+    return jobIssues(stateWith(state), job).map(({ what }) => what);
   };
   const rollback = [`Version 1 of ${base.ID} failed and was rolled back to version 0`];
   assert.deepEqual(after(version(2, 1, 'good')), rollback);

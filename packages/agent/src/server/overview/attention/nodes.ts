@@ -5,8 +5,8 @@ import { type Node, type NodeCondition, nodeConditions, serverAttribute } from '
 import { shellQuote } from '#base';
 import type { StateReader } from '#state';
 import { nodeDescriptions } from '../../nodes/node-descriptions.ts';
+import { truncateMessage } from '../status/failures.ts';
 import { conditionIssue } from './conditions.ts';
-import { truncateMessage } from './failures.ts';
 import { downMachineAdvice, type Issue } from './issue.ts';
 
 /** Maximum number of a datacenter's nodes in the same state that are reported individually. */

@@ -2,12 +2,11 @@
 // Attention issues for the runs of scheduled Compose services: those that fail, don't start or don't end.
 
 import type { Job } from '@serai/api';
-import { shellQuote } from '#base';
 import { isScheduledRun, nextRunMs, scheduleOfGroup } from '#model';
 import { isRunLive, lastRuns, type NextRun, nextRuns, runOutcome, type StateReader } from '#state';
-import { lastFailure } from './failures.ts';
+import { lastFailure } from '../status/failures.ts';
 import type { Issue } from './issue.ts';
-import { jobCommand, jobIssueSubject } from './job-view.ts';
+import { composeCommand, jobCommand, jobIssueSubject } from './job-words.ts';
 
 /** How long a scheduled run may wait, or run, in any case before it is reported, in milliseconds. */
 const graceMs = 10 * 60_000;
@@ -17,11 +16,9 @@ const longestRunMs = 24 * 3_600_000;
 const subjectOf = (job: Job, part: string) => ({
   ...jobIssueSubject(job),
   part,
+  service: part,
   severity: 'medium' as const,
 });
-
-const composeCommand = ({ Namespace, ID }: Job, words: string): string =>
-  `serai compose -namespace=${shellQuote(Namespace)} -p ${shellQuote(ID)} ${words}`;
 
 /** Reports the services whose last run has failed, or whose next one is late. */
 export const scheduleIssues = (state: StateReader): Issue[] =>

@@ -3,7 +3,7 @@
 
 import { implicitlySharedVolumes, isProjectJob, sharedWriteAdvice } from '#model';
 import type { Issue } from './issue.ts';
-import { jobIssueSubject } from './job-view.ts';
+import { jobIssueSubject } from './job-words.ts';
 import type { RunningGroup } from './serving.ts';
 
 /** Returns one issue for each such volume, under the project that was created last. */

@@ -2,7 +2,7 @@
 // Finds everything that needs an operator's attention, regardless of who asks.
 
 import type { Job, Node, Requirement } from '@serai/api';
-import { findCertSubject, isNodeAlive, lastLeader, replicationSource, type StateSnapshot } from '#state';
+import { findCertSubject, lastLeader, replicationSource, type StateSnapshot } from '#state';
 import { ingressRouteHealth } from '../../ingress/route-health.ts';
 import { ingressRoutes } from '../../ingress/routes.ts';
 import { unfinishedCaRotation, unfinishedLockouts } from '../../keyring/unfinished-lockouts.ts';
@@ -10,8 +10,10 @@ import { hasRelyingParties } from '../../keyring/withdrawal.ts';
 import { serviceHealthTables } from '../../services/service-instances.ts';
 import type { OverviewContext } from '../context.ts';
 import { PerJobCache } from '../per-job-cache.ts';
+import { jobView } from '../status/service.ts';
+import { serviceReports } from '../status/status.ts';
+import { silentNodes, unreachableNodes } from '../status/unreachable.ts';
 import { backupIssues } from './backups.ts';
-import { flappingCheckIssues } from './checks.ts';
 import { closedRouteIssues } from './closed-routes.ts';
 import { ConcentrationFinder } from './concentration.ts';
 import { certificateIssues, tokenIssues } from './expiry.ts';
@@ -19,7 +21,6 @@ import { gitSourceIssues } from './git-sources.ts';
 import { imageIssues } from './images.ts';
 import { ingressHostIssues, ingressNodeIssues, suppliedCertificateIssues } from './ingress.ts';
 import { type DetailSource, type Issue, isIssueActive } from './issue.ts';
-import { jobView } from './job-view.ts';
 import { jobIssues } from './jobs.ts';
 import { heldVolumes } from './machines.ts';
 import { brokenLinkIssues, silentNodeIssue } from './nodes.ts';
@@ -27,13 +28,8 @@ import { operationIssues, unfinishedIssue } from './operations.ts';
 import { PlacementExplainer } from './placement-explainer.ts';
 import { hangingRunIssues, scheduleIssues } from './schedules.ts';
 import { leaderChangeIssues, replicationIssues, serverIssues, unreplicatingServerIssues } from './servers.ts';
-import {
-  notServingIssues,
-  outageGraceMs,
-  type RunningGroup,
-  runningGroups,
-  unreachableGroupIssues,
-} from './serving.ts';
+import { withServiceLimit } from './services.ts';
+import { notServingIssues, type RunningGroup, runningGroups, unreachableGroupIssues } from './serving.ts';
 import { sharedWriteIssues } from './shared-writes.ts';
 import { taskAddressIssues } from './task-addresses.ts';
 import { ingressOutageIssues, unservedNameIssues, unservedRouteIssues } from './unserved.ts';
@@ -139,19 +135,21 @@ export class IssueSources {
     const groups = found.flatMap(({ running }) => running);
     // Their allocations count as running until the scheduler has replaced them.
     const unreachable = unreachableNodes(this.#context, state);
+    const nowMs = this.#context.clock.nowMs();
     const causes = [
-      ...found.flatMap(({ issues }) => issues),
+      ...found.flatMap(({ issues }) => withServiceLimit(issues, nowMs)),
       ...unreachableGroupIssues(state, groups, unreachable),
     ];
-    const nowMs = this.#context.clock.nowMs();
-    const jobOf = ({ namespace, id }: Issue): string => `${namespace} ${id}`;
+    const subjectOf = ({ namespace, id, service }: Issue): string => JSON.stringify([namespace, id, service]);
     const isOutage = (issue: Issue): boolean =>
       issue.severity === 'high' && !issue.kind.startsWith('deployment-') && isIssueActive(issue, nowMs);
-    const explained = new Set(causes.filter(isOutage).map(jobOf));
+    const explained = new Set(causes.filter(isOutage).map(subjectOf));
+    const isExplained = (issue: Issue): boolean =>
+      explained.has(subjectOf(issue)) || explained.has(subjectOf({ ...issue, service: undefined }));
     return [
       ...causes,
       ...this.#ofSchedules(state),
-      ...this.#ofNames(state).filter((issue) => !explained.has(jobOf(issue))),
+      ...this.#ofNames(state).filter((issue) => !isExplained(issue)),
       ...this.#concentration.issues(state, groups),
       ...sharedWriteIssues(groups),
     ];
@@ -184,32 +182,10 @@ function findingsOf(state: StateSnapshot, job: Job): JobFindings | undefined {
   if (job.Stop) return undefined;
   const view = jobView(state, job);
   const running = runningGroups(view);
-  const named = jobIssues(state, job, view);
-  const issues = [
-    ...named,
-    ...notServingIssues(view, running, named),
-    ...flappingCheckIssues(view),
-    ...hangingRunIssues(state, job),
-  ];
+  const reports = serviceReports(view);
+  const named = jobIssues(state, job, view, reports);
+  const issues = [...named, ...notServingIssues(job, reports, named), ...hangingRunIssues(state, job)];
   return issues.length + running.length > 0 ? { issues, running } : undefined;
-}
-
-/** Returns when each overdue node that is not marked down yet last sent a heartbeat, by ID. Only the leader knows any. */
-function silentNodes({ heartbeats, clock }: OverviewContext, state: StateSnapshot): Map<string, number> {
-  const silent = new Map<string, number>();
-  for (const [id, silentMs] of Object.entries(heartbeats.overdue())) {
-    const node = state.node(id);
-    if (node && isNodeAlive(node) && silentMs >= outageGraceMs) silent.set(id, clock.nowMs() - silentMs);
-  }
-  return silent;
-}
-
-/** Returns the time of the last sign of life of each node that is silent or down, by ID. */
-function unreachableNodes(context: OverviewContext, state: StateSnapshot): Map<string, number> {
-  const unreachable = silentNodes(context, state);
-  for (const node of state.nodes())
-    if (!isNodeAlive(node)) unreachable.set(node.ID, node.StatusUpdatedAt * 1_000);
-  return unreachable;
 }
 
 function otherParts(context: OverviewContext, nodeIssues: FindNodeIssues): readonly Category[] {

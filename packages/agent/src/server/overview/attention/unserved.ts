@@ -8,7 +8,7 @@ import { ingressRouteKey, regularIngressRoutes } from '#ingress';
 import {
   clusterNamesOf,
   hasFinished,
-  isPlacedForVersion,
+  isProjectJob,
   isServing,
   isTerminal,
   readinessOf,
@@ -20,10 +20,12 @@ import { ingressNodeDenial } from '../../ingress/nodes.ts';
 import { offersFor } from '../../network/name-backends.ts';
 import { candidateOf } from '../../services/backends.ts';
 import { failingNodeChecks } from '../../services/service-instances.ts';
+import { servedUntilMs, shouldServe, wantedSinceMs } from '../status/absence.ts';
+import { isOnTrial } from '../status/crashes.ts';
+import { type JobView, jobView } from '../status/service.ts';
 import { routesText } from './closed-routes.ts';
-import type { Issue } from './issue.ts';
-import { type JobView, jobCommand, jobIssueSubject, jobView } from './job-view.ts';
-import { servedUntilMs, shouldServe, wantedSinceMs } from './serving.ts';
+import { type Issue, onlyService } from './issue.ts';
+import { jobIssueSubject, statusCommand } from './job-words.ts';
 
 /** How long a route or name may have no backend before it is listed, in milliseconds. A quick restart takes less. */
 const unservedGraceMs = 10_000;
@@ -44,9 +46,7 @@ function readyUntilMs(state: StateReader, alloc: Allocation): number {
   const rows = state.servicesByAlloc(alloc.ID).flatMap(({ ID }) => state.get('serviceChecks', ID) ?? []);
   const checkedMs = Math.max(0, ...rows.map(({ ServedUntilMs = 0 }) => ServedUntilMs));
   // The attempts of a failing release must not make its outage look new.
-  const isUnproven =
-    alloc.DeploymentID !== '' && isPlacedForVersion(alloc) && !alloc.DeploymentStatus?.Healthy;
-  if (isUnproven) return checkedMs;
+  if (isOnTrial(alloc)) return checkedMs;
   if (rows.length === 0 || isTerminal(alloc))
     return alloc.ClientStatus === 'running' ? alloc.ModifyTime / 1e6 : servedUntilMs(alloc);
   const events = Object.values(alloc.TaskStates ?? {}).flatMap(({ Events }) => Events ?? []);
@@ -64,7 +64,7 @@ function causeOf(state: StateReader, live: readonly Allocation[]): string {
     const readiness = readinessOf({ Checks });
     if (!isServing(readiness)) return `allocation ${ID.slice(0, 8)}: ${readinessReason(readiness, Checks)}`;
   }
-  return live.length > 0 ? 'its tasks are starting or restarting' : 'no allocation is running';
+  return live.length > 0 ? 'it is starting or restarting' : 'no instance is running';
 }
 
 /** Describes the outage of a job's service or alias. It is of low severity during the first start, which is no failure. */
@@ -86,13 +86,14 @@ function outageOf({ state, job, allocs }: JobView, name: string): Omit<Issue, 'k
     !hasWorked && (isDeploying || own.every(({ ClientStatus }) => ClientStatus === 'pending'));
   return {
     ...jobIssueSubject(job),
+    service: onlyService(groups.map(({ Name }) => Name)),
     severity: isStarting ? 'low' : 'high',
     why: causeOf(
       state,
       own.filter((alloc) => !isTerminal(alloc)),
     ),
-    next: "check the job's allocations and health checks",
-    command: jobCommand('job status', job),
+    next: `check ${isProjectJob(job) ? 'its state' : "the job's allocations"} and health checks`,
+    command: statusCommand(job),
     sinceMs,
     fromMs: sinceMs + unservedGraceMs,
     notifyFromMs: sinceMs + unservedAlertDelayMs,
@@ -103,9 +104,9 @@ function outageOf({ state, job, allocs }: JobView, name: string): Omit<Issue, 'k
 const idleOutage = (job: Job): Omit<Issue, 'kind' | 'what'> => ({
   ...jobIssueSubject(job),
   severity: job.TaskGroups?.some(({ Count }) => Count === 0) ? 'low' : 'high',
-  why: 'its group is scaled to zero, or its tasks have exited',
-  next: 'start the group again, or stop the job',
-  command: jobCommand('job status', job),
+  why: 'it is scaled to zero, or has exited',
+  next: `start it again, or stop the ${isProjectJob(job) ? 'project' : 'job'}`,
+  command: statusCommand(job),
   sinceMs: job.SubmitTime / 1e6,
 });
 

@@ -21,14 +21,12 @@ import {
   isTerminal,
   mayFinish,
   runsOnce,
+  steadyRunMs,
 } from '#model';
 import { awaitsPromotion, isTerminalDeployment, type StateReader } from '#state';
-import { awaitsChecks, failingChecksOf } from '../failing-checks.ts';
-
-/** How long after a repeated restart a running task still counts as crashing, in milliseconds. */
-const crashMs = 5 * 60_000;
-/** Number of restarts from which a task counts as crashing. */
-const manyRestarts = 2;
+import { loopCrashes, restartedCrashes } from '../status/crashes.ts';
+import { awaitsChecks, failingChecksOf } from '../status/failing-checks.ts';
+import { lastFailure } from '../status/failures.ts';
 
 /**
  * The counts and restart times of a job's allocations from which the cluster overview derives the job's health. They
@@ -37,10 +35,10 @@ const manyRestarts = 2;
 export interface JobHealth {
   readonly overview: JobOverview;
   readonly stopped: boolean;
-  /** The last restart time of each running allocation that restarted repeatedly. */
-  readonly restartedMs: readonly number[];
+  /** When each allocation in a crash loop stops counting as crashing. */
+  readonly calmAtMs: readonly number[];
   /** The same time, or 0, for each running allocation that fails a health check. */
-  readonly unhealthyRestartedMs: readonly number[];
+  readonly unhealthyCalmAtMs: readonly number[];
   /** Whether any allocation completed, in a job that can end by itself. */
   readonly completed: boolean;
   readonly lastLaunchFailed: boolean;
@@ -78,8 +76,10 @@ export function jobHealth(state: StateReader, job: Job): JobHealth {
       Deployment: rollOut(state, job),
     }),
     stopped: job.Stop,
-    restartedMs: running.map(crashedMs).filter((ms) => ms > 0),
-    unhealthyRestartedMs: running.filter((alloc) => failingChecksOf(state, alloc).length > 0).map(crashedMs),
+    calmAtMs: running.map(crashingUntilMs).filter((ms) => ms > 0),
+    unhealthyCalmAtMs: running
+      .filter((alloc) => failingChecksOf(state, alloc).length > 0)
+      .map(crashingUntilMs),
     completed: completed > 0 && mayComplete,
     lastLaunchFailed: isPeriodic(job) && lastLaunchFailed(state, job),
   };
@@ -148,11 +148,17 @@ const awaitsRestart = ({ TaskStates }: Allocation): boolean =>
     (task) => task.State === 'pending' && crashRestarts(task) > 0 && rootCauseEvent(task) !== undefined,
   );
 
-const crashedMs = (alloc: Allocation): number =>
-  alloc.ClientStatus === 'pending' || awaitsRestart(alloc) ? Number.POSITIVE_INFINITY : lastRestartMs(alloc);
+/** Returns until when an allocation counts as crashing, or 0. A task that keeps exiting with 0 counts too. */
+function crashingUntilMs(alloc: Allocation): number {
+  if (alloc.ClientStatus === 'pending' || awaitsRestart(alloc)) return Number.POSITIVE_INFINITY;
+  if (lastFailure(alloc))
+    return Math.max(0, ...restartedCrashes(alloc).map(({ isLoop, goneMs }) => (isLoop ? goneMs : 0)));
+  const restartedMs = lastRestartMs(alloc);
+  return restartedMs && restartedMs + steadyRunMs;
+}
 
 function lastRestartMs({ TaskStates }: Allocation): number {
-  const often = Object.values(TaskStates ?? {}).filter((task) => crashRestarts(task) >= manyRestarts);
+  const often = Object.values(TaskStates ?? {}).filter((task) => crashRestarts(task) >= loopCrashes);
   return Math.max(0, ...often.map(({ LastRestart }) => Date.parse(LastRestart) || 0));
 }
 
@@ -195,8 +201,8 @@ function needsPromotion(state: StateReader, { Status, TaskGroups }: Deployment):
  * are crashing or unhealthy then, and its overall health state.
  */
 export function jobOverviewAt(facts: JobHealth, nowMs: number): JobOverview {
-  const crashing = facts.restartedMs.filter((ms) => ms + crashMs > nowMs).length;
-  const unhealthy = facts.unhealthyRestartedMs.filter((ms) => ms === 0 || ms + crashMs <= nowMs).length;
+  const crashing = facts.calmAtMs.filter((ms) => ms > nowMs).length;
+  const unhealthy = facts.unhealthyCalmAtMs.filter((ms) => ms <= nowMs).length;
   const counts = {
     Running: facts.overview.Running - crashing - unhealthy,
     Crashing: crashing,

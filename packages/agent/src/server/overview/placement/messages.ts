@@ -106,14 +106,14 @@ export function describePlacementFix(way: PlacementRemedy, named: boolean): stri
     default:
       if (isVaultConstraintText(text)) return vaultConstraintAdvice;
       if (text === missingVolumes || isVolumeText(text))
-        return `provide a compatible host volume: the group fits ${it}. A new volume is empty, so if a node with its data is down, bring that back instead`;
+        return `provide a compatible host volume: it fits ${it}. A new volume is empty, so if a node with its data is down, bring that back instead`;
       return `without \`${text}\` it fits ${it}`;
   }
 }
 
 function statusChange(status: string, nodes: string): string {
-  if (status === 'ineligible') return `mark ${nodes} eligible: the group fits there`;
-  if (status === 'draining') return `stop draining ${nodes}: the group fits there`;
-  if (status === 'unhealthy') return `fix what "serai attention" reports for ${nodes}: the group fits there`;
-  return `bring ${nodes} back online: the group fits there`;
+  if (status === 'ineligible') return `mark ${nodes} eligible: it fits there`;
+  if (status === 'draining') return `stop draining ${nodes}: it fits there`;
+  if (status === 'unhealthy') return `fix what "serai attention" reports for ${nodes}: it fits there`;
+  return `bring ${nodes} back online: it fits there`;
 }

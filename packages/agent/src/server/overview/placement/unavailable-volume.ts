@@ -76,7 +76,7 @@ function unusableNode(state: StateReader, { row, nodeId }: Source, showsNodes: b
   const command = `serai volume move -namespace=${row.Namespace} ${row.ID.slice(0, 8)}`;
   if (node?.SchedulingEligibility === 'eligible')
     return {
-      why: `${where} can't run the group`,
+      why: `${where} can't run it`,
       next: 'make room or fix that node, or move the volume',
       command,
     };

@@ -2,7 +2,7 @@
 // Finds the health checks that make an allocation, and so its job, unhealthy.
 
 import type { Allocation, ServiceCheckState } from '@serai/api';
-import { checkReadiness, readinessOf } from '#model';
+import { checkReadiness, isServing, readinessOf } from '#model';
 import { isTerminalDeployment, type StateReader } from '#state';
 
 /** A failing health check of an allocation, with the name of its service. */
@@ -27,8 +27,14 @@ export function currentlyFailingChecksOf(state: StateReader, alloc: Allocation):
   return state.checksOfAlloc(alloc.ID).filter(({ check }) => checkReadiness(check) === 'failing');
 }
 
+const readinessOfAlloc = (state: StateReader, { ID }: Allocation) =>
+  readinessOf({ Checks: state.checksOfAlloc(ID).map(({ check }) => check) });
+
+/** Whether an allocation's checks let it get traffic. */
+export const isReady = (state: StateReader, alloc: Allocation): boolean =>
+  isServing(readinessOfAlloc(state, alloc));
+
 /** Whether an allocation gets no traffic yet, because a health check has no verdict and none fails. */
 export function awaitsChecks(state: StateReader, alloc: Allocation): boolean {
-  const Checks = state.checksOfAlloc(alloc.ID).map(({ check }) => check);
-  return readinessOf({ Checks }) === 'starting';
+  return readinessOfAlloc(state, alloc) === 'starting';
 }

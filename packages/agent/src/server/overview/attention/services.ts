@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: MPL-2.0
+// The issues of one failing service or group. Its status decides whether and how long it fails; this file only says so.
+
+import type { Job } from '@serai/api';
+import { shellQuote } from '#base';
+import { isProjectJob } from '#model';
+import { shouldServe } from '../status/absence.ts';
+import { lastFailure, type TaskFailure } from '../status/failures.ts';
+import type { CrashProblem, InstanceProblem, Problem, Service } from '../status/service.ts';
+import { isOutage, type ServiceReport } from '../status/status.ts';
+import { compareIssues, type Issue, isIssueActive } from './issue.ts';
+import { composeCommand, instancesText, jobCommand, jobIssueSubject, statusCommand } from './job-words.ts';
+import { rollbackTarget } from './releases.ts';
+
+/** How long a check must fail before a notification is sent, in milliseconds. Restarts and reloads cause shorter gaps. */
+const checkAlertDelayMs = 30_000;
+/** Maximum number of failing services of one job that have their own issues. One more issue counts the rest. */
+const maxListedServices = 10;
+
+/** Whether an issue is a fault of its service itself, unlike the lack of a machine. */
+export const isOwnFault = ({ kind, service }: Issue): boolean =>
+  service !== undefined &&
+  ['task-crashing', 'job-incomplete', 'check-failing', 'check-flapping'].includes(kind);
+
+/** Returns the issues of a service that crashes, has failed for good, or fails its checks. */
+export function serviceIssues({
+  service,
+  crashing,
+  givenUp,
+  failingCheck,
+  flappingCheck,
+}: ServiceReport): Issue[] {
+  return [
+    ...crashing.map((problem) => crashIssue(service, problem)),
+    givenUp && givenUpIssue(service, givenUp),
+    failingCheck && failingCheckIssue(service, failingCheck),
+    flappingCheck && flappingCheckIssue(service, flappingCheck),
+  ].filter((issue) => issue !== undefined);
+}
+
+function issueOf(
+  { job, name }: Service,
+  { status, sinceMs, fromMs, goneMs }: Problem,
+): Omit<Issue, 'kind' | 'what' | 'why' | 'next'> {
+  return {
+    ...jobIssueSubject(job),
+    service: name,
+    severity: isOutage(status) ? 'high' : 'medium',
+    sinceMs,
+    ...(fromMs !== undefined && { fromMs }),
+    ...(goneMs !== undefined && { goneMs }),
+  };
+}
+
+/** Names a service within a sentence. A job's only group goes by the job's name. */
+function nameOf({ job, name }: Service): string {
+  if (isProjectJob(job)) return `service ${name} of ${job.ID}`;
+  return job.TaskGroups?.length === 1 ? job.ID : `group ${name} of ${job.ID}`;
+}
+
+const logsCommand = (job: Job, task: string): string =>
+  isProjectJob(job)
+    ? composeCommand(job, `logs -tail=100 ${shellQuote(task)}`)
+    : jobCommand(`alloc logs -stderr -task=${shellQuote(task)} -job`, job);
+
+/** Returns the first step after a failure. A task that was killed or never ran has logged nothing about that. */
+function adviceFor(
+  job: Job,
+  { task, isStartFailure, memoryLimitMb }: TaskFailure,
+): Pick<Issue, 'next' | 'command'> {
+  if (memoryLimitMb === undefined && !isStartFailure)
+    return { next: 'check its logs', command: logsCommand(job, task) };
+  const command = statusCommand(job);
+  if (memoryLimitMb === undefined) return { next: 'fix the error', command };
+
+  const [limit, reservation] = isProjectJob(job)
+    ? ['"mem_limit" in the Compose file', '"mem_reservation" in the Compose file']
+    : ['"memory" or "memory_max" in its resources', '"memory" in its resources'];
+  const next = memoryLimitMb > 0 ? `raise ${limit}` : `its node ran out of memory: raise ${reservation}`;
+  return { next: `${next}, or make it use less`, command };
+}
+
+function crashIssue(service: Service, problem: CrashProblem): Issue {
+  const { job, name } = service;
+  const { failure, isLoop, restarts, replaced, status } = problem;
+  const [once, often] = failure.isStartFailure
+    ? ['failed to start', 'fails to start']
+    : ['crashed', 'keeps crashing'];
+  const subject = isProjectJob(job)
+    ? `Service ${name} of ${job.ID}`
+    : `Task ${failure.task} of ${failure.task === name ? job.ID : nameOf(service)}`;
+  const history = [
+    isLoop && restarts > 0 ? `restarted ${restarts} ${restarts === 1 ? 'time' : 'times'}` : '',
+    replaced > 0 ? `${instancesText(job, replaced)} replaced` : '',
+  ].filter(Boolean);
+  const outcome =
+    history.join(', ') || (status === 'crashing' ? 'no other instance is running' : 'it was restarted');
+
+  // A deployment has its own outcome, and a version that has been healthy is not why a task can't be started.
+  const mayHelp = isLoop && !problem.isOnTrial && !(failure.isStartFailure && job.Stable);
+  const target = mayHelp ? rollbackTarget(service, service.group.Name) : undefined;
+  const advice = adviceFor(job, failure);
+  return {
+    ...issueOf(service, problem),
+    ...(problem.isRelapse && { severity: 'high' }),
+    kind: 'task-crashing',
+    what: `${subject} ${isLoop ? often : once}`,
+    why: `${failure.text}; ${outcome}`,
+    ...advice,
+    ...(target && { next: `${advice.next}; if the last change is the cause, roll back to ${target.name}` }),
+    count: problem.instances,
+  };
+}
+
+function givenUpIssue(service: Service, problem: InstanceProblem): Issue | undefined {
+  const { state, job } = service;
+  const { alloc, instances, reason, detail } = problem;
+  const deployment = state.latestDeployment(job.Namespace, job.ID);
+  // The issue of the deployment has the same cause, and offers the fix.
+  const isCovered =
+    deployment?.Status === 'failed' &&
+    deployment.JobVersion === job.Version &&
+    deployment.ID === alloc.DeploymentID;
+  if (!shouldServe(job) || isCovered) return undefined;
+
+  const issue = {
+    ...issueOf(service, problem),
+    kind: 'job-incomplete',
+    what: `${instancesText(job, instances)} of ${nameOf(service)} failed and won't be replaced`,
+    count: instances,
+  };
+  const failure = lastFailure(alloc);
+  const advice = failure ? adviceFor(job, failure) : { next: 'fix the error', command: statusCommand(job) };
+  if (isProjectJob(job))
+    return {
+      ...issue,
+      why: `${reason}; its restart policy allows no further attempt`,
+      ...advice,
+      next: `${advice.next}, then release it again`,
+    };
+  return {
+    ...issue,
+    why: `${detail}; no reschedule attempts are left`,
+    next: `${failure?.memoryLimitMb === undefined ? 'fix the error' : advice.next}, then reschedule`,
+    command: jobCommand('job eval -force-reschedule', job),
+  };
+}
+
+const checksCommand = ({ job, name }: Service, { alloc }: InstanceProblem): string =>
+  isProjectJob(job) ? logsCommand(job, name) : `serai alloc checks ${alloc.ID.slice(0, 8)}`;
+
+function failingCheckIssue(service: Service, problem: InstanceProblem): Issue {
+  const { instances, detail, sinceMs } = problem;
+  return {
+    ...issueOf(service, problem),
+    kind: 'check-failing',
+    what: `${instancesText(service.job, instances)} of ${nameOf(service)} ${instances === 1 ? 'fails' : 'fail'} a health check`,
+    why: detail,
+    next: "read the check's output and the logs",
+    command: checksCommand(service, problem),
+    notifyFromMs: sinceMs + checkAlertDelayMs,
+    count: instances,
+  };
+}
+
+function flappingCheckIssue(service: Service, problem: InstanceProblem): Issue {
+  return {
+    ...issueOf(service, problem),
+    kind: 'check-flapping',
+    what: `A health check of ${nameOf(service)} keeps failing and recovering`,
+    why: problem.detail,
+    next: "read the logs, and check whether the check's timeout is too short",
+    command: checksCommand(service, problem),
+  };
+}
+
+/** Replaces the current issues of a job's failing services beyond the limit with one that counts them. */
+export function withServiceLimit(issues: readonly Issue[], nowMs: number): readonly Issue[] {
+  if (issues.length <= maxListedServices) return issues;
+  const faults = issues.filter((issue) => isOwnFault(issue) && isIssueActive(issue, nowMs));
+  const names = [...new Set(faults.map(({ service }) => service))];
+  const unlisted = new Set(names.slice(maxListedServices));
+  const rest = new Set(faults.filter(({ service }) => unlisted.has(service)));
+  const [worst] = [...rest].sort(compareIssues);
+  if (!worst) return issues;
+
+  const what = `${unlisted.size} more ${unlisted.size === 1 ? 'service' : 'services'} of ${worst.id} ${unlisted.size === 1 ? 'is' : 'are'} failing`;
+  const summary = {
+    ...worst,
+    service: undefined,
+    what,
+    why: `${worst.what}: ${worst.why}`,
+    count: unlisted.size,
+  };
+  return [...issues.filter((issue) => !rest.has(issue)), summary];
+}

@@ -1,0 +1,230 @@
+// SPDX-License-Identifier: MPL-2.0
+// Attention, alerts and the project's API must give the same verdict.
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import {
+  type Allocation,
+  type Job,
+  make,
+  Node_UpdateAlloc,
+  Overview_Attention,
+  Project_Release,
+  Project_Scale,
+  ServiceCheckState,
+  TaskEvent,
+  TaskState,
+} from '@serai/api';
+import { must } from '#base';
+import { canonicalizeJob } from '#model';
+import { mockJob, mockProjectJob, TestCluster, TestProject } from '#testing';
+import { AlertSources } from '../../notify/alert-sources.ts';
+
+/** Returns the project `shop`. `codes` has the version of each service. */
+function shop(codes: Readonly<Record<string, string>>, Update: object = {}): Job {
+  const { Driver, Config } = must(mockJob().TaskGroups?.[0]?.Tasks?.[0], 'task');
+  const TaskGroups = Object.entries(codes).map(([Name, CODE]) => ({
+    Name,
+    Update: { AutoRevert: true, ProgressDeadline: 0, ...Update },
+    Tasks: [{ Name, Driver, Config, Env: { CODE }, Resources: { CPU: 20, MemoryMB: 32, MemoryMaxMB: 200 } }],
+  }));
+  return canonicalizeJob({ ID: 'shop', Name: 'shop', Meta: mockProjectJob('').Meta, TaskGroups });
+}
+
+const oom = { ExitCode: 137, Details: { oom_killed: 'true' } };
+
+async function start(t: TestContext, ...names: string[]) {
+  const cluster = await TestCluster.start(t);
+  const project = await new TestProject(cluster).addNode();
+  const submit = (Job: Job) => cluster.call(Project_Release, { Job });
+  const codes = Object.fromEntries(names.map((name) => [name, 'one']));
+  await project.ends(submit(shop(codes)));
+  await cluster.advance(5_000);
+
+  const newest = (name: string): Allocation =>
+    must(
+      cluster
+        .live('shop')
+        .filter(({ TaskGroup }) => TaskGroup === name)
+        .sort((a, b) => b.CreateIndex - a.CreateIndex)[0],
+      name,
+    );
+  /** Reports a change to a service's task, as its node does. */
+  const report = async (name: string, change: Partial<TaskState>, ...events: Partial<TaskEvent>[]) => {
+    const alloc = newest(name);
+    const before = alloc.TaskStates?.[name] ?? make(TaskState, { State: 'running' });
+    const added = events.map((event) => make(TaskEvent, { Time: cluster.clock.nowMs() * 1e6, ...event }));
+    const state = { ...before, ...change, Events: [...(before.Events ?? []), ...added].slice(-10) };
+    const update = { ...alloc, ClientStatus: state.State, TaskStates: { [name]: state } };
+    await cluster.call(Node_UpdateAlloc, { Alloc: [update] });
+  };
+  const crash = (name: string, exit: Partial<TaskEvent> = { ExitCode: 1 }) =>
+    report(
+      name,
+      { State: 'pending', Restarts: (newest(name).TaskStates?.[name]?.Restarts ?? 0) + 1 },
+      { Type: 'Terminated', ...exit },
+      { Type: 'Restarting', RestartReason: 'Restart within policy' },
+    );
+  const run = (name: string) => report(name, { State: 'running' }, { Type: 'Started' });
+  const loop = async (name: string, exit?: Partial<TaskEvent>) => {
+    for (const _ of [1, 2]) await crash(name, exit).then(() => run(name));
+  };
+
+  const { context } = cluster.server;
+  const issues = async () =>
+    ((await cluster.call(Overview_Attention, { Namespace: 'default' })).Attention?.Items ?? []).filter(
+      (item) => item.Object === 'job',
+    );
+  const alerts = () =>
+    [...new AlertSources(context).current(context.store.snapshot()).values()]
+      .filter(({ item, isHeld }) => item.Object === 'job' && !isHeld)
+      .map(({ item }) => item);
+  /** Returns the services with a problem as `name status severity`, after checking that all sources name the same. */
+  const verdicts = async (): Promise<string[]> => {
+    const { Status, Services } = await project.get();
+    const failing = (Services ?? []).filter(({ StatusReason }) => StatusReason);
+    const listed = (await issues()).map(({ Service, Severity }) => `${Service} ${Severity}`).sort();
+    assert.deepEqual(
+      alerts()
+        .map(({ Service, Severity }) => `${Service} ${Severity}`)
+        .sort(),
+      listed,
+    );
+    assert.deepEqual(
+      failing.map(({ Name }) => Name).sort(),
+      listed.map((each) => each.split(' ')[0]),
+    );
+    assert.equal(Status, failing.length > 0 ? 'unhealthy' : 'healthy');
+    return listed.map((each) =>
+      each.replace(' ', ` ${failing.find(({ Name }) => each.startsWith(Name))?.Status} `),
+    );
+  };
+  return { cluster, project, submit, codes, report, crash, run, loop, issues, alerts, verdicts };
+}
+
+test('a crash loop, an out-of-memory kill and a failing check at once have one verdict each', async (t) => {
+  const { cluster, report, loop, issues, verdicts } = await start(t, 'api', 'db', 'mailer', 'web');
+  assert.deepEqual(await verdicts(), []);
+  await loop('mailer');
+  await loop('api', oom);
+  const check = {
+    ID: 'db',
+    Name: 'alive',
+    Status: 'critical',
+    Output: 'refused',
+    Since: cluster.clock.nowIso(),
+  };
+  await report('db', { Healthcheck: make(ServiceCheckState, check) });
+  await cluster.advance(31_000);
+  assert.deepEqual(await verdicts(), ['api crashing high', 'db unhealthy high', 'mailer crashing high']);
+
+  const texts = (await issues())
+    .map(({ What, Why, Next, Command }) => [What, Why, Next, Command].join(' | '))
+    .sort();
+  assert.deepEqual(texts, [
+    `1 instance of service db of shop fails a health check | check alive of service db: refused | read the check's output and the logs | serai compose -namespace=default -p shop logs -tail=100 db`,
+    'Service api of shop keeps crashing | killed: out of memory at its limit of 200 MiB; restarted 2 times | raise "mem_limit" in the Compose file, or make it use less | serai compose -namespace=default -p shop ps',
+    'Service mailer of shop keeps crashing | exit code 1; restarted 2 times | check its logs | serai compose -namespace=default -p shop logs -tail=100 mailer',
+  ]);
+});
+
+test('a crash loop lasts through growing restart delays, and ends a minute after its repair', async (t) => {
+  const { cluster, project, report, crash, run, loop, verdicts } = await start(t, 'db');
+  const CrashingSince = cluster.clock.nowMs() * 1e6;
+  await report('db', { CrashingSince });
+  await loop('db');
+  for (const delayMs of [5_000, 40_000, 90_000, 300_000]) {
+    await crash('db');
+    await cluster.advance(delayMs);
+    assert.deepEqual(await verdicts(), ['db crashing high']);
+    await run('db');
+    await cluster.advance(20_000);
+    assert.deepEqual(await verdicts(), ['db crashing high']);
+  }
+  assert.partialDeepStrictEqual((await project.get()).Services, [
+    { Restarts: 6, StatusSince: CrashingSince },
+  ]);
+  await cluster.advance(41_000);
+  assert.deepEqual(await verdicts(), []);
+
+  await cluster.advance(900_000, 10_000);
+  await crash('db').then(() => run('db'));
+  assert.deepEqual(await verdicts(), ['db degraded medium'], 'a much later crash is no loop');
+});
+
+test('a rollback is advised only if the last release has changed the service', async (t) => {
+  const { cluster, project, submit, codes, loop, issues } = await start(t, 'db', 'web');
+  await project.ends(submit(shop({ ...codes, web: 'two' })));
+  await project.ends(cluster.call(Project_Scale, { JobID: 'shop', Counts: { web: 2 } }));
+  await cluster.advance(1_000);
+  await loop('db');
+  await loop('web');
+  assert.deepEqual((await issues()).map(({ Service, Next }) => `${Service}: ${Next}`).sort(), [
+    'db: check its logs',
+    'web: check its logs; if the last change is the cause, roll back to release 1',
+  ]);
+});
+
+test('a release that crashes beside the old one sends only its outcome, with release numbers', async (t) => {
+  const { cluster, project, submit, loop, crash, issues, alerts } = await start(t, 'web');
+  await project.ends(cluster.call(Project_Scale, { JobID: 'shop', Counts: { web: 2 } }));
+  const node = must(cluster.nodes[0], 'node');
+  const { outcome } = node;
+  const isBad = ({ Job }: Allocation): boolean => Job?.TaskGroups?.[0]?.Tasks?.[0]?.Env?.['CODE'] === 'bad';
+  node.outcome = (alloc) => (isBad(alloc) ? { status: 'running' } : outcome(alloc));
+  const started = submit(shop({ web: 'bad' }, { Canary: 1, AutoPromote: true }));
+  await cluster.until(() => cluster.live('shop').some(isBad), 30_000);
+  await loop('web');
+  await crash('web');
+  assert.deepEqual(
+    (await issues()).map(({ Severity, Next }) => [Severity, Next]),
+    [['medium', 'check its logs']],
+  );
+  assert.deepEqual(alerts(), []);
+
+  node.outcome = outcome;
+  await project.ends(started, 'failed');
+  await project.idle();
+  assert.deepEqual(
+    alerts().map(({ What, Command }) => [What, Command]),
+    [
+      [
+        'Release 2 of shop failed and was rolled back to release 1',
+        'serai compose -namespace=default -p shop rollback -list',
+      ],
+    ],
+  );
+  const { context } = cluster.server;
+  assert.ok(
+    [...new AlertSources(context).current(cluster.state).keys()].some((key) =>
+      /"Version \d of shop failed/.test(key),
+    ),
+    'the key is that of 0.5.0',
+  );
+  assert.equal((await project.get()).Status, 'healthy');
+});
+
+test('a lost machine is not announced for each service, and none of them counts as healthy', async (t) => {
+  const { cluster, project, alerts } = await start(t, 'api', 'db', 'web');
+  cluster.nodes[0]?.goSilent();
+  await cluster.advance(120_000);
+  assert.deepEqual(
+    alerts().map(({ Kind, Service }) => [Kind, Service]),
+    [['job-unplaced', '']],
+  );
+  assert.deepEqual(
+    (await project.get()).Services?.map(({ Status }) => Status),
+    ['down', 'down', 'down'],
+  );
+});
+
+// maxListedServices
+test('beyond ten failing services of a job, one issue and one alert count the rest', async (t) => {
+  const names = Array.from({ length: 14 }, (_, at) => `s${at}`);
+  const { loop, issues, alerts } = await start(t, ...names);
+  for (const name of names) await loop(name);
+  for (const found of [await issues(), alerts()]) {
+    assert.equal(found.length, 11);
+    assert.equal(found.find(({ Service }) => Service === '')?.What, '4 more services of shop are failing');
+  }
+});

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: MPL-2.0
+// The one definition of how a service is doing. Attention, alerts, `compose ps` and the web UI all read this. Pure.
+
+import type { Allocation } from '@serai/api';
+import { hasFinished, hasRunOnce, isScheduledGroup, isStoppedGroup, runsOnce } from '#model';
+import {
+  givenUpProblem,
+  outageProblem,
+  placementOf,
+  type UnplacedProblem,
+  unplacedProblem,
+} from './absence.ts';
+import { failingCheckProblem, flappingCheckProblem, ownFailingChecks } from './checks.ts';
+import { type Crash, crashesOf, crashProblems } from './crashes.ts';
+import { awaitsChecks } from './failing-checks.ts';
+import {
+  type CrashProblem,
+  type InstanceProblem,
+  type JobView,
+  type Problem,
+  type Service,
+  type Status,
+  servicesOf,
+} from './service.ts';
+
+/** All that is known about how a service is doing. It holds for any time until the job's rows change. */
+export interface ServiceReport {
+  readonly service: Service;
+  /** The instances that run and pass their checks. */
+  readonly working: readonly Allocation[];
+  readonly crashes: readonly Crash[];
+  readonly crashing: readonly CrashProblem[];
+  readonly givenUp: InstanceProblem | undefined;
+  readonly failingCheck: InstanceProblem | undefined;
+  readonly flappingCheck: InstanceProblem | undefined;
+  readonly unplaced: UnplacedProblem | undefined;
+  readonly outage: Problem | undefined;
+}
+
+/** Examines each service of a Compose project, or each group of another job. */
+export function serviceReports(view: JobView): ServiceReport[] {
+  const placement = placementOf(view);
+  return servicesOf(view).map((service) => {
+    const working = service.live.filter((alloc) => isWorking(service, alloc));
+    const crashes = crashesOf(service);
+    const unplaced = unplacedProblem(service, view, placement);
+    return {
+      service,
+      working,
+      crashes,
+      crashing: crashProblems(service, crashes, working),
+      givenUp: unplaced ? undefined : givenUpProblem(service, view),
+      failingCheck: failingCheckProblem(service),
+      flappingCheck: flappingCheckProblem(service),
+      unplaced,
+      outage: outageProblem(service, view, placement),
+    };
+  });
+}
+
+function isWorking(service: Service, alloc: Allocation): boolean {
+  if (alloc.ClientStatus !== 'running') return false;
+  const { task, group, state } = service;
+  const own = (group.Tasks ?? []).filter(({ Name, Lifecycle }) => (task ? Name === task : !Lifecycle));
+  if (own.some(({ Name }) => alloc.TaskStates?.[Name]?.State === 'pending')) return false;
+  return ownFailingChecks(service, alloc).length === 0 && !awaitsChecks(state, alloc);
+}
+
+/** A service's status at one time. Only a problem has a reason and a beginning. */
+export interface ServiceStatus {
+  readonly status: Status;
+  readonly reason?: string;
+  readonly sinceMs?: number;
+}
+
+/** Whether a status means that none of a service's instances can be relied on. */
+export const isOutage = (status: Status): boolean => ['crashing', 'unhealthy', 'down'].includes(status);
+
+/**
+ * Returns a service's status at a time. `unreachable` has the last sign of life of each node that is silent or down, by
+ * ID: its allocations count as running until they are replaced.
+ */
+export function statusAt(
+  report: ServiceReport,
+  nowMs: number,
+  unreachable: ReadonlyMap<string, number> = new Map(),
+): ServiceStatus {
+  const { service, working, givenUp, crashing, failingCheck, flappingCheck, unplaced, outage } = report;
+  if (service.job.Stop) return { status: 'stopped' };
+  if (working.length > 0 && working.every(({ NodeID }) => unreachable.has(NodeID))) {
+    const sinceMs = Math.max(...working.map(({ NodeID }) => unreachable.get(NodeID) ?? 0));
+    return { status: 'down', reason: 'its node sends no heartbeats', sinceMs };
+  }
+
+  // Causes come before their effects.
+  const problems = [givenUp, ...crashing, failingCheck, flappingCheck, unplaced, outage]
+    .filter((problem) => problem !== undefined)
+    .filter(
+      ({ status, fromMs = 0, goneMs = Infinity }) =>
+        status !== 'starting' && fromMs <= nowMs && nowMs < goneMs,
+    );
+  const worst = problems.find(({ status }) => isOutage(status)) ?? problems[0];
+  return worst
+    ? { status: worst.status, reason: worst.reason, sinceMs: worst.sinceMs }
+    : { status: statusWithoutProblem(report) };
+}
+
+function statusWithoutProblem({ service, working }: ServiceReport): Status {
+  const { job, group, allocs, live } = service;
+  if (isStoppedGroup(group)) return 'stopped';
+  if (isScheduledGroup(group)) return 'scheduled';
+  if (group.Count === 0) return 'stopped';
+  if (runsOnce(group))
+    return hasRunOnce(job, group, allocs) ? 'completed' : live.length > 0 ? 'starting' : 'stopped';
+  if (working.length + allocs.filter(hasFinished).length >= group.Count)
+    return working.length > 0 ? 'healthy' : 'completed';
+  return working.length > 0 && live.some(({ ClientStatus }) => ClientStatus === 'unknown')
+    ? 'degraded'
+    : 'starting';
+}

@@ -76,8 +76,8 @@ export const ProjectService = struct('ProjectService', {
   /** Its published ports, as `ip:port`. */
   Addresses: list(str),
   /**
-   * `healthy`, `starting`, `degraded` (some instances fail or are missing, others serve), `crashing`, `unhealthy` (a check
-   * fails, and none serves), `down` (unplaced or lost), `stopped`, `completed` or `scheduled`. Servers before 0.6.0 leave it out.
+   * `healthy`, `starting`, `degraded` (it serves, but an instance fails, has just crashed or is missing), `crashing`, `unhealthy` (a check
+   * fails, and none serves), `down` (unplaced, lost or given up), `stopped`, `completed` or `scheduled`. Servers before 0.6.0 leave it out.
    */
   Status: opt(str),
   /** The cause of its problem in one phrase, such as `exit code 1`. */
@@ -153,7 +153,7 @@ export interface ProjectPlace extends Static<typeof ProjectPlace> {}
 const summary = {
   Namespace: str,
   ID: str,
-  /** `stopped`, `releasing`, `healthy`, or `unhealthy` if a service has a problem. */
+  /** `stopped`, `releasing`, `healthy`, or else `unhealthy`: a service has a problem or is not ready. */
   Status: str,
   URLs: list(str),
   Services: list(ProjectService),

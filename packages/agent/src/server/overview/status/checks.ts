@@ -2,7 +2,7 @@
 // Decides when a service counts as failing its health checks. Pure.
 
 import type { Allocation } from '@serai/api';
-import { checkReadiness } from '#model';
+import { checkReadiness, isProjectJob } from '#model';
 import { rememberedFailures } from '#state';
 import { currentlyFailingChecksOf, type FailingCheck, failingChecksOf } from './failing-checks.ts';
 import { truncateMessage } from './failures.ts';
@@ -49,10 +49,13 @@ export function failingCheckProblem(service: Service): InstanceProblem | undefin
   if (!first) return undefined;
 
   const { alloc, check, sinceMs } = first;
+  const output = truncateMessage(check.Output.trim() || 'critical');
+  // A Compose service has one check, whose name is generated.
+  const isNamed = !isProjectJob(service.job);
   return {
     status: isDown ? 'unhealthy' : 'degraded',
-    reason: truncateMessage(`check "${check.Name}" fails`),
-    detail: `check ${check.Name} of service ${first.service}: ${truncateMessage(check.Output.trim() || 'critical')}`,
+    reason: isNamed ? truncateMessage(`check ${check.Name} fails`) : 'its health check fails',
+    detail: isNamed ? `check ${check.Name} of service ${first.service}: ${output}` : output,
     sinceMs,
     ...(counted.every(({ isAwaited }) => isAwaited) && { fromMs: sinceMs + startGraceMs }),
     alloc,

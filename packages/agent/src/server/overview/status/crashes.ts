@@ -172,7 +172,7 @@ function problemOf(
   return [
     {
       status,
-      reason: newest.failure.text,
+      reason: status === 'crashing' ? newest.failure.text : `an instance crashed: ${newest.failure.text}`,
       sinceMs: Math.min(...crashes.map(({ sinceMs }) => sinceMs)),
       ...(fromMs > 0 && { fromMs }),
       ...(goneMs < Infinity && { goneMs }),

@@ -108,6 +108,7 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'maxDownloadsPerNamespace',
     'maxDynamicKeys',
     'maxFinishedUsageHistories',
+    'maxTrafficHistories',
     'maxUsageRows',
     'maxPathBytes@bootstrap',
   ],

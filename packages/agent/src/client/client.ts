@@ -161,6 +161,8 @@ export class Client {
     await this.#lifecycle.start('node events', parts.events);
     await this.#lifecycle.start('registration', parts.registration);
     this.#lifecycle.onStop('conditions', async () => unsubscribe());
+    // Before the ingress, which adds to the saved history.
+    await this.#lifecycle.start('usage history', parts.usage);
     const ofIngress = { ...this.#deps, ...parts, node: () => this.node, isLeaving: () => this.#endsTasks };
     this.#ingress = new NodeIngress(this.#options, ofIngress);
     await this.#lifecycle.start('ingress', this.#ingress);
@@ -169,7 +171,6 @@ export class Client {
     const evictor = new Evictor(this.#options, { ...this.#deps, ...parts, host: this.#host });
     await this.#lifecycle.start('disk pressure', evictor);
     await this.#lifecycle.start('statistics', parts.publisher);
-    await this.#lifecycle.start('usage history', parts.usage);
     this.#lifecycle.onStop('client', () => this.#work.stop());
     const heardMs = (): number => parts.registration.status.lastHeartbeatMs ?? this.#startedMs;
     const heartbeat = (): void => parts.registration.announce();

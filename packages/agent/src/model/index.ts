@@ -78,6 +78,7 @@ export * from './job-size.ts';
 export * from './job-status.ts';
 export * from './json-keys.ts';
 export * from './log-search.ts';
+export * from './memory-limit.ts';
 export * from './meta.ts';
 export * from './node-class.ts';
 export * from './node-usage.ts';

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Compares the ingress with Caddy (on the PATH): CPU time per HTTPS request with a 1 KB response, under load from
-// h2load. Then measures how many cores it uses under lasting load, and the two parts of a route change with 1,000 hosts. Prints one JSON line per figure.
+// h2load, and the share of it that counting the request takes. Then measures how many cores it uses under lasting load, and the two parts of a route change with 1,000 hosts. Prints one JSON line per figure.
 
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -30,6 +30,8 @@ import {
   TestCluster,
   until,
 } from '#testing';
+import { Route } from '../../src/ingress/proxy/route-table.ts';
+import { TrafficCounter } from '../../src/ingress/proxy/traffic.ts';
 import {
   backendAt,
   httpsSetup,
@@ -81,6 +83,19 @@ function isListening(port: number): Promise<boolean> {
     .finally(() => socket.destroy());
 }
 
+/** Returns the CPU time in microseconds of counting one request: two readings of the clock, and its slowest bucket. */
+function countingUs(): number {
+  const route = new Route(must(routesOf('host=shop.test', [])[0], 'route'), systemClock);
+  const [counter, requests, before] = [new TrafficCounter(), 2_000_000, process.cpuUsage()];
+  for (let count = 0; count < requests; count++) {
+    const startMs = systemClock.monotonicMs();
+    counter.count(route, 500, systemClock.monotonicMs() - startMs + 20_000);
+    if (count % 1_000 === 0) counter.take();
+  }
+  const { user, system } = process.cpuUsage(before);
+  return (user + system) / requests;
+}
+
 interface Proxy {
   readonly port: number;
   readonly pid: number;
@@ -121,6 +136,8 @@ async function compare(proxies: readonly Proxy[]): Promise<void> {
       percentOfCaddy,
       target: 'at least 100',
     });
+    const us = countingUs();
+    print({ protocol, countingUs: us, percentOfRequest: (100 * us) / seraiUs, target: 'at most 3' });
   }
 }
 

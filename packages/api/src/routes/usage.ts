@@ -5,7 +5,7 @@ import { UsageHistory, UsageRanking } from '../objects/usage.ts';
 import { Usage_Allocation, Usage_Job, Usage_Node, Usage_TopNodes, Usage_TopWorkloads } from '../rpc/usage.ts';
 import { routeGroup } from './declare.ts';
 import { forward } from './forward.ts';
-import { textOr, wholeOr } from './query.ts';
+import { flag, textOr, wholeOr } from './query.ts';
 import { json } from './route.ts';
 
 /** For requests that reach many nodes. */
@@ -23,7 +23,7 @@ export const usageRoutes = routeGroup('usage', {
     ...history,
     by: Usage_Allocation,
     path: '/v1/usage/allocation/:id',
-    args: ({ params, query }) => ({ ID: params.id, Range: query.range, ViaNodeID: '' }),
+    args: ({ params, query }) => ({ ID: params.id, Range: query.range, Groups: false, ViaNodeID: '' }),
     result: (reply) => reply.History,
     meta: 'none',
   }),
@@ -31,8 +31,9 @@ export const usageRoutes = routeGroup('usage', {
     ...history,
     by: Usage_Job,
     path: '/v1/usage/job/:id',
+    query: { ...history.query, groups: flag },
     security,
-    args: ({ params, query }) => ({ ID: params.id, Range: query.range, ViaNodeID: '' }),
+    args: ({ params, query }) => ({ ID: params.id, Range: query.range, Groups: query.groups, ViaNodeID: '' }),
     result: (reply) => reply.History,
     meta: 'none',
   }),
@@ -40,7 +41,7 @@ export const usageRoutes = routeGroup('usage', {
     ...history,
     by: Usage_Node,
     path: '/v1/usage/node/:id',
-    args: ({ params, query }) => ({ ID: params.id, Range: query.range, ViaNodeID: '' }),
+    args: ({ params, query }) => ({ ID: params.id, Range: query.range, Groups: false, ViaNodeID: '' }),
     result: (reply) => reply.History,
     meta: 'none',
   }),

@@ -2,18 +2,33 @@
 // Usage.*: the usage history that clients record. A server authorizes the call, requests ClientUsage.Read from each node
 // concerned and merges the replies.
 
-import { TaskSizing, UsageHistory, UsagePoint, UsageRanking, UsageRow } from '../objects/usage.ts';
+import {
+  MemoryPoint,
+  TaskSizing,
+  TrafficPoint,
+  UsageHistory,
+  UsagePoint,
+  UsageRanking,
+  UsageRow,
+} from '../objects/usage.ts';
 import { lists, onNode, reads, readsObject, readsShared, toNode } from '../permissions/access.ts';
-import { int, list, str, struct } from '../schema.ts';
+import { bool, int, list, str, struct } from '../schema.ts';
 import { method, queryMeta, queryOptions } from './method.ts';
 
 /** The fields with which one server has another query a node that is connected to it. Both check the caller's token. */
 const viaServer = { ViaNodeID: str, ...queryOptions };
 /** The reply of one node. */
-const nodeReport = { Points: list(UsagePoint), Tasks: list(TaskSizing), Rows: list(UsageRow) };
+const nodeReport = {
+  Points: list(UsagePoint),
+  Tasks: list(TaskSizing),
+  Rows: list(UsageRow),
+  /** Null without `Groups`, and from nodes before 0.6.0. */
+  Memory: list(MemoryPoint),
+  Traffic: list(TrafficPoint),
+};
 
 const history = {
-  request: struct('UsageHistoryRequest', { ID: str, Range: str, ...viaServer }),
+  request: struct('UsageHistoryRequest', { ID: str, Range: str, Groups: bool, ...viaServer }),
   reply: struct('UsageHistoryResponse', { History: UsageHistory, ...nodeReport, ...queryMeta }),
 };
 const ranking = {
@@ -45,6 +60,8 @@ export const ClientUsage_Read = method('ClientUsage.Read', onNode, {
     /** With its creation index, which tells a job from a purged one of the same name. */
     JobID: str,
     JobCreateIndex: int,
+    /** Whether to report the memory and the requests of each of the job's groups too. */
+    Groups: bool,
     ...queryOptions,
   }),
   reply: struct('ClientUsageResponse', { ...nodeReport, ...queryMeta }),

@@ -27,7 +27,8 @@ export const command = defineCommand({
   usage: 'top [options] [<job>]',
   help: `
 Lists jobs, allocations or nodes by their memory and CPU usage, compared with what they reserve, and with their task
-restarts of the last day. Nodes take a sample every 20 seconds. Use -namespace='*' for all namespaces.
+restarts of the last day. A task is killed when it exceeds its memory limit, and "-" means that one has none.
+Nodes take a sample every 20 seconds. Use -namespace='*' for all namespaces.
 
 With a job ID, it charts the job's usage over time and suggests a size for each task.`,
   flags: {
@@ -106,6 +107,7 @@ const percent = (used: number, all: number): string => {
   return used > 0 && used < all / 100 ? '<1%' : `${Math.round((used / all) * 100)}%`;
 };
 const megahertz = (value: number): string => `${value} MHz`;
+const limit = (bytes: number): string => (bytes > 0 ? formatBytes(bytes) : '-');
 
 function formatRanking({ Rows, Total }: UsageRanking, by: string): string {
   const rows = Rows ?? [];
@@ -122,8 +124,10 @@ function formatRanking({ Rows, Total }: UsageRanking, by: string): string {
     `${row.CPU} / ${megahertz(row.ReservedCPU)}`,
     percent(row.CPU, row.ReservedCPU),
     String(row.Restarts),
+    ...(by === 'node' ? [] : [limit(row.MemoryLimitBytes)]),
   ];
   const head = [...names('ID', 'Name', 'Namespace'), 'Memory', 'Memory %', 'CPU', 'CPU %', 'Restarts'];
+  if (by !== 'node') head.push('Memory Limit');
   const more = Total > rows.length ? `\n${Total - rows.length} more: raise -limit to see them` : '';
   return formatList([head, ...rows.map(cells)]) + more;
 }
@@ -163,7 +167,8 @@ function formatHistory(history: UsageHistory, range: string): string {
     task.SuggestedMemoryMB === 0
       ? 'after 10 minutes of running'
       : `memory = ${task.SuggestedMemoryMB}${task.SuggestedCPU === 0 ? '' : `, cpu = ${task.SuggestedCPU}`}`,
+    limit(task.MemoryLimitMB * 2 ** 20),
   ]);
-  const head = ['Task', 'Peak Memory', 'Busiest Hour', 'Suggested Size'];
+  const head = ['Task', 'Peak Memory', 'Busiest Hour', 'Suggested Size', 'Memory Limit'];
   return `${formatList(charts)}\n\n${formatList([head, ...tasks])}`;
 }

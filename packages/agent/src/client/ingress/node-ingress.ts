@@ -38,6 +38,7 @@ import {
   type IngressProxyConfig,
   type IngressProxyReport,
   IngressScaler,
+  type IngressTraffic,
   ingressBackendKey,
   isWebUiRoute,
   maxIngressRouteAgeMs,
@@ -77,6 +78,7 @@ interface NodeIngressDependencies {
   readonly conditions: Conditions;
   readonly node: () => Node;
   readonly allocs: { isAlive(allocId: string): boolean };
+  readonly usage: { recordTraffic(traffic: readonly IngressTraffic[]): void };
   readonly webUi?: () => WebUiPort | undefined;
   readonly registration: { untilRegistered(signal: AbortSignal): Promise<void> };
   /** Whether the client is stopping together with its tasks. Then the ingress stops, too. */
@@ -415,6 +417,7 @@ export class NodeIngress {
         namespace: String(namespace),
         code: String(code),
       });
+    this.#deps.usage.recordTraffic(report.traffic ?? []);
     for (const entry of accessLog) log.info('request', entry);
     if (dropped > 0) log.warn('requests were left out of the access log', { count: dropped });
   }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Builds the components that measure a client's host and allocations.
 
-import { join } from 'node:path';
 import type { HostReader } from '../host/host-reader.ts';
 import type { ClientOptions } from '../options.ts';
 import { HostStatsCollector } from './host-stats.ts';
@@ -23,11 +22,10 @@ export function buildStats(
   // A separate collector, so that a sample's CPU usage covers the whole time since the previous sample.
   const forHistory = new HostStatsCollector(ofHost, deps);
   const publisher = new StatsPublisher(options, { ...deps, host: hostStats });
-  const path = options.devMode ? undefined : join(options.stateDir, 'usage-history.jsonl');
   return {
     hostStats,
     publisher,
-    usage: new UsageRecorder(path, {
+    usage: new UsageRecorder(options.devMode ? undefined : options.stateDir, {
       ...deps,
       totalMhz,
       runners: () => deps.allocs.runners(),

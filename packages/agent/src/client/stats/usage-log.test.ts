@@ -15,6 +15,7 @@ const alloc = (ID: string, more: Partial<UsageSubject> = {}): UsageSubject => ({
   TaskNames: ['t'],
   ReservedCPU: 100,
   ReservedMemoryBytes: 64 * mebibyte,
+  MemoryLimitBytes: 200 * mebibyte,
   ...more,
 });
 const used = (cpu: number, memoryMB: number, restarts = 0) => {
@@ -99,4 +100,52 @@ test("one namespace's finished allocations don't evict another's", () => {
   );
   log.prune(start + 90_000, new Set(['live']));
   assert.equal([...log.encode()].length, 1);
+});
+
+test("a group's memory is that of its largest instance, and a job has a limit only if all instances do", () => {
+  const log = new UsageLog();
+  log.add(alloc('a'), start, used(0, 150, 1));
+  log.add(alloc('b', { Name: 'web.g[1]' }), start, used(0, 20, 2));
+  log.add(alloc('b', { Name: 'web.g[1]' }), start + 20, used(0, 20, 2));
+  log.add(alloc('c', { Group: 'h', Name: 'web.h[0]', MemoryLimitBytes: 0 }), start + 20, used(0, 5));
+  assert.deepEqual(
+    log
+      .memoryOfGroups(job, 'hour', start + 20)
+      .map((point) => [
+        point.Group,
+        point.MemoryBytes / mebibyte,
+        point.MemoryLimitBytes / mebibyte,
+        point.Restarts,
+      ]),
+    [
+      ['g', 150, 200, 3],
+      ['g', 20, 200, 0],
+      ['h', 5, 0, 0],
+    ],
+  );
+  assert.deepEqual(
+    log.ofJob(job, 'hour', start + 20).Points.map(({ MemoryLimitBytes }) => MemoryLimitBytes / mebibyte),
+    [400, 0],
+  );
+});
+
+test('a history that 0.5.0 has saved is restored', () => {
+  const { MemoryLimitBytes: _, ...Subject } = alloc('a');
+  // Each interval has its start, samples, CPU sum, peak memory in KiB, and restarts.
+  const hour = new Uint32Array(180 * 5);
+  hour.set([start, 2, 30, 8_192, 1], ((start / 20) % 180) * 5);
+  const log = new UsageLog();
+  log.restore(
+    JSON.stringify({
+      Subject,
+      LastSeconds: start,
+      Restarts: 1,
+      Rings: [Buffer.from(hour.buffer).toString('base64')],
+    }),
+  );
+  const [point] = log.history('a', 'hour', start);
+  assert.deepEqual(
+    [point?.CPU, point?.MemoryBytes, point?.Restarts, point?.MemoryLimitBytes],
+    [15, 8 * mebibyte, 1, 0],
+  );
 });

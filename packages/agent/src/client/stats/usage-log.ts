@@ -5,7 +5,9 @@ import {
   decode,
   int,
   list,
+  type MemoryPoint,
   make,
+  mergeMemoryPoints,
   type Static,
   str,
   struct,
@@ -15,6 +17,7 @@ import {
   type UsageRow,
   usageRanges,
 } from '@serai/api';
+import { daySeconds, evictedHistories } from './eviction.ts';
 import { UsageRing, type UsageSample } from './usage-ring.ts';
 
 /**
@@ -24,7 +27,6 @@ import { UsageRing, type UsageSample } from './usage-ring.ts';
 export const maxFinishedUsageHistories = 500;
 /** Maximum number of intervals that the tasks of one allocation share in its usage history. Large groups get longer ones. */
 const maxTaskIntervals = 192;
-const daySeconds = 86_400;
 
 const subjectFields = {
   /** The allocation's ID, or '' for the host. */
@@ -38,6 +40,7 @@ const subjectFields = {
   TaskNames: list(str),
   ReservedCPU: int,
   ReservedMemoryBytes: int,
+  MemoryLimitBytes: int,
 };
 const Subject = struct('UsageSubject', subjectFields);
 /** The allocation or host that a usage history belongs to, and its reservation or capacity. */
@@ -98,18 +101,9 @@ export class UsageLog {
 
   /** Drops the histories of finished allocations that are a day old or exceed the limit. */
   prune(nowSeconds: number, live: ReadonlySet<string>): void {
-    const finished: Series[] = [];
-    for (const [id, series] of this.#series) {
-      if (id === '' || live.has(id)) continue;
-      if (nowSeconds - series.lastSeconds > daySeconds) this.#series.delete(id);
-      else finished.push(series);
-    }
-    finished.sort((a, b) => b.lastSeconds - a.lastSeconds);
-    const byNamespace = [...Map.groupBy(finished, ({ subject }) => subject.Namespace).values()];
-    for (let extra = finished.length - maxFinishedUsageHistories; extra > 0; extra--) {
-      const oldest = byNamespace.reduce((a, b) => (b.length > a.length ? b : a)).pop();
-      if (oldest) this.#series.delete(oldest.subject.ID);
-    }
+    const finished = [...this.#series.values()].filter(({ subject: { ID } }) => ID !== '' && !live.has(ID));
+    for (const { subject } of evictedHistories(finished, maxFinishedUsageHistories, nowSeconds))
+      this.#series.delete(subject.ID);
   }
 
   /** Returns the history of an allocation or, for the ID '', of the host. */
@@ -131,6 +125,20 @@ export class UsageLog {
     };
   }
 
+  /** Returns the memory of the largest instance of each of a job's groups, and the groups' restarts. */
+  memoryOfGroups(job: JobKey, range: UsageRange, nowSeconds: number): MemoryPoint[] {
+    const points = this.#seriesOf(job).flatMap(({ subject: { Group, MemoryLimitBytes }, rings }) =>
+      rings[range].buckets(nowSeconds).map(({ time: Time, memory: MemoryBytes, restarts: Restarts }) => ({
+        Group,
+        Time,
+        MemoryBytes,
+        MemoryLimitBytes,
+        Restarts,
+      })),
+    );
+    return mergeMemoryPoints(points);
+  }
+
   hasJob(job: JobKey): boolean {
     return this.#seriesOf(job).length > 0;
   }
@@ -150,10 +158,10 @@ export class UsageLog {
     const series = this.#series.get(id);
     const last = series?.rings.hour.buckets(nowSeconds).at(-1);
     if (!series || !last) return undefined;
-    const { Namespace, ReservedCPU, ReservedMemoryBytes } = series.subject;
+    const { Namespace, ReservedCPU, ReservedMemoryBytes, MemoryLimitBytes } = series.subject;
     const Restarts = series.rings.day.buckets(nowSeconds).reduce((sum, { restarts }) => sum + restarts, 0);
     const used = { CPU: Math.round(last.cpu), MemoryBytes: last.memory, Restarts };
-    return { ID: id, Name: '', Namespace, ReservedCPU, ReservedMemoryBytes, ...used };
+    return { ID: id, Name: '', Namespace, ReservedCPU, ReservedMemoryBytes, MemoryLimitBytes, ...used };
   }
 
   /** Returns one line of JSON per history. */
@@ -205,6 +213,9 @@ function sumSeries(
       ReservedCPU: peak(({ subject }) => subject.ReservedCPU),
       ReservedMemoryBytes: peak(({ subject }) => subject.ReservedMemoryBytes),
       Restarts: sum(some.map(({ restarts }) => restarts)),
+      MemoryLimitBytes: some.every(({ subject }) => subject.MemoryLimitBytes > 0)
+        ? peak(({ subject }) => subject.MemoryLimitBytes)
+        : 0,
     };
   });
   return points.sort((a, b) => a.Time - b.Time);

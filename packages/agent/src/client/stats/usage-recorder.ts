@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Samples the usage of the host and of every allocation, and keeps the history across restarts of the agent.
+// Samples the usage of the host and of every allocation, records the ingress's requests, and keeps both histories across
+// restarts of the agent.
 
 import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import {
   type Allocation,
   ClientUsage_Read,
@@ -13,8 +15,11 @@ import {
   usageRanges,
 } from '@serai/api';
 import { AppError, type Clock, type Logger, TaskSet, writeFileAtomic } from '#base';
+import type { IngressTraffic } from '#ingress';
+import { allocMemoryLimitMb } from '#model';
 import type { AllocRunner } from '../alloc-runner/alloc-runner.ts';
 import { allocUsage } from './alloc-stats.ts';
+import { TrafficLog } from './traffic-log.ts';
 import { UsageLog, type UsageSubject } from './usage-log.ts';
 
 const sampleIntervalMs = usageRanges.hour.stepSeconds * 1000;
@@ -22,6 +27,10 @@ const sampleIntervalMs = usageRanges.hour.stepSeconds * 1000;
 const saveIntervalMs = 900_000;
 /** Maximum number of allocations whose usage is sampled at the same time for the history. */
 const maxUsageSamplesAtOnce = 4;
+
+const usageFile = 'usage-history.jsonl';
+/** A file of its own, because an agent before 0.6.0 would read its lines as the host's usage. */
+const trafficFile = 'traffic-history.jsonl';
 
 /** The parts of a client from which its usage history is sampled. */
 export interface UsageRecorderDependencies {
@@ -39,24 +48,26 @@ export interface UsageRecorderDependencies {
 
 /** Records a client's usage history and serves it to the servers. */
 export class UsageRecorder {
-  readonly #path: string | undefined;
+  readonly #directory: string | undefined;
   readonly #deps: UsageRecorderDependencies;
   readonly #work: TaskSet;
   readonly #history = new UsageLog();
+  readonly #traffic = new TrafficLog();
   /** Allocations that are being sampled. */
   readonly #sampling = new Map<string, Promise<void>>();
   /** Task restarts that the host's next sample records. */
   #restarts = 0;
 
-  /** Without `path`, the history is kept in memory only. */
-  constructor(path: string | undefined, dependencies: UsageRecorderDependencies) {
-    this.#path = path;
+  /** Without `directory`, the history is kept in memory only. */
+  constructor(directory: string | undefined, dependencies: UsageRecorderDependencies) {
+    this.#directory = directory;
     this.#deps = dependencies;
     this.#work = new TaskSet(dependencies.log);
   }
 
   async start(): Promise<void> {
-    await this.#load();
+    await this.#load(usageFile, this.#history);
+    await this.#load(trafficFile, this.#traffic);
     const { clock } = this.#deps;
     this.#work.run('usage history', async (signal) => {
       let savedMs = clock.monotonicMs();
@@ -77,6 +88,11 @@ export class UsageRecorder {
     await this.#save();
   }
 
+  /** Records the requests that an ingress process has just reported. */
+  recordTraffic(traffic: readonly IngressTraffic[]): void {
+    this.#traffic.add(traffic, this.#nowSeconds);
+  }
+
   /** Serves `ClientUsage.Read`. Whatever has no sample yet is sampled first, so that a chart never opens empty. */
   async read(args: RequestOf<typeof ClientUsage_Read>): Promise<ReplyOf<typeof ClientUsage_Read>> {
     const { Subject: subject } = args;
@@ -91,7 +107,14 @@ export class UsageRecorder {
     const runners = this.#deps.runners().filter(({ id }) => unsampled.has(id));
     await this.#sampleAll(runners, this.#nowSeconds, this.#work.signal);
     const now = this.#nowSeconds;
-    if (subject === 'job') return make(ClientUsage_Read.reply, history.ofJob(args, range, now));
+    if (subject === 'job')
+      return make(ClientUsage_Read.reply, {
+        ...history.ofJob(args, range, now),
+        ...(args.Groups && {
+          Memory: history.memoryOfGroups(args, range, now),
+          Traffic: this.#traffic.ofJob(args, range, now),
+        }),
+      });
     if (subject === 'allocation' || subject === 'node')
       return make(ClientUsage_Read.reply, { Points: ids.flatMap((id) => history.history(id, range, now)) });
     return make(ClientUsage_Read.reply, { Rows: ids.flatMap((id) => history.latest(id, now) ?? []) });
@@ -107,6 +130,7 @@ export class UsageRecorder {
     await this.#sampleAll(runners, now, signal);
     await this.#sampleHost(now);
     this.#history.prune(now, new Set(runners.filter(({ isOver }) => !isOver).map(({ id }) => id)));
+    this.#traffic.prune(now);
   }
 
   async #sampleAll(runners: readonly AllocRunner[], now: number, signal: AbortSignal): Promise<void> {
@@ -165,6 +189,7 @@ export class UsageRecorder {
         Group: '',
         Name: '',
         TaskNames: [],
+        MemoryLimitBytes: 0,
         ...capacity,
       };
       const restarts = (this.#history.restartsOf('') ?? 0) + this.#restarts;
@@ -175,25 +200,29 @@ export class UsageRecorder {
     }
   }
 
-  async #load(): Promise<void> {
-    if (this.#path === undefined) return;
+  async #load(name: string, history: UsageLog | TrafficLog): Promise<void> {
+    if (this.#directory === undefined) return;
     try {
-      for (const line of (await readFile(this.#path, 'utf8')).split('\n'))
-        if (line !== '') this.#history.restore(line);
+      for (const line of (await readFile(join(this.#directory, name), 'utf8')).split('\n'))
+        if (line !== '') history.restore(line);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return;
       this.#deps.log.warn('part of the saved usage history is lost', { error: AppError.from(error).message });
     }
   }
 
+  /** A node that has recorded nothing needs no file. */
   async #save(): Promise<void> {
-    // A node that has recorded nothing needs no file.
-    if (this.#path === undefined || this.#history.restartsOf('') === undefined) return;
-    const lines = this.#history.encode();
+    if (this.#history.restartsOf('') !== undefined) await this.#write(usageFile, this.#history.encode());
+    if (!this.#traffic.isEmpty) await this.#write(trafficFile, this.#traffic.encode());
+  }
+
+  async #write(name: string, lines: Iterable<string>): Promise<void> {
+    if (this.#directory === undefined) return;
     async function* chunks(): AsyncGenerator<Uint8Array> {
       for (const line of lines) yield Buffer.from(line);
     }
-    await writeFileAtomic(this.#path, chunks()).catch((error: unknown) =>
+    await writeFileAtomic(join(this.#directory, name), chunks()).catch((error: unknown) =>
       this.#deps.log.warn('saving the usage history failed', { error }),
     );
   }
@@ -216,5 +245,6 @@ function subjectOf(alloc: Allocation, TaskNames: readonly string[]): UsageSubjec
     TaskNames,
     ReservedCPU: tasks.reduce((sum, { Cpu }) => sum + Cpu.CpuShares, 0),
     ReservedMemoryBytes: tasks.reduce((sum, { Memory }) => sum + Memory.MemoryMB, 0) * 2 ** 20,
+    MemoryLimitBytes: allocMemoryLimitMb(alloc) * 2 ** 20,
   };
 }

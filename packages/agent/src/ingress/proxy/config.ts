@@ -2,7 +2,7 @@
 // What an agent and its ingress process exchange. The process outlives upgrades of the agent, so these formats may only
 // gain optional fields.
 
-import type { IngressKeyPair, IngressView } from '@serai/api';
+import type { IngressKeyPair, IngressRoute, IngressView, TrafficPoint } from '@serai/api';
 
 /** A port on which the ingress process listens. */
 export interface IngressListener {
@@ -42,6 +42,10 @@ export interface IngressProxyConfig {
     | undefined;
 }
 
+/** The finished requests of one of a job's routes. */
+export type IngressTraffic = Pick<IngressRoute, 'Namespace' | 'JobID' | 'Service'> &
+  Pick<TrafficPoint, 'Requests' | 'Errors' | 'Latencies'>;
+
 /** What the ingress process reports about the time since its last report. */
 export interface IngressProxyReport {
   /** The keys of backends that were removed from the routes but still have requests in flight. */
@@ -57,6 +61,8 @@ export interface IngressProxyReport {
   readonly capacityProblem?: { readonly what: string; readonly fix: string } | undefined;
   /** Finished requests, by namespace and status class such as `2xx`. */
   readonly requests: readonly (readonly [namespace: string, code: string, count: number])[];
+  /** Absent up to release 0.5.0. What no agent receives is dropped, since it would count for a later time. */
+  readonly traffic?: readonly IngressTraffic[];
   readonly accessLog: readonly Readonly<Record<string, string | number>>[];
   /** The number of access log entries that were left out because there were too many. */
   readonly dropped: number;

@@ -4,7 +4,7 @@
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http';
 import { type ClientHttp2Session, type ClientHttp2Stream, constants } from 'node:http2';
 import type { Duplex, Readable, Writable } from 'node:stream';
-import { AppError } from '#base';
+import { AppError, type Clock } from '#base';
 import { isWebUiRoute } from '../routes/web-ui.ts';
 import { type Backend, ConnectFailure } from './backend.ts';
 import { type Exchange, type LocalResponse, respondLocally, switchedExchange } from './exchange.ts';
@@ -69,6 +69,7 @@ export function spliceConnections(a: Duplex, b: Duplex): void {
 export class Forwarding {
   #exchange: Exchange;
   readonly #route: Route;
+  readonly #clock: Clock | undefined;
   #routeHeaders: OutgoingHttpHeaders;
   #preferred: Backend | undefined;
   #maxBodyBytes: number;
@@ -93,9 +94,17 @@ export class Forwarding {
   failure = '';
   /** Whether the client got the head of an instance's response. */
   hasResponse = false;
+  /** The monotonic time at which it did, if there is a clock. A download or a WebSocket lasts much longer. */
+  respondedMs: number | undefined;
   backend: Backend | undefined;
 
-  constructor(exchange: Exchange, route: Route, sent: { readonly headers: OutgoingHttpHeaders }) {
+  constructor(
+    exchange: Exchange,
+    route: Route,
+    sent: { readonly headers: OutgoingHttpHeaders },
+    clock?: Clock,
+  ) {
+    this.#clock = clock;
     this.#exchange = exchange;
     this.#route = route;
     this.#routeHeaders = sent.headers;
@@ -370,11 +379,16 @@ export class Forwarding {
       this.#fail({ status: 502, text: 'the service sent an invalid response' });
       return false;
     }
-    this.status = status;
-    this.hasResponse = true;
+    this.#noteResponse(status);
     this.error = '';
     this.#idleMs = 0;
     return true;
+  }
+
+  #noteResponse(status: number): void {
+    this.status = status;
+    this.hasResponse = true;
+    this.respondedMs = this.#clock?.monotonicMs();
   }
 
   #finish(trailers: IncomingHttpHeaders | undefined, last?: Buffer): void {
@@ -419,8 +433,7 @@ export class Forwarding {
     }
     this.#cancel = undefined;
     this.#release();
-    this.status = 101;
-    this.hasResponse = true;
+    this.#noteResponse(101);
     this.#exchange.respond(
       101,
       { ...endToEndHeaders(headers), connection: 'upgrade', upgrade: headers.upgrade },

@@ -28,6 +28,7 @@ import { readyPath, readyResponse } from './ready.ts';
 import { decideRequest, type RequestRules } from './requests.ts';
 import { parseNetworks, type Route, RouteTable } from './route-table.ts';
 import { ingressSecureContext } from './tls-settings.ts';
+import { TrafficCounter } from './traffic.ts';
 
 /** Maximum number of open requests in an ingress process from one IPv4 address or IPv6 /64. Further ones get 429. */
 const maxRequestsPerAddress = 1_024;
@@ -62,7 +63,7 @@ const statusClasses = ['canceled', '1xx', '2xx', '3xx', '4xx', '5xx'];
 
 /** How a request ended. */
 type Outcome = Pick<Forwarding, 'status'> &
-  Partial<Pick<Forwarding, 'backend' | 'error' | 'failure' | 'hasResponse'>>;
+  Partial<Pick<Forwarding, 'backend' | 'error' | 'failure' | 'hasResponse' | 'respondedMs'>>;
 
 /** A request, as far as the metrics and the access log need it. */
 interface Recorded {
@@ -97,6 +98,7 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
   readonly #inFlight = new InFlight();
   readonly #occupancy: Occupancy;
   readonly #usage = new Map<string, Usage>();
+  readonly #traffic = new TrafficCounter();
   readonly #perAddress = new Map<string, number>();
   #ready: LocalResponse = { status: 503, text: 'this machine has no routes yet' };
   #readyAtMs: number | undefined;
@@ -377,7 +379,7 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
     const decision = decideRequest(exchange, origin, this.#rules);
     const { route } = decision;
     const usage = this.#usageOf(route);
-    const startMs = this.#accessLog ? this.#clock.monotonicMs() : 0;
+    const startMs = this.#clock.monotonicMs();
     const { method, authority, target } = exchange;
     const recorded = { method, authority, target, address: origin.address, route, usage, startMs };
     if (decision.response) return this.#respond(exchange, recorded, decision.response);
@@ -387,7 +389,7 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
     const release = this.#occupancy.admit(decision.route.spec, requestUnits(target, exchange.headers));
     if (!release) return this.#respond(exchange, recorded, siteIsFull);
     // No closure in this method may use the exchange or the decision, or a WebSocket would retain its request.
-    const forwarding = new Forwarding(exchange, decision.route, decision);
+    const forwarding = new Forwarding(exchange, decision.route, decision, this.#clock);
     this.#inFlight.add(forwarding);
     this.#countRequest(client, 1);
     const { guards, headers } = decision;
@@ -416,11 +418,13 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
 
   #record(
     { method, authority, target, address, route, usage, startMs }: Recorded,
-    { status, backend, error = '', failure, hasResponse }: Outcome,
+    { status, backend, error = '', failure, hasResponse, respondedMs }: Outcome,
   ): void {
     if (route && failure) this.#failing.failed(route, failure);
     else if (route && hasResponse && status >= 500) this.#failing.failed(route, serverErrorReason);
     else if (route && hasResponse) this.#failing.succeeded(route);
+    const latencyMs = backend && (respondedMs ?? this.#clock.monotonicMs()) - startMs;
+    if (route) this.#traffic.count(route, status, latencyMs);
     const code = statusClasses[Math.floor(status / 100)] ?? '5xx';
     usage.finished.set(code, (usage.finished.get(code) ?? 0) + 1);
     if (!this.#accessLog) return;
@@ -487,6 +491,7 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
       requests: [...this.#usage].flatMap(([namespace, { finished }]) =>
         [...finished].map(([code, count]) => [namespace, code, count] as const),
       ),
+      traffic: this.#traffic.take(),
       accessLog: this.#accessLog ?? [],
       dropped: this.#dropped,
       ...(!this.#onDrained && {

@@ -3,7 +3,6 @@
 
 import {
   ClientUsage_Read,
-  type Job,
   make,
   type ReplyOf,
   type RequestOf,
@@ -13,6 +12,7 @@ import {
   Usage_Node,
   Usage_TopNodes,
   Usage_TopWorkloads,
+  type UsageHistory,
   type UsageRow,
 } from '@serai/api';
 import { AppError } from '#base';
@@ -21,7 +21,15 @@ import type { AccessGuard } from '../authz/guard.ts';
 import { type AskNodesContext, askNodes } from '../cluster/ask-nodes.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { namespaceOf } from '../core/query.ts';
-import { addUsage, mergeUsagePoints, parseUsageRange, suggestTaskSizes, usageOrder } from './merge.ts';
+import { ingressNodeDenial } from '../ingress/nodes.ts';
+import {
+  addUsage,
+  mergeGroupPoints,
+  mergeUsagePoints,
+  parseUsageRange,
+  suggestTaskSizes,
+  usageOrder,
+} from './merge.ts';
 
 /** Maximum number of rows in a list that is sorted by usage. */
 const maxUsageRows = 1_000;
@@ -35,7 +43,11 @@ const maxFormerUsageNodes = 32;
 interface HistorySources {
   readonly queries: NodeUsageQueries;
   readonly expected: readonly string[];
-  readonly job?: Job;
+  /** Returns the fields that only a job's history has. */
+  readonly details?: (
+    reports: ReadonlyMap<string, NodeUsageReport>,
+    period: UsageHistory,
+  ) => Partial<UsageHistory>;
 }
 
 /** The nodes that a usage ranking comes from, and how their rows become the ranking's rows. */
@@ -83,16 +95,35 @@ const isRunning = ({ ClientStatus }: AllocOutline): boolean => ClientStatus === 
 function jobSources(state: StateReader, args: HistoryRequest): HistorySources {
   const job = state.job(namespaceOf(args), args.ID);
   if (!job) throw new AppError('not-found', 'job not found');
-  const byNode = Map.groupBy(state.allocsByJob(job.Namespace, job.ID), ({ NodeID }) => NodeID);
-  const expected = [...byNode.keys()].filter((id) => state.node(id));
+  const { Groups } = args;
+  const allocs = state.allocsByJob(job.Namespace, job.ID);
+  const byNode = Map.groupBy(allocs, ({ NodeID }) => NodeID);
+  const ingressNodes = (Groups ? state.byIndex('nodes', 'ingress', 'yes') : []).flatMap((node) =>
+    ingressNodeDenial(state, node) ? [] : node.ID,
+  );
+  const expected = new Set([...[...byNode.keys()].filter((id) => state.node(id)), ...ingressNodes]);
   const others = Iterator.from(state.nodes())
-    .filter(({ ID, Status }) => Status === 'ready' && !byNode.has(ID))
+    .filter(({ ID, Status }) => Status === 'ready' && !expected.has(ID))
     .take(maxFormerUsageNodes);
   const query = { Subject: 'job', Namespace: job.Namespace, JobID: job.ID, JobCreateIndex: job.CreateIndex };
   const queries = [...expected, ...others.map(({ ID }) => ID)].map(
-    (id) => [id, { ...query, AllocIDs: (byNode.get(id) ?? []).map(({ ID }) => ID) }] as const,
+    (id) => [id, { ...query, Groups, AllocIDs: (byNode.get(id) ?? []).map(({ ID }) => ID) }] as const,
   );
-  return { queries: new Map(queries), expected, job };
+  // The ingress knows a job only by name, so earlier requests were for a purged job.
+  const first = state.jobVersions(job.Namespace, job.ID).find(({ Version }) => Version === 0);
+  const details: HistorySources['details'] = (reports, period) => {
+    const all = [...reports.values()];
+    const instances = all.flatMap(({ Tasks }) => Tasks ?? []);
+    const memory = all.flatMap(({ Memory }) => Memory ?? []);
+    const traffic = ingressNodes
+      .flatMap((id) => reports.get(id)?.Traffic ?? [])
+      .filter(({ Time }) => Time + period.StepSeconds > (first?.SubmitTime ?? 0) / 1e9);
+    return {
+      Tasks: suggestTaskSizes(job, instances, allocs),
+      ...(Groups && mergeGroupPoints(job, period, { memory, traffic })),
+    };
+  };
+  return { queries: new Map(queries), expected: [...expected], details };
 }
 
 function workloadSources(
@@ -131,7 +162,8 @@ function workloadSources(
 function reportOf(reports: ReadonlyMap<string, NodeUsageReport>, nodeId: string): NodeUsageReport {
   const report = reports.get(nodeId);
   if (!report) throw new AppError('not-found', 'No path to node');
-  return { Points: report.Points, Tasks: report.Tasks, Rows: report.Rows };
+  const { Points, Tasks, Rows, Memory, Traffic } = report;
+  return { Points, Tasks, Rows, Memory, Traffic };
 }
 
 function historyEndpoint(
@@ -140,27 +172,17 @@ function historyEndpoint(
   sourcesOf: Sources<HistoryRequest, HistorySources>,
 ): Endpoint {
   return endpoint(method, async (args, { guard, signal }) => {
-    const { queries, expected, job } = sourcesOf(context.store.snapshot(), args, guard);
+    const { queries, expected, details } = sourcesOf(context.store.snapshot(), args, guard);
     const Range = parseUsageRange(args.Range);
     const ranged = new Map([...queries].map(([id, query]) => [id, { ...query, Range }]));
     const reports = await askNodesForUsage(context, ranged, { method, args, signal });
     if (args.ViaNodeID !== '') return make(method.reply, reportOf(reports, args.ViaNodeID));
-    const all = [...reports.values()];
-    const History = {
-      ...mergeUsagePoints(
-        all.flatMap(({ Points }) => Points ?? []),
-        Range,
-        context.clock.nowMs(),
-      ),
-      Tasks: job
-        ? suggestTaskSizes(
-            job,
-            all.flatMap(({ Tasks }) => Tasks ?? []),
-          )
-        : [],
-      MissingNodes: expected.filter((id) => !reports.has(id)).length,
-    };
-    return make(method.reply, { History });
+    const points = [...reports.values()].flatMap(({ Points }) => Points ?? []);
+    const merged = mergeUsagePoints(points, Range, context.clock.nowMs());
+    // A node before 0.6.0 responds, but without the groups.
+    const isMissing = (id: string): boolean => !(args.Groups ? reports.get(id)?.Memory : reports.has(id));
+    const History = { ...merged, Tasks: [], MissingNodes: expected.filter(isMissing).length };
+    return make(method.reply, { History: { ...History, ...details?.(reports, History) } });
   });
 }
 
@@ -192,7 +214,10 @@ function rankingEndpoint(
 }
 
 /** What one node reports about its recorded usage. */
-type NodeUsageReport = Pick<ReplyOf<typeof ClientUsage_Read>, 'Points' | 'Tasks' | 'Rows'>;
+type NodeUsageReport = Pick<
+  ReplyOf<typeof ClientUsage_Read>,
+  'Points' | 'Tasks' | 'Rows' | 'Memory' | 'Traffic'
+>;
 
 /** What to request from each node, by node ID. */
 type NodeUsageQueries = ReadonlyMap<string, Partial<RequestOf<typeof ClientUsage_Read>>>;

@@ -4,15 +4,19 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   ClientUsage_Read,
+  Job_Register,
+  MemoryPoint,
   make,
   Node_UpdateStatus,
   TaskSizing,
+  TrafficPoint,
   Usage_Job,
   Usage_TopWorkloads,
+  type UsageHistory,
   UsagePoint,
   UsageRow,
 } from '@serai/api';
-import { FakeRpc, mockJob, mockNode, mockTaskGroup, TestCluster } from '#testing';
+import { aclCluster, FakeRpc, mockJob, mockNode, mockService, mockTaskGroup, TestCluster } from '#testing';
 import { suggestTaskSizes } from './merge.ts';
 
 test('a size is suggested from the largest instance, once one has run for ten minutes', () => {
@@ -72,4 +76,65 @@ test('usage is summed over nodes, an unresponsive node is reported, and a node r
   assert.equal(forServer.Points?.length, 3);
   await assert.rejects(cluster.call(Usage_Job, { ID: 'web', Range: 'week' }), /use hour or day/);
   await assert.rejects(cluster.call(Usage_TopWorkloads, { Sort: 'cpu', Limit: 1001 }), /between 1 and 1000/);
+});
+
+test("requests are summed over the ingress nodes, and a token sees only its namespace's", async (t) => {
+  const { cluster, root, ask, value, token } = await aclCluster(t);
+  const Time = Math.floor(cluster.clock.nowMs() / 20_000) * 20;
+  const group = mockTaskGroup({
+    Name: 'web',
+    Count: 1,
+    Services: [mockService({ Name: 'shop-http', PortLabel: '' })],
+  });
+  // The third ingress node is of 0.5.0, and the last node has no ingress.
+  for (const kind of ['ingress', 'ingress', 'old', 'other']) {
+    const Attributes = {
+      ...mockNode().Attributes,
+      'serai.version': '0.6.0',
+      'serai.ingress': String(kind !== 'other'),
+    };
+    const { id: NodeID, node } = await cluster.addNode({ Attributes });
+    const client = new FakeRpc();
+    client.on(ClientUsage_Read, ({ Namespace, Groups }) => {
+      const Requests = Namespace === 'dev' ? 10 : 700;
+      const point = make(TrafficPoint, { Service: 'shop-http', Requests, Errors: 1, Latencies: [Requests] });
+      const groups = {
+        // The earlier requests were for a purged job.
+        Traffic: [Time - 60, Time].map((at) => ({ ...point, Time: at })),
+        Memory: [make(MemoryPoint, { Group: 'web', Time, MemoryBytes: kind.length, Restarts: 1 })],
+      };
+      return make(ClientUsage_Read.reply, Groups && kind !== 'old' ? groups : {});
+    });
+    const caller = cluster.server.localCaller({ reverse: client });
+    t.after(() => caller.stop());
+    const status = { Region: 'global', NodeID, Status: 'ready', AuthToken: node.SecretID };
+    await caller.call(Node_UpdateStatus, make(Node_UpdateStatus.request, status));
+  }
+  for (const Namespace of ['dev', 'prod']) {
+    await value(root, `PUT /v1/namespace/${Namespace}`, { Name: Namespace });
+    const Job = mockJob({ ID: 'shop', Namespace, TaskGroups: [group] });
+    await cluster.call(Job_Register, { Job, Namespace, AuthToken: root });
+  }
+  await cluster.settle();
+  await value(root, 'PUT /v1/acl/policy/dev', { Name: 'dev', Rules: 'namespace "dev" { policy = "read" }' });
+  const { SecretID: dev } = await token('dev');
+  const line = 'GET /v1/usage/job/shop?groups=true&namespace=';
+
+  const { Traffic, Memory, MissingNodes } = await value<UsageHistory>(dev, `${line}dev`);
+  assert.deepEqual(
+    Traffic?.map(({ Group, Requests, Errors, Latencies }) => [Group, Requests, Errors, Latencies?.[0]]),
+    [['web', 20, 2, 20]],
+  );
+  assert.deepEqual(
+    Memory?.map(({ MemoryBytes, Restarts }) => [MemoryBytes, Restarts]),
+    [['ingress'.length, 3]],
+  );
+  assert.equal(MissingNodes, 1);
+  assert.equal((await value<UsageHistory>(root, `${line}prod`)).Traffic?.[0]?.Requests, 1_400);
+  for (const [as, namespace] of [
+    [dev, 'prod'],
+    [dev, '*'],
+    ['', 'dev'],
+  ] as const)
+    assert.ok([403, 404].includes((await ask(as, line + namespace)).status), namespace);
 });

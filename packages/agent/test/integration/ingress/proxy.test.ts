@@ -446,3 +446,45 @@ test('limit: access log entries beyond a rate of 500 per second are only counted
     ],
   );
 });
+
+test("a job's requests are counted with their errors, and with the time until the response begins", async (t) => {
+  const held = Promise.withResolvers<ServerResponse>();
+  const web = await serve(t, ({ url }, response) => {
+    if (url === '/slow') held.resolve(response);
+    else response.writeHead(Number(url?.slice(1))).end();
+  });
+  const ingress = await TestIngress.start(t, [
+    ...routesOf('host=shop.test', [web]),
+    ...routesOf('host=down.test tls=off', [], 'blue'),
+    ...routesOf('host=own.test tls=off', []).map((route) => ({ ...route, Namespace: '', JobID: '' })),
+  ]);
+  for (const path of ['/200', '/404', '/500']) await ingress.raw('https', [`GET ${path} HTTP/1.1`, host]);
+  for (const name of ['shop', 'down', 'own', 'unknown'])
+    await ingress.raw('http', ['GET / HTTP/1.1', `Host: ${name}.test`]);
+  const client = ingress.open('https');
+  client.write(`GET /slow HTTP/1.1\r\n${host}\r\nConnection: close\r\n\r\n`);
+  const slow = await held.promise;
+  await ingress.clock.advance(200);
+  slow.write('first');
+  await until(() => client.text.includes('first'));
+  await ingress.clock.advance(700);
+  slow.end();
+  await client.gone;
+  // The redirect to HTTPS and the 503 have no latency, because no backend was tried.
+  await ingress.clock.advance(3_000);
+  assert.deepEqual(
+    ingress.reports
+      .flatMap(({ traffic = [] }) => traffic)
+      .map(({ Namespace, JobID, Requests, Errors, Latencies }) => [
+        Namespace,
+        JobID,
+        Requests,
+        Errors,
+        Latencies?.join(''),
+      ]),
+    [
+      ['red', 'app', 5, 1, '300001000000'],
+      ['blue', 'app', 1, 1, '000000000000'],
+    ],
+  );
+});

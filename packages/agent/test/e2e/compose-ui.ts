@@ -5,11 +5,12 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
+import { get } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Page } from 'playwright-core';
 import { ComposeMachine } from './stage/compose-machine.ts';
-import { waitTimeoutMs } from './stage/program.ts';
+import { eventually, waitTimeoutMs } from './stage/program.ts';
 import { desktop, hasBrowser, phone, TestBrowser } from './ui/browser.ts';
 import { assertAccessible, replaceText, signedInContext, visit } from './ui/fixture.ts';
 
@@ -21,7 +22,8 @@ services:
     image: serai/test:1
     init: true
     restart: always
-    command: busybox httpd -f
+    command: busybox httpd -f -h /tmp
+    mem_limit: 200m
     deploy: { update_config: { monitor: 1s, parallelism: 2 } }
     environment: { TOKEN: swordfish }
     depends_on: { migrate: { condition: service_completed_successfully } }
@@ -46,6 +48,12 @@ async function review(page: Page, name: string): Promise<void> {
   }
   await assertAccessible(page, name);
 }
+
+const statusOf = (host: string, path: string): Promise<number | undefined> =>
+  new Promise((resolve, reject) => {
+    const options = { host, path, headers: { host: 'shop.test' }, agent: false };
+    get(options, (response) => resolve(response.resume().statusCode)).on('error', reject);
+  });
 
 const tokenOf = (context: string): string => readFileSync(join(context, 'token'), 'utf8').trim();
 
@@ -170,7 +178,7 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
     await review(page, 'app');
     await failed.getByRole('link', { name: 'Logs' }).click();
     await sees(/no such column\s*$/);
-    assert.equal(await main.getByText('migrated').count(), 0);
+    assert.equal(await main.getByText(/migrated\b/).count(), 0);
     await review(page, 'logs');
   });
 
@@ -206,6 +214,43 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
     await sees('2 of 2 ready');
     assert.equal(await token(), 'rotated');
   });
+
+  await t.test(
+    'errors behind a passing check are shown, and a service has a shell and restarts',
+    async () => {
+      await visit(page, 'apps/shop@dev');
+      await main.getByRole('img', { name: /^Memory of web/ }).waitFor();
+      await sees('of 200 MiB limit');
+      assert.match(await machine.ok('top shop', tenant), /^web\/web .* 128 MiB .* 200 MiB$/m);
+      assert.match(await machine.ok('top -by=alloc', tenant), /shop\.web\[0\] .* 128 MiB .* 200 MiB$/m);
+      await press('Shell in web');
+      await page.locator('.xterm-rows').getByText(/[#$]/).first().waitFor();
+      const script = '#!/bin/sh\\necho Status: 500 No; echo\\n';
+      await page.keyboard.type(
+        `cd /tmp; busybox mkdir cgi-bin; printf '${script}' >cgi-bin/a; busybox chmod +x cgi-bin/a; exit\n`,
+      );
+      await main.getByRole('button', { name: 'Open a new terminal' }).waitFor();
+      // Only one of the two instances fails, so the servers have no issue.
+      const statuses = async () =>
+        [await statusOf(machine.address, '/cgi-bin/a'), await statusOf(machine.address, '/cgi-bin/a')]
+          .sort()
+          .join();
+      for (let count = 0; count < 5; count++) assert.equal(await statuses(), '404,500');
+      await visit(page, 'apps/shop@dev');
+      await sees(/5 of the last 10 requests got a 5xx status. The errors began after release 5/);
+      await main.getByRole('img', { name: /^Errors \(5xx\): 5,/ }).waitFor();
+      await main.locator('header').getByText('Returning errors').waitFor();
+      assert.equal(await main.getByRole('row', { name: /^web Healthy/ }).count(), 0);
+      await review(page, 'errors');
+      await press('Restart web');
+      await confirm('Restart');
+      await eventually(
+        'the restart',
+        waitTimeoutMs,
+        async () => (await statuses()) === '404,404' || undefined,
+      );
+    },
+  );
 
   await t.test('a migration outlasts a stop, and its operation is followed and canceled', async () => {
     machine.file('shop/compose.yaml', compose('sleep 999'));

@@ -5,7 +5,7 @@
 export { Badge, StatusIcon, type Tone } from './badge.tsx';
 export { Button, CopyButton, LinkButton } from './button.tsx';
 export { type BarSegment, Meter, StackedBar } from './chart.tsx';
-export type { Point } from './chart-scale.ts';
+export type { ChartPeriod, Point } from './chart-scale.ts';
 export { nowMs, updateServerTime, useNow } from './clock.ts';
 export { ConfirmDialog, Dialog } from './dialog.tsx';
 export { Checkbox, Field, SegmentedControl, Select } from './field.tsx';
@@ -25,4 +25,4 @@ export { EmptyState, Loading, Notice, showToast, Toasts } from './notice.tsx';
 export { applyTheme, getPreference, setPreference, usePreference } from './preferences.ts';
 export { type Column, Pager, type Sort, Table } from './table.tsx';
 export { Time } from './time.tsx';
-export { TimeChart } from './time-chart.tsx';
+export { type ChartMark, TimeChart } from './time-chart.tsx';

@@ -21,15 +21,27 @@ export const appStrings = {
   tabsLabel: 'Sections of the app',
   tabs: { overview: 'Overview', releases: 'Releases', environment: 'Environment', logs: 'Logs' },
   ofJob: 'This job runs a Compose project',
-  ofJobHint: 'Its app page has the releases, environment and volumes.',
+  ofJobHint: 'Its app page has the issues, traffic, releases and environment.',
   open: 'Open the app',
-  stopped: 'Stopped',
-  completed: 'Completed',
-  running: 'Running',
-  scheduled: 'On a schedule',
-  runsOnce: 'Once per release',
-  crashing: (count: number): string => `${count} crashing`,
+  needsAttention: 'Needs attention',
+  returnsErrors: 'Returning errors',
+  duration: 'for',
+  next: 'Next:',
+  copyCommand: 'Copy the command',
+  runsOnce: 'once per release',
+  restarts: (count: number): string => pluralize(count, 'recent restart'),
   ready: (ready: number, count: number): string => `${ready} of ${count} ready`,
+  allServices: 'All services',
+  logsOf: (service: string): string => `Logs of ${service}`,
+  shell: 'Shell',
+  shellIn: (service: string): string => `Shell in ${service}`,
+  notRunning: 'No instance is running.',
+  restart: 'Restart',
+  restartService: (service: string): string => `Restart ${service}`,
+  restartTitle: (service: string, app: string): string => `Restart ${service} of ${app}?`,
+  restartHint: (services: string): string =>
+    `This replaces the instances of ${services}, as a release does. Files outside volumes are lost.`,
+  restarting: (service: string): string => `Restarting ${service}`,
   scale: 'Scale',
   scaleService: (service: string): string => `Scale ${service}`,
   scaleTitle: (service: string, app: string): string => `Scale ${service} of ${app}`,
@@ -47,6 +59,27 @@ export const appStrings = {
   backupFailed: 'Failing',
   backupOverdue: 'Overdue',
   backupUnknown: 'Unknown',
+} as const;
+
+/** UI strings of an app's charts, and of its failing requests. */
+export const activityStrings = {
+  title: 'Traffic and memory',
+  requests: 'Requests',
+  errors: 'Errors (5xx)',
+  latency: 'Latency (p95)',
+  memoryOf: (service: string): string => `Memory of ${service}`,
+  restarts: (count: number): string => pluralize(count, 'restart'),
+  noRequests: 'The ingress has had no requests for this app in this period.',
+  notPublished: 'The app has no URL, so no requests are counted.',
+  milliseconds: (value: number): string => `${Math.round(value).toLocaleString('en')} ms`,
+  legend: (step: string): string =>
+    `Numbered lines are releases, and red triangles are restarts. Each step is ${step}. Memory is that of a service’s largest instance.`,
+  missing: (count: number): string =>
+    `Figures from ${pluralize(count, 'node')} are missing. A node reports them only while it is reachable and runs Serai 0.6 or later.`,
+  failing: (service: string): string => `Requests to ${service} are failing`,
+  failed: (errors: number, requests: number): string =>
+    `${errors.toLocaleString('en')} of the last ${pluralize(requests, 'request')} got a 5xx status.`,
+  afterRelease: (number: number): string => `The errors began after release ${number}.`,
 } as const;
 
 /** UI strings of an app's releases. */

@@ -16,7 +16,7 @@ export const designStrings = {
   namespace: 'Namespace',
   none: 'none',
   never: 'never',
-  outOf: (limit: string, kind: string): string => `of ${limit} ${kind}`,
+  outOf: (limits: readonly string[]): string => `of ${limits.join(', ')}`,
   chartSummary: (label: string, value: string, peak: string): string => `${label}: ${value}, peak ${peak}`,
   justNow: 'now',
   moments: 'a few seconds',

@@ -16,6 +16,7 @@ export const usageStrings = {
   cpu: 'CPU',
   restarts: 'Task restarts',
   reserved: 'reserved',
+  limit: 'limit',
   capacity: 'total',
   megahertz: (value: number): string => `${Math.round(value).toLocaleString('en')} MHz`,
   none: 'No usage was recorded in this period.',

@@ -2,18 +2,22 @@
 // Takes screenshots of the web UI with the tests' sample jobs. Requires a build (`node scripts/bundle.mjs`).
 // `npm run scenario pictures` updates the guide's screenshots. `npm run scenario pictures -- DIRECTORY [path…]` captures the given pages in light and
 // dark, on desktop and phone. In a path, `@web` stands for an allocation of the job web, and `@` for the node. LOOKS=two captures
-// only two of the four variants, and CLUSTER=own uses a cluster created by `serai up`.
+// only two of the four variants, and CLUSTER=own uses a cluster created by `serai up`. CLUSTER=app, as root with Docker, runs the
+// Compose project `apps/shop@dev` with visitors, and updates the README's screenshot.
 
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BrowserContext } from 'playwright-core';
+import { isInDockerBox } from '../../integration/docker/docker-box.ts';
+import { ComposeMachine } from '../stage/compose-machine.ts';
 import { root } from '../stage/program.ts';
 import { Stage } from '../stage/stage.ts';
 import { startAclAgent } from './access.ts';
 import { desktop, phone, TestBrowser, type Viewport } from './browser.ts';
 import { startBuiltInCaCluster } from './built-in-ca-cluster.ts';
 import { signedInContext } from './fixture.ts';
+import { runSampleApp } from './sample-app.ts';
 import { submitSampleJobs } from './sample-jobs.ts';
 
 interface Look {
@@ -30,13 +34,16 @@ const looks: readonly Look[] = [
   { name: 'phone-light', view: phone, dark: false },
 ];
 
-const guideView: Viewport = { width: 1080, height: 620 };
-const guide: readonly (readonly [name: string, path: string, dark: boolean])[] = [
-  ['ui-overview', '', false],
-  ['ui-jobs', 'jobs', true],
-  ['ui-waiting', 'jobs/search@default', false],
-  ['ui-edit', 'jobs/web@default/edit', false],
-];
+const isApp = process.env['CLUSTER'] === 'app';
+const guideView: Viewport = isApp ? { width: 1280, height: 860 } : { width: 1080, height: 620 };
+const guide: readonly (readonly [name: string, path: string, dark: boolean])[] = isApp
+  ? [['ui-app', 'apps/shop@dev', false]]
+  : [
+      ['ui-overview', '', false],
+      ['ui-jobs', 'jobs', true],
+      ['ui-waiting', 'jobs/search@default', false],
+      ['ui-edit', 'jobs/web@default/edit', false],
+    ];
 
 /** Time for the sample jobs to start or fail, in milliseconds. */
 const sceneMs = 6000;
@@ -72,6 +79,17 @@ interface Entrance {
 }
 
 async function entrance(stage: Stage): Promise<Entrance> {
+  if (isApp) {
+    const machine = await ComposeMachine.start({ isDefault: true });
+    closers.unshift(() => machine.stop());
+    const env = await machine.deployer('dev');
+    await runSampleApp(machine, env);
+    return {
+      link: 'https://127.0.0.1:4649/ui/',
+      secret: env['NOMAD_TOKEN'] ?? '',
+      named: (path) => Promise.resolve(path),
+    };
+  }
   if (process.env['CLUSTER'] === 'own') {
     const own = await startBuiltInCaCluster(stage);
     closers.unshift(() => own[Symbol.asyncDispose]());
@@ -93,7 +111,10 @@ async function entrance(stage: Stage): Promise<Entrance> {
   return { link: `${origin}/ui/`, secret: admin, named };
 }
 
-const [directory, ...paths] = process.argv.slice(2);
+// The sandbox runs this file again, without its arguments.
+process.env['PICTURE_ARGS'] ??= JSON.stringify(process.argv.slice(2));
+if (isApp && !isInDockerBox(import.meta.filename)) process.exit();
+const [directory, ...paths] = JSON.parse(process.env['PICTURE_ARGS']) as string[];
 const closers: (() => unknown)[] = [];
 const stage = new Stage({ after: (close) => void closers.push(close as () => unknown) });
 try {

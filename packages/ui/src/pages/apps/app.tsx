@@ -1,21 +1,36 @@
 // SPDX-License-Identifier: MPL-2.0
 // The app page.
 
-import { ApiError, isOperationOpen, type Operation, routes } from '@serai/api';
+import { ApiError, isOperationOpen, type Operation, type Project, routes } from '@serai/api';
 import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
 import { linkTo, type PageProps, ProblemNotice, to, useTitle, useUsableTabs } from '../../app/index.ts';
-import { Badge, LinkButton, Notice, PageHeader, Section, Tabs } from '../../design/index.ts';
+import {
+  Badge,
+  LinkButton,
+  Notice,
+  nowMs,
+  PageHeader,
+  parseTimestamp,
+  Section,
+  Tabs,
+} from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { CancelOperation, Loaded, operationActivity, statusBadge } from '../../objects/index.ts';
 import { releaseStrings, appStrings as strings } from '../../strings/apps.ts';
 import { operationStrings } from '../../strings/operations.ts';
 import { pageTitles } from '../../strings/pages.ts';
+import { AppCharts } from './charts.tsx';
 import { Environment } from './environment.tsx';
 import { ReleaseLogs } from './logs.tsx';
+import { badgeWithProblems, ProblemList, type Problems, useProblems } from './problems.tsx';
 import { Releases } from './releases.tsx';
 import { Services } from './services.tsx';
 import { appRouteInput } from './view.ts';
 import { Volumes } from './volumes.tsx';
+
+/** How long before the page was opened an operation may have failed to be shown on it, in milliseconds. */
+const justFailedMs = 10_000;
 
 /** The page of a Compose project. */
 export function Page({ params, query }: PageProps): JSX.Element {
@@ -29,12 +44,13 @@ export function Page({ params, query }: PageProps): JSX.Element {
     { everyMs: 2_000 },
   );
   const operations = work.value ?? [];
-  const shown = operations.filter(
-    (each, at) => isOperationOpen(each) || (at === 0 && (each.Status === 'failed' || each.UndoError !== '')),
-  );
+  const problems = useProblems(result.value);
   // An app exists only once its first release has stored the job.
-  const isAwaited =
-    result.error instanceof ApiError && result.error.status === 404 && (work.first || shown.length > 0);
+  const isMissing = result.error instanceof ApiError && result.error.status === 404;
+  const shown = useShownOperations(operations, isMissing);
+  const isAwaited = isMissing && (work.first || shown.length > 0);
+  // "Healthy" waits for the problems, which may contradict it.
+  const status = result.value?.Status === 'healthy' && problems.first ? undefined : result.value?.Status;
   const tabs = useUsableTabs(strings.tabs, Namespace).map(([key, text]) => ({
     key,
     text,
@@ -48,7 +64,7 @@ export function Page({ params, query }: PageProps): JSX.Element {
         crumbs={[{ text: pageTitles.apps, href: to('apps') }]}
         marks={
           <>
-            {result.value && <Badge {...statusBadge(result.value.Status)} />}
+            {status && <Badge {...badgeWithProblems(status, problems)} />}
             <span class="tag">{Namespace}</span>
           </>
         }
@@ -79,20 +95,8 @@ export function Page({ params, query }: PageProps): JSX.Element {
           {(app) => (
             <>
               <Tabs label={strings.tabsLabel} current={view} tabs={tabs} />
-              {view === 'overview' && (
-                <>
-                  <Services app={app} />
-                  <Volumes app={app} />
-                  <Section title={releaseStrings.latest}>
-                    <Releases app={app} operations={operations} count={3} />
-                  </Section>
-                </>
-              )}
-              {view === 'releases' && <Releases app={app} operations={operations} />}
-              {view === 'environment' && <Environment app={app} />}
-              {view === 'logs' && (
-                <ReleaseLogs app={app} number={Number(query.get('release')) || app.Release} />
-              )}
+              {view === 'overview' && <ProblemList app={app} problems={problems} />}
+              <View app={app} view={view} query={query} operations={operations} problems={problems} />
             </>
           )}
         </Loaded>
@@ -101,11 +105,51 @@ export function Page({ params, query }: PageProps): JSX.Element {
   );
 }
 
+/** Returns the open operations, and the latest one if its failure is news, left something behind, or left no app. */
+function useShownOperations(operations: readonly Operation[], isMissing: boolean): Operation[] {
+  const [openedMs] = useState(nowMs);
+  const hasFailed = ({ Status, Ended, UndoError }: Operation): boolean =>
+    UndoError !== '' ||
+    (Status === 'failed' && (isMissing || (parseTimestamp(Ended) ?? 0) > openedMs - justFailedMs));
+  return operations.filter((each, at) => isOperationOpen(each) || (at === 0 && hasFailed(each)));
+}
+
+interface ViewProps extends Pick<PageProps, 'query'> {
+  readonly app: Project;
+  readonly view: string;
+  readonly operations: readonly Operation[];
+  readonly problems: Problems;
+}
+
+function View({ app, view, query, operations, problems }: ViewProps): JSX.Element {
+  const releases = { app, operations, hasErrors: problems.failing.length > 0 };
+  if (view === 'releases') return <Releases {...releases} />;
+  if (view === 'environment') return <Environment app={app} />;
+  if (view === 'logs')
+    return (
+      <ReleaseLogs
+        app={app}
+        number={Number(query.get('release')) || app.Release}
+        service={query.get('service') ?? ''}
+      />
+    );
+  return (
+    <>
+      <Services app={app} problems={problems} />
+      <AppCharts app={app} />
+      <Volumes app={app} />
+      <Section title={releaseStrings.latest}>
+        <Releases {...releases} count={3} />
+      </Section>
+    </>
+  );
+}
+
 function OperationNotice({ operation }: { readonly operation: Operation }): JSX.Element {
   const { tone, label } = statusBadge(operation.Status);
   return (
     <Notice
-      tone={operation.UndoError ? 'bad' : tone}
+      tone={operation.UndoError ? 'bad' : operation.Status === 'failed' ? 'warn' : tone}
       title={`${label}: ${operation.Description}${releaseStrings.by(operation.StartedBy || operationStrings.servers)}`}
       actions={
         <>

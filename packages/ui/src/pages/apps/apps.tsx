@@ -1,18 +1,25 @@
 // SPDX-License-Identifier: MPL-2.0
 // The app list.
 
-import { type ProjectStub, routes } from '@serai/api';
+import { type AttentionItem, type ProjectStub, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { IfPermitted, linkTo, type PageProps, to } from '../../app/index.ts';
 import { Badge, type Column, EmptyState, LinkButton, PageHeader, Table } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { Loaded, NamespaceFilter, statusBadge } from '../../objects/index.ts';
+import { Loaded, NamespaceFilter } from '../../objects/index.ts';
 import { appStrings as strings } from '../../strings/apps.ts';
 import { pageTitles } from '../../strings/pages.ts';
+import { badgeWithProblems, issuesOf } from './problems.tsx';
 
-const columns: readonly Column<ProjectStub>[] = [
+const columnsWith = (items: readonly AttentionItem[]): readonly Column<ProjectStub>[] => [
   { key: 'name', title: strings.name, cell: ({ ID }) => ID },
-  { key: 'status', title: strings.status, cell: ({ Status }) => <Badge plain {...statusBadge(Status)} /> },
+  {
+    key: 'status',
+    title: strings.status,
+    cell: (app) => (
+      <Badge plain {...badgeWithProblems(app.Status, { issues: issuesOf(app, items), failing: [] })} />
+    ),
+  },
   { key: 'url', title: strings.url, cell: ({ URLs }) => <span class="long">{URLs?.[0]}</span> },
   {
     key: 'services',
@@ -27,6 +34,7 @@ const columns: readonly Column<ProjectStub>[] = [
 export function Page({ query }: PageProps): JSX.Element {
   const namespace = query.get('namespace') ?? '';
   const result = useLive(routes.project.list, { options: { namespace: namespace || '*' } });
+  const attention = useLive(routes.overview.attention, {});
   return (
     <>
       <PageHeader
@@ -46,7 +54,7 @@ export function Page({ query }: PageProps): JSX.Element {
         {(apps) => (
           <Table
             label={pageTitles.apps}
-            columns={columns}
+            columns={columnsWith(attention.value?.Items ?? [])}
             rows={apps ?? []}
             list={namespace}
             keyOf={({ ID, Namespace }) => `${Namespace} ${ID}`}

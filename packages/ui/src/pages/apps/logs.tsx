@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The logs of one release.
+// The logs of one release, or of one service in it.
 
 import { type AllocListStub, type Project, routes } from '@serai/api';
 import type { JSX } from 'preact';
@@ -22,14 +22,20 @@ const releaseOfVersion = ({ Releases, Release }: Project, version: number): numb
   )?.Number;
 
 /** Streams the logs of the instances that run a release, or that ended with it. */
-export function ReleaseLogs({ app, number }: AppProps & { readonly number: number }): JSX.Element {
+export function ReleaseLogs({
+  app,
+  number,
+  service,
+}: AppProps & { readonly number: number; readonly service: string }): JSX.Element {
+  const selected = app.Services?.find(({ Name }) => Name === service);
+  const task = selected?.Name ?? '';
   const result = useLive(routes.jobs.allocations, appRouteInput(app));
   // A service that the current release has not changed keeps its instances, with their job version.
   const isShown = ({ JobVersion, DesiredStatus, ClientStatus }: AllocListStub): boolean =>
     releaseOfVersion(app, JobVersion) === number ||
     (number === app.Release && DesiredStatus === 'run' && ClientStatus !== 'complete');
   const allocations = (result.value ?? [])
-    .filter(isShown)
+    .filter((alloc) => isShown(alloc) && (!selected || alloc.TaskGroup === selected.Group))
     .sort((a, b) => b.CreateIndex - a.CreateIndex)
     .slice(0, shownInstances)
     .map(({ ID }) => ID);
@@ -47,6 +53,16 @@ export function ReleaseLogs({ app, number }: AppProps & { readonly number: numbe
           options={options}
           onChange={(release) => setQuery({ release })}
         />
+        <Select
+          bare
+          label={appStrings.service}
+          value={task}
+          options={[
+            { value: '', text: appStrings.allServices },
+            ...(app.Services ?? []).map(({ Name }) => ({ value: Name, text: Name })),
+          ]}
+          onChange={(name) => setQuery({ service: name, hide: '' })}
+        />
       </div>
       <Loaded result={result}>
         {() =>
@@ -54,7 +70,7 @@ export function ReleaseLogs({ app, number }: AppProps & { readonly number: numbe
             <EmptyState title={strings.noLogs}>{strings.noLogsHint}</EmptyState>
           ) : (
             <LogViewer
-              request={{ job: app.ID, namespace: app.Namespace, allocations, group: '', task: '' }}
+              request={{ job: app.ID, namespace: app.Namespace, allocations, group: '', task }}
               nameOf={(id) => id.slice(0, 4)}
             />
           )

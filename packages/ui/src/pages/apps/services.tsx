@@ -1,113 +1,91 @@
 // SPDX-License-Identifier: MPL-2.0
-// An app's services, with their health and scale.
+// An app's services, with their status.
 
-import { type ProjectService, routes } from '@serai/api';
+import type { ProjectService } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { client, GuardedButton, useClusterActions } from '../../app/index.ts';
-import { Badge, type Column, ConfirmDialog, Field, Section, Table, type Tone } from '../../design/index.ts';
+import { Badge, type Column, nanosecondsToMs, Section, Table, Time } from '../../design/index.ts';
 import { appStrings as strings } from '../../strings/apps.ts';
-import { inNamespace } from '../../strings/design.ts';
-import { type AppProps, appRouteInput } from './view.ts';
+import { badgeWithProblems, type Problems } from './problems.tsx';
+import { Restart, Scale, ServiceButtons, type ServiceDialog } from './service-actions.tsx';
+import type { AppProps } from './view.ts';
+
+/** Returns an image's name without the made-up registry of images that the servers store. */
+const imageName = (image: string): string => image.replace(/^serai\.invalid\//, '');
 
 /** Lists an app's services. */
-export function Services({ app }: AppProps): JSX.Element {
-  const [scaled, setScaled] = useState<ProjectService>();
+export function Services({ app, problems }: AppProps & { readonly problems: Problems }): JSX.Element {
+  const [dialog, setDialog] = useState<ServiceDialog>();
+  const close = (): void => setDialog(undefined);
+  const hasPorts = app.Services?.some(({ Addresses }) => Addresses?.length);
   const columns: readonly Column<ProjectService>[] = [
     { key: 'name', title: strings.service, cell: ({ Name }) => <strong>{Name}</strong> },
     {
       key: 'status',
       title: strings.status,
-      cell: (service) => <Badge plain {...healthOf(service, app.Status)} />,
+      cell: (service) => <Status service={service} problems={problems} />,
     },
     {
       key: 'image',
       title: strings.image,
       wide: true,
       cell: ({ Image }) => (
-        <code class="long" title={Image}>
-          {Image.split('@')[0]}
+        <code class="long" title={imageName(Image)}>
+          {imageName(Image).split('@')[0]}
         </code>
       ),
     },
     { key: 'ports', title: strings.ports, wide: true, cell: ({ Addresses }) => Addresses?.join(', ') },
     {
-      key: 'scale',
+      key: 'actions',
       title: '',
-      end: true,
-      cell: (service) =>
-        !service.RunsOnce &&
-        !service.Schedule && (
-          <GuardedButton
-            small
-            icon="scale"
-            permission={`project.scale on namespace ${app.Namespace}`}
-            label={strings.scaleService(service.Name)}
-            disabledReason={(service.Count > 0 && service.ScalingProblem) || undefined}
-            onClick={() => setScaled(service)}
-          >
-            {strings.scale}
-          </GuardedButton>
-        ),
+      cell: (service) => <ServiceButtons app={app} service={service} onOpen={setDialog} />,
     },
   ];
   return (
     <Section title={strings.services}>
       <Table
         label={strings.services}
-        columns={columns}
+        columns={columns.filter(({ key }) => key !== 'ports' || hasPorts)}
         rows={app.Services ?? []}
         keyOf={({ Name }) => Name}
       />
-      {scaled && <Scale app={app} service={scaled} onClose={() => setScaled(undefined)} />}
+      {dialog?.kind === 'restart' && <Restart app={app} service={dialog.service} onClose={close} />}
+      {dialog?.kind === 'scale' && <Scale app={app} service={dialog.service} onClose={close} />}
     </Section>
   );
 }
 
-function healthOf(
-  { Count, Running, Ready, Completed, Crashing, RunsOnce, Schedule }: ProjectService,
-  status: string,
-): { readonly tone: Tone; readonly label: string } {
-  if (Schedule?.NextRun) return { tone: 'off', label: strings.scheduled };
-  if (Running === 0 && (status === 'stopped' || Count === 0)) return { tone: 'off', label: strings.stopped };
-  if (RunsOnce && Running > 0) return { tone: 'busy', label: strings.running };
-  if (Running === 0 && Completed >= Count) return { tone: 'good', label: strings.completed };
-  if (RunsOnce) return { tone: 'off', label: strings.runsOnce };
-  if (Crashing > 0)
-    return { tone: 'warn', label: `${strings.ready(Ready, Count)}, ${strings.crashing(Crashing)}` };
-  const lacking = status === 'releasing' ? 'busy' : 'bad';
-  return { tone: Ready + Completed >= Count ? 'good' : lacking, label: strings.ready(Ready, Count) };
-}
-
-function Scale({
-  app,
-  service: { Name, Count },
-  onClose,
-}: AppProps & { readonly service: ProjectService; readonly onClose: () => void }): JSX.Element {
-  const [text, setText] = useState(String(Count));
-  const { change } = useClusterActions();
-  const run = async (): Promise<void> => {
-    if (!/^\d{1,6}$/.test(text)) throw new Error(strings.scaleInvalid);
-    const body = { Counts: { [Name]: Number(text) } };
-    await change(
-      () => client().value(routes.project.scale, { ...appRouteInput(app), body }),
-      strings.scaling(Name),
-    );
+/** Servers before 0.6.0 report only the counts. */
+function Status({
+  service,
+  problems,
+}: {
+  readonly service: ProjectService;
+  readonly problems: Problems;
+}): JSX.Element {
+  const { Name, Group, Status: status, StatusReason, Ready, Count, Restarts, RunsOnce, Schedule } = service;
+  const own = {
+    issues: problems.issues.filter(({ Service }) => Service === Name),
+    failing: problems.failing.filter(({ group }) => group === Group),
   };
+  const sinceMs = nanosecondsToMs(service.StatusSince);
+  const details = [
+    StatusReason,
+    !Schedule && (RunsOnce ? strings.runsOnce : Count > 0 && strings.ready(Ready, Count)),
+    Restarts && strings.restarts(Restarts),
+  ];
   return (
-    <ConfirmDialog
-      title={strings.scaleTitle(Name, inNamespace(app.ID, app.Namespace))}
-      action={strings.scale}
-      run={run}
-      onClose={onClose}
-    >
-      <Field
-        type="number"
-        label={strings.replicas}
-        hint={strings.scaleHint(Count)}
-        value={text}
-        onChange={setText}
-      />
-    </ConfirmDialog>
+    <div class="service-status">
+      <span hidden={!status}>
+        {status && <Badge plain {...badgeWithProblems(status, own)} />}{' '}
+        {sinceMs !== undefined && (
+          <span class="age">
+            {strings.duration} <Time at={sinceMs} bare />
+          </span>
+        )}
+      </span>
+      <span class="muted long">{details.filter(Boolean).join(' · ')}</span>
+    </div>
   );
 }

@@ -8,11 +8,14 @@ export interface AppProps {
   readonly app: Project;
 }
 
+/** What identifies an app. */
+export type AppName = Pick<Project, 'ID' | 'Namespace'>;
+
 /** Builds the path parameter and namespace option for a route of an app or its job. */
 export const appRouteInput = ({
   ID,
   Namespace,
-}: Pick<Project, 'ID' | 'Namespace'>): {
+}: AppName): {
   readonly params: { readonly id: string };
   readonly options: { readonly namespace: string };
 } => ({ params: { id: ID }, options: { namespace: Namespace } });

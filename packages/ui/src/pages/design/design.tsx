@@ -203,6 +203,10 @@ function Pictures(): JSX.Element {
           label="CPU"
           period={{ from: 0, until: curve.length * 60_000, step: 60_000 }}
           points={curve}
+          marks={[
+            { at: 600_000, title: 'Release 2', label: '2' },
+            { at: 900_000, title: '1 restart' },
+          ]}
           text={(value) => `${Math.round(value)} %`}
         />
       </div>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The usage section of the allocation, job and node pages.
 
-import { routes, type TaskSizing, type UsageHistory, type UsagePoint } from '@serai/api';
+import { routes, type TaskSizing, type UsageHistory, type UsagePoint, type UsageRange } from '@serai/api';
 import type { JSX } from 'preact';
 import { ProblemNotice, setQuery, useLocation } from '../../app/index.ts';
 import {
@@ -23,6 +23,21 @@ import { usageStrings as strings } from '../../strings/usage.ts';
 /** Time between requests for recorded usage, in milliseconds. Nodes take a sample this often. */
 export const usagePollMs = 20_000;
 
+/** Returns the period of the usage charts, which is in the URL. */
+export const useUsageRange = (): UsageRange => (useLocation().query.get('range') === 'day' ? 'day' : 'hour');
+
+/** Selects the period of the usage charts. */
+export function RangeControl(): JSX.Element {
+  return (
+    <SegmentedControl
+      label={strings.period}
+      value={useUsageRange()}
+      options={strings.ranges}
+      onChange={(next) => setQuery({ range: next === 'day' ? next : '' })}
+    />
+  );
+}
+
 /** Charts the memory, CPU and restarts of an allocation, job or node. A job also gets a suggested size for each task. */
 export function UsageCharts(props: {
   readonly of: 'allocation' | 'job' | 'node';
@@ -30,22 +45,12 @@ export function UsageCharts(props: {
   readonly namespace?: string;
 }): JSX.Element {
   const { of, id, namespace = '' } = props;
-  const range = useLocation().query.get('range') === 'day' ? 'day' : 'hour';
+  const range = useUsageRange();
   const input = { params: { id }, query: { range }, options: { namespace } };
   const { value, error, retry } = useLive(routes.usage[of], input, { everyMs: usagePollMs });
   const hasPoints = (value?.Points ?? []).length > 0;
   return (
-    <Section
-      title={strings.title}
-      actions={
-        <SegmentedControl
-          label={strings.period}
-          value={range}
-          options={strings.ranges}
-          onChange={(next) => setQuery({ range: next === 'day' ? next : '' })}
-        />
-      }
-    >
+    <Section title={strings.title} actions={<RangeControl />}>
       {error !== undefined && <ProblemNotice error={error} retry={retry} />}
       {value === undefined && error === undefined && <Loading lines={4} />}
       {value && value.MissingNodes > 0 && <Notice tone="warn" title={strings.missing(value.MissingNodes)} />}
@@ -73,7 +78,10 @@ function Charts({ history, limit }: { readonly history: UsageHistory; readonly l
         label={strings.memory}
         period={period}
         points={series('MemoryBytes')}
-        limit={{ label: limit, points: series('ReservedMemoryBytes') }}
+        limits={[
+          { label: strings.limit, points: series('MemoryLimitBytes').filter(({ value }) => value > 0) },
+          { label: limit, points: series('ReservedMemoryBytes') },
+        ]}
         text={formatBytes}
         bytes
       />
@@ -81,7 +89,7 @@ function Charts({ history, limit }: { readonly history: UsageHistory; readonly l
         label={strings.cpu}
         period={period}
         points={series('CPU')}
-        limit={{ label: limit, points: series('ReservedCPU') }}
+        limits={[{ label: limit, points: series('ReservedCPU') }]}
         text={strings.megahertz}
       />
       <TimeChart

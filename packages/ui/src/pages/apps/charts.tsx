@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: MPL-2.0
+// An app's requests, errors, latency and memory over time, with its releases and restarts.
+
+import {
+  type MemoryPoint,
+  routes,
+  sumTrafficPoints,
+  type TrafficPoint,
+  type UsageHistory,
+  type UsageRange,
+} from '@serai/api';
+import type { JSX } from 'preact';
+import { ProblemNotice } from '../../app/index.ts';
+import {
+  type ChartMark,
+  type ChartPeriod,
+  formatBytes,
+  formatCount,
+  formatDuration,
+  Loading,
+  Notice,
+  type Point,
+  Section,
+  TimeChart,
+} from '../../design/index.ts';
+import { type LiveResult, useLive } from '../../live/index.ts';
+import { releaseStrings, activityStrings as strings } from '../../strings/apps.ts';
+import { usageStrings } from '../../strings/usage.ts';
+import { RangeControl, useUsageRange } from '../../widgets/usage/index.ts';
+import { latencyP95 } from './traffic.ts';
+import { type AppName, type AppProps, appRouteInput } from './view.ts';
+
+/** Time between requests for an app's history, in milliseconds. The ingress reports every second. */
+const pollMs = 10_000;
+/** The charts of a new app start with its first measurement, but span at least this many intervals. */
+const minIntervals = 15;
+
+/** Follows the history of an app's requests and memory. */
+export const useAppUsage = (app: AppName | undefined, range: UsageRange): LiveResult<UsageHistory> =>
+  useLive(routes.usage.job, app && { ...appRouteInput(app), query: { range, groups: true } }, {
+    everyMs: pollMs,
+  });
+
+/** The section with an app's charts. */
+export function AppCharts({ app }: AppProps): JSX.Element {
+  const { value, error, retry } = useAppUsage(app, useUsageRange());
+  return (
+    <Section title={strings.title} actions={<RangeControl />}>
+      {error !== undefined && <ProblemNotice error={error} retry={retry} />}
+      {value === undefined && error === undefined && <Loading lines={4} />}
+      {value && value.MissingNodes > 0 && <Notice tone="warn" title={strings.missing(value.MissingNodes)} />}
+      {value && <Charts app={app} history={value} />}
+    </Section>
+  );
+}
+
+const restartMarks = (points: readonly MemoryPoint[], { step }: ChartPeriod): ChartMark[] =>
+  points.flatMap(({ Group, Time, Restarts }) =>
+    Restarts > 0 ? { at: Time * 1000 + step / 2, title: `${Group}: ${strings.restarts(Restarts)}` } : [],
+  );
+
+function Charts({ app, history }: AppProps & { readonly history: UsageHistory }): JSX.Element {
+  const { Until, StepSeconds } = history;
+  const [memory, traffic] = [history.Memory ?? [], history.Traffic ?? []];
+  const first = Math.min(memory[0]?.Time ?? Until, traffic[0]?.Time ?? Until);
+  const from = Math.max(history.From, Math.min(first - StepSeconds, Until - minIntervals * StepSeconds));
+  const period = { from: from * 1000, until: Until * 1000, step: StepSeconds * 1000 };
+  const releases = (app.Releases ?? []).map(({ Number: number, Time }) => ({
+    at: Time / 1e6,
+    title: releaseStrings.name(number),
+    label: String(number),
+  }));
+  const lasting = (app.Services ?? []).filter(({ Name, Group, RunsOnce }) => Name === Group && !RunsOnce);
+  const measured = lasting
+    .map(({ Name }) => ({ Name, points: memory.filter(({ Group }) => Group === Name) }))
+    .filter(({ points }) => points.length > 0);
+  const restarts = restartMarks(memory, period);
+  return (
+    <>
+      {traffic.length === 0 && (
+        <p class="muted">{app.URLs?.length ? strings.noRequests : strings.notPublished}</p>
+      )}
+      <div class="columns charts">
+        {traffic.length > 0 && (
+          <TrafficCharts traffic={traffic} period={period} marks={[...releases, ...restarts]} />
+        )}
+        {measured.map(({ Name, points }) => (
+          <MemoryChart
+            key={Name}
+            service={Name}
+            points={points}
+            period={period}
+            marks={[...releases, ...restartMarks(points, period)]}
+          />
+        ))}
+      </div>
+      {traffic.length + measured.length > 0 && (
+        <p class="muted">{strings.legend(formatDuration(period.step))}</p>
+      )}
+    </>
+  );
+}
+
+interface Axis {
+  readonly period: ChartPeriod;
+  readonly marks: readonly ChartMark[];
+}
+
+function TrafficCharts({
+  traffic,
+  ...axis
+}: Axis & { readonly traffic: readonly TrafficPoint[] }): JSX.Element {
+  const { from, until, step } = axis.period;
+  const sums = new Map(sumTrafficPoints(traffic).map((point) => [point.Time * 1000, point]));
+  const counts = (field: 'Requests' | 'Errors'): Point[] =>
+    Array.from({ length: (until - from) / step }, (_, count) => from + count * step).map((at) => ({
+      at,
+      value: sums.get(at)?.[field] ?? 0,
+    }));
+  const latencies = [...sums].flatMap(([at, { Latencies }]) => {
+    const value = latencyP95(Latencies ?? []);
+    return value === undefined ? [] : { at, value };
+  });
+  const errors = counts('Errors');
+  return (
+    <>
+      <TimeChart {...axis} label={strings.requests} points={counts('Requests')} text={formatCount} total />
+      <TimeChart
+        {...axis}
+        label={strings.errors}
+        points={errors}
+        text={formatCount}
+        bad={errors.some(({ value }) => value > 0)}
+        total
+      />
+      <TimeChart {...axis} label={strings.latency} points={latencies} text={strings.milliseconds} />
+    </>
+  );
+}
+
+function MemoryChart({
+  service,
+  points,
+  ...axis
+}: Axis & { readonly service: string; readonly points: readonly MemoryPoint[] }): JSX.Element {
+  const series = (field: 'MemoryBytes' | 'MemoryLimitBytes'): Point[] =>
+    points.map((point) => ({ at: point.Time * 1000, value: point[field] }));
+  return (
+    <TimeChart
+      {...axis}
+      label={strings.memoryOf(service)}
+      points={series('MemoryBytes')}
+      limits={[
+        { label: usageStrings.limit, points: series('MemoryLimitBytes').filter(({ value }) => value > 0) },
+      ]}
+      text={formatBytes}
+      bytes
+    />
+  );
+}

@@ -72,6 +72,7 @@ export const activityStrings = {
   noRequests: 'The ingress has had no requests for this app in this period.',
   notPublished: 'The app has no URL, so no requests are counted.',
   milliseconds: (value: number): string => `${Math.round(value).toLocaleString('en')} ms`,
+  orMore: (text: string): string => `${text} or more`,
   legend: (step: string): string =>
     `Numbered lines are releases, and red triangles are restarts. Each step is ${step}. Memory is that of a service’s largest instance.`,
   missing: (count: number): string =>

@@ -27,8 +27,7 @@ export const command = defineCommand({
   usage: 'top [options] [<job>]',
   help: `
 Lists jobs, allocations or nodes by their memory and CPU usage, compared with what they reserve, and with their task
-restarts of the last day. A task is killed when it exceeds its memory limit, and "-" means that one has none.
-Nodes take a sample every 20 seconds. Use -namespace='*' for all namespaces.
+restarts of the last day. Nodes take a sample every 20 seconds. Use -namespace='*' for all namespaces.
 
 With a job ID, it charts the job's usage over time and suggests a size for each task.`,
   flags: {
@@ -42,6 +41,10 @@ With a job ID, it charts the job's usage over time and suggests a size for each 
     },
     limit: { kind: 'int', default: 50, help: 'Maximum number of rows.' },
     range: { kind: 'text', hint: 'period', default: 'hour', help: "Period of a job's charts: hour or day." },
+    wide: {
+      kind: 'bool',
+      help: 'Add the memory limit, at which a task is killed. "-" means that one has none.',
+    },
     watch: { kind: 'bool', help: 'Keep updating until interrupted.' },
   },
   usesApi: true,
@@ -90,14 +93,16 @@ async function report(
       options: namespace ? { namespace } : {},
     });
     const isData = await printData(context, flags, { value, schema: schemaOf(routes.usage.job) });
-    return isData ? undefined : formatHistory(value, range) + formatMissing(value);
+    return isData ? undefined : formatHistory(value, range, flags.bool('wide')) + formatMissing(value);
   }
   const by = flags.text('by');
   const route = rankings.get(by);
   if (!route) throw new UsageError(`unknown kind ${JSON.stringify(by)}: use job, alloc or node`);
   const value = await client.value(route, { query: { sort: flags.text('sort'), limit: flags.int('limit') } });
   const isData = await printData(context, flags, { value, schema: schemaOf(route) });
-  return isData ? undefined : formatRanking(value, by) + formatMissing(value);
+  return isData
+    ? undefined
+    : formatRanking(value, by, flags.bool('wide') && by !== 'node') + formatMissing(value);
 }
 
 const formatMissing = ({ MissingNodes: count }: { readonly MissingNodes: number }): string =>
@@ -109,7 +114,7 @@ const percent = (used: number, all: number): string => {
 const megahertz = (value: number): string => `${value} MHz`;
 const limit = (bytes: number): string => (bytes > 0 ? formatBytes(bytes) : '-');
 
-function formatRanking({ Rows, Total }: UsageRanking, by: string): string {
+function formatRanking({ Rows, Total }: UsageRanking, by: string, hasLimit: boolean): string {
   const rows = Rows ?? [];
   if (rows.length === 0) return by === 'node' ? 'No nodes report usage' : 'No running allocations';
   const names = (id: string, name: string, namespace: string): string[] => [
@@ -124,10 +129,10 @@ function formatRanking({ Rows, Total }: UsageRanking, by: string): string {
     `${row.CPU} / ${megahertz(row.ReservedCPU)}`,
     percent(row.CPU, row.ReservedCPU),
     String(row.Restarts),
-    ...(by === 'node' ? [] : [limit(row.MemoryLimitBytes)]),
+    ...(hasLimit ? [limit(row.MemoryLimitBytes)] : []),
   ];
   const head = [...names('ID', 'Name', 'Namespace'), 'Memory', 'Memory %', 'CPU', 'CPU %', 'Restarts'];
-  if (by !== 'node') head.push('Memory Limit');
+  if (hasLimit) head.push('Memory Limit');
   const more = Total > rows.length ? `\n${Total - rows.length} more: raise -limit to see them` : '';
   return formatList([head, ...rows.map(cells)]) + more;
 }
@@ -143,7 +148,7 @@ function sparkline({ From, Until, Points }: UsageHistory, field: keyof UsagePoin
   }).join('');
 }
 
-function formatHistory(history: UsageHistory, range: string): string {
+function formatHistory(history: UsageHistory, range: string, hasLimit: boolean): string {
   const points = history.Points ?? [];
   const last = points.at(-1);
   if (!last) return `No usage was recorded in the last ${range}`;
@@ -167,8 +172,14 @@ function formatHistory(history: UsageHistory, range: string): string {
     task.SuggestedMemoryMB === 0
       ? 'after 10 minutes of running'
       : `memory = ${task.SuggestedMemoryMB}${task.SuggestedCPU === 0 ? '' : `, cpu = ${task.SuggestedCPU}`}`,
-    limit(task.MemoryLimitMB * 2 ** 20),
+    ...(hasLimit ? [limit(task.MemoryLimitMB * 2 ** 20)] : []),
   ]);
-  const head = ['Task', 'Peak Memory', 'Busiest Hour', 'Suggested Size', 'Memory Limit'];
+  const head = [
+    'Task',
+    'Peak Memory',
+    'Busiest Hour',
+    'Suggested Size',
+    ...(hasLimit ? ['Memory Limit'] : []),
+  ];
   return `${formatList(charts)}\n\n${formatList([head, ...tasks])}`;
 }

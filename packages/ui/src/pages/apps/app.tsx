@@ -44,7 +44,8 @@ export function Page({ params, query }: PageProps): JSX.Element {
     { everyMs: 2_000 },
   );
   const operations = work.value ?? [];
-  const problems = useProblems(result.value);
+  const lastChange = operations.find(({ Status }) => Status === 'succeeded');
+  const problems = useProblems(result.value, parseTimestamp(lastChange?.Ended));
   // An app exists only once its first release has stored the job.
   const isMissing = result.error instanceof ApiError && result.error.status === 404;
   const shown = useShownOperations(operations, isMissing);

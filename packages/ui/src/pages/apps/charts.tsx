@@ -2,6 +2,7 @@
 // An app's requests, errors, latency and memory over time, with its releases and restarts.
 
 import {
+  latencyBoundsMs,
   type MemoryPoint,
   routes,
   sumTrafficPoints,
@@ -59,6 +60,10 @@ const restartMarks = (points: readonly MemoryPoint[], { step }: ChartPeriod): Ch
     Restarts > 0 ? { at: Time * 1000 + step / 2, title: `${Group}: ${strings.restarts(Restarts)}` } : [],
   );
 
+/** Services that share a network are measured together. */
+const namesInGroup = ({ Services }: AppProps['app'], group: string): string =>
+  (Services ?? []).flatMap(({ Name, Group }) => (Group === group ? Name : [])).join(', ');
+
 function Charts({ app, history }: AppProps & { readonly history: UsageHistory }): JSX.Element {
   const { Until, StepSeconds } = history;
   const [memory, traffic] = [history.Memory ?? [], history.Traffic ?? []];
@@ -87,7 +92,7 @@ function Charts({ app, history }: AppProps & { readonly history: UsageHistory })
         {measured.map(({ Name, points }) => (
           <MemoryChart
             key={Name}
-            service={Name}
+            service={namesInGroup(app, Name)}
             points={points}
             period={period}
             marks={[...releases, ...restartMarks(points, period)]}
@@ -100,6 +105,10 @@ function Charts({ app, history }: AppProps & { readonly history: UsageHistory })
     </>
   );
 }
+
+/** The histogram does not tell how far a latency is above its last bound. */
+const latencyText = (ms: number): string =>
+  ms === latencyBoundsMs.at(-1) ? strings.orMore(strings.milliseconds(ms)) : strings.milliseconds(ms);
 
 interface Axis {
   readonly period: ChartPeriod;
@@ -133,7 +142,7 @@ function TrafficCharts({
         bad={errors.some(({ value }) => value > 0)}
         total
       />
-      <TimeChart {...axis} label={strings.latency} points={latencies} text={strings.milliseconds} />
+      <TimeChart {...axis} label={strings.latency} points={latencies} text={latencyText} />
     </>
   );
 }

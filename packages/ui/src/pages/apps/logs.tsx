@@ -29,13 +29,18 @@ export function ReleaseLogs({
 }: AppProps & { readonly number: number; readonly service: string }): JSX.Element {
   const selected = app.Services?.find(({ Name }) => Name === service);
   const task = selected?.Name ?? '';
-  const result = useLive(routes.jobs.allocations, appRouteInput(app));
+  // The runs of a scheduled service are jobs of their own.
+  const run = selected?.Schedule?.LastRun?.JobID;
+  const job = run ?? app.ID;
+  const result = useLive(routes.jobs.allocations, appRouteInput({ ID: job, Namespace: app.Namespace }));
   // A service that the current release has not changed keeps its instances, with their job version.
   const isShown = ({ JobVersion, DesiredStatus, ClientStatus }: AllocListStub): boolean =>
     releaseOfVersion(app, JobVersion) === number ||
     (number === app.Release && DesiredStatus === 'run' && ClientStatus !== 'complete');
   const allocations = (result.value ?? [])
-    .filter((alloc) => isShown(alloc) && (!selected || alloc.TaskGroup === selected.Group))
+    .filter(
+      (alloc) => run !== undefined || (isShown(alloc) && (!selected || alloc.TaskGroup === selected.Group)),
+    )
     .sort((a, b) => b.CreateIndex - a.CreateIndex)
     .slice(0, shownInstances)
     .map(({ ID }) => ID);
@@ -70,7 +75,7 @@ export function ReleaseLogs({
             <EmptyState title={strings.noLogs}>{strings.noLogsHint}</EmptyState>
           ) : (
             <LogViewer
-              request={{ job: app.ID, namespace: app.Namespace, allocations, group: '', task }}
+              request={{ job, namespace: app.Namespace, allocations, group: '', task }}
               nameOf={(id) => id.slice(0, 4)}
             />
           )

@@ -33,6 +33,7 @@ export const issuesOf = (app: AppName, items: readonly AttentionItem[] | null | 
 /** Follows an app's issues and failing requests. */
 export function useProblems(
   app: AppName | undefined,
+  changedMs: number | undefined,
 ): Problems & Pick<LiveResult<unknown>, 'first' | 'error' | 'retry'> {
   const attention = useLive(
     routes.overview.attention,
@@ -42,7 +43,7 @@ export function useProblems(
   const usage = useAppUsage(app, 'hour');
   return {
     issues: app ? issuesOf(app, attention.value?.Items) : [],
-    failing: usage.value ? failingRequests(usage.value) : [],
+    failing: usage.value ? failingRequests(usage.value, changedMs) : [],
     first: attention.first || usage.first,
     error: attention.error,
     retry: attention.retry,

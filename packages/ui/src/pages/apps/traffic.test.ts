@@ -5,13 +5,13 @@ import { make, TrafficPoint } from '@serai/api';
 import { failingRequests, latencyP95 } from './traffic.ts';
 
 /** Judges intervals of 20 seconds, each as `errors/requests` or `-`. Returns the interval in which the errors began. */
-function onset(intervals: string): number | undefined {
+function onset(intervals: string, changedMs = 0): number | undefined {
   const all = intervals.split(' ');
   const Traffic = all.flatMap((text, at) => {
     const [Errors = 0, Requests = 0] = text.split('/').map(Number);
     return text === '-' ? [] : make(TrafficPoint, { Group: 'web', Time: at * 20, Requests, Errors });
   });
-  const [failing] = failingRequests({ Traffic, Until: all.length * 20 });
+  const [failing] = failingRequests({ Traffic, Until: all.length * 20 }, changedMs);
   return failing && failing.sinceMs / 20_000;
 }
 
@@ -28,6 +28,12 @@ test('rare errors, a recovery and old errors are no failure', () => {
   assert.equal(onset('0/5 1/5'), undefined);
   assert.equal(onset('50/50 50/50 0/5'), undefined);
   assert.equal(onset(`50/50${' -'.repeat(15)}`), undefined);
+});
+
+test('one good request after a rollback ends the failure, and one error does not', () => {
+  assert.equal(onset('10/10 0/1', 15_000), undefined);
+  assert.equal(onset('10/10 1/2', 15_000), 0);
+  assert.equal(onset('10/10 0/1'), 0);
 });
 
 test("one service's errors are not hidden by another's requests", () => {

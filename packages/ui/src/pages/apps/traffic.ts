@@ -22,11 +22,14 @@ export interface FailingRequests {
   readonly sinceMs: number;
 }
 
-/** Returns the services whose latest requests fail, from the history of the last hour. */
-export function failingRequests({
-  Traffic,
-  Until,
-}: Pick<UsageHistory, 'Traffic' | 'Until'>): FailingRequests[] {
+/**
+ * Returns the services whose latest requests fail, from the history of the last hour.
+ * @param changedMs when the app's latest change ended. One that was followed only by good requests has fixed the errors.
+ */
+export function failingRequests(
+  { Traffic, Until }: Pick<UsageHistory, 'Traffic' | 'Until'>,
+  changedMs = 0,
+): FailingRequests[] {
   const all = sumTrafficPoints(Traffic ?? [], ({ Group }) => Group);
   return [...new Set(all.map(({ Group }) => Group))].flatMap((group) => {
     const points = all.filter(({ Group }) => Group === group);
@@ -40,7 +43,9 @@ export function failingRequests({
       (errors >= requests * failingShare || lastErrors >= Math.max(minErrors, lastRequests * failingShare));
     const hasRecovered =
       lastErrors === 0 && (lastRequests * errors) / (requests - lastRequests) >= missedErrors;
-    if (!isFailing || hasRecovered || Until - last > rememberedSeconds) return [];
+    const sinceChange = points.filter(({ Time }) => Time * 1000 >= changedMs);
+    const isFixed = sinceChange.length > 0 && sinceChange.every(({ Errors }) => Errors === 0);
+    if (!isFailing || hasRecovered || isFixed || Until - last > rememberedSeconds) return [];
     return { group, requests, errors, sinceMs: onsetOf(points) * 1000 };
   });
 }

@@ -128,6 +128,7 @@ export {
   takesOverFrom,
 } from './release/handover.ts';
 export {
+  exitedByItself,
   groupRelease,
   groupsToPull,
   hasFinished,

@@ -221,3 +221,30 @@ test('the alerts that wait for another service are limited, and keep the key tha
   const due = new AlertTracker().next(current, { Namespaces: [], Severity: 'medium', Announced }, clock);
   assert.deepEqual([due?.changes, due?.announced.map(({ Key }) => Key)], [[], Array(51).fill(shopKey)]);
 });
+
+test('no alert of a job is resolved while a failed deployment leaves it down, or its scheduled run has failed', () => {
+  for (const fields of [
+    { Kind: 'deployment-failed' },
+    { Kind: 'scheduled-run-failed', Severity: 'medium' },
+  ]) {
+    const at = (second: number): Alert[] => [
+      ...during(second, 0, 10, ofShop('db')),
+      down('other', { ID: 'shop', ...fields }),
+    ];
+    assert.deepEqual(messages(200, at), ['2: firing db, firing other']);
+  }
+});
+
+test('after 0.5.0 has announced a job, the outage of its second service and a new command are still news', () => {
+  const { Service: _, ...item } = ofShop('mailer').item;
+  const stored = [
+    { ...item, Key: shopKey },
+    { ...item, Kind: 'job-unplaced', Key: 'db', Command: 'serai job placement' },
+  ];
+  const at = (second: number): Alert[] => [
+    ofShop('mailer'),
+    ofShop('api', true, { Severity: second < 50 ? 'medium' : 'high' }),
+    unplaced(second < 100 ? 'serai compose ps' : 'serai volume move'),
+  ];
+  assert.deepEqual(messages(200, at, [], 200, stored), ['52: firing api', '112: firing db']);
+});

@@ -166,8 +166,6 @@ const explainsCommand = ({ item, explain }: Alert): boolean => explain !== undef
 function ongoing(alert: Alert, told: AnnouncedAlert | undefined): OngoingProblem[] {
   const { key, item, isStaged } = alert;
   if (told?.Command === undefined || told.AbsentSinceMs !== undefined || isStaged) return [];
-  // Releases before 0.6.0 advised commands for jobs where the same fix now has one for projects.
-  if (told.Service === undefined && item.Object === 'job') return [];
   const explain = explainsCommand(alert) ? alert.explain : undefined;
   return [{ key, item, explain, sent: told.Command, revisions: told.Revisions ?? 0 }];
 }

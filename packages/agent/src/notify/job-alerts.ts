@@ -50,14 +50,22 @@ export function withCurrentKeys(
       ({ key, item }) => !taken.has(key) && (isOld || item.Service === told.Service),
     );
     for (const { key } of heirs) taken.add(key);
-    if (heirs.length === 0) return told;
-    return heirs.map(({ part = '', item }) => ({
+    if (heirs.length === 0) return isOld ? withCurrentAdvice(told, current.get(told.Key)) : told;
+    return heirs.map(({ part = '', item: { Service, Kind, What, Severity } }) => ({
       ...told,
       Part: part,
-      Service: item.Service,
-      What: heirs.length > 1 ? item.What : told.What,
+      Service,
+      // The announced severity was that of the worst service. Another one's outage is still news.
+      ...(heirs.length > 1 && { Kind, What, ...(Severity !== 'high' && { Severity }) }),
     }));
   });
+}
+
+/** Releases before 0.6.0 advised commands for jobs where the same fix now has one for projects. That is no news. */
+function withCurrentAdvice(told: AnnouncedAlert, alert: Alert | undefined): AnnouncedAlert {
+  if (alert?.item.Object !== 'job') return told;
+  const { Service, Command } = { ...alert.item, ...alert.explain?.() };
+  return { ...told, Service, Command };
 }
 
 type Subject = Pick<AttentionItem, 'Kind' | 'Severity' | 'Object' | 'Namespace' | 'ID'>;
@@ -65,7 +73,10 @@ type Subject = Pick<AttentionItem, 'Kind' | 'Severity' | 'Object' | 'Namespace' 
 const jobOf = (of: Subject): string => JSON.stringify([of.Object, of.Namespace, of.ID]);
 
 const isFailure = ({ Kind, Severity }: Subject): boolean =>
-  Severity !== 'low' && (isFailingKind(Kind) || Kind === 'job-unplaced');
+  // A failed deployment that leaves nothing running replaces the issues of the services.
+  Kind === 'deployment-failed'
+    ? Severity === 'high'
+    : Severity !== 'low' && (isFailingKind(Kind) || ['job-unplaced', 'scheduled-run-failed'].includes(Kind));
 
 /**
  * Splits alerts that have ended. A receiver may track whole jobs, so none of a job's alerts is `resolved` while one of

@@ -66,8 +66,8 @@ export function hasFinished(alloc: Allocation): boolean {
   return deciding.every(({ Name }) => exitedByItself(alloc.TaskStates?.[Name]));
 }
 
-/** A client also reports `complete` for tasks that it killed, such as those of a disconnected node. */
-function exitedByItself(state: TaskState | undefined): boolean {
+/** Whether a task exited with 0. A client also reports `complete` for tasks that it killed, such as on a disconnected node. */
+export function exitedByItself(state: TaskState | undefined): boolean {
   const end = state?.Events?.findLast(({ Type }) => Type === 'Terminated' || Type === 'Killed');
   return end?.Type === 'Terminated' && end.ExitCode === 0;
 }

@@ -63,7 +63,7 @@ export class AlertSources {
     const distinct = [...Map.groupBy(issues, (issue) => alertKey(issue) + partOf(issue))].flatMap(
       ([key, same]) => {
         const issue = leadingIssue(same, nowMs);
-        const service = onlyService(same.map((each) => each.service));
+        const service = onlyService(same.map((each) => partOf(each) || each.service));
         return issue ? [{ ...this.#alertOf(state, key, { ...issue, service }), part: partOf(issue) }] : [];
       },
     );
@@ -173,8 +173,13 @@ export function leadingIssue(same: readonly Issue[], nowMs: number): Issue | und
  * fault. A job's other services share one alert, so that a lost machine is not announced for each.
  */
 function servicePart(issues: readonly Issue[]): (issue: Issue) => string {
-  const faulty = new Set(issues.filter(isOwnFault).map((issue) => alertKey(issue) + issue.service));
-  return (issue) => (issue.service && faulty.has(alertKey(issue) + issue.service) ? issue.service : '');
+  const faults = issues.filter(isOwnFault);
+  // The routes and names of a shared group go by the group's name, whichever of its services has the fault.
+  const parts = new Map([
+    ...faults.map((issue) => [alertKey(issue) + issue.group, issue.service] as const),
+    ...faults.map((issue) => [alertKey(issue) + issue.service, issue.service] as const),
+  ]);
+  return (issue) => (issue.service && parts.get(alertKey(issue) + issue.service)) || '';
 }
 
 /** The kinds of issues that are a stage of another kind's problem. */

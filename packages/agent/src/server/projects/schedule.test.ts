@@ -80,7 +80,7 @@ async function start(t: TestContext, first = jobOf('one')) {
 }
 
 test('a failed run is reported until the next success, also after garbage collection and a new leader', async (t) => {
-  const { cluster, runs, pass, end, issues, schedule } = await start(t);
+  const { cluster, project, runs, pass, end, issues, schedule } = await start(t);
   assert.equal(runs().length, 0);
   await pass(5);
   await end('failed');
@@ -94,8 +94,9 @@ test('a failed run is reported until the next success, also after garbage collec
   await pass(4);
   await cluster.call(System_GarbageCollect, {});
   assert.deepEqual(await issues(), ['scheduled-run-failed']);
+  assert.equal((await project.get()).Status, 'unhealthy');
   await end('complete');
-  assert.deepEqual(await issues(), []);
+  assert.deepEqual([await issues(), (await project.get()).Status], [[], 'healthy']);
   await cluster.call(System_GarbageCollect, {});
   assert.equal(runs().length, 1);
 });

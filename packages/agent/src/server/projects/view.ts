@@ -2,6 +2,7 @@
 // Presents a project as its owner thinks of it.
 
 import {
+  type Allocation,
   type IngressRoute,
   type Job,
   type Project,
@@ -17,6 +18,7 @@ import {
   composeDefaults,
   hasFinished,
   isScheduledGroup,
+  isServerTerminal,
   isSharedVolume,
   isStoppedGroup,
   itemUses,
@@ -42,7 +44,6 @@ import {
 } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import type { ProjectValues } from '../jobs/project-values.ts';
-import { isOnTrial } from '../overview/status/crashes.ts';
 import { isReady } from '../overview/status/failing-checks.ts';
 import { jobView } from '../overview/status/service.ts';
 import { type ServiceReport, serviceReports, statusAt } from '../overview/status/status.ts';
@@ -82,6 +83,14 @@ export function projectStub(state: StateReader, project: ProjectRow, around: Sur
   };
 }
 
+function isCrashing(alloc: Allocation, task: string): boolean {
+  const { DeploymentID, DeploymentStatus, NextAllocation, TaskStates } = alloc;
+  if (!DeploymentID || DeploymentStatus?.Healthy || NextAllocation) return false;
+  return (
+    TaskStates?.[task]?.Events?.some(({ Type, ExitCode }) => Type === 'Terminated' && ExitCode !== 0) === true
+  );
+}
+
 function serviceView(report: ServiceReport, { nowMs, unreachable }: Surroundings): ProjectService {
   const { state, job, group, name: Name, allocs, live } = report.service;
   const running = live.filter(
@@ -103,7 +112,7 @@ function serviceView(report: ServiceReport, { nowMs, unreachable }: Surroundings
     Running: running.length,
     Ready: running.filter((alloc) => isReady(state, alloc)).length,
     Completed: Math.min(group.Count, allocs.filter(hasFinished).length),
-    Crashing: recent.filter(({ alloc }) => isOnTrial(alloc) && !alloc.NextAllocation).length,
+    Crashing: allocs.filter((alloc) => !isServerTerminal(alloc) && isCrashing(alloc, Name)).length,
     RunsOnce: runsOnce(group),
     ...(isStoppedGroup(group) && { IsStopped: true }),
     ...(isScheduledGroup(group) && { Schedule: scheduleView(state, job, group) }),

@@ -31,6 +31,8 @@ export interface Issue {
   readonly name: string;
   /** The Compose service or the job's group, if the issue is about a single one. */
   readonly service?: string | undefined;
+  /** The group of a service that has a fault of its own. Routes and names belong to groups. */
+  readonly group?: string;
   /** Distinguishes the issues of one kind that an object can have at once, such as the ID of a condition. */
   readonly part?: string;
   /** The key of its alert, if issues of several kinds stand for the same problem. */

@@ -3,8 +3,8 @@
 
 import type { Job } from '@serai/api';
 import { isScheduledRun, nextRunMs, scheduleOfGroup } from '#model';
-import { isRunLive, lastRuns, type NextRun, nextRuns, runOutcome, type StateReader } from '#state';
-import { lastFailure } from '../status/failures.ts';
+import { isRunLive, type NextRun, nextRuns, type StateReader } from '#state';
+import { failedRun } from '../status/absence.ts';
 import type { Issue } from './issue.ts';
 import { composeCommand, jobCommand, jobIssueSubject } from './job-words.ts';
 
@@ -29,19 +29,17 @@ export const scheduleIssues = (state: StateReader): Issue[] =>
     );
 
 function* failed(state: StateReader, job: Job, { Service }: NextRun): Generator<Issue> {
-  const { ended } = lastRuns(state, job, Service);
-  if (!ended) return;
-  const { status, alloc } = runOutcome(state, ended);
-  if (status !== 'failed') return;
+  const failure = failedRun(state, job, Service);
+  if (!failure) return;
 
   yield {
     ...subjectOf(job, Service),
     kind: 'scheduled-run-failed',
     what: `The scheduled run of ${Service} in ${job.ID} failed`,
-    why: (alloc && lastFailure(alloc)?.text) ?? 'it was interrupted',
+    why: failure.cause,
     next: 'check its logs and fix the error; the next successful scheduled run resolves this',
-    command: jobCommand('job logs', ended),
-    sinceMs: (alloc?.ModifyTime ?? ended.SubmitTime) / 1e6,
+    command: jobCommand('job logs', failure.run),
+    sinceMs: failure.sinceMs,
   };
 }
 

@@ -39,12 +39,13 @@ export function serviceIssues({
 }
 
 function issueOf(
-  { job, name }: Service,
+  { job, name, group }: Service,
   { status, sinceMs, fromMs, goneMs }: Problem,
 ): Omit<Issue, 'kind' | 'what' | 'why' | 'next'> {
   return {
     ...jobIssueSubject(job),
     service: name,
+    group: group.Name,
     severity: isOutage(status) ? 'high' : 'medium',
     sinceMs,
     ...(fromMs !== undefined && { fromMs }),
@@ -118,6 +119,7 @@ function givenUpIssue(service: Service, problem: InstanceProblem): Issue | undef
   const deployment = state.latestDeployment(job.Namespace, job.ID);
   // The issue of the deployment has the same cause, and offers the fix.
   const isCovered =
+    alloc.ClientStatus === 'failed' &&
     deployment?.Status === 'failed' &&
     deployment.JobVersion === job.Version &&
     deployment.ID === alloc.DeploymentID;
@@ -129,7 +131,7 @@ function givenUpIssue(service: Service, problem: InstanceProblem): Issue | undef
     what: `${instancesText(job, instances)} of ${nameOf(service)} failed and won't be replaced`,
     count: instances,
   };
-  const failure = lastFailure(alloc);
+  const failure = lastFailure(alloc, service.task);
   const advice = failure ? adviceFor(job, failure) : { next: 'fix the error', command: statusCommand(job) };
   if (isProjectJob(job))
     return {

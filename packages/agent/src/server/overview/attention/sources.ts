@@ -143,7 +143,12 @@ export class IssueSources {
     const subjectOf = ({ namespace, id, service }: Issue): string => JSON.stringify([namespace, id, service]);
     const isOutage = (issue: Issue): boolean =>
       issue.severity === 'high' && !issue.kind.startsWith('deployment-') && isIssueActive(issue, nowMs);
-    const explained = new Set(causes.filter(isOutage).map(subjectOf));
+    const explained = new Set(
+      causes
+        .filter(isOutage)
+        .flatMap((issue) => [issue, { ...issue, service: issue.group ?? issue.service }])
+        .map(subjectOf),
+    );
     const isExplained = (issue: Issue): boolean =>
       explained.has(subjectOf(issue)) || explained.has(subjectOf({ ...issue, service: undefined }));
     return [

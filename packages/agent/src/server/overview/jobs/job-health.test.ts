@@ -66,9 +66,11 @@ describe('the health of a job', () => {
   test('counts restarts after failures as crashes, but not requested ones', () => {
     const job = service('web', 1);
     const stateAfter = (restart: Partial<TaskEvent>): string => {
-      const event = make(TaskEvent, { Type: 'Restarting', ...restart });
       const LastRestart = '2026-01-01T00:00:00Z';
-      const task = make(TaskState, { State: 'running', Restarts: 2, LastRestart, Events: [event, event] });
+      const round = [{ Type: 'Terminated' }, { Type: 'Restarting', ...restart }, { Type: 'Started' }];
+      const Time = Date.parse(LastRestart) * 1e6;
+      const Events = [...round, ...round].map((event) => make(TaskEvent, { Time, ...event }));
+      const task = make(TaskState, { State: 'running', Restarts: 2, LastRestart, Events });
       const state = {
         allocsByJob: () => [mockAlloc({ Job: job, ClientStatus: 'running', TaskStates: { task } })],
         evalsByJob: () => [],

@@ -3,13 +3,11 @@
 
 import {
   type Allocation,
-  crashRestarts,
   type Deployment,
   type Job,
   JobOverview,
   type JobState,
   make,
-  rootCauseEvent,
   type TaskGroup,
   zeroTime,
 } from '@serai/api';
@@ -21,12 +19,10 @@ import {
   isTerminal,
   mayFinish,
   runsOnce,
-  steadyRunMs,
 } from '#model';
 import { awaitsPromotion, isTerminalDeployment, type StateReader } from '#state';
-import { loopCrashes, restartedCrashes } from '../status/crashes.ts';
+import { restartedCrashes } from '../status/crashes.ts';
 import { awaitsChecks, failingChecksOf } from '../status/failing-checks.ts';
-import { lastFailure } from '../status/failures.ts';
 
 /**
  * The counts and restart times of a job's allocations from which the cluster overview derives the job's health. They
@@ -54,8 +50,8 @@ export function jobHealth(state: StateReader, job: Job): JobHealth {
   // An allocation in a crash loop is pending between its restarts. It counts as crashing, not as starting.
   const running = live.filter(
     (alloc) =>
-      (alloc.ClientStatus === 'running' && (lastRestartMs(alloc) > 0 || !awaitsChecks(state, alloc))) ||
-      (alloc.ClientStatus === 'pending' && (awaitsRestart(alloc) || lastRestartMs(alloc) > 0)),
+      (alloc.ClientStatus === 'running' && (crashingUntilMs(alloc) > 0 || !awaitsChecks(state, alloc))) ||
+      (alloc.ClientStatus === 'pending' && restartedCrashes(alloc).some(({ waits }) => waits)),
   );
   const completed = allocs.filter(({ ClientStatus }) => ClientStatus === 'complete').length;
   const count = (job.TaskGroups ?? []).reduce((sum, group) => sum + wantedInstances(group, allocs), 0);
@@ -142,25 +138,9 @@ function unplaced(state: StateReader, job: Job): number {
 const isGivenUp = ({ ClientStatus, DesiredStatus, NextAllocation }: Allocation): boolean =>
   (ClientStatus === 'failed' || ClientStatus === 'lost') && DesiredStatus === 'run' && !NextAllocation;
 
-/** Whether a task of the allocation has failed and is not running again yet. */
-const awaitsRestart = ({ TaskStates }: Allocation): boolean =>
-  Object.values(TaskStates ?? {}).some(
-    (task) => task.State === 'pending' && crashRestarts(task) > 0 && rootCauseEvent(task) !== undefined,
-  );
-
-/** Returns until when an allocation counts as crashing, or 0. A task that keeps exiting with 0 counts too. */
-function crashingUntilMs(alloc: Allocation): number {
-  if (alloc.ClientStatus === 'pending' || awaitsRestart(alloc)) return Number.POSITIVE_INFINITY;
-  if (lastFailure(alloc))
-    return Math.max(0, ...restartedCrashes(alloc).map(({ isLoop, goneMs }) => (isLoop ? goneMs : 0)));
-  const restartedMs = lastRestartMs(alloc);
-  return restartedMs && restartedMs + steadyRunMs;
-}
-
-function lastRestartMs({ TaskStates }: Allocation): number {
-  const often = Object.values(TaskStates ?? {}).filter((task) => crashRestarts(task) >= loopCrashes);
-  return Math.max(0, ...often.map(({ LastRestart }) => Date.parse(LastRestart) || 0));
-}
+/** Returns until when an allocation counts as crashing, or 0. */
+const crashingUntilMs = (alloc: Allocation): number =>
+  Math.max(0, ...restartedCrashes(alloc).map(({ isLoop, waits, goneMs }) => (isLoop || waits ? goneMs : 0)));
 
 function lastLaunchFailed(state: StateReader, job: Job): boolean {
   let last: Job | undefined;

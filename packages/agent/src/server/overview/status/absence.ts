@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// Finds the instances that a service lacks: given up, unplaced, or not running for another reason. Pure.
+// Finds the instances that a service lacks: given up, unplaced, failed on schedule, or not running for another reason. Pure.
 
-import type { Allocation, Evaluation, Job } from '@serai/api';
+import type { Allocation, Evaluation, Job, TaskState } from '@serai/api';
 import { findTaskGroup, hasFinished, isSystemLike, isVolumeHeld, runsOnce } from '#model';
 import { dependencyWaitMessage, isOrdinaryWait, isReplicaWaiting } from '#scheduler';
+import { lastRuns, runOutcome, type StateReader } from '#state';
 import { lastFailure } from './failures.ts';
 import type { InstanceProblem, JobView, Problem, Service } from './service.ts';
 
@@ -36,20 +37,39 @@ export function unreplacedFailures({ job, allocs, live }: JobView): Allocation[]
   return given.filter((alloc) => !isSuperseded(alloc) && (isSystemLike(job.Type) || isMissing(alloc)));
 }
 
+/** Returns the state of a service's task if that has ended while the rest of its shared group runs on. */
+export function endedTask(
+  { task }: Service,
+  { ClientStatus, TaskStates }: Allocation,
+): TaskState | undefined {
+  const state = task === undefined ? undefined : TaskStates?.[task];
+  return ClientStatus === 'running' && state?.State === 'dead' ? state : undefined;
+}
+
+/** Whether a service's task has failed for good without failing its allocation, so that nothing replaces it. */
+export function isAbandoned(service: Service, alloc: Allocation): boolean {
+  const state = endedTask(service, alloc);
+  const failure = state && !state.Failed ? lastFailure(alloc, service.task) : undefined;
+  return failure !== undefined && failure.restartedMs === undefined;
+}
+
 /** Returns the problem of a service's failed instances that won't be replaced. */
 export function givenUpProblem(service: Service, whole: JobView): InstanceProblem | undefined {
-  const { task, group } = service;
-  const missing = unreplacedFailures(service).filter(
+  const { task, group, live } = service;
+  const failed = unreplacedFailures(service).filter(
     (alloc) => task === undefined || task === (lastFailure(alloc)?.task ?? group.Tasks?.[0]?.Name),
   );
+  const abandoned = live.filter((alloc) => isAbandoned(service, alloc));
+  const missing = [...failed, ...abandoned];
   const [alloc] = missing.toSorted((a, b) => b.ModifyTime - a.ModifyTime);
   if (!alloc) return undefined;
-  const failure = lastFailure(alloc);
+  const failure = lastFailure(alloc, task);
+  const isGone = abandoned.length > 0 ? abandoned.length === live.length : isDown(service, whole);
   return {
-    status: isDown(service, whole) ? 'down' : 'degraded',
+    status: isGone ? 'down' : 'degraded',
     reason: failure?.text ?? alloc.ClientDescription,
     detail: failure ? `task ${failure.task}: ${failure.text}` : alloc.ClientDescription,
-    sinceMs: alloc.ModifyTime / 1e6,
+    sinceMs: failure && abandoned.includes(alloc) ? failure.atMs : alloc.ModifyTime / 1e6,
     alloc,
     instances: missing.length,
   };
@@ -157,4 +177,18 @@ export function servedUntilMs({ ClientStatus, TaskStates, ModifyTime }: Allocati
   if (ClientStatus === 'lost' || ClientStatus === 'unknown') return modifiedMs - outageGraceMs;
   const finishedMs = Math.max(...started.map(({ FinishedAt }) => Date.parse(FinishedAt)));
   return ClientStatus !== 'pending' && finishedMs > 0 ? Math.min(finishedMs, modifiedMs) : modifiedMs;
+}
+
+/** Returns a scheduled service's last run that has ended, if that failed. */
+export function failedRun(
+  state: StateReader,
+  job: Job,
+  service: string,
+): { readonly run: Job; readonly cause: string; readonly sinceMs: number } | undefined {
+  const { ended: run } = lastRuns(state, job, service);
+  if (!run) return undefined;
+  const { status, alloc } = runOutcome(state, run);
+  if (status !== 'failed') return undefined;
+  const cause = (alloc && lastFailure(alloc)?.text) ?? 'it was interrupted';
+  return { run, cause, sinceMs: (alloc?.ModifyTime ?? run.SubmitTime) / 1e6 };
 }

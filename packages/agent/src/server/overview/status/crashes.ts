@@ -4,15 +4,16 @@
 import { type Allocation, crashRestarts, isRequestedRestart, type Job, type TaskState } from '@serai/api';
 import { isHeldGroup, isPlacedForVersion, steadyRunMs, tasksUpdated } from '#model';
 import { stopReason } from '#scheduler';
-import { lastFailure, type TaskFailure } from './failures.ts';
+import { isAbandoned } from './absence.ts';
+import { lastFailure, loopCrashes, type TaskFailure } from './failures.ts';
 import type { CrashProblem, Service } from './service.ts';
 
 /** A crash loop ends at the latest once the task has run this long, in milliseconds. */
 const longestCalmMs = 15 * 60_000;
 /** How long a single crash counts after the restart, in milliseconds. */
 const singleCrashMs = 2 * 60_000;
-/** Number of crashes from which a task is in a crash loop. */
-export const loopCrashes = 2;
+/** Repeated crashes count even while other instances serve, unless the task ran this long, in milliseconds. */
+const slowLoopRunMs = 6 * 3_600_000;
 
 /** The last crash of one allocation or task. */
 export interface Crash {
@@ -22,6 +23,8 @@ export interface Crash {
   readonly failure: TaskFailure;
   readonly restarts: number;
   readonly isLoop: boolean;
+  /** Whether it counts even while other instances serve. */
+  readonly isSerious: boolean;
   /** Whether it has not been started again yet. */
   readonly waits: boolean;
   readonly sinceMs: number;
@@ -29,9 +32,11 @@ export interface Crash {
   readonly goneMs: number;
 }
 
-/** A crash loop ends once the task has run twice as long as the last time. */
-const calmMs = ({ runMs }: TaskFailure, isLoop: boolean): number =>
-  isLoop ? Math.min(longestCalmMs, Math.max(steadyRunMs, 2 * runMs)) : singleCrashMs;
+/** A crash loop ends once the task has run twice as long as in any recent run of the loop. */
+function calmMs({ runMs, recentRunsMs }: TaskFailure, isLoop: boolean): number {
+  const longestMs = Math.max(runMs, ...recentRunsMs.filter((ms) => ms < longestCalmMs));
+  return isLoop ? Math.min(longestCalmMs, Math.max(steadyRunMs, 2 * longestMs)) : singleCrashMs;
+}
 
 /** Whether an allocation was placed by a deployment that has not found it healthy. */
 export const isOnTrial = (alloc: Allocation): boolean =>
@@ -46,7 +51,7 @@ function loopSinceMs({ CrashingSince, Events }: TaskState, { atMs, runMs }: Task
   return Math.min(atMs, ((runMs < steadyRunMs && CrashingSince) || first?.Time || Infinity) / 1e6);
 }
 
-/** Returns the last crashes of an allocation's tasks, or of one. Those before it was found healthy are over. */
+/** Returns the last crashes of an allocation's tasks, or of one. Those before its first deployment found it healthy are over. */
 export function restartedCrashes(alloc: Allocation, only?: string): Crash[] {
   const { Healthy, Timestamp = '' } = alloc.DeploymentStatus ?? {};
   return Object.entries(alloc.TaskStates ?? {}).flatMap(([task, state]): Crash[] => {
@@ -55,14 +60,14 @@ export function restartedCrashes(alloc: Allocation, only?: string): Crash[] {
     if (!failure) return [];
     const { atMs, runMs, restartedMs } = failure;
     const waits = restartedMs === undefined && state.State === 'pending';
-    if (!waits && Healthy && Date.parse(Timestamp) > atMs) return [];
+    if (!waits && Healthy && isPlacedForVersion(alloc) && Date.parse(Timestamp) > atMs) return [];
 
     const isLoop = count >= loopCrashes && runMs < longestCalmMs;
     const sinceMs = isLoop ? loopSinceMs(state, failure) : atMs;
     const goneMs = waits ? Infinity : (restartedMs ?? atMs) + calmMs(failure, isLoop);
-    return [
-      { alloc, instanceId: alloc.ID, failure, restarts: isLoop ? count : 1, isLoop, waits, sinceMs, goneMs },
-    ];
+    const isSerious = count >= loopCrashes && runMs < slowLoopRunMs;
+    const restarts = isLoop ? count : 1;
+    return [{ alloc, instanceId: alloc.ID, failure, restarts, isLoop, isSerious, waits, sinceMs, goneMs }];
   });
 }
 
@@ -106,6 +111,7 @@ function replacedCrash(service: Service, alloc: Allocation, next: Allocation | u
       failure,
       restarts: 0,
       isLoop,
+      isSerious: true,
       waits: isDue || next?.ClientStatus === 'pending',
       sinceMs: failure.atMs,
       goneMs: isDue ? Infinity : startedMs + calmMs(failure, isLoop),
@@ -130,7 +136,7 @@ export function crashesOf(service: Service): Crash[] {
   const failed = allocs.filter(isReplaced);
   const byId = new Map(failed.length > 0 ? allocs.map((alloc) => [alloc.ID, alloc]) : []);
   const all = [
-    ...live.flatMap((alloc) => restartedCrashes(alloc, task)),
+    ...live.flatMap((alloc) => (isAbandoned(service, alloc) ? [] : restartedCrashes(alloc, task))),
     ...failed.flatMap((alloc) => replacedCrash(service, alloc, byId.get(alloc.NextAllocation))),
   ].sort((a, b) => b.failure.atMs - a.failure.atMs);
   return all.filter(({ goneMs }) => goneMs > (all[0]?.failure.atMs ?? 0));
@@ -147,7 +153,7 @@ export function crashProblems(
 ): CrashProblem[] {
   const byInstance = Map.groupBy(crashes, ({ instanceId }) => instanceId);
   const steadyMs = Math.min(...working.map(({ ID }) => lastGoneMs(byInstance.get(ID) ?? [])));
-  const serious = crashes.filter(({ isLoop, alloc }) => isLoop || alloc.ClientStatus === 'failed');
+  const serious = crashes.filter(({ isSerious }) => isSerious);
 
   const total = steadyMs > 0 ? (job.Type === 'service' ? crashes : serious) : [];
   const isDown = total.some(({ isLoop, waits }) => isLoop || (waits && working.length === 0));

@@ -1,12 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
 // Derives a readable failure reason from a task's events.
 
-import { type Allocation, rootCauseEvent, type TaskEvent, type TaskState } from '@serai/api';
-import { findTaskGroup, noMemoryLimit } from '#model';
+import {
+  type Allocation,
+  crashRestarts,
+  isRequestedRestart,
+  rootCauseEvent,
+  type TaskEvent,
+  type TaskState,
+} from '@serai/api';
+import { findTaskGroup, noMemoryLimit, steadyRunMs } from '#model';
 import { formatMebibytes } from '../placement/messages.ts';
 
 /** Maximum displayed length of a task failure message, in characters. */
 const maxMessage = 240;
+/** Number of crashes from which a task is in a crash loop. */
+export const loopCrashes = 2;
 
 /** Why and when a task last failed. */
 export interface TaskFailure {
@@ -19,6 +28,8 @@ export interface TaskFailure {
   readonly memoryLimitMb?: number;
   /** How long it had run, in milliseconds. */
   readonly runMs: number;
+  /** How long it had run before each earlier crash that is known, in milliseconds. */
+  readonly recentRunsMs: readonly number[];
   /** When it was started again, if it was. */
   readonly restartedMs: number | undefined;
 }
@@ -33,20 +44,48 @@ export function lastFailure(alloc: Allocation, only?: string): TaskFailure | und
   return last;
 }
 
+const isStart = ({ Type }: TaskEvent): boolean => Type === 'Started';
+
+/** Returns how long a task had run at one of its events, in milliseconds, if that is known. */
+function runMsAt(events: readonly TaskEvent[], event: TaskEvent): number | undefined {
+  const began = events
+    .slice(0, events.indexOf(event))
+    .findLast((each) => isStart(each) || each.Type === 'Restarting');
+  return began && isStart(began) ? (event.Time - began.Time) / 1e6 : undefined;
+}
+
+/** Returns the exits after which a task was restarted, although nobody had stopped it. */
+const restartedExits = (events: readonly TaskEvent[]): TaskEvent[] =>
+  events.filter(({ Type }, at) => {
+    const [before, next] = [events[at - 1], events[at + 1]];
+    const wasStopped = before?.Type === 'Killing' || before?.Type === 'Restart Signaled';
+    return Type === 'Terminated' && !wasStopped && next?.Type === 'Restarting' && !isRequestedRestart(next);
+  });
+
+/** Returns the event of a task's last failure. Exit code 0 is one if it keeps ending short runs. */
+function failureEvent(state: TaskState): TaskEvent | undefined {
+  const events = state.Events ?? [];
+  const cause = rootCauseEvent(state);
+  const exit = (crashRestarts(state) >= loopCrashes ? restartedExits(events) : []).findLast(
+    (each) => (runMsAt(events, each) ?? Infinity) < steadyRunMs,
+  );
+  return events.findLast((each) => each === cause || each === exit);
+}
+
 function failureOf(alloc: Allocation, task: string, state: TaskState): TaskFailure | undefined {
-  const event = rootCauseEvent(state);
+  const event = failureEvent(state);
   if (!event) return undefined;
   const events = state.Events ?? [];
-  const at = events.indexOf(event);
-  const isStart = ({ Type }: TaskEvent): boolean => Type === 'Started';
-  const began = events.slice(0, at).findLast((each) => isStart(each) || each.Type === 'Restarting');
-  const restarted = events.slice(at).find(isStart);
+  const restarted = events.slice(events.indexOf(event)).find(isStart);
   return {
     task,
     ...(event.Details?.['oom_killed'] === 'true' ? outOfMemory(alloc, task) : { text: failureText(event) }),
     atMs: event.Time / 1e6,
     isStartFailure: event.Type !== 'Terminated' && !events.some(isStart),
-    runMs: began && isStart(began) ? (event.Time - began.Time) / 1e6 : 0,
+    runMs: runMsAt(events, event) ?? 0,
+    recentRunsMs: restartedExits(events)
+      .filter(({ Time }) => Time < event.Time)
+      .flatMap((exit) => runMsAt(events, exit) ?? []),
     restartedMs: restarted && restarted.Time / 1e6,
   };
 }

@@ -11,14 +11,20 @@ import {
   Overview_Attention,
   Project_Release,
   Project_Scale,
+  ReschedulePolicy as Reschedule,
   ServiceCheckState,
   TaskEvent,
+  TaskLifecycleConfig,
   TaskState,
 } from '@serai/api';
 import { must } from '#base';
 import { canonicalizeJob } from '#model';
+import type { StateSnapshot } from '#state';
 import { mockJob, mockProjectJob, TestCluster, TestProject } from '#testing';
 import { AlertSources } from '../../notify/alert-sources.ts';
+import type { Issue } from '../attention/issue.ts';
+import { IssueSources } from '../attention/sources.ts';
+import { restartedCrashes } from './crashes.ts';
 
 /** Returns the project `shop`. `codes` has the version of each service. */
 function shop(codes: Readonly<Record<string, string>>, Update: object = {}): Job {
@@ -55,7 +61,11 @@ async function start(t: TestContext, ...names: string[]) {
     const before = alloc.TaskStates?.[name] ?? make(TaskState, { State: 'running' });
     const added = events.map((event) => make(TaskEvent, { Time: cluster.clock.nowMs() * 1e6, ...event }));
     const state = { ...before, ...change, Events: [...(before.Events ?? []), ...added].slice(-10) };
-    const update = { ...alloc, ClientStatus: state.State, TaskStates: { [name]: state } };
+    const update = {
+      ...alloc,
+      ClientStatus: state.Failed ? 'failed' : state.State,
+      TaskStates: { [name]: state },
+    };
     await cluster.call(Node_UpdateAlloc, { Alloc: [update] });
   };
   const crash = (name: string, exit: Partial<TaskEvent> = { ExitCode: 1 }) =>
@@ -227,4 +237,120 @@ test('beyond ten failing services of a job, one issue and one alert count the re
     assert.equal(found.length, 11);
     assert.equal(found.find(({ Service }) => Service === '')?.What, '4 more services of shop are failing');
   }
+});
+
+test('a slow crash loop is reported although another instance serves', async (t) => {
+  const { cluster, project, crash, run, verdicts } = await start(t, 'web');
+  await project.ends(cluster.call(Project_Scale, { JobID: 'shop', Counts: { web: 2 } }));
+  await crash('web', oom).then(() => run('web'));
+  assert.deepEqual(await verdicts(), []);
+  await cluster.advance(1_200_000, 10_000);
+  await crash('web', oom).then(() => run('web'));
+  assert.deepEqual(await verdicts(), ['web degraded medium']);
+});
+
+test('a crash loop with short and long runs does not end during a long one', async (t) => {
+  const { cluster, crash, run, verdicts } = await start(t, 'web');
+  await run('web');
+  for (const runMs of [240_000, 5_000]) {
+    await cluster.advance(runMs, 5_000);
+    await crash('web').then(() => run('web'));
+  }
+  await cluster.advance(230_000, 10_000);
+  assert.deepEqual(await verdicts(), ['web crashing high']);
+});
+
+test('an update in place does not end a crash loop', async (t) => {
+  const { cluster, loop } = await start(t, 'web');
+  await loop('web');
+  const alloc = must(cluster.live('shop')[0], 'allocation');
+  const Timestamp = new Date(cluster.clock.nowMs() + 10_000).toISOString();
+  const healthy = { ...alloc, DeploymentStatus: { ...must(alloc.DeploymentStatus, 'status'), Timestamp } };
+  const Job = { ...must(alloc.Job, 'job'), JobModifyIndex: alloc.CreateIndex + 1 };
+  assert.deepEqual([restartedCrashes(healthy).length, restartedCrashes({ ...healthy, Job }).length], [0, 1]);
+});
+
+test('a service that keeps exiting with 0 at once is crashing, unlike one that works in between', async (t) => {
+  const { cluster, project, crash, run, loop, verdicts } = await start(t, 'web');
+  await run('web');
+  await loop('web', { ExitCode: 0 });
+  assert.deepEqual(await verdicts(), ['web crashing high']);
+  assert.equal((await project.get()).Services?.[0]?.StatusReason, 'exit code 0');
+  await cluster.advance(120_000, 10_000);
+  await crash('web', { ExitCode: 0 }).then(() => run('web'));
+  assert.deepEqual(await verdicts(), []);
+});
+
+test('an instance that has failed for good in its first release counts as Crashing', async (t) => {
+  const { cluster, project, submit, codes, report } = await start(t, 'db');
+  must(cluster.nodes[0], 'node').outcome = () => ({ status: 'running' });
+  const job = shop({ ...codes, web: 'one' }, { AutoRevert: false });
+  const ReschedulePolicy = make(Reschedule, { Attempts: 0, Unlimited: false });
+  await submit({
+    ...job,
+    TaskGroups: (job.TaskGroups ?? []).map((group) => ({ ...group, ReschedulePolicy })),
+  });
+  await cluster.until(() => cluster.live('shop').some(({ TaskGroup }) => TaskGroup === 'web'), 30_000);
+  await report('web', { State: 'dead', Failed: true }, { Type: 'Terminated', ExitCode: 1 });
+  assert.equal((await project.get()).Services?.find(({ Name }) => Name === 'web')?.Crashing, 1);
+});
+
+/** Starts `app` in the network of `vpn`. Returns a function that reports the state of `app`. */
+async function startShared(t: TestContext) {
+  const scene = await start(t, 'vpn');
+  const { cluster, project, submit } = scene;
+  const job = shop({ vpn: 'one' });
+  const group = must(job.TaskGroups?.[0], 'group');
+  const vpn = must(group.Tasks?.[0], 'task');
+  const Lifecycle = make(TaskLifecycleConfig, { Hook: 'poststart', IgnoreFailure: true });
+  const Tasks = [vpn, { ...vpn, Name: 'app', Lifecycle }];
+  await project.ends(submit({ ...job, TaskGroups: [{ ...group, Tasks }] }));
+  await cluster.advance(5_000);
+  const reportApp = (State: string, ...events: Partial<TaskEvent>[]) => {
+    const Events = events.map((event) => make(TaskEvent, { Time: cluster.clock.nowMs() * 1e6, ...event }));
+    const TaskStates = {
+      vpn: make(TaskState, { State: 'running' }),
+      app: make(TaskState, { State, Events }),
+    };
+    return cluster.call(Node_UpdateAlloc, {
+      Alloc: [{ ...must(cluster.live('shop')[0], 'vpn'), TaskStates }],
+    });
+  };
+  return { ...scene, reportApp };
+}
+
+test("a service that has ended in another's network is down, or completed after exit code 0", async (t) => {
+  const { project, reportApp, verdicts } = await startShared(t);
+  await reportApp('dead', { Type: 'Started' }, { Type: 'Terminated', ExitCode: 137 });
+  assert.deepEqual(await verdicts(), ['app down high']);
+  await reportApp('dead', { Type: 'Started' }, { Type: 'Terminated', ExitCode: 0 });
+  assert.deepEqual(await verdicts(), []);
+  assert.deepEqual(
+    (await project.get()).Services?.map(({ Status }) => Status),
+    ['healthy', 'completed'],
+  );
+});
+
+test("the outage of a shared group's route is part of the alert of the service that causes it", async (t) => {
+  const { reportApp, alerts } = await startShared(t);
+  await reportApp('dead', { Type: 'Started' }, { Type: 'Terminated', ExitCode: 1 });
+  const { all } = IssueSources.prototype;
+  t.mock.method(IssueSources.prototype, 'all', function (this: IssueSources, state: StateSnapshot): Issue[] {
+    const subject = {
+      object: 'job',
+      namespace: 'default',
+      id: 'shop',
+      name: 'shop',
+      service: 'vpn',
+    } as const;
+    const texts = { what: '', why: '', next: '' };
+    return [
+      ...all.call(this, state),
+      { ...subject, ...texts, kind: 'route-down', severity: 'high', sinceMs: 0 },
+    ];
+  });
+  assert.deepEqual(
+    alerts().map(({ Kind, Service }) => [Kind, Service]),
+    [['job-incomplete', 'app']],
+  );
 });

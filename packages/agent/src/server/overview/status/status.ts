@@ -2,8 +2,10 @@
 // The one definition of how a service is doing. Attention, alerts, `compose ps` and the web UI all read this. Pure.
 
 import type { Allocation } from '@serai/api';
-import { hasFinished, hasRunOnce, isScheduledGroup, isStoppedGroup, runsOnce } from '#model';
+import { exitedByItself, hasFinished, hasRunOnce, isScheduledGroup, isStoppedGroup, runsOnce } from '#model';
 import {
+  endedTask,
+  failedRun,
   givenUpProblem,
   outageProblem,
   placementOf,
@@ -59,7 +61,7 @@ export function serviceReports(view: JobView): ServiceReport[] {
 }
 
 function isWorking(service: Service, alloc: Allocation): boolean {
-  if (alloc.ClientStatus !== 'running') return false;
+  if (alloc.ClientStatus !== 'running' || endedTask(service, alloc)) return false;
   const { task, group, state } = service;
   const own = (group.Tasks ?? []).filter(({ Name, Lifecycle }) => (task ? Name === task : !Lifecycle));
   if (own.some(({ Name }) => alloc.TaskStates?.[Name]?.State === 'pending')) return false;
@@ -93,7 +95,7 @@ export function statusAt(
   }
 
   // Causes come before their effects.
-  const problems = [givenUp, ...crashing, failingCheck, flappingCheck, unplaced, outage]
+  const problems = [givenUp, ...crashing, failingCheck, flappingCheck, unplaced, outage, runProblem(service)]
     .filter((problem) => problem !== undefined)
     .filter(
       ({ status, fromMs = 0, goneMs = Infinity }) =>
@@ -105,6 +107,14 @@ export function statusAt(
     : { status: statusWithoutProblem(report) };
 }
 
+/** Runs are jobs of their own, so a cached report would miss their changes. */
+function runProblem({ state, job, group }: Service): Problem | undefined {
+  const failure = isScheduledGroup(group) && !isStoppedGroup(group) && failedRun(state, job, group.Name);
+  return failure
+    ? { status: 'degraded', reason: `its last run failed: ${failure.cause}`, sinceMs: failure.sinceMs }
+    : undefined;
+}
+
 function statusWithoutProblem({ service, working }: ServiceReport): Status {
   const { job, group, allocs, live } = service;
   if (isStoppedGroup(group)) return 'stopped';
@@ -112,7 +122,8 @@ function statusWithoutProblem({ service, working }: ServiceReport): Status {
   if (group.Count === 0) return 'stopped';
   if (runsOnce(group))
     return hasRunOnce(job, group, allocs) ? 'completed' : live.length > 0 ? 'starting' : 'stopped';
-  if (working.length + allocs.filter(hasFinished).length >= group.Count)
+  const exited = live.filter((alloc) => exitedByItself(endedTask(service, alloc)));
+  if (working.length + exited.length + allocs.filter(hasFinished).length >= group.Count)
     return working.length > 0 ? 'healthy' : 'completed';
   return working.length > 0 && live.some(({ ClientStatus }) => ClientStatus === 'unknown')
     ? 'degraded'

@@ -24,6 +24,7 @@ export function longOutages(visits: readonly (Span & { readonly isDown: boolean 
 export const outageKinds = [
   'job-down',
   'job-unplaced',
+  'job-incomplete',
   'task-crashing',
   'check-failing',
   'route-down',
@@ -40,7 +41,8 @@ export const concerns = (team: string, item: AttentionItem): boolean =>
     ? item.Severity === 'high' && outageKinds.includes(item.Kind)
     : ['node-down', 'node-disconnected', 'server-failed', 'no-quorum'].includes(item.Kind);
 
-export const itemKey = ({ Kind, Namespace, ID }: AttentionItem): string => `${Kind} ${Namespace} ${ID}`;
+export const itemKey = ({ Kind, Namespace, ID, Service }: AttentionItem): string =>
+  `${Kind} ${Namespace} ${ID} ${Service}`;
 
 /** The body of a webhook. */
 export interface AlertMessage {

@@ -63,7 +63,8 @@ const step = (
     const change = await awaitWork(run, work(run, row)).catch(
       (error: unknown): Change => checkFailure(row, AppError.from(error), work === verify),
     );
-    const wasRead = work === verify && row.MayBeDamaged;
+    const hasVerdict = !change.RepositoryError || change.RetriedError === '';
+    const wasRead = work === verify && row.MayBeDamaged && hasVerdict;
     await run.save(
       (tx) =>
         void updateBackupSource(tx, row, () => ({ ...change, ...(wasRead && { MayBeDamaged: false }) })),

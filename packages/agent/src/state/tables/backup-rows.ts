@@ -75,7 +75,7 @@ export interface BackupSourceRow {
   readonly RetriedError?: string;
   /** Whether restic has found damage since the last successful verification. */
   readonly IsDamaged?: boolean;
-  /** Set when its rehearsals begin to fail, until a read of all data has ended, or a user has canceled its check. */
+  /** Set when its rehearsals begin to fail, until a read of all data has a verdict, or a user has canceled its check. */
   readonly MayBeDamaged?: boolean;
   /** This and the next two are in Unix milliseconds, or 0. */
   readonly FailingSinceMs: number;

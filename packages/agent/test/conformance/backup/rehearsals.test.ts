@@ -224,6 +224,7 @@ test('a failing rehearsal has its repository read once, also after an obstacle, 
 
 for (const [sequel, expectedReads] of [
   ['its first check fails early', 1],
+  ['the target drops during the first', 2],
   ['rehearsals are then turned off', 0],
 ] as const)
   test(`a failed rehearsal leads to ${expectedReads} full reads if ${sequel}`, async (t) => {
@@ -231,8 +232,9 @@ for (const [sequel, expectedReads] of [
     let isReachable = false;
     let reads = 0;
     t.mock.method(scene.restic, 'check', async (_: unknown, { readData }: { readData: true | string }) => {
-      if (!isReachable) throw resticError({ exitCode: 1, errors: ['dial tcp: connection refused'] }, '/own');
       if (readData === true) reads += 1;
+      if (!isReachable || (expectedReads === 2 && readData === true && reads === 1))
+        throw resticError({ exitCode: 1, errors: ['dial tcp: connection refused'] }, '/own');
     });
     scene.machines[0].before = async ({ Action }) => {
       if (Action === 'rehearse') throw backupError('not-restorable', 'it failed');

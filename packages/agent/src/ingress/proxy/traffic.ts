@@ -5,9 +5,6 @@ import { latencyBoundsMs } from '@serai/api';
 import type { IngressTraffic } from './config.ts';
 import type { Route } from './route-table.ts';
 
-/** A request that its client gives up after this many milliseconds without a response counts as an error. */
-const hangMs = 10_000;
-
 interface Counts {
   Requests: number;
   Errors: number;
@@ -26,7 +23,7 @@ export class TrafficCounter {
       this.#counts.set(route, counts);
     }
     counts.Requests += 1;
-    if (status >= 500 || (status === 0 && (latencyMs ?? 0) > hangMs)) counts.Errors += 1;
+    if (status >= 500) counts.Errors += 1;
     if (latencyMs === undefined) return;
     let bucket = 0;
     while (latencyMs > (latencyBoundsMs[bucket] ?? Number.POSITIVE_INFINITY)) bucket += 1;

@@ -133,13 +133,16 @@ function givenUpIssue(service: Service, problem: InstanceProblem): Issue | undef
   };
   const failure = lastFailure(alloc, service.task);
   const advice = failure ? adviceFor(job, failure) : { next: 'fix the error', command: statusCommand(job) };
-  if (isProjectJob(job))
-    return {
-      ...issue,
-      why: `${reason}; its restart policy allows no further attempt`,
-      ...advice,
-      next: `${advice.next}, then release it again`,
-    };
+  if (isProjectJob(job)) {
+    const why = `${reason}; its restart policy allows no further attempt`;
+    if (alloc.ClientStatus !== 'running')
+      return { ...issue, why, ...advice, next: `${advice.next}, then release it again` };
+
+    // The service whose network it shares still runs, so a release would change nothing.
+    const { Name } = service.group;
+    const command = composeCommand(job, `restart ${shellQuote(Name)}`);
+    return { ...issue, why, next: `${advice.next}, then restart it together with ${Name}`, command };
+  }
   return {
     ...issue,
     why: `${detail}; no reschedule attempts are left`,

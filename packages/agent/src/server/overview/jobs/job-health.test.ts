@@ -69,7 +69,9 @@ describe('the health of a job', () => {
       const LastRestart = '2026-01-01T00:00:00Z';
       const round = [{ Type: 'Terminated' }, { Type: 'Restarting', ...restart }, { Type: 'Started' }];
       const Time = Date.parse(LastRestart) * 1e6;
-      const Events = [...round, ...round].map((event) => make(TaskEvent, { Time, ...event }));
+      const Events = [{ Type: 'Started' }, ...round, ...round].map((event) =>
+        make(TaskEvent, { Time, ...event }),
+      );
       const task = make(TaskState, { State: 'running', Restarts: 2, LastRestart, Events });
       const state = {
         allocsByJob: () => [mockAlloc({ Job: job, ClientStatus: 'running', TaskStates: { task } })],

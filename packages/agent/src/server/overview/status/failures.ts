@@ -3,19 +3,20 @@
 
 import {
   type Allocation,
-  crashRestarts,
   isRequestedRestart,
   rootCauseEvent,
   type TaskEvent,
   type TaskState,
 } from '@serai/api';
-import { findTaskGroup, noMemoryLimit, steadyRunMs } from '#model';
+import { findTaskGroup, noMemoryLimit } from '#model';
 import { formatMebibytes } from '../placement/messages.ts';
 
 /** Maximum displayed length of a task failure message, in characters. */
 const maxMessage = 240;
 /** Number of crashes from which a task is in a crash loop. */
 export const loopCrashes = 2;
+/** A task that exits with 0 after this many milliseconds has done its work, as one that sleeps between rounds does. */
+const workingRunMs = 10_000;
 
 /** Why and when a task last failed. */
 export interface TaskFailure {
@@ -62,13 +63,13 @@ const restartedExits = (events: readonly TaskEvent[]): TaskEvent[] =>
     return Type === 'Terminated' && !wasStopped && next?.Type === 'Restarting' && !isRequestedRestart(next);
   });
 
-/** Returns the event of a task's last failure. Exit code 0 is one if it keeps ending short runs. */
+/** Returns the event of a task's last failure. Exit code 0 is one if it ends the second short run in a row. */
 function failureEvent(state: TaskState): TaskEvent | undefined {
   const events = state.Events ?? [];
   const cause = rootCauseEvent(state);
-  const exit = (crashRestarts(state) >= loopCrashes ? restartedExits(events) : []).findLast(
-    (each) => (runMsAt(events, each) ?? Infinity) < steadyRunMs,
-  );
+  const isShort = (exit: TaskEvent | undefined): boolean =>
+    exit !== undefined && (runMsAt(events, exit) ?? Infinity) < workingRunMs;
+  const exit = restartedExits(events).findLast((each, at, all) => isShort(each) && isShort(all[at - 1]));
   return events.findLast((each) => each === cause || each === exit);
 }
 

@@ -277,8 +277,11 @@ test('a service that keeps exiting with 0 at once is crashing, unlike one that w
   assert.deepEqual(await verdicts(), ['web crashing high']);
   assert.equal((await project.get()).Services?.[0]?.StatusReason, 'exit code 0');
   await cluster.advance(120_000, 10_000);
-  await crash('web', { ExitCode: 0 }).then(() => run('web'));
-  assert.deepEqual(await verdicts(), []);
+  for (const runMs of [0, 1_000, 30_000, 30_000]) {
+    await cluster.advance(runMs, 10_000);
+    await crash('web', { ExitCode: 0 }).then(() => run('web'));
+    assert.deepEqual(await verdicts(), [], `after ${runMs} ms`);
+  }
 });
 
 test('an instance that has failed for good in its first release counts as Crashing', async (t) => {
@@ -320,9 +323,10 @@ async function startShared(t: TestContext) {
 }
 
 test("a service that has ended in another's network is down, or completed after exit code 0", async (t) => {
-  const { project, reportApp, verdicts } = await startShared(t);
+  const { project, reportApp, verdicts, alerts } = await startShared(t);
   await reportApp('dead', { Type: 'Started' }, { Type: 'Terminated', ExitCode: 137 });
   assert.deepEqual(await verdicts(), ['app down high']);
+  assert.match(alerts()[0]?.Command ?? '', / restart vpn$/);
   await reportApp('dead', { Type: 'Started' }, { Type: 'Terminated', ExitCode: 0 });
   assert.deepEqual(await verdicts(), []);
   assert.deepEqual(

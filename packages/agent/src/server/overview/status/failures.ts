@@ -8,7 +8,7 @@ import {
   type TaskEvent,
   type TaskState,
 } from '@serai/api';
-import { findTaskGroup, noMemoryLimit } from '#model';
+import { findTaskGroup, taskMemoryLimitMb } from '#model';
 import { formatMebibytes } from '../placement/messages.ts';
 
 /** Maximum displayed length of a task failure message, in characters. */
@@ -91,13 +91,9 @@ function failureOf(alloc: Allocation, task: string, state: TaskState): TaskFailu
   };
 }
 
-function outOfMemory(
-  { Job, TaskGroup }: Allocation,
-  task: string,
-): Pick<TaskFailure, 'text' | 'memoryLimitMb'> {
-  const { MemoryMB = 0, MemoryMaxMB = 0 } =
-    findTaskGroup(Job, TaskGroup)?.Tasks?.find(({ Name }) => Name === task)?.Resources ?? {};
-  const memoryLimitMb = MemoryMaxMB === noMemoryLimit ? 0 : Math.max(MemoryMaxMB, MemoryMB);
+function outOfMemory(alloc: Allocation, task: string): Pick<TaskFailure, 'text' | 'memoryLimitMb'> {
+  const spec = findTaskGroup(alloc.Job, alloc.TaskGroup)?.Tasks?.find(({ Name }) => Name === task);
+  const memoryLimitMb = spec ? taskMemoryLimitMb(alloc, spec) : 0;
   const limit = memoryLimitMb > 0 ? ` at its limit of ${formatMebibytes(memoryLimitMb)}` : '';
   return { text: `killed: out of memory${limit}`, memoryLimitMb };
 }

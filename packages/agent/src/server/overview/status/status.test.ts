@@ -133,7 +133,8 @@ test('a crash loop, an out-of-memory kill and a failing check at once have one v
     .sort();
   assert.deepEqual(texts, [
     `1 instance of service db of shop fails a health check | refused | read the check's output and the logs | serai compose -namespace=default -p shop logs -tail=100 db`,
-    'Service api of shop keeps crashing | killed: out of memory at its limit of 200 MiB; restarted 2 times | raise "mem_limit" in the Compose file, or make it use less | serai compose -namespace=default -p shop ps',
+    // Without memory oversubscription, the job's maximum of 200 MiB does not apply.
+    'Service api of shop keeps crashing | killed: out of memory at its limit of 32 MiB; restarted 2 times | raise "mem_limit" in the Compose file, or make it use less | serai compose -namespace=default -p shop ps',
     'Service mailer of shop keeps crashing | exit code 1; restarted 2 times | check its logs | serai compose -namespace=default -p shop logs -tail=100 mailer',
   ]);
 });

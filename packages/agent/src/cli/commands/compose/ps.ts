@@ -8,6 +8,7 @@ import {
   type ProjectService,
   routes,
   type TaskState,
+  unlessStatus,
 } from '@serai/api';
 import { findComposeJob, groupOfService, requireComposeJob } from '#compose';
 import { allocIndex, errorExitCode, groupRelease, isScheduledGroup, isStoppedGroup, tasksOf } from '#model';
@@ -101,7 +102,7 @@ export const command = defineCommand({
 
 /** Returns a project's services. Servers before 0.5.0 don't know projects, and those before 0.6.0 no statuses. */
 async function serviceStatuses({ client }: Api, id: string): Promise<readonly ProjectService[]> {
-  const project = await client.value(routes.project.get, { params: { id } }).catch(() => undefined);
+  const project = await unlessStatus([403, 404, 501], client.value(routes.project.get, { params: { id } }));
   return project?.Services ?? [];
 }
 

@@ -21,7 +21,8 @@ process.chdir(dirname(import.meta.dirname));
 const steps = allSteps();
 
 function readOptions(): { ids: string[]; list?: boolean; resume?: boolean; help?: boolean } {
-  const [flag, text] = [{ type: 'boolean' }, { type: 'string' }] as const;
+  const flag = { type: 'boolean' } as const;
+  const text = { type: 'string' } as const;
   try {
     const { values } = parseArgs({
       options: { list: flag, only: text, resume: flag, shard: text, help: flag },

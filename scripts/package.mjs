@@ -34,7 +34,8 @@ function stop(message) {
 function readOptions() {
   // A Node without it is reported as too old.
   if (!util.parseArgs) return {};
-  const [flag, text] = [{ type: 'boolean' }, { type: 'string' }];
+  const flag = { type: 'boolean' };
+  const text = { type: 'string' };
   const options = { all: flag, only: text, arch: text, out: text, fast: flag, 'no-go': flag, help: flag };
   try {
     // Its name up to release 0.4.0.

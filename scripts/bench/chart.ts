@@ -4,7 +4,10 @@
 import type { Figure } from '../../packages/agent/test/bench/figures.ts';
 import { formatValue } from './tables.ts';
 
-const [width, nameWidth, barWidth, lineHeight] = [720, 300, 320, 22];
+const width = 720;
+const nameWidth = 300;
+const barWidth = 320;
+const lineHeight = 22;
 
 const escaped = (text: string): string =>
   text.replaceAll('`', '').replace(/[<&]/g, (sign) => `&#${sign.charCodeAt(0)};`);

@@ -81,7 +81,8 @@ const runDirectly: typeof runIsolated = (file, { timeoutSeconds, env }) =>
 function measure(name: string, timeoutSeconds: number): BenchmarkResult | undefined {
   using directory = mkdtempDisposableSync(join(tmpdir(), 'serai-report-'));
   const file = join(directory.path, 'figures.jsonl');
-  const [startMs, foreignMs] = [performance.now(), foreignCpuMs()];
+  const startMs = performance.now();
+  const foreignMs = foreignCpuMs();
   console.log(`\n## ${name}`);
   const run = selfIsolated.includes(name) ? runDirectly : runIsolated;
   const succeeded = run(`packages/agent/test/bench/${name}.bench.ts`, {

@@ -78,7 +78,8 @@ export async function runSteps(
   for (const [index, step] of due.entries()) {
     const log = join(directory, `${step.id}.log`);
     print(`[${index + 1}/${due.length}] ${step.id}: ${log}`);
-    const [startMs, timeout] = [performance.now(), AbortSignal.timeout(stepTimeoutMs)];
+    const startMs = performance.now();
+    const timeout = AbortSignal.timeout(stepTimeoutMs);
     const code = await execute(step, log, AbortSignal.any([signal, timeout]));
     if (signal.aborted) return;
     const seconds = Math.round((performance.now() - startMs) / 1000);

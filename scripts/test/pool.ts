@@ -31,7 +31,8 @@ const idleMs = (): number => cpus().reduce((sum, { times }) => sum + times.idle,
 async function fillIdleTime(next: () => Job | undefined, signal: AbortSignal): Promise<void> {
   const running = new Set<Promise<void>>();
   while (!signal.aborted) {
-    const [idleBeforeMs, startMs] = [idleMs(), performance.now()];
+    const idleBeforeMs = idleMs();
+    const startMs = performance.now();
     await sleep(idleWindowMs, undefined, { signal }).catch(() => {});
     const idleCores = (idleMs() - idleBeforeMs) / (performance.now() - startMs);
     const job = idleCores >= minIdleCores && running.size < maxExtraJobs ? next() : undefined;

@@ -41,7 +41,8 @@ export function rootCauseEvent({ Events: events }: Pick<TaskState, 'Events'>): T
 
 /** Whether an event is a failed hook that did not fail the task, such as a `change_script` or a `pre_stop` command. */
 function isHarmlessHookFailure(events: readonly TaskEvent[], index: number): boolean {
-  const [event, next] = [events[index], events[index + 1]];
+  const event = events[index];
+  const next = events[index + 1];
   const endedAttempt = next?.Type === 'Restarting' || next?.Type === 'Not Restarting';
   return event?.Type === 'Task hook failed' && !event.FailsTask && !endedAttempt;
 }

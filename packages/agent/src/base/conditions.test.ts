@@ -26,7 +26,8 @@ test('a condition keeps its start until it is cleared, and only changes are publ
 
 test('a condition ends with the signal that it was last raised with', () => {
   const conditions = new Conditions({ nowMs: () => 1 });
-  const [first, second] = [new AbortController(), new AbortController()];
+  const first = new AbortController();
+  const second = new AbortController();
   conditions.raise(sink, first.signal);
   conditions.raise(sink, second.signal);
   first.abort();

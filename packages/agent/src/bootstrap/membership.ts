@@ -59,7 +59,8 @@ export function stateCopies(layout: DataDirLayout): number {
 /** Returns why a server can't leave. `live` counts the running servers, and `copies` all of them, with this one. */
 export function leaveObstacle(of: { hasLeader: boolean; live: number; copies: number }): string | undefined {
   if (!of.hasLeader) return 'the servers have no leader';
-  const [others, running] = [Math.max(of.copies, of.live) - 1, of.live - 1];
+  const others = Math.max(of.copies, of.live) - 1;
+  const running = of.live - 1;
   if (others === 0) return 'it is the only one';
   if (running > others / 2) return undefined;
   return `only ${running} of the other ${others} servers are running, which is no quorum. Start the rest, or remove them with "serai node remove"`;

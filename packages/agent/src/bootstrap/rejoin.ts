@@ -38,7 +38,8 @@ export async function rejoinWithToken(
   const isOutside = async (): Promise<boolean> => {
     const read = (path = ''): Promise<string> => readFile(path, 'utf8').catch(() => '');
     const { caCert, clientCert } = agent?.files ?? {};
-    const [caPem, certificatePem] = [await read(caCert), await read(clientCert)];
+    const caPem = await read(caCert);
+    const certificatePem = await read(clientCert);
     if (caPem === '' || certificatePem === '') return false;
     const hasExpired = new X509Certificate(certificatePem).validToDate.getTime() <= context.clock.nowMs();
     if (hasExpired && agent?.role === 'client') return true;

@@ -60,7 +60,8 @@ async function loadCommand(name: string, load = groupModule(name)): Promise<Comm
 const commands = Object.entries(commandList).flatMap(([name, row]): CommandEntry[] => {
   if (isGroup(row)) return [];
   const [synopsis, load] = typeof row === 'string' ? [row] : row;
-  const [listed, needsLinux] = [!hiddenCommands.includes(name), agentCommands.includes(name)];
+  const listed = !hiddenCommands.includes(name);
+  const needsLinux = agentCommands.includes(name);
   return [{ name, synopsis, listed, needsLinux, load: () => loadCommand(name, load) }];
 });
 

@@ -68,7 +68,8 @@ const switches = /^--?(compatibility|dry-run|verbose|no-color|force-color|tls-sk
 /** Moves the flags between `compose` and its command behind the command. Other lines stay as they are. */
 export function withComposeCommandFirst(argv: readonly string[]): readonly string[] {
   if (argv[0] !== 'compose') return argv;
-  const [flags, rest] = [[] as string[], argv.slice(1)];
+  const flags = [] as string[];
+  const rest = argv.slice(1);
   while (/^--?[^-]/.test(rest[0] ?? '')) {
     // After "logs", -f means -follow.
     const flag = (rest.shift() ?? '').replace(/^-f(?==|$)/, '-file');

@@ -155,7 +155,8 @@ export async function guardDeletion(
   // The deletion is about to be rejected.
   const isRejected = !Cascade && Boolean(impact?.InUse?.length);
   if (!impact || isRejected) return impact;
-  const [lines, yes] = [impactLines(impact, change), call.flags.bool('yes')];
+  const lines = impactLines(impact, change);
+  const yes = call.flags.bool('yes');
   if (lines.length > 0 || Cascade || Kind === 'user') await confirmLoss(call, lines, yes);
   else
     await confirmEvidentLoss(

@@ -21,7 +21,8 @@ test('limit: a connection in use is closed when a ping gets no response in time'
   const session = await GrpcSession.connect({ peer: 'test', endpoint, tls: undefined, pings: true }, clock);
   t.after(() => session.close());
   session.open('/test.Service/Watch');
-  const [pingIntervalMs, pingTimeoutMs] = [6_000, 3_000];
+  const pingIntervalMs = 6_000;
+  const pingTimeoutMs = 3_000;
   await clock.advance(pingIntervalMs + pingTimeoutMs - 1);
   assert.equal(session.usable, true);
   await clock.advance(1);

@@ -153,7 +153,8 @@ function allowCommand(
   isPublic: boolean,
 ): string {
   const from = (text: string): string => (isPublic ? '' : text.replace('%', '<network>'));
-  const [dashed, withColons] = [rangeTexts(ranges, '-'), rangeTexts(ranges, ':').join()];
+  const dashed = rangeTexts(ranges, '-');
+  const withColons = rangeTexts(ranges, ':').join();
   switch (firewall.kind) {
     case 'ufw':
       return isPublic

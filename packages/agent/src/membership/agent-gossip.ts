@@ -278,7 +278,8 @@ export class AgentGossip {
   #tags(): Readonly<Record<string, string>> {
     const { settings, server, etcdAddress } = this.#options;
     const { clusterId } = this.#members.known;
-    const [rpcPort, lineage] = [this.#rpcPort, this.#lineage];
+    const rpcPort = this.#rpcPort;
+    const lineage = this.#lineage;
     return serverTags(server, { clusterId, expect: settings.expect, rpcPort, etcdAddress, lineage });
   }
 

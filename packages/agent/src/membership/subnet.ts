@@ -10,7 +10,8 @@ export function broadcastAddressOf(
   interfaces: readonly Pick<NetworkInterfaceInfo, 'address' | 'netmask' | 'internal'>[],
 ): string | undefined {
   const own = interfaces.find((each) => each.address === address && !each.internal);
-  const [ip, mask] = [parseIp(own?.address ?? ''), parseIp(own?.netmask ?? '')];
+  const ip = parseIp(own?.address ?? '');
+  const mask = parseIp(own?.netmask ?? '');
   // A /31 or /32, as on a VPN, has no broadcast address.
   if (ip?.length !== 4 || !mask || (mask[3] ?? 0) >= 254) return undefined;
   return formatIp(ip.map((byte, at) => byte | (255 - (mask[at] ?? 0))));

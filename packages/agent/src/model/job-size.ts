@@ -190,7 +190,8 @@ function placementCost(owner: Pick<Group, 'Constraints' | 'Affinities' | 'Spread
 }
 
 function ruleCost({ LTarget, RTarget, Operand }: Input<Constraint | Affinity>): number {
-  const [left, right] = [LTarget ?? '', RTarget ?? ''];
+  const left = LTarget ?? '';
+  const right = RTarget ?? '';
   const cost = 10 + left.length + right.length;
   if (Operand !== 'regexp') return cost;
   // The left side may be a literal, which the pattern then searches on each node.

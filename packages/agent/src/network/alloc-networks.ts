@@ -317,7 +317,8 @@ export class AllocNetworks {
     const adopting = this.#deps.makerOf(driver)?.adopt({ allocId, hostname, path: namespace.path });
     const connecting = this.#connect(record);
     await settleAll(connecting, adopting ?? Promise.resolve());
-    const [connected, adopted] = [await connecting, await adopting];
+    const connected = await connecting;
+    const adopted = await adopting;
     if (adopted) return this.#note({ ...connected, namespace: adopted });
     await this.#takeDown(connected);
     return undefined;

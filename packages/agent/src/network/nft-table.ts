@@ -28,17 +28,16 @@ export const nftRemoval = (table: string): string => `add table ${table}\ndelete
  */
 export function nftChanges(table: string, before: NftTable | undefined, after: NftTable): string {
   const old = before ?? empty;
-  const [declare, rules, elements, flush, remove]: [string[], string[], string[], string[], string[]] = [
-    [],
-    [],
-    [],
-    [],
-    [],
-  ];
+  const declare: string[] = [];
+  const rules: string[] = [];
+  const elements: string[] = [];
+  const flush: string[] = [];
+  const remove: string[] = [];
   for (const [name, { type, elements: wanted }] of after.sets) {
     const known = old.sets.get(name);
     if (!known) declare.push(`add ${type.includes(':') ? 'map' : 'set'} ${table} ${name} { type ${type}; }`);
-    const [has, needs] = [new Set(known?.elements), new Set(wanted)];
+    const has = new Set(known?.elements);
+    const needs = new Set(wanted);
     const gone = [...has.difference(needs)].map((element) => element.split(' : ')[0]);
     const added = [...needs.difference(has)];
     if (gone.length > 0) elements.push(`delete element ${table} ${name} { ${gone.join(', ')} }`);

@@ -326,7 +326,8 @@ export class NodeFirewall {
     const guard = this.#guardOf(family);
     const hasCluster = cluster !== undefined && (family === 'ipv4' || cluster.hasIpv6);
     if (!hasBridge && !hasContainers && limited.length === 0 && !guard && !hasCluster) return undefined;
-    const [allocs, tunnel] = [`${interfacePrefixes.alloc}*`, `${interfacePrefixes.tunnel}*`];
+    const allocs = `${interfacePrefixes.alloc}*`;
+    const tunnel = `${interfacePrefixes.tunnel}*`;
     const networks = allowFrom?.filter((network) => isOfFamily(network, family)) ?? [];
     return {
       family,

@@ -95,7 +95,8 @@ export class AlertTracker {
     target: Filter & { readonly Announced: readonly AnnouncedAlert[] },
     clock: Pick<Clock, 'nowMs' | 'monotonicMs'>,
   ): DueNotification | undefined {
-    const [nowMs, tickMs] = [clock.nowMs(), clock.monotonicMs()];
+    const nowMs = clock.nowMs();
+    const tickMs = clock.monotonicMs();
     const covers = ({ Namespace }: Pick<AttentionItem, 'Namespace'>): boolean =>
       !target.Namespaces?.length || target.Namespaces.includes(Namespace);
     const stored = target.Announced.filter(covers);

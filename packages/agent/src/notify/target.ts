@@ -41,7 +41,8 @@ export function checkTargetSpec(name: string, spec: NotifyTargetSpec): NotifyTar
   demand(Format !== 'ntfy' || url.pathname.length > 1, 'an ntfy URL must end with the topic');
   const Severity = spec.Severity || 'medium';
   demand(['high', 'medium', 'low'].includes(Severity), 'the severity must be high, medium or low');
-  const [To, Namespaces] = [spec.To ?? [], [...new Set(spec.Namespaces)]];
+  const To = spec.To ?? [];
+  const Namespaces = [...new Set(spec.Namespaces)];
   demand(
     Math.max(To.length, Namespaces.length) <= maxNotifyListLength,
     `a target has at most ${maxNotifyListLength} recipients and as many namespaces`,

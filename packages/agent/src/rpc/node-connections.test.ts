@@ -23,7 +23,8 @@ test('a node without a connection is unreachable', async () => {
 
 test('the newest connection is used, with fallback to the older one when it closes', async () => {
   const { nodes, clock } = registry();
-  const [old, young] = [new FakeRpc(), new FakeRpc()];
+  const old = new FakeRpc();
+  const young = new FakeRpc();
   nodes.bind('n1', old);
   await clock.advance(1_000);
   const unbind = nodes.bind('n1', young);

@@ -84,7 +84,8 @@ test('a replacement and its stop are accepted or rejected together, and the acce
       const place: Record<string, Allocation[]> = {};
       const needs = new Map<string, string[]>();
       for (const [i, move] of list.entries()) {
-        const [from = '', to = ''] = [nodes[move.from], nodes[move.to]];
+        const from = nodes[move.from] ?? '';
+        const to = nodes[move.to] ?? '';
         stop[from] = [...(stop[from] ?? []), alloc(`old${i}`)];
         place[to] = [...(place[to] ?? []), alloc(`new${i}`, `old${i}`)];
         if (move.needs) needs.set(from, [...(needs.get(from) ?? []), `old${i}`]);

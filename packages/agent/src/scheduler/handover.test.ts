@@ -103,7 +103,8 @@ test('a single-writer volume is shared only on request', () => {
 test('no other job, namespace or replica gets the port', () => {
   const { run, live } = start(jobOf('one'));
   run(jobOf('two'));
-  const [old, next] = [must(live()[0], 'old'), must(live()[1], 'new')];
+  const old = must(live()[0], 'old');
+  const next = must(live()[1], 'new');
   const job = must(next.Job, 'job');
   const fits = (change: Partial<typeof next>): boolean =>
     evaluateNodePlan(

@@ -51,6 +51,7 @@ test('a follow-up evaluation or a deployment alone counts as a change', () => {
 });
 
 test('new allocations are those without a create index', () => {
-  const [a, b] = [mockAlloc({ ID: 'new' }), mockAlloc({ ID: 'old', CreateIndex: 5 })];
+  const a = mockAlloc({ ID: 'new' });
+  const b = mockAlloc({ ID: 'old', CreateIndex: 5 });
   assert.deepEqual([...newAllocIds({ nodeAllocation: new Map([['n', [a, b]]]) })], ['new']);
 });

@@ -93,7 +93,8 @@ function write(tx: Tx, { at, status }: Step): void {
 test('operations that throw leave the batch as if they had never run', () => {
   fc.assert(
     fc.property(steps, (operations) => {
-      const [all, kept] = [batchOn(emptyTables()), batchOn(emptyTables())];
+      const all = batchOn(emptyTables());
+      const kept = batchOn(emptyTables());
       for (const { throws, steps: own } of operations) {
         const operation = (tx: Tx): void => {
           for (const step of own) write(tx, step);

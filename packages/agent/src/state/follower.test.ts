@@ -159,7 +159,8 @@ test('allocations of different batches share equal resources on a follower', asy
   }
   const state = await follower.snapshotAt(2);
   assert.deepEqual(snapshotRows(state), snapshotRows(leader.snapshot()));
-  const [a, b] = [state.alloc('a'), state.alloc('b')];
+  const a = state.alloc('a');
+  const b = state.alloc('b');
   assert.ok(a?.AllocatedResources && b);
   assert.equal(a.AllocatedResources, b.AllocatedResources);
 });

@@ -33,7 +33,8 @@ async function load(...rows: { key: string; value: Uint8Array }[]) {
 }
 
 test('allocations are loaded in full, whether their job version is read before or after them', async () => {
-  const [a, b] = [alloc('a'), alloc('b')];
+  const a = alloc('a');
+  const b = alloc('b');
   const { tables } = await load(a, version, b);
   for (const { row } of [a, b]) assert.deepEqual(tables.allocs.rows.get(row.ID), row);
   assert.equal(tables.allocs.rows.get('a')?.Job, tables.allocs.rows.get('b')?.Job);
@@ -58,7 +59,8 @@ test('a stored allocation does not embed its job', () => {
 
 test('equal resources are shared among loaded allocations', async () => {
   const { tables } = await load(version, alloc('a'), alloc('b'));
-  const [a, b] = [tables.allocs.rows.get('a'), tables.allocs.rows.get('b')];
+  const a = tables.allocs.rows.get('a');
+  const b = tables.allocs.rows.get('b');
   assert.ok(a && b);
   assert.equal(a.AllocatedResources, b.AllocatedResources);
   assert.equal(a.DesiredTransition, b.DesiredTransition);
@@ -98,7 +100,8 @@ test('non-ASCII names round-trip', async () => {
 test('a large table is loaded from every stored form, and rejects a newer form or a missing job', async () => {
   const packed = (...rows: { key: string; value: Uint8Array }[]) =>
     loadTables(Readable.from(rows), { allocLimits: { written: 0, decoded: 1 } });
-  const [a, b] = [alloc('a'), alloc('b')];
+  const a = alloc('a');
+  const b = alloc('b');
   const asObject = { ...b.row, Job: { CreateIndex: job.CreateIndex, Version: job.Version } };
   const { tables } = await packed(a, { key: b.key, value: encodeJson(asObject) }, version);
   assert.deepEqual(tables.allocs.values(), [a.row, b.row]);

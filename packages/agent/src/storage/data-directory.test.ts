@@ -11,7 +11,8 @@ import { loadServerId, storeNodeId } from './data-directory.ts';
 test('an agent stores the first ID that it is given, and keeps it', async (t) => {
   const dataDir = await mkdtemp(join(tmpdir(), 'serai-node-id-'));
   t.after(() => rm(dataDir, { recursive: true, force: true }));
-  const [first, second] = [systemRandom.uuid(), systemRandom.uuid()];
+  const first = systemRandom.uuid();
+  const second = systemRandom.uuid();
   assert.equal(await storeNodeId({ dataDir, isServer: true }, first), first);
   assert.equal(await loadServerId(join(dataDir, 'server'), systemRandom), first);
   assert.equal(await storeNodeId({ dataDir, isServer: true }, second), first);

@@ -68,7 +68,8 @@ export async function migrateState(
   const { dataDir, to } = options;
   const from = to === 'etcd' ? 'embedded' : 'etcd';
   const directory = join(dataDir, 'server');
-  const [source, target] = [join(directory, directories[from]), join(directory, directories[to])];
+  const source = join(directory, directories[from]);
+  const target = join(directory, directories[to]);
   if (!existsSync(source)) {
     throw new AppError('not-found', `there is no state in the ${from} engine below "${dataDir}"`);
   }

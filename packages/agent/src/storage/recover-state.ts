@@ -72,7 +72,8 @@ export async function recoverState(
   const lock = await DirectoryLock.acquire(nodeDisk, options.dataDir);
   try {
     await confirm?.();
-    const [current, recovered] = [join(directory, managedDirectory), join(directory, recoveredDirectory)];
+    const current = join(directory, managedDirectory);
+    const recovered = join(directory, recoveredDirectory);
     if (isRecoveryInterrupted(directory)) await rename(recovered, current);
     await rm(recovered, { recursive: true, force: true });
     const serverId = await loadServerId(directory, dependencies.random);

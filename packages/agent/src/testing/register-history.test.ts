@@ -61,7 +61,8 @@ describe('linearizability of a register history', () => {
         let value = '';
         const history = steps.map(({ isWrite, early, late }, i): RegisterOperation => {
           if (isWrite) value = String(i);
-          const [startMs, endMs] = [i - early - 0.1, i + late + 0.1];
+          const startMs = i - early - 0.1;
+          const endMs = i + late + 0.1;
           return isWrite ? write(value, startMs, endMs) : read(value, startMs, endMs);
         });
         assert.equal(findLinearizabilityViolation(history), undefined);

@@ -19,7 +19,8 @@ const lineOf = (text: string, index: number): number => text.slice(0, index).spl
 // A warning only: a long file is a reason to look for a second responsibility, not to cut it anywhere.
 test('long source files are reported', (t) => {
   for (const { path, text, code, isTest } of sources()) {
-    const [lines, advised] = [codeLines(code), isTest ? advisedTestLines : advisedSourceLines];
+    const lines = codeLines(code);
+    const advised = isTest ? advisedTestLines : advisedSourceLines;
     if (lines > advised && !/^\/\/ size: \S/m.test(text))
       t.diagnostic(`warning: ${path} has ${lines} lines of code; split it if it has two responsibilities`);
   }

@@ -10,7 +10,8 @@ import { recordFigure } from './figures.ts';
 import { DevAgent } from './submit/dev-agent.ts';
 
 const serai = join(import.meta.dirname, '../../../../serai');
-const [jobs, runs] = [500, 3];
+const jobs = 500;
+const runs = 3;
 
 const jobFile = (id: string): string => `job "${id}" {
   group "web" {

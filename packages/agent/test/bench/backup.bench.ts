@@ -92,13 +92,15 @@ function directSeconds(volume: string, { home }: Newcomer): number {
 async function startCluster(t: TestContext, scripts: readonly string[], program?: string) {
   assert.ok(restic, 'needs restic');
   const boot = await meshNetwork(t);
-  const [first, second] = [await boot('m1', '10.0.0.1'), await boot('m2', '10.0.0.2')];
+  const first = await boot('m1', '10.0.0.1');
+  const second = await boot('m2', '10.0.0.2');
   const ok = (line: string): Promise<string> => serai(first, line, program);
   await ok(`up ${first.place().join(' ')}`);
   const target = join(first.home, 'target');
   mkdirSync(target);
   await ok(`backup setup -interval=0 ${target}`);
-  const [volumeFile, jobFile] = [join(first.home, 'volume.hcl'), join(first.home, 'job.hcl')];
+  const volumeFile = join(first.home, 'volume.hcl');
+  const jobFile = join(first.home, 'job.hcl');
   const volumes: string[] = [];
   // Until the second machine joins, the volumes can only be on the first.
   for (const [at, script] of scripts.entries()) {

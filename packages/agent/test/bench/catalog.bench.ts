@@ -111,7 +111,8 @@ async function rateOf(of: number, at: string): Promise<number> {
 for (let i = 0; i < 3; i++) await rateOf(port, path);
 // Alternate over many rounds, because the speed of a shared machine changes within seconds.
 const rounds = 10;
-let [own, bare] = [0, 0];
+let own = 0;
+let bare = 0;
 for (let i = 0; i < rounds; i++) {
   own += (await rateOf(port, path)) / rounds;
   bare += (await rateOf((plain.address() as AddressInfo).port, path)) / rounds;

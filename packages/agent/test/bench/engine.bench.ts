@@ -178,10 +178,12 @@ async function measure(title: string, works: Readonly<Record<string, Work>>): Pr
 }
 
 try {
-  const [one, three] = [await members(1), await members(3)];
+  const one = await members(1);
+  const three = await members(3);
   const files = await embedded('files');
   for (const rows of [1, 10, 100]) {
-    const [single, group] = [await etcdEngine(one, `a${rows}/`), await etcdEngine(three, `a${rows}/`)];
+    const single = await etcdEngine(one, `a${rows}/`);
+    const group = await etcdEngine(three, `a${rows}/`);
     await measure(`commits/s, one after another, ${rows} rows of 1 KiB each`, {
       'etcd, 1 member: engine': commits(single, rows),
       'etcd, 1 member: plain transactions': transactions(single, rows),

@@ -82,7 +82,8 @@ if (obstacle !== undefined) console.log(`skipped: ${obstacle}`);
 else {
   const peerName = `Docker Swarm ${programVersion('dockerd', '--version')}`;
   for (const victim of process.env['ONLY_LEADER'] ? ([0] as const) : ([0, 1] as const)) {
-    const [ours, theirs]: [number[], number[]] = [[], []];
+    const ours: number[] = [];
+    const theirs: number[] = [];
     for (let round = 0; round < rounds; round++) {
       const [serai = 0, swarm = 0] = await secondsToRecover(victim);
       console.log(`round ${round + 1}: ${serai.toFixed(1)} s; ${peerName}: ${swarm.toFixed(1)} s`);

@@ -57,7 +57,8 @@ async function release(machine: ComposeMachine) {
   daemon.docker('build', '-t', 'web:1', join(directory, 'app'));
   // Resets the peak.
   writeFileSync(`/proc/${agentPid}/clear_refs`, '5');
-  const [startMs, startBytes] = [performance.now(), loopbackBytes()];
+  const startMs = performance.now();
+  const startBytes = loopbackBytes();
   const env = { HOME: directory, TMPDIR: directory, DOCKER_HOST: daemon.endpoint };
   const push = new Running(['image', 'push', 'web:1'], { env });
   let cliMb = 0;

@@ -71,11 +71,13 @@ async function run(): Promise<void> {
   await untilLeader(address);
   const text = [...bundle()].join('');
   console.log(`${jobs} jobs, ${jobs * perJob} allocations: ${(text.length / 1e6).toFixed(0)} MB`);
-  const [started, before] = [performance.now(), cpuSeconds()];
+  const started = performance.now();
+  const before = cpuSeconds();
   const answer = await send('/v1/operator/import', text);
   if (!answer.ok) throw new Error(await answer.text());
   await answer.text();
-  const [imported, cpu] = [performance.now(), cpuSeconds() - before];
+  const imported = performance.now();
+  const cpu = cpuSeconds() - before;
   const written = await send('/v1/var/first', JSON.stringify({ Path: 'first', Items: { a: 'b' } }));
   if (!written.ok) throw new Error(await written.text());
   console.log(

@@ -41,7 +41,8 @@ import {
 } from '../integration/ingress/proxy-fixture.ts';
 import { programVersion, recordFigure } from './figures.ts';
 
-const [rounds, roundSeconds] = [2, 1.5];
+const rounds = 2;
+const roundSeconds = 1.5;
 /** The JIT compiler needs about this many requests. A busy machine may not manage them in time, and its figure is too low. */
 const warmUp = { requests: 30_000, seconds: 12, stepSeconds: 3 };
 const directory = mkdtempSync(join(tmpdir(), 'serai-bench-'));
@@ -86,7 +87,9 @@ function isListening(port: number): Promise<boolean> {
 /** Returns the CPU time in microseconds of counting one request: two readings of the clock, and its slowest bucket. */
 function countingUs(): number {
   const route = new Route(must(routesOf('host=shop.test', [])[0], 'route'), systemClock);
-  const [counter, requests, before] = [new TrafficCounter(), 2_000_000, process.cpuUsage()];
+  const counter = new TrafficCounter();
+  const requests = 2_000_000;
+  const before = process.cpuUsage();
   for (let count = 0; count < requests; count++) {
     const startMs = systemClock.monotonicMs();
     counter.count(route, 500, systemClock.monotonicMs() - startMs + 20_000);
@@ -143,7 +146,8 @@ async function compare(proxies: readonly Proxy[]): Promise<void> {
 
 async function compareWithCaddy(own: Proxy): Promise<void> {
   const { CertificatePEM, KeyPEM } = must(keyPairs[0], 'certificate');
-  const [pem, config] = [join(directory, 'shop.pem'), join(directory, 'Caddyfile')];
+  const pem = join(directory, 'shop.pem');
+  const config = join(directory, 'Caddyfile');
   writeFileSync(pem, CertificatePEM + KeyPEM);
   const site = `https://:${caddyPort} {\nbind 127.0.0.1\ntls ${pem} ${pem}\nreverse_proxy 127.0.0.1:${backendPort}\n}`;
   writeFileSync(config, `{\nadmin off\nauto_https off\n}\n${site}\n`);

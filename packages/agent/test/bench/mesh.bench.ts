@@ -15,7 +15,9 @@ import { programVersion, recordFigure } from './figures.ts';
 
 /** Each phase ends after its count or after this many milliseconds, so that a busy machine can't prolong the run. */
 const phaseMs = 5_000;
-const [requests, connections, bulkChunks] = [10_000, 200, 2_048];
+const requests = 10_000;
+const connections = 200;
+const bulkChunks = 2_048;
 const targets = { idleMb: 70, perServiceMb: 0.2 };
 /** Use the built worker. Run from source, the proxy would also load Node's type stripper. */
 const worker = new URL('../../../../dist/mesh-worker.mjs', import.meta.url);
@@ -29,7 +31,8 @@ async function repeat(count: number, step: () => Promise<unknown>): Promise<numb
 }
 
 const [app = 0, inbound = 0, upstream = 0, theirInbound = 0, theirUpstream = 0] = await freePorts(5);
-const [reply, chunk] = [Buffer.alloc(1_024), Buffer.alloc(1 << 20)];
+const reply = Buffer.alloc(1_024);
+const chunk = Buffer.alloc(1 << 20);
 
 async function sendBulk(socket: Socket): Promise<void> {
   await repeat(bulkChunks, async () => socket.write(chunk) || (await once(socket, 'drain')));
@@ -113,13 +116,15 @@ async function measureMemory(): Promise<{ idleMb: number; perServiceMb: number }
       Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${proxy.process.pid}/status`, 'utf8'))?.[1]) / 1_024
     );
   };
-  const [one, all] = [await residentMb(1), await residentMb(101)];
+  const one = await residentMb(1);
+  const all = await residentMb(101);
   await proxy.close();
   return { idleMb: one, perServiceMb: (all - one) / 100 };
 }
 
 const ca = await testMeshCa();
-const [caller, callee] = [new TestMeshProxy(worker), new TestMeshProxy(worker)];
+const caller = new TestMeshProxy(worker);
+const callee = new TestMeshProxy(worker);
 await callee.apply(ca, [{ identity: 'a/db', inbound: { listen: at(inbound), local: at(app) } }], {
   Sources: { 'a/db': { '*': true } },
 });

@@ -20,7 +20,8 @@ const submissions = 7;
 /** Time for an agent to settle before it is measured, in milliseconds. */
 const idleMs = 6_000;
 /** Seconds of load per route, for warm-up and for measurement. */
-const [warmUpSeconds, loadSeconds] = [1, 3];
+const warmUpSeconds = 1;
+const loadSeconds = 3;
 const commands = ['node status', 'job status'] as const;
 const commandRuns = 21;
 /** Time limit for each agent. */
@@ -208,7 +209,8 @@ if (program && result) {
   const nomad = nomadProgram();
   const peerName = `Nomad ${programVersion(nomad, 'version')}`;
   for (const mode of (process.env['SERAI_BENCH_MODES'] ?? 'secured').split(',')) {
-    const [ours, theirs] = [measureIsolated(serai, mode), measureIsolated(nomad, mode)];
+    const ours = measureIsolated(serai, mode);
+    const theirs = measureIsolated(nomad, mode);
     const figures = ours.map((figure, i) => ({ ...figure, peer: theirs[i]?.value, peerName }));
     console.table(figures, ['topic', 'what', 'value', 'peer', 'unit']);
     figures.forEach(recordFigure);

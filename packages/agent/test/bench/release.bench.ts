@@ -32,7 +32,8 @@ interface Side {
 /** The seconds from the start of a command to each event. */
 type Timeline = ReadonlyMap<string, number>;
 
-const [answers, returns] = ['the new code answers', 'the command returns'];
+const answers = 'the new code answers';
+const returns = 'the command returns';
 
 /** Events, by the output of either command that first shows them. */
 const printedEvents = Object.entries({
@@ -135,7 +136,8 @@ function printMedians(title: string, timelines: readonly Timeline[]): void {
 
 /** The bulk is in a base image, since the legacy builder would read a large context at every build. */
 function buildBase(machine: ComposeMachine, megabytes: number): string {
-  const [directory, tag] = [join(machine.directory, 'base'), `serai/base:${megabytes}`];
+  const directory = join(machine.directory, 'base');
+  const tag = `serai/base:${megabytes}`;
   mkdirSync(directory);
   machine.file('base/Dockerfile', 'FROM serai/test:1\nCOPY data /data\n');
   for (let written = 0; written < megabytes; written++)
@@ -162,7 +164,8 @@ async function compare(machine: ComposeMachine, program: string, megabytes: numb
     await release(machine, side, 0);
   }
   retryArpQuickly();
-  const [ofSerai, ofPeer]: [Timeline[], Timeline[]] = [[], []];
+  const ofSerai: Timeline[] = [];
+  const ofPeer: Timeline[] = [];
   for (let round = 1; round <= rounds; round++) {
     ofPeer.push(await release(machine, theirs, round));
     ofSerai.push(await release(machine, ours, round));
@@ -174,7 +177,8 @@ async function compare(machine: ComposeMachine, program: string, megabytes: numb
   printMedians(`Serai, ${megabytes} MB`, ofSerai);
   for (const event of [answers, returns]) {
     const what = `One-line change to an image of ${megabytes} MB, until ${event}`;
-    const [value, peer] = [median(ofSerai, event), median(ofPeer, event)];
+    const value = median(ofSerai, event);
+    const peer = median(ofPeer, event);
     console.log(`${what}: ${(value / peer).toFixed(2)} times as long`);
     const target = event === answers ? ratioAtMost : undefined;
     recordFigure({ what, value, unit: 's', peer, peerName, ratioAtMost: target });

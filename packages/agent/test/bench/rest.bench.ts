@@ -85,9 +85,11 @@ async function start({ label, stack, machines, members }: Cluster): Promise<bool
 
 /** Returns what the processes of each machine use until `work` ends, and how long that takes. */
 async function during(members: Members, work: () => unknown): Promise<{ usages: Usage[][]; ms: number }> {
-  const [before, startMs] = [members.map(({ pid }) => readMachine(pid)), performance.now()];
+  const before = members.map(({ pid }) => readMachine(pid));
+  const startMs = performance.now();
   await work();
-  const [after, ms] = [members.map(({ pid }) => readMachine(pid)), performance.now() - startMs];
+  const after = members.map(({ pid }) => readMachine(pid));
+  const ms = performance.now() - startMs;
   return { usages: after.map((readings, at) => usageBetween(before[at] ?? [], readings)), ms };
 }
 

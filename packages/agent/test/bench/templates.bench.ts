@@ -109,7 +109,8 @@ try {
 
   const took: number[] = [];
   for (let change = 0; change < changes; change++) {
-    const [i, j] = [change % templates, change % perTemplate];
+    const i = change % templates;
+    const j = change % perTemplate;
     const path = join(stage.directory, 'client', 'alloc', id, 't', 'local', `${i}.conf`);
     const start = performance.now();
     await put(i, j, `value-${change}`);

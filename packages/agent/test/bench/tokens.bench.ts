@@ -45,7 +45,8 @@ async function costUs(server: Server, token: string): Promise<number> {
   return (user + system) / calls;
 }
 
-const [off, on] = [await started(false), await started(true)];
+const off = await started(false);
+const on = await started(true);
 const cases = [
   ['without ACLs', off, ''],
   ...Object.entries(secrets).map(([name, secret]) => [name, on, secret] as const),

@@ -35,7 +35,10 @@ const { limit: capacity, boundBy } = capacityOf(Math.ceil(wanted * capacityEach)
 const count = boundBy === 'setting' ? wanted : Math.floor(capacity / capacityEach);
 if (count < wanted) console.log(`the limit on ${boundBy} allows only ${count} of ${wanted} WebSockets`);
 
-const [perAddress, concurrency, sampleSize, settleMs] = [500, 32, 200, 3_000];
+const perAddress = 500;
+const concurrency = 32;
+const sampleSize = 200;
+const settleMs = 3_000;
 const upgrade = 'Connection: Upgrade\r\nUpgrade: websocket\r\n';
 const directory = mkdtempSync(join(tmpdir(), 'serai-bench-'));
 const secureContext = createSecureContext({ ca: authority.CertificatePEM, ecdhCurve: 'X25519:P-256' });
@@ -129,7 +132,8 @@ async function measureSerai(): Promise<number> {
 
 async function measureTraefik(): Promise<number> {
   const { CertificatePEM, KeyPEM } = must(keyPairs[0], 'certificate');
-  const [pem, file] = [join(directory, 'shop.pem'), join(directory, 'sites.yml')];
+  const pem = join(directory, 'shop.pem');
+  const file = join(directory, 'sites.yml');
   const router = (site: string) => ({ rule: `Host(\`${site}.test\`)`, service: 'web', tls: {} });
   const servers = backendPorts.map((port) => ({ url: `http://127.0.0.1:${port}` }));
   const http = {

@@ -50,7 +50,8 @@ test('servers recover automatically when all their certificates expired while th
   skip: withoutEtcd,
 }, async (t) => {
   const stage = new Stage(t);
-  const [one, two] = [filesOf(stage, 's1'), filesOf(stage, 's2')];
+  const one = filesOf(stage, 's1');
+  const two = filesOf(stage, 's2');
   const setups: AgentSetup[] = [
     {
       name: 's1',

@@ -148,10 +148,8 @@ async function prepare() {
     machine.ok(`job run -namespace=lab ${machine.file('lab.nomad.hcl', job('docker'))}`),
   ]);
   const { ID: id } = await sourceOf('orders');
-  const [orders, results] = [
-    join(data, 'host_volumes', id),
-    daemon.docker('volume', 'inspect', '-f', '{{.Mountpoint}}', 'results'),
-  ];
+  const orders = join(data, 'host_volumes', id);
+  const results = daemon.docker('volume', 'inspect', '-f', '{{.Mountpoint}}', 'results');
   await Promise.all([untilWriting(orders), untilWriting(results)]);
   fs.symlinkSync(machine.file('secret', 'not for tenants'), join(orders, 'link'));
   return { shop, lab, id, orders, results, url: await s3 };

@@ -222,7 +222,8 @@ test('data and snapshots from 0.1.0 open unsecured only when the operator allows
   );
 
   // Copy only the state, which is what a server with a new data directory finds in etcd.
-  const [from, to] = [join(stage.directory, 'data/server'), join(stage.directory, 'moved/server')];
+  const from = join(stage.directory, 'data/server');
+  const to = join(stage.directory, 'moved/server');
   mkdirSync(join(to, 'pki'), { recursive: true });
   for (const name of ['state', 'node-id', 'pki/sealing.key']) renameSync(join(from, name), join(to, name));
   const reason = await refusal(stage, dev('moved'));

@@ -189,7 +189,8 @@ test("a deploy token's raw_exec tasks are confined", { skip }, async (t) => {
     assert.doesNotMatch(stderr, /full control/);
     return `-token=${JSON.parse(stdout).SecretID}`;
   };
-  const [a, b] = [await tokenFor('a', 'a'), await tokenFor('b', 'b')];
+  const a = await tokenFor('a', 'a');
+  const b = await tokenFor('b', 'b');
   await t.test('the posture audit finds no unconfined tenant on a new cluster', async () => {
     const { stdout } = await user.serai(['audit', 'posture']);
     assert.match(stdout, /^Score \d+ of 100/m);

@@ -16,7 +16,8 @@ import { VaultProgram } from './stage/vault-program.ts';
 const program = peerProgram('vault');
 
 test('off-boarding', { skip: program === undefined && 'Vault is not installed here' }, async (t) => {
-  const [admin, worker] = [new Newcomer(t), new Newcomer(t)];
+  const admin = new Newcomer(t);
+  const worker = new Newcomer(t);
   const vault = await VaultProgram.start(t, program ?? '');
   const withVault = async (line: string): Promise<string> => {
     const { code, stdout, stderr } = await admin.serai(line.split(' '), {

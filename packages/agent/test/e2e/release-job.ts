@@ -57,7 +57,8 @@ function build(name: string, script: string, ...changes: readonly string[]): voi
 
 /** Moves the registry's tag to a release that the node does not have. */
 function publish(release: number): void {
-  const [image, config] = [`${registry}/app:stable`, ['--config', daemon.directory('registry')]];
+  const image = `${registry}/app:stable`;
+  const config = ['--config', daemon.directory('registry')];
   build(image, `echo ${release} >/etc/release`, 'VOLUME /cache');
   daemon.docker(...config, 'login', '-u', registryUser.username, '-p', registryUser.password, registry);
   daemon.docker(...config, 'push', '-q', image);
@@ -228,7 +229,8 @@ test('a release pulls, migrates and replaces in order, and a failed one leaves t
   writeFileSync(join(home, 'shop.nomad.hcl'), job);
   await ok({}, `up -data-dir=${join(home, 'data')}`);
   try {
-    const [a, b] = [await tenant('a'), await tenant('b')];
+    const a = await tenant('a');
+    const b = await tenant('b');
     await releases(a);
     await volumes(a, b);
     await t.test("a tenant's container runs only without access to the host", () => hostAccess(a));

@@ -13,7 +13,9 @@ import { eventually, waitTimeoutMs } from './stage/program.ts';
 test('a stolen first server is locked out, and its keys and token are replaced', {
   skip: withoutEtcd,
 }, async (t) => {
-  const [first, second, third] = [new Newcomer(t), new Newcomer(t), new Newcomer(t)];
+  const first = new Newcomer(t);
+  const second = new Newcomer(t);
+  const third = new Newcomer(t);
   await first.ok(['up', '-no-client', ...first.placeWithoutCatalog, '-name=one']);
   const token = /serai-1-server-\S+/.exec(
     (await first.ok('join-token create -role server -uses 2')).stdout,

@@ -354,7 +354,8 @@ test('an agent on another machine joins with a single-use token', async (t) => {
 test('a joined server explains how to replace a lost management token, and a used reset file does no harm', {
   skip: withoutEtcd,
 }, async (t) => {
-  const [user, joiner] = [new Newcomer(t), new Newcomer(t)];
+  const user = new Newcomer(t);
+  const joiner = new Newcomer(t);
   await user.ok(['up', '-no-client', ...user.place]);
   const token =
     /serai-1-server-\S+/.exec((await user.ok('join-token create -role server')).stdout)?.[0] ?? '';
@@ -383,7 +384,8 @@ test('a joined server explains how to replace a lost management token, and a use
 test('a second server joins and leaves, and the first continues alone and migrates back to embedded storage', {
   skip: withoutEtcd,
 }, async (t) => {
-  const [user, joiner] = [new Newcomer(t), new Newcomer(t)];
+  const user = new Newcomer(t);
+  const joiner = new Newcomer(t);
   await user.ok(['up', '-no-client', ...user.place]);
   const token =
     /serai-1-server-\S+/.exec((await user.ok('join-token create -role server')).stdout)?.[0] ?? '';

@@ -220,10 +220,8 @@ describe('Debian 13 in a virtual machine', () => {
 
   test('both drivers enforce memory limits', async () => {
     await makeRoom();
-    const [hungry, limit] = [
-      'exec /bin/busybox dd if=/dev/zero of=/dev/null bs=200M count=1',
-      'resources { memory = 32 }',
-    ];
+    const hungry = 'exec /bin/busybox dd if=/dev/zero of=/dev/null bs=200M count=1';
+    const limit = 'resources { memory = 32 }';
     await deploy(batch('hungry', group('a', 'docker', hungry, limit), group('b', 'exec', hungry, limit)));
     const killed = '[.[].TaskStates[]? | select(any(.Events[]; .Details.oom_killed == "true"))] | length';
     await vm.until(allocs('hungry', killed), /^2\n/);

@@ -30,7 +30,8 @@ function unpack(archive: string, to: string): void {
 
 /** Builds the package, and installs it with Node in a new Wine prefix. */
 function install(home: string): InstalledCli {
-  const [release, directory] = [join(home, 'release'), join(home, 'work')];
+  const release = join(home, 'release');
+  const directory = join(home, 'work');
   execFileSync(process.execPath, [join(root, 'scripts/package.mjs'), '--only=cli', `--out=${release}`]);
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   unpack(join(release, `serai-cli-${version}.tgz`), join(home, 'cli'));

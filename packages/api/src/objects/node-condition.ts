@@ -67,7 +67,8 @@ function parse(attributes: Attributes): NodeCondition[] {
     const kind = kinds.find((each) => each === word);
     if (!kind || !id || rest.length > 0) return [];
     const field = (suffix: string): string => attributes[name + suffix] ?? '';
-    const [command, sinceMs] = [field('.command'), Date.parse(field('.since'))];
+    const command = field('.command');
+    const sinceMs = Date.parse(field('.since'));
     const details = { ...(command !== '' && { command }), ...(sinceMs > 0 && { sinceMs }) };
     return [{ kind, id, what: field(''), fix: field('.fix'), ...details }];
   });

@@ -63,7 +63,8 @@ test('only methods that support blocking queries count as reads', () => {
 test('calls that servers forward to clients have the same shapes under both names', () => {
   const byName = new Map(declared.map(([, method]) => [method.name, method]));
   for (const call of ['Restart', 'Signal', 'Stats', 'GarbageCollect', 'GarbageCollectAll']) {
-    const [outer, inner] = [byName.get(`ClientAllocations.${call}`), byName.get(`Allocations.${call}`)];
+    const outer = byName.get(`ClientAllocations.${call}`);
+    const inner = byName.get(`Allocations.${call}`);
     assert.ok(outer && inner, call);
     assert.equal(outer.request, inner.request);
     assert.equal(outer.reply, inner.reply);

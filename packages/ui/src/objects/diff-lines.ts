@@ -85,7 +85,8 @@ export function changeCount(diff: JobDiff): number {
 export function diffSummary(diff: JobDiff, most = 3): string {
   const fields = diffLines(diff).filter((line) => line.old !== undefined);
   const summary = fields.slice(0, most).map(({ name, old, new: now }) => {
-    const [from, to] = [shortValue(old), shortValue(now)];
+    const from = shortValue(old);
+    const to = shortValue(now);
     return `${name} ${from} → ${to}`;
   });
   return fields.length > most ? `${summary.join(', ')} +${fields.length - most}` : summary.join(', ');

@@ -85,7 +85,9 @@ function readTest(block: Block): PolicyTest {
 function readWorkload(block: Block): WorkloadClaims {
   const content = block.body.content(workloadSchema);
   const text = (name: string): string | undefined => content.attribute(name)?.string() ?? undefined;
-  const [jobId, group, task] = [text('job'), text('group'), text('task')];
+  const jobId = text('job');
+  const group = text('group');
+  const task = text('task');
   if (jobId === undefined) {
     const detail = 'A workload needs the id of its job: job = "…".';
     block.body.scope.diagnostics.error('Missing required argument', detail, block.headRange);

@@ -58,7 +58,8 @@ function serviceOf(
 ): AgentService {
   const { consul, advertised, bind, ports, tls } = config;
   const own = splitHostPort({ http: advertised.http, rpc: advertised.rpc, serf: advertised.serf }[port]);
-  const [Address, Port] = [own?.host ?? '', own?.port ?? ports[port]];
+  const Address = own?.host ?? '';
+  const Port = own?.port ?? ports[port];
   const bound = port === 'http' ? (bind.http[0] ?? '') : bind[port];
   const checked = consul.checksUseAdvertise
     ? joinHostPort(Address, Port)

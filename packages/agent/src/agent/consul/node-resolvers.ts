@@ -267,7 +267,8 @@ export class NodeResolvers implements TaskResolvers {
   }
 
   #responderOf(id: string): DnsResponder | undefined {
-    const [served, record] = [this.#served.get(id), this.#records.get(id)];
+    const served = this.#served.get(id);
+    const record = this.#records.get(id);
     if (!served || !record) return undefined;
     const identity: ResolverClient['identity'] = (signal, refresh) => served.client.identity(signal, refresh);
     const onDenied = (message: string): void => {

@@ -40,14 +40,16 @@ const cases: readonly (readonly [before: string, after: string, reload: string[]
 
 test('each changed key is either applied by a reload or reported as needing a restart', () => {
   for (const [before, after, reload, restart] of cases) {
-    const [running, next] = [testConfig(before), testConfig(after)];
+    const running = testConfig(before);
+    const next = testConfig(after);
     assert.deepEqual(pendingChanges(running, next), { reload, restart }, after);
     assert.deepEqual(changedKeys(running, next), [...reload, ...restart].sort(), after);
   }
 });
 
 test('a key that needs a restart stays pending across reloads, until the file is changed back', () => {
-  const [original, edited] = [testConfig(''), testConfig('log_level = "debug"\ndatacenter = "dc2"')];
+  const original = testConfig('');
+  const edited = testConfig('log_level = "debug"\ndatacenter = "dc2"');
   const running = reloadedConfig(original, edited);
   assert.equal(running.datacenter, 'dc1');
   assert.deepEqual(pendingChanges(running, edited), { reload: [], restart: ['datacenter'] });

@@ -40,7 +40,8 @@ export async function* bzip2Blocks(path: string): AsyncGenerator<Uint8Array> {
   });
   // A block expands to at most 46 MB.
   const output: Buffer[] = [];
-  let [chunk, used] = [Buffer.allocUnsafe(chunkBytes), 0];
+  let chunk = Buffer.allocUnsafe(chunkBytes);
+  let used = 0;
   const put = (byte: number): void => {
     chunk[used++] = byte;
     if (used < chunkBytes) return;

@@ -4,10 +4,8 @@ import { test } from 'node:test';
 import { addressCheck, routedEngineNetworks } from './denied-addresses.ts';
 
 test('only a confined job is kept off loopback, link-local and task networks', () => {
-  const [open, confined] = [
-    addressCheck(),
-    addressCheck({ taskNetworks: ['172.26.64.1/20'], nodeAddresses: [] }),
-  ];
+  const open = addressCheck();
+  const confined = addressCheck({ taskNetworks: ['172.26.64.1/20'], nodeAddresses: [] });
   for (const address of [
     '127.8.0.1',
     '0.0.0.0',

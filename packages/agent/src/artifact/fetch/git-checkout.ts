@@ -31,7 +31,8 @@ export async function checkOutBranch(
   const source = parseArtifactSource(url);
   checkGitAuthority(source.url);
   const { env, settings } = await configure(checkout, { privateDir, origin: source.url.origin });
-  const [repository, content] = [join(directory, fetchScratchName), join(directory, fetchResultName)];
+  const repository = join(directory, fetchScratchName);
+  const content = join(directory, fetchResultName);
   const ended = new AbortController();
   const { signal } = ended;
   const git = (...args: string[]): Promise<string> =>

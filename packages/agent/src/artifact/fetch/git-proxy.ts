@@ -56,7 +56,8 @@ export async function startGitProxy(
   server.maxConnections = maxGitConnections;
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const { port } = server.address() as AddressInfo;
-  const [script, command] = [join(privateDir, 'tunnel.cjs'), join(privateDir, 'tunnel')];
+  const script = join(privateDir, 'tunnel.cjs');
+  const command = join(privateDir, 'tunnel');
   await writeFile(script, tunnelScript);
   const run = [process.execPath, script, String(port)].map(shellQuote).join(' ');
   await writeFile(command, `#!/bin/sh\nexec ${run} "$@"\n`, { mode: 0o700 });

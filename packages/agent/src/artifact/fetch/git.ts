@@ -163,7 +163,8 @@ export async function checkRepositorySize(
   budget: DownloadBudget,
   maxEntries = maxRepositoryEntries,
 ): Promise<number> {
-  let [bytes, entries] = [0, 0];
+  let bytes = 0;
+  let entries = 0;
   for await (const { stats } of walkTree(path)) {
     if (stats.isFile()) bytes += stats.size;
     budget.check('downloadBytes', bytes);

@@ -85,7 +85,8 @@ export class TreeWriter {
     if (sparse) this.#budget.add('unpackedBytes', sparse.sizeBytes);
     await using file = await open(path, 'wx', mode & 0o777);
     const regions = (sparse?.regions ?? [{ offset: 0, length: Number.POSITIVE_INFINITY }]).values();
-    let [position, end] = [0, 0];
+    let position = 0;
+    let end = 0;
     for await (const chunk of content) {
       if (!sparse) this.#budget.add('unpackedBytes', chunk.length);
       for (let done = 0; done < chunk.length; ) {

@@ -47,7 +47,9 @@ export function parseArtifactSource(
     options.delete(name);
     return value;
   };
-  const [archive, checksum, fileName] = [take('archive'), take('checksum'), take('filename')];
+  const archive = take('archive');
+  const checksum = take('checksum');
+  const fileName = take('filename');
   const own = new Map<string, string>();
   for (const name of getterOptions[getter]) {
     const value = take(name);

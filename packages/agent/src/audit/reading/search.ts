@@ -81,7 +81,9 @@ export function readCall(line: string): LoggedCall | undefined {
   const { payload } = raw;
   if (raw.event_type !== 'audit' || !payload) return undefined;
   const { request } = payload;
-  const [auth, action, response] = [payload.auth ?? {}, payload.action ?? {}, payload.response ?? {}];
+  const auth = payload.auth ?? {};
+  const action = payload.action ?? {};
+  const response = payload.response ?? {};
   return {
     id: payload.id,
     time: payload.timestamp,

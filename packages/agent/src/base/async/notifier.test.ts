@@ -6,7 +6,9 @@ import { Notifier } from './notifier.ts';
 
 test('a timed wait ends by any notifier, the timeout or an abort, and leaves no timer', async () => {
   const clock = new VirtualClock();
-  const [first, second, stop] = [new Notifier(), new Notifier(), new AbortController()];
+  const first = new Notifier();
+  const second = new Notifier();
+  const stop = new AbortController();
   const wait = (): Promise<void> =>
     Notifier.anyWithin([first, second], 1_000, { clock, signal: stop.signal });
 

@@ -72,7 +72,8 @@ function compilePointer(shape: MsgpackShape): Encode {
 const maxSharedBytes = 1024 * 1024;
 
 function compileShared(shape: MsgpackShape): Encode {
-  const [whole, sparse] = [remembering(compilePointer(shape)), remembering(compilePointer(shape))];
+  const whole = remembering(compilePointer(shape));
+  const sparse = remembering(compilePointer(shape));
   return (writer, value) => (writer.sparse ? sparse : whole)(writer, value);
 }
 

@@ -245,7 +245,8 @@ export class OutboundClient {
   #clean(text: string, { url, headers = {} }: OutboundRequest): string {
     const [, authorization = ''] =
       Object.entries(headers).find(([name]) => /^authorization$/i.test(name)) ?? [];
-    const [user, password] = [percentDecoded(url.username), percentDecoded(url.password)];
+    const user = percentDecoded(url.username);
+    const password = percentDecoded(url.password);
     return cleanPeerText(text, [
       ...(this.#options.secrets ?? []),
       ...(user + password === ''

@@ -38,7 +38,8 @@ test('a tree that is too deep is reported as incomplete', async (t) => {
 
 test('a bind mount is not entered', async (t) => {
   const root = makeRoot(t);
-  const [volume, target] = [join(root, 'volume'), join(root, 'tree/mount')];
+  const volume = join(root, 'volume');
+  const target = join(root, 'tree/mount');
   for (const path of [volume, target]) mkdirSync(path, { recursive: true });
   writeFileSync(join(volume, 'data'), megabyte);
   if (spawnSync('mount', ['--bind', volume, target]).status !== 0) return t.skip('needs permission to mount');

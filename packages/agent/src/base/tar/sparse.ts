@@ -70,7 +70,8 @@ function mapOf(sizeBytes: number, numbers: readonly number[]): SparseMap {
   if (![sizeBytes, ...numbers].every((each) => Number.isSafeInteger(each) && each >= 0)) throw broken();
   const regions: SparseMap['regions'][number][] = [];
   for (let at = 0, end = 0; at < numbers.length; at += 2) {
-    const [offset, length] = [numbers[at], numbers[at + 1]];
+    const offset = numbers[at];
+    const length = numbers[at + 1];
     if (offset === undefined || length === undefined || offset < end || offset + length > sizeBytes)
       throw broken();
     regions.push({ offset, length });

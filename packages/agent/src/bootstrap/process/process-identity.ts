@@ -8,7 +8,8 @@ export function processIdentity(pid: number): string | undefined {
   const stat = readOrEmpty(`/proc/${pid}/stat`);
   // The name in parentheses may contain anything.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  const [state, started] = [fields[0] ?? '', fields[19]];
+  const state = fields[0] ?? '';
+  const started = fields[19];
   if (started === undefined || state === 'Z' || state === 'X') return undefined;
   return `${started} ${readOrEmpty('/proc/sys/kernel/random/boot_id').trim()}`;
 }

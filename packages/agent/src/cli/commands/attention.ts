@@ -70,7 +70,8 @@ function print({ ui, clock }: CommandContext, attention: Attention): void {
 }
 
 function when({ Since, Until, Namespace }: AttentionItem, nowMs: number): string {
-  const [sinceMs, untilMs] = [Date.parse(Since), Date.parse(Until)];
+  const sinceMs = Date.parse(Since);
+  const untilMs = Date.parse(Until);
   const parts = [
     Namespace === '' || Namespace === 'default' ? '' : `namespace ${Namespace}`,
     sinceMs > 0 && !(untilMs > 0) ? `since ${formatAge(sinceMs, nowMs)}` : '',

@@ -72,7 +72,9 @@ function sourceOf(
   { cwd, env }: CommandContext,
   flags: FlagsOf<typeof push>,
 ): (options: PushOptions) => Promise<PushResult> {
-  const [from, archive, files] = [flags.text('from'), flags.text('archive'), flags.text('files')];
+  const from = flags.text('from');
+  const archive = flags.text('archive');
+  const files = flags.text('files');
   if ([from || flags.text('engine'), archive, files].filter((given) => given !== '').length > 1)
     throw new UsageError('pass only one source: a local image (-from, -engine), -archive or -files');
   if (archive !== '') return (options) => pushArchive(resolve(cwd, archive), options);

@@ -165,10 +165,8 @@ test("a client rejoins with a new token after its cluster's CA was replaced", as
   ]);
   const clock = systemClock;
   const names = { clusterId: systemRandom.uuid(), region: 'global' };
-  const [before, now] = [
-    await createRoot(names, { clock, random: systemRandom }),
-    await createRoot(names, { clock, random: systemRandom }),
-  ];
+  const before = await createRoot(names, { clock, random: systemRandom });
+  const now = await createRoot(names, { clock, random: systemRandom });
   await mkdir(join(data, 'client', 'pki'), { recursive: true });
   await writeFile(join(data, 'client', 'pki', 'ca.pem'), before.certificatePem + now.certificatePem);
   const leaf = await issueLeaf(

@@ -18,7 +18,8 @@ export function isSameLocalEndpoint(
   own: () => ReadonlySet<string> = ownHosts,
 ): boolean {
   if (!URL.canParse(a) || !URL.canParse(b)) return false;
-  const [first, second] = [new URL(a), new URL(b)];
+  const first = new URL(a);
+  const second = new URL(b);
   if (first.protocol !== second.protocol || first.port !== second.port) return false;
   const hosts = own();
   return [first, second].every(({ hostname: host }) => hosts.has(host));

@@ -11,7 +11,9 @@ import { FakeTerminal, VirtualClock } from '#testing';
 import { readKnownServers } from '../context/known-servers.ts';
 import { withServerFailover } from './server-failover.ts';
 
-const [first, second, third] = ['https://10.0.0.1:4646', 'https://10.0.0.2:4646', 'https://10.0.0.3:4646'];
+const first = 'https://10.0.0.1:4646';
+const second = 'https://10.0.0.2:4646';
+const third = 'https://10.0.0.3:4646';
 const get: ApiRequest = { method: 'GET', path: '/v1/jobs', headers: {} };
 
 async function cluster(t: TestContext) {

@@ -240,7 +240,8 @@ async function apiOf(context: CommandContext, flags: Flags<ConsulFlag>): Promise
     serverName: pick('tls-server-name', 'CONSUL_TLS_SERVER_NAME'),
     skipVerify: !truth('CONSUL_HTTP_SSL_VERIFY', true),
   };
-  const [setAddress, secure] = [pick('http-addr', 'CONSUL_HTTP_ADDR'), truth('CONSUL_HTTP_SSL', false)];
+  const setAddress = pick('http-addr', 'CONSUL_HTTP_ADDR');
+  const secure = truth('CONSUL_HTTP_SSL', false);
   const address = addressOf(setAddress, secure);
   const httpAuth = env['CONSUL_HTTP_AUTH'] ?? '';
   const tokenFile = pick('token-file', 'CONSUL_HTTP_TOKEN_FILE');

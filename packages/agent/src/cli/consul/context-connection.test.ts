@@ -67,7 +67,8 @@ async function operator(t: TestContext, address = 'https://127.0.0.1:4646') {
 }
 
 test("the context's agent gets the context's token", async (t) => {
-  const [run, own] = [await operator(t), await agent(t, ca)];
+  const run = await operator(t);
+  const own = await agent(t, ca);
   assert.deepEqual([await run(own.url), own.tokens], [0, ['operator']]);
 });
 
@@ -81,18 +82,22 @@ test("the context's token is not sent over plain HTTP, to another cluster or to 
     [await run(foreign.url, { CONSUL_HTTP_SSL_VERIFY: 'false' }), foreign.tokens],
     [0, [undefined]],
   );
-  const [runRemote, local] = [await operator(t, 'https://server.invalid:4646'), await agent(t, ca)];
+  const runRemote = await operator(t, 'https://server.invalid:4646');
+  const local = await agent(t, ca);
   assert.deepEqual([await runRemote(local.url), local.tokens], [1, []]);
 });
 
 test("a token that the user sets is never replaced by the context's", async (t) => {
-  const [run, own] = [await operator(t), await agent(t, ca)];
+  const run = await operator(t);
+  const own = await agent(t, ca);
   await run(own.url, { CONSUL_HTTP_TOKEN: 'mine' });
   assert.ok(!own.tokens.includes('operator'));
 });
 
 test("NOMAD_TOKEN replaces the context's token, and is sent only to the context's agent", async (t) => {
-  const [run, own, plain] = [await operator(t), await agent(t, ca), await agent(t)];
+  const run = await operator(t);
+  const own = await agent(t, ca);
+  const plain = await agent(t);
   await run(own.url, { NOMAD_TOKEN: 'reader' });
   await run(plain.url, { NOMAD_TOKEN: 'reader' });
   assert.deepEqual([own.tokens, plain.tokens], [['reader'], [undefined]]);

@@ -75,7 +75,8 @@ async function verifiedTransport(
 /** Whether a URL names the machine of the context's agent, on any port. */
 function isHostOf(saved: SavedContext, address: string): boolean {
   if (!URL.canParse(address) || !URL.canParse(saved.address)) return false;
-  const [own, other] = [new URL(saved.address), new URL(address)];
+  const own = new URL(saved.address);
+  const other = new URL(address);
   other.port = own.port;
   return own.host === other.host || isSameLocalEndpoint(own.href, other.href);
 }

@@ -154,7 +154,9 @@ export const put = consulCommand({
     const key = keyOf(args[0]);
     if (args.length > 2) throw new Error(`Error! Too many arguments (expected 1 or 2, got ${args.length})`);
     if (key === '') throw new UsageError('Error! Missing KEY argument');
-    const [acquire, release, session] = [flags.bool('acquire'), flags.bool('release'), flags.text('session')];
+    const acquire = flags.bool('acquire');
+    const release = flags.bool('release');
+    const session = flags.text('session');
     if ((acquire || release) && session === '')
       throw new Error(`Error! Missing -session (required with -${acquire ? 'acquire' : 'release'})`);
     if (flags.bool('cas') && !flags.has('modify-index'))

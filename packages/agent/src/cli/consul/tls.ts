@@ -151,7 +151,9 @@ Creates a key and a certificate for an agent or a user, signed by the CA from "t
     const [role] = given;
     if (role === undefined || given.length !== 1)
       throw new UsageError('Please provide either -server, -client, or -cli');
-    const [domain, dc, node] = [flags.text('domain'), flags.text('dc'), flags.text('node')];
+    const domain = flags.text('domain');
+    const dc = flags.text('dc');
+    const node = flags.text('node');
     for (const [what, name] of Object.entries({ domain, dc, ...(node === '' ? {} : { node }) }))
       checkDomain(what, name);
     if (node !== '' && role !== 'server') throw new UsageError('-node requires -server');

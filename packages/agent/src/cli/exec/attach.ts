@@ -18,7 +18,8 @@ export async function attachToRun(
 ): Promise<AttachOutcome> {
   const { ui } = context;
   const copied = { stdout: 0, stderr: 0 };
-  let [hasInput, isBinary] = [false, false];
+  let hasInput = false;
+  let isBinary = false;
   const input = terminal.input.pipe(new PassThrough());
   terminal.input.on('error', () => input.end());
   terminal.input.once('data', () => {

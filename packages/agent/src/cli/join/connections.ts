@@ -118,7 +118,8 @@ async function testOutbound(
   host?: string,
 ): Promise<string[]> {
   const tests = Object.entries({ RPC, gossip: Gossip, etcd: Etcd }).map(async ([purpose, address]) => {
-    const [to, port] = [host ?? hostOf(address), portOf(address)];
+    const to = host ?? hostOf(address);
+    const port = portOf(address);
     if (address === '' || (await tryConnect(joinHostPort(to, port), clock))) return [];
     return [
       `this machine cannot reach ${portText({ protocol: 'TCP', port, purpose })} of the server ${to}. ${firewallAdvice}`,

@@ -7,10 +7,12 @@ import { VirtualClock } from '#testing';
 import type { Api } from '../connection/api.ts';
 import { checkPeers, fetchLivePeers, type PeerView } from './peers.ts';
 
-const [first, inVpc] = ['240.0.0.1:4647', '10.0.0.3:4647'];
+const first = '240.0.0.1:4647';
+const inVpc = '10.0.0.3:4647';
 const clock = new VirtualClock();
 const view = (host: string, peers: string[], vpcDownMs = Infinity): PeerView => {
-  const [own, upMs] = [`${host}:4647`, clock.monotonicMs() + vpcDownMs];
+  const own = `${host}:4647`;
+  const upMs = clock.monotonicMs() + vpcDownMs;
   const path = { local: '240.0.0.2', remote: '240.0.0.1' };
   return {
     own,

@@ -29,7 +29,8 @@ export function firstCrashOutput(
   api: Pick<Api, 'client'>,
   signal: AbortSignal,
 ): (allocs: readonly AllocListStub[]) => Promise<Excerpt[]> {
-  const [printed, tried] = [new Set<string>(), new Set<string>()];
+  const printed = new Set<string>();
+  const tried = new Set<string>();
   return async (allocs) => {
     const excerpts: Excerpt[] = [];
     for (const alloc of allocs) {
@@ -37,7 +38,8 @@ export function firstCrashOutput(
       const state = task === undefined ? undefined : alloc.TaskStates?.[task];
       const cause = state && rootCauseEvent(state);
       if (cause?.Type !== 'Terminated' || alloc.DeploymentStatus?.Healthy === true) continue;
-      const [key, crash] = [`${alloc.TaskGroup}/${task}`, `${alloc.ID}/${task}/${cause.Time}`];
+      const key = `${alloc.TaskGroup}/${task}`;
+      const crash = `${alloc.ID}/${task}/${cause.Time}`;
       if (printed.has(key) || tried.has(crash)) continue;
       tried.add(crash);
       const found = await outputOf(api, [alloc], signal);

@@ -13,7 +13,9 @@ async function follow(
   read: (nth: number, rest: string) => (string | Error)[],
   session?: AttachOutcome,
 ): Promise<[number, string]> {
-  let [reads, polls, printed] = [0, 0, ''];
+  let reads = 0;
+  let polls = 0;
+  let printed = '';
   const state = { StartedAt: '2026-01-01T00:00:00Z', Events: [{ Type: 'Terminated', ExitCode: 3 }] };
   const client = {
     follow: (_route: unknown, { params }: { params: { id: string } }) => {

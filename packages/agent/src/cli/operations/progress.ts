@@ -40,7 +40,8 @@ export class ProgressDisplay {
   async show(steps: readonly OperationProgress[], operationId = '', idleText = ''): Promise<void> {
     const { ui, clock } = this.#terminal;
     if (ui.interactive) {
-      const [spinner, elapsed] = [this.#block.spin(), elapsedSince(this.#terminal, this.#beganMs)];
+      const spinner = this.#block.spin();
+      const elapsed = elapsedSince(this.#terminal, this.#beganMs);
       const lines = steps.length === 0 && idleText !== '' ? [idleText] : steps.map(progressText);
       const all = [...this.#steps.set(operationId, lines).values()].flat();
       return await this.#block.draw(all.map((line) => `${spinner} ${line}, ${elapsed}`));

@@ -54,7 +54,8 @@ test("an allocation waits until another job's writer of its volume has exited", 
       group: { Volumes: { data } },
       alloc: { CreateIndex },
     });
-  const [old, next] = [writer('old', 1), writer('next', 2)];
+  const old = writer('old', 1);
+  const next = writer('next', 2);
   bench.driver.stopsAtOnce = false;
   bench.server.put(old);
   await bench.untilStatus(old.ID, 'running');

@@ -12,7 +12,8 @@ const limited = (Type: string) =>
 
 test('max_run_duration completes a batch allocation without poststop tasks, counting across an agent restart', async (t) => {
   const bench = await ClientHarness.create(t);
-  const [batch, service] = [limited('batch'), limited('service')];
+  const batch = limited('batch');
+  const service = limited('service');
   bench.server.put(batch);
   bench.server.put(service);
   await bench.untilStatus(batch.ID, 'running');

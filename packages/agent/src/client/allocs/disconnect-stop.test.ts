@@ -44,7 +44,9 @@ test('a disconnected client stops the allocation after the limit, and then sends
 });
 
 test('without a limit, nothing is checked until the allocations change', async (t) => {
-  const [clock, changed, end] = [new VirtualClock(), new Notifier(), new AbortController()];
+  const clock = new VirtualClock();
+  const changed = new Notifier();
+  const end = new AbortController();
   const runners = t.mock.fn(() => []);
   const allocs = { runners, untilChanged: (signal: AbortSignal) => changed.next(signal) };
   const watching = watchDisconnect({ clock, allocs, heardMs: () => 0, heartbeat: () => {} }, end.signal);

@@ -90,7 +90,8 @@ class Move {
     if (!(await parent.dir.exists(parent.path)))
       await parent.dir.mkdir(parent.path, { recursive: true, mode: 0o755, ...(owner ? { owner } : {}) });
     for (const entry of await this.#dir.list(from)) {
-      const [source, target] = [`${from}/${entry.name}`, posix.join(to, entry.name)];
+      const source = `${from}/${entry.name}`;
+      const target = posix.join(to, entry.name);
       const { dir, path } = this.#locate(target);
       const existing = (await dir.exists(path)) ? (await dir.stat(path)).kind : undefined;
       if (entry.kind === 'directory' && existing === 'directory') {

@@ -66,7 +66,8 @@ class Writer {
   }
   async exec(): Promise<ExecSession> {
     const { output, exitCode } = this.command;
-    const [stdout, stderr] = [Readable.from(output === '' ? [] : [Buffer.from(output)]), Readable.from([])];
+    const stdout = Readable.from(output === '' ? [] : [Buffer.from(output)]);
+    const stderr = Readable.from([]);
     const wait = async () => ({ exitCode }) as Awaited<ReturnType<ExecSession['wait']>>;
     return { stdin: new PassThrough().resume(), stdout, stderr, resize() {}, kill() {}, wait };
   }
@@ -74,7 +75,9 @@ class Writer {
 
 /** `unchanged` has the results of the first looks for changes. */
 function scene(Mode: string, unchanged: boolean[] = [], RESTUsername = '', Recipe = '') {
-  const [clock, gate, task] = [new VirtualClock(), new VolumeGate(), new Writer()];
+  const clock = new VirtualClock();
+  const gate = new VolumeGate();
+  const task = new Writer();
   const { steps } = task;
   const Volumes = { data: make(VolumeRequest, { Type: 'host', Source: 'data' }) };
   const Tasks = [mockTask({ Driver: 'raw_exec', Backup: make(TaskBackup, { Mode, Recipe }) })];
@@ -290,7 +293,8 @@ async function load(exitCodeOf: (input: string, runs: number) => number, { isRun
   const outcomes: string[] = [];
   task.isRunning = isRunning;
   task.exec = async () => {
-    const [stdin, stderr] = [new PassThrough(), new PassThrough()];
+    const stdin = new PassThrough();
+    const stderr = new PassThrough();
     const ended = text(stdin).then((input) => {
       stderr.emit('data', Buffer.from('Duplicate entry ann@example.com'));
       const exitCode = exitCodeOf(input, inputs.push(input) - 1);

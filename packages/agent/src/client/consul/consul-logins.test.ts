@@ -53,7 +53,9 @@ const [task = mockTask(), plain = mockTask()] = group.Tasks ?? [];
 function scene(t: TestContext) {
   const root = mkdtempSync(join(tmpdir(), 'serai-consul-logins-'));
   t.after(() => rmSync(root, { recursive: true }));
-  const [clock, consul, path] = [new VirtualClock(), new FakeConsul(), join(root, 'tokens.json')];
+  const clock = new VirtualClock();
+  const consul = new FakeConsul();
+  const path = join(root, 'tokens.json');
   const open = async (isRequired = false): Promise<ConsulLogins> => {
     const logins = new ConsulLogins(
       { path, isRequired, authMethods: { service: 'services', task: 'tasks' }, templatesUseAgentToken: true },
@@ -105,7 +107,8 @@ test('a token survives restarts and outages, and is logged out after its service
 
 test("the agent's token replaces a rejected login, but not a required one or during an outage", async (t) => {
   const { consul, open } = scene(t);
-  const [lenient, strict] = [await open(), await open(true)];
+  const lenient = await open();
+  const strict = await open(true);
   consul.error = failure(500, 'error verifying token signature');
   for (const each of [task, plain]) assert.equal(await lenient.templateToken('a1', each), undefined);
   assert.equal(await strict.templateToken('a1', plain), '');

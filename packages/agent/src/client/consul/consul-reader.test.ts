@@ -26,7 +26,8 @@ test('a namespace is limited to its share of the Consul watches, and further loo
   };
   const share = 113;
   const within = Array.from({ length: share }, () => read('a'));
-  const [further, other] = [read('a'), read('b')];
+  const further = read('a');
+  const other = read('b');
   assert.deepEqual(await Promise.all(within), Array(share).fill('watched'));
   assert.equal(await other, 'watched');
   await clock.advance(5_000);

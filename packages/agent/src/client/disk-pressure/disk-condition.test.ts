@@ -15,7 +15,8 @@ test('a disk condition worsens at once, and improves only after three checks', (
     report({ size: 1_000 * mib, free: available, available, inodes: 1_000, inodesFree });
     return conditions.list.map(({ kind, what }) => `${kind}: ${what}`).join();
   };
-  const [low, full] = ['pressure: the disk of /alloc is almost full', 'failure: the disk of /alloc is full'];
+  const low = 'pressure: the disk of /alloc is almost full';
+  const full = 'failure: the disk of /alloc is full';
   assert.deepEqual(
     [500, 50, 0, 500, 0, 500, 500, 500].map((each) => check(each)),
     ['', low, full, full, full, full, full, ''],

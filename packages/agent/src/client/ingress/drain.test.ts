@@ -11,7 +11,8 @@ import { awaitIngressDrain } from './drain.ts';
  * drained.
  */
 async function waitedMs(outageMs: number): Promise<number> {
-  const [clock, rpc] = [new VirtualClock(), new FakeRpc()];
+  const clock = new VirtualClock();
+  const rpc = new FakeRpc();
   const startMs = clock.nowMs();
   rpc.on(Ingress_AwaitDrained, () => {
     if (clock.nowMs() - startMs < outageMs) throw new AppError('unavailable', 'this server is stopping');

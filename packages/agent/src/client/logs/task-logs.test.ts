@@ -169,7 +169,8 @@ test('a search that runs out of time is marked as incomplete', async (t) => {
 
 test('a search that runs out of time returns a cursor, which leads to every match in all streams', async (t) => {
   const { time, add, search } = setUp(t);
-  const [retained, running] = [add(), add()];
+  const retained = add();
+  const running = add();
   const filler = `${'x'.repeat(999)}\n`.repeat(100);
   const written: string[] = [];
   for (let second = 1; second <= 8; second++)
@@ -216,13 +217,12 @@ const numbered = (name: string, count: number, padding = ''): string[] =>
   Array.from({ length: count }, (_, at) => `${name} ${at}${padding}`);
 
 test('the cursor pages through bursts with the same time in several files, streams and nodes', async (t) => {
-  const [first, second] = [setUp(t), setUp(t)];
-  const [a, b, c, d] = [
-    numbered('a', 12_000),
-    numbered('b', 700),
-    numbered('c', 1_500),
-    numbered('d', 1_500),
-  ];
+  const first = setUp(t);
+  const second = setUp(t);
+  const a = numbered('a', 12_000);
+  const b = numbered('b', 700);
+  const c = numbered('c', 1_500);
+  const d = numbered('d', 1_500);
   const alloc = first.add();
   await alloc.write(`${a.slice(0, 9_000).join('\n')}\n`, 10);
   await alloc.write(`${a.slice(9_000).join('\n')}\n`, 10, 'app.stdout.1');
@@ -253,7 +253,8 @@ test('output that is written between pages does not hide or repeat older lines',
 });
 
 test('a page that reaches the character limit skips no lines', async (t) => {
-  const [first, second] = [setUp(t), setUp(t)];
+  const first = setUp(t);
+  const second = setUp(t);
   const long = numbered('long', 40, 'x'.repeat(30_000));
   await first.add().write('same node\n', 2);
   await first.add().write(`${long.join('\n')}\n`, 3);

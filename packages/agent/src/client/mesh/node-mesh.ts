@@ -322,7 +322,9 @@ export class NodeMesh {
 
   async #followView(stopping: AbortSignal): Promise<void> {
     const { rpc, clock } = this.#deps;
-    let [Digest, failures, askedFor] = ['', 0, this.#allocsChanged];
+    let Digest = '';
+    let failures = 0;
+    let askedFor = this.#allocsChanged;
     for (;;) {
       while (isMeshUnused(this.#state)) await this.#changed.next(stopping);
       if (askedFor !== this.#allocsChanged || failures > 0) Digest = '';
@@ -356,7 +358,8 @@ export class NodeMesh {
     /** When each identity may be signed again. A new certificate can precede the view that has its root. */
     const pausedUntilMs = new Map<string, number>();
     const dueInMs = (identity: string): number => {
-      const [known, trust] = [this.#state.credentials.get(identity), this.#state.view?.Trust];
+      const known = this.#state.credentials.get(identity);
+      const trust = this.#state.view?.Trust;
       if (known && !trust) return Number.POSITIVE_INFINITY;
       const renewalMs = known && trust ? meshRenewalMs(known.leaf, trust) - clock.nowMs() : 0;
       return Math.max(renewalMs, (pausedUntilMs.get(identity) ?? 0) - clock.monotonicMs());

@@ -152,7 +152,7 @@ export class NodeAddresses implements NodeAddressFeed {
   ): Promise<void> {
     const { rpc, clock, log, node, registered } = this.#deps;
     await registered(signal);
-    for (let [Digest, failures] = ['', 0]; isNeeded(); ) {
+    for (let Digest = '', failures = 0; isNeeded(); ) {
       try {
         const args = make(Ingress_GetNodeAddresses.request, {
           Region: this.#region,

@@ -10,7 +10,9 @@ import { NodeClusterNetwork } from './cluster-network.ts';
 import { HostChanges } from './host-changes.ts';
 
 test('a node acknowledges a delta only after the kernel has taken its rules', async (t) => {
-  const [machine, rpc, node] = [await FakeNetworkMachine.create(t), new FakeRpc(), mockNode()];
+  const machine = await FakeNetworkMachine.create(t);
+  const rpc = new FakeRpc();
+  const node = mockNode();
   const cursors: number[] = [];
   t.mock.method(machine, 'run', async () => ({
     exitCode: cursors.length < 2 ? 1 : 0,

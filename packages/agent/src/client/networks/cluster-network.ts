@@ -450,7 +450,8 @@ export class NodeClusterNetwork implements ClusterLink {
   async #currentKey(): Promise<TunnelKey> {
     const { clock, random, log } = this.#deps;
     const { view } = this.#member;
-    const [nowMs, generation] = [clock.nowMs(), view.head.KeyGeneration];
+    const nowMs = clock.nowMs();
+    const generation = view.head.KeyGeneration;
     const known = this.#key;
     const isOld =
       known && nowMs - known.createdMs > maxTunnelKeyAgeMs && view.all('Peer').every(({ Up }) => Up);

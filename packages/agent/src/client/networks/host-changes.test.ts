@@ -7,7 +7,8 @@ import { VirtualClock } from '#testing';
 import { ChangeGate, HostChanges, maxUncheckedMs } from './host-changes.ts';
 
 function setUp() {
-  const [clock, changes] = [new VirtualClock(), new HostChanges()];
+  const clock = new VirtualClock();
+  const changes = new HostChanges();
   const source = Promise.withResolvers<void>();
   const kernel = { report: (): void => {} };
   const watch = (onChange: () => void): Promise<void> => {

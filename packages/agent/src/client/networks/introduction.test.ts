@@ -7,7 +7,8 @@ import { VirtualClock } from '#testing';
 import { introduce } from './introduction.ts';
 
 function start(ask: () => Promise<string[]>, stored?: string[]) {
-  const [clock, callees] = [new VirtualClock(), new Set(['a', 'b'])];
+  const clock = new VirtualClock();
+  const callees = new Set(['a', 'b']);
   const seen = { vouched: '', isUsable: false };
   const done = introduce({
     clock,

@@ -207,7 +207,8 @@ test("health is judged again when a container's check is registered after a fail
   const Checks = [mockCheck({ Name: 'healthcheck', Type: 'script', Command: 'true', TaskName: 'web' })];
   const base = fakeAlloc([fakeTask('web', { Driver: 'docker', Services: [mockService({ Checks })] })]);
   const Job = base.Job && { ...base.Job, Meta: { compose_project: 'shop' } };
-  const [onCheck, networkOf] = [t.mock.fn(), t.mock.fn(async () => 'none')];
+  const onCheck = t.mock.fn();
+  const networkOf = t.mock.fn(async () => 'none');
   networkOf.mock.mockImplementationOnce(() => Promise.reject(new Error('not attached yet')));
   const { services, registered } = serve({ ...base, Job }, [view('web')], undefined, {
     onCheck,

@@ -188,7 +188,8 @@ export class AllocServices {
     if (this.#planned.length === 0 && !this.#offered) return;
     for (const { task } of this.#planned)
       if (task !== undefined) this.#networks.look(task, this.#served.startedMs(task));
-    const [stage, tasks] = [this.#served.stage(), this.#served.tasks()];
+    const stage = this.#served.stage();
+    const tasks = this.#served.tasks();
     const isRestarting = isAllocRestarting(this.#served.alloc());
     const input = (each: PlannedService): ReadinessInput => ({
       tasks,

@@ -18,7 +18,8 @@ export const publicationOf = ({ registration }: PlannedService) =>
 /** Whether a service takes over the ingress or mesh traffic of one from before the update. */
 function takesOver(next: PlannedService, before: PlannedService): boolean {
   if (next.service.Connect) return next.registration.ID === before.registration.ID;
-  const [a, b] = [publicationOf(next), publicationOf(before)];
+  const a = publicationOf(next);
+  const b = publicationOf(before);
   return (
     a !== undefined &&
     a.protocol === b?.protocol &&

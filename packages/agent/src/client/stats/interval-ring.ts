@@ -27,7 +27,8 @@ export class IntervalRing {
   current(nowSeconds: number): Uint32Array {
     const { stepSeconds, points } = this.#size;
     const slot = Math.floor(nowSeconds / stepSeconds);
-    const [at, time] = [(slot % points) * this.#width, slot * stepSeconds];
+    const at = (slot % points) * this.#width;
+    const time = slot * stepSeconds;
     if (this.#data[at] !== time) this.#data.fill(0, at, at + this.#width).set([time], at);
     return this.#data.subarray(at + 1, at + this.#width);
   }

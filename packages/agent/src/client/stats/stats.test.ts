@@ -98,7 +98,8 @@ test('usage of an allocation is the sum of its tasks', () => {
 });
 
 test('the host is sampled on demand, and a hung disk yields the previous sample', async (t) => {
-  const [host, clock] = [new FakeHost(), new VirtualClock()];
+  const host = new FakeHost();
+  const clock = new VirtualClock();
   const options = { allocDir: '/a', totalMhz: () => 0, maxAgeMs: 1_000 };
   const collector = new HostStatsCollector(options, { host, clock });
   const first = await collector.latest();

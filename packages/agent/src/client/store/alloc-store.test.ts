@@ -118,7 +118,8 @@ test('a removed allocation stays removed, even if a save of it is pending', asyn
 
 test('a corrupt file is moved aside with a clear error, and the others are read', async (t) => {
   const { store, stateDir, allocs } = await open(t);
-  const [good, bad] = [record(), record()];
+  const good = record();
+  const bad = record();
   await store.save(good);
   await store.save(bad);
   await store.settled();
@@ -197,7 +198,8 @@ test('sequence numbers continue after a restart', async (t) => {
 
 test('a file named after a different allocation is rejected', async (t) => {
   const { stateDir, allocs } = await open(t);
-  const [one, other] = [record(), record()];
+  const one = record();
+  const other = record();
   await writeFile(join(allocs, `${other.alloc.ID}.json`), encodeRecord(one));
   const { records, corrupt } = await new AllocStore({ stateDir }, { log: nullLogger }).load();
   assert.equal(records.length, 0);
@@ -241,10 +243,12 @@ test('nothing is written after the store has settled, even for a save that nobod
 
 test("the disk has a task's network, user and job environment, and only memory has its secrets", async (t) => {
   const { stateDir, allocs } = await open(t);
-  const [log, shared] = [nullLogger, await mkdtemp('/dev/shm/serai-test-')];
+  const log = nullLogger;
+  const shared = await mkdtemp('/dev/shm/serai-test-');
   t.after(() => rm(shared, { recursive: true, force: true }));
   const setups = new SetupsInMemory(new SharedMemorySecrets({ allocDir: stateDir, shared }, { log }));
-  const [network, jobEnv] = [{ path: '/run/netns/a', holder: null, hostname: '' }, { EMPTY: '' }];
+  const network = { path: '/run/netns/a', holder: null, hostname: '' };
+  const jobEnv = { EMPTY: '' };
   const driverTask = { id: 'a/web/1', driver: 'exec', handle: {}, setup: { ...setup, network }, jobEnv };
   const one = record({ tasks: { web: { ...(record().tasks['web'] ?? assert.fail()), driverTask } } });
   const store = new AllocStore({ stateDir }, { log, setups });

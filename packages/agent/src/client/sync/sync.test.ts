@@ -65,7 +65,8 @@ test('a state that the servers already have is not sent again', async (t) => {
 test('health is reported again for a new deployment, even if a clock that was set back gives it the same time', async (t) => {
   const { clock, sync, sent } = await startSync(t);
   const deploymentStatus = { Healthy: true, Timestamp: clock.nowIso(), Canary: false, ModifyIndex: 0 };
-  const [alloc, status] = [mockAlloc(), { status: 'running', description: '' }];
+  const alloc = mockAlloc();
+  const status = { status: 'running', description: '' };
   for (const DeploymentID of ['first', 'second']) {
     const runner = {
       id: 'a',

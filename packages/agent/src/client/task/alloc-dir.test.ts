@@ -125,7 +125,8 @@ test('reserved task names and invalid IDs are rejected', async (t) => {
 
 test("the previous allocation's data is moved, but only real directories", async (t) => {
   const { root, make } = await setUp(t);
-  const [previous, next] = [make(), make()];
+  const previous = make();
+  const next = make();
   await previous.build(['web', 'side']);
   await writeFile(join(previous.path, 'alloc/data/db'), 'rows');
   await writeFile(join(previous.path, 'web/local/cache'), 'warm');

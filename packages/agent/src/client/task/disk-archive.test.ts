@@ -51,7 +51,8 @@ async function* archive(...entries: readonly Partial<TarEntry>[]): AsyncGenerato
 }
 
 test('the shared data and the local files of the tasks move, with their permissions', async (t) => {
-  const [from, to] = [await disk(t), await disk(t)];
+  const from = await disk(t);
+  const to = await disk(t);
   mkdirSync(from.path('alloc/data/deep'));
   writeFileSync(from.path('alloc/data/deep/rows'), 'x'.repeat(200_000), { mode: 0o600 });
   symlinkSync('deep/rows', from.path('alloc/data/current'));
@@ -74,7 +75,8 @@ test('the shared data and the local files of the tasks move, with their permissi
 });
 
 test("links to the disk by a container's paths are migrated, and other links are reported", async (t) => {
-  const [from, to] = [await disk(t), await disk(t)];
+  const from = await disk(t);
+  const to = await disk(t);
   const kept = { a: '/alloc/data/rows', b: '/local', c: '../../alloc/data/rows' };
   const outside = { x: '/local/../etc', y: '/alloc/database', z: '../secrets' };
   for (const [name, target] of Object.entries({ ...kept, ...outside }))
@@ -87,7 +89,8 @@ test("links to the disk by a container's paths are migrated, and other links are
 });
 
 test('names that are not UTF-8 are migrated byte for byte', async (t) => {
-  const [from, to] = [await disk(t), await disk(t)];
+  const from = await disk(t);
+  const to = await disk(t);
   const latin1 = ({ path }: Disk, name: string) => Buffer.from(path(`alloc/data/${name}`), 'latin1');
   const file = `müll/${'é'.repeat(200)}`;
   mkdirSync(latin1(from, 'müll'));

@@ -8,7 +8,8 @@ import { NamespaceBudgets, TaskBudget } from './memory-budget.ts';
 
 test('the tasks of a namespace share a limit that does not affect other namespaces', () => {
   const budgets = new NamespaceBudgets(100);
-  const [first, second] = [new TaskBudget(budgets, 'a'), new TaskBudget(budgets, 'a')];
+  const first = new TaskBudget(budgets, 'a');
+  const second = new TaskBudget(budgets, 'a');
   first.hold('x', 90);
   first.hold('x', 60);
   assert.throws(() => second.hold('x', 41), { code: 'limit', message: /namespace "a"/ });
@@ -23,7 +24,8 @@ test('the tasks of a namespace share a limit that does not affect other namespac
 
 test('the tasks of a namespace share a limit on watched dependencies', () => {
   const budgets = new NamespaceBudgets();
-  const [first, second] = [new TaskBudget(budgets, 'a'), new TaskBudget(budgets, 'a')];
+  const first = new TaskBudget(budgets, 'a');
+  const second = new TaskBudget(budgets, 'a');
   first.holdWatches(15_000);
   second.holdWatches(5_000);
   assert.throws(() => second.holdWatches(5_001), { code: 'limit', message: /"a".* 20000 dependencies/ });

@@ -70,7 +70,7 @@ export class NomadSource implements TemplateSource {
   async *watch(dependency: Dependency, signal: AbortSignal): AsyncIterable<SourceReading> {
     const key = dependencyKey(dependency);
     try {
-      for (let [known, index] = [0, 0]; !signal.aborted; ) {
+      for (let known = 0, index = 0; !signal.aborted; ) {
         const reading = await this.#allowed(dependency, index, signal);
         // The servers reverted to an earlier state, so the caller must restart the watch.
         if (reading.index < known) return;

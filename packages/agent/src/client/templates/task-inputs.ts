@@ -34,7 +34,8 @@ export function targetOf(of: Template, { context, setup, files }: TaskInputs): F
   if (of.DestPath === '') return undefined;
   const path = files.destination(of.DestPath);
   const mode = Number.parseInt(of.Perms, 8);
-  const [uid, gid] = [of.Uid ?? -1, of.Gid ?? -1];
+  const uid = of.Uid ?? -1;
+  const gid = of.Gid ?? -1;
   const isOwned = uid >= 0 || gid >= 0;
   const agent = { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 };
   // The task could not read an owner-only file unless it owns it.

@@ -32,7 +32,8 @@ test("a client without a vault block uses those of its servers' that are safe to
     cluster('large', 'https://c.example.com', { ca: 'x'.repeat(8_193) }),
   ]);
   const names = ({ list }: ClientVaultConfig): string[] => list.map(({ name }) => name);
-  const [first, restarted] = [new ClientVaultConfig([]), new ClientVaultConfig([])];
+  const first = new ClientVaultConfig([]);
+  const restarted = new ClientVaultConfig([]);
   const inherited = new InheritedVaults(directory.path, first);
   await inherited.accept({ Vaults, LeaderRPCAddr: '127.0.0.1:4647' });
   assert.deepEqual(names(first), ['default', 'local', 'mutual']);

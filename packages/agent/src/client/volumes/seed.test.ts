@@ -119,7 +119,8 @@ test("a laptop's WAL does not reach a database that has closed its own", async (
 
 test("a release of a copy of the volume, and its rollback, keep the service's files", async (t) => {
   const { write, release, content } = scene(t);
-  const [first, live] = [{ rows: '1' }, { rows: 'live', 'up/load': 'x' }];
+  const first = { rows: '1' };
+  const live = { rows: 'live', 'up/load': 'x' };
   await release(first);
   write(live);
   await release(live);

@@ -88,7 +88,8 @@ async function readSeed({ dir, path: root }: Place, top: SafeStat): Promise<Map<
 /** Reads the `known` paths of a volume, and notes what else is beside them. @throws AppError `limit` */
 async function readVolume(dir: SafeDir, known: ReadonlySet<string>, signal: AbortSignal): Promise<Contents> {
   const contents = new Map<string, string>();
-  let [maxEntries, bytes] = [maxComparedEntries, 0];
+  let maxEntries = maxComparedEntries;
+  let bytes = 0;
   const isEmpty = async (path: string, { kind, sizeBytes }: SafeStat): Promise<boolean> =>
     kind === 'directory'
       ? Boolean(await dir.list(path, { maxEntries: 0 }).catch(() => false))
@@ -286,10 +287,8 @@ async function update(
     JobVersion: job.Version,
   };
   if (applied.length > 0) await writeRecord(volume, record);
-  const [written, deleted] = [
-    applied.filter((path) => seed.has(path)),
-    applied.filter((path) => !seed.has(path)),
-  ];
+  const written = applied.filter((path) => seed.has(path));
+  const deleted = applied.filter((path) => !seed.has(path));
   for (const path of [...deleted.toReversed(), ...written]) {
     signal.throwIfAborted();
     await apply(volume, path, entries.get(path), found.get(path));

@@ -54,7 +54,8 @@ function secretsOf(build: YamlMapping, { file, files }: Reading): BuildSecret[] 
     const name = secretName(reference);
     const id = scalarString(mappingOf(reference)['target']) ?? name;
     const declared = mappingOf(file.secrets[name]);
-    const [path, environment] = [scalarString(declared['file']), scalarString(declared['environment'])];
+    const path = scalarString(declared['file']);
+    const environment = scalarString(declared['environment']);
     if (path && files.localFile(path)) return [{ name, id, source: { file: files.absolute(path) } }];
     return environment ? [{ name, id, source: { environment } }] : [];
   });

@@ -82,7 +82,8 @@ test('override files merge by name and target, and !reset closes a port', () => 
   );
   const [network] = parsed.TaskGroups?.[0]?.Networks ?? [];
   assert.deepEqual([network?.ReservedPorts ?? [], network?.DNS?.Servers], [[], ['10.0.0.1', '10.0.0.2']]);
-  const [Env, Config] = [Object.fromEntries(environments.get('a') ?? []), tasks[0]?.Config];
+  const Env = Object.fromEntries(environments.get('a') ?? []);
+  const Config = tasks[0]?.Config;
   assert.deepEqual(
     [Env, Config?.['volumes'], Config?.['cap_drop']],
     [{ A: '1', B: '3' }, ['/b:/x', '/a:/y'], ['chown']],

@@ -74,7 +74,8 @@ export function resolveCompose(
   markAt?: ComposeInput['markAt'],
 ) {
   const values = { ...source.variables, COMPOSE_PROJECT_NAME: composeNames(source).project };
-  const [missing, filled] = [new Set<string>(), new Set<string>()];
+  const missing = new Set<string>();
+  const filled = new Set<string>();
   const chosen = source.profiles?.length
     ? source.profiles
     : source.variables?.['COMPOSE_PROFILES']?.split(',').map((each) => each.trim());

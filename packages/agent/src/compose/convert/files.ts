@@ -61,7 +61,8 @@ function mountsOf({ name, section }: ComposeService, context: ServiceContext): C
     readOnly: false,
     options: [],
   });
-  const [volumes, tmpfs] = [declaredMounts(section, context.file.services), tmpfsMounts(section['tmpfs'])];
+  const volumes = declaredMounts(section, context.file.services);
+  const tmpfs = tmpfsMounts(section['tmpfs']);
   const hidden = volumes.find(({ target }) =>
     tmpfs.some((each) => normalizedTarget(each.target) === normalizedTarget(target)),
   );

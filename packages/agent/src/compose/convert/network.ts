@@ -129,7 +129,8 @@ export function withPrivateLinks(services: readonly ComposeService[], project: s
   return services.map((service) => {
     const outgoing = links.filter(({ from }) => from === service.name);
     const incoming = links.filter(({ to }) => to === service.name);
-    const [first, last] = [outgoing.map(({ network }) => network), incoming.map(({ network }) => network)];
+    const first = outgoing.map(({ network }) => network);
+    const last = incoming.map(({ network }) => network);
     return {
       ...service,
       networks: [...new Set([...first, ...service.networks, ...last])],

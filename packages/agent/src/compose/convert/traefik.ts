@@ -178,10 +178,8 @@ function routesOf(routers: readonly TraefikRouter<Source>[]): ComposeRoute[] {
   const merged = new Map<string, { port: number; hosts: Set<string>; rest: string[] }>();
   for (const { source, backend, routes } of routers)
     for (const tags of routes) {
-      const [port, rest] = [
-        portOf(source.service, backend),
-        tags.filter((tag) => !tag.startsWith('ingress.host=')),
-      ];
+      const port = portOf(source.service, backend);
+      const rest = tags.filter((tag) => !tag.startsWith('ingress.host='));
       const route = merged.get(`${port} ${rest}`) ?? { port, hosts: new Set(), rest };
       merged.set(`${port} ${rest}`, route);
       for (const tag of tags) if (!rest.includes(tag)) route.hosts.add(tag);

@@ -12,7 +12,8 @@ const jobOf = (keys: string) =>
     '.',
   ).job;
 const order = (name: string): string => `deploy: { update_config: { order: ${name} } }`;
-const [ports, data] = ['ports: ["80:80"]', 'volumes: ["data:/data"]'];
+const ports = 'ports: ["80:80"]';
+const data = 'volumes: ["data:/data"]';
 
 test('a service with ports hands them over, and one with data only if its file says so', () => {
   for (const [keys, expected] of [

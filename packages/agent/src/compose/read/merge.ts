@@ -66,7 +66,8 @@ function mergeValues(base: unknown, own: unknown, path: readonly string[]): unkn
   const key = serviceKeyOf(path);
   if (base === null || replacedLists.test(key)) return own;
   if (key === 'logging' && changesLogDriver(base, own)) return own;
-  const [before, after] = [canonical(base, key), canonical(own, key)];
+  const before = canonical(base, key);
+  const after = canonical(own, key);
   if (isYamlMapping(before) && isYamlMapping(after)) return mergeCompose(before, after, path);
   if (!Array.isArray(before) || !Array.isArray(after)) return own;
   return uniqueItems([...before, ...after], key);

@@ -38,7 +38,8 @@ function timestampText(source: string): string | undefined {
   if (year === undefined || (separator === ' ') !== (zone === undefined)) return undefined;
   const padded = (parts: readonly (string | undefined)[]): string[] =>
     parts.map((part = '0') => part.padStart(2, '0'));
-  const [date, time] = [padded([year, month, day]).join('-'), padded([hour, minute, second]).join(':')];
+  const date = padded([year, month, day]).join('-');
+  const time = padded([hour, minute, second]).join(':');
   if (new Date(`${date}T${time}Z`).toJSON() !== `${date}T${time}.000Z`) return undefined;
   const offset = zone === undefined || !/[1-9]/.test(zone) ? undefined : zone.replace(':', '');
   return `${date} ${time}${fraction.replace(/(\.|(?<=[1-9]))0*$/, '')} ${offset ?? '+0000'} ${offset ?? 'UTC'}`;

@@ -44,7 +44,9 @@ test('a service must stay on the host of the previous job, or else on the host t
 test('data changes its group if one group stops writing to it and another starts', () => {
   const task = (Name: string, bind = '/srv/db:/data') => ({ Name, Config: { volumes: [bind] } });
   const group = (Name: string, ...Tasks: ReturnType<typeof task>[]) => ({ Name, Tasks });
-  const [db, backup, reader] = [task('db'), task('backup'), task('web', '/srv/db:/data:ro')];
+  const db = task('db');
+  const backup = task('backup');
+  const reader = task('web', '/srv/db:/data:ro');
   assert.equal(dataChangingGroup([group('db', db)], [group('stack', db, reader)]), '/srv/db');
   assert.equal(dataChangingGroup([group('db', db)], [group('pg', task('pg'))]), '/srv/db');
   assert.equal(
@@ -91,7 +93,8 @@ test('a missing volume is matched with one whose name differs only in case or pu
 });
 
 test("the job's anonymous volume is replaced if no container of the service has it at that path", () => {
-  const [old, current] = ['a'.repeat(64), 'b'.repeat(64)];
+  const old = 'a'.repeat(64);
+  const current = 'b'.repeat(64);
   const tasks = (source: string) => [{ Name: 'db', Config: { mount: [{ source, target: '/data' }] } }];
   const volume = { service: 'db', name: current, target: '/data' };
   assert.deepEqual(replacedAnonymousVolume(tasks(old), [volume]), {

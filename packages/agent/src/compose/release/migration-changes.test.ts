@@ -116,7 +116,8 @@ test('a migration names the ports that would lose their address restriction', ()
 });
 
 test('an update names the services that it stops', () => {
-  const [db, web] = [{ Name: 'db' }, { Name: 'web' }];
+  const db = { Name: 'db' };
+  const web = { Name: 'web' };
   assert.match(removedServiceNotes([db, web], [db]).join('\n'), /^web: is no longer[^\n]*$/);
   assert.deepEqual(removedServiceNotes([db], [db, web]), []);
 });

@@ -266,10 +266,8 @@ test('a build goes on without a missing secret, and a note names the keys that 0
 
 test('the warning about an uploaded secret lasts as long as its release', async () => {
   const web = { secrets: ['small'] };
-  const [older, { job }] = [
-    plan(web, mounting('local/files/run_secrets_small:/run/secrets/small:ro')),
-    plan(web),
-  ];
+  const older = plan(web, mounting('local/files/run_secrets_small:/run/secrets/small:ro'));
+  const { job } = plan(web);
   const notesWith = (...Versions: object[]) =>
     uploadedSecretNotes({ client: { value: async () => ({ Versions }) } } as never, job);
   assert.match(String(await notesWith(job, older.job)), /unencrypted \/run\/secrets\/small/);

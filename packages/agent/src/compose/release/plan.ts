@@ -78,7 +78,8 @@ export function planRelease(
     );
   const { job } = converted;
   const { pulled, optionallyPulled, held } = planPulls(seen, { job, stack });
-  const [tasks, migrated] = [tasksOf(job), seen.isMigration ? (seen.local?.containers ?? []) : []];
+  const tasks = tasksOf(job);
+  const migrated = seen.isMigration ? (seen.local?.containers ?? []) : [];
   const findings = [
     ...withoutVariable,
     ...findingsOf('risk', [
@@ -157,7 +158,8 @@ function planPulls(
   { job: previous, request, imageSources, record, allocs }: Parameters<typeof planRelease>[0],
   { job, stack }: Pick<ReleasePlan, 'job' | 'stack'>,
 ): Pick<ReleasePlan, 'pulled' | 'optionallyPulled'> & { readonly held: readonly Task[] } {
-  const [asked, latest] = [new Set<string>(), new Set<string>()];
+  const asked = new Set<string>();
+  const latest = new Set<string>();
   const held: Task[] = [];
   // After a failed first release, the pin of a service that was never healthy may be what has to be fixed.
   const hasOnlyFailed = record?.Releases?.every(({ Status }) => ['failed', 'canceled'].includes(Status));

@@ -27,7 +27,8 @@ export async function comparePushed(
   { job, imageSources }: { readonly job: Job | undefined; readonly imageSources: ImageSources },
 ) {
   const pushed = { images: new Map<string, string>(), files: new Map<string, string>() };
-  const [changed, conditions] = [new Set<string>(), new Map<string, string>()];
+  const changed = new Set<string>();
+  const conditions = new Map<string, string>();
   for (const [service, own] of uploads)
     for (const upload of own) {
       const kept = upload.earlier && (await listUpload(upload)).kept;

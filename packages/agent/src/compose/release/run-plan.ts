@@ -32,10 +32,8 @@ export function whyRunFromFiles({ service, job, record, source }: RunBasis): str
 export function unreleasedImage({ service, job, record, source }: RunBasis): string | undefined {
   const task = tasksOf(job).find(({ Name }) => Name === service);
   if (!source || !task) return undefined;
-  const [tag, released] = [
-    chosenImage(source, service, record?.Variables ?? []),
-    String(task.Config?.['image']),
-  ];
+  const tag = chosenImage(source, service, record?.Variables ?? []);
+  const released = String(task.Config?.['image']);
   if (tag === undefined || tag === released || standsFor(released, tag)) return undefined;
   return tag;
 }

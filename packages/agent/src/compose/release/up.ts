@@ -49,7 +49,8 @@ async function imageSourcesOf(
   found: Inspection,
   plan: ReleasePlan,
 ): Promise<ImageSources> {
-  const [job, local] = [releasedPart(plan), localImages(session)];
+  const job = releasedPart(plan);
+  const local = localImages(session);
   const byPull = Map.groupBy(
     job.TaskGroups ?? [],
     ({ Tasks }) =>

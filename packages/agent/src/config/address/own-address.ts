@@ -21,7 +21,8 @@ export function chooseOwnAddress(
 ): string | undefined {
   const isUsable = ({ name }: InterfaceAddress): boolean =>
     name === network.defaultInterface || !(isContainerInterface(name) || name === bridgeName);
-  const [privates, publics] = [privateAddresses(network), publicAddresses(network)];
+  const privates = privateAddresses(network);
+  const publics = publicAddresses(network);
   const all = [...privates, ...publics];
   const usable = all.filter(isUsable);
   const [first] = usable;

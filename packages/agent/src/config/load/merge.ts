@@ -24,7 +24,8 @@ export function mergeNodes(
       });
       if (entry) result.values.set(key, entry);
     } else if (field.kind === 'block') {
-      const [a, b] = [before.blocks.get(key), after.blocks.get(key)];
+      const a = before.blocks.get(key);
+      const b = after.blocks.get(key);
       if (a || b) {
         const inner = { shape: field.shape, diagnostics: how.diagnostics };
         result.blocks.set(key, mergeNodes(a ?? new ConfigNode(), b ?? new ConfigNode(), inner));

@@ -24,7 +24,8 @@ export interface JobServiceSource {
 
 const noJobs: JobServiceSource = { registrations: new Map(), onChange: () => {}, attachChecks: () => {} };
 /** Prefixes of the IDs of the services and checks that a client registers for jobs. */
-const [servicePrefix, checkPrefix] = ['_nomad-task-', '_nomad-check-'];
+const servicePrefix = '_nomad-task-';
+const checkPrefix = '_nomad-check-';
 
 /** Presents the services and checks of a node's jobs in the form of Consul's agent API. */
 export class JobServices {

@@ -42,6 +42,7 @@ export function isEventForAgent(
 ): boolean {
   if (NodeFilter !== '' && !matcher(NodeFilter)(node)) return false;
   if (ServiceFilter === '') return true;
-  const [isService, isTag] = [matcher(ServiceFilter), matcher(TagFilter)];
+  const isService = matcher(ServiceFilter);
+  const isTag = matcher(TagFilter);
   return services.some(({ ID, Tags }) => isService(ID) && (TagFilter === '' || (Tags ?? []).some(isTag)));
 }

@@ -348,7 +348,8 @@ function shuffled<T>(items: readonly T[], random: Pick<Random, 'float'>): T[] {
   const mixed = [...items];
   for (let i = mixed.length - 1; i > 0; i--) {
     const other = Math.floor(random.float() * (i + 1));
-    const [a, b] = [mixed[i] as T, mixed[other] as T];
+    const a = mixed[i] as T;
+    const b = mixed[other] as T;
     mixed[i] = b;
     mixed[other] = a;
   }

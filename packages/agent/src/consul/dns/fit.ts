@@ -83,7 +83,8 @@ export function encodeFitting(
   const most = Math.min(reply.answers.length, limit.answers);
   const whole = attempt(most);
   if (whole) return whole;
-  let [fits, over]: [Buffer | undefined, number] = [undefined, most];
+  let fits: Buffer | undefined;
+  let over: number = most;
   for (let low = 1; low < over; ) {
     const middle = guess >= low && guess < over ? guess : (low + over) >> 1;
     guess = 0;

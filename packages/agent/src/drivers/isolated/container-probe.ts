@@ -27,7 +27,8 @@ export async function tryContainer(
   { runtime, noPivotRoot }: { readonly runtime: string; readonly noPivotRoot: boolean },
 ): Promise<void> {
   const base = await mkdtemp(join(tmpdir(), 'serai-probe-'));
-  const [rootDir, stateDir] = [join(base, 'root'), join(base, 'state')];
+  const rootDir = join(base, 'root');
+  const stateDir = join(base, 'state');
   const label = basename(base);
   try {
     await Promise.all([mkdir(rootDir), mkdir(stateDir)]);

@@ -18,7 +18,8 @@ async function read(keys: readonly string[], { prefix = 'p/', fitting = Number.P
   /** Returns the index of the first stored key that does not sort before `key`. */
   const position = (key: string): number => {
     const bytes = Buffer.from(key).toString('latin1');
-    let [low, high] = [0, stored.length];
+    let low = 0;
+    let high = stored.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       if ((stored[middle]?.bytes ?? '') < bytes) low = middle + 1;

@@ -43,7 +43,8 @@ export async function* pagesBelow(prefix: string, read: ReadPage): AsyncGenerato
     }
     const { rows } = page;
     yield rows;
-    const [first, last] = [rows[0], rows.at(-1)];
+    const first = rows[0];
+    const last = rows.at(-1);
     if (!page.more || !first || !last) {
       from = end;
       within = within.slice(0, -1);

@@ -62,7 +62,8 @@ class FakeEtcd {
   }
 
   #within(range: Buffer): string[] {
-    const [from, end] = [textOf(range, 1), textOf(range, 2)];
+    const from = textOf(range, 1);
+    const end = textOf(range, 2);
     return [...this.rows.keys()].filter((key) => key === from || (key > from && key < end)).sort();
   }
 

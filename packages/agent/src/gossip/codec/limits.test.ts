@@ -51,7 +51,9 @@ function read(packet: Buffer): void {
 
 /** Returns a compressed message that unpacks to a user message of this size, in which every byte is the type byte. */
 function compressed(size: number): Buffer {
-  const [clear, end, width] = [256, 257, 9];
+  const clear = 256;
+  const end = 257;
+  const width = 9;
   const codes = [clear];
   // Each code stands for one byte more than the last. The table is cleared before codes need a tenth bit.
   for (let left = size, run = 1; left > 0; run++) {
@@ -65,7 +67,8 @@ function compressed(size: number): Buffer {
   codes.push(end);
   const Buf = Buffer.alloc(Math.ceil((codes.length * width) / 8));
   for (const [i, code] of codes.entries()) {
-    const [at, shift] = [(i * width) >> 3, (i * width) & 7];
+    const at = (i * width) >> 3;
+    const shift = (i * width) & 7;
     Buf.writeUInt16LE(Buf.readUInt16LE(at) | (code << shift), at);
   }
   return withType(messageType.compress, encodeMsgpack(compressShape, { Algo: 0, Buf }));

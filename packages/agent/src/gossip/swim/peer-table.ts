@@ -126,7 +126,8 @@ export class PeerTable {
     }
     for (let i = kept.length - 1; i > 0; i--) {
       const j = random.int(i + 1);
-      const [a, b] = [kept[i], kept[j]];
+      const a = kept[i];
+      const b = kept[j];
       if (a && b) [kept[i], kept[j]] = [b, a];
     }
     this.#order = kept;

@@ -73,7 +73,8 @@ const listFunctions: readonly FunctionSpec[] = [
   }),
   define('slice', [any('list'), number('start_index'), number('end_index')], (args, { budget }) => {
     const items = arrayAt(args.values, 0);
-    const [start, end] = [wholeNumber(args.values, 1), wholeNumber(args.values, 2)];
+    const start = wholeNumber(args.values, 1);
+    const end = wholeNumber(args.values, 2);
     if (start < 0) throw new ArgumentError(1, 'start index must not be less than zero');
     if (start > end) throw new ArgumentError(1, 'start index must not be greater than end index');
     if (end > items.length)
@@ -99,7 +100,8 @@ const mapFunctions: readonly FunctionSpec[] = [
   define('keys', [any('inputMap')], (args) => sortedKeys(objectAt(args.values, 0))),
   define('length', [any('value')], (args) => lengthOf(args.any(0))),
   defineVariadic('lookup', [any('inputMap'), text('key'), nullable(any('default'))], (args) => {
-    const [container, key] = [objectAt(args.values, 0), args.text(1)];
+    const container = objectAt(args.values, 0);
+    const key = args.text(1);
     if (Object.hasOwn(container, key)) return container[key] ?? null;
     if (args.count > 3) throw new FunctionError('lookup takes a map, a key and a default');
     if (args.count === 3) return args.any(2);
@@ -111,7 +113,8 @@ const mapFunctions: readonly FunctionSpec[] = [
     return sortedKeys(container).map((key) => container[key] ?? null);
   }),
   define('zipmap', [textList('keys'), any('values')], (args) => {
-    const [keys, values] = [args.texts(0), arrayAt(args.values, 1)];
+    const keys = args.texts(0);
+    const values = arrayAt(args.values, 1);
     if (keys.length !== values.length) {
       throw new FunctionError(
         `number of keys (${keys.length}) does not match number of values (${values.length})`,

@@ -56,7 +56,9 @@ export function isTimestamp(value: string): boolean {
 function parseTimestamp(value: string, argument: number): Moment {
   const match = rfc3339.exec(value);
   const part = (i: number): number => Number(match?.[i] ?? 0);
-  const [year, month, day] = [part(1), part(2), part(3)];
+  const year = part(1);
+  const month = part(2);
+  const day = part(3);
   const valid =
     match &&
     month >= 1 &&

@@ -63,7 +63,8 @@ export function fromBigInt(value: bigint): HclNumber | undefined {
 /** Converts an HCL number to a bigint. Returns undefined if it has a fractional part. */
 export function toBigInt(value: HclNumber): bigint | undefined {
   if (Number.isSafeInteger(value)) return BigInt(value as number);
-  const [down, up] = [roundToInteger('down', toLongNumber(value)), roundToInteger('up', toLongNumber(value))];
+  const down = roundToInteger('down', toLongNumber(value));
+  const up = roundToInteger('up', toLongNumber(value));
   return down === up ? down : undefined;
 }
 

@@ -311,7 +311,8 @@ test('two values are unified to a common type if one exists', () => {
   assert.deepEqual(unifyPair([1, 2], ['a'], free), { a: ['1', '2'], b: ['a'] });
   assert.deepEqual(unifyPair([1, [2]], ['a'], free), { a: [1, [2]], b: ['a'] });
   assert.deepEqual(unifyPair([null], [1], free), { a: [null], b: [1] });
-  const [left, right] = [makeObject([['k', [1]]]), makeObject([['k', ['x']]])];
+  const left = makeObject([['k', [1]]]);
+  const right = makeObject([['k', ['x']]]);
   assert.deepEqual(JSON.stringify(unifyPair(left, right, free)), '{"a":{"k":["1"]},"b":{"k":["x"]}}');
   const more = makeObject([
     ['k', 'x'],

@@ -70,7 +70,9 @@ test('closing ends idle connections immediately and busy ones after their respon
 
 test('closing ends a connection that is still handshaking, but not the socket under a busy TLS connection', () => {
   const connections = new Connections(0, dependencies);
-  const [waiting, raw, encrypted] = [new FakeSocket(), new FakeSocket(), new FakeSocket()];
+  const waiting = new FakeSocket();
+  const raw = new FakeSocket();
+  const encrypted = new FakeSocket();
   connections.admit(waiting.real);
   connections.admit(raw.real);
   connections.open(encrypted.real, raw.real);
@@ -83,7 +85,9 @@ test('closing ends a connection that is still handshaking, but not the socket un
 
 test('a retired connection closes immediately when idle, and after its response when busy', () => {
   const connections = new Connections(0, dependencies);
-  const [idle, busy, other] = [new FakeSocket(), new FakeSocket(), new FakeSocket()];
+  const idle = new FakeSocket();
+  const busy = new FakeSocket();
+  const other = new FakeSocket();
   for (const socket of [idle, busy, other]) {
     connections.admit(socket.real);
     connections.open(socket.real, socket.real);

@@ -66,7 +66,8 @@ test('timestamps are parsed from the start of a line or from a time field', () =
 test('a large log is read only as fast as it is delivered, in small batches, and completely', async () => {
   const line = Buffer.from(`${'x'.repeat(9_999)}\n`);
   const total = (3 * maxBufferedLogChars) / line.length;
-  let [read, delivered] = [0, 0];
+  let read = 0;
+  let delivered = 0;
   const open = async () =>
     (async function* () {
       for (; read < total; read += 1) yield line;

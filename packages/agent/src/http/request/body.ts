@@ -136,7 +136,10 @@ const largeJobContainers = 1_000;
 
 /** Counts the objects and arrays of a JSON text without parsing it. */
 function containerCount(bytes: Buffer): number {
-  const [quote, backslash, bracket, brace] = [0x22, 0x5c, 0x5b, 0x7b];
+  const quote = 0x22;
+  const backslash = 0x5c;
+  const bracket = 0x5b;
+  const brace = 0x7b;
   let count = 0;
   let inString = false;
   for (let at = 0; at < bytes.length; at++) {

@@ -207,14 +207,13 @@ export class AcmeClient {
   async renewalWindow(
     chainPem: string,
   ): Promise<{ startMs: number; endMs: number; retryAfterMs: number } | undefined> {
-    const [{ renewalInfo }, id] = [await this.#getDirectory(), await renewalId(chainPem)];
+    const { renewalInfo } = await this.#getDirectory();
+    const id = await renewalId(chainPem);
     if (!renewalInfo || !id) return undefined;
     const response = await this.#retrying(() => this.#send('GET', `${renewalInfo.replace(/\/$/, '')}/${id}`));
     const { suggestedWindow } = jsonOf<{ suggestedWindow: { start: string; end: string } }>(response);
-    const [startMs, endMs] = [
-      Date.parse(suggestedWindow?.start ?? ''),
-      Date.parse(suggestedWindow?.end ?? ''),
-    ];
+    const startMs = Date.parse(suggestedWindow?.start ?? '');
+    const endMs = Date.parse(suggestedWindow?.end ?? '');
     const retryAfterMs = retryAfterMsOf(response, this.#clock.nowMs());
     return startMs < endMs ? { startMs, endMs, retryAfterMs } : undefined;
   }

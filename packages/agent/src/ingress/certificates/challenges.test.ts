@@ -5,11 +5,9 @@ import { test } from 'node:test';
 import { acmeChallengesFor } from './challenges.ts';
 
 test('the challenges of a host follow from the settings, and a wildcard always needs DNS', () => {
-  const [none, hook, provider] = [
-    { DNSHook: '' },
-    { DNSHook: 'https://h' },
-    { DNSHook: '', DNSProvider: 'desec' },
-  ];
+  const none = { DNSHook: '' };
+  const hook = { DNSHook: 'https://h' };
+  const provider = { DNSHook: '', DNSProvider: 'desec' };
   const chosen = { ...hook, ACMEChallenges: ['tls-alpn-01', 'http-01'] };
   const cases = [
     ['a.example.com', none, '', 'http-01,tls-alpn-01'],

@@ -21,7 +21,8 @@ interface Tools {
 
 /** Creates the ingress's local CA. It is separate from the agents' CA, so that trusting it grants nothing else. */
 export async function createIngressAuthority(region: string, tools: Tools): Promise<Pems> {
-  const [key, nowMs] = [newKey(), tools.clock.nowMs()];
+  const key = newKey();
+  const nowMs = tools.clock.nowMs();
   const commonName = `Serai ${region.slice(0, 32)} ingress CA ${tools.random.uuid().slice(0, 8)}`;
   const validity = { notBeforeMs: nowMs - backdateMs, notAfterMs: nowMs + rootLifetimeMs };
   const template = {
@@ -38,7 +39,8 @@ export async function createIngressAuthority(region: string, tools: Tools): Prom
 
 /** Issues a certificate for one host name from the ingress's local CA. */
 export async function issueLocalCertificate(host: string, authority: Pems, tools: Tools): Promise<Pems> {
-  const [key, nowMs] = [newKey(), tools.clock.nowMs()];
+  const key = newKey();
+  const nowMs = tools.clock.nowMs();
   const validity = { notBeforeMs: nowMs - backdateMs, notAfterMs: nowMs + localLifetimeMs };
   const template = {
     subject: { commonName: host.slice(0, 64) },
@@ -59,7 +61,9 @@ export function acmeTlsCertificates(
   tools: Tools,
 ): Promise<IngressKeyPair[]> {
   const pairs = Object.entries(challenges).map(async ([path, keyAuthorization]) => {
-    const [key, nowMs, Names] = [newKey(), tools.clock.nowMs(), path.split('/', 1)];
+    const key = newKey();
+    const nowMs = tools.clock.nowMs();
+    const Names = path.split('/', 1);
     const template = {
       subject: { commonName: 'ACME challenge' },
       publicKey: key,
@@ -106,7 +110,8 @@ export function inspectIngressCertificate(
   const Names = (leaf.subjectAltName ?? '')
     .split(', ')
     .flatMap((name) => /^DNS:([\w*.-]+)$/.exec(name)?.[1]?.toLowerCase() ?? []);
-  const [NotBeforeMs, NotAfterMs] = [leaf.validFromDate.getTime(), leaf.validToDate.getTime()];
+  const NotBeforeMs = leaf.validFromDate.getTime();
+  const NotAfterMs = leaf.validToDate.getTime();
   if (Names.length === 0) throw reject('it has no DNS name among its subject alternative names');
   if (NotAfterMs <= nowMs || NotBeforeMs > nowMs + backdateMs)
     throw reject(`it is valid from ${leaf.validFromDate.toISOString()} to ${leaf.validToDate.toISOString()}`);

@@ -425,7 +425,8 @@ export class Forwarding {
   /** A WebSocket may last for days, so a stopping instance doesn't wait for it. */
   #switchProtocols(backend: Duplex, headers: IncomingHttpHeaders): void {
     const { upgrade: client, headers: asked } = this.#exchange;
-    const [offered, chosen] = [upgradeProtocols(asked.upgrade), upgradeProtocols(headers.upgrade)];
+    const offered = upgradeProtocols(asked.upgrade);
+    const chosen = upgradeProtocols(headers.upgrade);
     if (this.#isOver || !client || chosen.length === 0 || !chosen.every((each) => offered.includes(each))) {
       backend.destroy();
       this.#fail({ status: 502, text: 'the service switched to an unexpected protocol' });

@@ -157,7 +157,8 @@ export class Http1Connection implements ResponseEvents {
   }
 
   onSwitch(headers: IncomingHttpHeaders, rest: Buffer): void {
-    const [socket, handler] = [this.#socket, this.#handler];
+    const socket = this.#socket;
+    const handler = this.#handler;
     socket.pause().off('data', this.#onData).off('end', this.#onSocketEnd).off('close', this.#onClose);
     this.#handler = undefined;
     this.#parser = undefined;

@@ -6,10 +6,8 @@ import { parseProxyHeader, proxyHeader } from './proxy-protocol.ts';
 
 const signature = '0d0a0d0a000d0a515549540a';
 const binary = (hex: string): Buffer => Buffer.from(signature + hex, 'hex');
-const [client, local] = [
-  { address: '192.0.2.1', port: 4_000 },
-  { address: '192.0.2.2', port: 443 },
-];
+const client = { address: '192.0.2.1', port: 4_000 };
+const local = { address: '192.0.2.2', port: 443 };
 
 test('headers are written as the specification shows them', () => {
   assert.equal(String(proxyHeader('1', client, local)), 'PROXY TCP4 192.0.2.1 192.0.2.2 4000 443\r\n');

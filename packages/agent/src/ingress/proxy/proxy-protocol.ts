@@ -40,7 +40,9 @@ function parseText(data: Buffer): ProxyHeader | 'incomplete' | 'invalid' {
 
 function parseBinary(data: Buffer): ProxyHeader | 'incomplete' | 'invalid' {
   if (data.length < 16) return 'incomplete';
-  const [command, family, length] = [data.readUInt8(12), data.readUInt8(13), 16 + data.readUInt16BE(14)];
+  const command = data.readUInt8(12);
+  const family = data.readUInt8(13);
+  const length = 16 + data.readUInt16BE(14);
   if ((command !== 0x20 && command !== 0x21) || length > maxProxyHeaderBytes) return 'invalid';
   if (data.length < length) return 'incomplete';
   if (command === 0x20 || family === 0) return { length };

@@ -18,7 +18,10 @@ interface Reading {
 }
 
 function readByParser(parts: readonly string[], method: string) {
-  let [status, body, end, isOver] = [0, '', 0, false];
+  let status = 0;
+  let body = '';
+  let end = 0;
+  let isOver = false;
   const onBody = (chunk?: Buffer): void => {
     body += chunk?.toString('latin1') ?? '';
   };
@@ -54,7 +57,8 @@ function readByParser(parts: readonly string[], method: string) {
 async function readByNode(parts: readonly string[], method: string): Promise<Reading | undefined> {
   const socket = new Duplex({ read: () => {}, write: (_chunk, _encoding, done) => done() });
   let response: IncomingMessage | undefined;
-  let [body, end] = ['', 0];
+  let body = '';
+  let end = 0;
   const sent = request({ method, createConnection: () => socket }, (received) => {
     response = received.on('error', () => {});
     received.on('data', (chunk: Buffer) => {

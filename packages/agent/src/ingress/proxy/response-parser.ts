@@ -30,7 +30,8 @@ const bareLineFeed = /(?<!\r)\n/;
 const framingField = /^(content-length|transfer-encoding|(proxy-)?connection):/im;
 const regularInterim = /^HTTP\/1\.1 [ -~]+\r\n([\w-]+:[\t -~]*\r\n)*\r\n$/;
 const regularChunkSize = /^\w+(;[\w-]+(=[\w.-]+|="[ !#-[\]-~]*")?)*\r$/;
-const [lineFeed, carriageReturn] = [10, 13];
+const lineFeed = 10;
+const carriageReturn = 13;
 
 const invalid = (what: string): Error => new Error(`the response has ${what}`);
 const isBlank = (code: number): boolean => code === 32 || code === 9 || code === carriageReturn;
@@ -53,7 +54,8 @@ function parseFields(text: string, from: number): IncomingHttpHeaders {
     const colon = text.indexOf(':', at);
     const name = colon < 0 || colon > end ? '' : text.slice(at, colon).toLowerCase();
     if (!fieldName.test(name)) throw invalid('an invalid header line');
-    let [first, last] = [colon + 1, end];
+    let first = colon + 1;
+    let last = end;
     while (first < last && isBlank(text.charCodeAt(first))) first++;
     while (last > first && isBlank(text.charCodeAt(last - 1))) last--;
     const value = text.slice(first, last);

@@ -8,11 +8,14 @@ import type { IngressProxyOrder, IngressProxyReport } from './config.ts';
 /** Maximum number of ingress processes on a node that has as many cores. */
 const maxIngressProcesses = 4;
 /** The shares of the time for which a process is busy that count as high, and as low after one process fewer. */
-const [highLoad, lowLoad] = [0.75, 0.4];
+const highLoad = 0.75;
+const lowLoad = 0.4;
 /** For how many milliseconds the load must be high before a process is added, and low before one is removed. */
-const [highMs, lowMs] = [2_000, 60_000];
+const highMs = 2_000;
+const lowMs = 60_000;
 /** Time in milliseconds after which a process that has not reported is forgotten, or given up if it is new. */
-const [silentMs, startMs] = [5_000, 30_000];
+const silentMs = 5_000;
+const startMs = 30_000;
 
 type Processes = Pick<KeptProcess<unknown, unknown>, 'addWorker' | 'removeWorker' | 'send'>;
 
@@ -89,7 +92,8 @@ export class IngressScaler {
   /** New connections go to the process that is idle, but those that are kept alive move only if they are closed. */
   #balance(active: readonly Member[], nowMs: number): void {
     const sorted = active.toSorted((a, b) => a.busy - b.busy);
-    const [least, most] = [sorted[0], sorted.at(-1)];
+    const least = sorted[0];
+    const most = sorted.at(-1);
     if (!least || !most || most.busy < highLoad || least.busy > most.busy / 2) return;
     if (nowMs - this.#shedMs < highMs) return;
     this.#shedMs = nowMs;

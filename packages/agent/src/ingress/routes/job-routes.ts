@@ -114,7 +114,8 @@ export function ingressJobProblems(job: Job, settings: IngressSettings): string[
   const first = new Map(routes.map((route) => [ingressRouteKey(route), route]));
   for (const each of publishedServices(job, settings)) {
     const { service, isNative } = each;
-    const [tags, canary] = [parseIngressTags(service.Tags), parseIngressTags(service.CanaryTags)];
+    const tags = parseIngressTags(service.Tags);
+    const canary = parseIngressTags(service.CanaryTags);
     const found = isNative ? [...tags.errors, ...canary.errors] : [];
     if (service.Connect?.SidecarService?.Tags?.some(isIngressTag))
       found.push("ingress tags have no effect in sidecar_service: move them to the service's own tags");

@@ -28,7 +28,8 @@ export const hasIngressOptions = ({ Tags, CanaryTags }: Service): boolean =>
 
 /** Traefik would connect to any port of the service's address, but only the service's own is known to be the job's. */
 function portProblem({ group, task, service }: JobService, backend: TraefikLabels): string | undefined {
-  const [port, label] = [backend.get('loadbalancer.server.port'), service.PortLabel];
+  const port = backend.get('loadbalancer.server.port');
+  const label = service.PortLabel;
   const own = [...(group.Networks ?? []), ...(task?.Resources?.Networks ?? [])]
     .flatMap(({ DynamicPorts, ReservedPorts }) => [...(DynamicPorts ?? []), ...(ReservedPorts ?? [])])
     .find(({ Label }) => Label === label);
@@ -96,9 +97,11 @@ function publish(job: Job, settings: IngressSettings): PublishedService[] {
     };
     return Map.groupBy(translateTraefikLabels(sources, context), ({ source }) => source.owner);
   };
-  const [regular, canary] = [routersOf('Tags'), routersOf('CanaryTags')];
+  const regular = routersOf('Tags');
+  const canary = routersOf('CanaryTags');
   return services.map((each) => {
-    const [own, ofCanary] = [regular.get(each) ?? [], canary.get(each) ?? []];
+    const own = regular.get(each) ?? [];
+    const ofCanary = canary.get(each) ?? [];
     const native = (tags: readonly string[] | null) => [guardedIngressPublication(tags) ?? []].flat();
     return {
       ...each,

@@ -25,7 +25,8 @@ export const maxNamespaceMiddlewareBytes = 4 * 1024 * 1024;
 /** Why a route beyond `maxNamespaceMiddlewareBytes` is closed. */
 export const middlewareSizeReason = `the namespace's middlewares exceed ${maxNamespaceMiddlewareBytes} bytes: use fewer`;
 /** The estimated sizes in bytes of the users in a variable, and of a backend. */
-const [variableBytes, backendBytes] = [8_000, 250];
+const variableBytes = 8_000;
+const backendBytes = 250;
 
 /** What the routes of a cluster can refer to. */
 export interface IngressScope {
@@ -166,7 +167,8 @@ function completed(
   const operator = 'an operator can define it with "serai ingress configure -definitions"';
   if (Kind === 'reference')
     return closingMiddleware(`the middleware ${Name} is not defined, and may be a guard: ${operator}`);
-  const [path, namespace] = [Options?.['usersvariable'], middlewareNamespace(middleware, routeNamespace)];
+  const path = Options?.['usersvariable'];
+  const namespace = middlewareNamespace(middleware, routeNamespace);
   if (path !== undefined && !scope.hasVariable(namespace, path))
     return closingMiddleware(
       `the variable ${path} with the users of ${Name} is missing in namespace "${namespace}"`,

@@ -136,7 +136,8 @@ function* sharedHostFindings(job: Job, scope: IngressReviewScope): Generator<Ing
 /** Yields the routes of a job that would be closed, and what the ingress makes of its Traefik tags. */
 export function* reviewIngressJob(job: Job, scope: IngressReviewScope): Generator<IngressFinding> {
   const { settings } = scope;
-  const [routes, whyClosed] = [allRoutesOfJob(job, settings), ingressClosedCheck(scope, job)];
+  const routes = allRoutesOfJob(job, settings);
+  const whyClosed = ingressClosedCheck(scope, job);
   for (const route of routes.length > maxIngressRoutes ? [] : routes) {
     const reason = whyClosed(route);
     if (reason)

@@ -67,7 +67,9 @@ export function middlewaresOfTags(values: IngressTagValues): {
     return definitions.get(name);
   });
   const parts = [...[...shorthands(values)].map(readMiddleware), named];
-  const [sticky = 'false', transport, version] = [one('sticky'), one('transport'), one('proxy_protocol')];
+  const sticky = one('sticky') ?? 'false';
+  const transport = one('transport');
+  const version = one('proxy_protocol');
   const chain = [
     ...parts.flatMap((part) => part.chain),
     ...(sticky === 'false' ? [] : [ingressMiddleware('sticky', sticky === 'true' ? {} : { cookie: sticky })]),

@@ -192,7 +192,8 @@ function parse(tags: readonly string[]): ParsedIngressTags {
 function addTag(values: Map<string, string[]>, tag: string): string | undefined {
   if (!tag.startsWith(prefix)) return `it must start with "${prefix}", in lowercase and without spaces`;
   const at = tag.includes('=') ? tag.indexOf('=') : tag.length;
-  const [given, text] = [tag.slice(prefix.length, at).trim(), tag.slice(at + 1).trim()];
+  const given = tag.slice(prefix.length, at).trim();
+  const text = tag.slice(at + 1).trim();
   const isDefinition = /^middleware\.[^\s.,@]{1,128}\.\S{1,256}$/.test(given);
   const key = isDefinition ? given.toLowerCase() : given;
   const rule = isDefinition ? definition : syntax.get(key);

@@ -56,7 +56,8 @@ function signFollows(before: Token | undefined): boolean {
 }
 
 function betweenBrackets(left: Token, right: Token): boolean {
-  const [opens, closes] = [isOperator(left, '{'), isOperator(right, '}')];
+  const opens = isOperator(left, '{');
+  const closes = isOperator(right, '}');
   if (opens || closes) return !(opens && closes);
   if (left.kind === 'sequence' && isOperator(right, '{')) return true;
   if (isOperator(left, '}') && right.kind === 'sequence-end') return true;

@@ -130,7 +130,8 @@ function upstreamListener(
   upstream: ConsulUpstream,
   all: readonly ConsulUpstream[],
 ): Omit<SidecarPlan['upstreams'][number], 'destination'> {
-  const [address, port] = [upstream.LocalBindAddress || '127.0.0.1', upstream.LocalBindPort];
+  const address = upstream.LocalBindAddress || '127.0.0.1';
+  const port = upstream.LocalBindPort;
   if (port === 0 || address === '127.0.0.1' || !address.startsWith('127.'))
     return { listen: { address, port } };
   return { listen: { address, port: firstRedirectPort + all.indexOf(upstream) }, redirectedPort: port };

@@ -98,7 +98,8 @@ export function checkTransparentProxy(place: {
   const { group, service, error, warn } = place;
   const block = transparentProxyOf(service);
   if (!block) return;
-  const [inbound, uids] = [block.ExcludeInboundPorts ?? [], block.ExcludeUIDs ?? []];
+  const inbound = block.ExcludeInboundPorts ?? [];
+  const uids = block.ExcludeUIDs ?? [];
   if (Math.max(inbound.length, uids.length) > maxTransparentExclusions) {
     error(`transparent_proxy can exclude at most ${maxTransparentExclusions} ports and as many users`);
     return;

@@ -27,7 +27,8 @@ export function nextMatch(fields: CronFields, afterMs: number, offsetAt: OffsetA
   let day = Math.floor((from + ahead) / dayMs) * dayMs;
   while (day < endMs) {
     const date = new Date(day);
-    const [year, month] = [date.getUTCFullYear(), date.getUTCMonth() + 1];
+    const year = date.getUTCFullYear();
+    const month = date.getUTCMonth() + 1;
     if (!fields.years.has(year) || !fields.months.has(month)) {
       day = Date.UTC(year, month, 1);
       continue;
@@ -49,7 +50,8 @@ function firstOfDay(
     const wall = nextWallTime(fields, Math.max(0, notBefore + offset - day));
     return wall === undefined ? undefined : day + wall - offset;
   };
-  const [start, end] = [day - dayMs, day + 2 * dayMs];
+  const start = day - dayMs;
+  const end = day + 2 * dayMs;
   const early = firstWith(offsetAt(start), from);
   if (offsetAt(start) === offsetAt(end)) return early;
   const change = offsetChange(start, end, offsetAt);
@@ -58,7 +60,8 @@ function firstOfDay(
 
 /** Returns the first full minute after `start` that has another offset. The offset at `end` must differ. */
 function offsetChange(start: number, end: number, offsetAt: OffsetAt): number {
-  let [low, high] = [start / minuteMs, end / minuteMs];
+  let low = start / minuteMs;
+  let high = end / minuteMs;
   while (high - low > 1) {
     const middle = Math.floor((low + high) / 2);
     if (offsetAt(middle * minuteMs) === offsetAt(start)) low = middle;
@@ -69,11 +72,9 @@ function offsetChange(start: number, end: number, offsetAt: OffsetAt): number {
 
 /** The first time of a day, in milliseconds since midnight, that is not before `from`. */
 function nextWallTime(fields: CronFields, from: number): number | undefined {
-  const [h, m, s] = [
-    Math.floor(from / 3_600_000),
-    Math.floor(from / minuteMs) % 60,
-    Math.floor(from / 1_000) % 60,
-  ];
+  const h = Math.floor(from / 3_600_000);
+  const m = Math.floor(from / minuteMs) % 60;
+  const s = Math.floor(from / 1_000) % 60;
   const time = (hour: number, minute = fields.minutes[0] ?? 0, second = fields.seconds[0] ?? 0): number =>
     ((hour * 60 + minute) * 60 + second) * secondMs;
   if (fields.hours.includes(h)) {

@@ -20,7 +20,8 @@ const keptChanges = 30;
 
 /** Whether two job versions differ only in their counts, or in being stopped. */
 export function isSameRelease(a: Job, b: Job): boolean {
-  const [one, other] = [withCounts(a, () => 0), withCounts(b, () => 0)];
+  const one = withCounts(a, () => 0);
+  const other = withCounts(b, () => 0);
   return (
     !jobSpecChanged(one, { ...other, Stop: a.Stop }) &&
     !b.TaskGroups?.some(({ Name }) => tasksUpdated(a, b, Name))
@@ -60,10 +61,12 @@ function servicesOf(job: Job | undefined): Map<string, Service> {
 
 /** Describes what a release changes, with one line for each service and without any value of the environment. */
 export function releaseChanges(previous: Job | undefined, next: Job): string[] {
-  const [before, after] = [servicesOf(previous), servicesOf(next)];
+  const before = servicesOf(previous);
+  const after = servicesOf(next);
   const moved = previous ? changedMounts(previous, next) : [];
   const lines = [...new Set([...after.keys(), ...before.keys()])].flatMap((name) => {
-    const [a, b] = [before.get(name), after.get(name)];
+    const a = before.get(name);
+    const b = after.get(name);
     if (!a || !b) return `${name}: ${b ? 'added' : 'removed'}`;
     const data = moved.flatMap(({ from, to }) =>
       to?.Service === name ? `${to.Target} is on ${to.Source} instead of ${from.Source}` : [],

@@ -108,7 +108,8 @@ export function dataChangingGroup(
   previous: readonly WritingGroup[],
   next: readonly WritingGroup[],
 ): string | undefined {
-  const [before, after] = [dataWriters(previous), dataWriters(next)];
+  const before = dataWriters(previous);
+  const after = dataWriters(next);
   const added = after.filter((writer) => !before.some((other) => isDeepStrictEqual(writer, other)));
   const removed = before.filter((writer) => !after.some((other) => isDeepStrictEqual(writer, other)));
   return added.find(({ group, source }) =>

@@ -5,7 +5,8 @@ import { type TaskGroup, writtenVolumes } from '@serai/api';
 
 /** Whether two groups have a static port in common, or a volume that is not declared safe for several users. */
 export function excludeEachOther(one: TaskGroup, other: TaskGroup): boolean {
-  const [mine, theirs] = [claimsOf(one), claimsOf(other)];
+  const mine = claimsOf(one);
+  const theirs = claimsOf(other);
   return mine.some((a) => theirs.some((b) => a.key === b.key && !(a.isShared && b.isShared)));
 }
 

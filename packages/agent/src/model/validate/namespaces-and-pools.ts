@@ -134,7 +134,8 @@ function checkNetworks(
   groups: readonly TaskGroup[],
   { Name: name, Capabilities: rules }: Namespace,
 ): string[] {
-  const [enabled, disabled] = [rules?.EnabledNetworkModes ?? null, rules?.DisabledNetworkModes ?? null];
+  const enabled = rules?.EnabledNetworkModes ?? null;
+  const disabled = rules?.DisabledNetworkModes ?? null;
   if (!listed(enabled) && !listed(disabled)) return [];
   const modes = groups.flatMap((group) => (group.Networks ?? []).map((network) => network.Mode || 'host'));
   const badModes = refused(

@@ -7,7 +7,8 @@ import type { NetworkHost } from '../network-host.ts';
 import { ClusterHost } from './cluster-host.ts';
 
 test("local packets never jump to another program's routing rule", async () => {
-  const [range, block] = ['10.64.0.0/12', '10.64.1.0/24'];
+  const range = '10.64.0.0/12';
+  const block = '10.64.1.0/24';
   const self = make(NetworkPeer, { Blocks: [block] });
   const rules = new Map<string, string>();
   const run = async ({ input = '' }) => {

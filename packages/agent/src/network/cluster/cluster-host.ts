@@ -265,7 +265,8 @@ export class ClusterHost {
     }: { readonly address: string; readonly self: NetworkPeer; readonly isRepair?: boolean },
   ): Promise<void> {
     const { run, set, exists } = this.#machine;
-    const [name, gateway] = [allocInterface(address), nodeAddressesOf(self.Blocks).node];
+    const name = allocInterface(address);
+    const gateway = nodeAddressesOf(self.Blocks).node;
     const inside = [
       `address replace ${address}/32 dev ${interfaceName}`,
       `link set ${interfaceName} addrgenmode none up`,

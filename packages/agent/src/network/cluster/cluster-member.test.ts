@@ -208,7 +208,8 @@ test("an ended confined task's account connects only from known tasks, also afte
 });
 
 test('a restarted agent remembers the callers that other nodes may not know', async (t) => {
-  const [before, after] = [await memberOn(t, {}), await memberOn(t, {})];
+  const before = await memberOn(t, {});
+  const after = await memberOn(t, {});
   await before.follow('10.98.0.0/24');
   await before.member.vouch('a1', new Set(['n2']));
   await cp(before.directory, after.directory, { recursive: true });

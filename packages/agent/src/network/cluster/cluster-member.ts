@@ -183,7 +183,8 @@ export class ClusterMember {
           fix: failure,
         },
       ];
-    const [paths, relays] = [this.reports(), this.#peers.filter(({ Relay }) => Relay)];
+    const paths = this.reports();
+    const relays = this.#peers.filter(({ Relay }) => Relay);
     const faults = paths.flatMap((path) => {
       const to = this.view.peer(path.NodeID);
       const id = path.State === 'broken' ? 'cluster-link' : 'cluster-mtu';
@@ -287,7 +288,8 @@ export class ClusterMember {
       const { unconfirmed } = this.#vouching;
       const stamp = JSON.stringify([this.view.head, paths, silent, unconfirmed, this.guests.revision]);
       if (!this.isActive || stamp === this.#saved) return;
-      const [guests, accounts] = [this.guests.filtered(), this.guests.accounts()];
+      const guests = this.guests.filtered();
+      const accounts = this.guests.accounts();
       const stored = { view: this.view.whole(), paths, silent, unconfirmed, guests, accounts };
       await writeFileAtomic(this.#path, JSON.stringify(stored), {
         durable: false,
@@ -313,7 +315,8 @@ export class ClusterMember {
     if (!self || !isWanted) return;
     if (conflict !== '') throw new AppError('conflict', conflict);
     const networks = this.#ports.order([...this.#deps.networks()], view);
-    const [local, endpoints] = [this.#local(networks), view.all('Endpoint')];
+    const local = this.#local(networks);
+    const endpoints = view.all('Endpoint');
     const own = local.map(({ endpoint }) => endpoint);
     const remote = endpoints.filter(({ NodeID }) => NodeID !== self.NodeID);
     const dead = new Set(

@@ -6,7 +6,9 @@ import { ipv4Text, rangeLayout } from '#model';
 import { type FlowPlan, flowsToEnd } from './flow-sweeper.ts';
 
 const range = '10.56.0.0/13';
-const [source, target, other] = ['10.56.0.4', '10.56.1.4', '10.56.2.4'];
+const source = '10.56.0.4';
+const target = '10.56.1.4';
+const other = '10.56.2.4';
 const destination = ipv4Text(rangeLayout(range).services.first);
 const none = new Set<string>();
 

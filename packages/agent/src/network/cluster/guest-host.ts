@@ -88,7 +88,8 @@ export class GuestHost {
     if (this.#applied?.node === node && this.#applied.uids.symmetricDifference(uids).size === 0) return;
     this.#applied = undefined;
     const settings = `/proc/sys/net/ipv4/conf/${heldInterface}`;
-    const [present, hasLink] = [heldUids(await this.#ip(['rule show'])), await exists(settings)];
+    const present = heldUids(await this.#ip(['rule show']));
+    const hasLink = await exists(settings);
     const table = `table ${heldTable} proto ${routeProtocol}`;
     if (uids.size > 0) {
       await this.#ip([

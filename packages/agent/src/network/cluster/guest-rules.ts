@@ -20,7 +20,9 @@ export function planGuestRules(
 ): NftTable {
   const sets = new Map<string, { type: string; elements: string[] }>();
   const chains = new Map<string, NftChain[1]>();
-  const [byAddress, byCgroup, byAccount] = [new Map<string, string>(), new Set<string>(), new Set<string>()];
+  const byAddress = new Map<string, string>();
+  const byCgroup = new Set<string>();
+  const byAccount = new Set<string>();
   const endpoints = guests.length > 0 ? view.all('Endpoint') : [];
   // Servers of 0.4.0 don't send all that a guest may call, so it keeps the access that it had until they are upgraded.
   for (const { namespace: Namespace, services: Services, isConfined, sources } of view.head.Guests

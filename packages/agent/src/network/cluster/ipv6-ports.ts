@@ -128,7 +128,8 @@ export class Ipv6Ports {
   async connect(namespace: string, address: string): Promise<void> {
     if (!this.#addresses.has(address)) return;
     const { run, set } = this.#machine;
-    const [name, own] = [allocInterface(address), ipv6Of(address)];
+    const name = allocInterface(address);
+    const own = ipv6Of(address);
     await set(`/proc/sys/net/ipv6/conf/${name}/disable_ipv6`, '0');
     await this.#ip([
       `address replace ${gateway}/64 dev ${name} nodad`,

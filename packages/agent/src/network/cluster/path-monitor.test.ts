@@ -15,7 +15,9 @@ const peer = (Name: string, block: number, Relay = false): NetworkPeer =>
     Blocks: [`10.56.${block}.0/26`],
     Endpoints: [`192.168.1.${block}:4651`, `192.0.2.${block}:4651`],
   });
-const [self, relay, other] = [peer('a', 1), peer('server', 2, true), peer('b', 3)];
+const self = peer('a', 1);
+const relay = peer('server', 2, true);
+const other = peer('b', 3);
 
 test('a path moves between direct, relayed and broken as its probes say, and tries each endpoint', async () => {
   const responding = new Set(['10.56.2.2', '10.56.3.2']);
@@ -55,7 +57,8 @@ test('a path moves between direct, relayed and broken as its probes say, and tri
 });
 
 test('a lowered MTU also applies to relayed peers, spares the probes, and recovers', async () => {
-  let [limit, nowMs] = [1_250, 0];
+  let limit = 1_250;
+  let nowMs = 0;
   const monitor = new PathMonitor(({ to, bytes }) => Promise.resolve(to !== '10.56.3.2' && bytes <= limit));
   const peers = [relay, other];
   const settle = async () => {

@@ -119,7 +119,8 @@ export class PathMonitor {
   /** Takes over the endpoints from which WireGuard has received the peers that respond. */
   observe(peers: readonly NetworkPeer[], endpoints: ReadonlyMap<string, string>): void {
     for (const { NodeID, PublicKey } of peers) {
-      const [path, endpoint] = [this.paths.get(NodeID), endpoints.get(PublicKey)];
+      const path = this.paths.get(NodeID);
+      const endpoint = endpoints.get(PublicKey);
       if (path?.failures === 0 && endpoint) this.paths.set(NodeID, { ...path, endpoint });
     }
   }
@@ -136,7 +137,8 @@ export class PathMonitor {
   }
 
   async #examine(self: NetworkPeer, peer: NetworkPeer, path: PathState): Promise<PathState> {
-    const [own, other] = [nodeAddressesOf(self.Blocks), nodeAddressesOf(peer.Blocks)];
+    const own = nodeAddressesOf(self.Blocks);
+    const other = nodeAddressesOf(peer.Blocks);
     const over = (kind: 'link' | 'node') => (bytes: number) =>
       this.#probe({ from: own[kind], to: other[kind], bytes });
     const [direct, relayed] = await Promise.all([

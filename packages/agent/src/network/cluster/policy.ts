@@ -87,7 +87,8 @@ export function planNames(
       services.set(Address, backendsOf(Name, present));
     }
     // `db.back` is also `db` in the network `back`, unless something there has that name itself.
-    const [inZone, ending] = [zones.get(zone), `.${Network.toLowerCase()}`];
+    const inZone = zones.get(zone);
+    const ending = `.${Network.toLowerCase()}`;
     if (inZone && Name.endsWith(ending)) stable.unshift([inZone, Name.slice(0, -ending.length), Address]);
   }
   // A service that is named like another one's instance wins.

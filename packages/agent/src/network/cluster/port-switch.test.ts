@@ -21,7 +21,8 @@ test('a port stays with the old allocation while that serves and should run, and
       ['old', old, 5],
       ['new', next, 9],
     ] as const) {
-      const [Rank, Ready] = [state === 'stopping' ? 0 : rank, state === 'ready' ? ['web'] : []];
+      const Rank = state === 'stopping' ? 0 : rank;
+      const Ready = state === 'ready' ? ['web'] : [];
       view.put([
         { Topic: 'a', Key: `a${id}`, Endpoint: make(NetworkEndpoint, { AllocID: id, Rank, Ready }) },
       ]);

@@ -33,7 +33,8 @@ export const interfacePrefixes = { alloc: 'sra-', tunnel: 'srw-' } as const;
 const hex = (address: string): string => ipv4Number(address).toString(16).padStart(8, '0');
 /** Returns a short hash for the name of a set or chain. */
 export const digest = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 16);
-const [allocs, tunnel] = [`"${interfacePrefixes.alloc}*"`, `"${interfacePrefixes.tunnel}*"`];
+const allocs = `"${interfacePrefixes.alloc}*"`;
+const tunnel = `"${interfacePrefixes.tunnel}*"`;
 
 /** Returns the name of the host's end of an allocation's interface. */
 export const allocInterface = (address: string): string => interfacePrefixes.alloc + hex(address);
@@ -136,7 +137,8 @@ function namespaceRules(input: RuleInput): { sets: Entries<'sets'>; chains: Entr
   const { view, local } = input;
   const own = local.map(({ endpoint }) => endpoint);
   const endpoints = view.all('Endpoint');
-  const [sets, chains]: [Entries<'sets'>, Entries<'chains'>] = [[], []];
+  const sets: Entries<'sets'> = [];
+  const chains: Entries<'chains'> = [];
   for (const [namespace, ofNamespace] of Map.groupBy(own, ({ Namespace }) => Namespace)) {
     const members = endpoints.filter(({ Namespace }) => Namespace === namespace);
     const foreign = endpoints.filter(({ Namespace }) => Namespace !== namespace);

@@ -135,7 +135,8 @@ export class Firewall {
       const input = iptablesInput(current, owner, traffic, access);
       if (input !== '') await mustRun(run, { file: `${name}-restore`, args: restoreArgs, input });
     } else {
-      const [table, wanted] = [this.#tables[family], firewallTable(traffic, access)];
+      const table = this.#tables[family];
+      const wanted = firewallTable(traffic, access);
       // Reading back only counts rules, so replace the whole table.
       table.forget();
       const done = await ifThere((wanted ? table.apply(wanted) : table.remove()).then(() => true));

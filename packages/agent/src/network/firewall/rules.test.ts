@@ -60,7 +60,8 @@ test("the forward jump moves before a container engine's accept rules, but not b
     ['-s 198.51.100.0/24 -j DROP', false],
   ] as const;
   for (const [rule, moves] of rows) {
-    const [ours, theirs] = [`-A FORWARD -j ${chain}`, `-A FORWARD ${rule}`];
+    const ours = `-A FORWARD -j ${chain}`;
+    const theirs = `-A FORWARD ${rule}`;
     const behind = saved([theirs, ours], nat);
     assert.equal(hasRules(behind, owner, ipv6), !moves, rule);
     const move = `-D FORWARD -j ${chain}\n-I FORWARD 1 -j ${chain}\n`;
@@ -77,11 +78,10 @@ test("Docker's user chain gets a jump too, once, and cleanup removes it", () => 
     `-A POSTROUTING -j SERAI-MASQ-${owner}`,
   ];
   const declared = [':DOCKER-USER - [0:0]', `:${chain} - [0:0]`];
-  const [forward, fromDocker] = [`-A FORWARD -j ${chain}`, `-A DOCKER-USER -j ${chain}`];
-  const [before, after] = [
-    saved([...declared, forward], nat),
-    saved([...declared, forward, fromDocker], nat),
-  ];
+  const forward = `-A FORWARD -j ${chain}`;
+  const fromDocker = `-A DOCKER-USER -j ${chain}`;
+  const before = saved([...declared, forward], nat);
+  const after = saved([...declared, forward, fromDocker], nat);
   assert.equal(hasRules(before, owner, ipv6), false);
   assert.ok(iptablesInput(before, owner, traffic).includes(`-I DOCKER-USER 1 -j ${chain}\n`));
   assert.equal(hasRules(after, owner, ipv6), true);

@@ -132,7 +132,9 @@ type Summary = Omit<CapacityReport, 'room' | 'byDatacenter' | 'quota'>;
 function summarize(placer: Placer, finder: ObstacleFinder, oncePerNode: boolean): Summary {
   const tallies = new Map<string, Tally>();
   const most = new Map<string, Shortage>();
-  let [nodes, suitable, free] = [0, 0, 0];
+  let nodes = 0;
+  let suitable = 0;
+  let free = 0;
   for (let row = 0; row < placer.fleet.length; row++) {
     const node = placer.fleet.rows[row]?.node;
     if (!node) continue;

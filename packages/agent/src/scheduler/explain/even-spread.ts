@@ -123,7 +123,8 @@ class Spreader {
     const { job, group, isTarget } = this.#of;
     const { node: source } = this.#nodeOf(alloc);
     if (!source) return undefined;
-    const [affinity, spread] = [this.#affinityOf(source), this.#spreadOf(source)];
+    const affinity = this.#affinityOf(source);
+    const spread = this.#spreadOf(source);
     const loads = [...new Set([0, ...this.#load.values()])].sort((a, b) => a - b);
     for (const load of loads.filter((each) => each <= this.#loadOf(source.ID) - 2)) {
       const only = (node: Node): boolean =>

@@ -77,7 +77,8 @@ function choose(
 function matches(rule: Constraint | Affinity, device: NodeDeviceResource): boolean {
   const left = readTarget(rule.LTarget, device);
   const right = readTarget(rule.RTarget, device);
-  const [a, b] = [amountOf(left), amountOf(right)];
+  const a = amountOf(left);
+  const b = amountOf(right);
   const compare = comparisonOf(rule.Operand);
   // 11 GiB are more than 4000 MiB
   return (

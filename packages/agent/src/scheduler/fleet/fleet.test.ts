@@ -143,7 +143,8 @@ test('an updated fleet equals a new one', () => {
   fresh.sync(harness);
   for (const node of harness.nodes()) {
     assert.deepEqual(usage(fleet, node.ID), usage(fresh, node.ID));
-    const [a, b] = [rowOf(fleet, node.ID), rowOf(fresh, node.ID)];
+    const a = rowOf(fleet, node.ID);
+    const b = rowOf(fresh, node.ID);
     assert.equal(
       fleet.datacenters.names[fleet.datacenterId[a] ?? -1],
       fresh.datacenters.names[fresh.datacenterId[b] ?? -1],

@@ -81,10 +81,8 @@ test('port usage reflects stops and placements', () => {
 });
 
 test('a port that two allocations share stays taken when one of them stops', () => {
-  const [a, b] = [
-    running({ AllocatedResources: withPort(80) }),
-    running({ AllocatedResources: withPort(80) }),
-  ];
+  const a = running({ AllocatedResources: withPort(80) });
+  const b = running({ AllocatedResources: withPort(80) });
   const { proposal, row } = proposalWith(a, b);
   proposal.stop(a);
   assert.equal(proposal.portsOf(row)?.isTaken(ip, 80), true);
@@ -120,7 +118,8 @@ test('listeners are notified of every change', () => {
 });
 
 test('a proposal lists the allocations that each node will have once the plan is committed', () => {
-  const [a, b] = [running(), running()];
+  const a = running();
+  const b = running();
   const { proposal, row } = proposalWith(a, b);
   const added = running();
   proposal.stop(a);

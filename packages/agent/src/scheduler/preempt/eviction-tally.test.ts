@@ -6,7 +6,8 @@ import { mockAlloc, mockJob } from '#testing';
 import { EvictionTally } from './eviction-tally.ts';
 
 test('evictions are counted by job and group', () => {
-  const [a, b] = [mockJob({ ID: 'a' }), mockJob({ ID: 'b' })];
+  const a = mockJob({ ID: 'a' });
+  const b = mockJob({ ID: 'b' });
   const tally = new EvictionTally();
   const of = (ID: string): number => tally.of([mockAlloc({ Job: mockJob({ ID }) })]);
   tally.add([mockAlloc({ Job: a }), mockAlloc({ Job: a }), mockAlloc({ Job: b })]);

@@ -108,7 +108,8 @@ test('when several allocations reconnect at once, one is kept', () => {
       ...withClientStatus(mockAlloc({ Job: job, ID, CreateIndex }), 'unknown', nowNs),
       ClientStatus: 'running',
     });
-    const [first, second] = [back('first', 10), back('second', 20)];
+    const first = back('first', 10);
+    const second = back('second', 20);
     const third = mockAlloc({ Job: job, ID: 'third', CreateIndex: 30, ClientStatus: 'running' });
     const all = [third, second, first];
     const result = reconnect({ returning: [second, first], all, job, nowNs });

@@ -32,7 +32,8 @@ test('allocations with the highest indexes are stopped', () => {
 });
 
 test('migrating allocations are stopped first', () => {
-  const [stay, move] = [alloc(2), alloc(0)];
+  const stay = alloc(2);
+  const move = alloc(0);
   assert.deepEqual(stopped(1, { untainted: [stay], migrate: [move] }), [move.ID]);
 });
 
@@ -63,12 +64,15 @@ test('a complete allocation is not stopped, but counts toward the total', () => 
 });
 
 test('an allocation with the name of a promoted canary is stopped even if the count is not exceeded', () => {
-  const [old, canary] = [alloc(0), alloc(0)];
+  const old = alloc(0);
+  const canary = alloc(0);
   assert.deepEqual(stopped(5, { untainted: [old, canary], canaries: [canary] }), [old.ID]);
 });
 
 test('a failed or migrating allocation with the name of a promoted canary is stopped instead of replaced', () => {
-  const [failed, moving, moves] = [alloc(0, { ClientStatus: 'failed' }), alloc(1), alloc(2)];
+  const failed = alloc(0, { ClientStatus: 'failed' });
+  const moving = alloc(1);
+  const moves = alloc(2);
   const canaries = [alloc(0), alloc(1)];
   assert.deepEqual(stopped(3, { untainted: [failed, ...canaries], migrate: [moving, moves], canaries }), [
     failed.ID,

@@ -67,11 +67,13 @@ export function sliceOf(
   if (typeof of !== 'string' && !(of instanceof ListValue)) return on.fail(`${typeOf(of)} has no slices`);
   on.charge(stringSteps(of));
   const whole = typeof of === 'string' ? Buffer.from(of) : of.items;
-  const [from, to] = [low ?? 0n, high ?? BigInt(whole.length)];
+  const from = low ?? 0n;
+  const to = high ?? BigInt(whole.length);
   if (typeof from !== 'bigint' || typeof to !== 'bigint') return on.fail('slice bounds must be ints');
   if (from < 0n || from > to || to > BigInt(whole.length)) return on.undefined();
   on.charge((Number(to - from) >> 2) + 1);
-  const [start, end] = [Number(from), Number(to)];
+  const start = Number(from);
+  const end = Number(to);
   return typeof of === 'string'
     ? (whole as Buffer).subarray(start, end).toString()
     : new ListValue((whole as Value[]).slice(start, end));

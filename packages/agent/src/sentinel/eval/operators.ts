@@ -48,7 +48,8 @@ function numbers(
     if (right === 0n && (operator === '/' || operator === '%')) return on.fail('division by zero');
     return int64(integers(operator, left, right));
   }
-  const [a, b] = [Number(left), Number(right)];
+  const a = Number(left);
+  const b = Number(right);
   if (operator === '+') return a + b;
   if (operator === '-') return a - b;
   if (operator === '*') return a * b;

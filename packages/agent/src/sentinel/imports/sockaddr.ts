@@ -10,11 +10,13 @@ const networkSteps = 20;
 
 const fields = {
   is_contained: stringFunction('sockaddr.is_contained', [2, 2], (caller, outer = '', inner = '') => {
-    const [around, within] = [networkOf(caller, outer), networkOf(caller, inner)];
+    const around = networkOf(caller, outer);
+    const within = networkOf(caller, inner);
     return around.prefix <= within.prefix && cidrContains(around, within.address);
   }),
   is_equal: stringFunction('sockaddr.is_equal', [2, 2], (caller, a = '', b = '') => {
-    const [one, other] = [networkOf(caller, a), networkOf(caller, b)];
+    const one = networkOf(caller, a);
+    const other = networkOf(caller, b);
     return one.prefix === other.prefix && cidrContains(one, other.address);
   }),
   is_ipv4: stringFunction(

@@ -96,8 +96,10 @@ export function routesClosedBy(state: StateReader, change: IngressChange, keyrin
     return reason ? [{ route, reason }] : [];
   });
   if (closed.length === 0) return [];
-  const [before, jobs] = [ingressReviewScope(state, keyring), ingressJobs(state)];
-  const [wasClosed, wasOutranked] = [ingressClosedCheck(before), traefikPriorityCheck(jobs, before.settings)];
+  const before = ingressReviewScope(state, keyring);
+  const jobs = ingressJobs(state);
+  const wasClosed = ingressClosedCheck(before);
+  const wasOutranked = traefikPriorityCheck(jobs, before.settings);
   const earlier = new Map(declaredRoutes(jobs, before.settings).map((route) => [routeId(route), route]));
   const hasBackends = ({ Namespace, JobID, Host, Service: name }: DeclaredIngressRoute): boolean =>
     JobID === '' ||

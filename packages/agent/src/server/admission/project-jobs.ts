@@ -38,9 +38,12 @@ export function withProjectValues(state: StateReader, job: Job): Job {
   if (!project) return job;
   const visible = visibleKeys(state, project);
   const current = state.job(job.Namespace, job.ID);
-  const [ofFiles, bound, set] = [new Map(project.FileKeys), bindingsOf(current), clusterKeys(project)];
+  const ofFiles = new Map(project.FileKeys);
+  const bound = bindingsOf(current);
+  const set = clusterKeys(project);
   return withBindings(job, (given) => {
-    const [name, key] = [unversionedKey(given), visible.get(given) ?? given];
+    const name = unversionedKey(given);
+    const key = visible.get(given) ?? given;
     return [ofFiles.get(name), bound.get(name)].includes(key) ? (set.get(name) ?? key) : key;
   });
 }
@@ -52,7 +55,8 @@ export function dropAddedItems(
 ): string[] {
   const project = findProject(tx, job.Namespace, job.ID);
   if (!project) return [];
-  const [given, bound] = [bindingsOf(submitted), bindingsOf(job)];
+  const given = bindingsOf(submitted);
+  const bound = bindingsOf(job);
   const added = project.Edits.filter(
     ([name]) => !given.has(name) && given.get(unversionedKey(name)) === name,
   );

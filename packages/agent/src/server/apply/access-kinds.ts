@@ -85,9 +85,11 @@ export const policyKind: ObjectKind = {
 
 /** Returns the lines of a text between the beginning and the end that it shares with another. */
 function linesOnlyIn(text: string, other: string, mark: string): string[] {
-  const [lines, others] = [text.split('\n'), other.split('\n')];
+  const lines = text.split('\n');
+  const others = other.split('\n');
   const shortest = Math.min(lines.length, others.length);
-  let [head, tail] = [0, 0];
+  let head = 0;
+  let tail = 0;
   while (head < shortest && lines[head] === others[head]) head += 1;
   while (head + tail < shortest && lines.at(-1 - tail) === others.at(-1 - tail)) tail += 1;
   return lines.slice(head, lines.length - tail).map((line) => `${mark} ${line}`);

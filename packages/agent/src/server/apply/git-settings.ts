@@ -37,7 +37,8 @@ export function checkGitSourceSpec(name: string, given: GitSourceSpec, hasAcls: 
   } = spec;
   if (JSON.stringify(spec).length > maxGitSettingsLength)
     rejectInvalidObject([`the settings have more than ${maxGitSettingsLength} characters`]);
-  const [isHttp, isSsh] = [httpUrl.test(URL), sshUrl.test(URL)];
+  const isHttp = httpUrl.test(URL);
+  const isSsh = sshUrl.test(URL);
   const hasPolicies = Boolean(spec.Policies?.length);
   const rules: readonly (readonly [boolean, string])[] = [
     [/^[a-zA-Z0-9][\w-]{0,63}$/.test(name), 'the name must have 1 to 64 letters, digits, "-" and "_"'],

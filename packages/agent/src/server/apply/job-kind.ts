@@ -143,7 +143,8 @@ async function compareText(
 function withScaledCounts(job: Job, stored: Job | undefined): Job {
   const counts = new Map(stored?.TaskGroups?.map(({ Name, Count }) => [Name, Count]));
   const TaskGroups = job.TaskGroups?.map((group) => {
-    const [count, policy] = [counts.get(group.Name), group.Scaling];
+    const count = counts.get(group.Name);
+    const policy = group.Scaling;
     return count === undefined || !policy?.Enabled
       ? group
       : { ...group, Count: Math.min(Math.max(count, policy.Min), policy.Max) };

@@ -98,7 +98,8 @@ function presentedSecret(args: unknown): string {
 }
 
 function constantTimeEquals(a: string, b: string): boolean {
-  const [left, right] = [Buffer.from(a), Buffer.from(b)];
+  const left = Buffer.from(a);
+  const right = Buffer.from(b);
   return left.length === right.length && timingSafeEqual(left, right);
 }
 

@@ -119,7 +119,8 @@ test('variable events follow the path permissions of each subscriber', async (t)
   await allow('path "app/*" { capabilities = ["list"] }\npath "app/root" { capabilities = ["deny"] }');
   assert.equal(await (await subscribe({ Namespace: 'other' })).ended, 'Permission denied');
   const root = await subscribe({ AuthToken: 'root' });
-  const [own, everywhere] = [await subscribe({}), await subscribe({ Namespace: '*' })];
+  const own = await subscribe({});
+  const everywhere = await subscribe({ Namespace: '*' });
   await write((tx) => {
     for (const Path of ['app/db', 'app/root', 'billing'])
       tx.put('variables', { Namespace: 'default', Path } as VariableRow);

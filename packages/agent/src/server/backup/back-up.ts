@@ -82,7 +82,8 @@ export function startBackup(
   for (const row of rows) updateBackupSource(tx, row, () => ({ AttemptedMs: stamp.nowMs }));
   const coverage = coverageOf(rows.map(asBackedUp));
   const Scheduled = cause === 'schedule' || cause === 'interim';
-  const [IDs, RunsOn] = [rows.map(({ ID }) => ID), sources[0]?.nodeId];
+  const IDs = rows.map(({ ID }) => ID);
+  const RunsOn = sources[0]?.nodeId;
   const request = {
     kind: sourceBackup,
     namespace: coverage.Namespace,
@@ -152,7 +153,8 @@ async function copy(run: Run): Promise<void> {
 
 async function copyState(run: Run): Promise<void> {
   const { context, signal, args } = run;
-  const [row, Time] = [stateSourceRow(context.store.snapshot()), context.clock.nowIso()];
+  const row = stateSourceRow(context.store.snapshot());
+  const Time = context.clock.nowIso();
   const onProgress = (DoneBytes: number, TotalBytes: number): void =>
     run.report(labelOf(row), { Step: 'copying', DoneBytes, TotalBytes });
   onProgress(0, 0);

@@ -194,7 +194,8 @@ export class NodeOrder {
     });
     const readAll = async (): Promise<unknown> => {
       for await (const each of this.#stream.frames()) {
-        const [frame, error] = [each as BackupFrame, frameError(each)];
+        const frame = each as BackupFrame;
+        const error = frameError(each);
         this.#isRejected = error !== undefined;
         if (error) return error;
         heardMs = clock.monotonicMs();

@@ -157,7 +157,8 @@ async function verify(run: Run, row: BackupSourceRow): Promise<Change> {
 }
 
 async function prune({ context, signal, save, stored }: Run, row: BackupSourceRow): Promise<Change> {
-  const [open, state] = [openTarget(context), context.store.snapshot()];
+  const open = openTarget(context);
+  const state = context.store.snapshot();
   if (stored().Resumptions > 0) await requireOwnTarget(context, signal);
   const beforeMs = context.clock.nowMs() - retentionHorizonMs(open.settings);
   const isDeleted = row.Kind !== 'state' && volumeNodeId(state, row) === '';

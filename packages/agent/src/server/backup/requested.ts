@@ -61,7 +61,8 @@ export const backupRun: BackupKind<Args, Parts> = {
       description: 'Remove expired backups',
       run: async (run) => {
         await checkDoubtful(run);
-        const [{ settings }, state] = [openTarget(run.context), stateOf(run)];
+        const { settings } = openTarget(run.context);
+        const state = stateOf(run);
         const due = [...volumesOf(run), state].filter(
           ({ row }) => retained(row, settings, state.row.Backups).Expired.length > 0,
         );

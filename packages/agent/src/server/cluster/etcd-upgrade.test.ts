@@ -17,7 +17,8 @@ import type { ClusterContext } from './context.ts';
 import { etcdUpgradeEndpoints, ownEtcd } from './etcd-upgrade.ts';
 import type { StateMembers } from './state-members.ts';
 
-const [older, newer] = ['3.5.26', '3.6.7'];
+const older = '3.5.26';
+const newer = '3.6.7';
 /** The name of a test cluster's server. */
 const leader = 'test.global';
 
@@ -136,7 +137,8 @@ test('the next minor version waits until etcd has raised the version of its clus
 
 test('a second call is rejected while a member restarts', async (t) => {
   const { etcd, upgrade } = await threeServers(t);
-  const [began, ended] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const began = Promise.withResolvers<void>();
+  const ended = Promise.withResolvers<void>();
   etcd.onRestart = () => {
     began.resolve();
     return ended.promise;

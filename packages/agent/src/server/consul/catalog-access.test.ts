@@ -83,7 +83,8 @@ async function setUp(t: TestContext, { acls = true } = {}) {
     });
     return { alloc, as };
   };
-  const [red, blue] = [await start('red'), await start('blue')];
+  const red = await start('red');
+  const blue = await start('blue');
   await register(red.alloc, 'db', 1);
   await register(blue.alloc, 'db', 2);
   await register(blue.alloc, 'cache', 3);

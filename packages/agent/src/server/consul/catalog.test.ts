@@ -193,7 +193,8 @@ test('a lock is released with its session, and cannot be acquired until the lock
     const Pair = make(KvPair, { Key, Session, Value: 'YQ==' });
     return (await rpc.call(KVS_Apply, make(KVS_Apply.request, { ...region, Op: 'lock', Pair }))).Done;
   };
-  const [slow, other] = [await session(15e9), await session(0)];
+  const slow = await session(15e9);
+  const other = await session(0);
   assert.deepEqual([await lock(slow), await lock(other)], [true, false]);
   const Session = make(CatalogSession, { ID: slow });
   await rpc.call(Session_Apply, make(Session_Apply.request, { ...region, Op: 'destroy', Session }));

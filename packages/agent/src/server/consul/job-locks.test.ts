@@ -27,7 +27,8 @@ import { noAcls } from '#server';
 import { putQuery, setKey } from '#state';
 import { mockJob, mockTask, mockTaskGroup, TestCluster } from '#testing';
 
-const [denied, limit] = [{ code: 'denied' }, { code: 'limit' }];
+const denied = { code: 'denied' };
+const limit = { code: 'limit' };
 const own = 'serai/jobs/red/pg/';
 
 async function setUp(t: TestContext) {

@@ -77,7 +77,8 @@ test("a reinstalled client takes the dead node's name, but not its services", as
 for (const end of ['fails', 'is purged'])
   test(`a second client gets the name when the first ${end}, and keeps its jobs' services`, async (t) => {
     const { rpc, nameOf, nodesOf, join, fail, registerAtAgent, runJob } = await stage(t);
-    const [first, second] = [await join(), await join()];
+    const first = await join();
+    const second = await join();
     await runJob(second, 'web');
     assert.deepEqual(nodesOf('web'), [`worker-${second.ID.slice(0, 8)}`]);
     await assert.rejects(registerAtAgent(second, 'ldap'), /Node name worker is reserved by node/);

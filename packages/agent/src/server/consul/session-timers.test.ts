@@ -28,7 +28,8 @@ test("a new leader restarts every session's TTL, and the old leader stops expiri
   const clock = new VirtualClock();
   const ended: string[] = [];
   const leader = (name: string) => new SessionTimers({ clock, onExpired: () => ended.push(name) });
-  const [old, next] = [leader('old'), leader('next')];
+  const old = leader('old');
+  const next = leader('next');
   old.enable(state);
   await clock.advance(19_000);
   old.disable();

@@ -220,7 +220,8 @@ for (const [what, Surge, next] of [
 for (const returns of [true, false])
   test(`a drained service serves until its only destination ${returns ? 'has restarted' : 'is down'}`, async (t) => {
     const { cluster, after } = await start(t, { Surge: 1 });
-    const [a, b] = [must(cluster.nodes[0], 'node'), must(cluster.nodes[1], 'node')];
+    const a = must(cluster.nodes[0], 'node');
+    const b = must(cluster.nodes[1], 'node');
     b.silent = true;
     cluster.server.context.heartbeats.reset(b.id, 'restarting');
     const drain = { NodeID: a.id, DrainStrategy: make(DrainStrategy, { Deadline: 60 * minute }) };

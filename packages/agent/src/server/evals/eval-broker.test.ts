@@ -172,7 +172,10 @@ test('evaluations for different nodes do not supersede each other, but a newer j
   const { broker: b } = broker();
   const forNode = (NodeID: string): Evaluation =>
     evaluation({ JobID: 'agent', Type: 'system', Status: 'blocked', NodeID });
-  const [first, second, third, again] = [forNode('n1'), forNode('n2'), forNode('n3'), forNode('n3')];
+  const first = forNode('n1');
+  const second = forNode('n2');
+  const third = forNode('n3');
+  const again = forNode('n3');
   for (const e of [first, second, third, again]) b.enqueue(e);
   const done = async (): Promise<string | undefined> => {
     const held = await b.dequeue(['system']);
@@ -205,7 +208,8 @@ test('WaitUntil takes precedence over Wait, so a restart does not reset the dela
 
 test('an evaluation queued behind a nacked one of the same job is not lost', async () => {
   const { broker: b, clock } = broker();
-  const [one, two] = [evaluation({ JobID: 'web' }), evaluation({ JobID: 'web' })];
+  const one = evaluation({ JobID: 'web' });
+  const two = evaluation({ JobID: 'web' });
   b.enqueue(one);
   const held = await b.dequeue(['service']);
   b.enqueue(two);

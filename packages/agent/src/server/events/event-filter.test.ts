@@ -87,7 +87,8 @@ test('filters with the same signature match the same events', () => {
   const namespace = fc.constantFrom('default', '*', 'other');
   fc.assert(
     fc.property(topics, topics, namespace, namespace, (a, b, inA, inB) => {
-      const [one, two] = [eventFilter(a, scope(inA)), eventFilter(b, scope(inB))];
+      const one = eventFilter(a, scope(inA));
+      const two = eventFilter(b, scope(inB));
       if (one.signature !== two.signature) return;
       for (const each of [event({}), alloc, node]) assert.equal(one.matches(each), two.matches(each));
     }),

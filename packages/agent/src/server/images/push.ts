@@ -72,7 +72,8 @@ export async function receiveBlob(
   args: RequestOf<typeof Image_Upload>,
   { stream, signal }: { readonly stream: RpcStream; readonly signal: AbortSignal },
 ): Promise<void> {
-  const [namespace, digest] = [namespaceOf(args), args.Digest];
+  const namespace = namespaceOf(args);
+  const digest = args.Digest;
   if (!store.snapshot().namespace(namespace)) throw noNamespace(namespace);
   const quotaCheck = (state: StateReader): ((sizeBytes: number) => void) => {
     const check = storageCheck(state, { namespace, region, kind: 'images' });
@@ -110,7 +111,8 @@ export async function commitImage(
   signal: AbortSignal,
 ): Promise<{ readonly image: ImageRow; readonly index: number }> {
   const { store, writes, images, clock } = context;
-  const [namespace, name] = [namespaceOf(args), pushedImageName(args.Name)];
+  const namespace = namespaceOf(args);
+  const name = pushedImageName(args.Name);
   if (name === undefined)
     throw new AppError('invalid', `an image's name must be like "web" or "shop/web:1.2"`);
   const requireUploaded = async (digests: readonly string[]): Promise<void> => {

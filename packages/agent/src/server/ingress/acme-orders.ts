@@ -93,7 +93,8 @@ async function orderOf(
   if (stored && storedKey) return { url: stored, key: createPrivateKey(storedKey) };
   const IsRenewal = row.Directory === Directory;
   const url = await client.place(row.ID, IsRenewal ? row.CertificatePEM : undefined);
-  const [key, AtMs] = [newKey(), clock.nowMs()];
+  const key = newKey();
+  const AtMs = clock.nowMs();
   const Sealed = keyring.seal(keyPem(key).reveal(), ingressPurpose(Name));
   await writes.write('record ingress order', (tx) => {
     const recent = ingressSettingsRow(tx).Orders.filter((order) => order.AtMs > AtMs - acmeOrderWindowMs);

@@ -117,7 +117,8 @@ function wildcardUse(
     return row && row.Directory === directory && row.NotAfterMs > nowMs ? row : undefined;
   };
   const id = wildcardOfHost(name);
-  const [published, valid] = [hosts.get(id), validRow(id)];
+  const published = hosts.get(id);
+  const valid = validRow(id);
   const hasTimeLeft =
     valid !== undefined && valid.NotAfterMs - nowMs > (valid.NotAfterMs - valid.NotBeforeMs) / 6;
   const isFailing = Boolean(published?.obstacle || state.get('ingressCertificates', id)?.Problem);

@@ -71,7 +71,8 @@ export class IngressController {
   async #keepReconciling(signal: AbortSignal): Promise<void> {
     const { store, clock, log } = this.#context;
     for (;;) {
-      const [state, finishedCount] = [store.snapshot(), this.#finishedCount];
+      const state = store.snapshot();
+      const finishedCount = this.#finishedCount;
       const nextMs = await this.#reconcile(state).catch((error: unknown) => {
         if (signal.aborted) throw error;
         log.warn('failed to update the ingress', { error: AppError.from(error).message });
@@ -84,7 +85,8 @@ export class IngressController {
 
   async #untilChange(state: StateSnapshot, nextMs: number, signal: AbortSignal): Promise<void> {
     const { store, clock } = this.#context;
-    const [minIndex, isTrial] = [state.index, isMutedCluster(state)];
+    const minIndex = state.index;
+    const isTrial = isMutedCluster(state);
     const done = new AbortController();
     const either = AbortSignal.any([signal, done.signal]);
     const change = store.blockingQuery({

@@ -172,7 +172,8 @@ export class NodeHosts {
   }
 
   #use(service: ServiceRegistration, Template: string): TemplateUse | undefined {
-    const [job, node] = [this.#state.alloc(service.AllocID)?.Job, this.#state.get('nodes', service.NodeID)];
+    const job = this.#state.alloc(service.AllocID)?.Job;
+    const node = this.#state.get('nodes', service.NodeID);
     return job && node ? { service, job, node, Template, Name: hostOnNode(Template, job, node) } : undefined;
   }
 
@@ -188,7 +189,9 @@ export class NodeHosts {
     if (isTooOld(node)) return 'node variables in a host need Serai 0.5.0: upgrade the node';
     if (Name === undefined) return 'each variable must be set to one DNS label';
     const settings = ingressSettingsRow(this.#state).Settings;
-    const [claim, wildcard, namespace] = [claimOf(Name), wildcardOfHost(Name), job.Namespace];
+    const claim = claimOf(Name);
+    const wildcard = wildcardOfHost(Name);
+    const namespace = job.Namespace;
     const isTaken = claim
       ? claim.Template !== Template
       : claimOf(wildcard) || operatorHostProblem(wildcard, settings);

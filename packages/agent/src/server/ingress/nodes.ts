@@ -91,7 +91,8 @@ export class IngressNodes {
 
   /** Records which routes are closed now, and returns since when each has been, in Unix milliseconds. */
   noteClosed(keys: readonly string[]): ReadonlyMap<string, number> {
-    const [before, nowMs] = [this.#closedSinceMs, this.#clock.nowMs()];
+    const before = this.#closedSinceMs;
+    const nowMs = this.#clock.nowMs();
     this.#closedSinceMs = new Map(keys.map((key) => [key, before.get(key) ?? nowMs]));
     return this.#closedSinceMs;
   }

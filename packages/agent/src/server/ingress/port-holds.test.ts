@@ -39,7 +39,8 @@ async function afterPurge(t: TestContext) {
     const [token] = (await cluster.call(ACL_UpsertTokens, { ...root, Tokens })).Tokens ?? [];
     return { Namespace: Name, AuthToken: must(token, 'token').SecretID };
   };
-  const [red, blue] = [await tenant('red'), await tenant('blue')];
+  const red = await tenant('red');
+  const blue = await tenant('blue');
   const worker = await cluster.addNode();
   const edge = await cluster.addNode({
     Datacenter: 'edge',

@@ -56,7 +56,8 @@ export function promotedIngressRoutes(
     watch.index('allocs', 'job', jobKey(job.Namespace, job.ID));
   return allRoutesOfJob(job, settings).map((route) => {
     const group = groupOf(job, route);
-    const [version, key] = [(group && versions.get(group)) ?? job, ingressRouteKey(route)];
+    const version = (group && versions.get(group)) ?? job;
+    const key = ingressRouteKey(route);
     const promoted = regularIngressRoutes(version, settings);
     const earlier =
       promoted.get(key) ??

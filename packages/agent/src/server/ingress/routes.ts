@@ -251,7 +251,9 @@ function serveNewRoutes(
   for (const route of usable) {
     if (route.RedirectTo !== '' || isServed(route)) continue;
     const { Namespace, JobID } = route;
-    const [key, job, wider] = [ingressRouteKey(route), state.job(Namespace, JobID), widerRoute(route, hosts)];
+    const key = ingressRouteKey(route);
+    const job = state.job(Namespace, JobID);
+    const wider = widerRoute(route, hosts);
     if (wider?.Namespace !== Namespace) continue;
     if (!job || job.Stop || !regularIngressRoutes(job, settings).has(key)) continue;
     const isOtherJob = wider.JobID !== JobID || borrowing.has(wider);

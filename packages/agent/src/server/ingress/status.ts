@@ -30,7 +30,8 @@ const iso = (ms: number): string => new Date(ms).toISOString();
 
 /** Returns the ingress's routes, certificates and nodes, as far as the caller may read them. */
 export function ingressStatus(context: IngressContext, guard: AccessGuard): IngressStatus {
-  const [state, nowMs] = [context.store.snapshot(), context.clock.nowMs()];
+  const state = context.store.snapshot();
+  const nowMs = context.clock.nowMs();
   const isListed = guard.listFilter();
   const isVisible = (of: { readonly Namespace: string }): boolean =>
     of.Namespace === '' ? guard.has('operator:read') : isListed(of);
@@ -77,7 +78,8 @@ export function ingressStatus(context: IngressContext, guard: AccessGuard): Ingr
 function awaitsCanary(state: StateReader, route: IngressRoute): boolean {
   const job = route.Backends?.length ? undefined : state.job(route.Namespace, route.JobID);
   if (!job || job.Stop || route.Problem !== '' || route.RedirectTo !== '') return false;
-  const [key, settings] = [ingressRouteKey(route), ingressSettingsRow(state).Settings];
+  const key = ingressRouteKey(route);
+  const settings = ingressSettingsRow(state).Settings;
   if (regularIngressRoutes(job, settings).has(key)) return false;
   return ingressRoutesOfJob(job, settings).some((declared) => ingressRouteKey(declared) === key);
 }

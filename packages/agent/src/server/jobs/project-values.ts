@@ -188,7 +188,8 @@ export class ProjectValues {
     const text = JSON.stringify(Object.fromEntries(items));
     if (text === this.#text) return;
     const { keyring, clock, options } = this.#context;
-    const [namespace, path] = [this.#job.Namespace, projectVariablePath(this.#job.ID)];
+    const namespace = this.#job.Namespace;
+    const path = projectVariablePath(this.#job.ID);
     const sealed = keyring.seal(text, variablePurpose({ Namespace: namespace, Path: path }));
     const before = findVariable(tx, { namespace, path });
     storageCheck(tx, { namespace, region: options.region, kind: 'variables' })(

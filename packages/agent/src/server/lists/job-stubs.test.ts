@@ -6,7 +6,8 @@ import { mockJob } from '#testing';
 import { cachedJobStub } from '../jobs/job-reads.ts';
 
 test("a job's list stub is cached until the job or its summary changes", () => {
-  const [job, summary] = [mockJob(), make(JobSummary, { ModifyIndex: 1 })];
+  const job = mockJob();
+  const summary = make(JobSummary, { ModifyIndex: 1 });
   assert.equal(cachedJobStub(job, summary), cachedJobStub(job, summary));
   assert.equal(cachedJobStub(job, { ...summary, ModifyIndex: 2 }).JobSummary?.ModifyIndex, 2);
   assert.equal(cachedJobStub(job, null).JobSummary, null);

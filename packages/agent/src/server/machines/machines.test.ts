@@ -67,7 +67,8 @@ test("the tasks of a server's machine are replaced soon after a power-off, but n
 
 test('a new leader places nothing on a node that it has not heard from', async (t) => {
   const cluster = await start(t);
-  const [silent, heard] = [await cluster.addNode(current()), await cluster.addNode(current())];
+  const silent = await cluster.addNode(current());
+  const heard = await cluster.addNode(current());
   silent.goSilent();
   await cluster.restart();
   await cluster.run(job('web', 4));
@@ -83,7 +84,8 @@ test('a new leader places nothing on a node that it has not heard from', async (
 });
 
 test('after a restore on a new machine, the lost nodes are down within the time of one heartbeat', async (t) => {
-  const [old, fresh] = [await start(t), await start(t)];
+  const old = await start(t);
+  const fresh = await start(t);
   const lost = await old.addNode(current());
   const frames: unknown[] = [];
   for await (const frame of (await old.rpc.stream(Operator_SnapshotSave, { Region: 'global' })).frames())
@@ -250,7 +252,8 @@ async function putServer(cluster: TestCluster, Holder: string, IsResetting: bool
 
 test('a server without a node loses its token and certificate after a reset, but not for being away', async (t) => {
   const { cluster, ask } = await aclCluster(t);
-  const [id, secret] = [systemRandom.uuid(), systemRandom.uuid()];
+  const id = systemRandom.uuid();
+  const secret = systemRandom.uuid();
   const [management = assert.fail('no token')] = cluster.state.list('aclTokens');
   await cluster.server.context.writes.write('setup', (tx) =>
     upsertAclTokens(tx, [{ ...management, AccessorID: id, SecretHash: secretHash(secret) }]),

@@ -128,10 +128,8 @@ function graphEndpoints(context: MeshContext): readonly Endpoint[] {
         const sees = (namespace: string): boolean => rpc.guard.has('read-job', namespace);
         if (!sees(splitMeshKey(args.Source, home).namespace))
           rpc.guard.require('read-job', splitMeshKey(args.Destination, home).namespace);
-        const [source, destination] = [
-          parseMeshIdentity(args.Source, namespaceOf(args)),
-          parseMeshIdentity(args.Destination, namespaceOf(args)),
-        ];
+        const source = parseMeshIdentity(args.Source, namespaceOf(args));
+        const destination = parseMeshIdentity(args.Destination, namespaceOf(args));
         return { index, value: { Explanation: explainMeshEdge(input(sees), source, destination) } };
       }),
     ),

@@ -68,7 +68,8 @@ export function meshEdges({ state, traffic, defaultAllow, sees }: MeshGraphInput
   const ruleSets = new Map<string, MeshRuleSet[]>();
   return [...new Set([...declared, ...pairs.keys()])].sort().flatMap((key) => {
     const [Source = '', Destination = ''] = key.split(' ');
-    const [source, destination] = [splitMeshKey(Source), splitMeshKey(Destination)];
+    const source = splitMeshKey(Source);
+    const destination = splitMeshKey(Destination);
     if (!sees(destination.namespace) && !(Source !== '' && sees(source.namespace))) return [];
     const covering = ruleSets.get(Destination) ?? meshRuleSets(state, destination);
     ruleSets.set(Destination, covering);
@@ -104,7 +105,8 @@ export function explainMeshEdge(
   destination: MeshIdentity,
 ): MeshExplanation {
   const { state, defaultAllow, sees } = input;
-  const [Source, Destination] = [meshKey(source), meshKey(destination)];
+  const Source = meshKey(source);
+  const Destination = meshKey(destination);
   const ruleSets = meshRuleSets(state, destination);
   const decision = decideForVersions(ruleSets, source, { defaultAllow, needs: 'some' });
   const traffic = input.traffic.filter((each) => each.Source === Source && each.Destination === Destination);

@@ -60,10 +60,8 @@ test('mesh identities and intentions belong to namespaces', async (t) => {
     cluster.call(method, { AuthToken: root, ...args } as never);
   const addNode = async (Attributes = mockNode().Attributes) =>
     must(await cluster.addNode({ Attributes }).then(({ id }) => cluster.state.node(id)), 'node');
-  const [node, other] = [
-    await addNode({ ...mockNode().Attributes, 'mesh.builtin': 'true' }),
-    await addNode(),
-  ];
+  const node = await addNode({ ...mockNode().Attributes, 'mesh.builtin': 'true' });
+  const other = await addNode();
   await call(Namespace_UpsertNamespaces, {
     Namespaces: ['red', 'blue'].map((Name) => make(Namespace, { Name })),
   });

@@ -37,7 +37,8 @@ export function meshNodeEndpoints(context: MeshContext): readonly Endpoint[] {
   return [
     endpoint(Mesh_SignAlloc, async ({ NodeID, AllocID, Name, RequestPEM: requestPem }) => {
       const state = context.store.snapshot();
-      const [alloc, node] = [state.alloc(AllocID), state.node(NodeID)];
+      const alloc = state.alloc(AllocID);
+      const node = state.node(NodeID);
       const own = meshVersionsOfAlloc(alloc).find(({ service }) => service.Name === Name);
       if (alloc?.NodeID !== NodeID || isClientTerminal(alloc) || !node || !own)
         throw new AppError(

@@ -12,7 +12,8 @@ import { stuckTurnMs } from './turns.ts';
 /** Loads the dump into the emptied volume, and returns false if it was deferred instead. */
 export async function loadOrDefer(run: RelocationRun, orders: TransferOrders): Promise<boolean> {
   const { store, clock } = run.context;
-  const [{ ID }, { Backup }] = [orders.transfer, run.args.Listing];
+  const { ID } = orders.transfer;
+  const { Backup } = run.args.Listing;
   const rowIn = (state: StateReader = store.snapshot()) => volumeRow(state, ID);
   const isStopped = (state: StateReader = store.snapshot()): boolean => !dumpLoader(state, rowIn(state));
   const stopped = run.until((state, watch) => {

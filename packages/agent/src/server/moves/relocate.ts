@@ -92,7 +92,8 @@ export const volumeRestore: typeof volumeMove = {
     if (Status === 'succeeded') recordRestore(tx, ended);
     if (!Args.IsDeferred || Status === 'succeeded') return;
     for (const { row } of storedSources(tx, Args.Listing.VolumeIDs ?? [])) {
-      const [Backup, count] = [deferredDump(row), row.DeferredDump?.Failure?.Count ?? 0];
+      const Backup = deferredDump(row);
+      const count = row.DeferredDump?.Failure?.Count ?? 0;
       const Failure = {
         Error: error,
         Count: count + 1,

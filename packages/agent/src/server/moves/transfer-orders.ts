@@ -148,7 +148,8 @@ export class TransferOrders {
   #backup(): Partial<BackupOrder> {
     const { context, args } = this.#run;
     const { ID, Kind } = this.transfer;
-    const [state, open] = [context.store.snapshot(), openTarget(context)];
+    const state = context.store.snapshot();
+    const open = openTarget(context);
     const { Repository, Backups } = volumeRow(state, args.CloneOf || ID);
     const { Backup } = args.Listing;
     const Volumes = [orderedVolume({ ...volumeRow(state, ID), Kind, Repository }, open)];

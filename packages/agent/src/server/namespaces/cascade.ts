@@ -252,7 +252,8 @@ async function stopJobs(
     const stamp = stampFor(context);
     await context.writes.write('deregister job', (tx) => {
       check(tx);
-      const [job, at] = [tx.job(namespace, jobId), stamp()];
+      const job = tx.job(namespace, jobId);
+      const at = stamp();
       if (!job || job.Stop) return;
       const evals =
         isPeriodic(job) || isParameterized(job)

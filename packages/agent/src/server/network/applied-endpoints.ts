@@ -48,7 +48,8 @@ const nameAlternatives = (state: StateReader, alloc: Allocation): boolean[] =>
 /** Whether the callers of an allocation, by name or through the mesh, have another instance to go to. */
 function hasAlternative(state: StateReader, alloc: Allocation): boolean {
   if (nameAlternatives(state, alloc).includes(true)) return true;
-  const [namespace, isOther] = [alloc.Namespace, isOtherThan(state, alloc)];
+  const namespace = alloc.Namespace;
+  const isOther = isOtherThan(state, alloc);
   const inMesh = meshVersionsOfAlloc(alloc).flatMap(({ service }) =>
     state.byIndex('services', 'mesh', meshKey({ namespace, name: service.Name })),
   );

@@ -21,7 +21,8 @@ export const peersTopic = '';
 
 /** Returns a node as its peers know it, or undefined if it is not in the cluster network. */
 export function peerOf(state: StateReader, nodeId: string): NetworkPeer | undefined {
-  const [row, node] = [state.get('networkMembers', nodeId), state.node(nodeId)];
+  const row = state.get('networkMembers', nodeId);
+  const node = state.node(nodeId);
   if (!row || !node || !isNetworkMember(state, row)) return undefined;
   const { PublicKey, Blocks, Relay, Endpoints, Observed } = row;
   return {
@@ -69,7 +70,8 @@ export function endpointOf(
 
 /** Returns the current value of an item. A key is a node's ID, or the first letter of a table and a row's key. */
 export function entryOf(state: StateReader, Topic: string, Key: string): NetworkEntry {
-  const [entry, id] = [{ Topic, Key }, Key.slice(1)];
+  const entry = { Topic, Key };
+  const id = Key.slice(1);
   if (Topic === peersTopic) {
     const Peer = peerOf(state, Key);
     return Peer ? { ...entry, Peer } : entry;

@@ -11,7 +11,8 @@ export function guestAccess(
   state: StateReader,
   alloc: Allocation,
 ): readonly ['nothing' | 'namespace' | 'everything', string] {
-  const [group, node] = [findTaskGroup(alloc.Job, alloc.TaskGroup), state.node(alloc.NodeID)];
+  const group = findTaskGroup(alloc.Job, alloc.TaskGroup);
+  const node = state.node(alloc.NodeID);
   if (!group || !node || !isGuest(alloc))
     return ['nothing', 'has no address in the cluster network: it must be running'];
   const mode = group.Networks?.[0]?.Mode || 'host';

@@ -19,7 +19,8 @@ type Verdict = readonly [isAllowed: boolean, reason: string];
 export function judgeOutside(state: StateReader, source: NetworkEndpoint, target: OutsideTarget): Verdict {
   const { host } = target;
   const isIn = (network: string): boolean => overlappingNetwork(network, [host]) !== undefined;
-  const [alloc, own] = [state.alloc(source.AllocID), state.node(source.NodeID)];
+  const alloc = state.alloc(source.AllocID);
+  const own = state.node(source.NodeID);
   if (['localhost', '::1'].includes(host) || isIn('127.0.0.0/8'))
     return [true, `${host} is the allocation's own loopback, not its node's`];
   if (isIP(host) === 6) return [false, `${host} is an IPv6 address: tasks in cluster mode connect over IPv4`];

@@ -10,7 +10,8 @@ import { explainTrial, planTrial } from './explain-trial.ts';
 function explaining(target: string, mayExec = false) {
   const state = new NetworkState();
   state.join('n1');
-  const [app, db] = [state.run('n1', 'red', 'app'), state.run('n1', 'red', 'db')];
+  const app = state.run('n1', 'red', 'app');
+  const db = state.run('n1', 'red', 'db');
   state.run('n1', 'blue', 'db');
   const service = make(ServiceRegistration, {
     ID: 's',

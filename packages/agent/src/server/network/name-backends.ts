@@ -132,7 +132,8 @@ export function servedNames(
   row: NetworkAddressRow,
 ): Pick<NetworkEndpoint, 'Ready' | 'Stale' | 'Superseded'> {
   const own = offerOf(snapshot, row);
-  const [Ready, Superseded]: [string[], string[]] = [[], []];
+  const Ready: string[] = [];
+  const Superseded: string[] = [];
   for (const name of namesOf(row)) {
     const fresh = isContested(own, name)
       ? offersFor(snapshot, row.Namespace, name).filter(

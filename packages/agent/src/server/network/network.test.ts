@@ -87,7 +87,8 @@ test('a lost allocation on a node that is down does not keep the range', () => {
 test("explain judges nodes' and outside addresses, and names a missing instance", () => {
   const state = new NetworkState();
   state.join('n1');
-  const [web, inner] = [state.run('n1', 'red', 'web'), state.run('n1', 'red', 'inner', { Internal: true })];
+  const web = state.run('n1', 'red', 'web');
+  const inner = state.run('n1', 'red', 'inner', { Internal: true });
   const rows = [
     [web, '192.168.0.100:8081', true, /is a node's address/],
     [web, '192.168.0.100:25000', false, /dynamic port that no service of namespace "red" has/],

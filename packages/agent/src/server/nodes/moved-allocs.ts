@@ -24,7 +24,8 @@ export function replaceMovedAllocs(
     .filter((alloc) => !isTerminal(alloc) && !alloc.DesiredTransition.Migrate)
     .filter((alloc) => hasMovedPorts(alloc, node, { present, region }));
   const idsOf = (type: string): string[] => moved.filter(({ Job }) => Job?.Type === type).map(({ ID }) => ID);
-  const [services, system] = [idsOf('service'), idsOf('system')];
+  const services = idsOf('service');
+  const system = idsOf('system');
   if (services.length + system.length === 0) return 0;
   upsertEvals(tx, nodeEvaluations(tx, node, stamp));
   const { nowNs } = stamp;

@@ -103,7 +103,8 @@ async function storeRegistration(
   addresses: readonly string[],
 ): Promise<{ index: number; evals: readonly Evaluation[] }> {
   const stamp = stampFor(context);
-  const [present, { region }] = [new Set(addresses), context.options];
+  const present = new Set(addresses);
+  const { region } = context.options;
   const { index, result } = await context.writes.write('register node', (tx) => {
     const at = stamp();
     const evals = [...resumeAtRegistration(tx, given, region, at), ...registerNode(tx, given, at)];

@@ -23,7 +23,8 @@ export class FailingTargets {
   /** Raises and clears the conditions of all targets. They end with `leadership`. */
   update(targets: readonly NotifyTargetRow[], leadership: AbortSignal): void {
     const { clock, conditions } = this.#context;
-    const [before, nowMs] = [this.#sinceMs, clock.monotonicMs()];
+    const before = this.#sinceMs;
+    const nowMs = clock.monotonicMs();
     const failing = targets.filter(({ LastError }) => LastError !== '').slice(0, reportedTargets);
     this.#sinceMs = new Map(failing.map(({ Name }) => [Name, before.get(Name) ?? nowMs]));
     for (const name of before.keys()) if (!this.#sinceMs.has(name)) conditions.clear(idOf(name));

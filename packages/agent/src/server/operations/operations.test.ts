@@ -22,7 +22,8 @@ const hang = async ({ signal }: Run) => void (await once(signal, 'abort'));
 
 /** Starts a server whose only kind has the step `run`, with a deployer and a viewer of `default` and a deployer of `other`. */
 async function scene(t: TestContext, run: (run: Run) => Promise<void>, more: Partial<Kind> = {}) {
-  const [undone, audited]: [string[], AuditedCall[]] = [[], []];
+  const undone: string[] = [];
+  const audited: AuditedCall[] = [];
   const kind: Kind = {
     name: 'test',
     permissions: () => ({ read: 'read-job', write: 'submit-job' }),
@@ -53,10 +54,8 @@ async function scene(t: TestContext, run: (run: Run) => Promise<void>, more: Par
   };
   await value(root, 'PUT /v1/namespace/other', { Name: 'other' });
   const deployer = await person('deployer', 'default', 'write');
-  const [viewer, stranger] = [
-    await person('viewer', 'default', 'read'),
-    await person('stranger', 'other', 'write'),
-  ];
+  const viewer = await person('viewer', 'default', 'read');
+  const stranger = await person('stranger', 'other', 'write');
   const start = async (args = 'first', { lock = 'a', namespace = 'default' } = {}) => {
     const { context } = cluster.server;
     const by = context.authorizer.resolve((namespace === 'other' ? stranger : deployer).SecretID);
@@ -76,7 +75,9 @@ async function scene(t: TestContext, run: (run: Run) => Promise<void>, more: Par
 
 test('operations on one object take turns, and the waiting one names the other', async (t) => {
   const { start, read, cancel, undone } = await scene(t, hang);
-  const [first, second, third] = [await start(), await start('second'), await start('third')];
+  const first = await start();
+  const second = await start('second');
+  const third = await start('third');
   assert.equal((await read(await start('unrelated', { lock: 'b' }))).Status, 'running');
   assert.equal(
     (await read(second)).WaitingFor,
@@ -92,11 +93,9 @@ test('operations on one object take turns, and the waiting one names the other',
 
 test('an operation cancels those that it preempts', async (t) => {
   const { start, read } = await scene(t, hang, { preempts: ['test'] });
-  const [first, unrelated, second] = [
-    await start(),
-    await start('unrelated', { lock: 'b' }),
-    await start('second'),
-  ];
+  const first = await start();
+  const unrelated = await start('unrelated', { lock: 'b' });
+  const second = await start('second');
   assert.match((await read(first)).Error, /gave way to the second work/);
   assert.deepEqual([(await read(unrelated)).Status, (await read(second)).Status], ['running', 'running']);
 });
@@ -133,7 +132,8 @@ test("a step has its starter's permissions, and is audited in that name", async 
 for (const what of ['token', 'policy'])
   test(`a queued operation does not begin once its starter's ${what} is deleted`, async (t) => {
     const { start, read, cancel, value, root, deployer } = await scene(t, hang);
-    const [first, second] = [await start(), await start('second')];
+    const first = await start();
+    const second = await start('second');
     await value(root, `DELETE /v1/acl/${what}/${what === 'token' ? deployer.AccessorID : 'deployer'}`);
     await cancel(first);
     assert.match((await read(second)).Error, /^deployer may no longer do this/);

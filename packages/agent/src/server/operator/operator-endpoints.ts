@@ -82,7 +82,8 @@ export function operatorEndpoints(context: OperatorContext): readonly Endpoint[]
     }),
     endpoint(Operator_SchedulerSetConfiguration, (args, { guard }) => {
       const now = context.store.snapshot().schedulerConfig();
-      const [tenants, network] = [now.ConfineTenants === true, confinesNetwork(now)];
+      const tenants = now.ConfineTenants === true;
+      const network = confinesNetwork(now);
       const { ConfineTenants, ConfineNetwork } = args.Config;
       if ((ConfineTenants ?? tenants) !== tenants || (ConfineNetwork ?? network) !== network)
         guard.demand({ on: 'management' });

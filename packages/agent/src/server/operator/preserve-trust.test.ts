@@ -36,7 +36,8 @@ test('a restore keeps later revocations, used join tokens, and rotations of both
   const { context } = server.server;
   const { keyring, store } = context;
   const rotateMesh = () => updateMeshAuthority(context, { Rotate: true, Force: true, LeafTTL: 0 });
-  const [early, late] = [new TestMachine(), new TestMachine()];
+  const early = new TestMachine();
+  const late = new TestMachine();
   await early.claim(t, server, { token: await server.token() });
   const token = await server.token({ Uses: 1 });
   await rotateMesh();

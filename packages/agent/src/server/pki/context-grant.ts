@@ -20,7 +20,8 @@ const maxGrantedNames = 64;
  * @throws AppError `invalid`, also for a policy or role that does not exist
  */
 export function checkContextGrant(context: PkiContext, grant: ContextGrant): readonly string[] {
-  const [policies, roles] = [grant.Policies ?? [], grant.Roles ?? []];
+  const policies = grant.Policies ?? [];
+  const roles = grant.Roles ?? [];
   const count = policies.length + roles.length;
   if (!namePattern.test(grant.Name))
     throw new AppError('invalid', 'the name must have 1 to 64 letters, digits, dots, dashes and underscores');

@@ -171,7 +171,8 @@ export class CaRotation {
       const signing = activeCa(state, 'signing');
       const root = activeCa(state, 'root');
       if (!signing || !root || root.SealedKey === '') return;
-      const [from, to] = [Date.parse(signing.Created), Date.parse(signing.NotAfter)];
+      const from = Date.parse(signing.Created);
+      const to = Date.parse(signing.NotAfter);
       const nowMs = clock.nowMs();
       const isEarly = nowMs < from - backdateMs;
       const isOld = nowMs >= (from + to) / 2 && to < Date.parse(root.NotAfter);

@@ -29,7 +29,8 @@ export class MisplacedAllocFinder {
     for (const alloc of this.#candidates(state, nodePools, jobPools)) {
       const { ID: id, JobID: job, Namespace: namespace, NodeID, ClientStatus } = alloc;
       if (!['pending', 'running', 'unknown'].includes(ClientStatus)) continue;
-      const [nodePool, jobPool] = [nodePools.get(NodeID), jobPools.get(jobKey(namespace, job))];
+      const nodePool = nodePools.get(NodeID);
+      const jobPool = jobPools.get(jobKey(namespace, job));
       if (nodePool && jobPool && jobPool !== 'all' && jobPool !== nodePool)
         byId.set(id, { id, job, namespace, jobPool, node: state.node(NodeID)?.Name ?? '', nodePool });
     }

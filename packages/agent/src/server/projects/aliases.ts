@@ -25,11 +25,13 @@ export function withoutAliases(
   { live, stored }: { readonly live: Items; readonly stored: Items },
   written: Items,
 ): { readonly items: Items; readonly outdated: Items } {
-  const [items, outdated] = [new Map(written), new Map<string, string>()];
+  const items = new Map(written);
+  const outdated = new Map<string, string>();
   const keys = new Map(project.OutdatedAliases);
   for (const [alias, current] of aliasItems(project, live)) {
     const name = unversionedKey(alias);
-    const [plain, value] = [written.get(name), written.get(alias) ?? current];
+    const plain = written.get(name);
+    const value = written.get(alias) ?? current;
     const ignored = stored.get(keys.get(alias) ?? '');
     if (plain !== undefined && plain !== current) outdated.set(alias, value);
     else if (value !== current && (value !== ignored || plain === undefined)) items.set(name, value);

@@ -69,7 +69,8 @@ test('a stopped service keeps its count through garbage collection, edits, rollb
   await release('one');
   await release('two');
   await project.ends(cluster.call(Project_Scale, { JobID, Counts: { db: 2 } }));
-  const [web, deployments] = [ids('web'), cluster.state.count('deployments')];
+  const web = ids('web');
+  const deployments = cluster.state.count('deployments');
   await control('stop', ['db']);
   assert.deepEqual([ids('db'), ids('web'), cluster.state.count('deployments')], [[], web, deployments]);
   assert.equal((await project.get()).Releases?.length, 2);
@@ -103,7 +104,8 @@ test('a stop does not turn a failed release into a good one', async (t) => {
 test('a restart, and a release of one service, replace nothing else and run no migration', async (t) => {
   const { release, control, ids, migrations } = await start(t);
   await release('one');
-  const [db, webs] = [ids('db'), new Set(ids('web'))];
+  const db = ids('db');
+  const webs = new Set(ids('web'));
   const KeptGroups = ['db', 'migrate'];
   for (const [change, instances] of [
     [() => control('restart', ['web']), 2],

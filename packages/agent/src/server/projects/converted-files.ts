@@ -32,7 +32,8 @@ export async function admitConvertedFiles(
   const { Job: given } = request;
   if (!given || !isProjectJob(given))
     throw new AppError('invalid', 'a release needs a job that was converted from a Compose file');
-  const [namespace, items] = [namespaceOf(request), new Map(Object.entries(request.Items ?? {}))];
+  const namespace = namespaceOf(request);
+  const items = new Map(Object.entries(request.Items ?? {}));
   requireJobPermissions(guard, { job: given, override: false });
   for (const capability of items.size > 0 ? (['read', 'write'] as const) : [])
     guard.demand({ on: 'variable', namespace, path: projectVariablePath(given.ID), capability });

@@ -104,7 +104,8 @@ async function deleteVolumes(run: Run): Promise<void> {
   const { context, args, log } = run;
   const state = context.store.snapshot();
   checkNotOvertaken(state, run);
-  const [project, job] = [findProject(state, args.Namespace, args.ID), state.job(args.Namespace, args.ID)];
+  const project = findProject(state, args.Namespace, args.ID);
+  const job = state.job(args.Namespace, args.ID);
   if (!project) return;
   const own = ownVolumes(project, job);
   const versions = state.jobVersions(args.Namespace, args.ID);
@@ -196,7 +197,8 @@ async function deleteVolume(run: Run, { ID, NodeID }: Pick<HostVolume, 'ID' | 'N
 async function purge(run: Run): Promise<void> {
   const { context, args, call, save } = run;
   const { Namespace: namespace, ID } = args;
-  const [state, path] = [context.store.snapshot(), projectVariablePath(ID)];
+  const state = context.store.snapshot();
+  const path = projectVariablePath(ID);
   // Without the job, nothing shows that the variable belongs to a Compose project.
   if (!stoppedJob(state, args)) return;
   checkNotOvertaken(state, run);

@@ -80,7 +80,8 @@ export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
   return [
     defaultsEndpoint(context),
     endpoint(Project_List, (_, { guard }) => {
-      const [state, isListed] = [store.snapshot(), guard.listFilter()];
+      const state = store.snapshot();
+      const isListed = guard.listFilter();
       const around = surroundings(context, guard);
       const jobs = [...state.jobs()].filter((job) => isProjectJob(job) && isListed(job));
       const projects = jobs.flatMap(({ Namespace, ID }) => findProject(state, Namespace, ID) ?? []);

@@ -151,7 +151,8 @@ export function editEnvironment(
 ): Operation | null {
   const { Namespace, ID } = project;
   const job = projectJob(tx, project);
-  const [before, bound] = [values.view(), bindingsOf(job)];
+  const before = values.view();
+  const bound = bindingsOf(job);
   const written = new Map(Object.entries(variable.Items ?? {}));
   const resolved = withoutAliases(project, { live: before, stored: values.stored }, written);
   const items = new Map([...[...before].filter(([name]) => bound.has(name)), ...resolved.items]);

@@ -59,7 +59,8 @@ export function followUpProjects(context: CoreContext, tasks: TaskSet, changes?:
     changes?.every(({ table }) => table !== 'projects' && table !== 'operations' && table !== 'deployments')
   )
     return;
-  const [state, nowMs] = [context.store.snapshot(), context.clock.nowMs()];
+  const state = context.store.snapshot();
+  const nowMs = context.clock.nowMs();
   for (const seen of state.list('projects')) {
     if (!followUpOf(state, seen, nowMs)) continue;
     tasks.run('project follow-up', async () => {

@@ -14,7 +14,8 @@ function jobWith(code: string, tag = 'mine') {
 }
 
 test("a release that only keeps an image doesn't revert the one that was released meanwhile", () => {
-  const [given, current] = [jobWith('old'), jobWith('new')];
+  const given = jobWith('old');
+  const current = jobWith('new');
   assert.deepEqual(withKeptImages(given, current, ['web']).TaskGroups, current.TaskGroups);
   assert.deepEqual(withKeptImages(given, current, []), given);
   assert.deepEqual(withKeptImages(given, jobWith('new', 'other'), ['web']), given);

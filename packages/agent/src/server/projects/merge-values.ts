@@ -39,7 +39,8 @@ export function mergeValues(
   readonly warnings: string[];
 } {
   const project = findProject(state, job.Namespace, job.ID);
-  const [set, before] = [clusterKeys(project), new Map(project?.FileKeys)];
+  const set = clusterKeys(project);
+  const before = new Map(project?.FileKeys);
   const external = new Set(currentRelease(project)?.Inputs.External);
   const names = [...bindingsOf(job).keys()];
   const visible = new Map(names.map((name) => [name, values.keyOf(name)]));

@@ -49,7 +49,8 @@ export function isOwnCommand(
     .map((parts) => parts.flat().filter(Boolean).map(String))
     .find(hasProgram);
   if (!found) return undefined;
-  let [own, given] = [normalized(found), normalized(words)];
+  let own = normalized(found);
+  let given = normalized(words);
   // The script is the program, whatever interprets it.
   if (own[1] && /\.(py|[cm]?js|ts|rb|php|pl)$/.test(own[1])) {
     if (!given.includes(own[1])) return false;

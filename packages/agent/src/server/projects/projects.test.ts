@@ -299,7 +299,8 @@ test('values, volumes and a purge each need their own permission', async (t) => 
     });
     return (await token(Name)).SecretID;
   };
-  const [submitter, stopper] = [await tokenWith('submit-job'), await tokenWith('deregister-job')];
+  const submitter = await tokenWith('submit-job');
+  const stopper = await tokenWith('deregister-job');
   const status = async (as: string, path: string, body: object): Promise<number> =>
     (await ask(as, `PUT /v1/${path}`, body)).status;
   const Job = mockProjectJob('one');

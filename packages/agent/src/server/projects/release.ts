@@ -118,10 +118,8 @@ function plan(
   const draft = state.get('releaseDrafts', id);
   if (!draft) throw new AppError('conflict', 'a snapshot was restored after it was submitted');
   const { Job: given, Options, Sealed } = draft;
-  const [current, project] = [
-    state.job(given.Namespace, given.ID),
-    findProject(state, given.Namespace, given.ID),
-  ];
+  const current = state.job(given.Namespace, given.ID);
+  const project = findProject(state, given.Namespace, given.ID);
   checkSharedWriters(state, given);
   if (current) checkAgainst(current, { project, given, Options });
   const values = new ProjectValues(context, state, given);

@@ -99,7 +99,8 @@ function returnedTo(
   { Namespace, ID, LastSettled = Infinity }: RollbackArgs,
 ): number | undefined {
   const project = findProject(state, Namespace, ID);
-  const [last, current] = [project?.Releases.at(-1), currentRelease(project)];
+  const last = project?.Releases.at(-1);
+  const current = currentRelease(project);
   if (!last || last === current || last.Kind === 'rollback') return undefined;
   return last.Number > LastSettled ? current?.Number : undefined;
 }

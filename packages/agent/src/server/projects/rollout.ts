@@ -155,7 +155,8 @@ async function stopFirst<Args extends ProjectName>(
     await run.save((tx, stamp) => {
       checkRegistrationAllowed(tx);
       checkNotOvertaken(tx, run);
-      const [current, next] = [tx.job(run.args.Namespace, run.args.ID), plan(tx, run)?.job];
+      const current = tx.job(run.args.Namespace, run.args.ID);
+      const next = plan(tx, run)?.job;
       const From = current?.Version ?? -1;
       if (!current || current.Stop || !next || !mustStopBetween(current, next)) return { From };
       checkMigrationSurvives(tx, current);

@@ -59,7 +59,8 @@ export async function runService(
   const { JobID: ID, Run } = request;
   if (request.Job && request.Job.ID !== ID) throw new AppError('invalid', 'Job ID does not match');
   const given = request.Job && (await admitConvertedFiles(context, request, guard));
-  const [state, Namespace] = [context.store.snapshot(), namespaceOf(request)];
+  const state = context.store.snapshot();
+  const Namespace = namespaceOf(request);
   checkRegistrationAllowed(state);
   const source = given ?? projectJob(state, { Namespace, ID });
   checkNoScheduledRun(state, source, Run);

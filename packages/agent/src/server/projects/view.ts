@@ -195,7 +195,9 @@ function environmentOf(
   { values, guard }: Reading,
 ): Pick<Project, 'Environment' | 'EnvNames'> {
   const uses = Map.groupBy(itemUses(job), ({ name }) => name);
-  const [pending, kept, ofFiles] = [new Map(project.Edits), new Map(project.Kept), new Map(project.FileKeys)];
+  const pending = new Map(project.Edits);
+  const kept = new Map(project.Kept);
+  const ofFiles = new Map(project.FileKeys);
   const mayRead = guard.allows({
     on: 'variable',
     namespace: job.Namespace,

@@ -12,7 +12,8 @@ function volumesOf(job: Job, groupName: string): string[] {
 
 /** Returns the names of the volumes that a project has, or gets from its unfinished operations or its `next` job. */
 export function usedVolumes(state: StateReader, name: Pick<Job, 'Namespace' | 'ID'>, next?: Job): string[] {
-  const [job, project] = [state.job(name.Namespace, name.ID), findProject(state, name.Namespace, name.ID)];
+  const job = state.job(name.Namespace, name.ID);
+  const project = findProject(state, name.Namespace, name.ID);
   const mounted = [job, next].flatMap(
     (each) => each?.TaskGroups?.flatMap(({ Name }) => volumesOf(each, Name)) ?? [],
   );

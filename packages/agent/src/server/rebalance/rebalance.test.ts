@@ -171,7 +171,8 @@ test('a caller sees and moves only the jobs that it may read, and moves need nod
     await value(root, `PUT /v1/acl/policy/${Name}`, { Name, Rules });
     return (await token(Name)).SecretID;
   };
-  const [viewer, operator] = [await holder('viewer', 'read'), await holder('operator', 'write')];
+  const viewer = await holder('viewer', 'read');
+  const operator = await holder('operator', 'write');
   const Namespaces = [make(Namespace, { Name: 'blue' })];
   await cluster.call(Namespace_UpsertNamespaces, { Namespaces, AuthToken: root });
   await cluster.addNode();

@@ -81,7 +81,8 @@ async function start(
     );
   });
   const report = async (at: number, state: string): Promise<void> => {
-    const [Pending, Starting] = [state === 'pending' || state === 'starting', state === 'starting'];
+    const Pending = state === 'pending' || state === 'starting';
+    const Starting = state === 'starting';
     const check = { ID: `up-${at}`, Name: 'up', Type: 'tcp', Output: '', Since: cluster.clock.nowIso() };
     const Checks = [{ ...check, Status: Pending ? 'critical' : state, Pending, Starting, ...kind }];
     const service = mockRegistration(allocs[at] as Allocation, {

@@ -68,7 +68,8 @@ function isRevoked(state: StateReader, nodeId: string): boolean {
  */
 export function mayOutliveAgent(state: StateReader, alloc: Allocation): boolean {
   const { Job: ran, TaskGroup, NodeID, ClientStatus } = alloc;
-  const [job, node] = [state.job(alloc.Namespace, alloc.JobID), state.node(NodeID)];
+  const job = state.job(alloc.Namespace, alloc.JobID);
+  const node = state.node(NodeID);
   if (!node || !job || job.Stop || ran?.CreateIndex !== job.CreateIndex) return false;
   if (isExpelled(node) || alloc.DesiredTransition.Migrate) return false;
   const isLost = ClientStatus === 'lost' && node.Status !== 'ready';

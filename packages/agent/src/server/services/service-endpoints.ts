@@ -221,7 +221,8 @@ function serviceReads(context: CoreContext): readonly Endpoint[] {
       const isWanted = providerFilter(args.Provider);
       const withHealth = args.Health || args.Passing;
       return query(context, { args, rpc }, (snapshot, watch) => {
-        const [namespace, name] = [namespaceOf(args), args.ServiceName];
+        const namespace = namespaceOf(args);
+        const name = args.ServiceName;
         watch.index('services', 'name', serviceKey(namespace, name));
         const all = withHealth
           ? serviceInstances(snapshot, { namespace, name }, watch)

@@ -45,7 +45,8 @@ async function advance(
   if (args.Advance) {
     const stamp = stampFor(context);
     await context.writes.write('record stolen machine', (tx) => {
-      const [now, last] = [theftIn(tx), latestOperation(tx, lock)];
+      const now = theftIn(tx);
+      const last = latestOperation(tx, lock);
       if (before.Steps.length === 0) requestVaultRecheck(tx);
       if (last && isOperationOpen(last)) return;
       if (now.Steps.length === 0 && last?.Status !== 'failed') return;

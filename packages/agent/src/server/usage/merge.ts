@@ -109,7 +109,8 @@ export function suggestTaskSizes(
       // The CPU usage of an instance that has just started is not typical.
       const settled = measured.filter(({ ObservedSeconds }) => ObservedSeconds >= minObservedSeconds);
       const isKnown = settled.length > 0;
-      const [CPU, PeakMemoryBytes] = [most('CPU', isKnown ? settled : measured), most('PeakMemoryBytes')];
+      const CPU = most('CPU', isKnown ? settled : measured);
+      const PeakMemoryBytes = most('PeakMemoryBytes');
       const ReservedCPU = reserved?.CPU ?? 0;
       return {
         Group,

@@ -86,7 +86,8 @@ function editOf(
   };
   const stamp = stampFor(context);
   return (tx) => {
-    const [project, at] = [projectOfVariable(tx, variable), stamp()];
+    const project = projectOfVariable(tx, variable);
+    const at = stamp();
     if (!project) return operationOf(context, op, variable)(tx);
     // Writing the stored items again checks the index and the lock.
     const sealed = findVariable(tx, place)?.Sealed ?? context.keyring.seal('{}', variablePurpose(variable));

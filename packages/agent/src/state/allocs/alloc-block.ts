@@ -44,7 +44,8 @@ export class AllocBlock {
 
   /** The position must not be empty. */
   row(position: number): PackedAlloc {
-    const [start, end] = [this.#offsets[position] as number, this.#offsets[position + 1] as number];
+    const start = this.#offsets[position] as number;
+    const end = this.#offsets[position + 1] as number;
     return new PackedAlloc(this.#bytes, start, end, this.#jobs[position] ?? null);
   }
 

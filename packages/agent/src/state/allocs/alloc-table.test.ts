@@ -72,7 +72,8 @@ function assertSame(table: AllocTable, expected: Table<Allocation>, from: string
   const byId = (a: Allocation, b: Allocation): number => (a.ID < b.ID ? -1 : 1);
   const idsOf = (found: Iterable<{ readonly ID: string }>): string[] => Array.from(found, ({ ID }) => ID);
   const same = (found: Iterable<Allocation>, wanted: Iterable<Allocation>): void => {
-    const [a, b] = [[...found], [...wanted]];
+    const a = [...found];
+    const b = [...wanted];
     assert.equal(a.length, b.length);
     for (const [at, row] of a.entries()) sameRow(row, b[at]);
   };

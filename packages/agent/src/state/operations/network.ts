@@ -124,7 +124,8 @@ function machineIn(state: StateReader, range: string, servers: readonly string[]
  */
 function requireUnused(state: StateReader): void {
   for (const { AllocID, NodeID } of state.list('networkAddresses')) {
-    const [alloc, node] = [state.alloc(AllocID), state.node(NodeID)];
+    const alloc = state.alloc(AllocID);
+    const node = state.node(NodeID);
     if (!alloc || !node || isClientTerminal(alloc)) continue;
     if (alloc.DesiredStatus === 'run' || node.Status === 'ready')
       throw new AppError(

@@ -20,7 +20,8 @@ export function storeServiceChecks(
   Checks: readonly ServiceCheckState[],
 ): void {
   const before = tx.get('serviceChecks', service.ID);
-  const [was, is] = [before && readinessOf(before), readinessOf({ Checks })];
+  const was = before && readinessOf(before);
+  const is = readinessOf({ Checks });
   const row = { ...before, ID: service.ID, Checks };
   if (was && isServing(was) && !isServing(is)) {
     row.ServedUntilMs = Date.parse(Checks.find((check) => checkReadiness(check) === is)?.Since ?? '') || 0;

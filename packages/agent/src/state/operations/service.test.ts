@@ -48,7 +48,8 @@ const ids = (services: Iterable<ServiceRegistration>): string[] => [...services]
 describe('registering', () => {
   test('sets indexes, and makes the service findable by name, job, allocation and node', () => {
     const { state, a, b } = running();
-    const [one, two] = [mockRegistration(a), mockRegistration(b)];
+    const one = mockRegistration(a);
+    const two = mockRegistration(b);
     upsert(state, one, two);
     const { snapshot } = state;
     const stored = snapshot.serviceRegistration(one.ID);

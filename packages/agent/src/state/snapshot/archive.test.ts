@@ -184,7 +184,8 @@ describe('snapshot files', () => {
     assert.equal(open.mock.callCount(), 0);
     const again = new StateStore({}, { clock: new VirtualClock() });
     await again.load(await from.engine.open());
-    const [stored, live] = [again.snapshot(), from.store.snapshot()];
+    const stored = again.snapshot();
+    const live = from.store.snapshot();
     assert.ok(live.node('kept'));
     assert.deepEqual(snapshotRows(live), snapshotRows(stored));
     assert.deepEqual([live.index, live.tableIndexes], [stored.index, stored.tableIndexes]);

@@ -14,7 +14,9 @@ const billion = 1e9;
  * 32 bits and multiplies back exactly.
  */
 const maxSplit = 2 ** 32 * billion;
-const [quote, backslash, comma] = [0x22, 0x5c, 0x2c];
+const quote = 0x22;
+const backslash = 0x5c;
+const comma = 0x2c;
 
 /**
  * Incremental JSON writer into a byte buffer. It writes a comma after each value and removes the last one when a list

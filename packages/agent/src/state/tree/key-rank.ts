@@ -6,7 +6,9 @@
 const rankedChars = 7;
 /** One digit per hexadecimal character, plus one each for the characters below, between and above them. */
 const base = 19;
-const [below, between, above] = [0, 11, 18];
+const below = 0;
+const between = 11;
+const above = 18;
 const weights = Int32Array.from({ length: rankedChars }, (_, at) => base ** (rankedChars - 1 - at));
 /**
  * The size of the numeric range that B+tree keys with the same first two characters occupy, when keys are converted to

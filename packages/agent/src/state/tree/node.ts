@@ -146,7 +146,8 @@ export function appendToLeaf<T>(own: Leaf<T>, key: string, rank: number, value: 
 }
 
 function isBefore({ keys, ranks }: NodeKeys, a: number, b: number): boolean {
-  const [first, second] = [ranks[a] as number, ranks[b] as number];
+  const first = ranks[a] as number;
+  const second = ranks[b] as number;
   return first === second ? (keys[a] as string) < (keys[b] as string) : first < second;
 }
 

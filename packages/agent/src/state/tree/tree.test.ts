@@ -106,7 +106,8 @@ describe('tree', () => {
     const model = new Map(Array.from({ length: 20_000 }, (_, i) => [random.uuid(), i]));
     let tree = Tree.empty<number>();
     for (const [id, i] of model) tree = tree.set(id, i);
-    const [whole, all] = [tree, new Map(model)];
+    const whole = tree;
+    const all = new Map(model);
     for (const [id, i] of all) {
       assert.equal(tree.get(id), i);
       tree = tree.delete(id);

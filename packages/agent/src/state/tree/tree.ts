@@ -224,7 +224,8 @@ function mergeWithNeighbour<T>(parent: Inner<T>, at: number, edit: Edit | undefi
       left.children.concat(right.children),
     );
   } else {
-    const [a, b] = [sortLeaf(left as Leaf<T>), sortLeaf(right as Leaf<T>)];
+    const a = sortLeaf(left as Leaf<T>);
+    const b = sortLeaf(right as Leaf<T>);
     const both = <V>(of: (node: Leaf<T>) => readonly V[]): V[] =>
       of(a).slice(0, a.size).concat(of(b).slice(0, b.size));
     const keys = { keys: both((node) => node.keys), ranks: both((node) => node.ranks) };

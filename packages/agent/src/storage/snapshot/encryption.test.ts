@@ -59,7 +59,8 @@ test('a wrong key, a flipped bit, a missing, reordered or foreign chunk, and tra
   }
   const head = sealed.subarray(0, 26);
   const chunk = 4 + 64 * 1024 + 16;
-  const [first, second] = [sealed.subarray(26, 26 + chunk), sealed.subarray(26 + chunk, 26 + 2 * chunk)];
+  const first = sealed.subarray(26, 26 + chunk);
+  const second = sealed.subarray(26 + chunk, 26 + 2 * chunk);
   const rest = sealed.subarray(26 + 2 * chunk);
   await refused(Buffer.concat([head, second, first, rest]));
   await refused(Buffer.concat([head, second, rest]));

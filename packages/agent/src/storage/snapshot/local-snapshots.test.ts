@@ -48,7 +48,8 @@ test('a server saves a snapshot soon after its start and then whenever the state
 // maxLocalSnapshotBytes
 test('the oldest local snapshots are deleted when all exceed the size limit', async (t) => {
   const { directory, pass, start, names } = scene(t);
-  const [huge, small] = ['state-1000000000000.snap', 'state-1000000000001.snap'];
+  const huge = 'state-1000000000000.snap';
+  const small = 'state-1000000000001.snap';
   for (const name of [huge, small]) writeFileSync(join(directory, name), '');
   truncateSync(join(directory, huge), 2 * 2 ** 30);
   start();

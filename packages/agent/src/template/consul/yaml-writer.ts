@@ -50,10 +50,12 @@ function entriesOf(value: Value): readonly (readonly [string, Value])[] | undefi
 
 /** `a9` comes before `a10`, letters after everything else. */
 function byNumber(a: string, b: string): number {
-  const [x, y] = [[...a], [...b]];
+  const x = [...a];
+  const y = [...b];
   const at = x.findIndex((c, i) => c !== y[i]);
   if (at < 0) return x.length - y.length;
-  const [c, d] = [x[at] ?? '', y[at]];
+  const c = x[at] ?? '';
+  const d = y[at];
   if (d === undefined) return 1;
   const [isC, isD] = [c, d].map((each) => /\p{L}/u.test(each));
   if (isC !== isD) return isC ? 1 : -1;

@@ -63,7 +63,8 @@ function sizeOf(value: Value, access: Access | undefined): number {
  * @throws Error as soon as a limit is exceeded, so the walk itself is bounded.
  */
 export function deepSize(values: readonly Value[]): number {
-  let [items, characters] = [0, 0];
+  let items = 0;
+  let characters = 0;
   const visit = (value: Value, depth: number): void => {
     items += 1;
     if (items > maxTemplateSteps)

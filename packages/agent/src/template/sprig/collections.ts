@@ -97,7 +97,8 @@ const plainLists: FunctionTable = {
   has: defineFunction(2, (value, of) => !isNil(of) && includes(items(of), value)),
   slice: defineFunction([1, variadic], (of, from, to) => {
     const all = items(of);
-    const [start, end] = [Number(int64Of(from)), to === undefined ? all.length : Number(int64Of(to))];
+    const start = Number(int64Of(from));
+    const end = to === undefined ? all.length : Number(int64Of(to));
     if (start < 0 || end > all.length || start > end) throw new Error('slice bounds out of range');
     return all.length === 0 ? undefined : all.slice(start, end);
   }),

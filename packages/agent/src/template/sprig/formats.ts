@@ -89,7 +89,8 @@ function splitBy(pattern: string, text: string, count: number): readonly string[
   if (count === 0) return [];
   if (text === '' && pattern !== '') return [''];
   const parts: string[] = [];
-  let [at, end] = [0, 0];
+  let at = 0;
+  let end = 0;
   for (const { from, to } of matchesOf(pattern, text)) {
     if (count > 0 && parts.length === count - 1) break;
     end = from;

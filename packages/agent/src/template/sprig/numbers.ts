@@ -44,7 +44,8 @@ const folded = (call: (a: bigint, b: bigint) => bigint): TemplateFunction =>
 
 const pair = (call: (a: bigint, b: bigint) => bigint): TemplateFunction =>
   defineFunction(2, (a, b) => {
-    const [x, y] = [int64Of(a), int64Of(b)];
+    const x = int64Of(a);
+    const y = int64Of(b);
     return wrap(call(x, y));
   });
 

@@ -111,7 +111,8 @@ function indented(count: Value, text: Value): string {
 }
 
 function adler32(text: string): string {
-  let [a, b] = [1, 0];
+  let a = 1;
+  let b = 0;
   for (const byte of bytesOfText(text)) {
     a = (a + byte) % 65_521;
     b = (b + a) % 65_521;

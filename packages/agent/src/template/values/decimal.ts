@@ -4,7 +4,8 @@
 
 /** Returns the exact magnitude of a finite float as `digits / 10^scale`. */
 function exactDecimal(value: number): { readonly digits: string; readonly scale: number } {
-  let [whole, scale] = [Math.abs(value), 0];
+  let whole = Math.abs(value);
+  let scale = 0;
   for (; !Number.isInteger(whole); scale++) whole *= 2;
   return { digits: String(BigInt(whole) * 5n ** BigInt(scale)), scale };
 }
@@ -13,7 +14,8 @@ function exactDecimal(value: number): { readonly digits: string; readonly scale:
 function dropDigits(digits: string, count: number): string {
   if (count <= 0) return digits + '0'.repeat(-count);
   const unit = 10n ** BigInt(count);
-  const [kept, rest] = [BigInt(digits) / unit, BigInt(digits) % unit];
+  const kept = BigInt(digits) / unit;
+  const rest = BigInt(digits) % unit;
   const roundsUp = rest * 2n > unit || (rest * 2n === unit && kept % 2n === 1n);
   return String(roundsUp ? kept + 1n : kept);
 }

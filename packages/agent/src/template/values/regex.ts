@@ -53,7 +53,8 @@ export function* matchesOf(pattern: string, text: string): Generator<RegexMatch>
   const matcher = compilePattern(pattern, text);
   let last = -1;
   while (matcher.find()) {
-    const [from, to] = [matcher.start(), matcher.end()];
+    const from = matcher.start();
+    const to = matcher.end();
     if (from === to && from === last) continue;
     last = to;
     yield {
@@ -76,7 +77,8 @@ export function* matchesOf(pattern: string, text: string): Generator<RegexMatch>
  */
 export function replaceMatches(pattern: string, text: string, to: string, literal = false): string {
   const parts: string[] = [];
-  let [at, length] = [0, 0];
+  let at = 0;
+  let length = 0;
   for (const match of matchesOf(pattern, text)) {
     const made = literal
       ? to

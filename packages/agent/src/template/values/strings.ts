@@ -7,7 +7,8 @@ import { checkListLength, checkStringLength, maxTemplateList } from './limits.ts
 export function trimCutset(text: string, cutset: string): string {
   const cut = new Set(cutset);
   const characters = [...text];
-  let [from, to] = [0, characters.length];
+  let from = 0;
+  let to = characters.length;
   while (from < to && cut.has(characters[from] ?? '')) from += 1;
   while (to > from && cut.has(characters[to - 1] ?? '')) to -= 1;
   return characters.slice(from, to).join('');
@@ -17,7 +18,8 @@ const whiteSpace = /\p{White_Space}/u;
 
 /** Removes leading and trailing white space, like Go's `strings.TrimSpace`: U+0085 counts, and U+FEFF does not. */
 export function trimSpace(text: string): string {
-  let [from, to] = [0, text.length];
+  let from = 0;
+  let to = text.length;
   while (from < to && whiteSpace.test(text.charAt(from))) from += 1;
   while (to > from && whiteSpace.test(text.charAt(to - 1))) to -= 1;
   return text.slice(from, to);

@@ -78,7 +78,8 @@ test('a KV secret is polled, and reported when it changes', async (t) => {
   const { clock, vault, watch } = scene(t);
   vault.secrets.set('secret/data/db', { data: { password: 'one' } });
   // Templates use the path both with and without `data/`.
-  const [short, long] = [watch(read('secret/db')), watch(read('secret/data/db'))];
+  const short = watch(read('secret/db'));
+  const long = watch(read('secret/data/db'));
   await clock.advance(minute);
   vault.secrets.set('secret/data/db', { data: { password: 'two' } });
   await clock.advance(20 * minute);
@@ -252,11 +253,9 @@ test('the parts of a pem_bundle are separated', async (t) => {
   const { clock, vault, watch } = scene(t);
   const pem = (type: string, body: string): string =>
     `-----BEGIN ${type}-----\n${body}\n-----END ${type}-----`;
-  const [key, leaf, ca] = [
-    pem('EC PRIVATE KEY', 'a2V5'),
-    pem('CERTIFICATE', 'bGVhZg=='),
-    pem('CERTIFICATE', 'Y2E='),
-  ];
+  const key = pem('EC PRIVATE KEY', 'a2V5');
+  const leaf = pem('CERTIFICATE', 'bGVhZg==');
+  const ca = pem('CERTIFICATE', 'Y2E=');
   const bundle = [key, leaf, ca].join('\n');
   const data = { certificate: bundle, private_key: bundle, issuing_ca: ca };
   t.mock.method(vault, 'call', async () => ({ data, leaseId: '', leaseSeconds: 0, auth: null }));

@@ -41,7 +41,8 @@ export async function measure(run: Run, report: (measured: Measurements) => void
   const clients = await clientsApart(scale.nodes, cluster.rpcServers, (jobs) => probes.running(jobs));
   let running = 0;
   try {
-    const [startMs, cpuSeconds] = [performance.now(), cluster.total('cpuSeconds')];
+    const startMs = performance.now();
+    const cpuSeconds = cluster.total('cpuSeconds');
     probes.start();
     [running] = await Promise.all([untilRunning(cluster, run), submitJobs(cluster, scale)]);
     const allocationsPerSecond = (1_000 * running) / (performance.now() - startMs);

@@ -51,7 +51,8 @@ async function work(): Promise<void> {
 }
 const running = Array.from({ length: wanted.connections }, work);
 await new Promise((resolve) => setTimeout(resolve, warmUpMs));
-const [before, start] = [answered, performance.now()];
+const before = answered;
+const start = performance.now();
 await Promise.all(running);
 console.log(((answered - before) / (performance.now() - start)) * 1_000);
 agent.destroy();

@@ -23,7 +23,8 @@ test('a backup covers the volumes and then the state, and a node gets only the k
   await assert.rejects(scene.startBackup(), /has no backup target/);
   await scene.setUp();
   await scene.backUp();
-  const [volume, state] = [await scene.source(id), await scene.source('state')];
+  const volume = await scene.source(id);
+  const state = await scene.source('state');
   assert.deepEqual([volume.Backups?.[0]?.ID, state.Backups?.[0]?.ID], ['00000001', '00000002']);
   assert.equal(restic.repositories.get(volume.Repository)?.snapshots[0]?.contents, 'rows');
   const [order] = machines[0].orders;

@@ -59,7 +59,8 @@ for (const [kind, points, outcome] of [
         VolumeID,
         [kind]: start,
       } = await prepare(t, ['send', 'receive'].includes(point));
-      const [halted, started] = [haltAt(point), start()];
+      const halted = haltAt(point);
+      const started = start();
       await halted;
       await scene.restart(t);
       assert.deepEqual([await scene.errorsOf(started), await served()], ['', outcome]);
@@ -75,7 +76,8 @@ for (const [kind, point, error, outcome] of [
 ] as const)
   test(`hours after "${point}", a ${kind} ends with ${outcome}`, async (t) => {
     const { scene, cluster, haltAt, served, [kind]: start } = await prepare(t);
-    const [halted, started] = [haltAt(point), start()];
+    const halted = haltAt(point);
+    const started = start();
     await halted;
     cluster.clock.set(5 * 3_600_000);
     await scene.restart(t);
@@ -85,7 +87,8 @@ for (const [kind, point, error, outcome] of [
 
 test('a leader of 0.4.0 sees the hold of a move, and its CLI sees a canceled one as failed', async (t) => {
   const { scene, cluster, haltAt, served, move, VolumeID } = await prepare(t);
-  const [halted, started] = [haltAt('changes'), move()];
+  const halted = haltAt('changes');
+  const started = move();
   await halted;
   const { ID } = (await started).Operation;
   assert.partialDeepStrictEqual(cluster.state.get('backupSources', VolumeID), { HeldBy: ID, Pinned: true });

@@ -18,7 +18,9 @@ import { openOperations, updateBackupSource } from '#state';
 import { stateSourceRow } from '../../../src/server/volumes/sources.ts';
 import { database, Scene } from './scene.ts';
 
-const [minute, minuteMs, hourMs] = [60 * second, 60_000, 3_600_000];
+const minute = 60 * second;
+const minuteMs = 60_000;
+const hourMs = 3_600_000;
 
 async function backedUp(t: TestContext, policy: Partial<TaskBackup> = {}) {
   const scene = await Scene.start(t);

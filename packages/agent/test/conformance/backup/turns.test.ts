@@ -131,7 +131,8 @@ for (const what of ['purge', 'release', 'drain'] as const)
 
 test('a move that waits for a purge does not fail it', async (t) => {
   const { ends, down, move, contents } = await shop(t);
-  const [purge, moving] = [down(true), move()];
+  const purge = down(true);
+  const moving = move();
   await ends(purge);
   await ends(moving, 'failed');
   assert.deepEqual(contents(), []);
@@ -151,7 +152,8 @@ test('a move waits for a release, whose deferred dump goes before both', async (
 
 test('a restore waits only briefly for a release that is stuck on its volume', async (t) => {
   const { ends, restore, stall, up, read, inOrder, holdUp, scene } = await shop(t);
-  const [heal, resume] = [stall(), holdUp('commit')];
+  const heal = stall();
+  const resume = holdUp('commit');
   const [release, restoring] = await inOrder(() => up('two'), restore);
   assert.match((await read(restoring)).WaitingFor, /the release of/);
   await scene.pass(60_000);
@@ -166,7 +168,8 @@ for (const how of ['job stop', 'down'])
   test(`a dump whose task has not started is deferred after a ${how}`, async (t) => {
     const { ends, restore, holdUp, stall, down, up, scene, cluster, host, VolumeID, contents } =
       await shop(t);
-    const [heal, resume] = [stall('pending'), holdUp('load', 'after')];
+    const heal = stall('pending');
+    const resume = holdUp('load', 'after');
     const restoring = restore();
     await scene.pass(10_000);
     await (how === 'down' ? ends(down()) : cluster.stopJob('shop'));
@@ -441,7 +444,8 @@ for (const starts of [true, false])
 test("a backup that is requested before a moved group is placed reads the group's volumes together", async (t) => {
   const scene = await Scene.start(t);
   const { cluster } = scene;
-  const [VolumeID] = [await scene.addVolume('one'), await scene.addVolume('two')];
+  const VolumeID = await scene.addVolume('one');
+  await scene.addVolume('two');
   const Volumes = Object.fromEntries(
     ['one', 'two'].map((Name) => [Name, { Name, Type: 'host', Source: Name }]),
   );

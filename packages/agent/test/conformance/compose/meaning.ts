@@ -112,7 +112,8 @@ function actualOf(
   const config = interpolateConfig(task.Config ?? {}, (name) => env[name]);
   const list = (key: string): string[] => [config[key] ?? []].flat() as string[];
   const check = task.Services?.[0]?.Checks?.[0];
-  const [files, wanted] = [expected['files'] as string[], expected['mounts'] as string[]];
+  const files = expected['files'] as string[];
+  const wanted = expected['mounts'] as string[];
   const binds = list('volumes').map((each) => {
     const [source = '', target = '', options = ''] = each.split(':');
     const end = `:${pathOf(target)}:${options.split(',').includes('ro') ? 'ro' : 'rw'}`;

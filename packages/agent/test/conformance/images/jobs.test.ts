@@ -29,7 +29,8 @@ import { startOperation } from '../../../src/server/operations/start.ts';
 import { dockerNode, filesIn, noise, scene, webJob } from './scene.ts';
 
 const base = noise(1_500_000);
-const [first, second] = [mockImage([base, 'one']), mockImage([base, 'two'])];
+const first = mockImage([base, 'one']);
+const second = mockImage([base, 'two']);
 const web = webJob('serai.invalid/web:1');
 
 type Scene = Awaited<ReturnType<typeof scene>>;
@@ -247,11 +248,9 @@ test("a server's damaged layer is never loaded, needs attention, and is replaced
 
 test('pushed files travel as an artifact, and the same content has the same reference', async (t) => {
   const { shop, run, cache, directory } = await scene(t);
-  const [site, script, target] = [
-    join(directory, 'site'),
-    join(directory, 'run.sh'),
-    join(directory, 'target'),
-  ];
+  const site = join(directory, 'site');
+  const script = join(directory, 'run.sh');
+  const target = join(directory, 'target');
   await mkdir(join(site, 'empty'), { recursive: true });
   await mkdir(target);
   await writeFile(join(site, 'large.bin'), base);

@@ -14,7 +14,8 @@ import { digestOf, mockImage, ServerGroup, testHttp, until } from '#testing';
 import { apiClient, dockerNode, filesIn, noise, pushMock, scene, webJob } from './scene.ts';
 
 const base = noise(1_500_000);
-const [first, second] = [mockImage([base, 'one']), mockImage([base, 'two'])];
+const first = mockImage([base, 'one']);
+const second = mockImage([base, 'two']);
 
 test('a push sends only the layers that the namespace lacks, however the archive compresses them', async (t) => {
   const { shop } = await scene(t);
@@ -201,7 +202,8 @@ test('a push needs a majority of the servers, and the others catch up', async (t
   for (const name of ['s1', 's2', 's3']) await add(name);
   const leader = await group.leader();
   const followers = await group.followers();
-  const [near, far] = [must(followers[0], 'follower'), must(followers[1], 'follower')];
+  const near = must(followers[0], 'follower');
+  const far = must(followers[1], 'follower');
   const client = apiClient(t, (await testHttp(t, { dependencies: { rpc: far.rpc } })).port);
   const push = () => pushMock(first, { client, name: 'web:1', directory });
   const copies = async (name: string): Promise<number> =>

@@ -77,7 +77,8 @@ export async function scene(t: TestContext) {
       files: () => filesIn(join(directory, 'server', namespace)),
     };
   };
-  const [shop, lab] = [await tenant('shop'), await tenant('lab')];
+  const shop = await tenant('shop');
+  const lab = await tenant('lab');
   const node = await cluster.addNode({ Attributes: dockerNode('amd64') });
   const allocs = () => [...cluster.state.allocsByNode(node.id)];
   const cache = new NodeImages(

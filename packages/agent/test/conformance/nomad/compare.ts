@@ -33,10 +33,8 @@ function changed(from: Facts, to: Facts): string[] {
 export function differences(part: Part, nomad: Observations, serai: Observations): Difference[] {
   const names = new Set([...Object.keys(nomad), ...Object.keys(serai)]);
   return [...names].sort().flatMap((name) => {
-    const [theirs = { failure: 'not recorded' }, ours = { failure: 'no such case' }] = [
-      nomad[name],
-      serai[name],
-    ];
+    const theirs = nomad[name] ?? { failure: 'not recorded' };
+    const ours = serai[name] ?? { failure: 'no such case' };
     const base = baselineOf(name);
     const isInherited = (key: string): boolean =>
       name !== base &&
@@ -61,10 +59,8 @@ export function record(part: Part, seen: Observations): void {
   const lines = Object.keys(seen)
     .sort()
     .map((name) => {
-      const [{ message: _, ...facts } = {}, base = {}] = [
-        seen[name],
-        name === baselineOf(name) ? {} : seen[baselineOf(name)],
-      ];
+      const { message: _, ...facts } = seen[name] ?? {};
+      const base = name === baselineOf(name) ? {} : (seen[baselineOf(name)] ?? {});
       return JSON.stringify([
         name,
         Object.fromEntries(changed(base, facts).map((key) => [key, facts[key] ?? ''])),

@@ -14,7 +14,8 @@ export interface KnownDifference {
   readonly serai?: RegExp;
 }
 
-const [absent, fails] = [/^$/, /^fails$/];
+const absent = /^$/;
+const fails = /^fails$/;
 const known = (row: string, ...entries: Omit<KnownDifference, 'row'>[]): KnownDifference[] =>
   entries.map((entry) => ({ row, ...entry }));
 

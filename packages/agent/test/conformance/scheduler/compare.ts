@@ -63,7 +63,9 @@ export function compareSequences(recorded: readonly Seen[], seen: Seen): Compari
       if (step.do === 'run') spec = { ...spec, ...step.change };
       const runs = recorded.map((run) => must(run[name]?.[at], `the recording of ${name}`));
       const steps = all.slice(0, at + 1).map((each) => each.do);
-      const [nomad = {}, serai = {}, before = {}] = [runs[0], seen[name]?.[at], seen[name]?.[at - 1]];
+      const nomad = runs[0] ?? {};
+      const serai = seen[name]?.[at] ?? {};
+      const before = seen[name]?.[at - 1] ?? {};
       const of = { name, nomad, serai, before, spec, steps, step: step.do };
       if (!comparison.add(sequenceDifferences, of, runs, `${name} (${spec.type}: ${steps.join(', ')})`))
         break;

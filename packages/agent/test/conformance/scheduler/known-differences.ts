@@ -43,7 +43,10 @@ const result = (row: string, name: RegExp, nomad: RegExp, serai: RegExp): KnownD
 const valuesOf = ({ shown = '' }: Facts): string[] =>
   shown.split(/, | => /).filter((value) => !['', '0', 'false', 'nil'].includes(value));
 
-const [inPlace, replaced, unchanged, rejected] = [/InPlace/, /Destructive/, /Ignore/, /rejected/];
+const inPlace = /InPlace/;
+const replaced = /Destructive/;
+const unchanged = /Ignore/;
+const rejected = /rejected/;
 
 /** The intended differences of plans. */
 export const planDifferences: readonly KnownDifference<Divergence>[] = [

@@ -60,7 +60,8 @@ const pool = new ConnectionPool(clientPool, {
 });
 
 async function idle(): Promise<void> {
-  let [last, sinceMs] = ['', Date.now()];
+  let last = '';
+  let sinceMs = Date.now();
   for (; Date.now() - sinceMs < quietMs; await sleep(250)) {
     const { value } = await http<{ stats: { raft: { last_log_index: string } } }>('GET agent/self');
     const index = value?.stats.raft.last_log_index ?? '';

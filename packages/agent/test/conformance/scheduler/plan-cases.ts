@@ -21,7 +21,8 @@ const structOf = (schema: Schema): Schema | undefined =>
 
 /** Returns the block at a path, and creates the missing ones from their samples. A list or map has one element. */
 function blockAt(job: Data, path: readonly string[]): Data {
-  let [block, schema]: [Data, Schema] = [job, JobSpec];
+  let block: Data = job;
+  let schema: Schema = JobSpec;
   for (const key of path) {
     const field = must(schema.fields?.[key], key);
     const owner = schema.name;
@@ -67,9 +68,12 @@ function changedValue(schema: Schema, value: unknown): unknown {
 
 function* casesOf(schema: Schema, parent: readonly string[]): Generator<PlanCase> {
   for (const [key, field] of Object.entries(schema.fields ?? {})) {
-    const [path, id] = [[...parent, key], `${schema.name}.${key}`];
+    const path = [...parent, key];
+    const id = `${schema.name}.${key}`;
     if (notCompared.has(id)) continue;
-    const [name, before, inner] = [path.join('.'), jobAround(path), structOf(field)];
+    const name = path.join('.');
+    const before = jobAround(path);
+    const inner = structOf(field);
     const after = structuredClone(before);
     const block = blockAt(after, parent);
     if (!inner) {

@@ -15,10 +15,8 @@ const runsOf: Readonly<Record<Part, number>> = { plans: 1, sequences: 3 };
 
 async function runNomad(program: string, part: Part): Promise<Seen> {
   const directory = mkdtempSync(join(tmpdir(), 'serai-conformance-'));
-  const [boot, main] = [
-    join(import.meta.dirname, '../nomad/machine/boot.sh'),
-    join(import.meta.dirname, 'nomad-main.ts'),
-  ];
+  const boot = join(import.meta.dirname, '../nomad/machine/boot.sh');
+  const main = join(import.meta.dirname, 'nomad-main.ts');
   try {
     await promisify(execFile)('bash', [boot, directory, process.execPath, main, program, part]);
     return JSON.parse(readFileSync(join(directory, 'seen.json'), 'utf8'));

@@ -21,7 +21,8 @@ const versions = ['consul.version', 'vault.version', ...plugins.map((name) => `p
 function equippedNode(datacenter: string): Node {
   const { NodeResources: resources } = largeNode(datacenter, 'a');
   const [driver] = Object.values(mockNode().Drivers ?? {});
-  const [[network], [nodeNetwork]] = [resources?.Networks ?? [], resources?.NodeNetworks ?? []];
+  const [network] = resources?.Networks ?? [];
+  const [nodeNetwork] = resources?.NodeNetworks ?? [];
   const [address] = nodeNetwork?.Addresses ?? [];
   const Instances = ['0', '1'].map((ID) => ({ ID, Healthy: true, HealthDescription: '', Locality: null }));
   const volumes = ['shared', 'shared2', 'shared[0]'].map((Name) => [

@@ -166,7 +166,8 @@ class Run {
     const { name } = this;
     const versions =
       (await this.#http<{ Versions: Job[] }>(`GET job/${name}/versions`)).value?.Versions ?? [];
-    const [[job], [listed] = []] = [versions, shared.jobs.get(name)];
+    const [job] = versions;
+    const [listed] = shared.jobs.get(name) ?? [];
     const summary = listed?.JobSummary?.Summary?.['g'];
     const allocs = shared.allocs.get(name) ?? [];
     const isLive = (alloc: AllocListStub): boolean => ['pending', 'running'].includes(alloc.ClientStatus);

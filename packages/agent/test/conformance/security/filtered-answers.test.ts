@@ -84,7 +84,8 @@ const inOther = (...capabilities: string[]): Rules => [
 const readers = inOther('read-job');
 const readerWith = (rules: string): Rules => [readOwn, readOwn + rules];
 
-const [own, other] = [ids('own'), ids('other')];
+const own = ids('own');
+const other = ids('other');
 const everywhere = { Namespace: '*' };
 /** Marks the response to a write that was carried out. */
 const written = '"Index"';
@@ -247,7 +248,8 @@ test('the preview of a stop lists only the closed routes that the caller may rea
       }),
     });
     const publish = (Namespace: string, middlewares: string) => {
-      const [{ JobID, ServiceName }, Name] = [ids(Namespace), `${Namespace}.test`];
+      const { JobID, ServiceName } = ids(Namespace);
+      const Name = `${Namespace}.test`;
       const Tags = [
         'traefik.enable=true',
         `traefik.http.routers.r.rule=Host(\`${Name}\`)`,
@@ -422,7 +424,8 @@ const volumeCases: readonly Case[] = [
 test('volumes, their claims and their allocations need a permission in their own namespace', async (t) => {
   const all = await region(t);
   await write(all, (tx) => {
-    const [Namespace, { ID, JobID, AllocID }] = ['other', other];
+    const Namespace = 'other';
+    const { ID, JobID, AllocID } = other;
     const CSINodePlugins = { disks: api.make(api.CSIInfo, { PluginID: 'disks', AllocID }) };
     const HostVolumes = { orphan: { ID: orphan.ID, Name: 'orphan', Path: orphan.HostPath, ReadOnly: false } };
     tx.put('nodes', { ...must(tx.node(nodeId), 'node'), CSINodePlugins, HostVolumes });

@@ -142,7 +142,8 @@ export async function checkPrivateInputs(machine: ComposeMachine): Promise<void>
   using _registry = spawn('docker-registry', ['serve', machine.file('private.yml', JSON.stringify(config))], {
     stdio: 'ignore',
   });
-  const [image, DOCKER_CONFIG] = ['127.0.0.1:5002/private:1', withPlugins(machine, 'private')];
+  const image = '127.0.0.1:5002/private:1';
+  const DOCKER_CONFIG = withPlugins(machine, 'private');
   await eventually('the registry', waitTimeoutMs, async () =>
     daemon.docker('--config', DOCKER_CONFIG, 'login', '-u', 'me', '-p', 'secret', '127.0.0.1:5002'),
   );

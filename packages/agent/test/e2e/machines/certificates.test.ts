@@ -15,8 +15,10 @@ import type { Newcomer } from './stage/newcomer.ts';
 const programs = ['/usr/bin/pebble', '/usr/bin/lego', '/usr/sbin/knotd', '/usr/bin/dig'];
 const missing = programs.filter((path) => !existsSync(path));
 const skip = skipWithoutMachines() || (missing.length > 0 && `needs ${missing.join(', ')}`);
-const [serverAddress, dnsAddress] = ['10.77.0.1', '10.77.0.53'];
-const [tsigSecret, wrongSecret] = [btoa('the key of the DNS server'), btoa('a key that nobody knows')];
+const serverAddress = '10.77.0.1';
+const dnsAddress = '10.77.0.53';
+const tsigSecret = btoa('the key of the DNS server');
+const wrongSecret = btoa('a key that nobody knows');
 
 function run({ machine }: Newcomer, ...words: string[]): string {
   const [command = '', ...enter] = machine.enter();
@@ -87,7 +89,8 @@ test('sites get trusted certificates through a DNS provider, a wildcard and port
   timeout: 600_000,
 }, async (t) => {
   const boot = await meshNetwork(t);
-  const [server, dns] = [await boot('server', serverAddress), await boot('dns', dnsAddress)];
+  const server = await boot('server', serverAddress);
+  const dns = await boot('dns', dnsAddress);
   const hosts = write(server, 'hosts', `127.0.0.1 localhost\n${dnsAddress} ns.example.com\n`);
   run(server, 'mount', '--bind', hosts, '/etc/hosts');
   const knotLog = startKnot(dns);

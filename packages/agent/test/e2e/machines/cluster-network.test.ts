@@ -95,9 +95,11 @@ const blueJob = [
 
 async function startCluster(t: TestContext) {
   const boot = await meshNetwork(t);
-  const [server, visitor] = [await boot('server', '10.77.0.1'), await boot('visitor', '10.77.0.50')];
+  const server = await boot('server', '10.77.0.1');
+  const visitor = await boot('visitor', '10.77.0.50');
   const routers = [await boot('router-a', '10.77.0.12'), await boot('router-b', '10.77.0.13')] as const;
-  const [a, b] = [await bootBehindNat(t, 'a', routers[0]), await bootBehindNat(t, 'b', routers[1])];
+  const a = await bootBehindNat(t, 'a', routers[0]);
+  const b = await bootBehindNat(t, 'b', routers[1]);
   // A firewall that drops forwarded packets, as Docker's does, and strict reverse path filtering.
   await shellOn(a.machine, 'iptables -P FORWARD DROP; echo 1 >/proc/sys/net/ipv4/conf/all/rp_filter');
   await server.ok(['up', '-ingress', ...server.place()]);
@@ -232,7 +234,8 @@ async function testIsolation(t: TestContext, cluster: Cluster): Promise<void> {
       // WireGuard clamps the first and the last byte of a private key.
       return printed.slice(4, 40);
     };
-    const [publicKey, privateKey] = [await keyOf('public'), await keyOf('private')];
+    const publicKey = await keyOf('public');
+    const privateKey = await keyOf('private');
     const known = [storedState(server.data), Buffer.from(JSON.stringify(await cluster.status()))];
     for (const bytes of known) assert.ok(bytes.includes(publicKey));
     for (const bytes of [...known, await capture.bytes()])

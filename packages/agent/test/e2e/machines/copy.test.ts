@@ -10,7 +10,8 @@ const { scenario } = machineSuite();
 
 scenario('a copy runs nothing while the original lives, and takes its place afterwards', async (on) => {
   const { cluster, truth } = on;
-  const [original, copy] = [cluster.client(1), cluster.client(3)];
+  const original = cluster.client(1);
+  const copy = cluster.client(3);
   await copy.powerOff();
   await cluster.untilStatus(copy, 'down');
   await cluster.run('web', jobText('web', { count: 4 }));

@@ -76,7 +76,8 @@ test('an application starts after its database, on first deployment and after a 
     writeFileSync(join(directory, name), text);
     return join(directory, name);
   };
-  let [server, client] = [await boot('server', '10.77.0.1'), await boot('client', '10.77.0.11')];
+  let server = await boot('server', '10.77.0.1');
+  let client = await boot('client', '10.77.0.11');
   await server.ok(['up', ...server.place()]);
   const invitation = (await server.ok(['join-token', 'create'])).trim();
   const policy = file('shop.hcl', 'namespace "shop" { capabilities = ["submit-job", "read-job"] }');

@@ -42,11 +42,9 @@ describe('bundled etcd', { skip: withoutShipped || skipWithoutMachines() }, () =
       return stdout;
     };
     const boot = await meshNetwork(t);
-    const [a, b, c] = [
-      await boot('a', '10.77.0.1'),
-      await boot('b', '10.77.0.2'),
-      await boot('c', '10.77.0.3'),
-    ];
+    const a = await boot('a', '10.77.0.1');
+    const b = await boot('b', '10.77.0.2');
+    const c = await boot('c', '10.77.0.3');
     await ok(a, ['up', '-no-client', ...a.place()]);
     await ok(a, ['var', 'put', 'kept', 'value=before']);
     for (const next of [b, c]) {

@@ -27,7 +27,8 @@ test('two clusters are federated, run jobs for each other, and keep a common roo
   skip: skipWithoutMachines(),
 }, async (t) => {
   const boot = await meshNetwork(t);
-  const [east, west] = [await boot('east', '10.77.0.1'), await boot('west', '10.77.0.2')];
+  const east = await boot('east', '10.77.0.1');
+  const west = await boot('west', '10.77.0.2');
   const inHome = (file: string): string => join(east.home, file);
   await runProgram(['tls', 'ca', 'create'], { cwd: east.home, env: {} });
   const rootCa = [`-cert=${inHome('nomad-agent-ca.pem')}`, `-key=${inHome('nomad-agent-ca-key.pem')}`];
@@ -41,7 +42,8 @@ test('two clusters are federated, run jobs for each other, and keep a common roo
   }
   const createToken = async (...flags: string[]): Promise<string> =>
     (await east.ok(['acl', 'token', 'create', '-global', ...flags, '-t', '{{.SecretID}}'])).trim();
-  const [replication, admin] = [await createToken('-type=management'), await createToken('-type=management')];
+  const replication = await createToken('-type=management');
+  const admin = await createToken('-type=management');
   const keyring = ['operator', 'gossip', 'keyring'];
   await west.ok([...keyring, 'install', gossipKeyOf(east)]);
   await west.ok([...keyring, 'use', gossipKeyOf(east)]);

@@ -31,7 +31,8 @@ test("a guarded route's backend accepts only the cluster's nodes", {
   skip: skipWithoutMachines(),
 }, async (t) => {
   const boot = await meshNetwork(t);
-  const [server, visitor] = [await boot('server', '10.77.0.1'), await boot('visitor', '10.77.0.50')];
+  const server = await boot('server', '10.77.0.1');
+  const visitor = await boot('visitor', '10.77.0.50');
   await server.ok(['up', '-ingress', ...server.place()]);
   const tenant = await meshTenant(server, 'default');
   const gets = (from: typeof server, name: string, page: RegExp): Promise<true> =>
@@ -42,7 +43,8 @@ test("a guarded route's backend accepts only the cluster's nodes", {
         page,
       );
     });
-  const [open, closed] = [/^private/, /^curl: \(28\)/];
+  const open = /^private/;
+  const closed = /^curl: \(28\)/;
   const guard = ['ingress.allow=192.0.2.0/24'];
 
   await tenant.run([site('bridge', guard), site('host', [])]);

@@ -40,7 +40,8 @@ test('a cluster reports its problems, spreads its jobs and outlasts an agent', {
   timeout: 900_000,
 }, async (t) => {
   const boot = await meshNetwork(t);
-  const [server, client] = [await boot('server', '10.77.0.1'), await boot('client', '10.77.0.11')];
+  const server = await boot('server', '10.77.0.1');
+  const client = await boot('client', '10.77.0.11');
   const step = stepsOf(t, [server, client]);
   const dropIns = join(server.data, 'serai.hcl.d');
   mkdirSync(dropIns, { recursive: true });

@@ -34,7 +34,8 @@ test('published services on two machines get certificates and lose no request', 
   timeout: 900_000,
 }, async (t) => {
   const boot = await meshNetwork(t);
-  const [server, client] = [await boot('server', '10.77.0.1'), await boot('client', '10.77.0.11')];
+  const server = await boot('server', '10.77.0.1');
+  const client = await boot('client', '10.77.0.11');
   const visitor = await boot('visitor', '10.77.0.50');
   const nodes = [server, client];
   await server.ok(['up', '-ingress', ...server.place()]);

@@ -23,7 +23,8 @@ test("two teams' apps keep every promise through concurrent and interrupted comm
   skip: skipUnlessNightly() || skipWithoutMachines() || appsTrack.missing?.(steps) || false,
   timeout: 1_500_000,
 }, async (t) => {
-  const [said, results] = [[] as string[], new Results()];
+  const said = [] as string[];
+  const results = new Results();
   const failures = await runTrack(appsTrack, { seed: 0, steps, results, say: (line) => said.push(line) });
   if (failures.length > 0) t.diagnostic(said.join('\n'));
   assert.deepEqual(failures, []);

@@ -92,7 +92,8 @@ async function startCluster(t: TestContext) {
   const boot = await meshNetwork(t);
   const cgroup = `serai-guests-${process.pid}`;
   t.after(() => removeCgroups(cgroup));
-  const [near, far] = [await boot('near', '10.77.0.1'), await boot('far', '10.77.0.2')];
+  const near = await boot('near', '10.77.0.1');
+  const far = await boot('far', '10.77.0.2');
   await Promise.all([startEngines(near, cgroup), startEngines(far, cgroup)]);
   await shellOn(far.machine, 'echo 1 >/proc/sys/net/ipv4/conf/all/rp_filter');
   await near.ok(['up', ...near.place()]);

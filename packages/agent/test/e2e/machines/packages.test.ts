@@ -138,7 +138,8 @@ test('the Debian package installs, runs a job, upgrades without restarting its t
 });
 
 test('the build names everything that it lacks, before it does anything', () => {
-  const [bin, out] = [join(directory, 'bin'), join(directory, 'unused')];
+  const bin = join(directory, 'bin');
+  const out = join(directory, 'unused');
   mkdirSync(bin);
   // Debian 12's version.
   writeFileSync(join(bin, 'go'), '#!/bin/sh\necho go version go1.19.8 linux/amd64\n', { mode: 0o755 });
@@ -260,7 +261,8 @@ test('the rpm package installs and runs', { skip: skipUnlessAll }, async (t) => 
 test('the image contains a root file system that runs a server and backs it up', {
   skip: skipUnlessAll,
 }, async (t) => {
-  const [image, lower] = [join(directory, 'image'), join(directory, 'image-root')];
+  const image = join(directory, 'image');
+  const lower = join(directory, 'image-root');
   for (const folder of [image, lower]) mkdirSync(folder);
   execFileSync('tar', ['xf', file(/-image-.*\.tar$/), '-C', image]);
   const [{ Layers: layers, RepoTags: tags }] = JSON.parse(readFileSync(join(image, 'manifest.json'), 'utf8'));

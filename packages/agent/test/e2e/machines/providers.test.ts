@@ -50,7 +50,8 @@ test('a join that cannot work changes nothing and works after the fix, at addres
 }, async (t) => {
   const { router, boot, plug } = await providerNetwork(t);
   const m1 = await boot(1, [links.dropletPublic, links.dropletVpc]);
-  const [m2, m3] = [await boot(2, [links.hetznerPublic]), await boot(3, [links.aws])];
+  const m2 = await boot(2, [links.hetznerPublic]);
+  const m3 = await boot(3, [links.aws]);
   const command = await createCluster(m1);
   const state = async (): Promise<string[]> => [
     await m1.ok(['server', 'members']),
@@ -134,7 +135,9 @@ for (const [name, { interfaces, prefix }] of Object.entries(providers)) {
     const { router, boot } = await providerNetwork(t);
     if (prefix !== '240.0.0.')
       await configure(router, 'iptables -A FORWARD -p udp -m conntrack --ctorigdst 240.0.0.0/4 -j DROP');
-    const [m1, m2, m3] = [await boot(1, interfaces), await boot(2, interfaces), await boot(3, interfaces)];
+    const m1 = await boot(1, interfaces);
+    const m2 = await boot(2, interfaces);
+    const m3 = await boot(3, interfaces);
     const command = await createCluster(m1);
     const warnings = await Promise.all([ok(m2, ...command), ok(m3, ...command)]);
     assert.doesNotMatch(warnings.join(), /4651 of \S+ does not respond|may not reach/);
@@ -162,7 +165,9 @@ test('a server tests its connections again after another has joined before it', 
 }, async (t) => {
   const { router, boot } = await providerNetwork(t);
   const inVpc = [links.dropletPublic, links.dropletVpc];
-  const [m1, m2, m3] = [await boot(1, inVpc), await boot(2, inVpc), await boot(3, [links.dropletPublic])];
+  const m1 = await boot(1, inVpc);
+  const m2 = await boot(2, inVpc);
+  const m3 = await boot(3, [links.dropletPublic]);
   const command = await createCluster(m1);
   // m2 passes its first test with its private address, but is admitted only after m3 has made m1 switch.
   const hold = 'FORWARD -s 240.0.0.2 -p tcp -j REJECT --reject-with tcp-reset';
@@ -204,7 +209,9 @@ test('a cluster moves to its public addresses for an outside machine, which reac
 }, async (t) => {
   const { router, boot } = await providerNetwork(t);
   const inVpc = [links.dropletPublic, links.dropletVpc];
-  const [m1, m2, m3] = [await boot(1, inVpc), await boot(2, inVpc), await boot(3, inVpc)];
+  const m1 = await boot(1, inVpc);
+  const m2 = await boot(2, inVpc);
+  const m3 = await boot(3, inVpc);
   const outside = await boot(4, [links.aws]);
   const move = (node: Newcomer, to = node.address): Promise<string> => ok(node, 'up', `-advertise=${to}`);
   const refusal = async (node: Newcomer, to: string): Promise<string> => {
@@ -271,7 +278,9 @@ test('servers of 0.4.0 and of this release join each other, and an upgrade keeps
   };
   const { boot, plug } = await providerNetwork(t);
   const interfaces = [links.hetznerPublic];
-  const [m1, m2, m3] = [await boot(1, interfaces), await boot(2, interfaces), await boot(3, interfaces)];
+  const m1 = await boot(1, interfaces);
+  const m2 = await boot(2, interfaces);
+  const m3 = await boot(3, interfaces);
   await old(m1, 'up');
   const token = (await m1.ok(['join-token', 'create', '-role=server', '-uses=2'])).trim();
   assert.match(await ok(m2, 'join', '-server', `${token}@${m1.address}`), /not tested: .* older release/);
@@ -288,7 +297,8 @@ test("a client behind NAT needs no inbound port, nor the server's private networ
   timeout,
 }, async (t) => {
   const { router, boot } = await providerNetwork(t);
-  const [m1, m2] = [await boot(1, [links.dropletPublic, links.dropletVpc]), await boot(2, [links.aws])];
+  const m1 = await boot(1, [links.dropletPublic, links.dropletVpc]);
+  const m2 = await boot(2, [links.aws]);
   await configure(router, 'iptables -A FORWARD -d 172.31.17.2 -m conntrack --ctstate NEW -j DROP');
   await ok(m1, 'up');
   const token = (await m1.ok(['join-token', 'create'])).trim();
@@ -306,7 +316,8 @@ test('a server keeps a configured address, and a client that cannot reach it doe
   timeout,
 }, async (t) => {
   const { boot } = await providerNetwork(t);
-  const [m1, m2] = [await boot(1, [links.dropletPublic, links.dropletVpc]), await boot(2, [links.aws])];
+  const m1 = await boot(1, [links.dropletPublic, links.dropletVpc]);
+  const m2 = await boot(2, [links.aws]);
   await ok(m1, 'up', '-network-interface=eth1');
   const token = (await m1.ok(['join-token', 'create'])).trim();
   const startMs = performance.now();

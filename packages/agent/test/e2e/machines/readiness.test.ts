@@ -141,7 +141,8 @@ test('names, the ingress, releases and alerts agree with what a visitor gets', {
   const { visitor, pebble, nodes } = machines;
   await machines.withLogs(t, async () => {
     await startCluster(t, machines);
-    const [red, blue] = [await deployerOf(machines, 'red'), await deployerOf(machines, 'blue')];
+    const red = await deployerOf(machines, 'red');
+    const blue = await deployerOf(machines, 'blue');
     await red(
       "RELEASE=one serai compose up; serai compose exec -i=false db psql -c 'CREATE TABLE orders (id serial)'",
     );

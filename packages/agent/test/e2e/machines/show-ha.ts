@@ -94,11 +94,9 @@ class Show {
 
 async function joinAll(show: Show): Promise<readonly [Newcomer, Newcomer, Newcomer]> {
   show.title('Three servers, each on a machine of its own');
-  const [s1, s2, s3] = [
-    await show.machine('s1', 1),
-    await show.machine('s2', 2),
-    await show.machine('s3', 3),
-  ];
+  const s1 = await show.machine('s1', 1);
+  const s2 = await show.machine('s2', 2);
+  const s3 = await show.machine('s3', 3);
   const clients = [await show.machine('c1', 11), await show.machine('c2', 12), await show.machine('c3', 13)];
   await show.run(s1, `up -no-client ${s1.place().join(' ')}`, { shown: 5 });
   const join = async (machine: Newcomer, role: 'server' | 'client'): Promise<void> => {

@@ -80,7 +80,8 @@ async function rotateAndRestore(machines: TutorialMachines): Promise<void> {
     ...(await machines.running('web')).map(({ ID }) => ID).toSorted(),
   ];
   const rotating = async (rotate: () => Promise<unknown>): Promise<void> => {
-    const [oldHash, before] = [await passwordHash(), await processes()];
+    const oldHash = await passwordHash();
+    const before = await processes();
     await rotate();
     await holds('the database has the new password', async () => (await passwordHash()) !== oldHash);
     await untilServing();

@@ -163,7 +163,8 @@ async function hangDump({ at, run, overview, source, tenant }: Scene): Promise<v
 async function fillTarget({ client, at, run, source, tenant }: Scene): Promise<void> {
   const [command = '', ...words] = client.machine.enter();
   const shell = (script: string) => execFileSync(command, [...words, 'sh', '-ec', script], { stdio: 'pipe' });
-  const [disk, target] = [at('disk'), at('target')];
+  const disk = at('disk');
+  const target = at('target');
   shell(
     `mount -t tmpfs -o size=8m disk ${disk}; cp -a ${target}/. ${disk}; cat /dev/zero >${disk}/full || mount --bind ${disk} ${target}`,
   );
@@ -179,7 +180,8 @@ async function restore(scene: Scene): Promise<string[]> {
   const copy =
     /The files are in (\S+) on node client/.exec(await run('volume restore -as=old data', tenant))?.[1] ?? '';
   assertHas(taskLines(server, 'app'), copy);
-  const [backedUp, written] = [rowsIn(copy), taskLines(client, 'app')];
+  const backedUp = rowsIn(copy);
+  const written = taskLines(client, 'app');
   await withLeaderChange(scene, 'volume restore -yes data', 1);
   await untilWriting(client);
   assertHas(backedUp, volumeOn(client));

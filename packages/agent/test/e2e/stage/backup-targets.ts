@@ -12,7 +12,8 @@ import { eventually, waitTimeoutMs } from './program.ts';
 const run = promisify(execFile);
 
 /** The paths of restic and SeaweedFS, or '' if they are not installed. */
-export const [restic, weed] = [peerProgram('restic') ?? '', peerProgram('weed') ?? ''];
+export const restic = peerProgram('restic') ?? '';
+export const weed = peerProgram('weed') ?? '';
 
 /** The credentials of the S3 server, as the tutorials show them. */
 export const s3Credentials = { AWS_ACCESS_KEY_ID: 'my-key-id', AWS_SECRET_ACCESS_KEY: 'my-secret' };
@@ -73,12 +74,11 @@ export async function startSftp(
   directory: string,
   { address = '127.0.0.1', enter = [] as readonly string[] } = {},
 ): Promise<string> {
-  const [hostKey, key, knownHosts] = [
-    join(directory, 'host'),
-    join(directory, 'key'),
-    join(directory, 'known_hosts'),
-  ];
-  const [config, pidFile] = [join(directory, 'sshd_config'), join(directory, 'sshd.pid')];
+  const hostKey = join(directory, 'host');
+  const key = join(directory, 'key');
+  const knownHosts = join(directory, 'known_hosts');
+  const config = join(directory, 'sshd_config');
+  const pidFile = join(directory, 'sshd.pid');
   mkdirSync(directory, { recursive: true });
   for (const path of [hostKey, key])
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', path]);

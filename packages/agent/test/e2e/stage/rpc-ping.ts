@@ -19,7 +19,9 @@ export interface KeyPair {
 
 /** Whether a server responds to a caller that trusts its CA and presents `pair`. Without one, the call is plaintext. */
 export async function acceptsRpc({ address, data }: Newcomer, pair?: KeyPair): Promise<boolean> {
-  const [clock, log, timeoutMs] = [systemClock, nullLogger, waitTimeoutMs];
+  const clock = systemClock;
+  const log = nullLogger;
+  const timeoutMs = waitTimeoutMs;
   const read = (file: string) => ({ file, text: readFileSync(join(data, 'server/pki', file), 'utf8') });
   const own = tlsMaterial(
     { ca: read('ca.pem'), certificate: read('certificate.pem'), key: read('key.pem') },

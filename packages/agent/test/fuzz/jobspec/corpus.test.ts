@@ -110,7 +110,8 @@ test('formatting a corrupted file is idempotent whenever it succeeds', () => {
 test('reordered lines yield a job or a diagnostic', () => {
   const swapped = fc.tuple(fc.constantFrom(...files), fc.nat(400), fc.nat(400)).map(([file, a, b]) => {
     const lines = file.split('\n');
-    const [i, j] = [a % lines.length, b % lines.length];
+    const i = a % lines.length;
+    const j = b % lines.length;
     [lines[i], lines[j]] = [lines[j] ?? '', lines[i] ?? ''];
     return lines.join('\n');
   });

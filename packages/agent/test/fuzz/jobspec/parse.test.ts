@@ -98,7 +98,8 @@ test('a job file with deleted or duplicated parts is parsed without crashing', (
   const place = fc.nat(everything.length);
   fc.assert(
     fc.property(place, place, fc.boolean(), (a, b, double) => {
-      const [from, to] = [Math.min(a, b), Math.max(a, b)];
+      const from = Math.min(a, b);
+      const to = Math.max(a, b);
       const piece = double ? everything.slice(from, to).repeat(2) : '';
       outcome(everything.slice(0, from) + piece + everything.slice(to));
     }),

@@ -200,7 +200,9 @@ test('availability and the surge limit hold through updates, drains and failures
     fc.array(step, { maxLength: 20, size: 'max' }),
     ({ surge, count: initial }, steps) => {
       const world = new World({ surge, count: initial });
-      let [count, env, floor] = [initial, 0, initial];
+      let count = initial;
+      let env = 0;
+      let floor = initial;
       const check = (): void => {
         assert.ok(world.serving.length >= floor, `${world.serving.length} serve, ${floor} must`);
         assert.ok(world.live.length <= count + surge, `${world.live.length} run`);

@@ -102,7 +102,8 @@ test('no job differs from itself', () => {
 
 test('whether a change is destructive does not depend on its direction', () => {
   for (const { name, before, after } of changes) {
-    const [there, back] = [tasksUpdatedReason(before, after, 'g'), tasksUpdatedReason(after, before, 'g')];
+    const there = tasksUpdatedReason(before, after, 'g');
+    const back = tasksUpdatedReason(after, before, 'g');
     assert.equal(there === undefined, back === undefined, name);
   }
 });

@@ -115,7 +115,8 @@ async function realEtcd(t: TestContext, name: string) {
 test('a second etcd member joins the first through the agents, and both accept writes', {
   skip: withoutEtcd,
 }, async (t) => {
-  const [a, b] = [await realEtcd(t, 'a'), await realEtcd(t, 'b')];
+  const a = await realEtcd(t, 'a');
+  const b = await realEtcd(t, 'b');
   await a.managed.start({ kind: 'alone' });
   const first = await a.engine();
   assert.equal(await first.commit({ expect: 0, index: 1, changes: [] }), 'committed');

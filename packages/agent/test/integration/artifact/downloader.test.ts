@@ -140,7 +140,8 @@ test("the instance's role signs only for the node's own store, and only if the o
     );
     response.end('data');
   };
-  const [own, other] = [await openSite(t, { '*': page }), await openSite(t, { '*': page })];
+  const own = await openSite(t, { '*': page });
+  const other = await openSite(t, { '*': page });
   const env = { AWS_ENDPOINT_URL: own.url };
   await scene(t, { env, instanceRoleUrl: metadata.url }).get(`s3::${own.url}/bucket/key`);
   await scene(t, { env, instanceRoleUrl: metadata.url }).get(`s3::${other.url}/bucket/key`);

@@ -367,7 +367,8 @@ test("a confined job's artifact does not reach the loopback, by any getter", asy
 test('the proxy of a confined clone passes allowed addresses, and checks those of submodules', async (t) => {
   const closed = await openSite(t, {}, '127.0.0.2');
   const clone = async (submoduleUrl?: string): Promise<string> => {
-    const [site, folder] = [await openSite(t), makeFolder(t)];
+    const site = await openSite(t);
+    const folder = makeFolder(t);
     makeRepository(t, site, submoduleUrl);
     const request = {
       source: parseArtifactSource(`git::${site.url}/repo.git`),

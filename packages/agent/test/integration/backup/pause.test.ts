@@ -72,7 +72,8 @@ function scene(t: TestContext, clock: Clock = systemClock) {
 test('the pause reads only changed files, but all that were written through mmap', { skip }, async (t) => {
   const { path, sh, hooks, plain, backUp } = scene(t);
   sh('echo rows >unchanged');
-  const [early, busy] = [mapFile(t, join(path, 'early')), mapFile(t, join(path, 'busy'))];
+  const early = mapFile(t, join(path, 'early'));
+  const busy = mapFile(t, join(path, 'busy'));
   sh('chmod 4755 busy');
   // Its page is dirty long before the backup.
   await early('a');

@@ -93,7 +93,8 @@ test(
   'the postgres recipe restores databases, templates and roles, also after a new password',
   needs(`${postgresBin}/initdb`),
   async (t) => {
-    const [old, fresh] = [await postgres(t, 'old $ "word'), await postgres(t, 'rotated')];
+    const old = await postgres(t, 'old $ "word');
+    const fresh = await postgres(t, 'rotated');
     old.sql(`CREATE ROLE app LOGIN PASSWORD 'app';\n\\c shop
     CREATE TABLE orders AS SELECT text 'DROP ROLE app;' AS item; GRANT SELECT ON orders TO app`);
     old.sql(`CREATE DATABASE "Old's & own" IS_TEMPLATE true`);

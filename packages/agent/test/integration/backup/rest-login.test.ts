@@ -18,7 +18,8 @@ test('restic logs in to a REST server, and its errors hide the password', { skip
   const { PATH } = process.env;
   t.after(() => Object.assign(process.env, { PATH }));
   process.env['PATH'] = '/usr/bin:/bin';
-  const [directory, password] = [mkdtempSync(join(tmpdir(), 'serai-rest-')), "hunter2 @:/%$&'#"];
+  const directory = mkdtempSync(join(tmpdir(), 'serai-rest-'));
+  const password = "hunter2 @:/%$&'#";
   const options = ['--append-only', '--addr=127.0.0.1:0', '--user=nodes', `--pass=${password}`];
   const server = spawn('rclone', ['serve', 'restic', ...options, directory]);
   t.after(() => {

@@ -18,7 +18,8 @@ const commit = { Action: 'commit', MustBeNew: true, CopyID: '0000bbbb' };
 const listing = "find . -printf '%p %y %m %U:%G %n %T@ %l\\n' -type f -exec cksum {} + | sort";
 
 test('after a copy ahead, only the changes are sent, and the volumes are equal', { skip }, async (t) => {
-  const [from, to] = [testNode(t), testNode(t)];
+  const from = testNode(t);
+  const to = testNode(t);
   from.sh(String.raw`head -c 5M /dev/urandom >'large  file '; truncate -s 64M sparse; mkdir -p a b c/d gone/deep dir empty
     for f in a/x b/x c/d/x gone/deep/x dir/x file owned edited single -T 'back\n' "$(printf 'odd\n\377')"; do echo "$f" >"./$f"; done
     touch -r a/x b/x; ln c/d/x linked; ln -s /etc link; ln -s ../file a/up; ln -s /etc kept; mkfifo fifo`);
@@ -47,7 +48,8 @@ test('after a copy ahead, only the changes are sent, and the volumes are equal',
 });
 
 test('files may come, go and change their kind while they are copied ahead', { skip }, async (t) => {
-  const [from, to] = [testNode(t), testNode(t)];
+  const from = testNode(t);
+  const to = testNode(t);
   from.sh('touch running; mkdir calm; seq 50 | split -l 1 - calm/');
   const churn = `while [ -e running ]; do
     mkdir d; seq 200 | split -l 1 - d/; ln d/aa linked; head -c 2M /dev/urandom >log; truncate -s 9M log
@@ -69,7 +71,8 @@ test('files may come, go and change their kind while they are copied ahead', { s
 test('a commit can be queried and repeated, and abandoning it removes the volume that it created', {
   skip,
 }, async (t) => {
-  const [from, to] = [testNode(t), testNode(t)];
+  const from = testNode(t);
+  const to = testNode(t);
   from.sh('true');
   assert.equal(
     (await to.run(stage, (await from.run({ Action: 'copy', Pass: 'ahead' })).relayed)).outcome,
@@ -174,7 +177,8 @@ function stalledInput(onBegin: () => unknown): AsyncIterable<BackupFrame> {
 
 test('an agent that stops ends its orders only with its connection, as in a crash', { skip }, async (t) => {
   const node = testNode(t);
-  const [begun, connection] = [Promise.withResolvers<void>(), new AbortController()];
+  const begun = Promise.withResolvers<void>();
+  const connection = new AbortController();
   const running = node.run(stage, stalledInput(begun.resolve), connection.signal);
   await begun.promise;
   await node.stop();
@@ -207,7 +211,8 @@ test('a rehearsal waits for the task that a restarted agent has yet to find', { 
 test('a transfer is announced if it may not fit, and stopped only before the disk is full', {
   skip,
 }, async (t) => {
-  const [from, to] = [testNode(t), testNode(t)];
+  const from = testNode(t);
+  const to = testNode(t);
   const staging = join(to.root, 'staging');
   to.sh(`echo old >rows; mkdir ${staging}; mount -t tmpfs -o size=10m staging ${staging}`);
   using _mounted = { [Symbol.dispose]: () => void to.sh(`umount -l ${staging}`) };

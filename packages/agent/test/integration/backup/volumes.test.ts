@@ -91,7 +91,8 @@ test('after a kill at any step, the next agent leaves a volume with all of its o
 }, async (t) => {
   for (const step of ['staged', 'journaled', 'set aside', 'half copied']) {
     const { cwd, path, store, write, list } = scene(t);
-    const [from, kept] = [join(cwd, 'staging/work/data'), join(cwd, 'kept', copyId)];
+    const from = join(cwd, 'staging/work/data');
+    const kept = join(cwd, 'kept', copyId);
     for (const name of 'ab') write(`staging/work/data/${name}`, 'new');
     const journal = JSON.stringify({ path, canRename: step !== 'half copied', from, kept });
     if (step !== 'staged') write('staging/work/replacement.json', journal);

@@ -147,7 +147,8 @@ const holderOf = async (context: SavedContext): Promise<X509Certificate> =>
 test('past half its lifetime, the next command uses the certificate to renew it with the same key', async (t) => {
   const server = await fake(t);
   const before = await saved(t, server, {});
-  const [old, key] = [await holderOf(before), await readFile(before.clientKey, 'utf8')];
+  const old = await holderOf(before);
+  const key = await readFile(before.clientKey, 'utf8');
   const env = { SERAI_CONTEXT: before.directory };
   const ui = new FakeTerminal();
   const context = { ui, env, clock: systemClock, signal: t.signal } as unknown as Parameters<

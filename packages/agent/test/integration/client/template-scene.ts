@@ -110,7 +110,8 @@ export async function scene(t: TestContext, options: Options) {
     Templates: options.templates.map(template),
   });
   const alloc = mockAlloc();
-  const [allocRoot, stateRoot] = [join(root, 'alloc'), join(root, 'state')];
+  const allocRoot = join(root, 'alloc');
+  const stateRoot = join(root, 'state');
   await mkdir(allocRoot);
   const allocDir = new AllocDir({ allocRoot, stateRoot, allocId: alloc.ID });
   await allocDir.build(['web']);

@@ -85,7 +85,8 @@ describe('a large state in etcd', { skip: withoutEtcd }, () => {
   });
 
   test('a follower that missed more than fits in one message reloads the state', async (t) => {
-    const [writer, follower] = [await server(t, 'missed/'), await server(t, 'missed/')];
+    const writer = await server(t, 'missed/');
+    const follower = await server(t, 'missed/');
     await fill(writer, 12);
     for await (const batch of follower.follow(0)) {
       assert.deepEqual(batch, { index: 12, changes: [], reset: true });

@@ -84,7 +84,8 @@ test('restore under load: embedded', async (t) => {
 test('restore under load: etcd, with a follower', { skip: withoutEtcd }, async (t) => {
   const etcd = await TestEtcd.start();
   const options = { endpoints: [etcd.endpoint], prefix: 'load/' };
-  const [engine, other] = [new EtcdEngine(options, base), new EtcdEngine(options, base)];
+  const engine = new EtcdEngine(options, base);
+  const other = new EtcdEngine(options, base);
   t.after(async () => {
     await Promise.all([engine.close(), other.close()]);
     await etcd.remove();

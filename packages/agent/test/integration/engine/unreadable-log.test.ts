@@ -162,7 +162,8 @@ async function runOnce(dataDir: string) {
 test("a recovery runs the server's etcd, not a newer bundled one", { skip: withoutEtcd }, async (t) => {
   const { dataDir } = await serverDirectory(t);
   await runOnce(dataDir);
-  const [bundleDirectory, started] = [join(dataDir, 'bundle'), join(dataDir, 'started')];
+  const bundleDirectory = join(dataDir, 'bundle');
+  const started = join(dataDir, 'started');
   const real = execFileSync('sh', ['-c', 'command -v etcd'], { encoding: 'utf8' }).trim();
   for (const minor of ['3.5', '3.6']) {
     await mkdir(join(bundleDirectory, minor), { recursive: true });

@@ -93,7 +93,8 @@ test('servers join, are listed and rotate keys together, and another cluster can
 });
 
 test('a server advertises the cluster ID of the restored snapshot', async (t) => {
-  const [saved, fresh] = [await machine(t, 'a', 'global'), await machine(t, 'b', 'global')];
+  const saved = await machine(t, 'a', 'global');
+  const fresh = await machine(t, 'b', 'global');
   const api = ({ agent }: Machine): string => `http://127.0.0.1:${agent.httpAddresses[0]?.port}/v1`;
   const cluster = async (of: Machine): Promise<string> => {
     const answer = await fetch(`${api(of)}/agent/members`);

@@ -59,7 +59,8 @@ test('a Nomad server in another region can be joined', async (t) => {
 });
 
 test('a server that joins under the name of another is warned', async (t) => {
-  const [ofTwin, ofOther]: [string[], string[]] = [[], []];
+  const ofTwin: string[] = [];
+  const ofOther: string[] = [];
   const first = await member(t, 'debian.global', serai);
   await (await member(t, 'other.global', serai, ofOther)).gossip.join([first.at]);
   assert.deepEqual(ofOther, []);

@@ -92,7 +92,8 @@ test("no number of sites gets a namespace the other namespaces' reserve", () => 
 
 test("the capacity covers a node's other processes, also those of 0.4.0, until they are gone", async () => {
   const { clock, start } = node(1_600);
-  const [first, second] = [start(1), start(2)];
+  const first = start(1);
+  const second = start(2);
   for (let i = 0; i < 1_000; i++) first.admit({ Namespace: 'red', Host: 'chat' });
   first.exchange();
   second.noteUnshared(350);
@@ -109,7 +110,8 @@ test('limit: an ingress node takes 32,768 spare connections beyond its capacity'
 
 test('a client gets the same rate from any number of processes', async () => {
   for (const length of [1, 2, 4]) {
-    const [clock, memory] = [new VirtualClock(), testMemory()];
+    const clock = new VirtualClock();
+    const memory = testMemory();
     const limiter = (name: string) => new NodeRateLimiter({ name, perSecond: 2, burst: 5 }, clock, memory);
     const all = Array.from({ length }, () => limiter('shop'));
     const passed = (client: string): number =>
@@ -166,7 +168,8 @@ test('a long URL and long headers take more of the capacity', async (t) => {
 
 test('a WebSocket is closed after an idle hour, and not before', async (t) => {
   const { ingress, open } = await chatAndShop(t);
-  const [idle, used] = [await open(), await open()];
+  const idle = await open();
+  const used = await open();
   await ingress.clock.advance(3_599_000);
   used.write('one');
   await until(() => used.text.endsWith('one'));
@@ -177,7 +180,8 @@ test('a WebSocket is closed after an idle hour, and not before', async (t) => {
 });
 
 test('real processes share a rate limit without their agent, and leave no shared memory behind', async (t) => {
-  const [directory, port] = [mkdtempSync(join(tmpdir(), 'serai-ingress-')), await freePort()];
+  const directory = mkdtempSync(join(tmpdir(), 'serai-ingress-'));
+  const port = await freePort();
   const isStandby = new Map<number, boolean | undefined>();
   const agent = keptIngress(directory, [], ({ load }, pid) => isStandby.set(pid, load?.isStandby));
   const next = keptIngress(directory);

@@ -75,7 +75,8 @@ test("an authentication server decides, and a client's own identity headers neve
 });
 
 test('a slow, dead, broken or missing authentication server denies the request', async (t) => {
-  let [reached, waiting] = [0, 0];
+  let reached = 0;
+  let waiting = 0;
   const web = [await serve(t, (_, response) => response.end(String(++reached)))];
   const servers = {
     slow: [await serve(t, (_, response) => response.write(String(++waiting)))],
@@ -133,7 +134,8 @@ test('Socket.IO works with two instances only with sticky sessions', async (t) =
 
 test('a sticky client moves to another instance when its own is gone', async (t) => {
   const named = (name: string) => serve(t, (_, response) => response.end(name));
-  const [a, b] = [await named('a'), await named('b')];
+  const a = await named('a');
+  const b = await named('b');
   const ingress = await TestIngress.start(t, routesOf('host=shop.test sticky=true', [a, b]));
   const [line = ''] = (await ingress.get('/')).headers['set-cookie'] ?? [];
   assert.match(line, /^serai_\w+=\w+; Path=\/; HttpOnly; SameSite=Lax; Secure$/);

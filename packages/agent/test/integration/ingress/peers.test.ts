@@ -16,7 +16,8 @@ import { freePort, until } from '#testing';
 import { peerProgram } from '../../e2e/stage/peers.ts';
 import { backendAt, routesOfServices, serve, type TaggedService, TestIngress } from './proxy-fixture.ts';
 
-const [traefik, oauth2Proxy] = [peerProgram('traefik'), peerProgram('oauth2-proxy')];
+const traefik = peerProgram('traefik');
+const oauth2Proxy = peerProgram('oauth2-proxy');
 const basic = (credentials: string) => ({ authorization: `Basic ${btoa(credentials)}` });
 
 /** A request as `METHOD host/path`, with its headers and body. */

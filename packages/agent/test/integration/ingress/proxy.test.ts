@@ -23,7 +23,8 @@ const host = 'Host: shop.test';
 const statusOf = (response: string): number => Number(response.split(' ')[1]);
 
 test('requests go to the longest path prefix, and HTTP redirects to HTTPS', async (t) => {
-  const [web, api] = [await serve(t, echo('web')), await serve(t, echo('api'))];
+  const web = await serve(t, echo('web'));
+  const api = await serve(t, echo('api'));
   const ingress = await TestIngress.start(t, [
     ...routesOf('host=shop.test redirect_from=www.shop.test', [web]),
     ...routesOf('host=shop.test path=/api/ strip_path=true', [api]),
@@ -201,7 +202,9 @@ test('slow clients and silent backends time out', async (t) => {
     t,
     routesOf('host=shop.test timeout=5s', [await serve(t, () => void ++waiting)]),
   );
-  const [silent, header, body] = [ingress.open('http'), ingress.open('https'), ingress.open('https')];
+  const silent = ingress.open('http');
+  const header = ingress.open('https');
+  const body = ingress.open('https');
   header.write('GET / HTTP/1.1\r\nHo');
   body.write(`POST / HTTP/1.1\r\n${host}\r\nContent-Length: 9\r\n\r\nabc`);
   const late = ingress.get('/');
@@ -242,7 +245,8 @@ test("one address can't exhaust a site's share, nor one namespace that of anothe
 });
 
 test('a request is retried on another instance only when that is safe', async (t) => {
-  const [dead, web] = [backendAt(await freePort()), await serve(t, echo('web'))];
+  const dead = backendAt(await freePort());
+  const web = await serve(t, echo('web'));
   const crashing = await serve(t, (request) => request.socket.destroy());
   const cut = await serve(t, (_, response) => response.write('half', () => response.destroy()));
   const garbage = await serve(

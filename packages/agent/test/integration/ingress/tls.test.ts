@@ -49,7 +49,8 @@ test('a challenge certificate goes only to a client that asks for it, and only w
   const asCa = { ALPNProtocols: ['acme-tls/1'], rejectUnauthorized: false };
   const ca = connect({ host: '127.0.0.1', port: ingress.ports.https, servername: 'shop.test', ...asCa });
   await once(ca, 'secureConnect');
-  const [protocol, certificate] = [ca.alpnProtocol, ca.getPeerX509Certificate()];
+  const protocol = ca.alpnProtocol;
+  const certificate = ca.getPeerX509Certificate();
   ca.destroy();
   assert.deepEqual([protocol, certificate?.subjectAltName], ['acme-tls/1', 'DNS:shop.test']);
   // RFC 8737: the extension's ID, "critical", and the digest in two octet strings.

@@ -16,8 +16,10 @@ import { isAlive } from '../../e2e/machines/stage/machine.ts';
 import { authority, httpsSetup, keptIngress, keyPairs, routesOf, serve } from './proxy-fixture.ts';
 
 test('an upgrade replaces the unprivileged ingress process without failing a request', async (t) => {
-  const [directory, port] = [mkdtempSync(join(tmpdir(), 'serai-ingress-')), await freePort()];
-  const [before, after] = [keptIngress(directory), keptIngress(directory, ['--no-warnings'])];
+  const directory = mkdtempSync(join(tmpdir(), 'serai-ingress-'));
+  const port = await freePort();
+  const before = keptIngress(directory);
+  const after = keptIngress(directory, ['--no-warnings']);
   const pool = new HttpPool();
   t.after(async () => {
     pool.close();
@@ -68,7 +70,8 @@ test('an upgrade replaces the unprivileged ingress process without failing a req
 });
 
 test('a second process serves the same port, and the first can leave it without a failed request', async (t) => {
-  const [directory, port] = [mkdtempSync(join(tmpdir(), 'serai-ingress-')), await freePort()];
+  const directory = mkdtempSync(join(tmpdir(), 'serai-ingress-'));
+  const port = await freePort();
   const isStandby = new Map<number, boolean | undefined>();
   const ingress = keptIngress(directory, [], ({ load }, pid) => isStandby.set(pid, load?.isStandby));
   t.after(async () => {
@@ -103,10 +106,8 @@ test('a second process serves the same port, and the first can leave it without 
 });
 
 test('an upgraded ingress connects to the mesh although the servers sign no new certificate', async (t) => {
-  const [stateDir, [httpPort = 0, port = 0]] = [
-    mkdtempSync(join(tmpdir(), 'serai-ingress-')),
-    await freePorts(2),
-  ];
+  const stateDir = mkdtempSync(join(tmpdir(), 'serai-ingress-'));
+  const [httpPort = 0, port = 0] = await freePorts(2);
   let connections = 0;
   const sidecar = createServer((socket) => {
     connections += 1;

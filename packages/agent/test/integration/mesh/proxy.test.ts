@@ -34,7 +34,8 @@ async function echoes(socket: Socket): Promise<void> {
 test('the mesh proxy', { timeout: 300_000 }, async (t) => {
   const [app = 0, dead = 0, good = 0, broken = 0, impostor = 0, upstream = 0, ...more] = await freePorts(14);
   const [http1 = 0, http2 = 0, exposed1 = 0, exposed2 = 0, flooded = 0, slow = 0, sink = 0, batch = 0] = more;
-  const [caller, callee] = [new TestMeshProxy(), new TestMeshProxy()];
+  const caller = new TestMeshProxy();
+  const callee = new TestMeshProxy();
   t.after(() => Promise.all([caller.close(), callee.close()]));
   const listen = (server: Server, port: number) => {
     t.after(() => void server.close());
@@ -284,7 +285,8 @@ test('the mesh proxy', { timeout: 300_000 }, async (t) => {
       dial(batch).end(sent);
       return (await once(receiver, 'connection'))[0];
     };
-    const [delivered, cut] = [await send(), await send()];
+    const delivered = await send();
+    const cut = await send();
     await caller.apply(ca, [], {});
     await systemClock.sleep(meshFlushMs + 500);
     assert.equal((await buffer(delivered)).length, sent.length);

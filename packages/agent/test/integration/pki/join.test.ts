@@ -228,7 +228,9 @@ test('a revoked server is removed from the storage cluster, whose certificates a
   const server = await PkiServer.start(t, {
     stateMembers: { list: async () => [], add: async () => [], remove },
   });
-  const [byName, bySerial, node] = [new TestMachine(), new TestMachine(), new TestMachine()];
+  const byName = new TestMachine();
+  const bySerial = new TestMachine();
+  const node = new TestMachine();
   for (const machine of [byName, bySerial]) {
     await machine.claim(t, server, { token: await server.token({ Role: 'server' }) });
   }

@@ -208,7 +208,8 @@ test('a batch job that was stopped before it completed runs again, also after it
 
 test('a cycle among new, changed or unchanged jobs changes nothing, and reversing a dependency is no cycle', async (t) => {
   const { cluster, apply } = await start(t);
-  const [a, b] = [job('a', { DependsOn: ['b'] }), job('b', { DependsOn: ['a'] })];
+  const a = job('a', { DependsOn: ['b'] });
+  const b = job('b', { DependsOn: ['a'] });
   await assert.rejects(apply([a, b]), /a\.nomad\.hcl: .*cycle: "a" -> "b" -> "a"/s);
   assert.deepEqual([...cluster.state.jobs()], []);
   await apply([a, job('b')]);

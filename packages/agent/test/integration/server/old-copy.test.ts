@@ -14,7 +14,8 @@ test('a server serves only its status from an old copy, until it has caught up o
   const leader = memoryServer({ dependencies: { engine: engines.engine() } });
   t.after(() => leader.stop());
   await leader.start();
-  const [open, committedIndex] = [engine.open.bind(engine), engine.committedIndex.bind(engine)];
+  const open = engine.open.bind(engine);
+  const committedIndex = engine.committedIndex.bind(engine);
   let hasQuorum = false;
   engine.open = async () => ({ ...(await open()), isStale: true });
   engine.committedIndex = () =>

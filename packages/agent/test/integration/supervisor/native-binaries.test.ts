@@ -121,7 +121,8 @@ for (const { arch, cpu, branchProtection } of targets) {
     execFileSync(script, [dir.path, arch], { stdio: 'pipe', env: { ...process.env, NATIVE_DIR: dir.path } });
     const command = ['-c', 'ulimit -c 0; exec "$@"', 'sh', ...emulator, join(dir.path, `probe-${arch}`)];
     const run = (bytes: number) => spawnSync('sh', command, { input: 'x'.repeat(bytes), cwd: dir.path });
-    const [fits, overflows] = [run(16), run(64)];
+    const fits = run(16);
+    const overflows = run(64);
     assert.equal(fits.status, 0);
     assert.match(overflows.stderr.toString(), /stack smashing detected/);
     assert.notEqual(overflows.signal, null);

@@ -74,19 +74,22 @@ export class DuringChecks {
     const { violation } = this.#deps;
     if (!before || !after) return;
     if (table === 'allocs') {
-      const [from, to] = [before as Allocation, after as Allocation];
+      const from = before as Allocation;
+      const to = after as Allocation;
       if (['complete', 'failed'].includes(from.ClientStatus) && !hasEnded(to))
         violation('alloc-rises', `alloc ${short(from.ID)} ${from.Name}: ${statesOf(from)} → ${statesOf(to)}`);
       if (from.NodeID !== to.NodeID) violation('alloc-moves', `alloc ${short(from.ID)} ${from.Name}`);
     }
     if (table === 'evals') {
-      const [from, to] = [before as Evaluation, after as Evaluation];
+      const from = before as Evaluation;
+      const to = after as Evaluation;
       const ended = ['complete', 'failed', 'canceled'].includes(from.Status);
       if (ended && to.Status !== from.Status)
         violation('eval-rises', `eval ${short(from.ID)} ${from.JobID}: ${from.Status} → ${to.Status}`);
     }
     if (table === 'deployments') {
-      const [from, to] = [before as Deployment, after as Deployment];
+      const from = before as Deployment;
+      const to = after as Deployment;
       const ended = ['successful', 'failed', 'cancelled'].includes(from.Status);
       if (ended && to.Status !== from.Status)
         violation(

@@ -121,7 +121,8 @@ function ProgressLine({
 }: {
   readonly progress: OperationProgress;
 }): JSX.Element {
-  const [label, done] = [`${Name}: ${Step}`, formatBytes(DoneBytes)];
+  const label = `${Name}: ${Step}`;
+  const done = formatBytes(DoneBytes);
   if (TotalBytes === 0) return <p>{DoneBytes > 0 ? `${label} (${done})` : label}</p>;
   return (
     <Meter

@@ -66,7 +66,8 @@ const namesInGroup = ({ Services }: AppProps['app'], group: string): string =>
 
 function Charts({ app, history }: AppProps & { readonly history: UsageHistory }): JSX.Element {
   const { Until, StepSeconds } = history;
-  const [memory, traffic] = [history.Memory ?? [], history.Traffic ?? []];
+  const memory = history.Memory ?? [];
+  const traffic = history.Traffic ?? [];
   const first = Math.min(memory[0]?.Time ?? Until, traffic[0]?.Time ?? Until);
   const from = Math.max(history.From, Math.min(first - StepSeconds, Until - minIntervals * StepSeconds));
   const period = { from: from * 1000, until: Until * 1000, step: StepSeconds * 1000 };

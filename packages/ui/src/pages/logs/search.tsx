@@ -16,7 +16,8 @@ type Search = Readonly<Record<(typeof fields)[number], string>>;
 /** The page that searches a job's current and retained task logs by time and text. The job need not exist anymore. */
 export function Page({ query }: PageProps): JSX.Element {
   const get = (name: string): string => query.get(name) ?? '';
-  const [job, namespace] = [get('job'), get('namespace') || 'default'];
+  const job = get('job');
+  const namespace = get('namespace') || 'default';
   const filter = { text: get('text'), since: get('since'), until: get('until') };
   const cursor = get('cursor');
   const search = { job, namespace, ...filter };

@@ -212,7 +212,8 @@ function State({ certificate }: { readonly certificate: PkiCertificate }): JSX.E
   const now = useNow();
   const { Issued, NotAfter, Revoked, Role } = certificate;
   if (parseTimestamp(Revoked) !== undefined) return <Badge plain tone="off" label={strings.isRevoked} />;
-  const [from, until] = [Date.parse(Issued), Date.parse(NotAfter)];
+  const from = Date.parse(Issued);
+  const until = Date.parse(NotAfter);
   const isLate = Role !== 'cli' && until - now < (until - from) * lastPart;
   return <Badge plain tone={isLate ? 'warn' : 'good'} label={isLate ? strings.notRenewed : strings.valid} />;
 }

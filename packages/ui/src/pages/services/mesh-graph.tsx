@@ -85,7 +85,8 @@ function Arrow({
   const [x1, x2] = isForward ? [from.x + box.width, to.x] : [from.x, to.x + box.width];
   // Arrows in opposite directions must not cover each other.
   const middle = box.height / 2 + (isForward ? 0 : 12);
-  const [y1, y2] = [from.y + middle, to.y + middle];
+  const y1 = from.y + middle;
+  const y2 = to.y + middle;
   // An arrow that skips a column bends around the boxes in between.
   const bend = Math.abs(to.x - from.x) > box.stepX && y1 === y2 ? box.height : 0;
   return (

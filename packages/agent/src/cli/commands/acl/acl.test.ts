@@ -154,7 +154,8 @@ test('an ID prefix, as shown in tables and the audit log, is accepted', async (t
   const { run } = await setUp(t);
   await run('acl policy apply dev deployer-policy.hcl');
   const made = await run('acl token create -name ci -policy dev');
-  const [accessor, secret] = [field(made.out, 'Accessor ID'), field(made.out, 'Secret ID')];
+  const accessor = field(made.out, 'Accessor ID');
+  const secret = field(made.out, 'Secret ID');
   const short = accessor.slice(0, 8);
   assert.equal(field((await run(`acl token info ${short}`)).out, 'Accessor ID'), accessor);
   assert.equal(field((await run(`acl token info ${short}`, secret)).out, 'Accessor ID'), accessor, 'its own');

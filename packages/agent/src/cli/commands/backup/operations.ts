@@ -72,7 +72,8 @@ export async function followBackup(
   const { clock } = terminal;
   const { operation, detach = false } = of;
   const display = new ProgressDisplay(terminal);
-  const [what, beganMs] = [backupOperationText(operation), clock.monotonicMs()];
+  const what = backupOperationText(operation);
+  const beganMs = clock.monotonicMs();
   await display.print('output', `==> Started the ${what}`);
   if (detach) return true;
   const ended = await untilEnded(terminal, { api, operation, display })

@@ -85,7 +85,8 @@ export async function readNodeTarget(
   { env, cwd, readInput }: CommandContext,
   flags: Flags<keyof typeof nodeTargetFlags>,
 ): Promise<BackupTargetSpec | undefined> {
-  const [URL, caFile] = [flags.text('node-target'), flags.text('node-ca-file')];
+  const URL = flags.text('node-target');
+  const caFile = flags.text('node-ca-file');
   if (!flags.has('node-target') && caFile === '') return undefined;
   if (URL === 'none') return make(BackupTargetSpec, {});
   return checkNodeTarget(

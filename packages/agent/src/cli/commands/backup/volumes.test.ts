@@ -10,12 +10,10 @@ const source = { ID: 'v', Kind: 'docker', Namespace: 'default', Name: 'db', Node
 /** Runs a command on `db`. Returns its exit code, its warnings and its last request. */
 async function run(sources: readonly object[], ...words: readonly string[]) {
   const Sources = sources.map((each) => ({ ...source, Backups: [{ ID: 'b' }], ...each }));
-  const [ui, transport] = [
-    new FakeTerminal(),
-    new FakeTransport().on('GET /v1/backups', {
-      body: { Sources, Configured: true, Settings: { KeepLast: 24 } },
-    }),
-  ];
+  const ui = new FakeTerminal();
+  const transport = new FakeTransport().on('GET /v1/backups', {
+    body: { Sources, Configured: true, Settings: { KeepLast: 24 } },
+  });
   for (const path of ['restore', 'clone'])
     transport.on(`PUT /v1/backup/${path}`, { body: { Kind: 'restore' } });
   const code = await dispatch(words.includes('setup') ? words : [...words, 'db'], {

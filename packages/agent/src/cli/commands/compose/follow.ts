@@ -91,7 +91,8 @@ export async function followProject(
 ): Promise<Operation> {
   const display = new ProgressDisplay(context);
   const tasks = new TaskReporter(api, display, context.signal);
-  let [sinceIndex, nextMs] = [operation.ModifyIndex, 0];
+  let sinceIndex = operation.ModifyIndex;
+  let nextMs = 0;
   const onState = async ({ Status, ModifyIndex, Position }: Operation): Promise<void> => {
     if (Position === 0) sinceIndex = ModifyIndex;
     const hasFailed = Status === 'failed' || Status === 'undoing';

@@ -41,7 +41,8 @@ export async function searchServiceLogs(
   const task = services.length === 1 ? (services[0] ?? '') : '';
   const query = { task, since: logTimeOf(since), until: logTimeOf(until), limit: maxLogSearchLines };
   const lines: LogSearchLine[] = [];
-  let [cursor, problem] = ['', ''];
+  let cursor = '';
+  let problem = '';
   for (let page = 0; page < maxSearchPages; page++) {
     const { Lines, Truncated, Unfinished, MissingNodes } = await client.value(routes.overview.searchLogs, {
       params: { id },

@@ -71,7 +71,8 @@ last. -timestamps orders them by when they were written.`,
       });
       return response.textChunks();
     };
-    const [json, follow] = [flags.bool('json'), flags.bool('follow')];
+    const json = flags.bool('json');
+    const follow = flags.bool('follow');
     const format = (line: JobLogLine): string => {
       const Text = flags.bool('timestamps') ? `${line.Time} ${line.Text}` : line.Text;
       return flags.bool('no-log-prefix') ? Text : formatJobLogLine(context.ui, { ...line, Text });

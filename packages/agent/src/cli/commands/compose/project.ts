@@ -229,7 +229,8 @@ export async function selectedComposeJob(
 /** Returns a context that prints everything to stderr, for the steps before a command's own output. */
 export function withOutputOnStderr(context: CommandContext): CommandContext {
   const { ui } = context;
-  const [error, writeError] = [ui.error.bind(ui), ui.writeError.bind(ui)];
+  const error = ui.error.bind(ui);
+  const writeError = ui.writeError.bind(ui);
   const output = (text: string): void => void writeError(`${text}\n`).catch(() => {});
   const { color, width, height } = ui;
   return {

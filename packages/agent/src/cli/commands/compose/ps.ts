@@ -42,7 +42,8 @@ export const command = defineCommand({
   usesApi: true,
   flagsAnywhere: true,
   run: async (context, flags, args) => {
-    const [isWanted, isForScript] = [stateFilter(flags), hasDockerFormat(flags)];
+    const isWanted = stateFilter(flags);
+    const isForScript = hasDockerFormat(flags);
     const { job: id, project } = await selectedComposeNames(context, flags);
     const api = connect(context, flags);
     const job = await (isForScript ? findComposeJob : requireComposeJob)(composeSession(api, context), id);

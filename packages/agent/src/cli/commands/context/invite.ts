@@ -50,11 +50,9 @@ join-token delete" withdraws it. To end a context's access later, delete its ACL
   flagsAnywhere: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the name of the user or machine');
-    const [Policies, Roles, Management] = [
-      [...flags.list('policy')],
-      flags.list('role'),
-      flags.bool('management'),
-    ];
+    const Policies = [...flags.list('policy')];
+    const Roles = flags.list('role');
+    const Management = flags.bool('management');
     const readyMade = namespaceRoles.flatMap((role) =>
       flags.list(role).map((namespace) => ({ role, namespace })),
     );

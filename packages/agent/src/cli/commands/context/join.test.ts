@@ -22,7 +22,8 @@ test('only the refusal of the invitation itself is reworded', () => {
 });
 
 test('a restarting server is waited for, but not forever', async () => {
-  const [clock, ui] = [new VirtualClock(), new FakeTerminal()];
+  const clock = new VirtualClock();
+  const ui = new FakeTerminal();
   const wait = (code: string, failures: number): Promise<void> => {
     let left = failures;
     return waitForRestart({ clock, ui, signal: new AbortController().signal }, 'https://m1', async () => {

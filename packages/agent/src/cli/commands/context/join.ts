@@ -25,7 +25,8 @@ import { parseFlags } from '../../flags.ts';
 import { formatKeyValue } from '../../output/ui.ts';
 import { command as uiCommand } from '../ui.ts';
 
-const [rpcPort, httpPort] = [4647, 4646];
+const rpcPort = 4647;
+const httpPort = 4646;
 /** Maximum size in bytes of the invitation that `context join` reads from standard input. */
 const maxInvitationBytes = 1_024;
 /** Timeout in milliseconds for a restarting server to respond to `context join`. After it, the command fails. */
@@ -162,7 +163,8 @@ async function join(
     );
   // Fail before the invitation is used up.
   await makeDurableDirectory(directory, 0o700);
-  const [key, joinAddress] = [newKey(), joinHostPort(host, port)];
+  const key = newKey();
+  const joinAddress = joinHostPort(host, port);
   const { issued, token, servers, ...accepted } = await attempting(
     `Error joining at ${joinAddress}`,
     acceptInvitation({ address: joinAddress, region, clock }, invitation, key).catch((error: unknown) => {

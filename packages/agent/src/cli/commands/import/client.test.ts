@@ -46,7 +46,8 @@ test('there is a warning if none of the configured servers answers', async (t) =
   t.after(() => server.close());
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
-  const [live, stopped] = [`127.0.0.1:${port}`, `127.0.0.2:${port}`];
+  const live = `127.0.0.1:${port}`;
+  const stopped = `127.0.0.2:${port}`;
   assert.equal(await unreachableServersWarning([stopped, live]), undefined);
   assert.equal(await unreachableServersWarning([]), undefined);
   assert.match(

@@ -222,10 +222,8 @@ Wildcard hosts and TCP ports can be published only with a reservation. It needs 
   flagsAnywhere: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'a domain, or tcp:<port>');
-    const [name, namespace] = [
-      args[0]?.toLowerCase() ?? '',
-      flags.has('namespace') ? flags.text('namespace') : '',
-    ];
+    const name = args[0]?.toLowerCase() ?? '';
+    const namespace = flags.has('namespace') ? flags.text('namespace') : '';
     if (namespace === '') throw new UsageError('this command needs -namespace');
     await connect(context, flags).client.value(routes.ingress.configure, {
       body: { Reservations: { [name]: namespace } },

@@ -32,7 +32,8 @@ function overrides(stored: MeshIntention, all: readonly MeshIntention[]): string
   const applies = (intention: MeshIntention, from: string, to: string): boolean =>
     covers(ends(intention)[0], from) && covers(ends(intention)[1], to);
   return all.flatMap((each) => {
-    const [from, to] = [narrower(source, ends(each)[0]), narrower(destination, ends(each)[1])];
+    const from = narrower(source, ends(each)[0]);
+    const to = narrower(destination, ends(each)[1]);
     if (each.Action === stored.Action || !applies(each, from, to)) return [];
     if (all.find((other) => applies(other, from, to)) !== each) return [];
     const by = each.JobID

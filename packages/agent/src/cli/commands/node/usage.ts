@@ -77,7 +77,8 @@ export async function allocUsageText(
   const { node, allocs, ui } = of;
   const total = nodeAvailableResources(node);
   const running = allocs.filter((alloc) => alloc.ClientStatus === 'running');
-  let [ticks, memory] = [0, 0];
+  let ticks = 0;
+  let memory = 0;
   for (let i = 0; i < running.length; i += maxRequests) {
     const usages = running
       .slice(i, i + maxRequests)

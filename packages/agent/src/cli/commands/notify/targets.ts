@@ -67,7 +67,9 @@ requests, once.`,
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
-    const [name, url, ca] = [flags.text('name'), flags.text('url'), flags.text('receiver-ca')];
+    const name = flags.text('name');
+    const url = flags.text('url');
+    const ca = flags.text('receiver-ca');
     if (name === '' || (url === '' && !flags.bool('replace')))
       throw new UsageError('-name and -url are required');
     // The general flag would be ignored, and the target would get the problems of all namespaces.

@@ -44,7 +44,8 @@ async function fromFile(context: Reading, file: string, format: string): Promise
 async function itemOf(context: Reading, pair: string): Promise<readonly [string, string]> {
   const at = pair.indexOf('=');
   if (at < 1) throw new UsageError(`${JSON.stringify(pair)} is not a valid item: use key=value`);
-  const [key, value] = [pair.slice(0, at), pair.slice(at + 1)];
+  const key = pair.slice(0, at);
+  const value = pair.slice(at + 1);
   if (value.startsWith('@')) return [key, await readDocument(context, value.slice(1), 'value')];
   if (value !== '-') return [key, value.startsWith('\\@') || value === '\\-' ? value.slice(1) : value];
   const input = await readDocument(context, '-', 'value');

@@ -11,7 +11,8 @@ import { dispatch } from '../../run.ts';
 
 /** Runs `var lock` against servers that answer with the status that `statusOf` returns for a request's path. */
 function lock(args: readonly string[], statusOf: (path: string) => number) {
-  const [ui, clock] = [new FakeTerminal(), new VirtualClock()];
+  const ui = new FakeTerminal();
+  const clock = new VirtualClock();
   const code = dispatch(['var', 'lock', ...args], {
     ui,
     clock,

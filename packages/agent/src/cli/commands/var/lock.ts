@@ -54,7 +54,8 @@ code, or with 128 if a signal ended it.`,
     const [target, ...program] = args;
     if (target === undefined || program.length === 0)
       throw new UsageError('specify the path of a variable and a command to run');
-    const [TTL, LockDelay] = [durationOf(flags, 'ttl'), durationOf(flags, 'delay')];
+    const TTL = durationOf(flags, 'ttl');
+    const LockDelay = durationOf(flags, 'delay');
     const arg = await variableFromArgs(context, [target], '');
     // Loaded now, because an upgrade may remove the module's file while the command runs.
     const processes = await import('#supervisor');
@@ -122,7 +123,8 @@ export function holdVariableLock(
   { client }: Pick<Api, 'client'>,
   body: Variable,
 ): HeldLock {
-  const [lost, released] = [new AbortController(), new AbortController()];
+  const lost = new AbortController();
+  const released = new AbortController();
   const signal = AbortSignal.any([lost.signal, released.signal]);
   const lose = (reason: string): void => lost.abort(`${reason}: terminating the command`);
   const input = { params: { path: body.Path }, body };

@@ -8,7 +8,8 @@ import { dispatch } from '../../run.ts';
 
 /** Runs a command against servers whose lists always have another page. Returns its output and the requested paths. */
 async function run(line: string): Promise<{ out: string; paths: string[] }> {
-  const [ui, paths] = [new FakeTerminal(), [] as string[]];
+  const ui = new FakeTerminal();
+  const paths = [] as string[];
   const headers: ApiResponse['headers'] = { 'x-nomad-nexttoken': 'next' };
   const code = await dispatch(line.split(' '), {
     ui,

@@ -89,7 +89,8 @@ export async function grantsOf(
   before: Grants & { readonly Roles?: Token['Roles'] } = {},
 ): Promise<Grants & { readonly Roles: readonly AclLink[] }> {
   const links = async (kind: 'policy' | 'role', kept: readonly AclLink[]): Promise<readonly AclLink[]> => {
-    const [byId, byName] = [`${kind}-id`, `${kind}-name`] as const;
+    const byId = `${kind}-id`;
+    const byName = `${kind}-name`;
     if (!flags.declares(byId) || !flags.declares(byName)) return kept;
     const ids = await Promise.all(flags.list(byId).map((id) => idByPrefix(api, kind, id)));
     const named = [...ids.map((ID) => ({ ID })), ...flags.list(byName).map((Name) => ({ Name }))];
@@ -162,7 +163,8 @@ export async function idFromFlags(
   kind: 'policy' | 'role',
   flags: Flags<'id' | 'name'>,
 ): Promise<string> {
-  const [id, name] = [flags.text('id'), flags.text('name')];
+  const id = flags.text('id');
+  const name = flags.text('name');
   if (id === '' && name === '') throw new Error(`Must specify either the -id or -name parameters`);
   return id === '' ? await idByName(api, kind, name) : await idByPrefix(api, kind, id);
 }

@@ -50,7 +50,9 @@ export const maint = consulCommand({
     service: { kind: 'text', hint: 'id', help: 'This service instead of the whole node.' },
   },
   run: async ({ api, flags, print }) => {
-    const [enable, disable, service] = [flags.bool('enable'), flags.bool('disable'), flags.text('service')];
+    const enable = flags.bool('enable');
+    const disable = flags.bool('disable');
+    const service = flags.text('service');
     if (enable && disable) throw new UsageError('Only one of -enable or -disable may be provided');
     if (!enable && !disable && (flags.has('reason') || service !== ''))
       throw new UsageError('-reason and -service need -enable or -disable');

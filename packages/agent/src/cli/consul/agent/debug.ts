@@ -45,7 +45,8 @@ interval, and its log. Tokens known to this command are redacted, but review the
   run: async (call) => {
     const { context, flags, print } = call;
     const wanted = wantedOf(flags);
-    const [durationMs, intervalMs] = [flags.durationMs('duration'), flags.durationMs('interval')];
+    const durationMs = flags.durationMs('duration');
+    const intervalMs = flags.durationMs('interval');
     if (intervalMs <= 0 || durationMs < intervalMs)
       throw new UsageError('-interval must be greater than zero and no longer than -duration');
     const seconds = Math.floor(context.clock.nowMs() / 1_000);

@@ -45,7 +45,8 @@ export const removePeer = consulCommand({
     address: { kind: 'text', hint: 'address', help: 'Its address, ip:port.' },
   },
   run: async ({ api, flags, print }) => {
-    const [id, address] = [flags.text('id'), flags.text('address')];
+    const id = flags.text('id');
+    const address = flags.text('address');
     if ((id === '') === (address === ''))
       throw new UsageError('An address or id is required for the peer to remove');
     await attempting('Error removing peer', api.delete('operator/raft/peer', { query: { id, address } }));

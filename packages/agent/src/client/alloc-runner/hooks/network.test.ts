@@ -10,7 +10,8 @@ import { type NetworkHookDependencies, networkHook } from './network.ts';
 
 /** Runs the hook with a daemon that starts at `upMs`. Returns the outcome, the time taken and the number of events. */
 async function run(upMs: number, restored: boolean, context = { daemonUnreachable: true }) {
-  let [nowMs, events] = [0, 0];
+  let nowMs = 0;
+  let events = 0;
   const setUp = async () => {
     if (nowMs < upMs) throw new AppError('unavailable', 'down', { context });
     return { status: null };

@@ -71,7 +71,8 @@ export class ContainerChecks {
       const container = this.#deps.container(task);
       if (!container) continue;
       this.#monitor(task, container, container.state.State === 'running' ? settings : undefined);
-      const [stored, state] = [container.state.Healthcheck, this.#stateOf(task)];
+      const stored = container.state.Healthcheck;
+      const state = this.#stateOf(task);
       if ((['Status', 'Pending', 'SettingsDigest'] as const).some((key) => stored?.[key] !== state?.[key]))
         container.setHealthcheck(state);
     }

@@ -38,7 +38,8 @@ export function catalogAddressHook({
   if (!taskApi) return { name };
   const openTcp = async (context: TaskContext): Promise<string | undefined> => {
     const { alloc, task, emit } = context;
-    const [netns, mode] = [networks?.find(alloc.ID)?.namespace?.path, containerNetworkOf(context)];
+    const netns = networks?.find(alloc.ID)?.namespace?.path;
+    const mode = containerNetworkOf(context);
     if (mode || !netns) return (mode ?? 'host') === 'host' ? taskApi.catalogAddress?.() : undefined;
     try {
       await taskApi.catalogPorts.open(alloc.ID, task.Name, netns);

@@ -39,7 +39,9 @@ test('a variable that an env template has overridden keeps its value', async () 
 });
 
 test('a withdrawal replaces even an identity that never expires, once, and restarts a task that has it only in its environment', async () => {
-  const [clock, notices, ended] = [new VirtualClock(), new CredentialNotices(), new AbortController()];
+  const clock = new VirtualClock();
+  const notices = new CredentialNotices();
+  const ended = new AbortController();
   const done: string[] = [];
   const sign = async () => {
     done.push('signed');

@@ -156,7 +156,7 @@ export class CatalogSource implements TemplateSource {
     if (dependency.kind === 'consul.ca-roots')
       for await (const trust of this.#deps.nodeTrust?.(signal) ?? [])
         yield { index: 1, value: templateRoots(trust) };
-    for (let [known, knownDigest] = [0, '']; !signal.aborted; ) {
+    for (let known = 0, knownDigest = ''; !signal.aborted; ) {
       const { value, ...result } = await this.#read(dependency, known, signal);
       const index = Math.max(1, result.index);
       // The servers reverted to an earlier state, so the caller must restart the watch.

@@ -76,7 +76,7 @@ export class ExternalConsulSource implements TemplateSource {
     const { namespace, blockQueryWaitMs: waitMs } = this.#options;
     const { path, query, view } = await this.#request(dependency, signal);
     // Readings are counted here, because Consul's index goes back when it is restored or restarted in dev mode.
-    for (let [known, count, knownDigest] = [0, 0, '']; !signal.aborted; ) {
+    for (let known = 0, count = 0, knownDigest = ''; !signal.aborted; ) {
       const token = await this.#options.token();
       const { index, json, isFiltered } = await this.#reader.read(
         { namespace, path, query, index: known, waitMs, token },

@@ -12,7 +12,8 @@ import { TaskFiles } from './task-files.ts';
 test('a template reads a file of at most 16 MiB', async (t) => {
   const root = await mkdtemp(join(tmpdir(), 'serai-task-files-'));
   t.after(() => rm(root, { recursive: true, force: true, maxRetries: 10 }));
-  const [allocRoot, stateRoot] = [join(root, 'alloc'), join(root, 'state')];
+  const allocRoot = join(root, 'alloc');
+  const stateRoot = join(root, 'state');
   await mkdir(allocRoot);
   const allocDir = new AllocDir({ allocRoot, stateRoot, allocId: systemRandom.uuid() });
   await allocDir.build(['web']);

@@ -10,7 +10,9 @@ import type { DnsProxyQuery, DnsProxyTask } from './protocol.ts';
 import { maxTaskQueriesAtAgent, maxTaskQueryRate, ProxyQueries } from './proxy-queries.ts';
 
 const taskOf = (id: string, namespace: string): DnsProxyTask => ({ id, namespace, udp: id, tcp: id });
-const [red, otherRed, blue] = [taskOf('a', 'red'), taskOf('b', 'red'), taskOf('c', 'blue')];
+const red = taskOf('a', 'red');
+const otherRed = taskOf('b', 'red');
+const blue = taskOf('c', 'blue');
 
 /**
  * Sets up a proxy with a fake agent that responds with `agent.code`. A `stalled` agent never responds, and one that is

@@ -98,12 +98,10 @@ export function decodeMessage(bytes: Buffer): DnsMessage {
   const reader = new Reader(bytes);
   const id = reader.number(2);
   const flags = reader.number(2);
-  const [questionCount, answerCount, authorityCount, additionalCount] = [
-    reader.number(2),
-    reader.number(2),
-    reader.number(2),
-    reader.number(2),
-  ];
+  const questionCount = reader.number(2);
+  const answerCount = reader.number(2);
+  const authorityCount = reader.number(2);
+  const additionalCount = reader.number(2);
   const questions: Question[] = [];
   for (let i = 0; i < questionCount; i++)
     questions.push({ name: reader.name(), type: reader.number(2), class: reader.number(2) });

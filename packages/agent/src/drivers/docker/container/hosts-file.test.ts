@@ -6,11 +6,9 @@ import { taskHostsFile } from './hosts-file.ts';
 const lines = (...all: string[]): string => `${all.join('\n')}\n`;
 
 test("a task's own extra hosts replace those of other tasks for the same name", () => {
-  const [local, remote, node] = [
-    '172.26.64.2 db # alloc-address',
-    '10.0.0.7 db',
-    '10.0.0.1 node # host-gateway',
-  ];
+  const local = '172.26.64.2 db # alloc-address';
+  const remote = '10.0.0.7 db';
+  const node = '10.0.0.1 node # host-gateway';
   const shared = lines('127.0.0.1 localhost', local, remote, node);
   assert.equal(taskHostsFile(shared, ['db:10.0.0.7']), lines('127.0.0.1 localhost', node, remote));
   assert.equal(

@@ -26,7 +26,8 @@ async function merge(from: string, to: string, depth = 0): Promise<void> {
   await using directory = await open(to, flags).catch(ignoreCollision);
   if (!directory) return;
   for (const entry of await readdir(from, { withFileTypes: true })) {
-    const [source, target] = [join(from, entry.name), `/proc/self/fd/${directory.fd}/${entry.name}`];
+    const source = join(from, entry.name);
+    const target = `/proc/self/fd/${directory.fd}/${entry.name}`;
     if (!entry.isDirectory()) await link(source, target).catch(ignoreCollision);
     else if (!(await lstat(target).catch(() => false))) await rename(source, target).catch(ignoreCollision);
     else if (depth < maxMergedDepth) await merge(source, target, depth + 1);

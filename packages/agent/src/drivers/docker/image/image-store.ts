@@ -143,10 +143,8 @@ export class ImageStore {
   async protect({ id, name, isReplaceable }: UsedImage): Promise<void> {
     if (isReplaceable || name === id) return;
     const source = createHash('sha256').update(splitDockerImage(name)?.repository ?? name);
-    const [repo, tag] = [
-      `serai.invalid/kept-${source.digest('hex').slice(0, 12)}`,
-      id.replace('sha256:', ''),
-    ];
+    const repo = `serai.invalid/kept-${source.digest('hex').slice(0, 12)}`;
+    const tag = id.replace('sha256:', '');
     try {
       const { RepoTags, RepoDigests } = (await this.find(id)) ?? {};
       // Only in that store is an image's ID also its digest.

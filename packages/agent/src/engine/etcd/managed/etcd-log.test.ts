@@ -69,7 +69,8 @@ test('an etcd that cannot read its log is distinguished from one that exited for
 test('a repeated warning is logged once in ten seconds, and every error is logged', async (t) => {
   const directory = await mkdtemp(`${tmpdir()}/serai-etcd-log-`);
   t.after(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
-  const [path, clock] = [`${directory}/log`, new VirtualClock()];
+  const path = `${directory}/log`;
+  const clock = new VirtualClock();
   const messages: string[] = [];
   const hub = new LogHub(clock, 'info');
   hub.addSink(({ message }) => messages.push(message));

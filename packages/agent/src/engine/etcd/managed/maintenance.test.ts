@@ -81,7 +81,8 @@ test('a database that is mostly free space is defragmented', async () => {
 });
 
 test('a full database accepts writes again only when there is free space', async () => {
-  const [full, bytes] = [true, 1000 * mebibyte];
+  const full = true;
+  const bytes = 1000 * mebibyte;
   const room = harness({ bytes, used: 990 * mebibyte, old: 500 * mebibyte, full });
   await room.look();
   await room.stop();

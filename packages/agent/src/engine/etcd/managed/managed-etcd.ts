@@ -222,7 +222,8 @@ export class ManagedEtcd {
     const direct = `https://${address}`;
     const pem = this.#with.certificate()?.certificatePem;
     if (pem === undefined || tunneledAddress(this.#member?.peerUrl ?? '')) return tunneledUrl(direct);
-    const [leaf, host] = [new X509Certificate(pem), splitHostPort(address)?.host ?? ''];
+    const leaf = new X509Certificate(pem);
+    const host = splitHostPort(address)?.host ?? '';
     return (isIP(host) === 0 ? leaf.checkHost(host) : leaf.checkIP(host)) ? direct : tunneledUrl(direct);
   }
 

@@ -18,7 +18,8 @@ type Status = Awaited<ReturnType<PeerAddressesDependencies['members']['status']>
 /** Member `a` of an etcd that lists `a`, `b` and `c` at 10.0.0.1 to 10.0.0.3, and has seen that list. */
 async function member(t: TestContext) {
   const directory = await mkdtemp(join(tmpdir(), 'serai-peers-'));
-  const [clock, tasks] = [new VirtualClock(), new TaskSet(nullLogger)];
+  const clock = new VirtualClock();
+  const tasks = new TaskSet(nullLogger);
   t.after(async () => {
     await tasks.stop();
     await rm(directory, { recursive: true, force: true, maxRetries: 10 });

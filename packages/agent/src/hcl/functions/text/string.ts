@@ -47,11 +47,13 @@ export const stringFunctions: readonly FunctionSpec[] = [
   }),
   define('trimspace', [text('str')], (args) => args.text(0).trim()),
   define('trimprefix', [text('str'), text('prefix')], (args) => {
-    const [value, prefix] = [args.text(0), args.text(1)];
+    const value = args.text(0);
+    const prefix = args.text(1);
     return value.startsWith(prefix) ? value.slice(prefix.length) : value;
   }),
   define('trimsuffix', [text('str'), text('suffix')], (args) => {
-    const [value, suffix] = [args.text(0), args.text(1)];
+    const value = args.text(0);
+    const suffix = args.text(1);
     return suffix !== '' && value.endsWith(suffix) ? value.slice(0, -suffix.length) : value;
   }),
 ];

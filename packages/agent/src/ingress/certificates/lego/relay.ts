@@ -56,7 +56,8 @@ export class LegoRelay {
     challenge: RelayedChallenge,
     tools: { readonly clock: Clock; readonly random: Random },
   ): Promise<LegoRelay> {
-    const [key, nowMs] = [newKey(), tools.clock.nowMs()];
+    const key = newKey();
+    const nowMs = tools.clock.nowMs();
     const template = {
       subject: { commonName: 'Serai' },
       publicKey: key,

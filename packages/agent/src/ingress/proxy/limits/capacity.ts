@@ -71,7 +71,8 @@ export function isAssured(
   host: string,
 ): boolean {
   if (configured !== 0) return false;
-  let [open, largest] = [0, 0];
+  let open = 0;
+  let largest = 0;
   for (const count of sites.values()) {
     open += count;
     largest = Math.max(largest, count);

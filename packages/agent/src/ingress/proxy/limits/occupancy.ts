@@ -21,7 +21,8 @@ const exchangeMs = 100;
 /** Time in milliseconds for which it is reported that the capacity was reached. */
 const rememberedMs = 300_000;
 /** The keys of the node's totals. That of a site is its host, and that of a namespace starts with a slash. */
-const [openKey, connectionsKey] = ['#open', '#connections'];
+const openKey = '#open';
+const connectionsKey = '#connections';
 
 const unsharedProblem = {
   what: "the ingress can't write to /dev/shm, so rate limits and ingress.capacity apply to each of its processes",

@@ -32,7 +32,8 @@ export function compressStep({ options }: StepInput): Step {
     (name) => name === 'gzip' || name === 'br',
   );
   const typesOf = (option: string): string[] => listOfLabel(options[option]?.toLowerCase());
-  const [included, excluded] = [typesOf('includedcontenttypes'), typesOf('excludedcontenttypes')];
+  const included = typesOf('includedcontenttypes');
+  const excluded = typesOf('excludedcontenttypes');
   const isWanted = (type: string): boolean =>
     included.length > 0 ? included.includes(type) : !excluded.includes(type) && !incompressible.test(type);
   const minBytes = Number(options['minresponsebodybytes']) || 1_024;

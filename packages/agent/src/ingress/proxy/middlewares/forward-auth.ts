@@ -111,7 +111,8 @@ const ownHeader = /^(x-forwarded-(for|host|proto|port|server)|x-real-ip)$/;
 export function forwardAuthStep({ middleware, options, route, clock }: StepInput): Step {
   const url = new URL(options['address'] ?? '');
   const names = (option: string): string[] => listOfLabel(options[option]?.toLowerCase());
-  const [sent, listed] = [names('authrequestheaders'), names('authresponseheaders')];
+  const sent = names('authrequestheaders');
+  const listed = names('authresponseheaders');
   const cookies = listOfLabel(options['addauthcookiestoresponse']);
   const regex = options['authresponseheadersregex'];
   const pattern = regex ? must(middlewarePattern(`(?i)${regex}`), 'pattern') : undefined;

@@ -100,7 +100,9 @@ export function headersStep({ options }: StepInput): Step {
     const rules = [...customRules(options, 'customresponseheaders.'), ...securityRules(options, isSecure)];
     return (headers) => applyRules(headers, rules);
   };
-  const [secure, plain, cors] = [hookOf(true), hookOf(false), corsStep(options)];
+  const secure = hookOf(true);
+  const plain = hookOf(false);
+  const cors = corsStep(options);
   return (request) => {
     const preflight = cors?.(request);
     if (preflight) return preflight;

@@ -67,7 +67,8 @@ function rewrite(request: ChainRequest, path: string): LocalResponse | undefined
 export function stripPrefixStep({ options }: StepInput): Step {
   const prefixes = listOfLabel(options['prefixes']);
   return (request) => {
-    const [path, matched = ''] = [pathOf(request), matchedPath(request.target)];
+    const path = pathOf(request);
+    const matched = matchedPath(request.target) ?? '';
     const prefix = prefixes.find((each) => path.startsWith(each) || matched.startsWith(each));
     if (prefix === undefined) return undefined;
     if (!path.startsWith(prefix)) return { status: 400, text: `the path must start with exactly ${prefix}` };

@@ -66,7 +66,8 @@ const noLabels: TraefikLabels = new Map();
 
 /** Returns what a Traefik entry point is. The usual names count unless the operator has named an HTTP entry point. */
 export function entrypointKind(name: string, entrypoints: TraefikContext['entrypoints']): string | undefined {
-  const [id, known] = [name.toLowerCase(), entrypoints ?? {}];
+  const id = name.toLowerCase();
+  const known = entrypoints ?? {};
   if (Object.hasOwn(known, id)) return known[id];
   if (Object.values(known).some((kind) => kind.startsWith('http'))) return undefined;
   return plainEntrypoint.test(id) ? 'http' : secureEntrypoint.test(id) ? 'https' : undefined;

@@ -88,7 +88,8 @@ const tagsOf = <Source>({ router: { chain, tags }, isPlain }: Claim<Source>): st
 
 /** Whether two routers for the same requests can share them, as the groups of a blue-green deployment do. */
 function canShare<Source>(a: Claim<Source>, b: Claim<Source>): boolean {
-  const [one, other] = [a.router, b.router];
+  const one = a.router;
+  const other = b.router;
   return (
     (one.name === other.name ||
       (one.source === other.source && `${[...one.backend]}` === `${[...other.backend]}`)) &&

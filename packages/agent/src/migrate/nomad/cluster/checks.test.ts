@@ -67,7 +67,8 @@ test('jobs that use Vault need it on the new servers', () => {
 test('old servers that would revoke the tokens of running tasks block the import', () => {
   const stops = (group: object, change: Partial<NomadInventory> = {}): string =>
     found('stop', { jobs: [{ ID: 'web', Namespace: 'default', TaskGroups: [group] }], ...change });
-  const [vault, connect] = [{ Tasks: [{ Vault: {} }] }, { Services: [{ Connect: {} }] }];
+  const vault = { Tasks: [{ Vault: {} }] };
+  const connect = { Services: [{ Connect: {} }] };
   for (const group of [vault, connect]) {
     assert.match(stops(group), /would revoke .*\(default\/web\).*heartbeat_grace/);
     assert.equal(stops(group, { heartbeatGraceMs: 3_600_000 }), '');

@@ -47,7 +47,8 @@ export function validateHostVolume(volume: HostVolume, { made }: { readonly made
     if (wrong) errors.push(text);
   };
   const { Name, ID, PluginID, HostPath, NodeID } = volume;
-  const [min, max] = [volume.RequestedCapacityMinBytes, volume.RequestedCapacityMaxBytes];
+  const min = volume.RequestedCapacityMinBytes;
+  const max = volume.RequestedCapacityMaxBytes;
   addIf(Name === '', 'missing name');
   addIf(
     Name !== '' && !volumeName.test(unqualifiedVolumeName(Name, volume.Namespace)),

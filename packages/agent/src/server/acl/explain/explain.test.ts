@@ -36,7 +36,8 @@ test('a token can query whether an action is allowed, and which rule decides it'
 test('explanations are denied to other tokens and to anonymous callers', async (t) => {
   const { root, value, token, ask } = await aclCluster(t);
   await value(root, 'PUT /v1/acl/policy/reader', { Name: 'reader', Rules: rules });
-  const [a, b] = [await token('reader'), await token('reader')];
+  const a = await token('reader');
+  const b = await token('reader');
   for (const [as, line] of [
     [a.SecretID, explain('read-job', b.AccessorID)],
     [a.SecretID, explain('read-job', 'nobody')],

@@ -13,7 +13,8 @@ export const surgeRule: AdmissionRule = {
   check: (job, { state }) => {
     const before = state.job(job.Namespace, job.ID);
     if (!before || before.Stop) return {};
-    const [removed, added] = [groupsMissingFrom(job, before), groupsMissingFrom(before, job)];
+    const removed = groupsMissingFrom(job, before);
+    const added = groupsMissingFrom(before, job);
     if (added.length === 0) return {};
     const addsSurge = added.some((group) => groupSurge(group) > 0);
     // A release keeps a removed group until it has succeeded, unless another needs its port or volume.

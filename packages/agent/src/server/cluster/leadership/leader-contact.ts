@@ -212,7 +212,8 @@ export class LeaderContact {
   }
 
   async #search(signal: AbortSignal): Promise<void> {
-    const [id, respondedMs] = [this.last?.id, this.#respondedMs];
+    const id = this.last?.id;
+    const respondedMs = this.#respondedMs;
     await this.#within(statusWaitMs, this.#requestStatus(), signal);
     if (id === this.last?.id && respondedMs === this.#respondedMs) this.#failedSearches += 1;
     if (this.#failedSearches >= maxFailedSearches) this.#endForwardedCalls(0);

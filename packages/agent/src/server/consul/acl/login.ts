@@ -71,7 +71,9 @@ function bound(
   mapped: MappedClaims,
   datacenter: string,
 ): CatalogGrants | undefined {
-  const [services, nodes, roles]: [ServiceIdentity[], NodeIdentity[], CatalogLink[]] = [[], [], []];
+  const services: ServiceIdentity[] = [];
+  const nodes: NodeIdentity[] = [];
+  const roles: CatalogLink[] = [];
   const lower = Object.fromEntries(
     Object.entries(mapped.value).map(([name, text]) => [name, text.toLowerCase()]),
   );

@@ -94,7 +94,8 @@ function expiryOf(time: string | undefined, ttl: string, nowMs: number): string 
   if (lifeNs !== undefined && lifeNs < 0) throw invalidRequest(`Token Expiration TTL '${ttl}' should be > 0`);
   const atMs = lifeNs ? nowMs + lifeNs / 1e6 : time === undefined ? undefined : Date.parse(time);
   if (atMs === undefined) return undefined;
-  const [least, most] = ['1m0s', '24h0m0s'];
+  const least = '1m0s';
+  const most = '24h0m0s';
   const was = `(was ${Math.round((atMs - nowMs) / 1000)}s)`;
   if (atMs - nowMs < minCatalogTokenTtlMs)
     throw invalidRequest(`ExpirationTime cannot be less than ${least} in the future ${was}`);

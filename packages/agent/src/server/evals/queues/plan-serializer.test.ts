@@ -33,7 +33,9 @@ test('workers plan concurrently until a plan conflicts, and again after a cooldo
 test('after a conflict, workers plan serially, even if one of them fails', async () => {
   const { clock, order, begun, plan } = setUp();
   order.recordConflict();
-  const [a, b] = [plan('a'), plan('b'), plan('c')];
+  const a = plan('a');
+  const b = plan('b');
+  plan('c');
   await clock.advance(1);
   assert.deepEqual(begun, ['a']);
   a.resolve();

@@ -25,7 +25,9 @@ const idOf = (lanes: ReadyEvals, only?: 'quick'): string | undefined =>
   lanes.take(['service', 'batch'], only)?.evaluation.ID;
 
 test('a quick evaluation overtakes long ones of the same priority', () => {
-  const [first, second, small] = [long(), long(), quick()];
+  const first = long();
+  const second = long();
+  const small = quick();
   const lanes = lanesWith(first, second, small);
   assert.deepEqual(
     [idOf(lanes), idOf(lanes), idOf(lanes), idOf(lanes)],
@@ -34,7 +36,8 @@ test('a quick evaluation overtakes long ones of the same priority', () => {
 });
 
 test('a higher priority is dequeued first, regardless of job size', () => {
-  const [small, important] = [quick(), long({ Priority: 60 })];
+  const small = quick();
+  const important = long({ Priority: 60 });
   assert.equal(idOf(lanesWith(small, important)), important.ID);
 });
 

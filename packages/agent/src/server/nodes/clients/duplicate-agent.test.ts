@@ -64,7 +64,8 @@ async function setUp(t: TestContext) {
 
 test('a second agent is rejected while the first responds, and one node event records it', async (t) => {
   const { agent, events } = await setUp(t);
-  const [first, second] = [agent('a'), agent('b')];
+  const first = agent('a');
+  const second = agent('b');
   await first.register();
   for (let i = 0; i < 2; i++)
     await assert.rejects(second.register(), /another agent runs with the identity of this node: machine-a/);
@@ -88,7 +89,8 @@ test('a second agent is rejected at every server while the first is connected to
 
 test('an agent is not a duplicate of its earlier run that a snapshot restore brings back', async (t) => {
   const { cluster, agent } = await setUp(t);
-  const [earlier, current] = [agent('a'), agent('b')];
+  const earlier = agent('a');
+  const current = agent('b');
   await earlier.register();
   const saved = cluster.server.context.store.snapshot().node(node.ID) ?? assert.fail();
   await earlier.stop();
@@ -101,7 +103,8 @@ test('an agent is not a duplicate of its earlier run that a snapshot restore bri
 
 test('a second agent takes over the node once the first has stopped', async (t) => {
   const { agent } = await setUp(t);
-  const [first, second] = [agent('a'), agent('b')];
+  const first = agent('a');
+  const second = agent('b');
   await first.register();
   await first.stop();
   await second.register();

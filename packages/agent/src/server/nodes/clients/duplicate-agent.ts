@@ -42,7 +42,8 @@ export async function rejectDuplicateAgent(
   // After the restore of a snapshot, the stored instance can be an earlier run of the agent that responds.
   const responder = await respondingInstance(context, given.ID, rpc);
   if (responder === undefined || responder === instanceOf(given)) return;
-  const [first, second] = [describeNode(known), describeNode(given)];
+  const first = describeNode(known);
+  const second = describeNode(given);
   context.log.warn('another agent with the identity of a node was refused', {
     node_id: given.ID,
     first,

@@ -40,7 +40,9 @@ export class ConcentrationFinder {
   /** Examines the groups that have changed, or all of them if a node has come or gone. Call it before `issues`. */
   async refresh(groups: readonly RunningGroup[]): Promise<void> {
     const { clock, options, store } = this.#context;
-    const [state, atMs, known] = [store.snapshot(), clock.monotonicMs(), this.#verdicts];
+    const state = store.snapshot();
+    const atMs = clock.monotonicMs();
+    const known = this.#verdicts;
     const concentrated = groups.filter(isConcentrated);
     const nodes = concentrated.length === 0 ? 0 : [...state.nodes()].filter(acceptsAllocs).length;
     const current = (group: RunningGroup): Verdict | undefined => {

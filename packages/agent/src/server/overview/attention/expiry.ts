@@ -90,7 +90,8 @@ function leaves(state: StateReader): Issue[] {
 }
 
 function notRenewed({ Serial, Role, Holder, Issued, NotAfter }: PkiCertificate, name: string): Issue {
-  const [issuedMs, untilMs] = [Date.parse(Issued), Date.parse(NotAfter)];
+  const issuedMs = Date.parse(Issued);
+  const untilMs = Date.parse(NotAfter);
   return {
     kind: 'certificate-not-renewed',
     object: 'certificate',

@@ -100,7 +100,8 @@ export function ingressHostIssues(state: StateReader, nowMs: number): readonly I
   const { DNSProvider } = ingressSettingsRow(state).Settings;
   const ofProvider: IngressCertificateRow[] = [];
   const issues = [...secureHosts(state, ingressRoutes(state), nowMs)].flatMap(([name, host]): Issue[] => {
-    const [row, claim] = [state.get('ingressCertificates', name), state.get('ingressHosts', name)];
+    const row = state.get('ingressCertificates', name);
+    const claim = state.get('ingressHosts', name);
     if (!row || host.supplied || host.coveredBy !== '' || host.directory === '') return [];
     const shared = DNSProvider && host.obstacle === '' ? providerProblem(row) : undefined;
     if (shared) ofProvider.push(row);

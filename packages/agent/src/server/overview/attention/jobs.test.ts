@@ -76,7 +76,8 @@ test('requested restarts are not crashes, even if the oldest request is no longe
     event('Restarting', { RestartReason, Details: { start_delay: '0' } }),
     event('Started'),
   ];
-  const [requested, crash] = [[event('Restart Signaled'), ...exit('')], exit('Restart within policy')];
+  const requested = [event('Restart Signaled'), ...exit('')];
+  const crash = exit('Restart within policy');
   const issues = (Events: readonly TaskEvent[]): string[] => {
     const TaskStates = { web: make(TaskState, { State: 'running', Restarts: 5, Events }) };
     const state = {

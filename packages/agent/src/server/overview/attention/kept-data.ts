@@ -19,7 +19,8 @@ export function keptDataIssues(
   { row, nodeId, isLost, volume, mode }: Source,
   all: readonly Source[],
 ): Issue[] {
-  const [label, id] = [labelOf(row), row.ID.slice(0, 8)];
+  const label = labelOf(row);
+  const id = row.ID.slice(0, 8);
   const common = { object: 'backup', namespace: row.Namespace, id: row.ID, name: row.Name } as const;
   const dismiss = (item: string): string =>
     `"serai backup dismiss -namespace=${row.Namespace} -item=${item.slice(0, 8)} ${id}"`;

@@ -149,7 +149,8 @@ const twoServersIssue: Issue = {
 /** Returns the problem of a leadership that keeps moving. Restarting each of the `servers` once does not raise it. */
 export function leaderChangeIssues(changesMs: readonly number[], servers: number): readonly Issue[] {
   const count = Math.max(manyLeaderChanges, servers + 1);
-  const [firstMs, lastMs = 0] = [changesMs.at(-count), changesMs.at(-1)];
+  const firstMs = changesMs.at(-count);
+  const lastMs = changesMs.at(-1) ?? 0;
   if (firstMs === undefined || lastMs - firstMs > leaderChangeWindowMs) return [];
   return [
     {

@@ -43,7 +43,9 @@ export function nodeMap(state: StateSnapshot, since: number): NodeMap {
   const changed = since > 0 && since <= state.index ? state.changedNodesSince(since) : undefined;
   const ids = changed && [...new Set(changed)];
   const nodes = ids ? ids.flatMap((id) => state.node(id) ?? []) : [...state.nodes()];
-  const [datacenters, pools, classes] = [new Names(), new Names(), new Names()];
+  const datacenters = new Names();
+  const pools = new Names();
+  const classes = new Names();
   return {
     All: ids === undefined,
     ID: nodes.map(({ ID }) => ID),

@@ -58,7 +58,8 @@ function runMsAt(events: readonly TaskEvent[], event: TaskEvent): number | undef
 /** Returns the exits after which a task was restarted, although nobody had stopped it. */
 const restartedExits = (events: readonly TaskEvent[]): TaskEvent[] =>
   events.filter(({ Type }, at) => {
-    const [before, next] = [events[at - 1], events[at + 1]];
+    const before = events[at - 1];
+    const next = events[at + 1];
     const wasStopped = before?.Type === 'Killing' || before?.Type === 'Restart Signaled';
     return Type === 'Terminated' && !wasStopped && next?.Type === 'Restarting' && !isRequestedRestart(next);
   });

@@ -69,7 +69,8 @@ test('a check reports what a role needs, and wrong tokens are rate limited', asy
 
 test('only a joining machine changes the address, to the one that it called, until another machine has joined', async (t) => {
   const { holder, advertised } = await setUp(t, '127.0.0.2');
-  const [joiner, client] = [await holder('server'), await holder('client')];
+  const joiner = await holder('server');
+  const client = await holder('client');
   await assert.rejects((await holder('server', 'wrong')).advertise('127.0.0.1'), /token is not valid/);
   await assert.rejects(client.advertise('192.0.2.1'), /keeps its address/);
   await joiner.advertise('127.0.0.1');

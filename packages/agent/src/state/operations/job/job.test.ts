@@ -148,7 +148,8 @@ describe('versions', () => {
   test('allocations of one version share its job object', () => {
     const state = new TestState();
     put(state);
-    const [a, b] = [place(state), place(state)];
+    const a = place(state);
+    const b = place(state);
     assert.equal(state.snapshot.alloc(a)?.Job, state.snapshot.alloc(b)?.Job);
   });
 

@@ -25,7 +25,8 @@ export function withSettledValues(
   job: Job,
   { Files: files, Edited, Inputs, Kind }: Pick<ReleaseRow, 'Kind' | 'Files' | 'Edited' | 'Inputs'>,
 ): ProjectRow {
-  const [bound, replaced] = [bindingsOf(job), new Map(files?.Replaced)];
+  const bound = bindingsOf(job);
+  const replaced = new Map(files?.Replaced);
   // The other kinds inherit their inputs, which may not be those of today's files.
   const external = Kind === 'release' ? (Inputs.External ?? []) : [];
   const setInCluster = new Set([...editedIn(project, job), ...(Edited ?? []), ...external]);
@@ -61,7 +62,9 @@ export function withUnsettledValues(project: ProjectRow, job: Job, before: Value
 
 /** The files of a job that was registered directly are unknown, so its new values count as theirs. */
 export function assumedFileValues(project: ProjectRow, previous: Job | undefined, job: Job): FileValues {
-  const [before, set, known] = [bindingsOf(previous), clusterKeys(project), new Map(project.FileKeys)];
+  const before = bindingsOf(previous);
+  const set = clusterKeys(project);
+  const known = new Map(project.FileKeys);
   const Keys = [...bindingsOf(job)].filter(
     ([name, key]) =>
       set.get(name) !== key && (!known.has(name) || (!job.Release?.IsRollback && before.get(name) !== key)),
@@ -89,7 +92,8 @@ export function unreadAfter(
   { Unread = [] }: ProjectRow,
   of: { readonly previous: Job | undefined; readonly job: Job; readonly ofFiles: ReadonlySet<string> },
 ): ItemKeys {
-  const [unread, bound] = [new Map(Unread), bindingsOf(of.job)];
+  const unread = new Map(Unread);
+  const bound = bindingsOf(of.job);
   for (const { name, key, variable } of of.previous ? itemUses(of.previous) : [])
     if (!variable || !of.ofFiles.has(name)) unread.set(name, key);
   return [...unread].filter(([name]) => !bound.has(name));

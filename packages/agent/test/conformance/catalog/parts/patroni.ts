@@ -37,7 +37,8 @@ function memberConfig(ip: string, directory: string, binaries: string): object {
   };
 }
 
-const [first, second] = ['127.0.0.2', '127.0.0.3'] as const;
+const first = '127.0.0.2';
+const second = '127.0.0.3';
 
 export const patroni: Part = {
   name: 'Patroni elects a primary, and another one when that is killed',

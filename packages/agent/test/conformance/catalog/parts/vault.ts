@@ -6,7 +6,8 @@ import { assertNoDenials, becomes, GuideCluster, guideBlocks } from './guide-clu
 import type { Part } from './part.ts';
 import { condaProgram } from './programs.ts';
 
-const [first, second] = ['127.0.0.2', '127.0.0.3'] as const;
+const first = '127.0.0.2';
+const second = '127.0.0.3';
 
 export const vault: Part = {
   name: 'Vault with two nodes becomes active and fails over',

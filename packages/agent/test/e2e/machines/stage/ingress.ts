@@ -66,7 +66,8 @@ export async function startPebble(
   name = 'localhost',
 ): Promise<{ readonly options: string[]; readonly root: string }> {
   const { cert: certificate, key: privateKey, ca } = await writeCertificate(on, name);
-  const [config, root] = [join(on.home, 'pebble.json'), join(on.home, 'pebble-root.pem')];
+  const config = join(on.home, 'pebble.json');
+  const root = join(on.home, 'pebble-root.pem');
   const listen = {
     listenAddress: `${name === 'localhost' ? '127.0.0.1' : on.address}:14000`,
     managementListenAddress: '127.0.0.1:15000',

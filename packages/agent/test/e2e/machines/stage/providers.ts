@@ -90,7 +90,8 @@ export async function providerNetwork(t: TestContext) {
     { name, addresses, gateway, routes, mtu = 1500, nat }: Link,
   ): Promise<void> => {
     const numbered = (lines: string[]): string => lines.join('\n').replaceAll('#', node.name.slice(1));
-    const [port, own] = [`${node.name}${name}`, addresses[0]?.split('/')[0]];
+    const port = `${node.name}${name}`;
+    const own = addresses[0]?.split('/')[0];
     // A private network carries only its own packets.
     const network = `${own?.split('.', 2).join('.')}.0.0/16`;
     await configure(

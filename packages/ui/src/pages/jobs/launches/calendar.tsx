@@ -28,7 +28,8 @@ export function Page({ query }: PageProps): JSX.Element {
   const now = nowMs();
   const month = parseMonth(query.get('month'), now, zone);
   const weeks = weeksOf(month, zone);
-  const [from = 0, until = 0] = [weeks[0]?.[0]?.startMs, weeks.at(-1)?.at(-1)?.endMs];
+  const from = weeks[0]?.[0]?.startMs ?? 0;
+  const until = weeks.at(-1)?.at(-1)?.endMs ?? 0;
   // Past launches are on each job's page.
   const start = Math.max(from, Math.floor(now / 60_000) * 60_000);
   const { value, error, retry } = useLive(

@@ -151,7 +151,10 @@ function drawSign(
   { size, color, state }: { readonly size: number; readonly color: string; readonly state: MapState },
 ): void {
   const inset = size * 0.22;
-  const [left, top, right, bottom] = [x + inset, y + inset, x + size - inset, y + size - inset];
+  const left = x + inset;
+  const top = y + inset;
+  const right = x + size - inset;
+  const bottom = y + size - inset;
   context.strokeStyle = color;
   context.fillStyle = color;
   context.lineWidth = Math.max(1.5, size / 9);

@@ -91,7 +91,8 @@ export function isSameShape(a: MapLayout, b: MapLayout): boolean {
 
 /** Returns the index of the cell at a point in the web UI's grid of client nodes, or -1. Uses binary search. */
 export function cellAt({ cells, width, height }: MapLayout, x: number, y: number): number {
-  let [low, high] = [0, cells.length - 1];
+  let low = 0;
+  let high = cells.length - 1;
   while (low <= high) {
     const middle = (low + high) >> 1;
     const cell = cells[middle] as MapCell;

@@ -93,7 +93,8 @@ export function groupNodes(nodes: Iterable<MapNode>, by: MapGrouping): readonly 
 
 /** Returns the allocated fraction of a resource across all ready nodes. Memory is weighted by node size. */
 export function allocatedShare(nodes: Iterable<MapNode>, measure: MapResource): number {
-  let [used, all] = [0, 0];
+  let used = 0;
+  let all = 0;
   for (const node of nodes) {
     if (node.state !== 'ready') continue;
     const weight = measure === 'memory' ? node.memoryMb : 1;

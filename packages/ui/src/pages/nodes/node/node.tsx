@@ -153,7 +153,8 @@ function Resources({ node }: { readonly node: Node | NodeDetails }): JSX.Element
     options: { filter: `ID == ${JSON.stringify(node.ID)}` },
   });
   const used = value?.[0]?.Allocated;
-  const [all, kept] = [node.NodeResources, node.ReservedResources];
+  const all = node.NodeResources;
+  const kept = node.ReservedResources;
   const meter = (
     label: string,
     of: { readonly used: number; readonly all: number; readonly text: (amount: number) => string },

@@ -32,7 +32,9 @@ function policyWorkload(
   flags: Flags<'job' | 'group' | 'task' | ApiFlag>,
   options: { readonly attach: boolean },
 ): JobACL | null {
-  const [JobID, Group, Task] = [flags.text('job'), flags.text('group'), flags.text('task')];
+  const JobID = flags.text('job');
+  const Group = flags.text('group');
+  const Task = flags.text('task');
   if (Group !== '' && JobID === '') throw new UsageError('-group needs -job');
   if (Task !== '' && Group === '') throw new UsageError('-task needs -group');
   if (JobID === '*') {

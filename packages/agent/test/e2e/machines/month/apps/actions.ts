@@ -265,7 +265,8 @@ class TeamActions {
     if (!contents) return undefined;
     await this.#must('backup run shop--data');
     const { NodeName: machine, Backups } = (await this.#volume()) ?? assert.fail('the volume is not listed');
-    const [seen, isCut] = [observer.alerts().length, this.#argument === 'cut'];
+    const seen = observer.alerts().length;
+    const isCut = this.#argument === 'cut';
     const advice = (): string | undefined =>
       observer
         .alerts()

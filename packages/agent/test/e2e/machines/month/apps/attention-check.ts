@@ -121,7 +121,8 @@ export class AttentionCheck {
     const now = Date.now();
     this.#listedSince = new Map(items.map(itemKey).map((key) => [key, this.#listedSince.get(key) ?? now]));
     for (const item of items) {
-      const [key, command] = [itemKey(item), repairOf(item)];
+      const key = itemKey(item);
+      const command = repairOf(item);
       if (command && !this.#judged.has(key)) await this.#repair(item, command);
       else if (now - (this.#listedSince.get(key) ?? now) > staleMs && this.#isNew(key))
         setup.find({

@@ -41,7 +41,8 @@ export class Ledger {
   /** Sends the next request. */
   async visit(): Promise<Visit> {
     const row = this.#visits.push(undefined) - 1;
-    const [machine = '', from] = [machineNames[row % machineNames.length], Date.now()];
+    const machine = machineNames[row % machineNames.length] ?? '';
+    const from = Date.now();
     const result = await this.#observer.app<Reply>(this.#team, `/store/${row}`, machine).then(
       (reply) => ({ reply }),
       (error: Error) => ({ error: error.message }),

@@ -73,7 +73,8 @@ export class Observer {
 
   /** Sends a request to a team's app. The ingress does not repeat a POST that an instance may have seen. */
   app<T>(team: Team, path: string, machine = 'm1'): Promise<T> {
-    const [host, socketPath] = [`${team}.example.com`, this.#socket(machine, 443)];
+    const host = `${team}.example.com`;
+    const socketPath = this.#socket(machine, 443);
     return send({ socketPath, host, servername: host, path, method: 'POST', ca: this.ingressCa }, responseMs);
   }
 

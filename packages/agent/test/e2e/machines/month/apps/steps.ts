@@ -63,7 +63,8 @@ export function parsePart(text: string): Part {
     throw new Error(`"${text}" is not [team.]kind[=argument][@laptop][+delay][/duration] with a known kind`);
   if ((kind in teamActions || kind in teamDisturbances) !== (team !== undefined))
     throw new Error(`"${text}": ${kind} ${team ? 'takes no team' : 'needs a team, red or blue'}`);
-  const [delayMs, durationMs] = [1_000 * Number(delay), 1_000 * Number(duration)];
+  const delayMs = 1_000 * Number(delay);
+  const durationMs = 1_000 * Number(duration);
   return { text, kind, team, argument, laptop, delayMs, durationMs } as Part;
 }
 

@@ -135,7 +135,8 @@ class AppsStage implements Stage {
       await sleep(part.delayMs);
       setup.log(`${part.text} begins`);
       const exit = await prepared.run();
-      const [from, to] = [start + part.delayMs, Date.now()];
+      const from = start + part.delayMs;
+      const to = Date.now();
       const outcome = exit?.code === 0 ? '' : prepared.mustFail ? ', rejected' : ', failed or interrupted';
       setup.record(exit ? `Action: ${part.kind}${outcome}` : `Disturbance: ${part.kind}`, to - from);
       setup.say(
@@ -202,7 +203,8 @@ class AppsStage implements Stage {
 
   async #checkIsolation(team: Team): Promise<void> {
     const { setup, observer, teams: records } = this.#scene;
-    const [own, other] = [records[team].contents, records[otherTeam(team)].contents];
+    const own = records[team].contents;
+    const other = records[otherTeam(team)].contents;
     if (!own || !other) return;
     await holds(`${team} reaches its own database by its address`, async () => {
       if (await observer.app(team, `/reach/${other.address}/0.3`))

@@ -13,7 +13,8 @@ function named(table: string, row: RegExp): readonly string[] {
 }
 
 function differ(what: string, told: readonly string[], is: readonly string[]): readonly string[] {
-  const [one, other] = [told.toSorted().join(' '), is.toSorted().join(' ')];
+  const one = told.toSorted().join(' ');
+  const other = is.toSorted().join(' ');
   return one === other ? [] : [`${what}: told "${one}", are "${other}"`];
 }
 

@@ -208,6 +208,19 @@ test('what 0.5.0 has announced for a job is not repeated, and ends with its last
   ]);
 });
 
+test('a failing route that 0.5.0 has announced is not repeated for its service', () => {
+  const alert = {
+    ...ofShop('web', true, { Kind: 'ingress-route-unreachable', Command: 'serai compose logs' }),
+    isStaged: false,
+  };
+  const { Service: _, ...item } = alert.item;
+  const stored = [{ ...item, Key: shopKey, Command: 'serai ingress status' }];
+  assert.deepEqual(
+    messages(200, () => [alert], [], 200, stored),
+    [],
+  );
+});
+
 // maxWaitingResolutions
 test('the alerts that wait for another service are limited, and keep the key that 0.5.0 knows', () => {
   const Announced = Array.from({ length: 60 }, (_, at) => ({

@@ -19,10 +19,14 @@ const failingKinds = [
   'name-down',
   'route-down',
   'route-degraded',
+  'requests-failing',
 ];
 
 /** Whether an issue of this kind is a stage of a service's failure. */
 export const isFailingKind = (kind: string): boolean => failingKinds.includes(kind);
+
+/** Whether an issue of this kind can have one alert for each service. */
+const isServiceKind = (kind: string): boolean => isFailingKind(kind) || kind === 'ingress-route-unreachable';
 
 /** Returns the key of the alert that was announced. */
 export const keyOf = ({ Key, Part = '' }: AnnouncedAlert): string => Key + Part;
@@ -40,7 +44,7 @@ export function withCurrentKeys(
 ): AnnouncedAlert[] {
   const taken = new Set(stored.filter(({ Service }) => Service !== undefined).map(keyOf));
   const untold = Map.groupBy(
-    current.values().filter(({ key, item }) => isFailingKind(item.Kind) && !taken.has(key)),
+    current.values().filter(({ key, item }) => isServiceKind(item.Kind) && !taken.has(key)),
     sharedKeyOf,
   );
   return stored.flatMap((told) => {
@@ -51,10 +55,11 @@ export function withCurrentKeys(
     );
     for (const { key } of heirs) taken.add(key);
     if (heirs.length === 0) return isOld ? withCurrentAdvice(told, current.get(told.Key)) : told;
-    return heirs.map(({ part = '', item: { Service, Kind, What, Severity } }) => ({
+    return heirs.map(({ part = '', item: { Service, Kind, What, Severity, Command } }) => ({
       ...told,
       Part: part,
       Service,
+      Command,
       // The announced severity was that of the worst service. Another one's outage is still news.
       ...(heirs.length > 1 && { Kind, What, ...(Severity !== 'high' && { Severity }) }),
     }));
@@ -76,7 +81,7 @@ const isFailure = ({ Kind, Severity }: Subject): boolean =>
   // A failed deployment that leaves nothing running replaces the issues of the services.
   Kind === 'deployment-failed'
     ? Severity === 'high'
-    : Severity !== 'low' && (isFailingKind(Kind) || ['job-unplaced', 'scheduled-run-failed'].includes(Kind));
+    : Severity !== 'low' && (isServiceKind(Kind) || ['job-unplaced', 'scheduled-run-failed'].includes(Kind));
 
 /**
  * Splits alerts that have ended. A receiver may track whole jobs, so none of a job's alerts is `resolved` while one of

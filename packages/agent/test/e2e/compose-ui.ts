@@ -230,16 +230,17 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
         `cd /tmp; busybox mkdir cgi-bin; printf '${script}' >cgi-bin/a; busybox chmod +x cgi-bin/a; exit\n`,
       );
       await main.getByRole('button', { name: 'Open a new terminal' }).waitFor();
-      // Only one of the two instances fails, so the servers have no issue.
+      // Only one of the two instances fails, so the route keeps serving.
       const statuses = async () =>
         [await statusOf(machine.address, '/cgi-bin/a'), await statusOf(machine.address, '/cgi-bin/a')]
           .sort()
           .join();
       for (let count = 0; count < 5; count++) assert.equal(await statuses(), '404,500');
       await visit(page, 'apps/shop@dev');
-      await sees(/5 of the last 10 requests got a 5xx status. The errors began after release 5/);
+      await sees('Requests to service web of shop are failing');
+      assert.match((await machine.serai('compose ps', tenant)).stderr, /web is degraded: 100% .* 5xx/);
       await main.getByRole('img', { name: /^Errors \(5xx\): 5,/ }).waitFor();
-      await main.locator('header').getByText('Returning errors').waitFor();
+      await main.locator('header').getByText('Unhealthy').waitFor();
       assert.equal(await main.getByRole('row', { name: /^web Healthy/ }).count(), 0);
       await review(page, 'errors');
       await press('Restart web');

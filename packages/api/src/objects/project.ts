@@ -76,8 +76,9 @@ export const ProjectService = struct('ProjectService', {
   /** Its published ports, as `ip:port`. */
   Addresses: list(str),
   /**
-   * `healthy`, `starting`, `degraded` (it serves, but an instance fails, has just crashed or is missing), `crashing`, `unhealthy` (a check
-   * fails, and none serves), `down` (unplaced, lost or given up), `stopped`, `completed` or `scheduled`. Servers before 0.6.0 leave it out.
+   * `healthy`, `starting`, `degraded` (it serves, but some requests fail, or an instance fails or is missing), `crashing`,
+   * `unhealthy` (a check fails, and no instance serves), `failing` (its checks pass, but all requests of a route fail),
+   * `down` (unplaced, lost or given up), `stopped`, `completed` or `scheduled`. Older servers leave it out.
    */
   Status: opt(str),
   /** The cause of its problem in one phrase, such as `exit code 1`. */

@@ -24,7 +24,6 @@ export const appStrings = {
   ofJobHint: 'Its app page has the issues, traffic, releases and environment.',
   open: 'Open the app',
   needsAttention: 'Needs attention',
-  returnsErrors: 'Returning errors',
   duration: 'for',
   next: 'Next:',
   copyCommand: 'Copy the command',
@@ -61,7 +60,7 @@ export const appStrings = {
   backupUnknown: 'Unknown',
 } as const;
 
-/** UI strings of an app's charts, and of its failing requests. */
+/** UI strings of an app's charts. */
 export const activityStrings = {
   title: 'Traffic and memory',
   requests: 'Requests',
@@ -77,10 +76,6 @@ export const activityStrings = {
     `Numbered lines are releases, and red triangles are restarts. Each step is ${step}. Memory is that of a service’s largest instance.`,
   missing: (count: number): string =>
     `Figures from ${pluralize(count, 'node')} are missing. A node reports them only while it is reachable and runs Serai 0.6 or later.`,
-  failing: (service: string): string => `Requests to ${service} are failing`,
-  failed: (errors: number, requests: number): string =>
-    `${errors.toLocaleString('en')} of the last ${pluralize(requests, 'request')} got a 5xx status.`,
-  afterRelease: (number: number): string => `The errors began after release ${number}.`,
 } as const;
 
 /** UI strings of an app's releases. */

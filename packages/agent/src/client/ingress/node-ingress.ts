@@ -249,13 +249,15 @@ export class NodeIngress {
         if (isNew || signing) await this.#apply(options, known, signal);
         this.#applied.index = reply.RoutesIndex;
         await signing;
-        [failures, this.#failure] = [0, ''];
+        failures = 0;
+        this.#failure = '';
       } catch (error) {
         if (signal.aborted) throw error;
         const { message } = AppError.from(error);
         if (message !== this.#failure)
           log.warn('failed to update the ingress; it keeps its routes', { error: message });
-        [failures, this.#failure] = [failures + 1, message];
+        failures += 1;
+        this.#failure = message;
         if (!hasReason(error, 'ingress-node-excluded')) continue;
         this.#process.set(null);
         this.#deps.conditions.clear(capacityCondition);

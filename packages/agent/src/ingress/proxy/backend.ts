@@ -14,6 +14,7 @@ import type { IngressBackend } from '@serai/api';
 import { AppError, type Clock, secureContextTrusting } from '#base';
 import { failWhenPeerDies, MeshDialer } from '#mesh';
 import type { IngressProxyConfig } from './config.ts';
+import { ErrorRate } from './error-rate.ts';
 import { explainTlsFailure } from './failures.ts';
 import { type ConnectionPool, Http1Connection } from './http1-connection.ts';
 import { maxIngressHeaderBytes } from './response-parser.ts';
@@ -74,6 +75,7 @@ const isSilent = (pooled: PooledSession, nowMs: number): boolean =>
 /** One service instance behind the ingress, with its pooled connections and requests in flight. */
 export class Backend implements ConnectionPool {
   readonly target: IngressBackend;
+  readonly errorRate = new ErrorRate();
   readonly #deps: BackendDependencies;
   /** The one that has been idle longest is first. */
   readonly #idle: Http1Connection[] = [];

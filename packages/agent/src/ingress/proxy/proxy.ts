@@ -7,7 +7,12 @@ import type { IngressBackend, IngressKeyPair } from '@serai/api';
 import { AppError, type Cidr, type Clock, Ticker, unmapIpText } from '#base';
 import { meshSecureContext } from '#mesh';
 import type { KeptService, KeptWorkerHost } from '#supervisor';
-import { ingressBackendKey, ingressConnectionKey, maxUnreachableBackends } from '../routes/backends.ts';
+import {
+  ingressBackendKey,
+  ingressConnectionKey,
+  ingressErrorRateKey,
+  maxUnreachableBackends,
+} from '../routes/backends.ts';
 import { fallbackIngressHost, wildcardOfHost } from '../routes/hosts.ts';
 import { isGuardedIngressPolicy } from '../routes/middlewares.ts';
 import { filterIngressBackends, servedIngressRoutes } from '../routes/view.ts';
@@ -423,8 +428,9 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
     if (route && failure) this.#failing.failed(route, failure);
     else if (route && hasResponse && status >= 500) this.#failing.failed(route, serverErrorReason);
     else if (route && hasResponse) this.#failing.succeeded(route);
-    const latencyMs = backend && (respondedMs ?? this.#clock.monotonicMs()) - startMs;
-    if (route) this.#traffic.count(route, status, latencyMs);
+    const nowMs = this.#clock.monotonicMs();
+    if (hasResponse || status >= 500) backend?.errorRate.count(status >= 500, nowMs);
+    if (route) this.#traffic.count(route, status, backend && (respondedMs ?? nowMs) - startMs);
     const code = statusClasses[Math.floor(status / 100)] ?? '5xx';
     usage.finished.set(code, (usage.finished.get(code) ?? 0) + 1);
     if (!this.#accessLog) return;
@@ -436,7 +442,7 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
         host: authority.slice(0, 260),
         path: loggedPath(target),
         status,
-        duration_ms: Math.round(this.#clock.monotonicMs() - startMs),
+        duration_ms: Math.round(nowMs - startMs),
         ...(route && { namespace: route.spec.Namespace, service: route.spec.Service }),
         ...(backend && { alloc_id: backend.target.AllocID }),
         ...(error !== '' && { error }),
@@ -466,7 +472,7 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
     if (!this.#onDrained)
       return (
         !this.#occupancy.isAtRest ||
-        this.#failing.list().length > 0 ||
+        this.#failures().length > 0 ||
         this.#backends.values().some(({ isAtRest }) => !isAtRest)
       );
     this.#ticker.cancel();
@@ -474,11 +480,21 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
     return false;
   }
 
+  /** Returns the keys and reasons of unreachable backends, failing routes, and backends that return many errors. */
+  #failures(): (readonly [key: string, reason: string])[] {
+    const nowMs = this.#clock.monotonicMs();
+    const unreachable: [string, string][] = [];
+    const erroring: [string, string][] = [];
+    for (const { target, failure, errorRate } of this.#backends.values()) {
+      if (failure !== '') unreachable.push([ingressConnectionKey(target), failure]);
+      const errors = errorRate.problemAt(nowMs);
+      if (errors && target.AllocID !== '') erroring.push([ingressErrorRateKey(target), errors]);
+    }
+    return [...unreachable, ...this.#failing.list(), ...erroring];
+  }
+
   #report(): void {
-    const unreachable = [...this.#backends.values()]
-      .filter(({ failure }) => failure !== '')
-      .map(({ target, failure }): readonly [string, string] => [ingressConnectionKey(target), failure])
-      .concat(this.#failing.list())
+    const unreachable = this.#failures()
       .slice(0, maxUnreachableBackends)
       .map(([key, reason]) => [key, reason.slice(0, 300)] as const);
     const isSent = this.#host.report({

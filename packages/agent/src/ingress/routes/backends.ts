@@ -80,3 +80,7 @@ export const ingressConnectionKey = ({ AllocID, Address, Port, Protocol, TLS }: 
 /** Returns the key under which ingress nodes report, among the connection keys, that a route's requests keep failing. */
 export const ingressFailureKey = ({ Namespace, Host, Path }: IngressRoute): string =>
   `route ${Namespace} ${Host}${Path}`;
+
+/** Returns the key under which ingress nodes report, among the connection keys, that a backend returns many errors. */
+export const ingressErrorRateKey = (backend: IngressBackend): string =>
+  `errors ${ingressBackendKey(backend)}`;

@@ -31,6 +31,7 @@ import { keptSubmission } from '../jobs/job-writes.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { releaseDraftPurpose } from '../keyring/sealed-fields.ts';
 import { startOperation } from '../operations/start.ts';
+import { requestFailures } from '../overview/status/requests.ts';
 import { unreachableNodes } from '../overview/status/unreachable.ts';
 import { versionObstacle, withConcealedRoutes } from './conceal.ts';
 import { onProject, type ProjectContext, type ProjectName } from './context.ts';
@@ -72,6 +73,7 @@ const surroundings = (context: ProjectContext, guard: AccessGuard): Surroundings
   routes: ingressStatus(context, guard).Routes ?? [],
   nowMs: context.clock.nowMs(),
   unreachable: unreachableNodes(context, context.store.snapshot()),
+  requests: requestFailures(context, context.store.snapshot()),
 });
 
 /** Returns the `Project.*` endpoints. */

@@ -46,7 +46,12 @@ import type { AccessGuard } from '../authz/guard.ts';
 import type { ProjectValues } from '../jobs/project-values.ts';
 import { isReady } from '../overview/status/failing-checks.ts';
 import { jobView } from '../overview/status/service.ts';
-import { type ServiceReport, serviceReports, statusAt } from '../overview/status/status.ts';
+import {
+  type Observations,
+  type ServiceReport,
+  serviceReports,
+  statusAt,
+} from '../overview/status/status.ts';
 import { envNamesView, namedItems } from './env-names.ts';
 import { basisOf } from './release.ts';
 import { rollbackTargets } from './rollback.ts';
@@ -54,11 +59,8 @@ import { projectJob } from './rollout.ts';
 import { otherUser } from './shared-volumes.ts';
 
 /** What a project's status depends on besides the state. */
-export interface Surroundings {
+export interface Surroundings extends Observations {
   readonly routes: readonly IngressRoute[];
-  readonly nowMs: number;
-  /** The last sign of life of each node that is silent or down, by ID. */
-  readonly unreachable: ReadonlyMap<string, number>;
 }
 
 /** Returns a project's entry in a list. */
@@ -91,7 +93,7 @@ function isCrashing(alloc: Allocation, task: string): boolean {
   );
 }
 
-function serviceView(report: ServiceReport, { nowMs, unreachable }: Surroundings): ProjectService {
+function serviceView(report: ServiceReport, observed: Observations): ProjectService {
   const { state, job, group, name: Name, allocs, live } = report.service;
   const running = live.filter(
     ({ ClientStatus, TaskStates }) => ClientStatus === 'running' && TaskStates?.[Name]?.State === 'running',
@@ -101,8 +103,8 @@ function serviceView(report: ServiceReport, { nowMs, unreachable }: Surroundings
     ? running.flatMap(({ AllocatedResources }) => AllocatedResources?.Shared.Ports ?? [])
     : [];
 
-  const { status, reason, sinceMs = 0 } = statusAt(report, nowMs, unreachable);
-  const recent = report.crashes.filter(({ goneMs }) => goneMs > nowMs);
+  const { status, reason, sinceMs = 0 } = statusAt(report, observed);
+  const recent = report.crashes.filter(({ goneMs }) => goneMs > observed.nowMs);
   const Restarts = recent.reduce((sum, { restarts }) => sum + Math.max(1, restarts), 0);
   return {
     Name,

@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // The app page.
 
-import { ApiError, isOperationOpen, type Operation, type Project, routes } from '@serai/api';
+import {
+  ApiError,
+  type AttentionItem,
+  isOperationOpen,
+  type Operation,
+  type Project,
+  routes,
+} from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { linkTo, type PageProps, ProblemNotice, to, useTitle, useUsableTabs } from '../../app/index.ts';
@@ -23,7 +30,7 @@ import { pageTitles } from '../../strings/pages.ts';
 import { AppCharts } from './charts.tsx';
 import { Environment } from './environment.tsx';
 import { ReleaseLogs } from './logs.tsx';
-import { badgeWithProblems, ProblemList, type Problems, useProblems } from './problems.tsx';
+import { badgeWithProblems, ProblemList, useProblems } from './problems.tsx';
 import { Releases } from './releases.tsx';
 import { Services } from './services.tsx';
 import { appRouteInput } from './view.ts';
@@ -44,8 +51,7 @@ export function Page({ params, query }: PageProps): JSX.Element {
     { everyMs: 2_000 },
   );
   const operations = work.value ?? [];
-  const lastChange = operations.find(({ Status }) => Status === 'succeeded');
-  const problems = useProblems(result.value, parseTimestamp(lastChange?.Ended));
+  const problems = useProblems(result.value);
   // An app exists only once its first release has stored the job.
   const isMissing = result.error instanceof ApiError && result.error.status === 404;
   const shown = useShownOperations(operations, isMissing);
@@ -65,7 +71,7 @@ export function Page({ params, query }: PageProps): JSX.Element {
         crumbs={[{ text: pageTitles.apps, href: to('apps') }]}
         marks={
           <>
-            {status && <Badge {...badgeWithProblems(status, problems)} />}
+            {status && <Badge {...badgeWithProblems(status, problems.issues)} />}
             <span class="tag">{Namespace}</span>
           </>
         }
@@ -97,7 +103,7 @@ export function Page({ params, query }: PageProps): JSX.Element {
             <>
               <Tabs label={strings.tabsLabel} current={view} tabs={tabs} />
               {view === 'overview' && <ProblemList app={app} problems={problems} />}
-              <View app={app} view={view} query={query} operations={operations} problems={problems} />
+              <View app={app} view={view} query={query} operations={operations} issues={problems.issues} />
             </>
           )}
         </Loaded>
@@ -119,11 +125,11 @@ interface ViewProps extends Pick<PageProps, 'query'> {
   readonly app: Project;
   readonly view: string;
   readonly operations: readonly Operation[];
-  readonly problems: Problems;
+  readonly issues: readonly AttentionItem[];
 }
 
-function View({ app, view, query, operations, problems }: ViewProps): JSX.Element {
-  const releases = { app, operations, hasErrors: problems.failing.length > 0 };
+function View({ app, view, query, operations, issues }: ViewProps): JSX.Element {
+  const releases = { app, operations };
   if (view === 'releases') return <Releases {...releases} />;
   if (view === 'environment') return <Environment app={app} />;
   if (view === 'logs')
@@ -136,7 +142,7 @@ function View({ app, view, query, operations, problems }: ViewProps): JSX.Elemen
     );
   return (
     <>
-      <Services app={app} problems={problems} />
+      <Services app={app} issues={issues} />
       <AppCharts app={app} />
       <Volumes app={app} />
       <Section title={releaseStrings.latest}>

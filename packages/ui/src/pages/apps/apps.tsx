@@ -16,9 +16,7 @@ const columnsWith = (items: readonly AttentionItem[]): readonly Column<ProjectSt
   {
     key: 'status',
     title: strings.status,
-    cell: (app) => (
-      <Badge plain {...badgeWithProblems(app.Status, { issues: issuesOf(app, items), failing: [] })} />
-    ),
+    cell: (app) => <Badge plain {...badgeWithProblems(app.Status, issuesOf(app, items))} />,
   },
   { key: 'url', title: strings.url, cell: ({ URLs }) => <span class="long">{URLs?.[0]}</span> },
   {

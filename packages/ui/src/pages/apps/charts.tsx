@@ -8,7 +8,6 @@ import {
   sumTrafficPoints,
   type TrafficPoint,
   type UsageHistory,
-  type UsageRange,
 } from '@serai/api';
 import type { JSX } from 'preact';
 import { ProblemNotice } from '../../app/index.ts';
@@ -24,27 +23,22 @@ import {
   Section,
   TimeChart,
 } from '../../design/index.ts';
-import { type LiveResult, useLive } from '../../live/index.ts';
+import { useLive } from '../../live/index.ts';
 import { releaseStrings, activityStrings as strings } from '../../strings/apps.ts';
 import { usageStrings } from '../../strings/usage.ts';
 import { RangeControl, useUsageRange } from '../../widgets/usage/index.ts';
-import { latencyP95 } from './traffic.ts';
-import { type AppName, type AppProps, appRouteInput } from './view.ts';
+import { latencyP95 } from './latency.ts';
+import { type AppProps, appRouteInput } from './view.ts';
 
 /** Time between requests for an app's history, in milliseconds. The ingress reports every second. */
 const pollMs = 10_000;
 /** The charts of a new app start with its first measurement, but span at least this many intervals. */
 const minIntervals = 15;
 
-/** Follows the history of an app's requests and memory. */
-export const useAppUsage = (app: AppName | undefined, range: UsageRange): LiveResult<UsageHistory> =>
-  useLive(routes.usage.job, app && { ...appRouteInput(app), query: { range, groups: true } }, {
-    everyMs: pollMs,
-  });
-
 /** The section with an app's charts. */
 export function AppCharts({ app }: AppProps): JSX.Element {
-  const { value, error, retry } = useAppUsage(app, useUsageRange());
+  const input = { ...appRouteInput(app), query: { range: useUsageRange(), groups: true } };
+  const { value, error, retry } = useLive(routes.usage.job, input, { everyMs: pollMs });
   return (
     <Section title={strings.title} actions={<RangeControl />}>
       {error !== undefined && <ProblemNotice error={error} retry={retry} />}

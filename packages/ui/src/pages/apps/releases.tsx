@@ -9,18 +9,15 @@ import { Badge, ConfirmDialog, LinkButton, nanosecondsToMs, Time } from '../../d
 import { statusBadge } from '../../objects/index.ts';
 import { appStrings, releaseStrings as strings } from '../../strings/apps.ts';
 import { inNamespace } from '../../strings/design.ts';
-import { errorsBadge } from './problems.tsx';
 import { type AppProps, appRouteInput } from './view.ts';
 
 interface ReleasesProps extends AppProps {
   readonly operations: readonly Operation[];
-  /** Whether the app's requests are failing, which the current release then shows instead of its success. */
-  readonly hasErrors: boolean;
   readonly count?: number;
 }
 
 /** Lists an app's releases, or the newest `count` of them. */
-export function Releases({ app, operations, hasErrors, count }: ReleasesProps): JSX.Element {
+export function Releases({ app, operations, count }: ReleasesProps): JSX.Element {
   return (
     <ul class="versions">
       {app.Releases?.slice(0, count).map((release) => (
@@ -28,7 +25,6 @@ export function Releases({ app, operations, hasErrors, count }: ReleasesProps): 
           key={release.Number}
           app={app}
           release={release}
-          hasErrors={hasErrors && release.Number === currentNumber(app)}
           operation={operations.find(({ ID }) => ID === release.OperationID)}
         />
       ))}
@@ -43,11 +39,9 @@ const currentNumber = ({ Release, Releases: all }: AppProps['app']): number | un
 function ReleaseLine({
   app,
   release,
-  hasErrors,
   operation,
 }: AppProps & {
   readonly release: ProjectRelease;
-  readonly hasErrors: boolean;
   readonly operation: Operation | undefined;
 }): JSX.Element {
   const [isAsking, setAsking] = useState(false);
@@ -59,7 +53,7 @@ function ReleaseLine({
     <li>
       <div class="version-line">
         <strong>{strings.name(number)}</strong>
-        <Badge plain {...(hasErrors ? errorsBadge : statusBadge(Status))} />
+        <Badge plain {...statusBadge(Status)} />
         {number === currentNumber(app) && <span class="tag">{strings.current}</span>}
         {strings.kinds[Kind] && <span class="tag">{strings.kinds[Kind]}</span>}
         <span class="muted">

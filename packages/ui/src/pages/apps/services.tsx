@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // An app's services, with their status.
 
-import type { ProjectService } from '@serai/api';
+import type { AttentionItem, ProjectService } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { Badge, type Column, nanosecondsToMs, Section, Table, Time } from '../../design/index.ts';
 import { appStrings as strings } from '../../strings/apps.ts';
-import { badgeWithProblems, type Problems } from './problems.tsx';
+import { badgeWithProblems } from './problems.tsx';
 import { Restart, Scale, ServiceButtons, type ServiceDialog } from './service-actions.tsx';
 import type { AppProps } from './view.ts';
 
@@ -14,7 +14,10 @@ import type { AppProps } from './view.ts';
 const imageName = (image: string): string => image.replace(/^serai\.invalid\//, '');
 
 /** Lists an app's services. */
-export function Services({ app, problems }: AppProps & { readonly problems: Problems }): JSX.Element {
+export function Services({
+  app,
+  issues,
+}: AppProps & { readonly issues: readonly AttentionItem[] }): JSX.Element {
   const [dialog, setDialog] = useState<ServiceDialog>();
   const close = (): void => setDialog(undefined);
   const hasPorts = app.Services?.some(({ Addresses }) => Addresses?.length);
@@ -23,7 +26,7 @@ export function Services({ app, problems }: AppProps & { readonly problems: Prob
     {
       key: 'status',
       title: strings.status,
-      cell: (service) => <Status service={service} problems={problems} />,
+      cell: (service) => <Status service={service} issues={issues} />,
     },
     {
       key: 'image',
@@ -59,16 +62,13 @@ export function Services({ app, problems }: AppProps & { readonly problems: Prob
 /** Servers before 0.6.0 report only the counts. */
 function Status({
   service,
-  problems,
+  issues,
 }: {
   readonly service: ProjectService;
-  readonly problems: Problems;
+  readonly issues: readonly AttentionItem[];
 }): JSX.Element {
-  const { Name, Group, Status: status, StatusReason, Ready, Count, Restarts, RunsOnce, Schedule } = service;
-  const own = {
-    issues: problems.issues.filter(({ Service }) => Service === Name),
-    failing: problems.failing.filter(({ group }) => group === Group),
-  };
+  const { Name, Status: status, StatusReason, Ready, Count, Restarts, RunsOnce, Schedule } = service;
+  const own = issues.filter(({ Service }) => Service === Name);
   const sinceMs = nanosecondsToMs(service.StatusSince);
   const details = [
     StatusReason,

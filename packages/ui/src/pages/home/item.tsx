@@ -109,6 +109,7 @@ function NextStep({ item }: { readonly item: AttentionItem }): JSX.Element | nul
     case 'check-failing':
     case 'check-flapping':
     case 'route-degraded':
+    case 'requests-failing':
     case 'deployment-unhealthy':
     case 'deployment-rolled-back':
       return <Logs job={job} />;

@@ -5,10 +5,10 @@ import type { IngressRoute } from '@serai/api';
 import { shellQuote } from '#base';
 import type { StateReader } from '#state';
 import type { RouteHealth } from '../../ingress/route-health.ts';
+import { routeGraceMs } from '../status/requests.ts';
+import { isMain, jobView, type Service, servicesOf } from '../status/service.ts';
 import type { Issue } from './issue.ts';
-
-/** How long a route's server may be down before it is reported, in milliseconds. A quick restart takes less. */
-const routeGraceMs = 10_000;
+import { requestAdvice } from './services.ts';
 
 /** Names a route, and counts the `more` that share its problem. */
 export function routesText({ Host, Path }: IngressRoute, more: number): string {
@@ -16,16 +16,31 @@ export function routesText({ Host, Path }: IngressRoute, more: number): string {
   return `${Host}${Path === '/' ? '' : Path}${rest}`;
 }
 
-/** Returns problems for the attention list: one for each running job or operator's router whose routes fail. */
+/** Returns the service behind a route, if the route has an instance. */
+function serviceBehind(
+  state: StateReader,
+  { Namespace, JobID, Backends }: IngressRoute,
+): Service | undefined {
+  const job = state.job(Namespace, JobID);
+  const alloc = state.alloc(Backends?.[0]?.AllocID ?? '');
+  if (!job || !alloc) return undefined;
+  return servicesOf(jobView(state, job)).find((each) => each.group.Name === alloc.TaskGroup && isMain(each));
+}
+
+/** Returns one issue for each service or operator's router whose routes fail. A job's closed routes share one. */
 export function closedRouteIssues(state: StateReader, routes: readonly RouteHealth[]): readonly Issue[] {
   const failing = routes.flatMap(({ route, failure }) =>
     failure && (route.JobID === '' || state.job(route.Namespace, route.JobID)?.Stop === false)
-      ? [{ route, failure }]
+      ? [{ route, failure, service: route.Closed ? undefined : serviceBehind(state, route) }]
       : [],
   );
-  const groups = Map.groupBy(
-    failing,
-    ({ route }) => `${route.Namespace} ${route.JobID || route.Service} ${route.Closed !== undefined}`,
+  const groups = Map.groupBy(failing, ({ route, service }) =>
+    JSON.stringify([
+      route.Namespace,
+      route.JobID || route.Service,
+      service?.name,
+      route.Closed !== undefined,
+    ]),
   );
   return [...groups.values()].flatMap((all): Issue[] => {
     // Routes are in the order of their tags, so the first that doesn't redirect has the main host.
@@ -33,6 +48,7 @@ export function closedRouteIssues(state: StateReader, routes: readonly RouteHeal
     if (!main) return [];
     const { Host, Namespace: namespace, JobID, Service, Closed, Failing } = main.route;
     const { why, isOutage } = main.failure;
+    const { service } = main;
     const address = routesText(main.route, all.length - 1);
     const sinceMs = Math.min(...all.map(({ failure }) => failure.sinceMs));
     return [
@@ -52,6 +68,9 @@ export function closedRouteIssues(state: StateReader, routes: readonly RouteHeal
           ? 'check that the server is running, and its address, protocol and certificate'
           : "define what the route's tags refer to, or change the tags",
         command: `serai ingress status -namespace=${shellQuote(namespace || '*')} ${shellQuote(Host)}`,
+        service: service?.name,
+        // An instance that accepts connections is itself at fault. Otherwise, its machine may be lost.
+        ...(Failing && service && { group: service.group.Name, ...requestAdvice(service) }),
         sinceMs,
         fromMs: isOutage ? sinceMs + routeGraceMs : 0,
       },

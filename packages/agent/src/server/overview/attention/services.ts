@@ -6,21 +6,23 @@ import { shellQuote } from '#base';
 import { isProjectJob } from '#model';
 import { shouldServe } from '../status/absence.ts';
 import { lastFailure, type TaskFailure } from '../status/failures.ts';
-import type { CrashProblem, InstanceProblem, Problem, Service } from '../status/service.ts';
-import { isOutage, type ServiceReport } from '../status/status.ts';
+import { type RequestFailures, requestProblem } from '../status/requests.ts';
+import type { CrashProblem, InstanceProblem, JobView, Problem, Service } from '../status/service.ts';
+import { isOutage, type ServiceReport, serviceReports } from '../status/status.ts';
 import { compareIssues, type Issue, isIssueActive } from './issue.ts';
 import { composeCommand, instancesText, jobCommand, jobIssueSubject, statusCommand } from './job-words.ts';
 import { rollbackTarget } from './releases.ts';
 
 /** How long a check must fail before a notification is sent, in milliseconds. Restarts and reloads cause shorter gaps. */
 const checkAlertDelayMs = 30_000;
+/** How long some of a service's requests must fail before a notification is sent, in milliseconds. */
+const errorAlertDelayMs = 60_000;
 /** Maximum number of failing services of one job that have their own issues. One more issue counts the rest. */
 const maxListedServices = 10;
 
 /** Whether an issue is a fault of its service itself, unlike the lack of a machine. */
-export const isOwnFault = ({ kind, service }: Issue): boolean =>
-  service !== undefined &&
-  ['task-crashing', 'job-incomplete', 'check-failing', 'check-flapping'].includes(kind);
+export const isOwnFault = ({ service, group }: Issue): boolean =>
+  service !== undefined && group !== undefined;
 
 /** Returns the issues of a service that crashes, has failed for good, or fails its checks. */
 export function serviceIssues({
@@ -81,6 +83,12 @@ function adviceFor(
   return { next: `${next}, or make it use less`, command };
 }
 
+/** Returns the clause that suggests a rollback, or '' if the job's last change left this service as it was. */
+function rollbackAdvice(service: Service): string {
+  const target = rollbackTarget(service, service.group.Name);
+  return target ? `; if the last change is the cause, roll back to ${target.name}` : '';
+}
+
 function crashIssue(service: Service, problem: CrashProblem): Issue {
   const { job, name } = service;
   const { failure, isLoop, restarts, replaced, status } = problem;
@@ -99,7 +107,6 @@ function crashIssue(service: Service, problem: CrashProblem): Issue {
 
   // A deployment has its own outcome, and a version that has been healthy is not why a task can't be started.
   const mayHelp = isLoop && !problem.isOnTrial && !(failure.isStartFailure && job.Stable);
-  const target = mayHelp ? rollbackTarget(service, service.group.Name) : undefined;
   const advice = adviceFor(job, failure);
   return {
     ...issueOf(service, problem),
@@ -108,7 +115,7 @@ function crashIssue(service: Service, problem: CrashProblem): Issue {
     what: `${subject} ${isLoop ? often : once}`,
     why: `${failure.text}; ${outcome}`,
     ...advice,
-    ...(target && { next: `${advice.next}; if the last change is the cause, roll back to ${target.name}` }),
+    ...(mayHelp && { next: advice.next + rollbackAdvice(service) }),
     count: problem.instances,
   };
 }
@@ -177,6 +184,29 @@ function flappingCheckIssue(service: Service, problem: InstanceProblem): Issue {
     next: "read the logs, and check whether the check's timeout is too short",
     command: checksCommand(service, problem),
   };
+}
+
+/** Returns the first step for a service whose requests fail although it runs. */
+export function requestAdvice(service: Service): Pick<Issue, 'next' | 'command'> {
+  const { job, group, task } = service;
+  const main = task ?? group.Tasks?.find(({ Lifecycle }) => !Lifecycle)?.Name ?? group.Name;
+  return { next: `check its logs${rollbackAdvice(service)}`, command: logsCommand(job, main) };
+}
+
+/** Returns the issues of a job's services of which some requests fail. If all do, the route has an issue instead. */
+export function requestIssues(view: JobView, failures: RequestFailures): Issue[] {
+  return serviceReports(view).flatMap(({ service, working }) => {
+    const problem = requestProblem(service, working, failures);
+    if (problem?.status !== 'degraded') return [];
+    return {
+      ...issueOf(service, problem),
+      kind: 'requests-failing',
+      what: `Requests to ${nameOf(service)} are failing`,
+      why: problem.reason,
+      ...requestAdvice(service),
+      notifyFromMs: problem.sinceMs + errorAlertDelayMs,
+    };
+  });
 }
 
 /** Replaces the current issues of a job's failing services beyond the limit with one that counts them. */

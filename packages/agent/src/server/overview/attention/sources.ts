@@ -10,6 +10,7 @@ import { hasRelyingParties } from '../../keyring/withdrawal.ts';
 import { serviceHealthTables } from '../../services/service-instances.ts';
 import type { OverviewContext } from '../context.ts';
 import { PerJobCache } from '../per-job-cache.ts';
+import { jobsWithFailures, requestFailures } from '../status/requests.ts';
 import { jobView } from '../status/service.ts';
 import { serviceReports } from '../status/status.ts';
 import { silentNodes, unreachableNodes } from '../status/unreachable.ts';
@@ -28,7 +29,7 @@ import { operationIssues, unfinishedIssue } from './operations.ts';
 import { PlacementExplainer } from './placement-explainer.ts';
 import { hangingRunIssues, scheduleIssues } from './schedules.ts';
 import { leaderChangeIssues, replicationIssues, serverIssues, unreplicatingServerIssues } from './servers.ts';
-import { withServiceLimit } from './services.ts';
+import { requestIssues, withServiceLimit } from './services.ts';
 import { notServingIssues, type RunningGroup, runningGroups, unreachableGroupIssues } from './serving.ts';
 import { sharedWriteIssues } from './shared-writes.ts';
 import { taskAddressIssues } from './task-addresses.ts';
@@ -151,10 +152,14 @@ export class IssueSources {
     );
     const isExplained = (issue: Issue): boolean =>
       explained.has(subjectOf(issue)) || explained.has(subjectOf({ ...issue, service: undefined }));
+    const failures = requestFailures(this.#context, state);
+    const ofRequests = [...jobsWithFailures(state, failures)].flatMap((job) =>
+      requestIssues(jobView(state, job), failures),
+    );
     return [
       ...causes,
       ...this.#ofSchedules(state),
-      ...this.#ofNames(state).filter((issue) => !isExplained(issue)),
+      ...[...this.#ofNames(state), ...ofRequests].filter((issue) => !isExplained(issue)),
       ...this.#concentration.issues(state, groups),
       ...sharedWriteIssues(groups),
     ];

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // Job.Overview and Job.LaunchTimes.
 
-import { Job_LaunchTimes, Job_Overview } from '@serai/api';
+import { Job_LaunchTimes, Job_Overview, type JobOverview } from '@serai/api';
 import { isPeriodicActive } from '#model';
-import type { CoreContext } from '../../core/context.ts';
+import { jobKey } from '#state';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { query } from '../../core/query.ts';
+import type { OverviewContext } from '../context.ts';
 import { PerJobCache } from '../per-job-cache.ts';
+import { jobsWithFailures, requestFailures } from '../status/requests.ts';
 import { type JobHealth, jobHealth, jobOverviewAt } from './job-health.ts';
 import { pageOfJobs } from './job-page.ts';
 import { launchTimes, parseLaunchPeriod } from './launch-times.ts';
@@ -22,7 +24,7 @@ const tables = [
 ] as const;
 
 /** Returns the RPC endpoints for the job health list and upcoming periodic launches. */
-export function jobOverviewEndpoints(context: CoreContext): readonly Endpoint[] {
+export function jobOverviewEndpoints(context: OverviewContext): readonly Endpoint[] {
   const board = new PerJobCache<JobHealth>(jobHealth, context);
   return [
     endpoint(Job_Overview, async (args, rpc) => {
@@ -36,7 +38,13 @@ export function jobOverviewEndpoints(context: CoreContext): readonly Endpoint[] 
           index: state.tableIndex(...tables),
           get value() {
             const nowMs = context.clock.nowMs();
-            const jobs = [...board.all()].filter(isWanted).map((facts) => jobOverviewAt(facts, nowMs));
+            const failing = jobsWithFailures(state, requestFailures(context, state));
+            const keys = new Set(failing.values().map(({ Namespace, ID }) => jobKey(Namespace, ID)));
+            const jobs = [...board.all()].filter(isWanted).map((facts): JobOverview => {
+              const job = jobOverviewAt(facts, nowMs);
+              const hasErrors = job.State === 'healthy' && keys.has(jobKey(job.Namespace, job.ID));
+              return hasErrors ? { ...job, State: 'degraded' } : job;
+            });
             return pageOfJobs(jobs, args);
           },
         };

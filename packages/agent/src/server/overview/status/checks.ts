@@ -6,17 +6,12 @@ import { checkReadiness, isProjectJob } from '#model';
 import { rememberedFailures } from '#state';
 import { currentlyFailingChecksOf, type FailingCheck, failingChecksOf } from './failing-checks.ts';
 import { truncateMessage } from './failures.ts';
-import type { InstanceProblem, Service } from './service.ts';
+import { type InstanceProblem, isMain, type Service } from './service.ts';
 
 /** How long a deployment may leave a service without a passing instance before that is a problem, in milliseconds. */
 const startGraceMs = 30_000;
 /** An instance flaps while all its remembered failures are at most this old, in milliseconds. */
 const flappingWindowMs = 300_000;
-
-/** Whether a service stands for its group in what belongs to no single task. */
-const isMain = ({ task, group }: Service): boolean =>
-  task === undefined ||
-  task === (group.Tasks?.find(({ Name }) => Name === group.Name) ?? group.Tasks?.[0])?.Name;
 
 /** Returns the failing checks of an instance. In a shared group, a container's verdict says whose they are. */
 export function ownFailingChecks(service: Service, alloc: Allocation): readonly FailingCheck[] {

@@ -43,6 +43,11 @@ export function servicesOf({ state, job, allocs }: JobView): Service[] {
   });
 }
 
+/** Whether a service stands for its group in what belongs to no single task. */
+export const isMain = ({ task, group }: Service): boolean =>
+  task === undefined ||
+  task === (group.Tasks?.find(({ Name }) => Name === group.Name) ?? group.Tasks?.[0])?.Name;
+
 /** How a service is doing. `ProjectService.Status` describes the values. */
 export type Status =
   | 'healthy'
@@ -50,6 +55,7 @@ export type Status =
   | 'degraded'
   | 'crashing'
   | 'unhealthy'
+  | 'failing'
   | 'down'
   | 'stopped'
   | 'completed'

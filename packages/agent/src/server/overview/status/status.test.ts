@@ -5,22 +5,38 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import {
   type Allocation,
+  Ingress_Report,
   type Job,
+  Job_Overview,
   make,
+  NetworkResource,
   Node_UpdateAlloc,
   Overview_Attention,
+  Port,
   Project_Release,
   Project_Scale,
   ReschedulePolicy as Reschedule,
   ServiceCheckState,
+  ServiceRegistration_Upsert,
   TaskEvent,
   TaskLifecycleConfig,
   TaskState,
 } from '@serai/api';
 import { must } from '#base';
+import { ingressErrorRateKey, ingressFailureKey } from '#ingress';
 import { canonicalizeJob } from '#model';
 import type { StateSnapshot } from '#state';
-import { mockJob, mockProjectJob, TestCluster, TestProject } from '#testing';
+import {
+  mockJob,
+  mockNode,
+  mockProjectJob,
+  mockRegistration,
+  mockService,
+  TestCluster,
+  TestProject,
+  until,
+} from '#testing';
+import { ingressRoutes } from '../../ingress/routes.ts';
 import { AlertSources } from '../../notify/alert-sources.ts';
 import type { Issue } from '../attention/issue.ts';
 import { IssueSources } from '../attention/sources.ts';
@@ -358,4 +374,56 @@ test("the outage of a shared group's route is part of the alert of the service t
     alerts().map(({ Kind, Service }) => [Kind, Service]),
     [['job-incomplete', 'app']],
   );
+});
+
+test('services that pass their checks but return errors have one verdict each, until they are replaced', async (t) => {
+  const { cluster, project, submit, codes, issues, verdicts } = await start(t, 'api', 'web');
+  const Attributes = { ...mockNode().Attributes, 'serai.ingress': 'true' };
+  const { id: NodeID } = await cluster.addNode({ Attributes, NodePool: 'edge' });
+  const service = (Name: string) => ({ Name, Tags: [`ingress.host=${Name}.test`] });
+  const Networks = [make(NetworkResource, { DynamicPorts: [make(Port, { Label: 'http' })] })];
+  const job = shop(codes);
+  const TaskGroups = (job.TaskGroups ?? []).map((group) => ({
+    ...group,
+    Networks,
+    Services: [mockService(service(group.Name))],
+  }));
+  await project.ends(submit({ ...job, TaskGroups }));
+  const Services = cluster.live('shop').map((alloc) => {
+    const { HostIP: Address, Value: Port } = must(alloc.AllocatedResources?.Shared.Ports?.[0], 'port');
+    const { Name: ServiceName, Tags } = service(alloc.TaskGroup);
+    return mockRegistration(alloc, { ServiceName, Tags, Address, Port });
+  });
+  await cluster.call(ServiceRegistration_Upsert, { Services });
+  const served = () =>
+    ingressRoutes(cluster.server.context.store.snapshot()).filter(({ Problem }) => !Problem);
+  await until(() => cluster.clock.advance(60).then(() => served().length === 2), 'the routes');
+  assert.deepEqual(await verdicts(), []);
+
+  const errors = served()
+    .flatMap(({ Backends }) => Backends ?? [])
+    .map(ingressErrorRateKey);
+  const reportFor = async (seconds: number, keys: string[]) => {
+    const Unreachable = Object.fromEntries(keys.map((key) => [key, '5xx']));
+    for (let second = 0; second < seconds; second += 5) {
+      await cluster.call(Ingress_Report, { NodeID, Unreachable });
+      await cluster.advance(5_000, 1_000);
+    }
+  };
+  await reportFor(65, errors);
+  assert.deepEqual(await verdicts(), ['api degraded medium', 'web degraded medium']);
+  assert.equal(
+    (await cluster.call(Job_Overview, { Namespace: 'default' })).Page?.Jobs?.[0]?.State,
+    'degraded',
+  );
+
+  await reportFor(15, [...errors, ...served().map(ingressFailureKey)]);
+  assert.deepEqual(await verdicts(), ['api failing high', 'web failing high']);
+  const web = (await issues()).find(({ Service }) => Service === 'web');
+  assert.match(web?.Next ?? '', /roll back to release 1$/);
+  assert.match(web?.Command ?? '', /^serai compose .* logs .* web$/);
+
+  await project.ends(submit(shop(codes)));
+  await reportFor(5, errors);
+  assert.deepEqual(await verdicts(), []);
 });

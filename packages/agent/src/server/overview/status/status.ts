@@ -15,6 +15,7 @@ import {
 import { failingCheckProblem, flappingCheckProblem, ownFailingChecks } from './checks.ts';
 import { type Crash, crashesOf, crashProblems } from './crashes.ts';
 import { awaitsChecks } from './failing-checks.ts';
+import { type RequestFailures, requestProblem } from './requests.ts';
 import {
   type CrashProblem,
   type InstanceProblem,
@@ -76,16 +77,21 @@ export interface ServiceStatus {
 }
 
 /** Whether a status means that none of a service's instances can be relied on. */
-export const isOutage = (status: Status): boolean => ['crashing', 'unhealthy', 'down'].includes(status);
+export const isOutage = (status: Status): boolean =>
+  ['crashing', 'unhealthy', 'failing', 'down'].includes(status);
 
-/**
- * Returns a service's status at a time. `unreachable` has the last sign of life of each node that is silent or down, by
- * ID: its allocations count as running until they are replaced.
- */
+/** What the leader knows at one moment, apart from the cluster state. */
+export interface Observations {
+  readonly nowMs: number;
+  /** The last sign of life of each node that is silent or down, by ID. Its allocations still count as running. */
+  readonly unreachable: ReadonlyMap<string, number>;
+  readonly requests: RequestFailures;
+}
+
+/** Returns a service's status at the time of the observations. */
 export function statusAt(
   report: ServiceReport,
-  nowMs: number,
-  unreachable: ReadonlyMap<string, number> = new Map(),
+  { nowMs, unreachable, requests }: Observations,
 ): ServiceStatus {
   const { service, working, givenUp, crashing, failingCheck, flappingCheck, unplaced, outage } = report;
   if (service.job.Stop) return { status: 'stopped' };
@@ -95,7 +101,8 @@ export function statusAt(
   }
 
   // Causes come before their effects.
-  const problems = [givenUp, ...crashing, failingCheck, flappingCheck, unplaced, outage, runProblem(service)]
+  const effects = [requestProblem(service, working, requests), outage, runProblem(service)];
+  const problems = [givenUp, ...crashing, failingCheck, flappingCheck, unplaced, ...effects]
     .filter((problem) => problem !== undefined)
     .filter(
       ({ status, fromMs = 0, goneMs = Infinity }) =>

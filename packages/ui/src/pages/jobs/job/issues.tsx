@@ -17,6 +17,7 @@ const kinds = [
   'name-down',
   'route-down',
   'route-degraded',
+  'requests-failing',
   'ingress-route-closed',
   'ingress-route-unreachable',
   'service-address-unreachable',

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ErrorRate } from './error-rate.ts';
+
+/** Returns the reported percentage after requests that succeed (`.`) or fail (`x`). */
+function reported(requests: string, { everyMs = 1_000, laterMs = 0 } = {}): number | undefined {
+  const rate = new ErrorRate();
+  let nowMs = 0;
+  for (const request of requests) {
+    nowMs += everyMs;
+    rate.count(request === 'x', nowMs);
+  }
+  const problem = rate.problemAt(nowMs + laterMs);
+  return problem === undefined ? undefined : Number.parseInt(problem, 10);
+}
+
+test('a steady share of errors is reported from a twentieth, at any request rate', () => {
+  for (const everyMs of [1, 100, 2_000]) {
+    assert.equal(reported('.....x....'.repeat(500), { everyMs }), 10);
+    assert.equal(reported(`${'.'.repeat(49)}x`.repeat(500), { everyMs }), undefined);
+  }
+});
+
+test('three errors are reported, and two are not', () => {
+  assert.equal(reported(''), undefined);
+  assert.equal(reported('xx'), undefined);
+  assert.equal(reported('xxx'), 100);
+});
+
+test('hours of good requests hide new errors for only a few seconds', () => {
+  assert.equal(reported('.'.repeat(100_000) + '.x'.repeat(15), { everyMs: 100 }), 9);
+});
+
+test('errors end soon after a good request, and late without one', () => {
+  assert.equal(reported('xxx.'), 75);
+  assert.equal(reported('xxx.', { laterMs: 30_000 }), undefined);
+  assert.equal(reported('xxx', { laterMs: 290_000 }), 100);
+  assert.equal(reported('xxx', { laterMs: 310_000 }), undefined);
+});
+
+test('errors that are hours apart do not add up', () => {
+  assert.equal(reported('x.x.x', { everyMs: 3_600_000 }), undefined);
+});

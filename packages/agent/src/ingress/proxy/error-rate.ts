@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: MPL-2.0
+// Decides whether too many of one instance's recent requests have failed. Pure: the caller passes in the time.
+
+/** An instance is reported from this share of 5xx responses. */
+const reportedShare = 0.05;
+/** Fewer recent errors than this are never reported. */
+const minErrors = 3;
+/** Time in milliseconds after which a request counts half. */
+const halfLifeMs = 10_000;
+/** About this many requests count whatever their age, so that a quiet site has a meaningful share. */
+const minSampleSize = 50;
+/** Time in milliseconds without an error after which an instance has recovered, if its last request succeeded. */
+const recoveryMs = 30_000;
+/** Time in milliseconds without an error after which all errors are forgotten. */
+const rememberedMs = 300_000;
+
+/** The share of errors among the requests to one instance, in which recent requests count most. */
+export class ErrorRate {
+  #requests = 0;
+  #errors = 0;
+  #lastRequestMs = 0;
+  #lastErrorMs = 0;
+
+  /** Counts a finished request. */
+  count(isError: boolean, nowMs: number): void {
+    if (nowMs - this.#lastErrorMs > rememberedMs) this.#errors = 0;
+    if (this.#requests > minSampleSize) {
+      const decay = 0.5 ** ((nowMs - this.#lastRequestMs) / halfLifeMs);
+      const weight = Math.max(decay, minSampleSize / this.#requests);
+      this.#requests *= weight;
+      this.#errors *= weight;
+    }
+
+    this.#requests += 1;
+    this.#lastRequestMs = nowMs;
+    if (!isError) return;
+    this.#errors += 1;
+    this.#lastErrorMs = nowMs;
+  }
+
+  /** Describes the errors if there are too many. */
+  problemAt(nowMs: number): string | undefined {
+    const share = this.#errors / this.#requests;
+    if (Math.round(this.#errors) < minErrors || share < reportedShare) return undefined;
+    const hasSucceededSince = this.#lastRequestMs > this.#lastErrorMs;
+    if (nowMs - this.#lastErrorMs > (hasSucceededSince ? recoveryMs : rememberedMs)) return undefined;
+    return `${Math.round(share * 100)}% of an instance's recent requests got a 5xx response`;
+  }
+}

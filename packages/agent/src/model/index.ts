@@ -183,5 +183,6 @@ export { noOversubscriptionWarning } from './validate/warnings/warnings.ts';
 export { vaultIdentityName } from './vault-identity.ts';
 export * from './version.ts';
 export * from './volume-deletion.ts';
+export * from './volume-state.ts';
 export * from './volume-use.ts';
 export * from './withdrawn-identities.ts';

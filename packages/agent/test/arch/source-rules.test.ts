@@ -82,6 +82,20 @@ const bans: readonly Ban[] = [
       /\b(error|failure|cause)\)?\.(message|text)\.(includes|endsWith)\(|\.test\((AppError\.from\()?(error|failure|cause)\)?\.(message|text)\)/g,
     except: ['audit/sinks/sink-queue.ts', 'engine/etcd/client/etcd-errors.ts', 'vault/error-reason.ts'],
   },
+  {
+    what: "a read of a volume's lifecycle field (use volumeState)",
+    // Matches property accesses and destructuring, but not the `Field: value` of a write.
+    pattern:
+      /(?<!Transition)\.(HeldBy|AwaitsDump|DeferredDump|IsIncomplete|IsOutdated)\b|[{,]\s*(HeldBy|AwaitsDump|DeferredDump|IsIncomplete|IsOutdated)\s*[,}=]/g,
+    except: [
+      'model/volume-state.ts',
+      // These read the `AwaitsDump` of an allocation or of an API response.
+      'cli/commands/backup/backup.ts',
+      'cli/commands/backup/list.ts',
+      'state/operations/alloc/alloc.ts',
+      'state/tables/alloc-codec.ts',
+    ],
+  },
   { what: 'eval', pattern: /\beval\(|\bnew Function\(/g, except: [] },
   { what: 'global fetch', pattern: /(?<![.\w])fetch\(/g, except: [] },
   {

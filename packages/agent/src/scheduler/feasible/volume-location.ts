@@ -6,8 +6,10 @@ import {
   allocIndex,
   backupBlockOf,
   backupPolicyOf,
+  hasOutdatedFiles,
   hasWrittenTo,
   isHealthyReplica,
+  isReservedForDump,
   isSystemLike,
   isTerminal,
   isUseOf,
@@ -15,6 +17,7 @@ import {
   type VolumeUse,
   volumeGeneration,
   volumeHeldReason,
+  volumeState,
   volumeUses,
 } from '#model';
 import type { StateView, VolumeRecord } from '../fleet/state-view.ts';
@@ -74,7 +77,8 @@ function replicaWait(state: LocationState, { job, group, name }: VolumeUser): st
           isHealthyReplica(state, alloc),
       );
   const isFirst = !own?.HasData && members.some((member) => member?.HasData) && !hasOrigin();
-  return isFirst || own?.IsOutdated ? `volume ${source}[${allocIndex(name)}] ${waits}` : undefined;
+  const mustWait = isFirst || (own && hasOutdatedFiles(own));
+  return mustWait ? `volume ${source}[${allocIndex(name)}] ${waits}` : undefined;
 }
 
 /** Whether a task would write to a volume into which no task of its job can load a dump. */
@@ -95,7 +99,7 @@ export function awaitedDockerVolume(
   const records = (state.volumeRecords?.(job.Namespace, use.name) ?? []).filter(
     ({ Kind }) => Kind === 'docker',
   );
-  const backedUp = records.filter(({ NodeID, Backups }) => NodeID !== '' && Backups?.length);
+  const backedUp = records.filter(({ NodeID, Backups }) => NodeID !== '' && Backups.length > 0);
   if (backedUp.length === 0 || records.some((record) => volumeGeneration(record) > 0)) return undefined;
   const uses = volumeUses(job, group, name).filter((each) => isUseOf(each, volume));
   if (backupPolicyOf(uses).Mode === 'off') return undefined;
@@ -137,6 +141,8 @@ function lastUsedBy({ job, group }: VolumeUser, records: readonly VolumeRecord[]
     .sort((a, b) => (b.LastUser?.CreateIndex ?? 0) - (a.LastUser?.CreateIndex ?? 0))[0];
 }
 
+const isHeld = (record: VolumeRecord): boolean => volumeState(record).heldBy !== '';
+
 function locationCheck(
   state: LocationState,
   user: VolumeUser,
@@ -145,8 +151,9 @@ function locationCheck(
   const { job, group } = user;
   const { name } = use;
   const records = (state.volumeRecords?.(job.Namespace, name) ?? []).filter(
-    ({ ID, Kind, HeldBy }) =>
-      isUseOf(use, { Kind, Name: name }) && (Kind !== 'host' || HeldBy !== '' || state.hostVolume?.(ID)),
+    (record) =>
+      isUseOf(use, { Kind: record.Kind, Name: name }) &&
+      (record.Kind !== 'host' || isHeld(record) || state.hostVolume?.(record.ID)),
   );
   if (!records.some((record) => volumeGeneration(record) > 0)) {
     const home = awaitedDockerVolume(state, user, use);
@@ -157,7 +164,7 @@ function locationCheck(
   }
   const isReturning = records.some(({ ID, Kind }) => Kind === 'host' && !state.hostVolume?.(ID));
   const elsewhere = `volume ${name} ${isReturning ? volumeHeldReason : 'is on another node'}`;
-  const mustFollow = !wantsVolumePerNode(job, group) || records.some(({ HeldBy }) => HeldBy !== '');
+  const mustFollow = !wantsVolumePerNode(job, group) || records.some(isHeld);
   const own = lastUsedBy(user, records);
   // A leftover, or another job's volume of that name, must not stand in for one that is moved or awaits its restore.
   const needsOwn = own !== undefined && volumeGeneration(own) > 0 && !wantsVolumePerNode(job, group);
@@ -166,8 +173,8 @@ function locationCheck(
     const here = records.find((record) =>
       id === '' ? record.Kind !== 'host' && record.NodeID === node.ID : record.ID === id,
     );
-    if (here?.HeldBy) return `volume ${name} ${volumeHeldReason}`;
-    if (here?.AwaitsDump && here.DeferredDump && writesWithoutLoader(user, use))
+    if (here && isHeld(here)) return `volume ${name} ${volumeHeldReason}`;
+    if (here && isReservedForDump(here) && writesWithoutLoader(user, use))
       return `volume ${name} waits for a dump that this job cannot load: run its task with the backup recipe or restore_command, or restore the volume with -backup=empty`;
     if (id !== '') return here && state.hostVolume?.(id)?.NodeID !== node.ID ? elsewhere : undefined;
     if (here && needsOwn && volumeGeneration(here) === 0) return elsewhere;

@@ -12,7 +12,15 @@ import type {
   SchedulerConfiguration,
   TaskGroupHostVolumeClaim,
 } from '@serai/api';
-import type { AllocUsage, CsiClaimRow, CsiVolumeRow, NodeUsage, QuotaUsage, ReportedChecks } from '#model';
+import type {
+  AllocUsage,
+  CsiClaimRow,
+  CsiVolumeRow,
+  NodeUsage,
+  QuotaUsage,
+  ReportedChecks,
+  VolumeLifecycle,
+} from '#model';
 import type { HeldPorts } from './port-use.ts';
 
 /**
@@ -73,22 +81,15 @@ export interface QuotaState {
 }
 
 /** What the scheduler needs to know of a volume that is backed up, or was moved or restored. */
-export interface VolumeRecord {
+export interface VolumeRecord extends VolumeLifecycle {
   readonly ID: string;
   readonly Kind: string;
   readonly NodeID: string;
-  /** Not '' while it is being moved or restored. */
-  readonly HeldBy: string;
   /** `volumeGeneration` reads these two. */
   readonly Generation?: number;
   readonly Pinned: boolean;
-  /** These two say whether it is empty until its job loads a dump: see `BackupSourceRow`. */
-  readonly AwaitsDump?: boolean;
-  readonly DeferredDump?: object | null;
   /** Of a replicated volume: see `BackupSourceRow`. */
   readonly HasData?: boolean;
-  readonly IsOutdated?: boolean;
-  readonly Backups?: readonly object[];
   readonly LastUser?: Pick<Allocation, 'JobID' | 'TaskGroup' | 'CreateIndex'> | null;
   readonly NodeName?: string;
 }

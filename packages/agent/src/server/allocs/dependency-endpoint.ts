@@ -4,7 +4,7 @@
 
 import { Alloc_CheckDependencies, type Allocation, ClientAllocations_Health, make } from '@serai/api';
 import { AppError } from '#base';
-import { findTaskGroup, volumeGeneration, volumeUses } from '#model';
+import { findTaskGroup, lacksDump, volumeGeneration, volumeUses } from '#model';
 import { hasReason } from '#rpc';
 import { dependencyWaitMessage, healthyAllocsByGroup, longRunningDependencies } from '#scheduler';
 import { type BackupSourceRow, dumpedVolumes, type StateReader, volumeNodeId } from '#state';
@@ -48,11 +48,11 @@ export function dependencyEndpoint(context: AllocContext): Endpoint {
 function groupWithoutDump(state: StateReader, { Job: job, TaskGroup }: Allocation): string | undefined {
   const dependenciesOf = (name: string): string[] =>
     (findTaskGroup(job, name)?.DependsOn ?? []).map(({ Name }) => Name);
-  const lacksDump = (row: BackupSourceRow): boolean => {
+  const needsDump = (row: BackupSourceRow): boolean => {
     const nodeId = volumeNodeId(state, row);
     // In a restored cluster, jobs are placed before the restore of a lost machine's volume has begun.
     const isAwaited = !state.node(nodeId) && (row.Kind === 'host' || volumeGeneration(row) > 0);
-    return nodeId !== '' && (row.AwaitsDump || (isAwaited && row.Backups[0]?.Mode === 'dump'));
+    return nodeId !== '' && (lacksDump(row) || (isAwaited && row.Backups[0]?.Mode === 'dump'));
   };
   const names = new Set(dependenciesOf(TaskGroup));
   // A set's iterator also visits the entries that are added on the way.
@@ -60,7 +60,7 @@ function groupWithoutDump(state: StateReader, { Job: job, TaskGroup }: Allocatio
     const group = findTaskGroup(job, name);
     for (let index = 0; job && group && index < group.Count; index++) {
       const uses = volumeUses(job, group, `[${index}]`);
-      if (uses.some((use) => dumpedVolumes(state, job.Namespace, use).some(lacksDump))) return name;
+      if (uses.some((use) => dumpedVolumes(state, job.Namespace, use).some(needsDump))) return name;
     }
     for (const each of dependenciesOf(name)) names.add(each);
   }

@@ -4,7 +4,7 @@
 import type { BackupOrderResult, Operation } from '@serai/api';
 import { repositoryAt } from '#backup';
 import { AppError, counted } from '#base';
-import { isBeingDeleted, isClientTerminal } from '#model';
+import { isBeingDeleted, isClientTerminal, lacksDump, volumeState } from '#model';
 import {
   type BackupSourceRow,
   type RecordedBackup,
@@ -231,11 +231,11 @@ async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> 
   if (readers.some((reader) => awaitsJob(state, reader)))
     throw new AppError(
       'conflict',
-      first.row.DeferredDump?.Failure
+      volumeState(first.row).deferral?.Failure
         ? 'it is empty until the restored dump is loaded: see "serai attention"'
         : 'it is empty until its job starts and loads the restored dump: start the job first',
     );
-  if (readers.some(({ row }) => row.AwaitsDump) && run.args.Cause !== 'named')
+  if (readers.some(({ row }) => lacksDump(row)) && run.args.Cause !== 'named')
     throw new AppError(
       'conflict',
       'its dump was not loaded after its restore. Restore it again, or back it up by name to accept its present contents',

@@ -1,7 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 // A dump that was restored while its job was stopped, and that is loaded when the job next starts. Pure.
 
-import { allocVolumeUses, backupBlockOf, isOneOffJob, isTerminal, isUseOf, type VolumeUse } from '#model';
+import {
+  allocVolumeUses,
+  backupBlockOf,
+  deferredDump,
+  isOneOffJob,
+  isTerminal,
+  isUseOf,
+  type VolumeUse,
+  volumeState,
+} from '#model';
 import { activeRelocation, type BackupSourceRow, type StateReader } from '#state';
 import { siblingsOf } from '../volumes/replicas/replica-set.ts';
 import { groupsUsing, type Source, sourceOf, type UsingGroup } from '../volumes/sources.ts';
@@ -11,12 +20,6 @@ const isWanted = ({ group }: UsingGroup): boolean => group.Count > 0;
 /** A one-off run keeps its task's `backup` block, but runs another command. */
 const lastingGroups = (state: StateReader, row: BackupSourceRow): UsingGroup[] =>
   groupsUsing(state, row).filter(({ job }) => !isOneOffJob(job));
-
-/** Returns the ID of the dump that a volume gets when its job next starts, if any. */
-export const deferredDump = ({ AwaitsDump, DeferredDump, Backups }: BackupSourceRow): string | undefined =>
-  AwaitsDump && DeferredDump?.EndedMs === 0
-    ? Backups.find(({ ID }) => ID === DeferredDump.Backup)?.ID
-    : undefined;
 
 /** Whether a volume has nothing to back up until its job starts. */
 export const awaitsJob = (state: StateReader, { row }: Source): boolean =>
@@ -60,6 +63,6 @@ export function dueDumpAction(state: StateReader, id: string, nowMs: number): 'l
     return undefined;
   const running = runningUses(state, row);
   if (running.some(loads) && dumpLoader(state, row))
-    return nowMs < (row.DeferredDump?.Failure?.RetryMs ?? 0) ? undefined : 'load';
+    return nowMs < (volumeState(row).deferral?.Failure?.RetryMs ?? 0) ? undefined : 'load';
   return running.some(({ readOnly }) => !readOnly) && lacksRestoreCommand(state, row) ? 'give-up' : undefined;
 }

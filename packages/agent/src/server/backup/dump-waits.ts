@@ -3,7 +3,17 @@
 
 import { isOperationOpen, type Job } from '@serai/api';
 import { AppError, shellQuote } from '#base';
-import { findTaskGroup, isHeldGroup, isTerminal, isUseOf, volumeUses } from '#model';
+import {
+  deferredDump,
+  findTaskGroup,
+  isHeldGroup,
+  isReservedForDump,
+  isTerminal,
+  isUseOf,
+  lacksDump,
+  volumeState,
+  volumeUses,
+} from '#model';
 import {
   activeRelocation,
   type BackupSourceRow,
@@ -14,15 +24,14 @@ import {
   volumeNodeId,
 } from '#state';
 import { labelOf } from '../volumes/sources.ts';
-import { deferredDump } from './deferred-dump.ts';
 
 /** Maximum number of failed attempts to fetch a deferred dump. Then a release that waits for it fails. */
 const maxAwaitedFetches = 5;
 
 /** Returns the command that repeats the restore of a dump. */
-export function restoreAgainCommand({ ID, Namespace, DeferredDump, UndoneLoad }: BackupSourceRow): string {
-  const dump = DeferredDump ?? UndoneLoad;
-  return `serai volume restore -namespace=${Namespace} ${dump ? `-backup=${shellQuote(dump.Backup)} ` : ''}${shellQuote(ID.slice(0, 8))}`;
+export function restoreAgainCommand(row: BackupSourceRow): string {
+  const dump = volumeState(row).deferral ?? row.UndoneLoad;
+  return `serai volume restore -namespace=${row.Namespace} ${dump ? `-backup=${shellQuote(dump.Backup)} ` : ''}${shellQuote(row.ID.slice(0, 8))}`;
 }
 
 /** Returns why a job runs on the data from before a restore, if its deferred load failed after `sinceIndex`. */
@@ -50,16 +59,17 @@ const awaitedVolumes = (state: StateReader, job: Job): BackupSourceRow[] =>
       const group = findTaskGroup(job, TaskGroup);
       return (group?.Count ? volumeUses(job, group, Name) : [])
         .flatMap((use) => dumpedVolumes(state, job.Namespace, use))
-        .filter((row) => row.AwaitsDump && volumeNodeId(state, row) === NodeID);
+        .filter((row) => lacksDump(row) && volumeNodeId(state, row) === NodeID);
     });
 
 /** Describes the dumps of a job that the servers have failed to fetch so far. */
 export const dumpRetryLines = (state: StateReader, job: Job): string[] =>
-  awaitedVolumes(state, job).flatMap((row) =>
-    row.DeferredDump?.Failure
-      ? `Waiting for another attempt to fetch the dump of ${labelOf(row)}: ${row.DeferredDump.Failure.Error}`
-      : [],
-  );
+  awaitedVolumes(state, job).flatMap((row) => {
+    const failure = volumeState(row).deferral?.Failure;
+    return failure
+      ? `Waiting for another attempt to fetch the dump of ${labelOf(row)}: ${failure.Error}`
+      : [];
+  });
 
 /** Returns why a job waits for a dump in vain. A deferred one gets at least one attempt after `sinceIndex`. */
 export function dumpFailure(state: StateReader, job: Job, sinceIndex: number): string | undefined {
@@ -71,7 +81,8 @@ export function dumpFailure(state: StateReader, job: Job, sinceIndex: number): s
     const [last] = restores;
     const what = `the dump of ${labelOf(row)} was not loaded${last?.Error ? ` (${last.Error})` : ''}`;
     if (!deferredDump(row)) return `${what}: fix the cause, and run "${restoreAgainCommand(row)}"`;
-    if ((row.DeferredDump?.Failure?.Count ?? 0) >= maxAwaitedFetches && last && last.ModifyIndex > sinceIndex)
+    const failedFetches = volumeState(row).deferral?.Failure?.Count ?? 0;
+    if (failedFetches >= maxAwaitedFetches && last && last.ModifyIndex > sinceIndex)
       return `${what}: fix the cause`;
   }
   return undefined;
@@ -82,7 +93,7 @@ export function requireNoDeferredDump(state: StateReader, run: Job): void {
   const waiting = (run.TaskGroups ?? [])
     .flatMap((group) => volumeUses(run, group, '[0]'))
     .flatMap((use) => state.volumeRecords(run.Namespace, use.name).filter((row) => isUseOf(use, row)))
-    .find((row) => row.AwaitsDump && row.DeferredDump && volumeNodeId(state, row) !== '');
+    .find((row) => isReservedForDump(row) && volumeNodeId(state, row) !== '');
   if (!waiting) return;
   const advice =
     deferredDump(waiting) || activeRelocation(state, waiting.ID)

@@ -2,6 +2,7 @@
 // Takes over the operations that a leader of 0.4.0 has left unfinished, and the holds of those that are gone.
 
 import type { BackupOperation } from '@serai/api';
+import { volumeState } from '#model';
 import { type Tx, updateBackupSource } from '#state';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { releaseVolumes, vanishedHolders } from '../volumes/holds.ts';
@@ -32,7 +33,7 @@ function endRelocation(tx: Tx, old: BackupOperation, stamp: Stamp): void {
   // A kept copy without a path was recorded just before the node was told to replace the data.
   const replaced = storedSources(tx, old.VolumeIDs ?? []).filter(
     ({ row, nodeId }) =>
-      row.HeldBy === old.ID &&
+      volumeState(row).heldBy === old.ID &&
       nodeId === old.NodeID &&
       row.Copies.some(({ Pending, Path }) => !Pending && Path === ''),
   );

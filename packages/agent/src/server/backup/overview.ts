@@ -10,7 +10,7 @@ import {
   zeroTime,
 } from '@serai/api';
 import { AppError } from '#base';
-import { volumeGeneration } from '#model';
+import { lacksDump, volumeGeneration } from '#model';
 import { backupSettings, isTrialCluster, type StateReader } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { operationView } from '../operations/start.ts';
@@ -101,7 +101,7 @@ function viewOf(state: StateReader, source: Source, nowMs: number): BackupSource
     NodeName: state.node(source.nodeId)?.Name ?? '',
     Mode: source.mode,
     PerNode: isPerNode(source),
-    AwaitsDump: source.row.AwaitsDump,
+    AwaitsDump: lacksDump(source.row),
     Error: isWanted ? keeper.row.Error : '',
     Verified: VerifiedMs > 0 ? new Date(VerifiedMs).toISOString() : zeroTime,
     ...(LastRestore && { LastRestore }),

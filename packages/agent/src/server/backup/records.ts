@@ -3,6 +3,7 @@
 
 import { applyRetention, backupFaultOf } from '#backup';
 import { AppError, backoffMs } from '#base';
+import { lacksDump, volumeState } from '#model';
 import type { BackupSettingsRow, BackupSourceRow, RecordedBackup } from '#state';
 import type { Source } from '../volumes/sources.ts';
 
@@ -21,13 +22,14 @@ export const isKnownTo = (ofState: RecordedBackup, backup: RecordedBackup): bool
 
 /** Applies the retention. It also keeps a deferred dump, the backup from before a shrink, and the one that each backup of the state restores. */
 export function retained(
-  { Kind, Backups, Expired, Shrinks, AwaitsDump, DeferredDump }: BackupSourceRow,
+  row: BackupSourceRow,
   settings: BackupSettingsRow,
   ofState: readonly RecordedBackup[],
 ): Pick<BackupSourceRow, 'Backups' | 'Expired'> {
+  const { Kind, Backups, Expired, Shrinks } = row;
   const kept = new Set([
     Backups[0],
-    Backups.find(({ ID }) => AwaitsDump && ID === DeferredDump?.Backup),
+    Backups.find(({ ID }) => lacksDump(row) && ID === volumeState(row).deferral?.Backup),
     ...applyRetention(
       Backups.filter(({ IsInterim }) => !IsInterim),
       settings,

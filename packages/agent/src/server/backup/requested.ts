@@ -3,7 +3,7 @@
 
 import { type BackupOperation, backupOperationText, type Operation } from '@serai/api';
 import { AppError } from '#base';
-import { isClientTerminal } from '#model';
+import { deferredDump, isClientTerminal, lacksDump } from '#model';
 import { activeRelocation, type BackupSourceRow, type StateReader, type Tx } from '#state';
 import type { Principal } from '../authz/principal.ts';
 import type { Stamp } from '../core/stamp.ts';
@@ -20,7 +20,6 @@ import {
   volumeSources,
 } from '../volumes/sources.ts';
 import { connectFor, startBackup } from './back-up.ts';
-import { deferredDump } from './deferred-dump.ts';
 import { type BackupKind, type BackupRun, runPermissions } from './operation.ts';
 import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from './parts.ts';
 import { retained } from './records.ts';
@@ -121,7 +120,7 @@ export function startRequested(
 const failedLoads = (state: StateReader, ids: readonly string[]): string[] =>
   storedSources(state, ids)
     .flatMap(({ row }) => [row, ...siblingsOf(state, row)])
-    .filter((row) => row.AwaitsDump && !deferredDump(row) && !activeRelocation(state, row.ID))
+    .filter((row) => lacksDump(row) && !deferredDump(row) && !activeRelocation(state, row.ID))
     .map(({ ID, RestoredMs = 0 }) => `${ID}@${RestoredMs}`);
 
 async function backUpVolumes(run: Run): Promise<void> {

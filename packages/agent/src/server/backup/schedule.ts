@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // When each volume and the state are backed up, and how many at once. Pure.
 
-import { isBeingDeleted } from '#model';
+import { isBeingDeleted, volumeState } from '#model';
 import { type BackupSettingsRow, type OperationRow, openOperations, type StateReader } from '#state';
 import { healthyUser } from '../volumes/replicas/replica-health.ts';
 import { siblingsOf } from '../volumes/replicas/replica-set.ts';
@@ -100,6 +100,10 @@ export function lateness(
   const sinceMs = last
     ? Date.parse(last.Time)
     : FailingSinceMs || attemptedMs(source) || Date.parse(settings.NextRun);
-  const fromMs = Math.max(sinceMs, settings.QuietUntilMs ?? 0, source.row.DeferredDump?.EndedMs ?? 0);
+  const fromMs = Math.max(
+    sinceMs,
+    settings.QuietUntilMs ?? 0,
+    volumeState(source.row).deferral?.EndedMs ?? 0,
+  );
   return { sinceMs, overdueMs: fromMs + 2 * (intervalMsOf(source, settings) || Infinity) + 60_000 };
 }

@@ -4,6 +4,7 @@
 import { type ClusterRestore, formatDuration, isOperationOpen, type Operation, second } from '@serai/api';
 import { normalTargetUrl } from '#backup';
 import { AppError, poll } from '#base';
+import { deferredDump, lacksDump } from '#model';
 import {
   backupSettings,
   isTrialCluster,
@@ -14,7 +15,6 @@ import {
   updateBackupSettings,
 } from '#state';
 import { startBackup } from '../backup/back-up.ts';
-import { deferredDump } from '../backup/deferred-dump.ts';
 import type { BackupKind, BackupRun } from '../backup/operation.ts';
 import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from '../backup/parts.ts';
 import type { Stamp } from '../core/stamp.ts';
@@ -108,7 +108,7 @@ function differenceOf(
 /** Of a replicated volume, one member is restored, and only if none has survived. */
 const lacksData = (state: StateReader, { row, nodeId }: Source): boolean =>
   nodeId !== '' &&
-  (!state.node(nodeId) || (row.AwaitsDump && !deferredDump(row))) &&
+  (!state.node(nodeId) || (lacksDump(row) && !deferredDump(row))) &&
   !hasIntactSibling(state, row) &&
   holderOf(state, keeperOf(state, row), '').ID === row.ID;
 

@@ -2,6 +2,7 @@
 // Gives up data that is kept of a volume until someone decides. Pure.
 
 import { AppError } from '#base';
+import { hasIncompleteFiles, lacksDump } from '#model';
 import { requireSettledVolume, type Tx, updateBackupSource } from '#state';
 import { shrinksOf } from '../backup/records.ts';
 import type { Stamp } from '../core/stamp.ts';
@@ -48,7 +49,7 @@ export function deleteCopy(tx: Tx, { row }: Source, item: string): void {
   const refusal = (why: string): AppError => new AppError('invalid', `nothing was deleted: ${why}`);
   const members = [row, ...siblingsOf(tx, row)];
   for (const member of members) requireSettledVolume(tx, member);
-  if (members.some(({ AwaitsDump, IsIncomplete }) => AwaitsDump || IsIncomplete))
+  if (members.some((member) => lacksDump(member) || hasIncompleteFiles(member)))
     throw refusal(`the last restore is not complete, so ${labelOf(row)} may need its kept copies`);
 
   const [copy, ...others] = members.flatMap(({ Copies }) => Copies).filter(({ ID }) => ID.startsWith(item));

@@ -2,6 +2,7 @@
 // Looks after what restores and moves leave behind: has nodes set superseded copies aside, and deletes kept ones in time.
 
 import type { KeptCopy, Operation } from '@serai/api';
+import { volumeState } from '#model';
 import {
   type BackupSourceRow,
   type StateReader,
@@ -109,6 +110,6 @@ export async function settleCopy(run: BackupRun, row: BackupSourceRow, copy: Kep
 /** Whether a row records nothing any more: no backup, no copy, and no volume. */
 export const isObsolete = (state: StateReader, row: BackupSourceRow): boolean =>
   row.Kind !== 'state' &&
-  row.HeldBy === '' &&
+  volumeState(row).heldBy === '' &&
   row.Backups.length + row.Expired.length + row.Copies.length === 0 &&
   (row.Kind === 'host' ? volumeNodeId(state, row) === '' : !state.node(row.NodeID));

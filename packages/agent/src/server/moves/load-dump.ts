@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // The end of a dump's restore: the task loads the dump, or it is deferred because the job does not run.
 
+import { deferredDump } from '#model';
 import { type StateReader, updateBackupSource, updateOperation } from '#state';
-import { deferredDump, dumpLoader, isLoaderRunning } from '../backup/deferred-dump.ts';
+import { dumpLoader, isLoaderRunning } from '../backup/deferred-dump.ts';
 import { releaseFromDump } from '../volumes/holds.ts';
 import { labelOf } from '../volumes/sources.ts';
 import { type RelocationRun, volumeRow } from './transfer.ts';

@@ -93,7 +93,7 @@ export function adoptRecoveredState(tx: Tx, recovery: Recovery, stamp: Stamp): N
   for (const { OperationID } of [...tx.list('releaseDrafts')]) tx.delete('releaseDrafts', OperationID);
   for (const row of [...tx.list('backupSources')])
     updateBackupSource(tx, row, () => ({
-      HeldBy: staysHeld(row) ? row.HeldBy : '',
+      ...(!staysHeld(row) && { HeldBy: '' }),
       Error: '',
       FailingSinceMs: 0,
     }));

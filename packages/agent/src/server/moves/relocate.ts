@@ -4,7 +4,7 @@
 
 import { backupOperationText, nodeConditions, type Operation, serverAttribute } from '@serai/api';
 import { AppError, backoffMs, must } from '#base';
-import { withoutReplicaIndex } from '#model';
+import { deferredDump, volumeState, withoutReplicaIndex } from '#model';
 import {
   cancelOperation,
   type OperationRow,
@@ -19,7 +19,7 @@ import {
 import type { Principal } from '../authz/principal.ts';
 import { sourceBackup } from '../backup/back-up.ts';
 import type { BackupContext } from '../backup/context.ts';
-import { deferredDump, dueDumpAction } from '../backup/deferred-dump.ts';
+import { dueDumpAction } from '../backup/deferred-dump.ts';
 import { whileReconnecting } from '../backup/node-order.ts';
 import { attend, awaitWork, type BackupKind, coverageOf, replacePermissions } from '../backup/operation.ts';
 import { rehearsal, rehearsalLock } from '../backup/rehearsal.ts';
@@ -93,7 +93,7 @@ export const volumeRestore: typeof volumeMove = {
     if (!Args.IsDeferred || Status === 'succeeded') return;
     for (const { row } of storedSources(tx, Args.Listing.VolumeIDs ?? [])) {
       const Backup = deferredDump(row);
-      const count = row.DeferredDump?.Failure?.Count ?? 0;
+      const count = volumeState(row).deferral?.Failure?.Count ?? 0;
       const Failure = {
         Error: error,
         Count: count + 1,

@@ -3,6 +3,7 @@
 
 import { isOperationOpen, type Operation } from '@serai/api';
 import { AppError } from '#base';
+import { deferredDump, lacksDump } from '#model';
 import {
   type BackupSourceRow,
   type OperationRow,
@@ -10,7 +11,6 @@ import {
   updateBackupSource,
   updateOperation,
 } from '#state';
-import { deferredDump } from '../backup/deferred-dump.ts';
 import { isConnectionLost } from '../backup/node-order.ts';
 import { endsRehearsalError } from '../backup/rehearsal.ts';
 import type { Stamp } from '../core/stamp.ts';
@@ -37,7 +37,7 @@ export function recordRestore(
   for (const { row } of storedSources(tx, VolumeIDs ?? [])) {
     const at = row.Backups.findIndex(({ ID }) => ID === Backup);
     const restored = row.Backups[at];
-    if (row.AwaitsDump || !restored) continue;
+    if (lacksDump(row) || !restored) continue;
     const keeper = sourceOf(tx, keeperOf(tx, row));
     const { RehearsedMs = 0 } = keeper.row;
     const wasNewerRehearsed = row.Backups.slice(0, at).some(({ Time }) => Date.parse(Time) <= RehearsedMs);
@@ -85,7 +85,7 @@ export async function returnToReplacedData(run: RelocationRun, start: StartResto
 
 /** Starts nothing if there is no data to return to, or if the servers will try the dump again. */
 async function startReturn(run: RelocationRun, row: BackupSourceRow, start: StartRestore): Promise<void> {
-  if (!row.AwaitsDump || !row.ReturnsTo || deferredDump(row)) return;
+  if (!lacksDump(row) || !row.ReturnsTo || deferredDump(row)) return;
   const { VolumeID, CopyID } = row.ReturnsTo;
   const copy = row.Copies.find(({ ID }) => ID === CopyID);
   if (!copy && CopyID !== ownFiles) return;

@@ -2,6 +2,7 @@
 // The leader's duty that records missing data, loads deferred dumps, limits the waits of moves, and deletes replaced copies.
 
 import { AppError, backoffMs, must } from '#base';
+import { deferredDump, volumeState } from '#model';
 import {
   cancelOperation,
   openOperations,
@@ -11,7 +12,7 @@ import {
   volumeBlockerOf,
 } from '#state';
 import type { BackupContext } from '../backup/context.ts';
-import { deferredDump, dueDumpAction } from '../backup/deferred-dump.ts';
+import { dueDumpAction } from '../backup/deferred-dump.ts';
 import { maxUnattendedMs, operationOn } from '../backup/operation.ts';
 import { delayedMove } from '../backup/waiting-moves.ts';
 import { writeIf } from '../backup/writes.ts';
@@ -69,7 +70,7 @@ export class MoveScheduler {
     const { store, clock } = this.#context;
     const rows = [...store.snapshot().list('backupSources').filter(deferredDump)];
     const retries = rows
-      .map(({ DeferredDump }) => DeferredDump?.Failure?.RetryMs ?? 0)
+      .map((row) => volumeState(row).deferral?.Failure?.RetryMs ?? 0)
       .filter((ms) => ms > clock.nowMs());
     for (const { ID } of rows)
       await writeIf(

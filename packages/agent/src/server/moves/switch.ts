@@ -3,7 +3,7 @@
 // with stored phases, because a downloaded dump and the data on a node of 0.4.0 last only as long as their streams.
 
 import { AppError, must, poll } from '#base';
-import { volumeGeneration } from '#model';
+import { lacksDump, volumeGeneration, volumeState } from '#model';
 import {
   type BackupSourceRow,
   openOperations,
@@ -58,7 +58,7 @@ export async function switchOver(run: RelocationRun): Promise<void> {
       const { ID, LoadsDump } = orders.transfer;
       const row = volumeRow(run.context.store.snapshot(), ID);
       run.report(labelOf(row), undefined);
-      if (!LoadsDump || !row.AwaitsDump) continue;
+      if (!LoadsDump || !lacksDump(row)) continue;
       if (await loadOrDefer(run, orders))
         await run.save((_tx, { nowMs }) => ({ PauseMs: pauseMs(run, nowMs) }));
     }
@@ -72,7 +72,7 @@ function requireUnchanged(run: RelocationRun, state: StateReader): void {
   for (const { ID, OldNodeID, Generation } of transfersOf(run)) {
     const row = volumeRow(state, ID);
     const isSame = run.stored().Data.Phase
-      ? row.HeldBy === run.id
+      ? volumeState(row).heldBy === run.id
       : volumeGeneration(row) === Generation && volumeNodeId(state, row) === OldNodeID;
     if (!isSame)
       throw new AppError('conflict', `${labelOf(row)} was moved, restored or deleted in the meantime`);
@@ -149,7 +149,10 @@ async function hold(run: RelocationRun, rows: readonly BackupSourceRow[]): Promi
     // The plan may have changed to a volume that this operation has not locked.
     for (const { Replaces } of transfersOf(run).filter((each) => each.Replaces !== '')) {
       const row = volumeRow(tx, Replaces);
-      if (volumeNodeId(tx, row) !== NodeID || openOperations(tx).some(({ ID }) => ID === row.HeldBy))
+      if (
+        volumeNodeId(tx, row) !== NodeID ||
+        openOperations(tx).some(({ ID }) => ID === volumeState(row).heldBy)
+      )
         throw new AppError('conflict', `${labelOf(row)} was moved, restored or deleted in the meantime`);
     }
     const UnreadyBefore = unreadyFollowers(tx, args.Listing.VolumeIDs ?? []).map(({ label }) => label);

@@ -3,7 +3,7 @@
 
 import type { BackupOperation, BackupOrderResult, HostVolume, KeptCopy, Node } from '@serai/api';
 import { AppError } from '#base';
-import { volumeGeneration } from '#model';
+import { hasOutdatedFiles, lacksDump, volumeGeneration } from '#model';
 import {
   type BackupSourceRow,
   deleteTree,
@@ -130,7 +130,7 @@ export function planTransfer(
       !row.Copies.some(({ NodeID, Pending }) => Pending && NodeID === node.ID),
     From: copy ? { NodeID: copy.NodeID, CopyID: copy.ID } : null,
     LoadsDump: backup?.Mode === 'dump' && args.CloneOf === '',
-    AwaitedDump: replaced?.AwaitsDump ?? false,
+    AwaitedDump: replaced !== undefined && lacksDump(replaced),
     StageID: uuid(),
     CopyID: uuid(),
   };
@@ -173,8 +173,8 @@ export function recordIntent(
     );
   addCopy(tx, ID, { ID: CopyID, NodeID, Time: nowIso, Pending: false, Diverged });
   if (LoadsDump && Replaces !== '')
-    updateBackupSource(tx, volumeRow(tx, Replaces), ({ AwaitsDump }) =>
-      AwaitsDump ? {} : { AwaitsDump: true, DeferredDump: null },
+    updateBackupSource(tx, volumeRow(tx, Replaces), (row) =>
+      lacksDump(row) ? {} : { AwaitsDump: true, DeferredDump: null },
     );
 }
 
@@ -249,9 +249,11 @@ function dataFromBefore(state: StateReader, transfer: Transfer): Required<Backup
   const { ID, CopyID, OldNodeID, NodeID, AwaitedDump } = transfer;
   const row = volumeRow(state, ID);
   const hasMoved = OldNodeID !== NodeID;
-  if (hasMoved ? row.AwaitsDump : AwaitedDump) return row.ReturnsTo ?? null;
+  if (hasMoved ? lacksDump(row) : AwaitedDump) return row.ReturnsTo ?? null;
 
-  const primary = siblingsOf(state, row).find((each) => each.StoppedAs === 'primary' && !each.IsOutdated);
+  const primary = siblingsOf(state, row).find(
+    (each) => each.StoppedAs === 'primary' && !hasOutdatedFiles(each),
+  );
   if (primary) return { VolumeID: primary.ID, CopyID: ownFiles };
 
   const copy = row.Copies.find((each) =>

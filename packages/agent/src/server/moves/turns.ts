@@ -1,9 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 // When a move or restore no longer waits for the operations of the projects that use its volumes. Pure.
 
-import { isServerTerminal, keepsCrashing, runningMigration } from '#model';
+import {
+  deferredDump,
+  isServerTerminal,
+  keepsCrashing,
+  lacksDump,
+  runningMigration,
+  volumeState,
+} from '#model';
 import { meetOnVolume, type OperationRow, openOperations, type StateReader } from '#state';
-import { deferredDump } from '../backup/deferred-dump.ts';
 import { staysHeld } from '../volumes/holds.ts';
 import { isCutOff, type Source, storedSources } from '../volumes/sources.ts';
 import type { RelocationArgs } from './transfer.ts';
@@ -31,7 +37,8 @@ export function mayOvertake(state: StateReader, row: OperationRow, nowMs: number
 }
 
 const lacksData = ({ row }: Source): boolean =>
-  staysHeld(row) || (row.AwaitsDump && (!deferredDump(row) || row.DeferredDump?.Failure !== undefined));
+  staysHeld(row) ||
+  (lacksDump(row) && (!deferredDump(row) || volumeState(row).deferral?.Failure !== undefined));
 
 const hasSickUser = (state: StateReader, { users }: Source, nowMs: number): boolean =>
   users.some((alloc) => {

@@ -3,7 +3,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { zeroTime } from '@serai/api';
-import { isBeingDeleted, volumeGeneration, withOverdueDeletion } from '#model';
+import { isBeingDeleted, volumeGeneration, volumeState, withOverdueDeletion } from '#model';
 import { rootKeyIdOf } from '#secrets';
 import {
   activeCa,
@@ -84,9 +84,12 @@ function preserveBackups(restored: Tx, current: StateReader): void {
     if (!volume || volumeGeneration(row) === 0 || !restored.hostVolume(row.ID)) continue;
     if (!isBeingDeleted(volume)) restored.put('hostVolumes', volume);
   }
-  for (const row of [...restored.list('backupSources')])
-    if (row.HeldBy !== '' && row.HeldBy !== current.get('backupSources', row.ID)?.HeldBy)
-      restored.put('backupSources', { ...row, HeldBy: '' });
+  for (const row of [...restored.list('backupSources')]) {
+    const { heldBy } = volumeState(row);
+    const live = current.get('backupSources', row.ID);
+    const isStillHeld = live && volumeState(live).heldBy === heldBy;
+    if (heldBy !== '' && !isStillHeld) restored.put('backupSources', { ...row, HeldBy: '' });
+  }
 }
 
 /** Whether the running cluster has removed or replaced a root or signing CA that the snapshot still uses. */

@@ -3,7 +3,15 @@
 
 import type { Allocation } from '@serai/api';
 import { AppError } from '#base';
-import { isClientTerminal, isServerTerminal, volumeGeneration } from '#model';
+import {
+  hasIncompleteFiles,
+  hasOutdatedFiles,
+  isClientTerminal,
+  isReservedForDump,
+  isServerTerminal,
+  volumeGeneration,
+  volumeState,
+} from '#model';
 import {
   type BackupSourceRow,
   endDumpWait,
@@ -53,7 +61,9 @@ export function holdVolumes(
 ): void {
   for (const row of rows)
     updateBackupSource(tx, row, (stored) =>
-      stored.HeldBy === operationId ? {} : { HeldBy: operationId, Generation: volumeGeneration(stored) + 1 },
+      volumeState(stored).heldBy === operationId
+        ? {}
+        : { HeldBy: operationId, Generation: volumeGeneration(stored) + 1 },
     );
   for (const row of rows) abandonLostAllocs(tx, usersOn(tx, row, volumeNodeId(tx, row)), stamp);
   const users = liveUsers(tx, rows).filter((alloc) => needsStopping(tx, alloc));
@@ -88,25 +98,27 @@ export function holdVolumes(
 
 /** Throws if a volume's files must not be taken for its data. @throws AppError `conflict` */
 export function requireComplete(row: BackupSourceRow): void {
-  if (row.IsIncomplete)
+  if (hasIncompleteFiles(row))
     throw new AppError('conflict', `${labelOf(row)} is half replaced: restore it again first`);
-  if (row.IsOutdated)
+  if (hasOutdatedFiles(row))
     throw new AppError('conflict', `${labelOf(row)} is outdated, since another member was restored`);
 }
 
 /** Whether no task may start on a volume until a restore has replaced its files. */
-export const staysHeld = ({ IsIncomplete, IsOutdated }: BackupSourceRow): boolean =>
-  Boolean(IsIncomplete || IsOutdated);
+export const staysHeld = (row: BackupSourceRow): boolean => volumeState(row).files !== 'usable';
 
 /** Returns the operations that hold volumes but are gone, as after a snapshot restore. */
 export const vanishedHolders = (state: StateReader): string[] =>
   [...state.list('backupSources')]
-    .filter((row) => row.HeldBy !== '' && !staysHeld(row) && !state.get('operations', row.HeldBy))
-    .map(({ HeldBy }) => HeldBy);
+    .map(volumeState)
+    .filter(({ heldBy, files }) => heldBy !== '' && files === 'usable' && !state.get('operations', heldBy))
+    .map(({ heldBy }) => heldBy);
 
 /** Ends an operation's holds on complete volumes, and has the jobs that waited scheduled again. */
 export function releaseVolumes(tx: Tx, operationId: string, stamp: Stamp): void {
-  const rows = [...tx.list('backupSources')].filter((row) => row.HeldBy === operationId && !staysHeld(row));
+  const rows = [...tx.list('backupSources')].filter(
+    (row) => volumeState(row).heldBy === operationId && !staysHeld(row),
+  );
   for (const row of rows) updateBackupSource(tx, row, () => ({ HeldBy: '' }));
   rescheduleUsers(tx, rows, stamp);
 }
@@ -116,7 +128,7 @@ export function releaseFromDump(tx: Tx, id: string, stamp: Stamp): undefined {
   const row = tx.get('backupSources', id);
   endDumpWait(tx, id, stamp.nowNs);
   if (row?.ReturnsTo) updateBackupSource(tx, row, () => ({ ReturnsTo: null }));
-  if (row?.AwaitsDump && row.DeferredDump) rescheduleUsers(tx, [row], stamp);
+  if (row && isReservedForDump(row)) rescheduleUsers(tx, [row], stamp);
 }
 
 /** Has the jobs that use some volumes scheduled again. */

@@ -3,7 +3,7 @@
 
 import type { Allocation } from '@serai/api';
 import { AppError } from '#base';
-import { allocVolumeUses, backupBlockOf, isUseOf, type VolumeUse, volumeGeneration } from '#model';
+import { allocVolumeUses, backupBlockOf, isUseOf, lacksDump, type VolumeUse, volumeGeneration } from '#model';
 import type { StateReader } from '../reader.ts';
 import { type BackupSettingsRow, type BackupSourceRow, backupSettingsKey } from '../tables/backup-rows.ts';
 import type { OperationRow } from '../tables/operation-rows.ts';
@@ -51,22 +51,22 @@ export const dumpedVolumes = (state: StateReader, namespace: string, use: Volume
 /** Returns an allocation that lists the tasks whose dump is not loaded. Its node and the servers keep traffic from it. */
 export function withAwaitedDumps(state: StateReader, alloc: Allocation): Allocation {
   if (!alloc.DesiredTransition.AwaitsDump && state.count('backupSources') === 0) return alloc;
-  const AwaitsDump = allocVolumeUses(alloc)
+  const tasks = allocVolumeUses(alloc)
     .filter((use) =>
       dumpedVolumes(state, alloc.Namespace, use).some(
-        (row) => row.AwaitsDump && volumeNodeId(state, row) === alloc.NodeID,
+        (row) => lacksDump(row) && volumeNodeId(state, row) === alloc.NodeID,
       ),
     )
     .map(({ task }) => task.Name);
   const { AwaitsDump: before, ...rest } = alloc.DesiredTransition;
-  if (AwaitsDump.length > 0) return { ...alloc, DesiredTransition: { ...rest, AwaitsDump } };
+  if (tasks.length > 0) return { ...alloc, DesiredTransition: { ...rest, AwaitsDump: tasks } };
   return before ? { ...alloc, DesiredTransition: rest } : alloc;
 }
 
 /** Records that a volume no longer lacks its dump, so that its allocations get traffic. */
 export function endDumpWait(tx: Tx, sourceId: string, nowNs: number): void {
   const row = tx.get('backupSources', sourceId);
-  if (!row?.AwaitsDump) return;
+  if (!row || !lacksDump(row)) return;
   updateBackupSource(tx, row, () => ({ AwaitsDump: false }));
   const writer = new AllocWriter(tx, nowNs);
   for (const alloc of tx.allocsByNode(volumeNodeId(tx, row)))

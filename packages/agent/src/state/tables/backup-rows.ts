@@ -9,6 +9,7 @@ import type {
   RestoreRecord,
   TaskBackup,
 } from '@serai/api';
+import type { VolumeLifecycle } from '#model';
 
 /** The key of the only row of the backup settings. */
 export const backupSettingsKey = 'settings';
@@ -53,7 +54,7 @@ export interface RecordedBackup extends BackupEntry {
 export type BackupPolicy = Pick<TaskBackup, 'Mode' | 'MaxPause' | 'Interval' | 'MayShrink' | 'SkipRehearsal'>;
 
 /** The record of a volume of any kind, or of the cluster state: its place, generation, backup policy and backups. */
-export interface BackupSourceRow {
+export interface BackupSourceRow extends VolumeLifecycle {
   readonly ID: string;
   readonly Kind: 'state' | 'host' | 'static' | 'docker';
   readonly Namespace: string;
@@ -81,21 +82,10 @@ export interface BackupSourceRow {
   readonly FailingSinceMs: number;
   readonly VerifiedMs: number;
   readonly CleanedMs: number;
-  /** The operation that is moving or restoring the volume, or ''. No allocation is placed on it meanwhile. */
-  readonly HeldBy: string;
   /** Read it with `volumeGeneration`. */
   readonly Generation?: number;
   /** Whether the generation is above 0, as servers of 0.4.0 read and write it. `updateBackupSource` derives it. */
   readonly Pinned: boolean;
-  /** Whether the volume was emptied for a dump that has not been loaded. A backup of it would hide the good ones. */
-  readonly AwaitsDump: boolean;
-  /** The dump that its last restore left for the job's next start, and when that wait ended, in Unix milliseconds, or 0. */
-  readonly DeferredDump?: {
-    readonly Backup: string;
-    readonly EndedMs: number;
-    /** Set while attempts fail before the load begins. */
-    readonly Failure?: { readonly Error: string; readonly Count: number; readonly RetryMs: number };
-  } | null;
   /** Where the data from before is while it awaits a dump: in a kept copy, or in another member. */
   readonly ReturnsTo?: { readonly VolumeID: string; readonly CopyID: string } | null;
   /** The deferred dump that failed to load at this state index, after which it returned to the data from before. */
@@ -133,8 +123,6 @@ export interface BackupSourceRow {
     readonly Percent: number;
     readonly SinceMs: number;
   }[];
-  /** Whether a restore has replaced only part of its files. It stays held until another succeeds. */
-  readonly IsIncomplete?: boolean;
   /** The group that replicates it, as its latest allocation declared. It outlives the job. */
   readonly ReplicaOf?: { readonly JobID: string; readonly TaskGroup: string } | null;
   /** Whether this member was restored or has been healthy, and was not emptied or left behind by scaling since. */
@@ -143,8 +131,6 @@ export interface BackupSourceRow {
   readonly BehindSinceMs?: number;
   /** What this member was when a restore or move stopped it. Its kept copy gets that as `Member`. */
   readonly StoppedAs?: string;
-  /** Whether another member was restored. This one stays held until it is emptied. */
-  readonly IsOutdated?: boolean;
   /** Its newest allocation as of its last backup. It outlives that allocation. */
   readonly LastUser?: {
     readonly JobID: string;

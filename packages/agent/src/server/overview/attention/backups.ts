@@ -2,6 +2,7 @@
 // The problems of backups: data that has none, backups that fail, and backups that are too old.
 
 import { counted, shellQuote } from '#base';
+import { deferredDump, lacksDump, volumeState } from '#model';
 import {
   type BackupSettingsRow,
   backupSettings,
@@ -12,7 +13,7 @@ import {
   type StateReader,
   volumeLock,
 } from '#state';
-import { deferredDump, dumpLoader } from '../../backup/deferred-dump.ts';
+import { dumpLoader } from '../../backup/deferred-dump.ts';
 import { restoreAgainCommand } from '../../backup/dump-waits.ts';
 import { migrationOn } from '../../backup/migration-turns.ts';
 import { asBackedUp } from '../../backup/operation.ts';
@@ -48,7 +49,7 @@ export function backupIssues(state: StateReader): readonly Issue[] {
     ...keptDataIssues(state, source, all),
     ...strandedVolumeIssues(state, source),
     ...emptyStartIssues(source),
-    ...(source.row.UndoneLoad && !source.row.AwaitsDump && source.nodeId !== ''
+    ...(source.row.UndoneLoad && !lacksDump(source.row) && source.nodeId !== ''
       ? [undoneRestore(source)]
       : []),
     ...vanishedVolumeIssues(source),
@@ -56,7 +57,7 @@ export function backupIssues(state: StateReader): readonly Issue[] {
   ]);
   if (!settings) return [...kept, ...withoutTarget(state, volumes)];
   const unloaded = all
-    .filter(({ row, nodeId }) => row.AwaitsDump && nodeId !== '')
+    .filter(({ row, nodeId }) => lacksDump(row) && nodeId !== '')
     .map((source) => ({
       ...unloadedDump(source),
       ...whileDeferred(state, source),
@@ -186,9 +187,10 @@ function whileDeferred(state: StateReader, { row }: Source): Partial<Issue> {
       command: `serai backup list -namespace=${row.Namespace} ${shellQuote(row.ID.slice(0, 8))}`,
       sinceMs,
     };
-  if (row.DeferredDump?.Failure)
+  const failure = volumeState(row).deferral?.Failure;
+  if (failure)
     return {
-      why: `its dump could not be fetched, so their services get no traffic: ${row.DeferredDump.Failure.Error}`,
+      why: `its dump could not be fetched, so their services get no traffic: ${failure.Error}`,
       next: 'fix the cause. The servers keep trying',
       command: `serai backup list -namespace=${row.Namespace} ${shellQuote(row.ID.slice(0, 8))}`,
       sinceMs,
@@ -206,7 +208,7 @@ function whileDeferred(state: StateReader, { row }: Source): Partial<Issue> {
 /** A restore that is under way is reported only if it is slow, and must not be repeated. */
 function whileRestoring(state: StateReader, { row }: Source): Partial<Issue> {
   const restore = openOperations(state, volumeLock(row.ID)).find(({ Kind }) => Kind === 'volume-restore');
-  if (!restore || row.DeferredDump?.Failure) return {};
+  if (!restore || volumeState(row).deferral?.Failure) return {};
   const sinceMs = Math.max(Date.parse(restore.Created), row.RestoredMs ?? 0);
   return {
     why: 'its restore is still loading the dump. Until then, their services get no traffic',

@@ -3,7 +3,7 @@
 // remains of a deletion, and the backups of a lost volume.
 
 import type { HostVolume } from '@serai/api';
-import { isBeingDeleted, isSystemLike } from '#model';
+import { hasIncompleteFiles, isBeingDeleted, isSystemLike } from '#model';
 import { activeRelocation, type BackupSourceRow, type StateReader } from '#state';
 import { shrinksOf } from '../../backup/records.ts';
 import { hasIntactSibling } from '../../volumes/replicas/replica-set.ts';
@@ -53,7 +53,7 @@ export function keptDataIssues(
       command: inspect(shrink.Backup),
       sinceMs: shrink.SinceMs,
     });
-  if (row.IsIncomplete && nodeId !== '')
+  if (hasIncompleteFiles(row) && nodeId !== '')
     issues.push({
       ...common,
       kind: 'volume-incomplete',

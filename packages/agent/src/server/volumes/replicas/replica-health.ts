@@ -3,7 +3,15 @@
 
 import type { Allocation } from '@serai/api';
 import { AppError } from '#base';
-import { claimsPrimary, findTaskGroup, isClientTerminal, isHealthyReplica, spareReplicas } from '#model';
+import {
+  claimsPrimary,
+  findTaskGroup,
+  hasOutdatedFiles,
+  isClientTerminal,
+  isHealthyReplica,
+  lacksDump,
+  spareReplicas,
+} from '#model';
 import { failingFirst } from '#scheduler';
 import { type BackupSourceRow, type StateReader, type Tx, updateBackupSource } from '#state';
 import { groupsUsing, isCutOff, labelOf, type Source, sourceOf } from '../sources.ts';
@@ -41,7 +49,7 @@ export function backupReader(state: StateReader, source: Source): Source {
   );
   const current = members.find(({ row, nodeId }) => !row.BehindSinceMs && !isCutOff(state, nodeId));
   const reader =
-    members.find(({ row, users }) => row.AwaitsDump || users.some(({ ID }) => ID === best?.ID)) ??
+    members.find(({ row, users }) => lacksDump(row) || users.some(({ ID }) => ID === best?.ID)) ??
     (isStopped ? current : undefined);
   if (reader) return reader;
   throw new AppError('unavailable', 'none of its members is healthy');
@@ -86,7 +94,7 @@ export function dataStatusOf(
 
 /** Records what a member is now, unless an earlier restore has stopped it already. */
 export function recordMemberStop(tx: Tx, source: Source): void {
-  if (!source.row.ReplicaOf || source.row.IsOutdated) return;
+  if (!source.row.ReplicaOf || hasOutdatedFiles(source.row)) return;
   const alloc = healthyUser(tx, source);
   const isPrimary = alloc !== undefined && tx.reportedChecks(alloc).byService.some(claimsPrimary);
   const isSound = alloc !== undefined || (source.row.HasData && !source.row.BehindSinceMs);

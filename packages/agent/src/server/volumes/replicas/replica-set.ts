@@ -2,7 +2,7 @@
 // The members of a replicated volume, as their records say. One series of backups covers them all. Pure.
 
 import { hostVolumeStates } from '@serai/api';
-import { allocIndex } from '#model';
+import { allocIndex, hasIncompleteFiles, hasOutdatedFiles } from '#model';
 import { type BackupSourceRow, type RecordedBackup, type StateReader, volumeNodeId } from '#state';
 
 /** Returns the existing members of the replicated volume that a volume belongs to, by index. Any other has none. */
@@ -49,12 +49,12 @@ export function holderOf(state: StateReader, row: BackupSourceRow, wanted: strin
 /** Whether a member must start again without data, because a restore has outdated it or its machine was removed. */
 export function awaitsRebuild(state: StateReader, row: BackupSourceRow): boolean {
   const nodeId = row.ReplicaOf ? volumeNodeId(state, row) : '';
-  return nodeId !== '' && (row.IsOutdated === true || !state.node(nodeId));
+  return nodeId !== '' && (hasOutdatedFiles(row) || !state.node(nodeId));
 }
 
 /** Whether a member has its group's data, on a machine of the cluster. */
 export const isIntact = (state: StateReader, row: BackupSourceRow): boolean =>
-  row.HasData === true && !row.IsIncomplete && !awaitsRebuild(state, row);
+  row.HasData === true && !hasIncompleteFiles(row) && !awaitsRebuild(state, row);
 
 /** Whether another member has the data that this one could copy. */
 export const hasIntactSibling = (state: StateReader, row: BackupSourceRow): boolean =>

@@ -10,7 +10,7 @@ function rowsOf(wanted: ComposeKeyRule['support']): string[][] {
   return composeKeys
     .filter(({ support }) => support === wanted)
     .map(({ paths, text, except = [] }) => [
-      paths.map(shown).join(', '),
+      [...new Set(paths.map(shown))].join(', '),
       except.length > 0 ? `${text} (no warning for ${except.map(shown).join(' or ')})` : text,
     ]);
 }
@@ -18,7 +18,7 @@ function rowsOf(wanted: ComposeKeyRule['support']): string[][] {
 /** Returns the generated tables of Compose keys. */
 export function composeSections(): Sections {
   return {
-    public: publicKeys.map(shown).join(', '),
+    public: [...new Set(publicKeys.map(shown))].join(', '),
     honored: table(['Key', 'In the job'], rowsOf('honored')),
     swarm: table(['Key', 'In the job'], rowsOf('swarm')),
     warned: table(['Key', 'Warning'], rowsOf('warned')),

@@ -264,10 +264,14 @@ export const jobRoutes = routeGroup('jobs', {
   allocations: forward({
     by: Job_Allocations,
     path: '/v1/job/:id/allocations',
-    query: { all: flag },
+    query: { all: flag, resources: flag },
     response: json(list(AllocListStub)),
     blocking: true,
-    args: ({ params, query }) => ({ JobID: params.id, All: query.all }),
+    args: ({ params, query }) => ({
+      JobID: params.id,
+      All: query.all,
+      ...(query.resources && { Resources: true }),
+    }),
     result: (reply) => listed(reply.Allocations),
   }),
   evaluations: forward({

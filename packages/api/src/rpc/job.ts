@@ -229,7 +229,7 @@ export const Job_List = method('Job.List', lists('list-jobs'), {
 });
 /** RPC that lists a job's allocations. */
 export const Job_Allocations = method('Job.Allocations', reads('read-job', 'list'), {
-  request: JobSpecificRequest,
+  request: struct('JobAllocationsRequest', { JobID: str, All: bool, Resources: opt(bool), ...queryOptions }),
   reply: struct('JobAllocationsResponse', { Allocations: list(AllocListStub), ...queryMeta }),
 });
 /** RPC that lists a job's scheduler evaluations. */

@@ -36,6 +36,8 @@ export interface ComposeProject extends Partial<Omit<StackOptions, 'job' | 'proj
   readonly named?: readonly string[];
   /** The job's name. Default: the project's. */
   readonly name?: string | undefined;
+  /** The result of `composeNames`, if it is known. The files are then not parsed for it again. */
+  readonly names?: { readonly project: string; readonly job: string };
   /** The name of the project's directory, which names the project if nothing else does. */
   readonly directoryName?: string;
   /** The env files that `variables` were looked up in, whether or not they exist. Used in errors. */
@@ -51,6 +53,7 @@ export interface ComposeProject extends Partial<Omit<StackOptions, 'job' | 'proj
  * name of its job. @throws AppError `invalid` if a file is not YAML
  */
 export function composeNames(source: ComposeProject): { readonly project: string; readonly job: string } {
+  if (source.names) return source.names;
   const { text, filename = 'compose.yaml', overrides = [], variables = {} } = source;
   const name =
     variables['COMPOSE_PROJECT_NAME'] ||

@@ -71,7 +71,8 @@ export async function inspectProject(
   const { client, namespace } = session;
   if (request.migrate && ![hostname(), ''].includes(request.hostname))
     throw new UsageError('-migrate takes over containers of this machine, so -hostname cannot name another');
-  const { project, job: id } = composeNames(given);
+  const names = composeNames(given);
+  const { project, job: id } = names;
   await checkServersRelease(session);
   // Read before the job, so that the servers notice any change in between.
   const record = await unlessStatus([404], client.value(routes.project.get, { params: { id } }));
@@ -89,7 +90,10 @@ export async function inspectProject(
   };
   const earlierProfiles = record?.Profiles ?? { services: tasksOf(job).map(({ Name }) => Name) };
   const named = request.selection?.services ?? [];
-  const source = withSwarmVariables({ ...given, earlierProfiles, named }, session, { request, existing });
+  const source = withSwarmVariables({ ...given, names, earlierProfiles, named }, session, {
+    request,
+    existing,
+  });
   const dockerVolumesIn = (volumes: 'docker' | 'host'): string[] => {
     const stack = convertCompose({
       ...source,

@@ -51,32 +51,38 @@ export interface ReleasePlan extends ComposeJob {
   readonly kept?: readonly string[];
 }
 
-/** Plans a release. Before anything is `pushed`, the plan says what to push. @throws AppError `invalid` */
-export function planRelease(
-  seen: Inspection & { readonly imageSources?: ImageSources } & Pick<
-      ComposeProject,
-      'changedUploads' | 'stopsFirst'
-    >,
+/** What the conversion of a release's files depends on, apart from the pushed content. */
+type ConversionInput = Inspection & Pick<ComposeProject, 'changedUploads' | 'stopsFirst'>;
+/** A release's job, with all else that its conversion has found. */
+type ConvertedRelease = ComposeJob & Pick<ReleasePlan, 'stack'>;
+
+/** Converts a release's files to its job. Before anything is `pushed`, the result says what to push. */
+export function convertRelease(
+  seen: ConversionInput,
   pushed: PushedContent = { images: new Map(), files: new Map() },
+): ConvertedRelease {
+  const { changedUploads, stopsFirst } = seen;
+  // A migration that fails returns to Docker Compose, not to an earlier release.
+  const reverts = !seen.isMigration;
+  const stack = convertWithinVariable({ ...optionsOf(seen), pushed, changedUploads, stopsFirst, reverts });
+  return { ...composeJobOf(stack, '.', seen.namespace), stack };
+}
+
+/** Decides what a release stores and pulls, and what it warns about. @throws AppError `invalid` */
+export function planRelease(
+  seen: ConversionInput & { readonly imageSources?: ImageSources },
+  converted: ConvertedRelease = convertRelease(seen),
 ): ReleasePlan {
-  const { job: previous, changedUploads, stopsFirst } = seen;
-  // A migration that fails goes back to Docker Compose, not to an earlier release.
-  const stack = convertWithinVariable({
-    ...optionsOf(seen),
-    pushed,
-    changedUploads,
-    stopsFirst,
-    reverts: !seen.isMigration,
-  });
+  const { job: previous } = seen;
+  const { job, stack } = converted;
   const withoutVariable = seen.isVariableDenied ? checkWithoutVariable(stack, seen) : [];
   const items = variableItems(stack, seen);
-  const converted = composeJobOf(stack, '.', seen.namespace);
   if (stack.unpinned.length > 0)
     throw new AppError(
       'invalid',
-      `${stack.unpinned.join(', ')} must stay on one node, for its Docker volumes or host paths: name that node with -hostname${pathAdvice(tasksOf(converted.job), seen.namespace)}`,
+      `${stack.unpinned.join(', ')} must stay on one node, for its Docker volumes or host paths: name that node with -hostname${pathAdvice(tasksOf(job), seen.namespace)}`,
     );
-  const { job } = converted;
+
   const { pulled, optionallyPulled, held } = planPulls(seen, { job, stack });
   const tasks = tasksOf(job);
   const migrated = seen.isMigration ? (seen.local?.containers ?? []) : [];
@@ -113,7 +119,6 @@ export function planRelease(
   ];
   return {
     ...converted,
-    stack,
     findings: rankedFindings(findings),
     items,
     pulled,

@@ -17,6 +17,7 @@ import { withoutKnownShortages } from './apply.ts';
 import { isDownWhileReplaced } from './downtime.ts';
 import type { UpRequest } from './existing-project.ts';
 import { type ImageSources, standsFor } from './image-sources.ts';
+import { convertRelease } from './plan.ts';
 import { narrowedPlan, recreatedGroups, releasedPart } from './selection.ts';
 import { draftRelease, planSelected, type UpSession } from './up.ts';
 import { listUpload } from './uploads.ts';
@@ -58,7 +59,7 @@ export async function previewRelease(
 ): Promise<{ readonly lines: readonly string[]; readonly unplaced: Readonly<Record<string, AllocMetric>> }> {
   const { seen, draft: first } = await draftRelease(session, source, request);
   const { pushed, changed, conditions } = await comparePushed(first.stack, seen);
-  const draft = planSelected(seen, pushed);
+  const draft = planSelected(seen, convertRelease(seen, pushed));
   const running = seen.job?.Stop ? undefined : seen.job;
   const groups = releasedPart(draft).TaskGroups ?? [];
   // The servers can plan only what they have the content of.

@@ -109,10 +109,10 @@ async function buildAndPush(
     return task && parsePushedReference(pushedImageOf(task) ?? '')?.id;
   };
   const localIds = new Map<string, string>();
-  const push = (service: string, name: string, { id, engine }: LocalImage): Promise<PushResult> => {
-    localIds.set(service, id);
-    const options = { client, name, prefer: storedId(service) ?? name, signal, env, engine };
-    return session.pushing(name, (onProgress) => pushLocalImage(id, { ...options, onProgress }));
+  const push = (service: string, name: string, image: LocalImage): Promise<PushResult> => {
+    localIds.set(service, image.id);
+    const options = { client, name, prefer: storedId(service) ?? name, signal, env };
+    return session.pushing(name, (onProgress) => pushLocalImage(image, { ...options, onProgress }));
   };
   await using results = new TemporaryImages();
   const built = new Map<string, BuiltImage>();

@@ -25,7 +25,7 @@ import { type Inspection, inspectProject } from './inspect.ts';
 import { localImages } from './local-images.ts';
 import { filesOmittedByMigration } from './migration-changes.ts';
 import { readableNodes } from './nodes.ts';
-import { planRelease, type ReleasePlan } from './plan.ts';
+import { convertRelease, planRelease, type ReleasePlan } from './plan.ts';
 import { checkImagePlatforms, type PushSession, pushProject } from './push.ts';
 import { narrowedPlan, releasedPart } from './selection.ts';
 import type { ComposeSession } from './session.ts';
@@ -40,8 +40,8 @@ export interface UpSession extends PushSession {
 }
 
 /** Plans a release of the services that its request selects. */
-export const planSelected: typeof planRelease = (seen, pushed) =>
-  narrowedPlan(planRelease(seen, pushed), seen, seen.request.selection);
+export const planSelected: typeof planRelease = (seen, converted) =>
+  narrowedPlan(planRelease(seen, converted), seen, seen.request.selection);
 
 /** After `compose pull`, a service's image is chosen as with `-pull`. */
 async function imageSourcesOf(
@@ -67,12 +67,13 @@ async function imageSourcesOf(
 /** Plans and checks a release, and reports its findings. It builds and changes nothing. */
 export async function draftRelease(session: UpSession, source: ComposeProject, request: UpRequest) {
   const found = await inspectProject(session, source, request);
-  const first = planSelected(found);
+  const converted = convertRelease(found);
+  const first = planSelected(found, converted);
   const imageSources = await imageSourcesOf(session, found, first);
   const seen = { ...found, imageSources, changedUploads: await changedOlderUploads(first.stack) };
   if (request.migrate && !seen.isMigration)
     session.note('the project is already migrated, so this is an update');
-  const draft = planSelected(seen);
+  const draft = planSelected(seen, seen.changedUploads.size > 0 ? convertRelease(seen) : converted);
   const findings = [...(await checkRelease(session, seen, draft)), ...draft.findings];
   session.report(rankedFindings(await findingsForIngress(session, findings)));
   if (scheduledGroups(draft.job).length > 0) checkServersKnow('x-serai-schedule', seen.defaults);
@@ -87,7 +88,8 @@ export async function prepareRelease(session: UpSession, source: ComposeProject,
   if (request.build) await saveBuildArgs(session, source, draft.stack.builds, {});
   const builds = await withSavedBuildArgs(session, source, draft.stack.builds);
   const pushed = await pushProject(session, { ...draft.stack, builds }, seen);
-  return { seen, pushed, plan: planSelected(seen, pushed) };
+  const hasPushed = pushed.images.size + pushed.files.size > 0;
+  return { seen, pushed, plan: hasPushed ? planSelected(seen, convertRelease(seen, pushed)) : draft };
 }
 
 /** Runs or updates a Compose project. */
@@ -115,7 +117,8 @@ export async function composeUp(
   const stopsFirst = unplaced.flatMap(([name, { Surge, NodesExhausted }]) =>
     Surge && NodesExhausted > 0 ? name : [],
   );
-  const smaller = stopsFirst.length > 0 ? planSelected({ ...seen, stopsFirst }, pushed) : plan;
+  const smaller =
+    stopsFirst.length > 0 ? planSelected(seen, convertRelease({ ...seen, stopsFirst }, pushed)) : plan;
   if (smaller.hcl === plan.hcl) return { plan, outcome, defaults: seen.defaults };
   session.note(
     `${stopsFirst.join(', ')}: stops before it is replaced, since no node has capacity for a second instance`,

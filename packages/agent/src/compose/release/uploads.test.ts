@@ -8,7 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { listFiles, pushEntries } from '#images';
 import { projectFiles } from '../read/project.ts';
 import { changedMountWarnings, remotePathWarnings } from './changed-mounts.ts';
-import { planRelease } from './plan.ts';
+import { convertRelease, planRelease } from './plan.ts';
 import { comparePushed } from './preview.ts';
 import { listUpload, uploadReference } from './uploads.ts';
 
@@ -41,7 +41,7 @@ async function released(t: TestContext) {
         `${service}/${each.destination}`,
         uploadReference(`shop/${service}:files`, await listUpload(each), result),
       );
-  const { job } = planRelease(seen as never, { images: new Map(), files });
+  const { job } = convertRelease(seen as never, { images: new Map(), files });
   const changed = async (recreated?: string[]): Promise<string> => {
     const { stack } = planRelease({ ...seen, job, request: { ...request, recreated } } as never);
     return [...(await comparePushed(stack, { job, imageSources: new Map() })).changed].join();

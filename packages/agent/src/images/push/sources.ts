@@ -9,7 +9,7 @@ import { imagePlatformError, isImageDigest, pushedImageName, shortDigest } from 
 import { type ArchivedImage, ImageArchive, unreadableArchive } from '../archive/image-archive.ts';
 import { filesConfig, parseImageConfig } from '../archive/image-config.ts';
 import { checkUnchanged, listFiles, type PackedEntry, type PushedPath, packFiles } from '../files.ts';
-import { type EngineOptions, exporting, inspectImage } from './engine.ts';
+import { type EngineOptions, exporting, inspectImage, type LocalImage } from './engine.ts';
 import {
   commitImage,
   missingBlobs,
@@ -35,9 +35,12 @@ async function prepare(given: PushOptions): Promise<PushOptions & { readonly pla
 type Prepared = Awaited<ReturnType<typeof prepare>>;
 
 /** Pushes an image of the local Docker or Podman. It is saved to a temporary file unless the servers have all of it. */
-export async function pushLocalImage(image: string, given: PushOptions & EngineOptions): Promise<PushResult> {
+export async function pushLocalImage(
+  image: string | LocalImage,
+  given: PushOptions & EngineOptions,
+): Promise<PushResult> {
   const options = await prepare(given);
-  const local = await inspectImage(image, given);
+  const local = typeof image === 'string' ? await inspectImage(image, given) : image;
   const { engine, id, layers } = local;
   const digests = [...new Set([id, ...layers])];
   if (digests.every(isImageDigest) && (await missingBlobs(digests, options)).size === 0)

@@ -188,9 +188,10 @@ function children(context: CoreContext): readonly Endpoint[] {
         const ofThisJob = (alloc: Allocation): boolean =>
           args.All || !job || alloc.Job?.CreateIndex === job.CreateIndex;
         const allocs = snapshot.allocsByJob(namespace, args.JobID).filter(ofThisJob);
+        const fields = { resources: args.Resources === true, taskStates: true };
         return {
           index: snapshot.lastChange('allocs'),
-          value: { Allocations: allocs.map((a) => allocListStub(a)) },
+          value: { Allocations: allocs.map((a) => allocListStub(a, fields)) },
         };
       }),
     ),

@@ -2,9 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { AllocMetric, make, TaskEvent } from '@serai/api';
-import { mockJob, mockTask, mockTaskGroup } from '#testing';
-import { currentAllocs, exitCodeOf, unplacedServices, whyUnplaced } from './ps.ts';
+import { AllocMetric, make, routes, ServiceCheckState, TaskEvent, TaskState } from '@serai/api';
+import { mockAlloc, mockJob, mockTask, mockTaskGroup } from '#testing';
+import { currentAllocs, unplacedServices, whyUnplaced } from './ps.ts';
+import { exitCodeOf, readInstances } from './ps-instances.ts';
 
 test('services that wait for a node are listed, unless their job is stopped', () => {
   const group = (Name: string, Count: number) => mockTaskGroup({ Name, Count, Tasks: [mockTask({ Name })] });
@@ -48,4 +49,37 @@ test('a service that is not placed has a reason, and one that has exited a code'
     [exitCodeOf({ State: 'dead', Events }), exitCodeOf({ State: 'running', Events })],
     [0, undefined],
   );
+});
+
+test('healthy instances take one request for each node and version, and an unreachable node is unknown', async () => {
+  const job = mockJob({
+    Version: 2,
+    TaskGroups: [mockTaskGroup({ Services: null, Tasks: [mockTask({ Name: 'web', Services: null })] })],
+  });
+  const instance = (NodeID: string, Status: string, Version: number) => {
+    const web = make(TaskState, { State: 'running', Healthcheck: make(ServiceCheckState, { Status }) });
+    return mockAlloc({ NodeID, Job: { ...job, Version }, ClientStatus: 'running', TaskStates: { web } });
+  };
+  const healthy = Array.from({ length: 30 }, (_, at) => instance('up', 'passing', 1 + (at % 2)));
+  const allocs = [...healthy, instance('up', 'critical', 2), instance('down', 'passing', 2)];
+  const requests: string[] = [];
+  const value = async (route: unknown, { params }: { params: { id: string } }) => {
+    const alloc = allocs.find(({ ID }) => ID === params.id);
+    requests.push(route === routes.allocations.get ? 'allocation' : 'checks');
+    if (route === routes.allocations.get) return alloc;
+    if (!alloc || alloc.NodeID === 'down') throw new Error('no path to node');
+    return { own: { Task: 'web', Status: healthy.includes(alloc) ? 'success' : 'failure' } };
+  };
+
+  const stubs = allocs.map((alloc) => ({
+    ...alloc,
+    JobType: 'service',
+    JobVersion: alloc.Job?.Version ?? 0,
+  }));
+  const rows = await readInstances({ client: { value } as never }, job, stubs);
+  assert.deepEqual(
+    rows.map(({ Health }) => Health),
+    [...healthy.map(() => 'healthy'), 'unhealthy', 'unknown'],
+  );
+  assert.deepEqual(requests, ['allocation', 'checks', 'checks', 'checks']);
 });

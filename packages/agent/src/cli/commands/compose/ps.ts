@@ -7,11 +7,10 @@ import {
   type Job,
   type ProjectService,
   routes,
-  type TaskState,
   unlessStatus,
 } from '@serai/api';
 import { findComposeJob, groupOfService, requireComposeJob } from '#compose';
-import { allocIndex, errorExitCode, groupRelease, isScheduledGroup, isStoppedGroup, tasksOf } from '#model';
+import { allocIndex, groupRelease, isScheduledGroup, isStoppedGroup, tasksOf } from '#model';
 import { defineCommand } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { dataFlags, printData } from '../../output/data.ts';
@@ -26,6 +25,7 @@ import {
   type ServiceInstance,
   stateFilter,
 } from './ps-formats.ts';
+import { readInstances } from './ps-instances.ts';
 import { describeSchedule, scheduledServices } from './schedules.ts';
 
 /** The `serai compose ps` command. */
@@ -49,15 +49,16 @@ export const command = defineCommand({
     const job = await (isForScript ? findComposeJob : requireComposeJob)(composeSession(api, context), id);
     if (!job) return 0;
     for (const service of args) groupOfService(job, service);
-    const all = (await api.client.value(routes.jobs.allocations, { params: { id } })) ?? [];
+    const all =
+      (await api.client.value(routes.jobs.allocations, { params: { id }, query: { resources: true } })) ?? [];
     // To Docker Compose, a container that was replaced no longer exists.
     const current = currentAllocs(all).filter(({ DesiredStatus }) => !isForScript || DesiredStatus === 'run');
     const allocs = flags.bool('all') && !isForScript ? all : current;
-    const found: ServiceInstance[] = [];
-    for (const alloc of allocs) found.push(...(await instancesOf(api, job, alloc)));
+    const found = await readInstances(api, job, allocs);
     const ofJob = { params: { id } };
     const deployment = await api.client.value(routes.jobs.deployment, ofJob);
-    const evals = (await api.client.value(routes.jobs.evaluations, ofJob)) ?? [];
+    const isPlaced = unplacedServices(job, allocs).length === 0;
+    const evals = isPlaced ? [] : ((await api.client.value(routes.jobs.evaluations, ofJob)) ?? []);
     found.push(...unplacedServices(job, allocs, (group) => whyUnplaced(group, deployment, evals)));
     if (!job.Stop) found.push(...(await scheduledServices(api, job)));
     const instances = found.filter(
@@ -174,62 +175,4 @@ export function unplacedServices(
       Restarts: 0,
       Ports: [],
     }));
-}
-
-/** Describes how a dead task ended. */
-function endOf(state: TaskState): string {
-  if (state.Failed || errorExitCode(state) !== undefined) return 'failed';
-  return state.Events?.some(({ Type }) => Type === 'Started' || Type === 'Terminated')
-    ? 'exited'
-    : 'not started';
-}
-
-/** Returns the code with which a dead task last exited. */
-export function exitCodeOf(state: Pick<TaskState, 'State' | 'Events'> | undefined): number | undefined {
-  const end =
-    state?.State === 'dead' ? state.Events?.findLast(({ Type }) => Type === 'Terminated') : undefined;
-  return end && end.ExitCode >= 0 ? end.ExitCode : undefined;
-}
-
-async function instancesOf({ client }: Api, job: Job, alloc: AllocListStub): Promise<ServiceInstance[]> {
-  const input = { params: { id: alloc.ID } };
-  const isRunning = alloc.ClientStatus === 'running';
-  const details = isRunning ? await client.value(routes.allocations.get, input) : undefined;
-  // The node may be unreachable.
-  const checks = isRunning ? await client.value(routes.services.checks, input).catch(() => undefined) : {};
-  // During an update, the allocation may run an older version of the job.
-  const group = (details?.Job ?? job).TaskGroups?.find(({ Name }) => Name === alloc.TaskGroup);
-  const names = alloc.TaskStates
-    ? Object.keys(alloc.TaskStates)
-    : (group?.Tasks ?? []).map(({ Name }) => Name);
-  return names.map((name) => {
-    const state = alloc.TaskStates?.[name];
-    const { State = 'pending', Restarts = 0 } = state ?? {};
-    const statuses = Object.values(checks ?? {}).flatMap(({ Task, Status }) =>
-      Task === name ? [Status] : [],
-    );
-    const health = statuses.includes('failure')
-      ? 'unhealthy'
-      : statuses.includes('pending')
-        ? 'starting'
-        : 'healthy';
-    const labels = [group?.Tasks?.find(({ Name }) => Name === name)?.Config?.['ports']].flat();
-    const ports = (details?.AllocatedResources?.Shared.Ports ?? []).filter(({ Label }) =>
-      labels.includes(Label),
-    );
-    const ExitCode = exitCodeOf(state);
-    return {
-      Service: name,
-      Allocation: alloc.ID,
-      Node: alloc.NodeName,
-      State: alloc.ClientStatus === 'lost' ? 'lost' : state?.State === 'dead' ? endOf(state) : State,
-      ...(ExitCode !== undefined && { ExitCode }),
-      Health: checks === undefined ? 'unknown' : statuses.length === 0 || State !== 'running' ? '' : health,
-      Restarts,
-      Ports: ports.map(
-        ({ HostIP, Value, To, Protocol }) =>
-          `${HostIP}:${Value}->${To > 0 ? To : Value}${Protocol === 'udp' ? '/udp' : ''}`,
-      ),
-    };
-  });
 }

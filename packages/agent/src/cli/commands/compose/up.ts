@@ -140,12 +140,13 @@ async function up(
   flags: FlagsOf<typeof command>,
   named: readonly string[],
 ): Promise<number> {
-  const source = withReplicas(
+  const files = withReplicas(
     await readComposeProject(context, flags, flags.list('file')),
     flags.list('scale'),
   );
   const api = connect(context, flags);
-  const { job: id } = composeNames(source);
+  const source = { ...files, names: composeNames(files) };
+  const id = source.names.job;
   const session = upSession(api, context, { id, verbose: flags.bool('verbose') });
   await confirmNewLoss(
     context,

@@ -6,9 +6,9 @@ import type { Clock, Timer } from '#base';
 
 const sampleMs = 1_000;
 /** What a process must do between two samples to count as working. Status lines and timers stay below it. */
-const work = { bytes: 8_192, cpuTicks: 5 };
+const minActivity = { bytes: 8_192, cpuTicks: 5 };
 
-function countersOf(pid: number): typeof work | undefined {
+function countersOf(pid: number): typeof minActivity | undefined {
   try {
     const io = readFileSync(`/proc/${pid}/io`, 'utf8').matchAll(/^(?:rchar|wchar|read_bytes): (\d+)/gm);
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
@@ -31,12 +31,12 @@ function childrenOf(pid: number): readonly string[] {
   }
 }
 
-/** Includes its descendants, since it may be a script. */
-function familyCountersOf(pid: number): typeof work | undefined {
+/** Sums the I/O bytes and CPU ticks of a process and its descendants. Returns undefined if they can't be read. */
+function treeCountersOf(pid: number): typeof minActivity | undefined {
   const sum = countersOf(pid);
   if (!sum) return undefined;
   for (const child of childrenOf(pid)) {
-    const counters = familyCountersOf(Number(child));
+    const counters = treeCountersOf(Number(child));
     sum.bytes += counters?.bytes ?? 0;
     sum.cpuTicks += counters?.cpuTicks ?? 0;
   }
@@ -52,10 +52,10 @@ export function watchActivity(
   let before = { bytes: 0, cpuTicks: 0 };
   let idleMs = 0;
   return clock.every(sampleMs, () => {
-    const now = familyCountersOf(pid);
+    const now = treeCountersOf(pid);
     if (!now) return;
     const hasWorked =
-      now.bytes - before.bytes >= work.bytes || now.cpuTicks - before.cpuTicks >= work.cpuTicks;
+      now.bytes - before.bytes >= minActivity.bytes || now.cpuTicks - before.cpuTicks >= minActivity.cpuTicks;
     before = now;
     idleMs = isExcused() || hasWorked ? 0 : idleMs + sampleMs;
     onIdle(idleMs);

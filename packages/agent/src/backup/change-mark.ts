@@ -32,7 +32,7 @@ export async function markChanges({ path, signal, clock }: VolumeRun): Promise<C
   return mark;
 }
 
-/** Like `markChanges`, but if much was just written, it first waits until that no longer counts as a change. */
+/** Marks the moment from which a volume's changes are found. After heavy writes, it waits so that they don't count. */
 export async function markSettled(run: VolumeRun): Promise<ChangeMark | undefined> {
   const { clock, signal } = run;
   const mark = await markChanges(run);
@@ -50,7 +50,7 @@ export async function markSettled(run: VolumeRun): Promise<ChangeMark | undefine
   return await markChanges(run);
 }
 
-/** Returns the test of `find` for what may have changed since a mark. Without a valid mark, that is everything. */
+/** Returns the `find` expression for what may have changed since a mark. Without a valid one, that is everything. */
 export function changedTest(mark: ChangeMark | undefined, clock: Clock): string[] {
   if (!mark) return ['-true'];
   const stepMs = clock.nowMs() - mark.wallMs - (clock.monotonicMs() - mark.monotonicMs);

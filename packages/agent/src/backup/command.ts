@@ -75,7 +75,7 @@ exit 1`;
 /** The kernel kills all processes of a PID namespace when its first one ends. */
 const ownProcesses = ['unshare', '--pid', '--kill-child'];
 
-/** A bind mount leaves out what is mounted below it, and that data must not be lost silently. @throws AppError */
+/** Throws if anything is mounted inside a volume, since the backup's bind mount would silently omit it. */
 export async function requireOneFileSystem(path: string): Promise<void> {
   const prefix = join(await realpath(path), '/');
   const below = parseMountInfo(await readFile('/proc/self/mountinfo', 'utf8')).find(
@@ -88,6 +88,7 @@ export async function requireOneFileSystem(path: string): Promise<void> {
     );
 }
 
+/** Wraps a command so that it dies with the agent and, if it has a volume, follows no link out of that. */
 async function fullArgv({ argv, cwd, volume, input, isScript }: Command): Promise<string[]> {
   // With an interrupt, restic unlocks its repository. But it could take the end of its input for the end of a dump.
   const bound = [
@@ -98,6 +99,7 @@ async function fullArgv({ argv, cwd, volume, input, isScript }: Command): Promis
     ...argv,
   ];
   if (!volume) return bound;
+
   await requireOneFileSystem(volume.path);
   await mkdir(join(cwd, volumeName), { recursive: true, mode: 0o700 });
   return [
@@ -116,6 +118,7 @@ export async function runCommand(command: Command, clock: Clock): Promise<Comman
   await once(child, 'spawn').catch((cause: unknown) => {
     throw new AppError('unavailable', `backups need ${file}, which util-linux provides`, { cause });
   });
+
   // A process that waits for a lost network file system may outlast even SIGKILL.
   const abandoned = Promise.withResolvers<void>();
   const closed = Promise.race([once(child, 'close'), abandoned.promise]);
@@ -134,11 +137,13 @@ export async function runCommand(command: Command, clock: Clock): Promise<Comman
   };
   if (stopped.aborted) stop();
   else stopped.addEventListener('abort', stop, { once: true, signal: ended.signal });
+
   const errors: string[] = [];
   const onErrorLine = (line: string): void => {
     if (errors.push(line.slice(0, keptErrors.length)) > keptErrors.lines) errors.shift();
     command.onErrorLine?.(line);
   };
+
   const waits = { forInput: false, forOutput: false };
   const isExcused = (): boolean => command.isExcused?.() || waits.forInput || waits.forOutput;
   const watch = watchActivity(child.pid ?? 0, { clock, isExcused }, (idleMs) => {
@@ -148,6 +153,7 @@ export async function runCommand(command: Command, clock: Clock): Promise<Comman
       fail(error);
     }
   });
+
   const fed = feed(child.stdin, command.input, waits).catch(fail);
   const read = command.onOutput
     ? eachChunk(child.stdout, command.onOutput, waits)
@@ -213,7 +219,7 @@ export function onVolume(
   return { argv, cwd, volume: { path, writable: access === 'write' }, onIdle, signal };
 }
 
-/** Write errors are ignored: the exit code of a command that has closed its input explains more. */
+/** Writes a command's input. It ignores write errors, since the command's exit code explains more. */
 async function feed(stdin: Writable, input: Command['input'], waits: { forInput: boolean }): Promise<void> {
   stdin.on('error', () => {});
   waits.forInput = true;
@@ -238,7 +244,7 @@ async function eachChunk(
   }
 }
 
-/** It reads on after a callback has failed, because a closed pipe would kill restic before it has unlocked. */
+/** Calls `onLine` for each line. It keeps reading after a failure: a closed pipe would kill restic while locked. */
 async function eachLine(
   stream: Readable,
   onLine: (line: string) => void,
@@ -251,6 +257,7 @@ async function eachLine(
       fail(error);
     }
   };
+
   let rest = '';
   for await (const text of stream.setEncoding('utf8')) {
     const lines = `${rest}${text}`.split('\n');

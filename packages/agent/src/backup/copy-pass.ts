@@ -49,6 +49,7 @@ async function runScript(run: VolumeRun, access: 'read' | 'write', script: strin
   await requireSuccess({ ...onVolume(run, access, argv), isScript: true }, run.clock);
 }
 
+/** Sends one pass of a volume's copy: a header, the list of files that the receiver keeps, and a tar of the rest. */
 async function sendPass(run: VolumeRun, isLast: boolean, onOutput: Output): Promise<void> {
   const keep = join(run.cwd, 'keep');
   const header = Buffer.alloc(headerBytes, Number(isLast));
@@ -91,13 +92,15 @@ export async function receivePass(run: VolumeRun, input: AsyncIterable<Uint8Arra
   const list = ['find', volumeName, '!', '-type', 'd', '-fprintf', 'held', entry];
   await requireSuccess(onVolume(run, 'read', list), run.clock);
   await runScript(run, 'read', 'sorted held');
-  const take = splitter(input);
+
+  const take = byteReader(input);
   const header = await buffer(take(headerBytes));
   const isLast = header[0] === 1;
   await writeFile(join(run.cwd, 'keep'), take(header.readUIntBE(1, headerBytes - 1)));
   await runScript(run, 'write', deleteOthers);
   if ((await stat(join(run.cwd, 'lacking'))).size > 0)
     throw backupError('stage-stale', 'the files that were copied ahead are incomplete');
+
   try {
     await unpackVolume(run, take(Number.POSITIVE_INFINITY));
   } catch (error) {
@@ -109,8 +112,8 @@ export async function receivePass(run: VolumeRun, input: AsyncIterable<Uint8Arra
   return isLast;
 }
 
-/** Returns a function that yields the next so many bytes of a stream. */
-function splitter(input: AsyncIterable<Uint8Array>): (bytes: number) => AsyncGenerator<Uint8Array> {
+/** Returns a function that yields the next `bytes` bytes of a stream, or with Infinity the rest. */
+function byteReader(input: AsyncIterable<Uint8Array>): (bytes: number) => AsyncGenerator<Uint8Array> {
   const chunks = input[Symbol.asyncIterator]();
   let rest: Uint8Array = new Uint8Array();
   return async function* take(bytes) {

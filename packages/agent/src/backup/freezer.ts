@@ -26,7 +26,7 @@ async function isFrozen(file: string): Promise<boolean> {
   return /^(frozen 1|FROZEN)$/m.test(state);
 }
 
-/** A cgroup that is gone needs no thawing. */
+/** Thaws the cgroups with these control files, and ignores any that is gone. */
 async function thaw(files: readonly string[]): Promise<void> {
   for (const file of files)
     await writeFile(file, isUnified(file) ? '0' : 'THAWED', { flag: 'r+' }).catch(() => {});
@@ -65,6 +65,7 @@ export class Freezer {
     if (files.length === 0) return await work();
     const list = join(this.#directory, this.#deps.random.uuid());
     await writeFileAtomic(list, files.join('\n'), { directoryMode: 0o700, durable: false });
+
     const seconds = String(Math.ceil(limitMs / 1000) + 1);
     const guard = spawn('/bin/sh', ['-c', watchdog, 'serai-thaw', seconds, ...files], {
       cwd: '/',
@@ -77,6 +78,7 @@ export class Freezer {
     guard.stdin.on('error', () => {});
     const release = (): void => void guard.stdin.end();
     signal.addEventListener('abort', release, { once: true });
+
     try {
       await this.#freeze(files, signal);
       await work();

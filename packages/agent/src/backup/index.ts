@@ -15,7 +15,7 @@ export {
   recoverySealingKey,
   repositoryAt,
 } from './keys.ts';
-export { type Repository, Restic, type ResticHold, type ResticProgress, type Snapshot } from './restic.ts';
+export { type Repository, Restic, type ResticGate, type ResticProgress, type Snapshot } from './restic.ts';
 export { hasResticFault } from './restic-errors.ts';
 export {
   applyRetention,

@@ -19,7 +19,7 @@ type ResticFault =
 
 const noSpace = /no space left|quota exceeded|insufficient storage|storage ?(is )?full|no free volumes/i;
 
-/** A target that asks for patience gets restic's own backoff. */
+/** A target that throttles requests gets restic's own backoff. */
 const throttled = /Slow ?Down|reduce your request rate|Too ?Many ?Requests|Service ?Unavailable/i;
 
 /** What precedes the cause in the line about a request that restic repeats. */
@@ -91,6 +91,7 @@ export function resticError(
         context: { restic, backupFault: restic },
       },
     );
+
   // Since 0.19, `forget` also exits with 3, if it can't delete a snapshot.
   if (exitCode === 3 && verb === 'backup')
     return error('partial', 'some files could not be read, so the backup does not count', lines[0]);
@@ -113,12 +114,14 @@ export function retryWatcher(ownDirectory: string): (line: string) => void {
     // restic does not retry this, and then sometimes hangs instead of exiting.
     if (/^Save\(.+?\) failed: /.test(line) && noSpace.test(line))
       throw resticError({ exitCode: 1, errors: [line] }, ownDirectory);
+
     const request = /^(.+?) returned error, retrying after /.exec(line)?.[1];
     if (request === undefined) {
       retries.delete(/^(.+?) operation successful after /.exec(line)?.[1] ?? '');
       return;
     }
     if (throttled.test(line)) return;
+
     const count = (retries.get(request) ?? 0) + 1;
     retries.set(request, count);
     if (count > maxRequestRetries || noSpace.test(line))

@@ -42,7 +42,7 @@ export interface Snapshot {
 export type ResticProgress = (doneBytes: number, totalBytes: number, doneFiles?: number) => void;
 
 /** Lets a backup open its repository before tasks are paused for it. */
-export interface ResticHold {
+export interface ResticGate {
   /** Called once the repository is open. No file is read until the result resolves. */
   readonly untilPaused: () => Promise<void>;
   /** Called if restic then stalls for a few seconds. It does not wait for restic to exit. */
@@ -61,7 +61,7 @@ interface BackupOptions {
   readonly force?: boolean;
   /** The snapshot whose files are not read again if their times are the same. If it has expired, all are read. */
   readonly parent?: string | undefined;
-  readonly hold?: ResticHold | undefined;
+  readonly gate?: ResticGate | undefined;
   /** Accepts that files vanish or can't be read. */
   readonly mayBePartial?: boolean;
   /** Replaces `discard` for a snapshot that lacks files. */
@@ -154,7 +154,7 @@ export class Restic {
     input: BackupInput,
     options: BackupOptions,
   ): Promise<{ readonly id: string; readonly bytes: number }> {
-    const { tags, force, parent, hold, mayBePartial, discard, onProgress, signal } = options;
+    const { tags, force, parent, gate, mayBePartial, discard, onProgress, signal } = options;
     const made = { id: '', bytes: 0 };
     const files = { done: 0, seen: 0 };
     // Unchanged files are not read, so the kernel's counters hardly show them.
@@ -173,21 +173,23 @@ export class Restic {
       made.id = message.snapshot_id.slice(0, idDigits);
       made.bytes = message.total_bytes_processed;
     };
+
     // A fixed host name lets restic find the previous snapshot after a volume has moved.
     const args = ['backup', '--json', '--host=serai', ...tags.map((tag) => `--tag=${tag}`)];
-    const [sources, how] = sourcesOf(input);
+    const [sources, how] = inputArguments(input);
     if (force) args.push('--force');
     if (parent) args.push(`--parent=${parent}`);
     // The scan only estimates the total, and would walk the volume a second time.
-    if (hold && isAtLeast(await this.#version(), '0.15.0')) args.push('--no-scan');
+    if (gate && isAtLeast(await this.#version(), '0.15.0')) args.push('--no-scan');
     args.push(...sources);
+
     const invocation = { ...how, onLine, isExcused, signal };
     try {
-      await (hold
-        ? this.#runHeld(repository, args, { ...invocation, hold })
+      await (gate
+        ? this.#runGated(repository, args, { ...invocation, gate })
         : this.#run(repository, args, invocation));
     } catch (error) {
-      if (parent && !hold && hasResticFault(error, 'no-snapshot'))
+      if (parent && !gate && hasResticFault(error, 'no-snapshot'))
         return await this.backup(repository, input, { ...options, parent: undefined, force: true });
       if (!hasResticFault(error, 'partial')) throw error;
       if (mayBePartial) return made;
@@ -208,24 +210,17 @@ export class Restic {
       const message = parseMessage(line);
       if (message?.message_type === 'status') onProgress(message.bytes_restored, message.total_bytes);
     };
+
     const volume = typeof into === 'string' ? undefined : { path: into.volume, writable: true };
     const target = typeof into === 'string' ? into : this.#mountDirectory;
     // The machine that held a lock may be the one that was lost.
     const args = ['restore', '--json', '--no-lock', `--target=${target}`, id];
     const keepsHoles = isAtLeast(await this.#version(), '0.15.0');
     await this.#run(repository, keepsHoles ? [...args, '--sparse'] : args, { volume, onLine, signal });
-    if (volume && !keepsHoles)
-      await requireSuccess(
-        {
-          ...onVolume(
-            { path: volume.path, cwd: this.#mountDirectory, signal, clock: this.#clock },
-            'write',
-            digHoles,
-          ),
-          isScript: true,
-        },
-        this.#clock,
-      );
+    if (!volume || keepsHoles) return;
+
+    const run = { path: volume.path, cwd: this.#mountDirectory, signal, clock: this.#clock };
+    await requireSuccess({ ...onVolume(run, 'write', digHoles), isScript: true }, this.#clock);
   }
 
   /** Passes the dump in a snapshot to `onOutput`. */
@@ -271,7 +266,9 @@ export class Restic {
     await this.#run(repository, ['check', '--no-lock', flag], { signal });
   }
 
-  /** The same for all commands, each of which has its own mounts. restic finds a parent snapshot by this path. */
+  /**
+   * The directory in which each command mounts its volume. It is fixed, since restic finds a parent snapshot by path.
+   */
   get #mountDirectory(): string {
     return join(this.#directory, 'mount');
   }
@@ -288,28 +285,31 @@ export class Restic {
     return await this.#prepared;
   }
 
-  async #runHeld(
+  /** Runs a backup that opens its repository, and then blocks on a named pipe until the tasks are paused. */
+  async #runGated(
     repository: Repository,
     args: readonly string[],
-    { hold, ...how }: Invocation & { readonly hold: ResticHold },
+    { gate, ...how }: Invocation & { readonly gate: ResticGate },
   ): Promise<void> {
     const cwd = await mkdtemp(join(this.#directory, 'run', 'gate-'));
     const pipe = join(cwd, 'pipe');
     const ended = new AbortController();
     const signal = AbortSignal.any([how.signal, ended.signal]);
-    let phase: 'opening' | 'held' | 'reading' = 'opening';
-    const isExcused = (): boolean => how.isExcused?.() || phase === 'held';
+
+    let phase: 'opening' | 'waiting' | 'reading' = 'opening';
+    const isExcused = (): boolean => how.isExcused?.() || phase === 'waiting';
     const onIdle = (idleMs: number): void => {
       if (phase === 'reading' && idleMs >= pausedStallTimeoutMs)
-        hold.onStall(stalled(repository.target, idleMs));
+        gate.onStall(stalled(repository.target, idleMs));
     };
     const release = async (): Promise<void> => {
       await using _gate = await untilAtGate(pipe, this.#clock, signal);
-      phase = 'held';
+      phase = 'waiting';
       // restic must be interrupted before the gate opens.
-      await hold.untilPaused().catch((error: unknown) => ended.abort(error));
+      await gate.untilPaused().catch((error: unknown) => ended.abort(error));
       phase = 'reading';
     };
+
     try {
       await requireSuccess({ argv: ['mkfifo', pipe], cwd, signal }, this.#clock);
       release().catch((error: unknown) => ended.abort(error));
@@ -320,7 +320,7 @@ export class Restic {
     }
   }
 
-  /** Another process looks, because a network file system that hangs would block the agent. */
+  /** Throws if a directory target is missing. A subprocess checks, since a hung network mount would block the agent. */
   async #requireDirectory(target: BackupTargetSpec, signal: AbortSignal): Promise<void> {
     const onIdle = (idleMs: number): void => requireProgress(target, idleMs);
     const { exitCode } = await runCommand(
@@ -334,7 +334,7 @@ export class Restic {
       );
   }
 
-  /** Runs a command again if it was only blocked by the lock of a process that is gone. */
+  /** Runs a restic command. If the repository is locked, it removes stale locks and tries once more. */
   async #run(repository: Repository, args: readonly string[], how: Invocation): Promise<void> {
     await this.#version();
     if (targetKind(repository.target.URL) === 'directory')
@@ -349,6 +349,7 @@ export class Restic {
     }
   }
 
+  /** Runs restic once, with the target's credentials in temporary files. @throws AppError that names the cause */
   async #invoke(
     { target, path, password }: Repository,
     args: readonly string[],
@@ -356,14 +357,12 @@ export class Restic {
   ): Promise<void> {
     const own = this.#directory;
     const late = new AbortController();
-    const timer =
-      how.timeoutMs === undefined
-        ? undefined
-        : this.#clock.after(how.timeoutMs, () =>
-            late.abort(
-              backupError('target-stalled', 'the backup target is unreachable: it did not respond in time'),
-            ),
-          );
+    const onTimeout = (): void =>
+      late.abort(
+        backupError('target-stalled', 'the backup target is unreachable: it did not respond in time'),
+      );
+    const timer = how.timeoutMs === undefined ? undefined : this.#clock.after(how.timeoutMs, onTimeout);
+
     const temporary = await mkdtemp(join(own, 'run', 'restic-'));
     try {
       // An SSH key must be a file, and should not reach a disk.
@@ -372,6 +371,7 @@ export class Restic {
       const access = targetAccess(target, keys);
       for (const [name, text] of Object.entries(access.files))
         await writeFile(join(keys, name), text, { mode: 0o600 });
+
       const env = {
         ...Object.fromEntries(proxyVariables.map((name) => [name, process.env[name] ?? ''])),
         ...access.env,
@@ -381,21 +381,19 @@ export class Restic {
         TMPDIR: temporary,
       };
       const cache = await prepareCache(this.#cacheDirectory);
-      const result = await runCommand(
-        {
-          ...how,
-          argv: [this.#program, ...access.args, ...cache, ...args],
-          env,
-          cwd: how.cwd ?? this.#mountDirectory,
-          onErrorLine: retryWatcher(own),
-          onIdle: (idleMs) => {
-            how.onIdle?.(idleMs);
-            requireProgress(target, idleMs);
-          },
-          signal: AbortSignal.any([how.signal, late.signal]),
+      const command: Command = {
+        ...how,
+        argv: [this.#program, ...access.args, ...cache, ...args],
+        env,
+        cwd: how.cwd ?? this.#mountDirectory,
+        onErrorLine: retryWatcher(own),
+        onIdle: (idleMs) => {
+          how.onIdle?.(idleMs);
+          requireProgress(target, idleMs);
         },
-        this.#clock,
-      );
+        signal: AbortSignal.any([how.signal, late.signal]),
+      };
+      const result = await runCommand(command, this.#clock);
       if (result.exitCode !== 0) throw resticError(result, own, args[0]);
     } finally {
       timer?.cancel();
@@ -408,12 +406,14 @@ export class Restic {
     const runs = join(this.#directory, 'run');
     for (const path of [runs, this.#mountDirectory]) await mkdir(path, { recursive: true, mode: 0o700 });
     for (const name of await readdir(runs)) await removeRun(join(runs, name));
+
     let version = '';
     const onLine = (line: string): void => {
       version ||= /^restic (\d+\.\d+\.\d+)/.exec(line)?.[1] ?? '';
     };
     const { signal } = new AbortController();
     await runCommand({ argv: [this.#program, 'version'], cwd: runs, onLine, signal }, this.#clock);
+
     // Earlier versions keep using a cached file that a power cut has damaged.
     if (!isAtLeast(version, '0.15.0')) await rm(this.#cacheDirectory, { recursive: true, force: true });
     if (isAtLeast(version, oldestResticVersion)) return version;
@@ -437,12 +437,13 @@ function requireProgress(target: BackupTargetSpec, idleMs: number): void {
   if (idleMs >= backupStallTimeoutMs) throw stalled(target, idleMs);
 }
 
+/** Removes a command's temporary directory, and the directory of credentials that it links to. */
 async function removeRun(temporary: string): Promise<void> {
   const keys = await readlink(join(temporary, 'keys')).catch(() => undefined);
   for (const path of keys ? [keys, temporary] : [temporary]) await rm(path, { recursive: true, force: true });
 }
 
-function sourcesOf(input: BackupInput): [string[], Omit<Invocation, 'signal'>] {
+function inputArguments(input: BackupInput): [string[], Omit<Invocation, 'signal'>] {
   if ('volume' in input) return [[volumeName], { volume: { path: input.volume, writable: false } }];
   if ('dump' in input) return [['--stdin', `--stdin-filename=${dumpName}`], { input: input.dump }];
   return [[...input.exclude.map((pattern) => `--exclude=${pattern}`), ...input.paths], { cwd: input.cwd }];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Holds a restic backup between opening its repository, which takes most of a second, and reading the first file. Its
+// Blocks a restic backup between opening its repository, which takes most of a second, and reading the first file. Its
 // exclude file is a named pipe, which stays open and empty until the backup may go on.
 
 import { constants, type FileHandle, open } from 'node:fs/promises';

@@ -26,7 +26,7 @@ export function targetKind(url: string): 's3' | 'sftp' | 'rest' | 'directory' {
   throw new AppError('invalid', `invalid backup target: use ${examples}, without a password in it`);
 }
 
-/** restic's S3 library rejects these names without a request, and restic retries that like a network failure. */
+/** Throws for an invalid S3 bucket name, which restic would retry like a network failure. */
 function checkBucket(url: string): void {
   const bucket = /^s3:(?:https?:\/\/)?[^/]+\/([^/]+)/i.exec(url)?.[1] ?? '';
   if (!/^[a-z0-9][\w.-]{1,61}[a-z0-9]$/i.test(bucket) || /\.\.|\.-|-\.|^(\d+\.){3}\d+$/.test(bucket))
@@ -40,12 +40,8 @@ function checkBucket(url: string): void {
 export const normalTargetUrl = (url: string): string => url.replace(/(?<=[^/:])\/$/, '');
 
 /** Validates the REST server through which nodes reach the target. @throws AppError `invalid` */
-export function checkNodeTarget({
-  URL,
-  CACertPEM,
-  RESTUsername,
-  RESTPassword,
-}: BackupTargetSpec): BackupTargetSpec {
+export function checkNodeTarget(given: BackupTargetSpec): BackupTargetSpec {
+  const { URL, CACertPEM, RESTUsername, RESTPassword } = given;
   if (!restForm.test(URL))
     throw new AppError(
       'invalid',
@@ -66,6 +62,7 @@ export function checkTarget(given: BackupTargetSpec): BackupTargetSpec {
       `invalid backup target: use ${examples}. A REST server goes in -node-target`,
     );
   if (kind === 's3') checkBucket(target.URL);
+
   const s3 = [target.AccessKeyID, target.SecretAccessKey];
   const sftp = [target.SSHPrivateKey, target.SSHKnownHosts];
   // Without keys, restic would use the cloud machine's own role, which differs between nodes.
@@ -76,6 +73,7 @@ export function checkTarget(given: BackupTargetSpec): BackupTargetSpec {
       'invalid',
       'an SFTP target needs a private key (-ssh-key) and its host key (-known-hosts)',
     );
+
   const unused = [
     target.RESTUsername ?? '',
     target.RESTPassword ?? '',
@@ -101,6 +99,7 @@ interface TargetAccess {
 export function targetAccess(target: BackupTargetSpec, directory: string): TargetAccess {
   const kind = targetKind(target.URL);
   if (kind === 'directory') return { args: [], env: {}, files: {} };
+
   const caArgs = target.CACertPEM === '' ? [] : ['--cacert', join(directory, 'ca.pem')];
   const caFiles = target.CACertPEM === '' ? {} : { 'ca.pem': target.CACertPEM };
   if (kind === 'rest') {
@@ -122,6 +121,7 @@ export function targetAccess(target: BackupTargetSpec, directory: string): Targe
       files: caFiles,
     };
   }
+
   const { user = '', host = '', port = '22' } = sftpParts(target.URL) ?? {};
   const config = [
     ...[`HostName ${host.replace(/^\[|\]$/g, '')}`, `Port ${port}`, `User ${user}`],

@@ -103,7 +103,7 @@ export class VolumeStore {
 
   /** Deletes a stage's directory. */
   async removeStage(work: string): Promise<void> {
-    await voidStage(work);
+    await removeStageRecord(work);
     await this.remove(work);
   }
 
@@ -115,10 +115,8 @@ export class VolumeStore {
   /** Finishes the replacement that was begun from a stage's directory, if any. */
   async finishInstall(work: string): Promise<void> {
     if (!this.isInstalling(work)) return;
-    await this.#replace(
-      work,
-      decode(Replacement, JSON.parse(await readFile(join(work, journalName), 'utf8'))),
-    );
+    const journal = await readFile(join(work, journalName), 'utf8');
+    await this.#replace(work, decode(Replacement, JSON.parse(journal)));
   }
 
   /** Calls `use` with an empty directory for new contents, and deletes what is left of it afterward. */
@@ -146,7 +144,7 @@ export class VolumeStore {
   }
 
   /** Gives an empty staged directory the owner and mode of a volume's. */
-  async imitate(staged: string, path: string): Promise<void> {
+  async copyOwnerAndMode(staged: string, path: string): Promise<void> {
     const found = await stat(path).catch(() => undefined);
     if (!found) return;
     await chown(staged, found.uid, found.gid);
@@ -202,12 +200,13 @@ export class VolumeStore {
         await rm(journal);
         throw error;
       });
+
     try {
       if (existsSync(from)) await this.#putInPlace(work, replacement);
     } catch (error) {
       if (kept === '') throw error;
       const undo = { ...replacement, from: kept, kept: '' };
-      if (!existsSync(from)) await voidStage(work);
+      if (!existsSync(from)) await removeStageRecord(work);
       await this.#empty(path);
       await writeFileAtomic(journal, JSON.stringify(undo));
       await this.#replace(work, undo);
@@ -216,7 +215,7 @@ export class VolumeStore {
     await rm(journal);
   }
 
-  /** Afterward `kept` is complete, or the volume had no files. After a failure, the volume is unchanged. */
+  /** Moves or copies a volume's files, if it has any, to `kept`. After a failure, the volume is unchanged. */
   async #setAside(work: string, { path, canRename, kept }: Omit<Replacement, 'from'>): Promise<void> {
     if (existsSync(kept) || !(await hasFiles(path))) return;
     await mkdir(this.#kept, { recursive: true, mode: 0o700 });
@@ -229,6 +228,7 @@ export class VolumeStore {
     await syncDirectory(this.#kept);
   }
 
+  /** Gives a volume the contents of `from`, by renaming if possible and otherwise by copying. */
   async #putInPlace(work: string, { path, canRename, from, kept }: Replacement): Promise<void> {
     if (kept === '') await this.#empty(path);
     await mkdir(dirname(path), { recursive: true });
@@ -251,7 +251,7 @@ export class VolumeStore {
     if (existsSync(path)) await this.#run(['find', `${path}/`, '-xdev', '-mindepth', '1', '-delete']);
   }
 
-  /** Another process does this, so that the agent's memory does not depend on the number of files. */
+  /** Deletes a tree in a subprocess, so that the agent's memory does not depend on the number of files. */
   async remove(path: string): Promise<void> {
     if (existsSync(path)) await this.#run(['rm', '-rf', '--one-file-system', path]);
   }
@@ -261,8 +261,8 @@ export class VolumeStore {
   }
 }
 
-/** A record that outlived its contents would pass for a commit, so it goes first. */
-async function voidStage(work: string): Promise<void> {
+/** Durably deletes a stage's record. That comes first, since a record without contents would pass for a commit. */
+async function removeStageRecord(work: string): Promise<void> {
   if (!existsSync(join(work, stageRecordName))) return;
   await rm(join(work, stageRecordName));
   await syncDirectory(work);
@@ -275,7 +275,7 @@ export async function hasFiles(path: string): Promise<boolean> {
   return false;
 }
 
-/** Returns false if the directory is a mount point, is on another file system, or would replace one with files. */
+/** Renames a directory. Returns false for a mount point, another file system, or a destination with files. */
 async function tryRename(from: string, to: string): Promise<boolean> {
   try {
     await rename(from, to);

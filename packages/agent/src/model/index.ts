@@ -77,6 +77,7 @@ export * from './job-input.ts';
 export * from './job-size.ts';
 export * from './job-status.ts';
 export * from './json-keys.ts';
+export * from './legacy-volumes.ts';
 export * from './log-search.ts';
 export * from './memory-limit.ts';
 export * from './meta.ts';

@@ -9,7 +9,7 @@ export interface HostVolumeRow extends HostVolume {
   readonly DeleteIndex?: number;
 }
 
-/** Any later write voids the mark, so a row that is copied by a restore, or by Serai 0.4.0, does not inherit it. */
+/** Whether a volume is marked for deletion. Any later write voids the mark, so a restored row can't inherit it. */
 export const isBeingDeleted = (volume: HostVolumeRow): boolean =>
   volume.DeleteIndex !== undefined && volume.DeleteIndex === volume.ModifyIndex;
 

@@ -49,7 +49,7 @@ function hostUses({ Volumes, Tasks }: TaskGroup): VolumeUse[] {
   });
 }
 
-/** Volumes with another driver or with driver options are not stored on the node, so they are left out. */
+/** Returns a task's named Docker volumes. Those with a driver or driver options are not on the node's disk. */
 function dockerUses(task: Task): VolumeUse[] {
   const config = task.Config ?? {};
   const isLocal = (mount: Readonly<Record<string, unknown>>): boolean =>
@@ -59,6 +59,7 @@ function dockerUses(task: Task): VolumeUse[] {
         ({ name, options }) =>
           (!name || name === 'local') && records(options).every((each) => Object.keys(each).length === 0),
       );
+
   const mounts = [...records(config['mount']), ...records(config['mounts'])]
     .filter((mount) => (mount['type'] || 'volume') === 'volume' && isLocal(mount))
     .map((mount) => ({
@@ -70,6 +71,7 @@ function dockerUses(task: Task): VolumeUse[] {
     const [name, target = '', options = ''] = typeof entry === 'string' ? entry.split(':') : [];
     return { name, target, readOnly: options.split(',').includes('ro') };
   });
+
   return [...mounts, ...entries].flatMap(({ name, target, readOnly }): VolumeUse[] =>
     typeof name === 'string' && name !== '' && !name.startsWith('/')
       ? [{ kind: 'docker', label: name, name, task, readOnly, targets: [target] }]
@@ -148,15 +150,6 @@ export const hasUnlistedVolumes = ({ TaskGroups }: Job): boolean =>
         ({ Type, ReadOnly, Create }) => Type !== 'csi' && !ReadOnly && !Create,
       ) || (Tasks ?? []).some((task) => task.Driver === 'docker' && dockerUses(task).length > 0),
   );
-
-/**
- * Returns how often restores and moves have taken a volume from its writers. Above 0, other nodes may have an outdated
- * copy. A server of 0.4.0 records only whether that is so.
- */
-export const volumeGeneration = (record: {
-  readonly Generation?: number;
-  readonly Pinned: boolean;
-}): number => (record.Pinned ? record.Generation || 1 : 0);
 
 /** Ends the reason for which the scheduler refuses a node while a move or restore holds a volume. */
 export const volumeHeldReason = 'is being moved or restored';

@@ -105,7 +105,11 @@ export * from './operations/setup.ts';
 export * from './operations/silent-nodes.ts';
 export * from './operations/volumes/csi-volume.ts';
 export * from './operations/volumes/host-volume.ts';
-export { newBackupSource, updateBackupSource } from './operations/volumes/volume-record.ts';
+export {
+  newBackupSource,
+  type SourceChange,
+  updateBackupSource,
+} from './operations/volumes/volume-record.ts';
 export type { CreationRange, TableIndexes } from './reader.ts';
 export { StateReader } from './reader.ts';
 export type { SnapshotMeta } from './snapshot/archive.ts';

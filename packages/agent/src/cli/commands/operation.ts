@@ -25,10 +25,7 @@ async function findOperation({ client }: Api, prefix: string): Promise<Operation
   );
 }
 
-const requestFor = ({
-  ID,
-  Namespace,
-}: Operation): { params: { id: string }; options: { namespace: string } } => ({
+const requestFor = ({ ID, Namespace }: Operation) => ({
   params: { id: ID },
   options: { namespace: Namespace || 'default' },
 });

@@ -8,7 +8,7 @@ import { shortId } from '../output/format.ts';
 import { ProgressDisplay, type Terminal } from './progress.ts';
 
 /** Milliseconds for which an operation is followed through errors, such as those of a leader change. */
-const outageMs = 120_000;
+export const outageMs = 120_000;
 /** Milliseconds for which a reboot is followed through errors. It may reboot the only server. */
 const rebootOutageMs = 20 * 60_000;
 /** Milliseconds after which a server that does not respond is given up on. */
@@ -46,13 +46,12 @@ export async function followOperation(
         if (number > (seen?.Log?.at(-1)?.Number ?? 0))
           await display.print(IsWarning ? 'error' : 'output', `${following.prefix ?? '    '}${Text}`);
       await following.onState?.(now);
+
       if (!isOperationOpen(now) || (following.isLockout && now.Needs)) return now;
       if (following.untilMs && terminal.clock.monotonicMs() >= following.untilMs) return now;
-      if (
-        (now.Status === 'queued' || now.Needs || following.isLockout) &&
-        now.WaitingFor !== '' &&
-        now.WaitingFor !== seen?.WaitingFor
-      )
+
+      const printsWaits = now.Status === 'queued' || now.Needs || following.isLockout;
+      if (printsWaits && now.WaitingFor !== '' && now.WaitingFor !== seen?.WaitingFor)
         await display.print('output', `    Waiting for ${now.WaitingFor}`);
       if (now.Advice && now.Advice !== seen?.Advice) await display.print('output', `    ${now.Advice}`);
       await display.show(now.Progress ?? [], ID, activityOf(now));
@@ -78,6 +77,7 @@ export async function lostTrack(
   const advice = following.isLockout
     ? 'Run this command again to follow it'
     : `Follow it with "serai operation follow ${scope}${shortId(ID)}", or cancel it with "serai operation cancel ${scope}${shortId(ID)}"`;
+
   if (!terminal.signal.aborted)
     return new Error(
       `Lost track of the ${Description}, which may continue: ${(error as Error).message}. ${advice}`,
@@ -101,7 +101,7 @@ export function outcomeOf({ Description, Status, Error: error, UndoError }: Oper
   return UndoError === '' ? outcome : `${outcome}\nIt could not be undone: ${UndoError}`;
 }
 
-/** Progress changes without a commit, so the query waits for a short time only. */
+/** Fetches an operation, retrying through outages. It blocks only briefly, since progress changes without a commit. */
 function nextState(
   terminal: Terminal,
   { client }: Api,
@@ -112,7 +112,7 @@ function nextState(
     !(error instanceof ApiError) || error.status >= 500 || error.status === 429;
   const forMs = Kind === machineRebootKind ? rebootOutageMs : outageMs;
   return retry(terminal, { everyMs: 500, forMs, when }, () =>
-    withinLimit(terminal, (late) =>
+    withResponseTimeout(terminal, (late) =>
       client.value(routes.operation.get, {
         params: { id: ID },
         options,
@@ -122,6 +122,7 @@ function nextState(
   );
 }
 
+/** Cancels an operation if it is still queued, and returns whether it was. */
 async function withdraw(
   terminal: Terminal,
   { client }: Api,
@@ -132,7 +133,7 @@ async function withdraw(
     query: { if_queued: true },
     options: { namespace: Namespace || 'default' },
   };
-  return await withinLimit(terminal, (signal) =>
+  return await withResponseTimeout(terminal, (signal) =>
     client.value(routes.operation.cancel, { ...request, signal }),
   ).then(
     ({ Status }) => Status === 'queued',
@@ -140,7 +141,10 @@ async function withdraw(
   );
 }
 
-async function withinLimit<T>({ clock }: Terminal, send: (late: AbortSignal) => Promise<T>): Promise<T> {
+async function withResponseTimeout<T>(
+  { clock }: Terminal,
+  send: (late: AbortSignal) => Promise<T>,
+): Promise<T> {
   const late = new AbortController();
   const timer = clock.after(responseMs, () => late.abort(new Error('the server did not respond')));
   return await send(late.signal).finally(() => timer.cancel());

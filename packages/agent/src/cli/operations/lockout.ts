@@ -10,7 +10,7 @@ import { describeFailure, isCanceled } from '../failure.ts';
 import { followOperation } from './follow.ts';
 import type { Terminal } from './progress.ts';
 
-/** Adds to the error of a cascade that stopped before it revoked Vault tokens what remains, and how to finish. */
+/** Adds to a lockout's error that Vault tokens may still work, and how to finish it. */
 export function unfinishedCascade(cause: unknown): unknown {
   if (isCanceled(cause)) return cause;
   return new Error(
@@ -46,7 +46,7 @@ async function revokeInVault(
   }
 }
 
-/** Returns the ID of the latest cascade of a person or a namespace. Servers of 0.4.0 have none. */
+/** Returns the ID of the latest lockout operation of a person or a namespace, if there is one. */
 export async function cascadeId({ client }: Api, Kind: string, Name: string): Promise<string | undefined> {
   const body = { Kind, Name, Cascade: true, Spec: '' };
   return (await client.value(routes.overview.changeImpact, { body })).OperationID;

@@ -104,7 +104,7 @@ function scene(Mode: string, unchanged: boolean[] = [], RESTUsername = '', Recip
     },
     restic: {
       backup: async (_repository, input, options) => {
-        await options.hold?.untilPaused();
+        await options.gate?.untilPaused();
         if ('dump' in input) steps.push(`dump of ${await text(input.dump)}`);
         else steps.push(options.mayBePartial ? 'upload' : 'read');
         if (!options.mayBePartial) await during.read(options.signal);
@@ -229,7 +229,7 @@ test('a snapshot is discarded if a writer started while it was made', async () =
   assert.equal(steps.join(), 'upload,freeze,read,thaw,discard');
 });
 
-test('a backup that meets a starting database ends with its dump', async () => {
+test('a backup of a starting database ends with its dump', async () => {
   const { clock, task, steps, during, backUp } = scene('dump');
   Object.assign(task, { isRunning: false, state: make(TaskState, { State: 'pending' }) });
   task.command.exitCode = 1;

@@ -2,7 +2,7 @@
 // Backs up volumes of this node that must be read at the same moment.
 
 import { BackupOrderResult, make, type OrderedVolume } from '@serai/api';
-import { backupFaultOf, hasResticFault, incompleteTag, type Restic, type ResticHold } from '#backup';
+import { backupFaultOf, hasResticFault, incompleteTag, type Restic, type ResticGate } from '#backup';
 import { AppError, must, retry, unlessAborted } from '#base';
 import type { Changes } from './change-tracker.ts';
 import { isEarlyDump, withDump } from './dump.ts';
@@ -40,6 +40,7 @@ export async function backUpVolumes(
   const { order, signal } = run;
   const { clock } = deps;
   if (order.Mode !== 'live') await awaitRecovery({ volumes, signal }, deps);
+
   let beganMs = 0;
   const when = (error: unknown): boolean =>
     backupFaultOf(error) === 'writer-starting' || isEarlyDump(error, writersOf(deps, volumes), beganMs);
@@ -54,7 +55,7 @@ class VolumeBackup {
   readonly #run: RunningOrder;
   readonly #volumes: readonly LocatedVolume[];
   readonly #deps: BackupDependencies;
-  readonly #made = new Map<LocatedVolume, { readonly id: string; readonly bytes: number }>();
+  readonly #snapshots = new Map<LocatedVolume, { readonly id: string; readonly bytes: number }>();
 
   constructor(run: RunningOrder, volumes: readonly LocatedVolume[], deps: BackupDependencies) {
     this.#run = run;
@@ -69,15 +70,17 @@ class VolumeBackup {
       for (const volume of volumes) await this.#readOnce(volume, signal);
       return this.#results('live', 0);
     }
+
     const running = writersOf(this.#deps, volumes).filter(({ task }) => task.isRunning);
     // Without a running writer, the files are consistent as they are.
     if (order.Mode === 'dump' && running.length > 0) {
       for (const volume of volumes)
         await withDump(running, { signal, clock: this.#deps.clock }, (dump) =>
-          this.#store({ volume }, { dump, text: 'dumping', signal }),
+          this.#snapshot({ volume }, { dump, text: 'dumping', signal }),
         );
       return this.#results('dump', 0);
     }
+
     const mode = order.Mode === 'stop' ? 'stop' : 'freeze';
     try {
       return this.#results(mode, await (running.length > 0 ? this.#readInUse(mode) : this.#readUnused(mode)));
@@ -87,6 +90,7 @@ class VolumeBackup {
     }
   }
 
+  /** Backs up volumes without a running writer, and returns for how many milliseconds it delayed a task's start. */
   async #readUnused(mode: string): Promise<number> {
     return await this.#whilePaused(mode, this.#run.signal, async (signal) => {
       for (const volume of this.#volumes) await this.#readOnce(volume, signal);
@@ -96,27 +100,21 @@ class VolumeBackup {
   async #readOnce(volume: LocatedVolume, signal: AbortSignal): Promise<void> {
     const changes = await unlessAborted(this.#deps.trackChanges(volume), signal);
     const reading = { volume, parent: changes?.parent, changes };
-    await this.#store(reading, { text: 'copying', signal });
+    await this.#snapshot(reading, { text: 'copying', signal });
     await this.#prepareNext(reading, signal);
   }
 
   /** Lets the next backup skip the files that did not change during this one, and have not changed since. */
   async #prepareNext(reading: Reading, signal: AbortSignal): Promise<void> {
-    if (
-      reading.changes &&
-      (await unlessAborted(
-        reading.changes.expose().catch(() => false),
-        signal,
-      ))
-    )
-      await this.#keepAsParent(reading);
+    const exposed = reading.changes?.expose().catch(() => false);
+    if (exposed && (await unlessAborted(exposed, signal))) await this.#keepAsParent(reading);
   }
 
   async #keepAsParent({ volume, changes }: Reading): Promise<void> {
-    await changes?.keepAsParent(must(this.#made.get(volume), 'snapshot of the volume').id);
+    await changes?.keepAsParent(must(this.#snapshots.get(volume), 'snapshot of the volume').id);
   }
 
-  /** Uploads while the tasks run, which leaves only what has changed since for the pause. Returns its length. */
+  /** Uploads while the tasks run, then pauses them for what has changed since. Returns the pause in milliseconds. */
   async #readInUse(mode: string): Promise<number> {
     const { order, signal, step } = this.#run;
     const ahead: Reading[] = [];
@@ -131,32 +129,32 @@ class VolumeBackup {
         onProgress,
         signal,
       };
-      const { id } = await this.#deps.restic.backup(
-        repositoryOf(order, volume),
-        { volume: volume.path },
-        options,
-      );
+      const repository = repositoryOf(order, volume);
+      const { id } = await this.#deps.restic.backup(repository, { volume: volume.path }, options);
       ahead.push({ volume, parent: id, changes });
     }
+
     // A task that must be stopped may have data that it writes only then.
     if (mode === 'freeze' && (await this.#readIfUnchanged(ahead))) {
       for (const each of ahead) await this.#keepAsParent(each);
       return 0;
     }
+
     const readings: Reading[] = [];
     for (const each of ahead) readings.push((await each.changes?.expose()) ? each : { volume: each.volume });
     return await this.#readPaused(mode, readings);
   }
 
-  /** Volumes that nothing wrote to while they were read need no pause. */
+  /** Tries a backup without a pause. If anything was written meanwhile, it discards that and returns false. */
   async #readIfUnchanged(readings: readonly Reading[]): Promise<boolean> {
     const areUnchanged = async (): Promise<boolean> => {
       for (const { changes } of readings) if (!(await changes?.isUnchanged())) return false;
       return true;
     };
     if (!(await areUnchanged())) return false;
+
     try {
-      for (const each of readings) await this.#store(each, { text: 'copying', signal: this.#run.signal });
+      for (const each of readings) await this.#snapshot(each, { text: 'copying', signal: this.#run.signal });
       if (await areUnchanged()) return true;
     } catch (error) {
       if (!hasResticFault(error, 'partial')) throw error;
@@ -165,13 +163,14 @@ class VolumeBackup {
     return false;
   }
 
-  /** The pause begins once every restic has opened its repository, and ends without waiting for one that fails. */
+  /** Backs up with the tasks paused, and returns the pause in milliseconds. restic opens each repository beforehand. */
   async #readPaused(mode: string, readings: readonly Reading[]): Promise<number> {
     const failed = new AbortController();
     const fail = (error: unknown): void => failed.abort(error);
     const signal = AbortSignal.any([this.#run.signal, failed.signal]);
     const paused = Promise.withResolvers<void>();
     const text = `copying while tasks are ${mode === 'stop' ? 'stopped' : 'frozen'}`;
+
     const stored: Promise<void>[] = [];
     try {
       for (const reading of readings) {
@@ -180,9 +179,12 @@ class VolumeBackup {
           opened.resolve();
           return unlessAborted(paused.promise, signal);
         };
-        stored.push(this.#store(reading, { text, signal, hold: { untilPaused, onStall: fail } }).catch(fail));
+        stored.push(
+          this.#snapshot(reading, { text, signal, gate: { untilPaused, onStall: fail } }).catch(fail),
+        );
         await unlessAborted(opened.promise, signal);
       }
+
       const { clock } = this.#deps;
       const halfwayMs = clock.monotonicMs() + this.#run.order.MaxPause / 2e6;
       return await this.#whilePaused(mode, signal, async (limited) => {
@@ -212,30 +214,30 @@ class VolumeBackup {
     return whilePaused({ volumes: this.#volumes, mode, limitMs, signal }, this.#deps, read);
   }
 
-  async #store(
+  async #snapshot(
     { volume, parent }: Reading,
     how: {
       readonly text: string;
       readonly signal: AbortSignal;
       readonly dump?: AsyncIterable<Uint8Array>;
-      readonly hold?: ResticHold;
+      readonly gate?: ResticGate;
     },
   ): Promise<void> {
-    const { text, signal, dump, hold } = how;
+    const { text, signal, dump, gate } = how;
     const { order, step } = this.#run;
     const tags = [`volume=${volume.Namespace}/${volume.Name}`];
     const discard = (id: string): Promise<void> => this.#discardOne(volume, id);
-    const options = { tags, force: !parent, parent, hold, discard, onProgress: step(text), signal };
+    const options = { tags, force: !parent, parent, gate, discard, onProgress: step(text), signal };
     const input = dump ? { dump } : { volume: volume.path };
-    this.#made.set(volume, await this.#deps.restic.backup(repositoryOf(order, volume), input, options));
+    this.#snapshots.set(volume, await this.#deps.restic.backup(repositoryOf(order, volume), input, options));
   }
 
   async #discard(): Promise<void> {
-    for (const [volume, { id }] of this.#made) await this.#discardOne(volume, id);
-    this.#made.clear();
+    for (const [volume, { id }] of this.#snapshots) await this.#discardOne(volume, id);
+    this.#snapshots.clear();
   }
 
-  /** A REST server lets nodes only append, so the leader removes the snapshot. */
+  /** Removes a snapshot that must not count. If the node may only append, it asks the leader to. */
   async #discardOne(volume: LocatedVolume, id: string): Promise<void> {
     const { order, signal, send } = this.#run;
     if (!order.Target.RESTUsername)
@@ -246,7 +248,7 @@ class VolumeBackup {
 
   #results(Mode: string, pauseMs: number): BackupOrderResult[] {
     const Pause = Math.round(pauseMs) * 1e6;
-    return [...this.#made].map(([{ ID }, { id, bytes }]) =>
+    return [...this.#snapshots].map(([{ ID }, { id, bytes }]) =>
       make(BackupOrderResult, { VolumeID: ID, Backup: id, Bytes: bytes, Mode, Pause }),
     );
   }

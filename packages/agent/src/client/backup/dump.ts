@@ -82,6 +82,7 @@ async function withSession<T>(
   const commands = block && (recipeCommands(block) ?? block);
   const command = (key === 'dump_command' ? commands?.DumpCommand : commands?.RestoreCommand) ?? [];
   const session = await task.exec({ command, interpolates: true });
+
   let errors = '';
   session.stderr.on('data', (data: Buffer) => {
     errors = `${errors}${data.toString('utf8')}`.slice(-keptErrorLength);
@@ -98,6 +99,7 @@ async function withSession<T>(
       { context: { command: key, isInitializing: commands !== block && exitCode === initializingExitCode } },
     );
   };
+
   const kill = (): void => session.kill();
   signal.addEventListener('abort', kill, { once: true });
   try {
@@ -169,11 +171,12 @@ export async function loadDump(load: DumpLoad): Promise<void> {
   let firstTryMs: number | undefined;
   for (let isUp = false; ; ) {
     const found = await untilTaskRuns(load);
+    const probe = (): Promise<void> => loadInto(found, () => [], { signal, clock });
     firstTryMs ??= clock.monotonicMs();
+
     try {
       // A recipe accepts empty input only once its database is up.
-      if (!isUp && found.block && recipeCommands(found.block))
-        await loadInto(found, () => [], { signal, clock });
+      if (!isUp && found.block && recipeCommands(found.block)) await probe();
       const report = step('loading');
       const onProgress = (doneBytes: number): void => report(doneBytes, load.sizeBytes);
       return await loadInto(found, load.read, { signal, clock, onProgress });
@@ -190,8 +193,9 @@ export async function loadDump(load: DumpLoad): Promise<void> {
       }
       step(isInitializing ? 'waiting for the init scripts' : 'waiting for the database');
     }
+
     await clock.sleep(retryPauseMs, signal);
-    isUp = await loadInto(found, () => [], { signal, clock }).then(
+    isUp = await probe().then(
       () => true,
       () => false,
     );
@@ -214,6 +218,7 @@ async function untilTaskRuns({ tasks, clock, signal, step }: DumpLoad): Promise<
   }
 }
 
+/** Runs a task's `restore_command` with the given input. @throws AppError if it fails or stalls */
 async function loadInto(
   of: DumpTask,
   read: () => AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
@@ -224,6 +229,7 @@ async function loadInto(
     session.stdout.resume();
     const exited = new AbortController();
     void session.wait().then(() => exited.abort());
+
     let bytes = 0;
     const write = async (chunk: Uint8Array): Promise<void> => {
       bytes += chunk.length;
@@ -239,6 +245,7 @@ async function loadInto(
         else session.stdin.write(chunk, done);
       });
     };
+
     // After a failure, the command is killed without seeing the end of its input.
     for await (const chunk of read()) {
       if (exited.signal.aborted) break;

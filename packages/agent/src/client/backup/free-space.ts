@@ -27,8 +27,8 @@ interface SpaceDependencies {
 const usableSpace = ({ size, available }: FileSystemUsage): 'free' | 'available' =>
   process.getuid?.() === 0 && available < diskReserves(size).restores ? 'free' : 'available';
 
-/** Returns the bytes that a transfer leaves. A small volume can still be restored on a disk that is below its reserve. */
-const floorOf = (disk: FileSystemUsage): number =>
+/** Returns the bytes that a transfer must leave free. A small volume still fits on a disk below its reserve. */
+const minFreeBytes = (disk: FileSystemUsage): number =>
   Math.min(diskReserves(disk.size).restores, disk[usableSpace(disk)] / 2);
 
 /** Cancels an order as soon as `check` throws, until the result is disposed. */
@@ -53,7 +53,7 @@ export async function unlessDiskFills<T>(
 ): Promise<T> {
   const before = await store.diskUsage();
   const space = usableSpace(before);
-  const floorBytes = floorOf(before);
+  const floorBytes = minFreeBytes(before);
   using _watch = watchSpace(session, clock, async () => {
     if ((await store.diskUsage())[space] < floorBytes) throw diskFull();
   });
@@ -67,14 +67,14 @@ export async function requireSpaceForBackup(
   directory: string,
 ): Promise<void> {
   const disk = await fileSystemUsage(directory);
-  const usableBytes = disk[usableSpace(disk)] - floorOf(disk);
+  const usableBytes = disk[usableSpace(disk)] - minFreeBytes(disk);
   if ((order.Bytes ?? 0) <= usableBytes || compressingFileSystems.includes((await statfs(directory)).type))
     return;
   if ((await restic.distinctBytes(repositoryOf(order, volume), order.Backup, signal)) > usableBytes)
     throw diskFull();
 }
 
-/** Says why so many bytes may not fit, or returns ''. Sparse files and compression can make them fit anyway. */
+/** Returns why `bytes` may not fit on the staging disk, or ''. Sparse files and compression can make them fit. */
 export async function spaceProblem(store: VolumeStore, bytes: number): Promise<string> {
   const { size, available } = await store.diskUsage();
   if (available - bytes >= diskReserves(size).allocations) return '';

@@ -3,7 +3,7 @@
 
 import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
-import { mkdir, open, stat } from 'node:fs/promises';
+import { mkdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type BackupOrder, BackupOrderResult, make, type OrderedVolume } from '@serai/api';
 import { Freezer, packVolume, Restic, unpackVolume, type VolumeRun, VolumeStore } from '#backup';
@@ -15,13 +15,14 @@ import { hostVolumesDirectory } from '../volumes/open.ts';
 import type { VolumeGate } from '../volumes/volume-gate.ts';
 import { backUpVolumes, type LocatedVolume } from './back-up.ts';
 import { ChangeTracker } from './change-tracker.ts';
+import { downloadDump, downloadFiles } from './download.ts';
 import { loadDump } from './dump.ts';
 import { unlessDiskFills } from './free-space.ts';
 import { NodeVolumes } from './node-volumes.ts';
 import { awaitRecovery } from './pause.ts';
 import { recipeProblems } from './recipe-problems.ts';
 import { Rehearsals } from './rehearsals.ts';
-import { payloadSender, payloadsOf, repositoryOf, type Session, serveOrder } from './session.ts';
+import { awaitCommit, payloadSender, payloadsOf, type Session, serveOrder } from './session.ts';
 import { Stages } from './stages.ts';
 import { type BackedUpAlloc, tasksUsing, type VolumeTask } from './volume-tasks.ts';
 
@@ -65,14 +66,12 @@ export class NodeBackups {
       store: this.#store,
       volumes: this.#volumes,
       restic: this.#restic,
-      downloadDump: (session, file) => this.#downloadDump(session, file),
       whileUnused: (volume, work) => this.#whileUnused(volume, work),
     });
     this.#rehearsals = new Rehearsals(join(directory, 'rehearsal'), {
       ...dependencies,
       store: this.#store,
       restic: this.#restic,
-      downloadDump: (session, file) => this.#downloadDump(session, file),
     });
     this.#workDirectory = join(directory, 'tar');
   }
@@ -110,43 +109,46 @@ export class NodeBackups {
   }
 
   async #carryOut(session: Session): Promise<BackupOrderResult[]> {
+    if (session.order.Action === 'backup')
+      return await this.#withRecipeProblem(session, await this.#backUp(session));
+    const fields = await this.#runOnVolume(session);
+    return [make(BackupOrderResult, { VolumeID: session.volume.ID, ...fields })];
+  }
+
+  /** Carries out an order that concerns a single volume. */
+  async #runOnVolume(session: Session): Promise<Partial<BackupOrderResult>> {
     const { order, volume } = session;
-    const result = (fields: Partial<BackupOrderResult> = {}): BackupOrderResult[] => [
-      make(BackupOrderResult, { VolumeID: volume.ID, ...fields }),
-    ];
     switch (order.Action) {
-      case 'backup':
-        return await this.#withProblem(session, await this.#backUp(session));
       case 'rehearse':
-        return result({ Notes: await this.#rehearse(session) });
+        return { Notes: await this.#rehearse(session) };
       case 'send':
         await this.#send(session);
-        return result();
+        return {};
       case 'receive':
-        return result(await this.#receive(session));
+        return await this.#receive(session);
       case 'copy':
-        await this.#stages.copy(session, await this.#sourceOf(session));
-        return result();
+        await this.#stages.copy(session, await this.#sourcePath(session));
+        return {};
       case 'stage':
       case 'stage-kept':
-        return result(await this.#stages.stage(session));
+        return await this.#stages.stage(session);
       case 'commit':
-        return result(await this.#stages.commit(session));
+        return await this.#stages.commit(session);
       case 'status':
-        return result(await this.#stages.status(session));
+        return await this.#stages.status(session);
       case 'unstage':
       case 'abandon':
-        return result(await this.#stages.discard(session));
+        return await this.#stages.discard(session);
       case 'load':
         await this.#load(session);
-        return result();
+        return {};
       case 'retire':
-        return result({
+        return {
           KeptPath: await this.#whileUnused(volume, () => this.#volumes.retire(volume, order.CopyID)),
-        });
+        };
       case 'discard':
         await this.#store.deleteKept(order.CopyID);
-        return result();
+        return {};
       default:
         throw new AppError(
           'unsupported',
@@ -163,8 +165,9 @@ export class NodeBackups {
       if (path === undefined) missing.push(make(BackupOrderResult, { VolumeID: volume.ID, Missing: true }));
       else located.push({ ...volume, path });
     }
+
     const trackChanges = async ({ path, Repository }: LocatedVolume) =>
-      await this.#changes.track(await this.#runOn(path, session.signal), Repository);
+      await this.#changes.track(await this.#volumeRun(path, session.signal), Repository);
     const deps = { ...this.#deps, restic: this.#restic, freezer: this.#freezer, trackChanges };
     return [...(await backUpVolumes(session, located, deps)), ...missing];
   }
@@ -172,12 +175,12 @@ export class NodeBackups {
   async #rehearse(session: Session): Promise<string[]> {
     const { order, volume, signal } = session;
     if (order.Mode === 'dump') await awaitRecovery({ volumes: [volume], signal }, this.#deps);
-    const original = { path: await this.#sourceOf(session), tasks: () => this.#tasksOf(volume) };
+    const original = { path: await this.#sourcePath(session), tasks: () => this.#tasksOf(volume) };
     return await this.#rehearsals.run(session, original);
   }
 
-  /** A dump that its recipe can't restore is still stored, since a person can load it. */
-  async #withProblem(session: Session, results: BackupOrderResult[]): Promise<BackupOrderResult[]> {
+  /** Adds to a dump's results why its recipe may not restore it. The dump still counts, since a person can load it. */
+  async #withRecipeProblem(session: Session, results: BackupOrderResult[]): Promise<BackupOrderResult[]> {
     if (results[0]?.Mode !== 'dump') return results;
     const { misplaced, unsupported } = await this.#recipeProblems(session);
     return results.map((result) => ({ ...result, Problem: misplaced ?? unsupported ?? '' }));
@@ -193,7 +196,7 @@ export class NodeBackups {
     );
   }
 
-  async #sourceOf({ order, volume }: Session): Promise<string> {
+  async #sourcePath({ order, volume }: Session): Promise<string> {
     const path = order.CopyID === '' ? await this.#directoryOf(volume) : this.#store.findKept(order.CopyID);
     if (!path) throw new AppError('not-found', 'the node does not have the data');
     return path;
@@ -201,39 +204,35 @@ export class NodeBackups {
 
   async #send(session: Session): Promise<void> {
     const { order, volume, signal } = session;
-    const path = await this.#sourceOf(session);
+    const path = await this.#sourcePath(session);
     const pack = async (): Promise<void> =>
-      await packVolume(await this.#runOn(path, signal), payloadSender(session));
+      await packVolume(await this.#volumeRun(path, signal), payloadSender(session));
     await (order.CopyID === '' ? this.#whileUnused(volume, pack) : pack());
   }
 
+  /** Stages new contents and installs them on the leader's commit, within one stream, for peers without stages. */
   async #receive(session: Session): Promise<Partial<BackupOrderResult>> {
-    const { order, volume, signal, send, receive, step } = session;
+    const { order, volume, signal, step } = session;
     if (order.MustBeNew) await this.#volumes.requireNew(volume);
     return await this.#store.withStaged(async (staged) => {
       await this.#unlessDiskFills(session, async () => {
-        if (order.Backup === '') await unpackVolume(await this.#runOn(staged, signal), payloadsOf(session));
-        else if (order.Backup !== 'empty') {
-          const what = { id: order.Backup, into: { volume: staged } };
-          await this.#restic.restore(repositoryOf(order, volume), what, {
-            onProgress: step('downloading'),
-            signal,
-          });
-        }
+        if (order.Backup === '')
+          await unpackVolume(await this.#volumeRun(staged, signal), payloadsOf(session));
+        else if (order.Backup !== 'empty') await downloadFiles(this.#restic, session, staged);
       });
       step('writing to disk');
       await this.#store.sync(staged);
+
       step('waiting for tasks to stop');
-      await send({ Signal: 'staged' });
-      if ((await receive()).Signal !== 'commit') throw new AppError('canceled', 'the leader did not commit');
+      await awaitCommit(session);
       step('putting the data in place');
       return await this.#whileUnused(volume, () => this.#volumes.install(volume, order, staged));
     });
   }
 
-  /** The leader empties the volume only once the whole dump is on this node's disk. */
+  /** Downloads a dump, waits until the leader has emptied the volume, and has the volume's task load the dump. */
   async #load(session: Session): Promise<void> {
-    const { volume, signal, send, receive, step } = session;
+    const { volume, signal, step } = session;
     const misplaced = session.order.ProtectsOthers && (await this.#recipeProblems(session)).misplaced;
     if (misplaced)
       throw new AppError(
@@ -243,10 +242,10 @@ export class NodeBackups {
 
     await this.#store.withStaged(async (staged) => {
       const file = join(staged, 'dump');
-      await this.#unlessDiskFills(session, () => this.#downloadDump(session, file));
+      await this.#unlessDiskFills(session, () => downloadDump(this.#restic, session, file));
       step('waiting for the volume');
-      await send({ Signal: 'staged' });
-      if ((await receive()).Signal !== 'commit') throw new AppError('canceled', 'the leader did not commit');
+      await awaitCommit(session);
+
       const { size } = await stat(file);
       await loadDump({
         tasks: () => this.#tasksOf(volume),
@@ -263,24 +262,7 @@ export class NodeBackups {
     return unlessDiskFills(session, { clock: this.#deps.clock, store: this.#store }, work);
   }
 
-  async #downloadDump({ order, volume, signal, step }: Session, file: string): Promise<void> {
-    const report = step('downloading');
-    const handle = await open(file, 'ax', 0o600);
-    let bytes = 0;
-    const onOutput = async (chunk: Buffer): Promise<void> => {
-      await handle.appendFile(chunk);
-      bytes += chunk.length;
-      report(bytes, 0);
-    };
-    try {
-      await this.#restic.readDump(repositoryOf(order, volume), order.Backup, { onOutput, signal });
-    } finally {
-      await handle.close();
-    }
-    if (bytes === 0) throw new AppError('not-found', `backup ${order.Backup} holds no dump`);
-  }
-
-  /** The leader has stopped the volume's tasks. This also covers those that it doesn't know, or that it has given up. */
+  /** Runs `work` while no task can start on a volume. @throws AppError if a task or container still uses it */
   async #whileUnused<T>(volume: OrderedVolume, work: () => Promise<T>): Promise<T> {
     using _closed = this.#deps.gate.close([volume]);
     const [user] = tasksUsing(this.#deps.runners(), [volume]);
@@ -299,7 +281,7 @@ export class NodeBackups {
     return found && path;
   }
 
-  async #runOn(path: string, signal: AbortSignal): Promise<VolumeRun> {
+  async #volumeRun(path: string, signal: AbortSignal): Promise<VolumeRun> {
     await mkdir(this.#workDirectory, { recursive: true, mode: 0o700 });
     return { path, cwd: this.#workDirectory, signal, clock: this.#deps.clock };
   }

@@ -51,7 +51,7 @@ export class NodeVolumes {
     const path =
       (await this.find(volume)) ??
       (Create ? (await this.offer(volume, order)).HostPath : await this.#createNamed(volume));
-    if (Backup === 'empty') await this.#store.imitate(staged, path);
+    if (Backup === 'empty') await this.#store.copyOwnerAndMode(staged, path);
     await this.#store.install(staged, { path, canRename: this.#owns(volume, path) }, CopyID);
     return await this.offer(volume, order);
   }

@@ -39,7 +39,8 @@ export const writersOf = (
   volumes: Pause['volumes'],
 ): VolumeTask[] => tasksUsing(runners(), volumes).filter(({ writes }) => writes);
 
-const startOf = ({ runner, task }: VolumeTask): string => `${runner.id}/${task.name}/${task.state.StartedAt}`;
+const startKey = ({ runner, task }: VolumeTask): string =>
+  `${runner.id}/${task.name}/${task.state.StartedAt}`;
 const hasStarted = ({ task }: VolumeTask): boolean => task.isRunning || task.state.StartedAt !== zeroTime;
 const isUnattached = ({ task }: VolumeTask): boolean => task.state.State === 'running' && !task.isRunning;
 
@@ -69,6 +70,7 @@ export async function whilePaused(
   const { clock } = deps;
   const failed = new AbortController();
   const signal = AbortSignal.any([canceled, failed.signal]);
+
   const timers: Timer[] = [];
   let beganMs: number | undefined;
   // The limit applies from the moment that a task is affected, so a volume without one can take any time.
@@ -79,6 +81,7 @@ export async function whilePaused(
   };
   using closed = deps.gate.close(volumes, begin);
   signal.addEventListener('abort', () => closed[Symbol.dispose](), { once: true });
+
   const writers = writersOf(deps, volumes);
   const running = writers.filter(({ task }) => task.isRunning);
   const changed = ({ task }: VolumeTask, what: string): AppError => {
@@ -88,9 +91,10 @@ export async function whilePaused(
   };
   const unattached = writers.find(isUnattached);
   if (unattached) throw changed(unattached, 'has no known process right now');
-  const starts = new Set(writers.filter(hasStarted).map(startOf));
+
+  const starts = new Set(writers.filter(hasStarted).map(startKey));
   const check = (): void => {
-    const started = writersOf(deps, volumes).find((each) => hasStarted(each) && !starts.has(startOf(each)));
+    const started = writersOf(deps, volumes).find((each) => hasStarted(each) && !starts.has(startKey(each)));
     if (started) failed.abort(changed(started, 'started'));
     // A frozen task can't handle its kill signal.
     const stopping = running.find(({ runner, task }) => task.isFrozen && isServerTerminal(runner.alloc));
@@ -101,6 +105,7 @@ export async function whilePaused(
     check();
     signal.throwIfAborted();
   };
+
   try {
     timers.push(clock.every(pollMs, check));
     if (running.length > 0) begin();
@@ -114,7 +119,7 @@ export async function whilePaused(
   }
 }
 
-/** Each task is restarted, and waits at the gate before its next start. */
+/** Runs `read` once the tasks have stopped. They restart, but the closed volume gate delays their next start. */
 async function whileStopped(
   running: readonly VolumeTask[],
   { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
@@ -140,6 +145,7 @@ async function whileFrozen(
       );
     files.push(file);
   }
+
   for (const { task } of running) task.isFrozen = true;
   try {
     await freezer.whileFrozen(files, { limitMs, signal }, read);

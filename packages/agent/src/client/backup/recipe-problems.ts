@@ -19,7 +19,7 @@ interface Probing {
   readonly signal: AbortSignal;
 }
 
-/** Returns the problems of a volume's recipe. None are known of a database that does not respond. */
+/** Asks a running database whether its data is on another volume, or it uses an extension that can't be restored. */
 export async function recipeProblems(
   tasks: readonly VolumeTask[],
   probing: Probing,
@@ -28,14 +28,14 @@ export async function recipeProblems(
   if (!of) return {};
   const [directory = '', extension] = (await probe(of, probing).catch(() => '')).split('\n');
 
-  const [holder] = allocVolumeUses(of.runner.alloc)
+  const [dataMount] = allocVolumeUses(of.runner.alloc)
     .filter(({ task }) => task.Name === of.task.name)
     .flatMap((use) => use.targets.map((target) => ({ use, prefix: posix.join('/', target, '/') })))
     .filter(({ prefix }) => `${directory}/`.startsWith(prefix))
     .sort((a, b) => b.prefix.length - a.prefix.length);
-  if (holder && !isUseOf(holder.use, probing.volume))
+  if (dataMount && !isUseOf(dataMount.use, probing.volume))
     return {
-      misplaced: `the database is on another volume, at ${holder.prefix}, which a restore would overwrite without keeping a copy: give that volume the recipe, or move the database to this one`,
+      misplaced: `the database is on another volume, at ${dataMount.prefix}, which a restore would overwrite without keeping a copy: give that volume the recipe, or move the database to this one`,
     };
 
   return extension === 'timescaledb'

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -19,11 +19,18 @@ async function failure(
   const root = mkdtempSync(join(tmpdir(), 'serai-rehearsal-'));
   t.after(() => rmSync(root, { recursive: true }));
   const deps = { clock: systemClock, log: nullLogger };
-  const downloadDump = t.mock.fn(async (_session: unknown, file: string) => {
-    download();
-    writeFileSync(file, 'rows');
-  });
-  const parts = { ...deps, store: new VolumeStore(root, deps), drivers: { get: () => ({}) }, downloadDump };
+  const readDump = t.mock.fn(
+    async (_repository: unknown, _id: string, how: { onOutput: (chunk: Buffer) => Promise<void> }) => {
+      download();
+      await how.onOutput(Buffer.from('rows'));
+    },
+  );
+  const parts = {
+    ...deps,
+    store: new VolumeStore(root, deps),
+    drivers: { get: () => ({}) },
+    restic: { readDump },
+  };
 
   const events: unknown[] = [];
   const saved: string[] = [];
@@ -49,6 +56,7 @@ async function failure(
   const tasks = () => [{ task, block: { Mode: 'dump' }, runner: { id: '0000aaaa', alloc } }];
   const session = {
     order: { Mode: 'dump', Bytes },
+    volume: { Repository: 'volumes/db', Password: 'password' },
     signal: t.signal,
     step: () => () => {},
     send: async () => {},
@@ -62,7 +70,7 @@ async function failure(
     message: String(error),
     events,
     saved,
-    downloads: downloadDump.mock.callCount(),
+    downloads: readDump.mock.callCount(),
   };
 }
 

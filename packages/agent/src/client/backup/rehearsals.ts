@@ -12,11 +12,12 @@ import { diskLevel } from '#runtime';
 import { hasAmpleSpace } from '../disk-pressure/eviction-plan.ts';
 import type { TaskDrivers } from '../options.ts';
 import type { ScratchProcess } from '../task-runner/task-process.ts';
+import { downloadDump, downloadFiles } from './download.ts';
 import { type DumpTask, dumpingTask, loadDump, withDump } from './dump.ts';
-import { censusOf, compareDumps } from './dump-census.ts';
+import { compareDumps, measureDump } from './dump-comparison.ts';
 import { watchSpace } from './free-space.ts';
 import { recipeProblems } from './recipe-problems.ts';
-import { repositoryOf, type Session } from './session.ts';
+import type { Session } from './session.ts';
 import type { VolumeTask } from './volume-tasks.ts';
 
 /** Maximum share of its file system's free space and of the node's available memory that a rehearsal takes. */
@@ -33,7 +34,6 @@ interface RehearsalDependencies {
   readonly drivers: TaskDrivers;
   readonly store: VolumeStore;
   readonly restic: Restic;
-  readonly downloadDump: (session: Session, file: string) => Promise<void>;
 }
 
 /** The volume as production uses it. */
@@ -72,7 +72,7 @@ export class Rehearsals {
     await this.#latest?.ended;
   }
 
-  /** Returns what was checked. The order of a former leader is canceled, since its stream can stay open for long. */
+  /** Rehearses a restore, and returns what was checked. It cancels an earlier one, which may be a former leader's. */
   async run(session: Session, original: Original): Promise<string[]> {
     this.#latest?.session.cancel(notRehearsed('a later rehearsal took over'));
     const work = this.idle().then(() =>
@@ -83,7 +83,7 @@ export class Rehearsals {
   }
 
   async #restore(session: Session, original: Original, directory: string): Promise<string[]> {
-    const { order, volume, signal, step } = session;
+    const { order, signal } = session;
 
     const checkSpace = await spaceGuard(directory, signal);
     // A dump is on the disk beside the database that it becomes.
@@ -91,11 +91,7 @@ export class Rehearsals {
     try {
       using _watch = watchSpace(session, this.#deps.clock, () => checkSpace(0));
       if (order.Mode === 'dump') return await this.#restoreDump(session, original, directory);
-      const what = { id: order.Backup, into: { volume: directory } };
-      await this.#deps.restic.restore(repositoryOf(order, volume), what, {
-        onProgress: step('downloading'),
-        signal,
-      });
+      await downloadFiles(this.#deps.restic, session, directory);
       return ['all files were restored, but no task was started on them'];
     } catch (error) {
       signal.throwIfAborted();
@@ -107,6 +103,7 @@ export class Rehearsals {
     }
   }
 
+  /** Loads a dump into a scratch copy of its task, dumps that again, and compares the two. */
   async #restoreDump(session: Session, { path, tasks }: Original, directory: string): Promise<string[]> {
     const { clock } = this.#deps;
     const { signal, step } = session;
@@ -114,7 +111,7 @@ export class Rehearsals {
     if (misplaced) throw notRehearsed(misplaced);
 
     const file = join(directory, 'dump');
-    await this.#deps.downloadDump(session, file);
+    await downloadDump(this.#deps.restic, session, file);
 
     step('starting a copy of its task');
     const loader = loaderOf(tasks());
@@ -132,6 +129,7 @@ export class Rehearsals {
       .catch((error: unknown) => {
         throw notRehearsed(task.redact(AppError.from(error).message));
       });
+
     const { name, state } = task;
     const copy: DumpTask = {
       block,
@@ -151,14 +149,14 @@ export class Rehearsals {
 
       step('checking the result');
       const { isComplete, text } = compareDumps(
-        await censusOf(read()),
-        await withDump([copy], { clock, signal }, censusOf),
+        await measureDump(read()),
+        await withDump([copy], { clock, signal }, measureDump),
       );
       if (!isComplete) throw backupError('not-restorable', `the restore_command succeeded, but ${text}`);
       return [text];
     } catch (error) {
       signal.throwIfAborted();
-      throw await explain(error, scratch, loader);
+      throw await classifyFailure(error, scratch, loader);
     }
   }
 }
@@ -186,8 +184,12 @@ async function spaceGuard(directory: string, signal: AbortSignal): Promise<(byte
   };
 }
 
-/** Returns the error of a failed load. */
-async function explain(error: unknown, scratch: ScratchProcess, { task }: VolumeTask): Promise<unknown> {
+/** Returns the error of a failed load, and tells a backup that doesn't restore from an obstacle to the rehearsal. */
+async function classifyFailure(
+  error: unknown,
+  scratch: ScratchProcess,
+  { task }: VolumeTask,
+): Promise<unknown> {
   const { message, context } = AppError.from(error);
   const copy = `the copy of task ${task.name}`;
   const status = await scratch.status().catch(() => undefined);

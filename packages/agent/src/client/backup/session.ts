@@ -59,6 +59,7 @@ export async function serveOrder(
     if (next.done) throw new AppError('canceled', 'the leader canceled the operation');
     return next.value as BackupFrame;
   };
+
   let Progress = make(OperationProgress, { Step: 'starting' });
   const step: Session['step'] = (Step) => {
     Progress = make(OperationProgress, { Step });
@@ -77,6 +78,7 @@ export async function serveOrder(
       isReporting = false;
     }, cancel);
   });
+
   try {
     await send({
       Signal: 'done',
@@ -92,7 +94,7 @@ export async function serveOrder(
   }
 }
 
-/** Yields the payloads that the leader relays. They end only with the leader's word that they are complete. */
+/** Yields the payloads that the leader relays. They end only with its `end` signal. */
 export async function* payloadsOf({ receive, step }: Session): AsyncGenerator<Uint8Array> {
   const report = step('receiving');
   let bytes = 0;
@@ -113,4 +115,10 @@ export function payloadSender({ send, step }: Session): (payload: Uint8Array) =>
     bytes += Payload.length;
     report(bytes, 0);
   };
+}
+
+/** Tells the leader that the data is staged, and waits for its commit. @throws AppError if it sends anything else */
+export async function awaitCommit({ send, receive }: Session): Promise<void> {
+  await send({ Signal: 'staged' });
+  if ((await receive()).Signal !== 'commit') throw new AppError('canceled', 'the leader did not commit');
 }

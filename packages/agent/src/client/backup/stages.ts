@@ -27,9 +27,10 @@ import {
   type VolumeStore,
 } from '#backup';
 import { AppError, type Clock, writeFileAtomic } from '#base';
+import { downloadDump, downloadFiles } from './download.ts';
 import { requireSpaceForBackup, spaceProblem, unlessDiskFills } from './free-space.ts';
 import type { NodeVolumes } from './node-volumes.ts';
-import { payloadSender, payloadsOf, repositoryOf, type Session } from './session.ts';
+import { payloadSender, payloadsOf, type Session } from './session.ts';
 
 const StageRecord = struct('StageRecord', {
   /** `partial`, `ahead`, `staged` or `abandoned`. A `staged` one is committed once its contents are gone. */
@@ -48,7 +49,6 @@ interface StageDependencies {
   readonly store: VolumeStore;
   readonly volumes: NodeVolumes;
   readonly restic: Restic;
-  readonly downloadDump: (session: Session, file: string) => Promise<void>;
   readonly whileUnused: <T>(volume: OrderedVolume, work: () => Promise<T>) => Promise<T>;
 }
 
@@ -64,14 +64,14 @@ export class Stages {
     this.#deps = dependencies;
   }
 
-  /** Sends a pass of the files at `path`. */
+  /** Sends the files at `path` for another node's stage: ahead while they are in use, the changes since, or all. */
   async copy(session: Session, path: string): Promise<void> {
     const { order, volume } = session;
     if (!['ahead', 'changes', 'all'].includes(order.Pass))
       throw new AppError('invalid', `unknown pass ${JSON.stringify(order.Pass)}`);
     const directory = this.#sourceDirectory(session);
-    await this.#inTurn(directory, session, async () => {
-      const run = await this.#runIn(directory, path, session);
+    await this.#exclusively(directory, session, async () => {
+      const run = await this.#volumeRun(directory, path, session);
       const output = payloadSender(session);
       if (order.Pass !== 'changes') this.#marks.delete(directory);
       const rest = (): Promise<void> => sendRest(run, this.#marks.get(directory), output);
@@ -80,15 +80,17 @@ export class Stages {
     });
   }
 
+  /** Writes a volume's new contents into its staging directory and syncs them. It can be repeated. */
   async stage(session: Session): Promise<Result> {
     const { order, volume, step } = session;
     const { store, volumes } = this.#deps;
-    return await this.#change(session, async (directory, record) => {
+    return await this.#changeStage(session, async (directory, record) => {
       const isSame = order.Backup !== '' && order.Backup === record.backup;
       if (isSame && record.state === 'staged') return {};
       if (['committing', 'committed'].includes(await this.#stateOf(directory)))
         throw new AppError('conflict', 'the stage is already committed');
       if (order.MustBeNew && !(await this.#hasCreated(volume, record))) await volumes.requireNew(volume);
+
       const save = (state: string): Promise<void> =>
         writeRecord(directory, { ...record, state, backup: order.Backup });
       await save('partial');
@@ -97,6 +99,7 @@ export class Stages {
       if (order.Backup === 'kept') await store.stageKept(contents, order.CopyID);
       else await mkdir(contents, { recursive: true, mode: 0o700 });
       const isComplete = await unlessDiskFills(session, this.#deps, () => this.#fill(session, directory));
+
       step('writing to disk');
       await store.sync(contents);
       await save(isComplete ? 'staged' : 'ahead');
@@ -106,26 +109,27 @@ export class Stages {
 
   /** Writes a stage's contents. Returns false if they were only copied ahead. */
   async #fill(session: Session, directory: string): Promise<boolean> {
-    const { order, volume, signal, step } = session;
-    const { restic, downloadDump } = this.#deps;
+    const { order } = session;
+    const { restic } = this.#deps;
     const contents = contentsOf(directory);
     if (order.Backup === '')
-      return await receivePass(await this.#runIn(directory, contents, session), payloadsOf(session));
-    if (order.Mode === 'dump') await downloadDump(session, join(contents, 'dump'));
+      return await receivePass(await this.#volumeRun(directory, contents, session), payloadsOf(session));
+    if (order.Mode === 'dump') await downloadDump(restic, session, join(contents, 'dump'));
     else if (order.Backup !== 'empty' && order.Backup !== 'kept') {
       await requireSpaceForBackup(session, restic, contents);
-      const what = { id: order.Backup, into: { volume: contents } };
-      await restic.restore(repositoryOf(order, volume), what, { onProgress: step('downloading'), signal });
+      await downloadFiles(restic, session, contents);
     }
     return true;
   }
 
+  /** Replaces a volume's contents with the staged ones, or finishes an interrupted commit. */
   async commit(session: Session): Promise<Result> {
     const { order, volume, step } = session;
     const { store, volumes, whileUnused } = this.#deps;
-    return await this.#change(session, async (directory, record) => {
+    return await this.#changeStage(session, async (directory, record) => {
       if (record.state !== 'staged')
         throw new AppError('not-found', 'the node has no complete stage to commit');
+
       step('putting the data in place');
       if (store.isInstalling(directory)) await whileUnused(volume, () => store.finishInstall(directory));
       if (!existsSync(contentsOf(directory))) return await volumes.offer(volume, order);
@@ -152,14 +156,15 @@ export class Stages {
     return { Stage, Problem: await spaceProblem(this.#deps.store, order.Bytes) };
   }
 
-  /** Carries out `unstage` and `abandon`. */
+  /** Deletes a stage, but keeps the record of a commit. `abandon` also retires a volume that the commit created. */
   async discard(session: Session): Promise<Result> {
     const { order, volume } = session;
     const { store, volumes, whileUnused } = this.#deps;
     const source = this.#sourceDirectory(session);
-    await this.#inTurn(source, session, () => store.remove(source));
+    await this.#exclusively(source, session, () => store.remove(source));
     this.#marks.delete(source);
-    return await this.#change(session, async (directory, record) => {
+
+    return await this.#changeStage(session, async (directory, record) => {
       const state = await this.#stateOf(directory);
       if (state === 'committing') return {};
       const isAbandoned =
@@ -170,6 +175,7 @@ export class Stages {
           if (name !== stageRecordName) await store.remove(join(directory, name));
         return {};
       }
+
       const copyId = order.CopyID || order.StageID;
       if (isAbandoned || (await this.#hasCreated(volume, record))) {
         await writeRecord(directory, { ...record, state: 'abandoned' });
@@ -185,7 +191,7 @@ export class Stages {
     return createsVolume && !(await hasFiles((await this.#deps.volumes.find(volume)) ?? ''));
   }
 
-  /** A node is both ends when it restores one of its kept copies. */
+  /** Returns the sender's work directory. It is separate, since a node that restores a kept copy also receives. */
   #sourceDirectory({ order }: Session): string {
     return `${this.#deps.store.stageDirectory(order.StageID)}.source`;
   }
@@ -196,12 +202,12 @@ export class Stages {
     return state === 'staged' && !existsSync(contentsOf(directory)) ? 'committed' : state;
   }
 
-  async #change(
+  async #changeStage(
     session: Session,
     work: (directory: string, record: StageRecord) => Promise<Result>,
   ): Promise<Result> {
     const directory = this.#deps.store.stageDirectory(session.order.StageID);
-    return await this.#inTurn(directory, session, async () => {
+    return await this.#exclusively(directory, session, async () => {
       const record = await readRecord(directory);
       const result = await work(directory, record);
       return {
@@ -212,8 +218,8 @@ export class Stages {
     });
   }
 
-  /** The stream of a former leader can stay open for a long time, so its order is canceled instead of awaited. */
-  async #inTurn<T>(directory: string, session: Session, work: () => Promise<T>): Promise<T> {
+  /** Runs `work` alone in a directory. It cancels the earlier order, since a former leader's stream can stay open. */
+  async #exclusively<T>(directory: string, session: Session, work: () => Promise<T>): Promise<T> {
     const earlier = this.#running.get(directory);
     const ended = Promise.withResolvers<void>();
     this.#running.set(directory, { session, ended: ended.promise });
@@ -228,7 +234,7 @@ export class Stages {
     }
   }
 
-  async #runIn(cwd: string, path: string, { signal }: Session): Promise<VolumeRun> {
+  async #volumeRun(cwd: string, path: string, { signal }: Session): Promise<VolumeRun> {
     await mkdir(cwd, { recursive: true, mode: 0o700 });
     return { path, cwd, signal, clock: this.#deps.clock };
   }

@@ -20,7 +20,7 @@ interface AdoptionDependencies {
   readonly registered: (signal: AbortSignal) => Promise<void>;
 }
 
-/** Repeats the request until the node owns every volume on its machine. */
+/** Asks the servers for the host volumes that this machine had as a former node, until this node owns them all. */
 export async function adoptKeptVolumes(
   { nodeId, secretId, region }: NodeIdentity & { readonly region: string },
   { rpc, clock, log, volumes, registered }: AdoptionDependencies,
@@ -44,6 +44,7 @@ export async function adoptKeptVolumes(
       signal.throwIfAborted();
       log.debug('volumes were not adopted', { reason: AppError.from(error).message });
     }
+
     const waiting = attempt === 0 ? volumes.keptFrom(nodeId) : [];
     for (const { Order } of waiting)
       log.warn('a kept host volume waits until it is registered here and its former node is removed', {

@@ -42,7 +42,7 @@ function scene(t: TestContext) {
   };
   const start = async (how: Partial<typeof usual> = {}) =>
     (await seedVolume(new SafeDir(volume), { dir: new SafeDir(root), path: 'seed' }, { ...usual, ...how }))
-      .held;
+      .skipped;
   const release = (files: Files, how: Partial<typeof usual> = {}) => {
     rmSync(join(root, 'seed'), { recursive: true, force: true });
     write(files, join(root, 'seed'));

@@ -51,7 +51,7 @@ interface SeedEntry extends Place {
   readonly content: string;
 }
 
-async function* piecesOf({ dir, path }: Place): AsyncGenerator<Buffer> {
+async function* chunksOf({ dir, path }: Place): AsyncGenerator<Buffer> {
   await using file = await dir.openRead(path);
   yield* file.createReadStream({ autoClose: false, end: maxPushedFilesBytes });
 }
@@ -61,9 +61,9 @@ async function contentOf(place: Place, { kind }: SafeStat): Promise<string> {
   if (kind !== 'file') return kind;
   const hash = createHash('sha256');
   let isBinary = false;
-  for await (const piece of piecesOf(place)) {
-    hash.update(piece);
-    isBinary ||= piece.includes(0);
+  for await (const chunk of chunksOf(place)) {
+    hash.update(chunk);
+    isBinary ||= chunk.includes(0);
   }
   return `${isBinary ? 'binary' : 'text'} ${hash.digest('base64url')}`;
 }
@@ -113,7 +113,7 @@ async function readVolume(dir: SafeDir, known: ReadonlySet<string>, signal: Abor
   return contents;
 }
 
-/** Without its record, every file of a volume counts as written by a task. */
+/** Reads what seeding has written to a volume. Without a valid record, every file counts as written by a task. */
 async function readRecord(volume: SafeDir): Promise<SeedRecord> {
   try {
     const text = String(await volume.readFile(recordName, { maxBytes: maxSeedRecordBytes }));
@@ -128,7 +128,7 @@ function attributesOf({ mode, uid, gid }: SafeStat): { mode: number; owner?: Saf
 }
 
 /** Makes one path of a volume as it is in the seed, if it is still as `expected`. A replaced file keeps its owner and mode. */
-async function apply(
+async function applyPath(
   volume: SafeDir,
   path: string,
   entry: SeedEntry | undefined,
@@ -142,6 +142,7 @@ async function apply(
   const { kind, sizeBytes } = entry.stat;
   if (kind === 'directory') return await volume.mkdir(path, attributesOf(entry.stat));
   if (kind === 'symlink') return await volume.symlink(await entry.dir.readlink(entry.path), path);
+
   // Other tasks have mounted the inode of a single file.
   const isInPlace = path === fileName && old?.kind === 'file';
   await volume.remove(incomingName, { recursive: true });
@@ -149,7 +150,7 @@ async function apply(
     how: isInPlace ? 'update' : 'exclusive',
     ...attributesOf(old?.kind === 'file' ? old : entry.stat),
   });
-  for await (const piece of piecesOf(entry)) await file.writeFile(piece);
+  for await (const chunk of chunksOf(entry)) await file.writeFile(chunk);
   await file.truncate(sizeBytes);
   await file.sync();
   if (!isInPlace) await volume.rename(incomingName, path);
@@ -168,11 +169,11 @@ interface SeedingStart {
 
 interface SeedOutcome {
   /** The changed paths that were left as they are. */
-  readonly held: readonly string[];
+  readonly skipped: readonly string[];
   readonly deleted: readonly string[];
 }
 
-const unchanged: SeedOutcome = { held: [], deleted: [] };
+const unchanged: SeedOutcome = { skipped: [], deleted: [] };
 
 const isHalfSeeded = async (volume: SafeDir): Promise<boolean> =>
   Object.keys((await readRecord(volume)).Pending ?? {}).length > 0;
@@ -197,7 +198,7 @@ export async function seedVolume(
   // It gets no record, since PostgreSQL initializes only an empty directory.
   if (entries.size === 0 && isEmpty) await volume.setAttributes('', attributesOf(top));
   const isApplied = entries.size > 0 || (start.mode === 'files' && (await volume.exists(recordName)));
-  const outcome = isApplied ? await update(volume, { top, entries }, start) : unchanged;
+  const outcome = isApplied ? await applySeed(volume, { top, entries }, start) : unchanged;
   return { ...outcome, isFile: top.kind !== 'directory' };
 }
 
@@ -215,11 +216,8 @@ export async function isUnwritten(volume: SafeDir, signal: AbortSignal): Promise
   const record = await readRecord(volume);
   if (record.IsWritten) return false;
 
-  const found = await readVolume(
-    volume,
-    new Set(Object.keys({ ...record.Files, ...record.Pending })),
-    signal,
-  );
+  const known = new Set(Object.keys({ ...record.Files, ...record.Pending }));
+  const found = await readVolume(volume, known, signal);
   const own = ownFiles(record, found);
   for (const path of new Set([...own.keys(), ...found.keys()])) {
     // Docker leaves mount points behind. An empty file may be a task's marker instead.
@@ -235,7 +233,8 @@ async function writeRecord(volume: SafeDir, record: SeedRecord): Promise<void> {
   await volume.syncDirectory('');
 }
 
-async function update(
+/** Merges a seed into a volume, unless it is current or this task may not. A record of pending changes comes first. */
+async function applySeed(
   volume: SafeDir,
   { top, entries }: { readonly top: SafeStat; readonly entries: ReadonlyMap<string, SeedEntry> },
   { job, mode, isRestart, isInUse, signal }: SeedingStart,
@@ -246,26 +245,31 @@ async function update(
   const hash = createHash('sha256')
     .update(JSON.stringify([[...seed], [...stats.values()].map(attributesOf)]))
     .digest('base64url');
+
   const before = await readRecord(volume);
-  const isOutdated =
+  const isOlderVersion =
     isRestart && before.JobCreateIndex === job.CreateIndex && before.JobVersion > job.Version;
   // A run must not change the files that a release serves.
   const IsOfRuns = job.OneOff === true && (before.JobCreateIndex === 0 || before.IsOfRuns);
   // A scheduled run has its release's files, but a running writer may have newer ones from a release of its own.
   const isOfRelease = !job.OneOff || (isScheduledRun(job) && !isInUse);
-  const isGuest = !isOfRelease && !IsOfRuns && Object.keys(before.Pending ?? {}).length === 0;
+  const isRunOnReleaseFiles = !isOfRelease && !IsOfRuns && Object.keys(before.Pending ?? {}).length === 0;
   const isFiles = mode === 'files';
   const isCurrent = before.Seed === hash && before.IsOfRuns === IsOfRuns && before.IsFiles === isFiles;
-  if (isCurrent || isOutdated || isGuest) return unchanged;
+  if (isCurrent || isOlderVersion || isRunOnReleaseFiles) return unchanged;
 
   const known = new Set([...Object.keys({ ...before.Files, ...before.Pending }), ...seed.keys()]);
   const found = await readVolume(volume, known, signal).catch((error: unknown) => {
     if (AppError.from(error).code !== 'limit') throw error;
   });
   if (!found)
-    return { held: [...seed.keys()].filter((path) => seed.get(path) !== before.Files?.[path]), deleted: [] };
+    return {
+      skipped: [...seed.keys()].filter((path) => seed.get(path) !== before.Files?.[path]),
+      deleted: [],
+    };
+
   const own = ownFiles(before, found);
-  const { applied, held, isWritten } = mergeSeed({
+  const { applied, skipped, isWritten } = mergeSeed({
     own,
     seed,
     volume: found,
@@ -275,7 +279,8 @@ async function update(
     wasFiles: before.IsFiles,
   });
   // What stays although the seed lacks it is the tasks' from now on.
-  if (isFiles) for (const path of held) if (!seed.has(path)) own.delete(path);
+  if (isFiles) for (const path of skipped) if (!seed.has(path)) own.delete(path);
+
   const record: SeedRecord = {
     Files: Object.fromEntries(own),
     Pending: Object.fromEntries(applied.map((path) => [path, seed.get(path) ?? ''])),
@@ -287,19 +292,21 @@ async function update(
     JobVersion: job.Version,
   };
   if (applied.length > 0) await writeRecord(volume, record);
+
   const written = applied.filter((path) => seed.has(path));
   const deleted = applied.filter((path) => !seed.has(path));
   for (const path of [...deleted.toReversed(), ...written]) {
     signal.throwIfAborted();
-    await apply(volume, path, entries.get(path), found.get(path));
+    await applyPath(volume, path, entries.get(path), found.get(path));
   }
   for (const parent of new Set(written.map(posix.dirname))) await volume.syncDirectory(parent);
-  const isComplete = !held.some((path) => seed.has(path));
+
+  const isComplete = !skipped.some((path) => seed.has(path));
   for (const [path, stat] of isComplete && !isWritten ? stats : [])
     if (stat.kind !== 'symlink') await volume.setAttributes(path, attributesOf(stat));
   const Files = Object.fromEntries(ownFiles(record, seed));
   await writeRecord(volume, { ...record, Files, Pending: null, Seed: isComplete ? hash : '' });
-  return { held, deleted };
+  return { skipped, deleted };
 }
 
 /**

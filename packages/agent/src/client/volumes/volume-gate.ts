@@ -9,12 +9,12 @@ interface Closure {
   readonly onWaiter: () => void;
 }
 
-/** Holds back the start of tasks by volume. It lives in memory, so an agent that dies holds nothing back. */
+/** Blocks the start of tasks by volume. It lives in memory, so an agent that dies blocks nothing. */
 export class VolumeGate {
   readonly #closures = new Set<Closure>();
   readonly #opened = new Notifier();
 
-  /** Holds back the tasks of some volumes until the result is disposed. `onWaiter` is called for each that arrives. */
+  /** Blocks the tasks of some volumes until the result is disposed. `onWaiter` is called for each that arrives. */
   close(volumes: Closure['volumes'], onWaiter: () => void = () => {}): Disposable {
     const closure = { volumes, onWaiter };
     this.#closures.add(closure);

@@ -68,7 +68,7 @@ export function withImageVolumes(job: Job): Job {
   });
 }
 
-/** The name shows whose volume it is, and its hash keeps apart those that only differ in dropped characters. */
+/** Returns the volume for an image's `VOLUME`. Its name is readable, with a hash that keeps similar ones apart. */
 function imageVolume({ Namespace }: Job, identity: readonly string[]): VolumeRequest {
   const words = [...new Set(identity)].join('-').replace(/[^\w.]+/g, '-');
   const Name = `${words.slice(0, 80)}-${hash32(JSON.stringify(identity)).toString(16).padStart(8, '0')}`;
@@ -95,7 +95,7 @@ function mountTargetsOf({ VolumeMounts, Config }: Task): Set<string> {
   return new Set(targets.map((target) => posix.resolve('/', target)));
 }
 
-/** Returns the same job if no group changes. */
+/** Applies `change` to each group of a job. Returns the same object if none changes. */
 function mapGroups(job: Job, change: (group: TaskGroup) => TaskGroup): Job {
   const groups = job.TaskGroups ?? [];
   const changed = groups.map(change);

@@ -63,6 +63,7 @@ export function volumeWriterErrors(job: Job): string[] {
     if (mountAccessMode(mount) !== '' && !isKnown)
       errors.push('access_mode needs a mount of type "volume" with a source, and neither may have variables');
   }
+
   const fix = `or set access_mode = "${multiWriterMode}" if that is safe`;
   for (const group of (job.TaskGroups ?? []).filter(({ Count }) => Count > 0))
     for (const volume of writtenVolumes(group)) {
@@ -72,6 +73,7 @@ export function volumeWriterErrors(job: Job): string[] {
       const many = mode === singleWriterMode ? whyMany(group, volume) : undefined;
       if (many)
         errors.push(`${has} group ${JSON.stringify(group.Name)} has ${many}: run one instance, ${fix}`);
+
       const key = `${kind} ${name}`;
       const other = first.get(key) ?? { group, mode };
       first.set(key, other);

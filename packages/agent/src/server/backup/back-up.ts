@@ -16,8 +16,8 @@ import {
 } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { startOperation } from '../operations/start.ts';
-import { releaseFromDump, requireComplete } from '../volumes/holds.ts';
-import { backupReader } from '../volumes/replicas/replica-health.ts';
+import { releaseFromDump, requireUsableFiles } from '../volumes/holds.ts';
+import { volumeToRead } from '../volumes/replicas/replica-health.ts';
 import { siblingsOf } from '../volumes/replicas/replica-set.ts';
 import {
   backupSets,
@@ -28,24 +28,25 @@ import {
   stateSourceRow,
   storedSources,
 } from '../volumes/sources.ts';
+import { requireNoErrors } from './child-operations.ts';
 import { awaitsJob } from './deferred-dump.ts';
-import { dumpBetweenMigrations } from './migration-turns.ts';
+import { dumpBetweenMigrations } from './dump-preemption.ts';
 import { NodeOrder, orderCall, orderedVolume, whileReconnecting } from './node-order.ts';
 import {
-  asBackedUp,
   awaitWork,
   type BackupKind,
   type BackupRun,
   coverageOf,
   type Listed,
   runPermissions,
+  saveSource,
+  withBackupName,
 } from './operation.ts';
-import { requireNoErrors } from './parts.ts';
 import { failureOf, retained, withBackup } from './records.ts';
 import type { Placed } from './schedule.ts';
 import { backUpState, countMissingLayers } from './state-backup.ts';
 import { type OpenTarget, openTarget, requireOwnTarget, targetForNodes } from './target.ts';
-import { passWaitingMoves } from './waiting-moves.ts';
+import { bypassWaitingMoves } from './waiting-moves.ts';
 
 /** Maximum number of a volume's expired snapshots to which a node may add. Further ones stay as long as the retention. */
 const maxExpiredSnapshots = 4_096;
@@ -67,7 +68,7 @@ export const sourceBackup: BackupKind<Args> = {
   name: 'backup',
   permissions: runPermissions,
   steps: {
-    connect: { description: 'Check the target', run: (run) => connectFor(run, sourcesOf(run)) },
+    connect: { description: 'Check the target', run: (run) => checkTargetFor(run, sourcesOf(run)) },
     copy: { description: 'Copy the data', run: (run) => awaitWork(run, copy(run)) },
   },
 };
@@ -79,8 +80,9 @@ export function startBackup(
   stamp: Stamp,
 ): Operation {
   const rows = sources.map(({ row }) => row);
-  for (const row of rows) updateBackupSource(tx, row, () => ({ AttemptedMs: stamp.nowMs }));
-  const coverage = coverageOf(rows.map(asBackedUp));
+  for (const row of rows) updateBackupSource(tx, row, { AttemptedMs: stamp.nowMs });
+
+  const coverage = coverageOf(rows.map(withBackupName));
   const Scheduled = cause === 'schedule' || cause === 'interim';
   const IDs = rows.map(({ ID }) => ID);
   const RunsOn = sources[0]?.nodeId;
@@ -98,12 +100,12 @@ export function startBackup(
     by: null,
     steps: Scheduled ? ['connect', 'copy'] : ['copy'],
   };
-  return passWaitingMoves(tx, startOperation(tx, request, stamp));
+  return bypassWaitingMoves(tx, startOperation(tx, request, stamp));
 }
 
 /** Checks the target before any task is paused. A failure counts as that of each source's backup. */
-export async function connectFor(run: BackupRun, sources: readonly Source[]): Promise<void> {
-  run.report('the backup target', { Step: 'connecting', DoneBytes: 0, TotalBytes: 0 });
+export async function checkTargetFor(run: BackupRun, sources: readonly Source[]): Promise<void> {
+  run.report('the backup target', { Step: 'connecting' });
   await noteInterruption(run, sources);
   try {
     await requireOwnTarget(run.context, run.signal);
@@ -114,39 +116,38 @@ export async function connectFor(run: BackupRun, sources: readonly Source[]): Pr
   run.report('the backup target', undefined);
 }
 
-/** What has no backup at all gets attention as soon as its first one is interrupted. */
+/** Records a resumed operation as a failure of the sources that have no backup yet, so that they get attention. */
 async function noteInterruption(run: BackupRun, sources: readonly Source[]): Promise<void> {
   if (run.stored().Resumptions === 0) return;
   const error = new AppError('unavailable', 'it was interrupted, because the leader stopped or changed');
-  await recordFailure(
-    run,
-    sources.filter(({ row }) => row.Backups.length === 0 && row.Error === ''),
-    error,
-  );
+  const neverBackedUp = sources.filter(({ row }) => row.Backups.length === 0 && row.Error === '');
+  await recordFailure(run, neverBackedUp, error);
 }
 
 async function recordFailure(run: BackupRun, sources: readonly Source[], error: unknown): Promise<void> {
   // One write each, since a commit holds a limited number of rows.
   for (const { row } of sources)
     await run.save(
-      (tx, { nowMs }) => void updateBackupSource(tx, row, () => failureOf(sourceOf(tx, row), error, nowMs)),
+      (tx, { nowMs }) => void updateBackupSource(tx, row, failureOf(sourceOf(tx, row), error, nowMs)),
     );
 }
 
-async function fail(run: Run, sources: readonly Source[], error: unknown): Promise<void> {
+async function failSources(run: Run, sources: readonly Source[], error: unknown): Promise<void> {
   await recordFailure(run, sources, error);
-  const message = `${sources.map(({ row }) => labelOf(asBackedUp(row))).join(', ')}: ${AppError.from(error).message}`;
+  const message = `${sources.map(({ row }) => labelOf(withBackupName(row))).join(', ')}: ${AppError.from(error).message}`;
   await run.save(() => ({ Errors: [...(run.stored().Data.Errors ?? []), message] }));
 }
 
+/** Backs up the operation's sources set by set, and throws their errors at the end. */
 async function copy(run: Run): Promise<void> {
   const all = sourcesOf(run);
   // Another cluster may have taken the target over while no leader ran.
-  if (run.stored().Resumptions > 0) await connectFor(run, all);
+  if (run.stored().Resumptions > 0) await checkTargetFor(run, all);
+
   const isState = all[0]?.row.Kind === 'state';
   for (const sources of isState ? [all] : backupSets(all))
-    await (isState ? copyState(run) : copyInTurn(run, sources)).catch((error: unknown) =>
-      fail(run, sources, error),
+    await (isState ? copyState(run) : copySet(run, sources)).catch((error: unknown) =>
+      failSources(run, sources, error),
     );
   requireNoErrors(run);
 }
@@ -158,6 +159,7 @@ async function copyState(run: Run): Promise<void> {
   const onProgress = (DoneBytes: number, TotalBytes: number): void =>
     run.report(labelOf(row), { Step: 'copying', DoneBytes, TotalBytes });
   onProgress(0, 0);
+
   const missing = await countMissingLayers(context);
   const { id, bytes, index } = await backUpState(context, openTarget(context), { onProgress, signal });
   await recordBackup(run, row, {
@@ -169,6 +171,7 @@ async function copyState(run: Run): Promise<void> {
     Index: index,
     IsInterim: args.Cause === 'interim',
   });
+
   // The state is worth restoring even without them.
   if (missing > 0)
     throw new AppError(
@@ -177,6 +180,7 @@ async function copyState(run: Run): Promise<void> {
     );
 }
 
+/** Adds a finished backup to its source's record, applies the retention, and clears earlier failures. */
 async function recordBackup(
   run: Run,
   row: BackupSourceRow,
@@ -207,8 +211,8 @@ async function recordBackup(
   });
 }
 
-/** A dumped volume is alone in its set. */
-async function copyInTurn(run: Run, sources: readonly Source[]): Promise<void> {
+/** Backs up one set of volumes. A dump is alone in its set, and is repeated if a migration interrupts it. */
+async function copySet(run: Run, sources: readonly Source[]): Promise<void> {
   if (sources[0]?.mode !== 'dump') return await copyVolumes(run, sources);
   const { row } = sources[0];
   await dumpBetweenMigrations(run, {
@@ -218,37 +222,48 @@ async function copyInTurn(run: Run, sources: readonly Source[]): Promise<void> {
   });
 }
 
-async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> {
-  const state = run.context.store.snapshot();
-  const pairs = sources.map((source) => ({ source, reader: backupReader(state, source) }));
-  const readers = pairs.map(({ reader }) => reader);
-  const [first] = readers;
-  if (!first) return;
+/** A volume whose record gets a backup, and the one that is read for it. They differ only among replicas. */
+interface ReadPair {
+  readonly source: Source;
+  readonly reader: Source;
+}
+
+/** Throws if a backup of these volumes would not hold their data, and so would hide the good backups. */
+function requireData(state: StateReader, readers: readonly Source[], cause: Cause): void {
   for (const { row } of readers) {
-    requireComplete(row);
+    requireUsableFiles(row);
     requireNoDeletion(state, row.ID);
   }
   if (readers.some((reader) => awaitsJob(state, reader)))
     throw new AppError(
       'conflict',
-      volumeState(first.row).deferral?.Failure
+      readers[0] && volumeState(readers[0].row).deferral?.Failure
         ? 'it is empty until the restored dump is loaded: see "serai attention"'
         : 'it is empty until its job starts and loads the restored dump: start the job first',
     );
-  if (readers.some(({ row }) => lacksDump(row)) && run.args.Cause !== 'named')
+  if (readers.some(({ row }) => lacksDump(row)) && cause !== 'named')
     throw new AppError(
       'conflict',
       'its dump was not loaded after its restore. Restore it again, or back it up by name to accept its present contents',
     );
+}
+
+/** Has a node back up volumes at the same moment, and records the result of each. */
+async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> {
+  const state = run.context.store.snapshot();
+  const pairs = sources.map((source) => ({ source, reader: volumeToRead(state, source) }));
+  const readers = pairs.map(({ reader }) => reader);
+  const [first] = readers;
+  if (!first) return;
+  requireData(state, readers, run.args.Cause);
+
   const open = openTarget(run.context);
   const rows: BackupSourceRow[] = [];
-  for (const {
-    source: { row },
-    reader,
-  } of pairs) {
-    const { Repository } = row.Repository === '' ? await createRepository(run, open, row) : row;
+  for (const { source, reader } of pairs) {
+    const Repository = source.row.Repository || (await createRepository(run, open, source.row));
     rows.push({ ...reader.row, Repository });
   }
+
   const order = {
     NodeID: first.nodeId,
     Action: 'backup',
@@ -259,8 +274,8 @@ async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> 
   };
   const Time = run.context.clock.nowIso();
   const call = {
-    ...orderCall(run, rows.map(asBackedUp).map(labelOf).join(', ')),
-    onDiscarded: (discarded: readonly BackupOrderResult[]) => expire(run, pairs, discarded),
+    ...orderCall(run, rows.map(withBackupName).map(labelOf).join(', ')),
+    onDiscarded: (discarded: readonly BackupOrderResult[]) => expireSnapshots(run, pairs, discarded),
   };
   const results = await whileReconnecting(run, () => NodeOrder.carryOut(order, call)).catch(
     (error: unknown) => {
@@ -268,28 +283,19 @@ async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> 
       throw isGone ? deletedError() : error;
     },
   );
+
   for (const { source, reader } of pairs) {
     const result = results.find(({ VolumeID, Missing }) => VolumeID === reader.row.ID && !Missing);
     if (wasDeleted(run.context.store.snapshot(), reader)) {
-      if (result) await expire(run, pairs, [result]);
-      await fail(run, [source], deletedError());
-    } else if (result)
-      await recordBackup(
-        run,
-        source.row,
-        {
-          ID: result.Backup,
-          Time,
-          Bytes: result.Bytes,
-          Mode: result.Mode,
-          Pause: result.Pause,
-          ...(source.row.ReplicaOf && { ReadFrom: reader.row.ID }),
-        },
-        result.Problem,
-      );
-    else await recordMissing(run, source);
+      if (result) await expireSnapshots(run, pairs, [result]);
+      await failSources(run, [source], deletedError());
+    } else if (result) {
+      const { Backup: ID, Bytes, Mode, Pause, Problem } = result;
+      const origin = source.row.ReplicaOf && { ReadFrom: reader.row.ID };
+      await recordBackup(run, source.row, { ID, Time, Bytes, Mode, Pause, ...origin }, Problem);
+    } else await recordMissing(run, source);
     if (result?.Problem)
-      await run.warn(`The dump of ${labelOf(asBackedUp(source.row))} is stored, but ${result.Problem}`);
+      await run.warn(`The dump of ${labelOf(withBackupName(source.row))} is stored, but ${result.Problem}`);
   }
 }
 
@@ -301,52 +307,42 @@ function wasDeleted(state: StateReader, { volume }: Source): boolean {
   return now ? isBeingDeleted(now) : volume !== undefined;
 }
 
-/** Leaves snapshots to the next cleanup, which never removes a recorded backup. */
-async function expire(
+/** Marks the snapshots that a node has discarded as expired, so that the next cleanup removes them. */
+async function expireSnapshots(
   run: Run,
-  pairs: readonly { readonly source: Source; readonly reader: Source }[],
+  pairs: readonly ReadPair[],
   discarded: readonly BackupOrderResult[],
 ): Promise<void> {
-  for (const {
-    source: { row },
-    reader,
-  } of pairs) {
+  for (const { source, reader } of pairs) {
     const id = discarded.find(({ VolumeID }) => VolumeID === reader.row.ID)?.Backup.slice(0, 8);
     if (id)
-      await run.save(
-        (tx) =>
-          void updateBackupSource(tx, row, ({ Expired }) =>
-            Expired.length < maxExpiredSnapshots ? { Expired: [...Expired, id] } : {},
-          ),
+      await saveSource(run, source.row, ({ Expired }) =>
+        Expired.length < maxExpiredSnapshots ? { Expired: [...Expired, id] } : {},
       );
   }
 }
 
+/** Handles a volume that its node lacks: an unused Docker volume counts as deleted, and any other fails. */
 async function recordMissing(run: Run, source: Source): Promise<void> {
   const { row, users } = source;
-  const isUnnamed = row.Name.includes('${');
+  const hasVariableName = row.Name.includes('${');
   // Nothing tells the servers when somebody removes a Docker volume.
-  if (row.Kind === 'docker' && !isUnnamed && users.every(isClientTerminal))
-    return await run.save(
-      (tx) =>
-        void updateBackupSource(tx, row, () => ({ NodeID: '', Generation: 0, Error: '', FailingSinceMs: 0 })),
-    );
-  const message = isUnnamed
+  if (row.Kind === 'docker' && !hasVariableName && users.every(isClientTerminal))
+    return await saveSource(run, row, { NodeID: '', Generation: 0, Error: '', FailingSinceMs: 0 });
+
+  const message = hasVariableName
     ? 'its name has a variable that only its node knows: use a fixed name, or a host volume'
     : 'its directory is missing on its node';
-  await fail(run, [source], new AppError('not-found', message));
+  await failSources(run, [source], new AppError('not-found', message));
 }
 
-/** The path is new for each attempt, because an interrupted `restic init` leaves its path unusable. */
-async function createRepository(
-  { context, signal, report, save }: Run,
-  open: OpenTarget,
-  row: BackupSourceRow,
-): Promise<BackupSourceRow> {
-  report(labelOf(asBackedUp(row)), { Step: 'creating its repository', DoneBytes: 0, TotalBytes: 0 });
+/** Creates a volume's repository under a new path, because an interrupted `restic init` leaves its path unusable. */
+async function createRepository(run: Run, open: OpenTarget, row: BackupSourceRow): Promise<string> {
+  const { context, signal, report } = run;
+  report(labelOf(withBackupName(row)), { Step: 'creating its repository' });
   const change = { Repository: `volumes/${context.random.uuid()}`, CleanedMs: context.clock.nowMs() };
   await open.restic.init(repositoryAt(open, change.Repository), signal);
-  await save((tx) => void updateBackupSource(tx, row, () => change));
-  report(labelOf(asBackedUp(row)), undefined);
-  return { ...row, ...change };
+  await saveSource(run, row, change);
+  report(labelOf(withBackupName(row)), undefined);
+  return change.Repository;
 }

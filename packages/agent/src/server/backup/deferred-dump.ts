@@ -11,30 +11,30 @@ import {
   type VolumeUse,
   volumeState,
 } from '#model';
-import { activeRelocation, type BackupSourceRow, type StateReader } from '#state';
+import { activeRelocation, type BackupSourceRow, type StateReader, volumeNodeId } from '#state';
 import { siblingsOf } from '../volumes/replicas/replica-set.ts';
 import { groupsUsing, type Source, sourceOf, type UsingGroup } from '../volumes/sources.ts';
 
-const loads = (use: VolumeUse): boolean => backupBlockOf(use)?.Mode === 'dump';
-const isWanted = ({ group }: UsingGroup): boolean => group.Count > 0;
-/** A one-off run keeps its task's `backup` block, but runs another command. */
+const canLoadDump = (use: VolumeUse): boolean => backupBlockOf(use)?.Mode === 'dump';
+const hasInstances = ({ group }: UsingGroup): boolean => group.Count > 0;
+/** Returns the groups that use a volume, except one-off runs: they have a `backup` block, but run another command. */
 const lastingGroups = (state: StateReader, row: BackupSourceRow): UsingGroup[] =>
   groupsUsing(state, row).filter(({ job }) => !isOneOffJob(job));
 
-/** Whether a volume has nothing to back up until its job starts. */
+/** Whether a volume or one of its replicas has a deferred dump, and so nothing to back up until its job starts. */
 export const awaitsJob = (state: StateReader, { row }: Source): boolean =>
   [row, ...siblingsOf(state, row)].some(deferredDump);
 
 /** Returns a group that should be running, and that can load a dump into a volume. */
 export const dumpLoader = (state: StateReader, row: BackupSourceRow): UsingGroup | undefined =>
-  lastingGroups(state, row).find(({ group, index, uses }) => index < group.Count && uses.some(loads));
+  lastingGroups(state, row).find(({ group, index, uses }) => index < group.Count && uses.some(canLoadDump));
 
 /** Whether jobs would write to a volume although none of them can load a dump. */
 export function lacksRestoreCommand(state: StateReader, row: BackupSourceRow): boolean {
   const groups = lastingGroups(state, row);
   return (
-    groups.filter(isWanted).some(({ uses }) => uses.some(({ readOnly }) => !readOnly)) &&
-    !groups.some(({ uses }) => uses.some(loads))
+    groups.filter(hasInstances).some(({ uses }) => uses.some(({ readOnly }) => !readOnly)) &&
+    !groups.some(({ uses }) => uses.some(canLoadDump))
   );
 }
 
@@ -50,19 +50,18 @@ export const runningUses = (state: StateReader, row: BackupSourceRow): VolumeUse
 
 /** Whether a task runs that can load a dump into a volume. */
 export const isLoaderRunning = (state: StateReader, row: BackupSourceRow): boolean =>
-  runningUses(state, row).some(loads);
+  runningUses(state, row).some(canLoadDump);
 
-/**
- * Returns what is due for a deferred dump. A leader of 0.4.0 may have started a job that writes without it. Then it is
- * given up, since a later load would destroy those writes.
- */
-export function dueDumpAction(state: StateReader, id: string, nowMs: number): 'load' | 'give-up' | undefined {
+/** Returns a volume if it has a deferred dump, its node is ready, and no move or restore is under way. */
+export function loadableVolume(state: StateReader, id: string): BackupSourceRow | undefined {
   const row = state.get('backupSources', id);
-  if (!row || !deferredDump(row)) return undefined;
-  if (activeRelocation(state, id) || state.node(sourceOf(state, row).nodeId)?.Status !== 'ready')
-    return undefined;
-  const running = runningUses(state, row);
-  if (running.some(loads) && dumpLoader(state, row))
-    return nowMs < (volumeState(row).deferral?.Failure?.RetryMs ?? 0) ? undefined : 'load';
-  return running.some(({ readOnly }) => !readOnly) && lacksRestoreCommand(state, row) ? 'give-up' : undefined;
+  if (!row || !deferredDump(row) || activeRelocation(state, id)) return undefined;
+  return state.node(volumeNodeId(state, row))?.Status === 'ready' ? row : undefined;
+}
+
+/** Whether to load a volume's deferred dump now: the task that loads it runs, and any backoff has passed. */
+export function isLoadDue(state: StateReader, id: string, nowMs: number): boolean {
+  const row = loadableVolume(state, id);
+  if (!row || !isLoaderRunning(state, row) || !dumpLoader(state, row)) return false;
+  return nowMs >= (volumeState(row).deferral?.Failure?.RetryMs ?? 0);
 }

@@ -34,7 +34,7 @@ export function restoreAgainCommand(row: BackupSourceRow): string {
   return `serai volume restore -namespace=${row.Namespace} ${dump ? `-backup=${shellQuote(dump.Backup)} ` : ''}${shellQuote(row.ID.slice(0, 8))}`;
 }
 
-/** Returns why a job runs on the data from before a restore, if its deferred load failed after `sinceIndex`. */
+/** Returns an error message if a job's deferred dump failed to load after `sinceIndex`, and was rolled back. */
 export function undoneLoad(state: StateReader, job: Job, sinceIndex: number): string | undefined {
   const row = (job.TaskGroups ?? [])
     .filter(({ Name }) => !isHeldGroup(job, Name))
@@ -71,13 +71,14 @@ export const dumpRetryLines = (state: StateReader, job: Job): string[] =>
       : [];
   });
 
-/** Returns why a job waits for a dump in vain. A deferred one gets at least one attempt after `sinceIndex`. */
+/** Returns why a dump that a job waits for will not load. A deferred one gets an attempt after `sinceIndex` first. */
 export function dumpFailure(state: StateReader, job: Job, sinceIndex: number): string | undefined {
   for (const row of awaitedVolumes(state, job)) {
     const restores = operationsOf(state, row.Namespace)
       .filter(({ Kind, Locks }) => Kind === 'volume-restore' && Locks.includes(volumeLock(row.ID)))
       .sort((a, b) => b.ModifyIndex - a.ModifyIndex);
     if (restores.some(isOperationOpen)) continue;
+
     const [last] = restores;
     const what = `the dump of ${labelOf(row)} was not loaded${last?.Error ? ` (${last.Error})` : ''}`;
     if (!deferredDump(row)) return `${what}: fix the cause, and run "${restoreAgainCommand(row)}"`;
@@ -95,6 +96,7 @@ export function requireNoDeferredDump(state: StateReader, run: Job): void {
     .flatMap((use) => state.volumeRecords(run.Namespace, use.name).filter((row) => isUseOf(use, row)))
     .find((row) => isReservedForDump(row) && volumeNodeId(state, row) !== '');
   if (!waiting) return;
+
   const advice =
     deferredDump(waiting) || activeRelocation(state, waiting.ID)
       ? 'start its service with "serai compose up" or "serai job run", and try again when that is healthy'

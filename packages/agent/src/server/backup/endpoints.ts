@@ -18,10 +18,10 @@ import { streamNode } from '../cluster/to-node.ts';
 import { type Endpoint, endpoint, type StreamEndpoint, streamEndpoint } from '../core/endpoint.ts';
 import { namespaceOf, queryMetaAt } from '../core/query.ts';
 import { noteReader } from '../operations/unseen.ts';
-import { keeperOf, siblingsOf } from '../volumes/replicas/replica-set.ts';
+import { backupOwnerOf, siblingsOf } from '../volumes/replicas/replica-set.ts';
 import { isBackedUp, labelOf, volumeSources } from '../volumes/sources.ts';
 import type { BackupContext } from './context.ts';
-import { asBackedUp, coverageOf } from './operation.ts';
+import { coverageOf, withBackupName } from './operation.ts';
 import { findOperation, findSource, mayRead, overviewOf } from './overview.ts';
 import { startRequested } from './requested.ts';
 import { setUpBackups } from './setup.ts';
@@ -67,6 +67,7 @@ export function backupStream(context: BackupContext): StreamEndpoint {
   });
 }
 
+/** Authorizes and starts the backup, verification or rehearsal of some volumes, or without IDs of the cluster. */
 async function startOnSelection(
   context: BackupContext,
   guard: AccessGuard,
@@ -77,11 +78,12 @@ async function startOnSelection(
   const all = volumeSources(state);
   const covering = ids
     .map((id) => findSource(guard, all, id).row)
-    .flatMap((row) => (Kind === 'backup' ? keeperOf(state, row) : [row, ...siblingsOf(state, row)]));
+    .flatMap((row) => (Kind === 'backup' ? backupOwnerOf(state, row) : [row, ...siblingsOf(state, row)]));
   const sources = [...new Set(covering.map(({ ID }) => ID))].map((id) => findSource(guard, all, id));
   if (new Set(sources.map(({ row }) => row.Namespace)).size > 1)
     throw new AppError('invalid', 'the volumes must be of one namespace');
-  // The CLI of 0.4.0 selects lost volumes along with the others.
+
+  // The CLI selects all of a namespace's volumes, including lost ones.
   const wanted = sources.filter(({ isLost }) => Kind !== 'backup' || !isLost || !sources.some(isBackedUp));
   const skipped = Kind === 'backup' ? wanted.find((source) => !isBackedUp(source)) : undefined;
   if (skipped)
@@ -96,7 +98,7 @@ async function startOnSelection(
 
   openTarget(context);
   if (Kind === 'backup') requireNoTrial(context.store.snapshot());
-  const Listing = { ...coverageOf(wanted.map(({ row }) => asBackedUp(row))), Kind };
+  const Listing = { ...coverageOf(wanted.map(({ row }) => withBackupName(row))), Kind };
   return await startListed(context, (tx, stamp) =>
     startRequested(tx, { Listing, Namespaces, by: guard.caller }, stamp),
   );

@@ -10,7 +10,7 @@ import { storedSources } from '../volumes/sources.ts';
 import type { BackupContext } from './context.ts';
 import { startRequested } from './requested.ts';
 
-/** Repeats backups and verifications under their IDs. Restores and moves fail, since they did not store how far they got. */
+/** Restarts the unfinished backups of 0.4.0, fails its moves and restores, and releases holds that have no owner. */
 export async function adoptLegacyOperations(context: BackupContext): Promise<void> {
   const isRelocation = ({ Kind }: BackupOperation): boolean => Kind === 'move' || Kind === 'restore';
   const open = context.store.snapshot().byIndex('backupOperations', 'open', 'yes');
@@ -23,12 +23,14 @@ export async function adoptLegacyOperations(context: BackupContext): Promise<voi
       startRequested(tx, { Listing: old, by: null }, { ...stamp(), uuid: () => old.ID });
     });
   }
+
   for (const id of vanishedHolders(context.store.snapshot())) {
     const stamp = stampFor(context);
     await context.writes.write('release volumes', (tx) => releaseVolumes(tx, id, stamp()));
   }
 }
 
+/** Fails a move or restore of 0.4.0, which did not store how far it got, and releases its volumes. */
 function endRelocation(tx: Tx, old: BackupOperation, stamp: Stamp): void {
   // A kept copy without a path was recorded just before the node was told to replace the data.
   const replaced = storedSources(tx, old.VolumeIDs ?? []).filter(
@@ -39,8 +41,9 @@ function endRelocation(tx: Tx, old: BackupOperation, stamp: Stamp): void {
   );
   for (const { row } of replaced)
     if (row.Backups.find(({ ID }) => ID === old.Backup)?.Mode === 'dump')
-      updateBackupSource(tx, row, () => ({ AwaitsDump: true }));
+      updateBackupSource(tx, row, { AwaitsDump: true });
   releaseVolumes(tx, old.ID, stamp);
+
   const doubt = replaced.length > 0 ? ', and may already have replaced the data' : '';
   const Errors = [`it was interrupted by the upgrade of the leader${doubt}: start it again`];
   tx.put('backupOperations', { ...old, Status: 'failed', Errors, Ended: stamp.nowIso });

@@ -18,21 +18,18 @@ import { frameError, type RpcStream } from '#rpc';
 import type { BackupSourceRow } from '#state';
 import { streamNode } from '../cluster/to-node.ts';
 import type { BackupContext } from './context.ts';
+import { oldBackupTimeoutMs, oldOrderTimeoutMs } from './legacy-timeouts.ts';
 import type { BackupRun } from './operation.ts';
 import { redactTarget } from './redact.ts';
 import type { TargetSecrets } from './target.ts';
 
 /** Timeout in milliseconds for a node that backs up, restores or moves a volume to report progress. After it, the operation fails. */
 const nodeSilenceTimeoutMs = 120_000;
-/** Timeout in milliseconds for a node of 0.4.0, which fails no stall itself, to report new progress of a backup. */
-const oldBackupTimeoutMs = 3_600_000;
-/** Timeout in milliseconds for its other orders, some of which report no progress. */
-const oldOrderTimeoutMs = 86_400_000;
 /** Maximum number of times that a backup, a rehearsal, or a step of a restore or move is repeated because the connection to a node broke. */
 const maxReconnections = 3;
 const reconnectMs = 1_000;
 
-/** What the leader gives and takes during an order. */
+/** The context, options and callbacks of an order to a node. */
 interface OrderCall {
   readonly context: BackupContext;
   readonly signal: AbortSignal;
@@ -45,7 +42,7 @@ interface OrderCall {
   readonly onPayload?: (payload: Uint8Array) => Promise<void>;
 }
 
-/** Returns the call of an operation's order, whose progress is shown under `name`. */
+/** Returns the options with which an operation sends an order to a node, and shows its progress under `name`. */
 export const orderCall = ({ context, signal, report }: BackupRun, name: string): OrderCall => ({
   context,
   signal,
@@ -67,7 +64,7 @@ export const whileReconnecting = <T>(
     work,
   );
 
-/** Returns a volume for an order. With `secrets`, the node can open its repository. */
+/** Describes a volume in an order to a node. With `secrets`, it includes its repository's path and password. */
 export function orderedVolume(row: BackupSourceRow, secrets?: TargetSecrets): OrderedVolume {
   const { ID, Kind, Namespace, Name, Repository } = row;
   const access = secrets && { Repository, Password: repositoryAt(secrets, Repository).password.reveal() };
@@ -92,9 +89,9 @@ export class NodeOrder {
   #isRejected = false;
 
   private constructor(stream: RpcStream, nodeName: string, call: OrderCall, { Action, Target }: BackupOrder) {
-    const repeatsMs = Action === 'backup' ? oldBackupTimeoutMs : oldOrderTimeoutMs;
+    const stallMs = Action === 'backup' ? oldBackupTimeoutMs : oldOrderTimeoutMs;
     this.#stream = stream;
-    this.#reading = this.#read(call, repeatsMs).then((reason) => {
+    this.#reading = this.#read(call, stallMs).then((reason) => {
       const { code, message } = AppError.from(reason);
       // A relayed archive can also fail at the node that receives it.
       const text = message.startsWith('node ') ? message : `node ${nodeName}: ${message}`;
@@ -125,6 +122,7 @@ export class NodeOrder {
           : `node ${order.NodeID.slice(0, 8)} is no longer in the cluster`;
         throw new AppError('unavailable', what);
       }
+
       try {
         const request = { nodeId: node.ID, from: method, to: method, args, rpc: { signal } };
         return new NodeOrder(await streamNode(context, request), node.Name, call, args);
@@ -141,7 +139,7 @@ export class NodeOrder {
     }
   }
 
-  /** Has a node carry out an order that needs nothing more, and returns its results. */
+  /** Sends an order to its node, waits until it is done, and returns its results. */
   static async carryOut(...of: Parameters<typeof NodeOrder.start>): Promise<readonly BackupOrderResult[]> {
     using order = await NodeOrder.start(...of);
     return await order.until('done');
@@ -171,34 +169,36 @@ export class NodeOrder {
     this.#stream.close();
   }
 
-  /** Reads until the stream ends, and returns why that is a failure for whoever still waits. */
+  /** Handles the node's frames until the stream ends or stalls, and returns the error for anyone who still waits. */
   async #read(
     { context, signal, onProgress, onPayload, onDiscarded }: OrderCall,
-    repeatsMs: number,
+    stallMs: number,
   ): Promise<unknown> {
     const { clock } = context;
     const ended = Promise.withResolvers<unknown>();
     const onAbort = (): void => ended.resolve(signal.reason);
-    let heardMs = clock.monotonicMs();
-    let last = { text: '', sinceMs: heardMs };
+
+    let lastFrameMs = clock.monotonicMs();
+    let last = { text: '', sinceMs: lastFrameMs };
     const noteProgress = (progress: OperationProgress): void => {
       const text = JSON.stringify(progress);
-      if (text !== last.text) last = { text, sinceMs: heardMs };
-      if (heardMs - last.sinceMs > repeatsMs)
+      if (text !== last.text) last = { text, sinceMs: lastFrameMs };
+      if (lastFrameMs - last.sinceMs > stallMs)
         ended.resolve(new AppError('timeout', `it made no progress while ${progress.Step}`));
       onProgress?.(progress);
     };
     const timer = clock.every(nodeSilenceTimeoutMs / 10, () => {
-      if (clock.monotonicMs() - heardMs > nodeSilenceTimeoutMs)
+      if (clock.monotonicMs() - lastFrameMs > nodeSilenceTimeoutMs)
         ended.resolve(new AppError('timeout', 'it stopped responding'));
     });
+
     const readAll = async (): Promise<unknown> => {
       for await (const each of this.#stream.frames()) {
         const frame = each as BackupFrame;
         const error = frameError(each);
         this.#isRejected = error !== undefined;
         if (error) return error;
-        heardMs = clock.monotonicMs();
+        lastFrameMs = clock.monotonicMs();
         if (frame.Payload?.length) await onPayload?.(frame.Payload);
         if (frame.Signal === 'discarded') await onDiscarded?.(frame.Results ?? []);
         if (frame.Reason) this.#fault = frame.Reason;
@@ -208,6 +208,7 @@ export class NodeOrder {
       }
       return new AppError('unavailable', 'the connection to it was lost');
     };
+
     signal.addEventListener('abort', onAbort, { once: true });
     try {
       if (signal.aborted) onAbort();

@@ -8,7 +8,9 @@ import {
   type BackupSourceRow,
   type OperationRow,
   openOperations,
+  type SourceChange,
   type StateReader,
+  updateBackupSource,
   volumeLock,
 } from '#state';
 import type { OperationKind, OperationRun } from '../operations/kind.ts';
@@ -37,7 +39,7 @@ export interface Outcome {
   readonly GaveWayTo: readonly string[];
   /** The destination, once it is settled. */
   readonly Node: Pick<BackupOperation, 'NodeID' | 'NodeName'>;
-  /** When a leader last worked on it, in Unix milliseconds. */
+  /** Its last heartbeat: when a leader last worked on it, in Unix milliseconds. */
   readonly AttendedMs: number;
 }
 
@@ -58,12 +60,12 @@ export const replacePermissions: BackupKind<unknown>['permissions'] = () => ({
   write: backupPermissions.replaceVolume,
 });
 
-/** Returns an operation that works on one of these, or is queued for it. */
+/** Returns a running or queued operation that locks one of these volumes. */
 export const operationOn = (state: StateReader, rows: readonly BackupSourceRow[]): OperationRow | undefined =>
   rows.flatMap(({ ID }) => openOperations(state, volumeLock(ID)))[0];
 
 /** Returns a row under the name that its backups have in messages. The members of a replicated volume share one. */
-export const asBackedUp = (row: BackupSourceRow): BackupSourceRow =>
+export const withBackupName = (row: BackupSourceRow): BackupSourceRow =>
   row.ReplicaOf ? { ...row, Name: withoutReplicaIndex(row.Name) } : row;
 
 /** Returns what an operation covers. Without rows, that is the whole cluster. */
@@ -83,16 +85,8 @@ const listedStatus: Readonly<Record<string, string>> = { undoing: 'running', can
 
 /** Presents any of these operations as a `BackupOperation`. */
 export function asBackupOperation(row: OperationRow): BackupOperation {
-  const {
-    ID,
-    Status,
-    Created,
-    Ended,
-    Error: error,
-    UndoError,
-    Args,
-    Data,
-  } = row as OperationRow<Listed, Outcome>;
+  const { ID, Status, Created, Ended, Error: error, UndoError } = row;
+  const { Args, Data } = row as OperationRow<Listed, Outcome>;
   const errors = Data.Errors ?? [];
   return make(BackupOperation, {
     ...Args.Listing,
@@ -109,11 +103,11 @@ export function asBackupOperation(row: OperationRow): BackupOperation {
   });
 }
 
-/** Whether `/v1/backup` presents an operation. The parts of a requested backup or verification are left out. */
+/** Whether `/v1/backup` presents an operation. The children of a requested backup or verification are left out. */
 export const isListed = ({ Args }: OperationRow): boolean => (Args as Listed | null)?.Listing !== undefined;
 
-/** Throws if nobody expects an operation to go on any more, as when all servers were off for a night. */
-export function requireAttended({ context, stored }: BackupRun): void {
+/** Throws if no leader has worked on an operation for an hour, since nobody expects it to continue by then. */
+export function requireRecentHeartbeat({ context, stored }: BackupRun): void {
   const { Data, Created } = stored();
   if (context.clock.nowMs() - (Data.AttendedMs ?? Date.parse(Created)) > maxUnattendedMs)
     throw new AppError(
@@ -122,17 +116,21 @@ export function requireAttended({ context, stored }: BackupRun): void {
     );
 }
 
-/** Calls `requireAttended`, and then records that a leader works on the operation until the result is disposed. */
-export async function attend(run: BackupRun): Promise<Disposable> {
-  const note = async (): Promise<void> => {
-    requireAttended(run);
+/** Records an operation's heartbeat until the result is disposed. @throws AppError if the last one is too old */
+export async function startHeartbeat(run: BackupRun): Promise<Disposable> {
+  const beat = async (): Promise<void> => {
+    requireRecentHeartbeat(run);
     await run.save((_tx, { nowMs }) => ({ AttendedMs: nowMs }));
   };
-  await note();
-  const timer = run.context.clock.every(maxUnattendedMs / 6, () => void note().catch(() => {}));
+  await beat();
+  const timer = run.context.clock.every(maxUnattendedMs / 6, () => void beat().catch(() => {}));
   return { [Symbol.dispose]: () => timer.cancel() };
 }
 
-/** Awaits work that fails its own stalls, as restic and the nodes do. If the step is stopped, it awaits the work's end. */
+/** Awaits work that detects its own stalls, without the step's stall limit. Even a stopped step awaits its end. */
 export const awaitWork = <T>(run: BackupRun, work: Promise<T>): Promise<T> =>
   run.waitFor('', work).finally(() => Promise.allSettled([work]));
+
+/** Commits a change of a backup source's row as part of an operation. */
+export const saveSource = (run: BackupRun, row: BackupSourceRow, change: SourceChange): Promise<void> =>
+  run.save((tx) => void updateBackupSource(tx, row, change));

@@ -16,15 +16,15 @@ import type { AccessGuard } from '../authz/guard.ts';
 import { operationView } from '../operations/start.ts';
 import {
   awaitsRebuild,
+  backupOwnerOf,
   backupsOf,
   hasIntactSibling,
-  keeperOf,
   siblingsOf,
 } from '../volumes/replicas/replica-set.ts';
 import {
   isBackedUp,
-  isCutOff,
   isPerNode,
+  isUnreachable,
   type Source,
   sourceOf,
   stateSourceRow,
@@ -53,6 +53,7 @@ export function overviewOf(
   const isOperator = mayRead(guard, '');
   const isVisible = ({ Namespace }: { readonly Namespace: string }): boolean =>
     Namespace === '' ? isOperator : (wanted === '*' || wanted === Namespace) && mayRead(guard, Namespace);
+
   const settings = backupSettings(state);
   const volumes = volumeSources(state)
     .filter(({ row, nodeId }) => nodeId !== '' || row.Backups.length + row.Copies.length > 0)
@@ -66,7 +67,7 @@ export function overviewOf(
     Sources: [sourceOf(state, stateSourceRow(state)), ...volumes]
       .filter(({ row }) => isVisible(row))
       .map((source) => viewOf(state, source, clock.nowMs())),
-    Operations: recent(
+    Operations: recentOperations(
       [
         ...state.list('operations').filter(isListed).map(asBackupOperation),
         ...state.list('backupOperations'),
@@ -76,17 +77,19 @@ export function overviewOf(
   };
 }
 
+/** Returns a source as the API shows it. A replica shows the backups and copies of all members. */
 function viewOf(state: StateReader, source: Source, nowMs: number): BackupSource {
   const settings = backupSettings(state);
-  const keeper = source.isCovered ? sourceOf(state, keeperOf(state, source.row)) : source;
-  const isWanted = source.row.Kind === 'state' || isBackedUp(keeper);
+  const owner = source.isCovered ? sourceOf(state, backupOwnerOf(state, source.row)) : source;
+  const isWanted = source.row.Kind === 'state' || isBackedUp(owner);
   const { ID, Kind, Namespace, Name, Copies, ReplicaOf } = source.row;
   // Any member's copy can be restored, but a decision about one is asked only for its own member.
   const ofSiblings = siblingsOf(state, source.row).flatMap((row) =>
     row.Copies.map((copy) => ({ ...copy, Diverged: false })),
   );
   const { Repository, RepositoryError, VerifiedMs, LastRestore, RehearsalError, RehearsalObstacle } =
-    keeper.row;
+    owner.row;
+
   return {
     ID,
     Kind,
@@ -102,7 +105,7 @@ function viewOf(state: StateReader, source: Source, nowMs: number): BackupSource
     Mode: source.mode,
     PerNode: isPerNode(source),
     AwaitsDump: lacksDump(source.row),
-    Error: isWanted ? keeper.row.Error : '',
+    Error: isWanted ? owner.row.Error : '',
     Verified: VerifiedMs > 0 ? new Date(VerifiedMs).toISOString() : zeroTime,
     ...(LastRestore && { LastRestore }),
     ...(RehearsalError && !source.policy.SkipRehearsal && { RehearsalError }),
@@ -113,19 +116,19 @@ function viewOf(state: StateReader, source: Source, nowMs: number): BackupSource
       isWanted &&
       settings !== undefined &&
       !isTrialCluster(state) &&
-      lateness(keeper, settings).overdueMs <= nowMs,
-    BeforeShrink: shrinksOf(keeper.row)[0]?.Backup ?? '',
-    BeforeEarlierShrinks: shrinksOf(keeper.row)
+      lateness(owner, settings).overdueMs <= nowMs,
+    BeforeShrink: shrinksOf(owner.row)[0]?.Backup ?? '',
+    BeforeEarlierShrinks: shrinksOf(owner.row)
       .slice(1)
       .map(({ Backup }) => Backup),
-    CutOff: state.node(source.nodeId) !== undefined && isCutOff(state, source.nodeId),
+    CutOff: state.node(source.nodeId) !== undefined && isUnreachable(state, source.nodeId),
     AllocIDs: source.users.map((alloc) => alloc.ID),
     Replicated: Boolean(ReplicaOf),
     AwaitsRebuild: awaitsRebuild(state, source.row) && hasIntactSibling(state, source.row),
   };
 }
 
-function recent(operations: readonly BackupOperation[]): BackupOperation[] {
+function recentOperations(operations: readonly BackupOperation[]): BackupOperation[] {
   const all = operations.toSorted((a, b) => Date.parse(b.Created) - Date.parse(a.Created));
   const groups = Map.groupBy(all, ({ Namespace, Scheduled }) => `${Scheduled} ${Namespace}`);
   const listed = new Set([...groups.values()].flatMap((same) => same.slice(0, listedOperations)));
@@ -144,7 +147,7 @@ export function findOperation(
   return { ...asBackupOperation(row), Progress, WaitingFor, Notes: (Log ?? []).map(({ Text }) => Text) };
 }
 
-/** Authorizes against the volume's namespace. A caller learns nothing about another namespace's volumes. */
+/** Finds a volume by ID. @throws AppError `not-found`, also if the caller may not see its namespace */
 export function findSource(guard: AccessGuard, all: readonly Source[], id: string): Source {
   const source = all.find(({ row }) => row.ID === id);
   if (guard.ifVisible(source?.row) && source) return source;

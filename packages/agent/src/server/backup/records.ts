@@ -15,7 +15,7 @@ const maxKeptShrinks = 4;
 const smallVolumeBytes = 1024 * 1024;
 
 /** Whether a backup of the state has the record of a volume's backup. */
-export const isKnownTo = (ofState: RecordedBackup, backup: RecordedBackup): boolean =>
+export const includesBackup = (ofState: RecordedBackup, backup: RecordedBackup): boolean =>
   ofState.Index === undefined
     ? Date.parse(backup.Time) <= Date.parse(ofState.Time)
     : (backup.Index ?? 0) <= ofState.Index;
@@ -34,7 +34,9 @@ export function retained(
       Backups.filter(({ IsInterim }) => !IsInterim),
       settings,
     ).kept,
-    ...(Kind === 'state' ? [] : ofState.map((each) => Backups.find((backup) => isKnownTo(each, backup)))),
+    ...(Kind === 'state'
+      ? []
+      : ofState.map((each) => Backups.find((backup) => includesBackup(each, backup)))),
     ...Backups.filter(({ ID }) => Shrinks?.some(({ Backup }) => Backup === ID)),
   ]);
   return {
@@ -62,11 +64,11 @@ export function withBackup({ row, policy }: Source, backup: RecordedBackup): Bac
   return { ...next, Shrinks: [shrink, ...shrinksOf(row).slice(1 - maxKeptShrinks)] };
 }
 
-/** Returns a volume's back-off, unless its policy has changed since. */
+/** Returns a volume's backoff after backups that paused it for too long, unless its policy has changed since. */
 export const backoffOf = ({ row: { Backoff }, policy }: Source): BackupSourceRow['Backoff'] =>
   Backoff?.Policy.Mode === policy.Mode && Backoff.Policy.MaxPause === policy.MaxPause ? Backoff : null;
 
-/** Returns what a failed backup changes. */
+/** Returns the change to a source's record after a failed backup. Too long a pause also starts a backoff. */
 export function failureOf(source: Source, error: unknown, nowMs: number): Partial<BackupSourceRow> {
   const failure = { Error: AppError.from(error).message, FailingSinceMs: source.row.FailingSinceMs || nowMs };
   if (backupFaultOf(error) !== 'pause-too-long') return failure;

@@ -19,12 +19,13 @@ import { startOperation } from '../operations/start.ts';
 import { isBackedUp, labelOf, type Source, storedSources } from '../volumes/sources.ts';
 import { NodeOrder, orderCall, orderedVolume, whileReconnecting } from './node-order.ts';
 import {
-  asBackedUp,
   awaitWork,
   type BackupKind,
   type BackupRun,
   operationOn,
   runPermissions,
+  saveSource,
+  withBackupName,
 } from './operation.ts';
 import { openTarget, targetForNodes } from './target.ts';
 
@@ -73,6 +74,7 @@ export function rehearsalDueMs(source: Source, { RehearsalInterval }: BackupSett
   if (!RehearsalInterval || source.policy.SkipRehearsal || !isBackedUp(source) || Backups.length === 0)
     return Infinity;
   if (RehearsedMs === undefined) return 0;
+
   const intervalMs = RehearsalInterval / 1e6;
   const hasRestored = LastRestore && Date.parse(LastRestore.Time) >= RehearsedMs;
   const couldEndError = RehearsalError && Backups[0] && endsRehearsalError(source, Backups[0]);
@@ -84,7 +86,7 @@ export function rehearsalDueMs(source: Source, { RehearsalInterval }: BackupSett
   return RehearsedMs + Math.min(intervalMs, rehearsalRetryMs, waitMs);
 }
 
-/** Whether a backup's restore ends the last failure. The files of a stopped database say nothing about its dumps. */
+/** Whether restoring this backup clears a failed rehearsal. Restored files prove nothing about a failing dump. */
 export const endsRehearsalError = ({ row, mode }: Source, restored: RecordedBackup): boolean =>
   restored.Mode === 'dump' || row.UnrestorableMode !== 'dump' || mode !== 'dump';
 
@@ -97,7 +99,7 @@ export function startRehearsal(tx: Tx, { row, nodeId }: Source, stamp: Stamp): O
   const request = {
     kind: rehearsal,
     namespace: row.Namespace,
-    description: `rehearsal of ${labelOf(asBackedUp(row))}`,
+    description: `rehearsal of ${labelOf(withBackupName(row))}`,
     locks: [rehearsalLock(row.ID), nodeLock(nodeId)],
     args: { ID: row.ID },
     by: null,
@@ -105,15 +107,16 @@ export function startRehearsal(tx: Tx, { row, nodeId }: Source, stamp: Stamp): O
   return startOperation(tx, request, stamp);
 }
 
+/** Has a node restore a volume's newest backup into scratch space, and records the outcome. */
 async function rehearse(run: Run): Promise<void> {
   const { store, clock } = run.context;
   const [source] = storedSources(store.snapshot(), [run.args.ID]);
   if (!source) throw new AppError('not-found', 'the volume no longer exists');
-  const label = labelOf(asBackedUp(source.row));
+  const label = labelOf(withBackupName(source.row));
   const [backup] = source.row.Backups;
   if (!backup) throw new AppError('not-found', `${label} was not rehearsed: it has no backup`);
   const record = (change: Partial<BackupSourceRow>): Promise<void> =>
-    run.save((tx) => void updateBackupSource(tx, source.row, () => ({ RehearsalObstacle: '', ...change })));
+    saveSource(run, source.row, { RehearsalObstacle: '', ...change });
 
   const beganMs = clock.monotonicMs();
   const notes = await restoreOnNode(run, source, backup).catch(async (error: unknown) => {
@@ -163,7 +166,7 @@ async function restoreOnNode(
     Mode,
     Bytes,
   };
-  const call = orderCall(run, labelOf(asBackedUp(row)));
+  const call = orderCall(run, labelOf(withBackupName(row)));
   const [result] = await whileReconnecting(run, () => NodeOrder.carryOut(order, call));
   return result?.Notes ?? [];
 }

@@ -14,13 +14,14 @@ import {
 } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { startOperation } from '../operations/start.ts';
+import { hasUnclassifiedError } from '../volumes/legacy.ts';
 import { labelOf, stateSourceRow } from '../volumes/sources.ts';
-import { awaitWork, type BackupKind, type BackupRun, runPermissions } from './operation.ts';
+import { awaitWork, type BackupKind, type BackupRun, runPermissions, saveSource } from './operation.ts';
 import { retained } from './records.ts';
 import { isBeingRehearsed } from './rehearsal.ts';
 import type { Placed } from './schedule.ts';
 import { openTarget, requireOwnTarget } from './target.ts';
-import { passWaitingMoves } from './waiting-moves.ts';
+import { bypassWaitingMoves } from './waiting-moves.ts';
 
 /** Interval in milliseconds at which a repository is pruned and checked. It is under a day, so that daily backups skip none. */
 const cleanIntervalMs = 23 * 3_600_000;
@@ -36,7 +37,7 @@ interface Args extends Placed {
 type Run = BackupRun<Args>;
 type Change = Partial<BackupSourceRow>;
 
-/** The next daily check repeats the work of a failed one, and shows that an outage is over. It can't rule out damage. */
+/** Returns the record of a failed check. The next successful daily check clears it, unless it may be damage. */
 function checkFailure(row: BackupSourceRow, error: AppError, readsAll: boolean): Change {
   const { code, message } = error;
   if (hasResticFault(error, 'damaged'))
@@ -46,6 +47,7 @@ function checkFailure(row: BackupSourceRow, error: AppError, readsAll: boolean):
   return { RepositoryError: message, ...(lastingError(row) === '' && { RetriedError: message }) };
 }
 
+/** Returns a repository's error if only a full verification can clear it, or else ''. */
 const lastingError = ({ RepositoryError, RetriedError }: BackupSourceRow): string =>
   RepositoryError === RetriedError ? '' : RepositoryError;
 
@@ -59,16 +61,14 @@ const step = (
   run: async (run: Run): Promise<void> => {
     const row = run.context.store.snapshot().get('backupSources', run.args.ID);
     if (!row?.Repository) return;
-    run.report(labelOf(row), { Step: doing, DoneBytes: 0, TotalBytes: 0 });
+    run.report(labelOf(row), { Step: doing });
     const change = await awaitWork(run, work(run, row)).catch(
       (error: unknown): Change => checkFailure(row, AppError.from(error), work === verify),
     );
+
     const hasVerdict = !change.RepositoryError || change.RetriedError === '';
     const wasRead = work === verify && row.MayBeDamaged && hasVerdict;
-    await run.save(
-      (tx) =>
-        void updateBackupSource(tx, row, () => ({ ...change, ...(wasRead && { MayBeDamaged: false }) })),
-    );
+    await saveSource(run, row, { ...change, ...(wasRead && { MayBeDamaged: false }) });
     if (change.RepositoryError)
       throw new AppError('unavailable', `${labelOf(row)}: ${change.RepositoryError}`);
   },
@@ -99,8 +99,7 @@ export const repositoryCheck: BackupKind<Args> = {
   onEnd: (tx, { Args, IsCanceled, IsPreempted }) => {
     const row = tx.get('backupSources', Args.ID);
     // A read that a user has canceled must not start again by itself.
-    if (row?.MayBeDamaged && IsCanceled && !IsPreempted)
-      updateBackupSource(tx, row, () => ({ MayBeDamaged: false }));
+    if (row?.MayBeDamaged && IsCanceled && !IsPreempted) updateBackupSource(tx, row, { MayBeDamaged: false });
   },
 };
 
@@ -108,16 +107,14 @@ export const repositoryCheck: BackupKind<Args> = {
 export const mayBeDamaged = ({ MayBeDamaged, RehearsalError, IsDamaged }: BackupSourceRow): boolean =>
   Boolean(MayBeDamaged && RehearsalError && !IsDamaged);
 
-/** Starts some steps of `repositoryCheck`. */
+/** Starts the given steps of a repository's check. If damage is suspected, a full read follows the sample. */
 export function startRepositoryCheck(
   tx: Tx,
   { row, steps }: { readonly row: BackupSourceRow; readonly steps: readonly string[] },
   stamp: Stamp,
 ): Operation {
-  if (steps.includes('sample')) updateBackupSource(tx, row, () => ({ CleanAttemptedMs: stamp.nowMs }));
-  // Serai 0.5.0 did not record whether a failure was damage.
-  const isUnexplained = row.RepositoryError !== '' && row.RetriedError === undefined;
-  const addsVerify = (isUnexplained || mayBeDamaged(row)) && steps.includes('sample');
+  if (steps.includes('sample')) updateBackupSource(tx, row, { CleanAttemptedMs: stamp.nowMs });
+  const addsVerify = (hasUnclassifiedError(row) || mayBeDamaged(row)) && steps.includes('sample');
 
   const request = {
     kind: repositoryCheck,
@@ -128,7 +125,7 @@ export function startRepositoryCheck(
     by: null,
     steps: addsVerify ? [...steps, 'verify'] : steps,
   };
-  return passWaitingMoves(tx, startOperation(tx, request, stamp));
+  return bypassWaitingMoves(tx, startOperation(tx, request, stamp));
 }
 
 /** Whether a repository's daily cleanup is due. It follows a backup of the state, so never precedes a restored cluster's first. */
@@ -156,10 +153,12 @@ async function verify(run: Run, row: BackupSourceRow): Promise<Change> {
   return { ...verified, Backups: row.Backups.filter(({ ID }) => !lost.includes(ID)) };
 }
 
+/** Applies the retention to a source's record, and removes the expired snapshots from its repository. */
 async function prune({ context, signal, save, stored }: Run, row: BackupSourceRow): Promise<Change> {
   const open = openTarget(context);
   const state = context.store.snapshot();
   if (stored().Resumptions > 0) await requireOwnTarget(context, signal);
+
   const beforeMs = context.clock.nowMs() - retentionHorizonMs(open.settings);
   const isDeleted = row.Kind !== 'state' && volumeNodeId(state, row) === '';
   const { Backups, Expired } = retained(row, open.settings, stateSourceRow(state).Backups);
@@ -168,7 +167,7 @@ async function prune({ context, signal, save, stored }: Run, row: BackupSourceRo
     Backups: Backups.filter((each) => !old.includes(each)),
     Expired: [...Expired, ...old.map(({ ID }) => ID)],
   };
-  await save((tx) => void updateBackupSource(tx, row, () => known));
+  await save((tx) => void updateBackupSource(tx, row, known));
   if (isBeingRehearsed(state, row)) return {};
 
   const repository = repositoryAt(open, row.Repository);
@@ -184,8 +183,8 @@ async function prune({ context, signal, save, stored }: Run, row: BackupSourceRo
 }
 
 /**
- * Returns the IDs of the backups that the repair of a damaged repository has removed. A restored state may record older
- * backups that have expired since, so a sample requires only the newest.
+ * Checks all of a repository or a sample, and returns the IDs of the backups that a repair has removed. A sample
+ * requires only the newest backup, since a restored state may record older ones that have expired.
  */
 async function readBack(
   { context, signal }: Run,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The operations of `serai backup run` and `serai backup verify`. They lock nothing, and have a part for each source.
+// The operations of `serai backup run` and `serai backup verify`. They lock nothing, and have a child for each source.
 
 import { type BackupOperation, backupOperationText, type Operation } from '@serai/api';
 import { AppError } from '#base';
@@ -19,13 +19,19 @@ import {
   storedSources,
   volumeSources,
 } from '../volumes/sources.ts';
-import { connectFor, startBackup } from './back-up.ts';
+import { checkTargetFor, startBackup } from './back-up.ts';
+import {
+  type ChildOperation,
+  cancelChildren,
+  type ParentData,
+  requireNoErrors,
+  runChildren,
+} from './child-operations.ts';
 import { type BackupKind, type BackupRun, runPermissions } from './operation.ts';
-import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from './parts.ts';
 import { retained } from './records.ts';
 import { rehearsalBlocker, startRehearsal } from './rehearsal.ts';
 import { mayBeDamaged, startRepositoryCheck } from './repositories.ts';
-import { awaitsRestart, hasRoom, skipReason } from './schedule.ts';
+import { awaitsRestart, hasBackupSlot, skipReason } from './schedule.ts';
 import { openTarget, requireOwnTarget } from './target.ts';
 import { backupBlocker } from './waiting-moves.ts';
 
@@ -37,16 +43,16 @@ interface Args {
   readonly Namespaces?: readonly string[];
 }
 
-type Run = BackupRun<Args, Parts>;
+type Run = BackupRun<Args, ParentData>;
 
 /** A requested backup: the volumes, then the state that records them, then the retention. */
-export const backupRun: BackupKind<Args, Parts> = {
+export const backupRun: BackupKind<Args, ParentData> = {
   name: 'backup-run',
   permissions: runPermissions,
   steps: {
     connect: {
       description: 'Check the target',
-      run: (run) => connectFor(run, [...volumesOf(run).filter(isBackedUp), stateOf(run)]),
+      run: (run) => checkTargetFor(run, [...volumesOf(run).filter(isBackedUp), stateSource(run)]),
     },
     volumes: {
       description: 'Back up the volumes',
@@ -54,44 +60,44 @@ export const backupRun: BackupKind<Args, Parts> = {
     },
     state: {
       description: 'Back up the cluster state',
-      run: (run) => runOwnParts(run, [backupPart(run, [stateOf(run)])]),
+      run: (run) => runOnOwnTarget(run, [childBackup(run, [stateSource(run)])]),
     },
     prune: {
       description: 'Remove expired backups',
       run: async (run) => {
-        await checkDoubtful(run);
+        await verifySuspectBackups(run);
         const { settings } = openTarget(run.context);
-        const state = stateOf(run);
+        const state = stateSource(run);
         const due = [...volumesOf(run), state].filter(
           ({ row }) => retained(row, settings, state.row.Backups).Expired.length > 0,
         );
-        await check(run, due, 'prune');
+        await checkRepositories(run, due, 'prune');
         requireNoErrors(run);
       },
     },
   },
-  undo: cancelParts,
+  undo: cancelChildren,
 };
 
 /** A requested verification: every recorded backup must be in the target, and all its data must be readable. */
-export const backupVerify: BackupKind<Args, Parts> = {
+export const backupVerify: BackupKind<Args, ParentData> = {
   name: 'backup-verify',
   permissions: runPermissions,
   steps: {
     verify: {
       description: 'Read the backups back',
       run: async (run) => {
-        const sources = [...volumesOf(run), ...(isNamed(run) ? [] : [stateOf(run)])].filter(
+        const sources = [...volumesOf(run), ...(namesVolumes(run) ? [] : [stateSource(run)])].filter(
           ({ row }) => row.Backups.length > 0,
         );
         if (sources.length === 0) throw new AppError('not-found', 'there is no backup to verify yet');
-        await check(run, sources, 'verify');
+        await checkRepositories(run, sources, 'verify');
         if (run.args.Listing.Kind === 'verify') requireNoErrors(run);
       },
     },
     rehearse: { description: 'Rehearse the restores', run: rehearseVolumes },
   },
-  undo: cancelParts,
+  undo: cancelChildren,
 };
 
 /** Starts a requested backup or verification. */
@@ -101,19 +107,16 @@ export function startRequested(
   stamp: Stamp,
 ): Operation {
   const kind = Listing.Kind === 'backup' ? backupRun : backupVerify;
-  return startOperation(
-    tx,
-    {
-      kind,
-      namespace: Listing.Namespace,
-      description: backupOperationText(Listing),
-      locks: [],
-      ...(Listing.Kind === 'verify' && { steps: ['verify'] }),
-      args: { ...more, Listing, Accepted: failedLoads(tx, Listing.VolumeIDs ?? []) },
-      by,
-    },
-    stamp,
-  );
+  const request = {
+    kind,
+    namespace: Listing.Namespace,
+    description: backupOperationText(Listing),
+    locks: [],
+    ...(Listing.Kind === 'verify' && { steps: ['verify'] }),
+    args: { ...more, Listing, Accepted: failedLoads(tx, Listing.VolumeIDs ?? []) },
+    by,
+  };
+  return startOperation(tx, request, stamp);
 }
 
 /** Identifies the restores of these volumes that have ended without loading their dumps. */
@@ -126,18 +129,19 @@ const failedLoads = (state: StateReader, ids: readonly string[]): string[] =>
 async function backUpVolumes(run: Run): Promise<void> {
   const { store, clock } = run.context;
   const { wanted = [], skipped = [] } = Object.groupBy(volumesOf(run), (each) =>
-    isNamed(run) || !skipReason(store.snapshot(), each) ? 'wanted' : 'skipped',
+    namesVolumes(run) || !skipReason(store.snapshot(), each) ? 'wanted' : 'skipped',
   );
   await run.warn(
     ...skipped
       .filter(isBackedUp)
       .map((each) => `Skipped ${labelOf(each.row)}: ${skipReason(store.snapshot(), each)}`),
   );
-  await runOwnParts(
-    run,
-    partSets(store.snapshot(), wanted, clock.nowMs()).map((set) => backupPart(run, set)),
-  );
+
+  const children = childSets(store.snapshot(), wanted, clock.nowMs()).map((set) => childBackup(run, set));
+  await runOnOwnTarget(run, children);
   await warnOfRestores(run);
+
+  // A volume that was requested by name must not be skipped silently.
   const { CreateIndex, Data } = run.stored();
   if (Data.Errors?.length) return;
   const Errors = (run.args.Listing.VolumeIDs ?? []).flatMap((id) => {
@@ -149,8 +153,8 @@ async function backUpVolumes(run: Run): Promise<void> {
   if (Errors.length > 0) await run.save(() => ({ Errors, ErrorCount: Errors.length }));
 }
 
-/** Until the tasks of moved volumes are placed, their sets are unknown. They share a part, which splits them when it runs. */
-function partSets(state: StateReader, sources: readonly Source[], nowMs: number): Source[][] {
+/** Groups volumes into child backups. Freshly moved ones share one per node, since their sets are not known yet. */
+function childSets(state: StateReader, sources: readonly Source[], nowMs: number): Source[][] {
   const { moved = [], others = [] } = Object.groupBy(sources.filter(isBackedUp), (each) =>
     each.users.every(isClientTerminal) && awaitsRestart(state, [each], nowMs) ? 'moved' : 'others',
   );
@@ -158,26 +162,23 @@ function partSets(state: StateReader, sources: readonly Source[], nowMs: number)
   return [...backupSets(others), ...byPlace.values()];
 }
 
-/** A restore goes ahead of a backup, even of one that was meant to save what the restore replaces. */
+/** Warns of each volume that was restored between the request and its backup, which thus has the restored data. */
 async function warnOfRestores(run: Run): Promise<void> {
   for (const { row } of volumesOf(run)) {
-    const {
-      RestoredMs = 0,
-      Backups: [newest],
-    } = row;
+    const { RestoredMs = 0 } = row;
+    const [newest] = row.Backups;
     if (newest && RestoredMs > Date.parse(run.stored().Created) && Date.parse(newest.Time) >= RestoredMs)
       await run.warn(`A restore of ${labelOf(row)} went first, so this backup has the restored data`);
   }
 }
 
-/** A new backup shares data with the earlier ones, and so their damage. */
-async function checkDoubtful(run: Run): Promise<void> {
-  const sources = isNamed(run) ? volumesOf(run) : [...volumesOf(run).filter(isBackedUp), stateOf(run)];
-  await check(
-    run,
-    sources.filter(({ row }) => row.IsDamaged || mayBeDamaged(row)),
-    'verify',
-  );
+/** Verifies repositories that may be damaged, since new backups share their data, and warns of failed rehearsals. */
+async function verifySuspectBackups(run: Run): Promise<void> {
+  const sources = namesVolumes(run)
+    ? volumesOf(run)
+    : [...volumesOf(run).filter(isBackedUp), stateSource(run)];
+  const suspect = sources.filter(({ row }) => row.IsDamaged || mayBeDamaged(row));
+  await checkRepositories(run, suspect, 'verify');
 
   for (const { row, policy } of sources)
     if (row.RehearsalError && !policy.SkipRehearsal)
@@ -186,55 +187,50 @@ async function checkDoubtful(run: Run): Promise<void> {
       );
 }
 
-const isNamed = ({ args }: Run): boolean => Boolean(args.Listing.VolumeIDs?.length);
+const namesVolumes = ({ args }: Run): boolean => Boolean(args.Listing.VolumeIDs?.length);
 
 const volumesOf = (run: Run): Source[] =>
   volumeSources(run.context.store.snapshot()).filter(
-    ({ row }) => !isNamed(run) || run.args.Listing.VolumeIDs?.includes(row.ID),
+    ({ row }) => !namesVolumes(run) || run.args.Listing.VolumeIDs?.includes(row.ID),
   );
 
-const stateOf = ({ context: { store } }: Run): Source =>
+const stateSource = ({ context: { store } }: Run): Source =>
   sourceOf(store.snapshot(), stateSourceRow(store.snapshot()));
 
-/** A part is not queued behind another operation, where it would count against the limit on open ones. */
+/** Returns what a child must wait for before it starts. In the queue, it would count against the limit. */
 const obstacleOf =
-  ({ args }: Run, rows: readonly BackupSourceRow[], runsOn: string | undefined): Part['obstacle'] =>
+  ({ args }: Run, rows: readonly BackupSourceRow[], runsOn: string | undefined): ChildOperation['obstacle'] =>
   (state, { nowMs }) => {
     const other = backupBlocker(state, rows);
     if (other) return mention(other, args.Listing.Namespace);
-    return runsOn === undefined || hasRoom(state, runsOn, nowMs) ? undefined : 'other backups';
+    return runsOn === undefined || hasBackupSlot(state, runsOn, nowMs) ? undefined : 'other backups';
   };
 
-function backupPart(run: Run, sources: readonly Source[]): Part {
+function childBackup(run: Run, sources: readonly Source[]): ChildOperation {
   const rows = sources.map(({ row }) => row);
+  const ids = rows.map(({ ID }) => ID);
   return {
-    key: rows
-      .map(({ ID }) => ID)
-      .sort()
-      .join(),
+    key: ids.toSorted().join(),
     obstacle: (state, at) =>
       obstacleOf(run, rows, sources[0]?.nodeId || undefined)(state, at) ??
       (awaitsRestart(state, sources, at.nowMs) ? 'the tasks to start again' : undefined),
     repeats: true,
     start: (tx, stamp) => {
-      const failed = failedLoads(
-        tx,
-        rows.map(({ ID }) => ID),
-      );
+      const failed = failedLoads(tx, ids);
       const accepts = failed.length > 0 && failed.every((load) => run.args.Accepted?.includes(load));
       return startBackup(tx, { sources, cause: accepts ? 'named' : 'request' }, stamp);
     },
   };
 }
 
-async function check(run: Run, sources: readonly Source[], step: string): Promise<void> {
-  const partOf = ({ row }: Source): Part => ({
+async function checkRepositories(run: Run, sources: readonly Source[], step: string): Promise<void> {
+  const childOf = ({ row }: Source): ChildOperation => ({
     key: `${step} ${row.ID}`,
     obstacle: obstacleOf(run, [row], ''),
     repeats: true,
     start: (tx, stamp) => startRepositoryCheck(tx, { row, steps: [step] }, stamp),
   });
-  await runOwnParts(run, sources.map(partOf));
+  await runOnOwnTarget(run, sources.map(childOf));
 }
 
 async function rehearseVolumes(run: Run): Promise<void> {
@@ -242,12 +238,12 @@ async function rehearseVolumes(run: Run): Promise<void> {
     (each) =>
       run.args.Namespaces?.includes(each.row.Namespace) &&
       !each.policy.SkipRehearsal &&
-      (isNamed(run) ? !each.isCovered : isBackedUp(each)),
+      (namesVolumes(run) ? !each.isCovered : isBackedUp(each)),
   );
   if (sources.length === 0)
     throw new AppError('not-found', 'there is no volume to rehearse, apart from any with skip_rehearsal');
 
-  const partOf = ({ row }: Source): Part => ({
+  const childOf = ({ row }: Source): ChildOperation => ({
     key: `rehearse ${row.ID}`,
     obstacle: (state) => {
       const other = rehearsalBlocker(state, sourceOf(state, row));
@@ -256,13 +252,13 @@ async function rehearseVolumes(run: Run): Promise<void> {
     repeats: true,
     start: (tx, stamp) => startRehearsal(tx, sourceOf(tx, row), stamp),
   });
-  await runParts(run, sources.map(partOf));
+  await runChildren(run, sources.map(childOf));
   requireNoErrors(run);
 }
 
-/** Another cluster may have taken the target over while no leader ran. */
-async function runOwnParts(run: Run, parts: readonly Part[]): Promise<void> {
+/** Runs child operations. A resumed backup first checks that no other cluster has taken over the target. */
+async function runOnOwnTarget(run: Run, children: readonly ChildOperation[]): Promise<void> {
   if (run.args.Listing.Kind === 'backup' && run.stored().Resumptions > 0)
     await requireOwnTarget(run.context, run.signal);
-  await runParts(run, parts);
+  await runChildren(run, children);
 }

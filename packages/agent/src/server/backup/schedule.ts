@@ -7,14 +7,14 @@ import { healthyUser } from '../volumes/replicas/replica-health.ts';
 import { siblingsOf } from '../volumes/replicas/replica-set.ts';
 import { createdMs, groupsUsing, type Source, sourceOf } from '../volumes/sources.ts';
 import { awaitsJob, runningUses } from './deferred-dump.ts';
-import { backoffOf, isKnownTo } from './records.ts';
+import { backoffOf, includesBackup } from './records.ts';
 
 /** Maximum number of backups and verifications that start together, half of them on one machine. The others wait. */
 const maxBackupsAtOnce = 4;
 /** Maximum number of backups and verifications that run at all, a quarter of them on one machine. */
 const maxRunningBackups = 32;
 /** Milliseconds for which a backup keeps others waiting, so that a slow or hung one does not make them late. */
-export const backupTurnMs = 30_000;
+export const backupSlotMs = 30_000;
 /** Milliseconds before a failed backup of the state is repeated, while it lacks volumes' backups. */
 const stateRetryMs = 300_000;
 /** Milliseconds after a move or restore for which a backup waits for the volume's service. */
@@ -26,14 +26,14 @@ export interface Placed {
   readonly RunsOn?: string;
 }
 
-const placeOf = ({ Args }: OperationRow): string | undefined => (Args as Placed | null)?.RunsOn;
+const runsOn = ({ Args }: OperationRow): string | undefined => (Args as Placed | null)?.RunsOn;
 
 /** Whether another backup or verification may start on a node, or with '' on the leader. */
-export function hasRoom(state: StateReader, nodeId: string, nowMs: number): boolean {
-  const all = openOperations(state).filter((row) => placeOf(row) !== undefined);
-  const recent = all.filter(({ Created }) => nowMs - Date.parse(Created) < backupTurnMs);
+export function hasBackupSlot(state: StateReader, nodeId: string, nowMs: number): boolean {
+  const all = openOperations(state).filter((row) => runsOn(row) !== undefined);
+  const recent = all.filter(({ Created }) => nowMs - Date.parse(Created) < backupSlotMs);
   const fits = (rows: readonly OperationRow[], total: number, here: number): boolean =>
-    rows.length < total && rows.filter((row) => placeOf(row) === nodeId).length < here;
+    rows.length < total && rows.filter((row) => runsOn(row) === nodeId).length < here;
   return (
     fits(recent, maxBackupsAtOnce, maxBackupsAtOnce / 2) &&
     fits(all, maxRunningBackups, maxRunningBackups / 4)
@@ -77,29 +77,26 @@ export function dueMs(set: readonly Source[], { Interval, RoundMs = 0 }: BackupS
   return Math.max(Math.min(...times), Math.min(...set.map((source) => backoffOf(source)?.UntilMs ?? 0)));
 }
 
-/** Returns when the state is due because `serai restore` would not know some volume's newest backup, or Infinity. */
+/** Returns when the state needs an extra backup, because its last lacks a volume's newest backup, or Infinity. */
 export function interimDueMs(ofState: Source, volumes: readonly Source[]): number {
   const [last] = ofState.row.Backups;
   const unknown = volumes
     .flatMap(({ row }) => row.Backups[0] ?? [])
-    .filter((backup) => !last || !isKnownTo(last, backup));
+    .filter((backup) => !last || !includesBackup(last, backup));
   const earliestMs = attemptedMs(ofState) + (ofState.row.Error === '' ? 0 : stateRetryMs);
   return Math.max(earliestMs, Math.min(...unknown.map(({ Time }) => Date.parse(Time))));
 }
 
-/** Returns since when a source lacks a backup, and from when that is two intervals and a minute of a running schedule. */
+/** Returns since when a source has had no backup, and when it is overdue: after two intervals and a minute. */
 export function lateness(
   source: Source,
   settings: BackupSettingsRow,
 ): { readonly sinceMs: number; readonly overdueMs: number } {
-  const {
-    Backups: [last],
-    FailingSinceMs,
-  } = source.row;
+  const [last] = source.row.Backups;
   // Without a backup, the clock runs from the first attempt, or from when that is due.
   const sinceMs = last
     ? Date.parse(last.Time)
-    : FailingSinceMs || attemptedMs(source) || Date.parse(settings.NextRun);
+    : source.row.FailingSinceMs || attemptedMs(source) || Date.parse(settings.NextRun);
   const fromMs = Math.max(
     sinceMs,
     settings.QuietUntilMs ?? 0,

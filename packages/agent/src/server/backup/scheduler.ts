@@ -23,9 +23,9 @@ import { isCleanupDue, startRepositoryCheck } from './repositories.ts';
 import {
   attemptedMs,
   awaitsRestart,
-  backupTurnMs,
+  backupSlotMs,
   dueMs,
-  hasRoom,
+  hasBackupSlot,
   interimDueMs,
   skipReason,
 } from './schedule.ts';
@@ -36,24 +36,24 @@ import { writeIf } from './writes.ts';
 export class BackupScheduler {
   readonly #context: BackupContext;
   /** No backup is due before `untilMs`, unless the tables change. */
-  #rest = { index: -1, untilMs: 0 };
+  #idle = { index: -1, untilMs: 0 };
 
   constructor(context: BackupContext) {
     this.#context = context;
   }
 
-  /** Returns the milliseconds until something is next due. */
+  /** Starts what is due, and returns the milliseconds until more is. */
   async tick(): Promise<number> {
     const { store, clock } = this.#context;
     const index = store
       .snapshot()
       .tableIndex('backupSettings', 'backupSources', 'hostVolumes', 'allocs', 'operations');
-    if (index !== this.#rest.index || clock.nowMs() >= this.#rest.untilMs)
-      this.#rest = { index, untilMs: await this.#schedule() };
-    return Math.max(0, this.#rest.untilMs - clock.nowMs());
+    if (index !== this.#idle.index || clock.nowMs() >= this.#idle.untilMs)
+      this.#idle = { index, untilMs: await this.#schedule() };
+    return Math.max(0, this.#idle.untilMs - clock.nowMs());
   }
 
-  /** Returns when to look again, in Unix milliseconds. */
+  /** Starts the checks, backups and rehearsals that are due. Returns when more is due, in Unix milliseconds. */
   async #schedule(): Promise<number> {
     await writeIf(this.#context, (state, nowMs) => nextRoundMs(state) <= nowMs, beginRound);
     const state = this.#context.store.snapshot();
@@ -61,33 +61,35 @@ export class BackupScheduler {
     if (!settings || isTrialCluster(state)) return Infinity;
     const { QuietUntilMs = 0 } = settings;
     if (this.#context.clock.nowMs() < QuietUntilMs) return QuietUntilMs;
+
     const volumes = volumeSources(state);
     // Any other volume without a row is forgotten with its allocations.
     for (const { row, policy, users } of volumes.filter((each) => each.volume || each.row.ModifyIndex > 0))
       await writeIf(
         this.#context,
         () => users.length > 0 && !isDeepStrictEqual(row.Policy, policy),
-        (tx) => updateBackupSource(tx, row, () => ({ Policy: policy })),
+        (tx) => updateBackupSource(tx, row, { Policy: policy }),
       );
-    // First, or backups that outlast their interval would never leave a turn.
+
+    // First, or backups that outlast their interval would starve the checks.
     await this.#scheduleChecks([...state.list('backupSources')]);
+
     // Those that have waited longest go first, in case a round takes longer than its interval.
     const sets = backupSets(volumes.filter((each) => !skipReason(state, each))).sort(
       (a, b) => Math.min(...a.map(attemptedMs)) - Math.min(...b.map(attemptedMs)),
     );
-    for (const sources of sets)
-      await writeIf(
-        this.#context,
-        (now, nowMs) =>
-          dueMs(sources, settings) <= nowMs &&
-          !backupBlocker(
-            now,
-            sources.map(({ row }) => row),
-          ) &&
-          !awaitsRestart(now, sources, nowMs) &&
-          hasRoom(now, sources[0]?.nodeId ?? '', nowMs),
-        (tx, stamp) => startBackup(tx, { sources, cause: 'schedule' }, stamp),
+    for (const sources of sets) {
+      const rows = sources.map(({ row }) => row);
+      const mayStart = (now: StateReader, nowMs: number): boolean =>
+        dueMs(sources, settings) <= nowMs &&
+        !backupBlocker(now, rows) &&
+        !awaitsRestart(now, sources, nowMs) &&
+        hasBackupSlot(now, sources[0]?.nodeId ?? '', nowMs);
+      await writeIf(this.#context, mayStart, (tx, stamp) =>
+        startBackup(tx, { sources, cause: 'schedule' }, stamp),
       );
+    }
+
     const rehearsalMs = await this.#scheduleRehearsals(settings, volumes);
     const stateMs = await this.#scheduleState(settings, volumes);
     return Math.min(nextRoundMs(state), stateMs, rehearsalMs, ...sets.map((set) => dueMs(set, settings)));
@@ -108,24 +110,23 @@ export class BackupScheduler {
     return due[0]?.atMs ?? Infinity;
   }
 
-  /** The state waits for the volumes for a short time, so that one backup usually records them all. */
+  /** Starts the state's backup if due, and returns its due time. It waits briefly for the volumes', to record them. */
   async #scheduleState(settings: BackupSettingsRow, volumes: readonly Source[]): Promise<number> {
     const state = this.#context.store.snapshot();
     const source = sourceOf(state, stateSourceRow(state));
     const regularMs = dueMs([source], settings);
     const atMs = Math.min(regularMs, interimDueMs(source, volumes));
+
     // A long round must not back up the state after every few volumes.
-    const waitMs = backupTurnMs * (regularMs === Infinity ? Math.min(10, Math.ceil(volumes.length / 10)) : 1);
+    const waitMs = backupSlotMs * (regularMs === Infinity ? Math.min(10, Math.ceil(volumes.length / 10)) : 1);
     const isBusy = openOperations(state).some(({ Kind }) => Kind === 'backup' || Kind === 'backup-run');
     await writeIf(
       this.#context,
       (now, nowMs) => atMs + (isBusy ? waitMs : 0) <= nowMs && !operationOn(now, [source.row]),
-      (tx, stamp) =>
-        startBackup(
-          tx,
-          { sources: [source], cause: regularMs <= stamp.nowMs ? 'schedule' : 'interim' },
-          stamp,
-        ),
+      (tx, stamp) => {
+        const cause = regularMs <= stamp.nowMs ? 'schedule' : 'interim';
+        startBackup(tx, { sources: [source], cause }, stamp);
+      },
     );
     return atMs;
   }
@@ -134,7 +135,8 @@ export class BackupScheduler {
     for (const row of rows)
       await writeIf(
         this.#context,
-        (state, nowMs) => isCleanupDue(state, row) && !operationOn(state, [row]) && hasRoom(state, '', nowMs),
+        (state, nowMs) =>
+          isCleanupDue(state, row) && !operationOn(state, [row]) && hasBackupSlot(state, '', nowMs),
         (tx, stamp) => startRepositoryCheck(tx, { row, steps: ['connect', 'prune', 'sample'] }, stamp),
       );
   }

@@ -54,11 +54,13 @@ export async function setUpBackups(
   const { TakeOver: takesOver } = setup;
   if (takesOver && !isGiven) throw new AppError('invalid', '-take-over needs the target');
   if (isGiven && !takesOver) requireNoTrial(store.snapshot());
+
   const isSame = before?.URL === secrets.target.URL && before.KeyID === recoveryKeyId(secrets.key);
   const claim = { before, isSame, takesOver, signal };
   const epoch = isGiven ? await claimTarget(toolsOf(context), secrets, claim).catch(rejectTarget) : undefined;
-  const held = isGiven && before ? await listHeld(context, secrets, signal) : undefined;
+  const contents = isGiven && before ? await listTargetContents(context, secrets, signal) : undefined;
   if (setup.NodeTarget) await tryNodeTarget(context, secrets, { takesOver, signal });
+
   const nextMs = clock.nowMs() + policy.Interval / 1e6;
   const settings = {
     ...policy,
@@ -72,16 +74,18 @@ export async function setUpBackups(
     Sealed: sealTarget(keyring, secrets),
   };
   const KeyMs = before?.KeyID === settings.KeyID ? before.KeyMs : clock.nowMs();
+
   const { index } = await writes.write('set up backups', (tx) => {
     const now = backupSettings(tx);
     if (now?.KeyID !== before?.KeyID || now?.URL !== before?.URL || now?.Epoch !== before?.Epoch)
       throw new AppError('conflict', 'the backup target was changed at the same time: try again');
-    if (held) keepHeldRecords(tx, held, isSame);
+    if (contents) dropMissingRecords(tx, contents, isSame);
     if (setup.RehearsalInterval === 0)
       for (const row of [...tx.list('backupSources')].filter(
         (each) => each.RehearsalError || each.RehearsalObstacle,
       ))
-        updateBackupSource(tx, row, () => ({ RehearsalError: '', RehearsalObstacle: '' }));
+        updateBackupSource(tx, row, { RehearsalError: '', RehearsalObstacle: '' });
+
     const SupersededMs = isGiven ? 0 : (now?.SupersededMs ?? 0);
     tx.put('backupSettings', {
       ...settings,
@@ -95,22 +99,26 @@ export async function setUpBackups(
   return { Settings: publicSettings({ ...settings, ModifyIndex: index }), Index: index };
 }
 
-/** A target that restic can't use is a mistake in the request, not a failure of the server. */
+/** Rethrows an error of restic as `invalid`: an unusable target is a mistake in the request. */
 function rejectTarget(error: unknown): never {
   const isOfRestic = error instanceof AppError && error.context['restic'] !== undefined;
   throw isOfRestic ? new AppError('invalid', error.message, { cause: error }) : error;
 }
 
 /** What a target holds of the recorded repositories. */
-interface Held {
+interface TargetContents {
   /** The index of the state whose records were looked up. */
   readonly index: number;
   /** The IDs of the snapshots by repository. One that the target lacks has no entry. */
   readonly snapshots: ReadonlyMap<string, readonly string[]>;
 }
 
-/** The target may be new, a copy of the present one, or one that was used earlier. Only its contents tell. */
-async function listHeld(context: BackupContext, secrets: TargetSecrets, signal: AbortSignal): Promise<Held> {
+/** Lists the snapshots that a target has of each recorded repository. It may be new, a copy, or used before. */
+async function listTargetContents(
+  context: BackupContext,
+  secrets: TargetSecrets,
+  signal: AbortSignal,
+): Promise<TargetContents> {
   const { restic } = toolsOf(context);
   const state = context.store.snapshot();
   const paths = [...state.list('backupSources')].map(({ Repository }) => Repository).filter(Boolean);
@@ -129,7 +137,7 @@ async function listHeld(context: BackupContext, secrets: TargetSecrets, signal: 
 }
 
 /** Drops the records of the repositories and backups that the target lacks. The next backup creates what is missing. */
-function keepHeldRecords(tx: Tx, { index, snapshots }: Held, isSame: boolean): void {
+function dropMissingRecords(tx: Tx, { index, snapshots }: TargetContents, isSame: boolean): void {
   const isOutdated = ({ Repository, Backups, ModifyIndex }: BackupSourceRow): boolean => {
     // What was recorded in the meantime went to the present target.
     if (Repository === '' || (isSame && ModifyIndex > index)) return false;
@@ -145,19 +153,21 @@ function keepHeldRecords(tx: Tx, { index, snapshots }: Held, isSame: boolean): v
       'conflict',
       'a backup or restore is using the current target: wait until it has ended, or cancel it: see "serai operation list"',
     );
+
   for (const row of rows) {
     const ids = snapshots.get(row.Repository);
-    updateBackupSource(tx, row, () => ({
+    updateBackupSource(tx, row, {
       Repository: ids || row.Kind === 'state' ? row.Repository : '',
       Backups: row.Backups.filter(({ ID }) => ids?.includes(ID)),
       Expired: row.Expired.filter((id) => ids?.includes(id)),
       RepositoryError: '',
       IsDamaged: false,
       VerifiedMs: 0,
-    }));
+    });
   }
 }
 
+/** Returns the validated schedule and retention. What a setup omits stays as it is, or gets its default. */
 function policyOf(
   setup: BackupSetup,
   before: BackupSettings | undefined,
@@ -167,6 +177,7 @@ function policyOf(
   const KeepLast = setup.KeepLast ?? base.KeepLast;
   const KeepDaily = setup.KeepDaily ?? base.KeepDaily;
   const KeepWeekly = setup.KeepWeekly ?? base.KeepWeekly;
+
   if (Interval !== 0 && (Interval < 60 * second || Interval > 744 * defaultInterval))
     throw new AppError('invalid', 'the backup interval must be between 1m and 744h, or 0 for no schedule');
   if (KeepLast < 1 || [KeepLast, KeepDaily, KeepWeekly].some((count) => count < 0 || count > maxKeptBackups))
@@ -184,6 +195,7 @@ function policyOf(
   return { Interval, RehearsalInterval, KeepLast, KeepDaily, KeepWeekly };
 }
 
+/** Returns the validated targets and recovery key. What a setup omits stays as it is stored. */
 function secretsOf(
   { Target, NodeTarget, RecoveryKey }: BackupSetup,
   stored: TargetSecrets | undefined,
@@ -193,6 +205,7 @@ function secretsOf(
   const target = Target.URL === '' ? stored?.target : checkTarget(Target);
   const key = RecoveryKey === '' ? stored?.key : parseRecoveryKey(RecoveryKey);
   if (!target || !key) throw new AppError('invalid', 'the first setup needs a target and a recovery key');
+
   if (NodeTarget)
     return { target, key, nodeTarget: NodeTarget.URL === '' ? undefined : checkNodeTarget(NodeTarget) };
   if (stored?.nodeTarget && stored.target.URL !== target.URL)
@@ -203,7 +216,7 @@ function secretsOf(
   return { target, key, nodeTarget: stored?.nodeTarget };
 }
 
-/** The REST server must serve the target itself, or the servers could not look after what nodes write. */
+/** Throws unless the nodes' REST server serves the target itself, where the servers prune and verify backups. */
 async function tryNodeTarget(
   context: BackupContext,
   secrets: TargetSecrets,
@@ -222,6 +235,7 @@ async function tryNodeTarget(
     });
   await requireServed(stateSourceId);
   if (isTrialCluster(context.store.snapshot()) && !takesOver) return;
+
   // Only something new tells the target from a copy of it.
   const marker = `markers/${context.random.uuid()}`;
   await restic.init(repositoryAt(secrets, marker), signal).catch(rejectTarget);
@@ -254,6 +268,7 @@ async function claimTarget(
     return [];
   });
   if (snapshots.some((snapshot) => lineageOf(snapshot).ID !== before?.ID)) throw taken;
+
   const own = before?.Epoch ?? 0;
   const foreign = foreignBackup(snapshots, before?.Writer);
   if (!foreign) return Math.max(1, own);

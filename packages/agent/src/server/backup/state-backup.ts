@@ -39,12 +39,14 @@ async function writeStateFiles(context: BackupContext, open: OpenTarget): Promis
   const remove = (): Promise<void> => rm(work, { recursive: true, force: true });
   await remove();
   await mkdir(work, { recursive: true, mode: 0o700 });
+
   try {
     // The root keys travel under the recovery key, so no sealing key is needed later, and none can go out of date.
     const { active } = await staticSealingKeys(recoverySealingKey(open.key), random).open({ mayMake: false });
     const earlier = await keyring.exportRootKeys(active);
     const archive = await writeArchive(context, { directory: work });
     await writeFileAtomic(join(cwd, recoveryFiles.state), archive.body, { durable: false });
+
     const manifest: RecoveryManifest = {
       Region: context.options.region,
       // A key may be added or removed while the snapshot is taken.
@@ -61,6 +63,7 @@ async function writeStateFiles(context: BackupContext, open: OpenTarget): Promis
     await writeFileAtomic(join(cwd, recoveryFiles.manifest), JSON.stringify(manifest, null, 2), {
       durable: false,
     });
+
     const images = existsSync(join(cwd, imagesDirectory)) ? [imagesDirectory] : [];
     return { paths: [recoveryFiles.state, recoveryFiles.manifest, ...images], [Symbol.asyncDispose]: remove };
   } catch (error) {

@@ -137,7 +137,7 @@ export async function requireOwnTarget(context: BackupContext, signal: AbortSign
     );
 }
 
-/** Looks for a successor when a leadership term begins. Later, each backup does. */
+/** Checks several times early in a leadership term whether a restored cluster has taken over the target. */
 export async function watchForSuccessor(context: BackupContext, signal: AbortSignal): Promise<void> {
   const { store, clock, log } = context;
   if (!backupSettings(store.snapshot()) || isTrialCluster(store.snapshot())) return;

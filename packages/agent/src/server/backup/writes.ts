@@ -34,14 +34,14 @@ export const startListed = (
 /** Writes only if a condition holds, both before and in the transaction. */
 export async function writeIf(
   context: BackupContext,
-  holds: (state: StateReader, nowMs: number) => boolean,
+  condition: (state: StateReader, nowMs: number) => boolean,
   write: (tx: Tx, stamp: Stamp) => unknown,
 ): Promise<void> {
   const { store, clock, writes } = context;
   const nowMs = clock.nowMs();
-  if (!holds(store.snapshot(), nowMs)) return;
+  if (!condition(store.snapshot(), nowMs)) return;
   const stamp = stampFor(context);
   await writes.write('schedule backup', (tx) => {
-    if (holds(tx, nowMs)) write(tx, stamp());
+    if (condition(tx, nowMs)) write(tx, stamp());
   });
 }

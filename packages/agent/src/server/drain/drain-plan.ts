@@ -74,8 +74,8 @@ class Planner {
   readonly #migrate = new Map<string, Allocation>();
   readonly #surge = new Set<string>();
   readonly #complete: DrainedNode[] = [];
-  /** allocations of services on draining nodes, by job and group */
-  readonly #services = new Map<string, Allocation[]>();
+  /** The allocations of services on draining nodes. */
+  readonly #services: Allocation[] = [];
   #wakeAtMs = Number.POSITIVE_INFINITY;
 
   constructor(state: StateReader, nowMs: number) {
@@ -88,36 +88,39 @@ class Planner {
     if (!drain) return;
     const deadlineMs = drainDeadlineMs(drain);
     const deadlineReached = deadlineMs <= this.#nowMs;
+
     const staying = stayingAllocs(this.#state, nodeId);
     const left = this.#state
       .allocsByNode(nodeId)
       .filter((alloc) => !isClientTerminal(alloc) && !staying.has(alloc.ID));
-    const drained = drain.IgnoreSystemJobs ? left.filter((alloc) => !isSystemLike(typeOf(alloc))) : left;
-    const system = drained.filter((alloc) => typeOf(alloc) === 'system');
-    const others = drained.filter((alloc) => typeOf(alloc) !== 'system');
+    const drained = drain.IgnoreSystemJobs ? left.filter((alloc) => !isSystemLike(jobTypeOf(alloc))) : left;
+    const system = drained.filter((alloc) => jobTypeOf(alloc) === 'system');
+    const others = drained.filter((alloc) => jobTypeOf(alloc) !== 'system');
     if (others.length + system.length === 0) {
       this.#complete.push({ nodeId, deadlineReached });
       return;
     }
+
     if (deadlineReached) {
       const { kept = [], rest = [] } = Object.groupBy(others, (alloc) =>
         drain.Deadline >= 0 && hasReplica(alloc) ? 'kept' : 'rest',
       );
-      for (const alloc of kept) this.#addService(alloc);
+      for (const alloc of kept) this.#services.push(alloc);
       this.#move(kept.length > 0 ? rest : [...rest, ...system]);
       // Those that wait for a surge replacement are marked again, without surge.
       for (const alloc of others) if (isSurging(alloc)) this.#migrate.set(alloc.ID, alloc);
       return;
     }
+
     this.#wakeAtMs = Math.min(this.#wakeAtMs, deadlineMs);
     if (others.length === 0) this.#move(system);
     for (const alloc of others)
       if (alloc.Job?.Type === 'service' && !runsOnce(findTaskGroup(alloc.Job, alloc.TaskGroup)))
-        this.#addService(alloc);
+        this.#services.push(alloc);
   }
 
   finish(): DrainPlan {
-    for (const allocs of this.#services.values()) this.#moveWithinLimit(allocs);
+    for (const allocs of Map.groupBy(this.#services, groupKey).values()) this.#moveWithinLimit(allocs);
     return {
       migrate: [...this.#migrate.values()],
       surge: this.#surge,
@@ -126,28 +129,23 @@ class Planner {
     };
   }
 
-  #addService(alloc: Allocation): void {
-    const key = groupKey(alloc);
-    const allocs = this.#services.get(key);
-    if (allocs) allocs.push(alloc);
-    else this.#services.set(key, [alloc]);
-  }
-
   /** Marks allocations for migration, except those already stopped or migrating. */
   #move(allocs: readonly Allocation[]): void {
     for (const alloc of allocs) if (isMovable(alloc)) this.#migrate.set(alloc.ID, alloc);
   }
 
-  /** `onNodes`: allocations of one group on draining nodes. */
+  /** Migrates as many of one group's allocations on draining nodes as the group can spare. */
   #moveWithinLimit(onNodes: readonly Allocation[]): void {
     const [first] = onNodes;
     const job = first && this.#state.job(first.Namespace, first.JobID);
     const group = first && findTaskGroup(job, first.TaskGroup);
     // The allocations of a stopped or removed job or group are stopped anyway.
     if (!job || job.Stop || !group) return;
+
     for (const alloc of onNodes.filter(isSurging))
-      if (isBrokenAlloc(this.#state, alloc) || waitsInVain(this.#state, alloc, group))
+      if (isBrokenAlloc(this.#state, alloc) || shouldStopSurging(this.#state, alloc, group))
         this.#migrate.set(alloc.ID, alloc);
+
     const movable = onNodes.filter(isMovable);
     if (replicatedVolume(group)) this.#moveReplicas(movable, job, group);
     else this.#moveInstances(movable, job, group);
@@ -203,7 +201,7 @@ function allocsOf(state: StateReader, job: Job, group: TaskGroup): Allocation[] 
     .filter((alloc) => alloc.TaskGroup === group.Name && alloc.Job?.CreateIndex === job.CreateIndex);
 }
 
-function typeOf(alloc: Allocation): string {
+function jobTypeOf(alloc: Allocation): string {
   return alloc.Job?.Type ?? '';
 }
 
@@ -211,7 +209,7 @@ function typeOf(alloc: Allocation): string {
 export const hasReplica = ({ Job: job, TaskGroup: name }: Allocation): boolean =>
   job?.Type === 'service' && replicatedVolume(findTaskGroup(job, name)) !== undefined;
 
-/** A member that is starting or serves in part may be the one that its group is about to need. */
+/** Whether a group can't spare a replica. One that is starting or impaired counts if too few others are healthy. */
 function isNeededReplica(
   state: StateReader,
   alloc: Allocation,
@@ -230,8 +228,11 @@ const isDown = (state: StateReader, alloc: Allocation, group: TaskGroup): boolea
   isBrokenAlloc(state, alloc) ||
   (alloc.DeploymentStatus?.Healthy === true && availabilityOf(state, alloc, group.Migrate) === 'down');
 
-/** Whether a Compose service has stopped serving, the drain has taken one of its dependencies down, or its replacement has finished. */
-const waitsInVain = (state: StateReader, alloc: Allocation, group: TaskGroup): boolean =>
+/**
+ * Whether a Compose service should stop without a healthy replacement: it is down, the replacement has exited, or a
+ * dependency can't be placed.
+ */
+const shouldStopSurging = (state: StateReader, alloc: Allocation, group: TaskGroup): boolean =>
   inheritsSurge(state, alloc) &&
   (isDown(state, alloc, group) ||
     replacementsOf(state, alloc).some(hasFinished) ||
@@ -260,7 +261,7 @@ function hasStrandedDependency(
     );
 }
 
-/** Counts the failing instances on other nodes that keep a drain from stopping allocations of one node, by their ID. */
+/** Maps each allocation that a drain can't stop to the number of failing instances elsewhere that prevent it. */
 export function drainObstacles(state: StateReader, onNode: readonly Allocation[]): Map<string, number> {
   const groups = Map.groupBy(onNode.filter(isMovable), groupKey);
   const obstacles = new Map([...groups.values()].flatMap((allocs) => obstaclesInGroup(state, allocs)));
@@ -274,6 +275,7 @@ export function drainObstacles(state: StateReader, onNode: readonly Allocation[]
   return obstacles;
 }
 
+/** Returns the IDs of one group's allocations that a drain can't stop, each with the number of failing instances. */
 function obstaclesInGroup(state: StateReader, onNode: readonly Allocation[]): [string, number][] {
   const [first] = onNode;
   const job = first && state.job(first.Namespace, first.JobID);

@@ -43,7 +43,7 @@ export class Drainer {
   restore(snapshot: StateSnapshot): void {
     this.stop();
     for (const node of snapshot.nodes()) if (node.DrainStrategy) this.#draining.add(node.ID);
-    this.#kick();
+    this.#scheduleRound();
   }
 
   stop(): void {
@@ -63,10 +63,10 @@ export class Drainer {
         matters ||= isDraining;
       } else if (['allocs', 'evals', 'jobs', 'serviceChecks'].includes(change.table)) matters = true;
     }
-    if (matters) this.#kick();
+    if (matters) this.#scheduleRound();
   }
 
-  #kick(): void {
+  #scheduleRound(): void {
     if (this.#draining.size === 0) return;
     this.#dirty = true;
     if (this.#running) return;
@@ -75,7 +75,7 @@ export class Drainer {
       try {
         while (this.#dirty && !signal.aborted) {
           this.#dirty = false;
-          await this.#round(signal);
+          await this.#runRound(signal);
         }
       } finally {
         this.#running = false;
@@ -83,11 +83,12 @@ export class Drainer {
     });
   }
 
-  async #round(signal: AbortSignal): Promise<void> {
+  async #runRound(signal: AbortSignal): Promise<void> {
     const { store, clock, writes, log } = this.#context;
     const plan = planDrains(store.snapshot(), this.#draining, clock.nowMs());
     this.#wakeAt(plan.wakeAtMs);
     if (plan.migrate.length === 0 && plan.complete.length === 0) return;
+
     const stamp = stampFor(this.#context);
     const nodeIds = [...this.#draining];
     try {
@@ -104,7 +105,7 @@ export class Drainer {
     this.#timer?.cancel();
     if (wakeAtMs === undefined) return;
     const { clock } = this.#context;
-    this.#timer = clock.after(wakeAtMs - clock.nowMs(), () => this.#kick(), { unref: true });
+    this.#timer = clock.after(wakeAtMs - clock.nowMs(), () => this.#scheduleRound(), { unref: true });
   }
 }
 

@@ -43,6 +43,7 @@ export function drainEndpoints(context: NodeContext & BackupContext): readonly E
       const allowed = drainedVolumes(context, guard, Drain.NodeID);
       const node = store.snapshot().node(Drain.NodeID);
       if (!node) throw new AppError('not-found', 'node not found');
+
       const request = {
         kind: volumeDrain,
         namespace: '',
@@ -75,11 +76,12 @@ export function changeDrain(
   stamp: Stamp,
 ): Evaluation[] {
   const node = knownNode(tx, args.NodeID);
-  const drain = args.DrainStrategy && dated(args.DrainStrategy, stamp);
+  const drain = args.DrainStrategy && withDeadline(args.DrainStrategy, stamp);
   if (node.DrainStrategy && !drain) cancelPendingMoves(tx, node.ID, stamp.nowNs);
+
   // Evaluations are only needed if the node becomes eligible again.
-  const opens = !drain && args.MarkEligible;
-  const evals = opens ? nodeEvaluations(tx, node, stamp) : [];
+  const becomesEligible = !drain && args.MarkEligible;
+  const evals = becomesEligible ? nodeEvaluations(tx, node, stamp) : [];
   updateNodeDrain(tx, {
     nodeId: node.ID,
     drain,
@@ -94,12 +96,13 @@ export function changeDrain(
       timestamp: stamp.nowIso,
     },
   });
+
   if (drain) evaluateFailedUpdates(tx, node.ID, stamp);
   return evals;
 }
 
 /** Sets a drain's start time and absolute deadline. Unlimited (0) and forced (negative) drains get no deadline date. */
-function dated(asked: DrainStrategy, stamp: Stamp): DrainStrategy {
+function withDeadline(asked: DrainStrategy, stamp: Stamp): DrainStrategy {
   const deadlineMs = stamp.nowMs + asked.Deadline / 1e6;
   const limited = asked.Deadline > 0 && deadlineMs < maxDateMs;
   return {

@@ -96,7 +96,7 @@ for (const [mode, update] of Object.entries({ surge: { Surge: 1 }, handover: { H
     assert.equal(status(), 'complete');
   });
 
-  test(`${mode}: an unhealthy replacement holds the drain up until its deadline`, async (t) => {
+  test(`${mode}: an unhealthy replacement blocks the drain until its deadline`, async (t) => {
     const { cluster, after, drain, report, status, preview } = await start(t, update);
     await drain();
     assert.equal(await report(unhealthy), 'one@a one@b');
@@ -201,7 +201,7 @@ for (const [what, Surge, next] of [
   ['new code that stops first', 0, jobOf('two', { Surge: 0 }, {})],
   ['an in-place change', 0, jobOf('one', { Surge: 0, MaxParallel: 2 }, {})],
 ] as const)
-  test(`a release that meets a drain's migration waits for that replacement: ${what}`, async (t) => {
+  test(`a release during a drain's migration waits for that replacement: ${what}`, async (t) => {
     const { cluster, after, report } = await start(t, { Surge });
     // The drainer has marked it, but the scheduler has not run yet.
     await cluster.server.context.writes.write('mark', (tx) => {

@@ -22,7 +22,7 @@ export function isSurging(alloc: Allocation): boolean {
   return alloc.DesiredTransition.Surge === true && !isTerminal(alloc);
 }
 
-/** Whether `drainsLikeUpdate` holds both for an allocation's job version and for the current one. */
+/** Whether a drain starts an allocation's replacement first, as updates do, in both its job version and the current. */
 export function inheritsSurge(state: StateReader, alloc: Allocation): boolean {
   const versions = [alloc.Job, state.job(alloc.Namespace, alloc.JobID) ?? null];
   return versions.every((job) => drainsLikeUpdate(job, findTaskGroup(job, alloc.TaskGroup)));

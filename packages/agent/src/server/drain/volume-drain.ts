@@ -14,9 +14,21 @@ import {
   updateOperation,
 } from '#state';
 import { missingPermission } from '../authz/requirement.ts';
-import { attend, type BackupKind, type BackupRun, coverageOf, type Listed } from '../backup/operation.ts';
+import {
+  type ChildOperation,
+  cancelChildren,
+  type ParentData,
+  requireNoErrors,
+  runChildren,
+} from '../backup/child-operations.ts';
+import {
+  type BackupKind,
+  type BackupRun,
+  coverageOf,
+  type Listed,
+  startHeartbeat,
+} from '../backup/operation.ts';
 import { mayRead } from '../backup/overview.ts';
-import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from '../backup/parts.ts';
 import { startRelocation } from '../moves/relocate.ts';
 import { isOperatorsDirectory } from '../moves/requests.ts';
 import { mention } from '../operations/start.ts';
@@ -32,7 +44,7 @@ interface Args {
   readonly Ignored: readonly string[];
 }
 
-/** Returns the arguments of `volumeDrain`. */
+/** Returns the arguments of `volumeDrain`, given the node's volumes that the caller may move. */
 export function drainArgs(state: StateReader, Drain: VolumeDrain, allowed: readonly Source[]): Args {
   const VolumeIDs = allowed.map(({ row }) => row.ID);
   const Ignored = leavingVolumes(state, Drain.NodeID)
@@ -42,7 +54,7 @@ export function drainArgs(state: StateReader, Drain: VolumeDrain, allowed: reado
 }
 
 /** A drain that takes volumes along. If it fails or is canceled, those that have moved stay where they are. */
-export const volumeDrain: BackupKind<Args, Parts> = {
+export const volumeDrain: BackupKind<Args, ParentData> = {
   name: 'volume-drain',
   permissions: () => ({ read: 'node:write', write: 'node:write' }),
   isVisibleTo: (guard, { Namespaces }) => Namespaces.every((namespace) => mayRead(guard, namespace)),
@@ -52,14 +64,14 @@ export const volumeDrain: BackupKind<Args, Parts> = {
       description: 'Start the drain',
       isIrreversible: true,
       run: async (run) => {
-        using _attended = await attend(run);
+        using _heartbeat = await startHeartbeat(run);
         const { NodeID, Deadline, IgnoreSystemJobs, Meta } = run.args.Drain;
         const DrainStrategy = { Deadline, IgnoreSystemJobs, ForceDeadline: zeroTime, StartedAt: zeroTime };
         await run.call(Node_UpdateDrain, { NodeID, DrainStrategy, Meta });
       },
     },
   },
-  undo: cancelParts,
+  undo: cancelChildren,
 };
 
 /** Cancels the drains of a node that still move its volumes. @throws AppError `conflict` if one is just taking effect */
@@ -74,13 +86,13 @@ export function cancelVolumeDrains(tx: Tx, nodeId: string): void {
   }
 }
 
-/** One set after the other, so that few jobs are down at once. */
-async function moveVolumes(run: BackupRun<Args, Parts>): Promise<void> {
+/** Moves the node's volumes, one linked set at a time so that few jobs are down at once. It stops at a failure. */
+async function moveVolumes(run: BackupRun<Args, ParentData>): Promise<void> {
   const { context, args } = run;
-  using _attended = await attend(run);
+  using _heartbeat = await startHeartbeat(run);
   // The first round only waits for a move that an earlier leader has started.
-  for (let parts: Part[] = []; ; ) {
-    await runParts(run, parts);
+  for (let children: ChildOperation[] = []; ; ) {
+    await runChildren(run, children);
     requireNoErrors(run);
     const sources = await awaitNextSet(run);
     if (!sources) return;
@@ -92,14 +104,15 @@ async function moveVolumes(run: BackupRun<Args, Parts>): Promise<void> {
         `${NotReady.join(', ')} did not become ready after its move, so the other volumes stay: fix that, and run the command again`,
       );
 
-    for (const source of sources) if (!args.VolumeIDs.includes(source.row.ID)) await admit(run, source);
-    parts = [
+    for (const source of sources)
+      if (!args.VolumeIDs.includes(source.row.ID)) await authorizeNewVolume(run, source);
+    children = [
       {
         key: String(run.stored().Data.Started?.length ?? 0),
         label: `${coverageOf(sources.map(({ row }) => row)).Subject} is still on the node`,
         obstacle: () => undefined,
         start: (tx, stamp) =>
-          obstacleOf(tx, args, sources)
+          blockingOperation(tx, args, sources)
             ? undefined
             : startRelocation(tx, { context, sources, wanted: '', by: run.stored() }, stamp),
       },
@@ -108,7 +121,10 @@ async function moveVolumes(run: BackupRun<Args, Parts>): Promise<void> {
 }
 
 /** Takes along a volume that has arrived during the drain. @throws AppError `denied` unless the starter may move it now */
-async function admit({ context, id, stored, save }: BackupRun<Args, Parts>, source: Source): Promise<void> {
+async function authorizeNewVolume(
+  { context, id, stored, save }: BackupRun<Args, ParentData>,
+  source: Source,
+): Promise<void> {
   const { Starter, Args: args } = stored();
   const { Namespace } = source.row;
   const { acl } = context.authorizer.byReference(must(Starter, 'starter of the drain'));
@@ -119,38 +135,44 @@ async function admit({ context, id, stored, save }: BackupRun<Args, Parts>, sour
       'denied',
       'a volume that this token may not move has arrived on the node: run the command again with one that may',
     );
+
   // The log is about to name the volume.
   const Namespaces = [...new Set([...args.Namespaces, Namespace])];
   await save((tx) => void updateOperation(tx, id, { Args: { ...args, Namespaces } }));
 }
 
 /** Returns an operation that may move, change or delete one of these volumes, or bring one of their namespace to the node. */
-const obstacleOf = (state: StateReader, args: Args, sources: readonly Source[]): OperationRow | undefined =>
+const blockingOperation = (
+  state: StateReader,
+  args: Args,
+  sources: readonly Source[],
+): OperationRow | undefined =>
   sources.flatMap(({ row }) => relocationsOf(state, row.ID))[0] ??
   openOperations(state).find((other) =>
     sources.some(
       ({ row }) =>
         row.Namespace === other.Namespace &&
-        (mayBringVolume(other, args) || other.UsesVolumes?.includes(withoutReplicaIndex(row.Name))),
+        (targetsDrainedNode(other, args) || other.UsesVolumes?.includes(withoutReplicaIndex(row.Name))),
     ),
   );
 
-const mayBringVolume = ({ Args, Data }: OperationRow, { Drain }: Args): boolean =>
-  ((Data as Partial<Parts>).Node ?? (Args as Listed | null)?.Listing)?.NodeID === Drain.NodeID;
+const targetsDrainedNode = ({ Args, Data }: OperationRow, { Drain }: Args): boolean =>
+  ((Data as Partial<ParentData>).Node ?? (Args as Listed | null)?.Listing)?.NodeID === Drain.NodeID;
 
 /** Returns the volumes that move next, once there are some with no other operation in their way. */
-async function awaitNextSet(run: BackupRun<Args, Parts>): Promise<Source[] | undefined> {
+async function awaitNextSet(run: BackupRun<Args, ParentData>): Promise<Source[] | undefined> {
   const { context, args } = run;
   for (;;) {
     const state = context.store.snapshot();
     const sets = linkedSets(
       leavingVolumes(state, args.Drain.NodeID).filter(({ row }) => !args.Ignored.includes(row.ID)),
     );
-    const free = sets.find((set) => !obstacleOf(state, args, set));
+    const free = sets.find((set) => !blockingOperation(state, args, set));
     if (free) return free;
+
     const others = [
-      ...sets.flatMap((set) => obstacleOf(state, args, set) ?? []),
-      ...openOperations(state).filter((other) => mayBringVolume(other, args)),
+      ...sets.flatMap((set) => blockingOperation(state, args, set) ?? []),
+      ...openOperations(state).filter((other) => targetsDrainedNode(other, args)),
     ];
     if (others.length === 0) return undefined;
     await awaitAnyEnd(run, others);
@@ -162,7 +184,7 @@ const minWaitMs = 15 * 60_000;
 
 /** Waits until one of some operations has ended. @throws AppError `timeout` at the drain's deadline */
 async function awaitAnyEnd(
-  { context: { clock }, args, stored, waitFor, until }: BackupRun<Args, Parts>,
+  { context: { clock }, args, stored, waitFor, until }: BackupRun<Args, ParentData>,
   others: readonly OperationRow[],
 ): Promise<void> {
   const visible = others.find(({ Namespace }) => stored().Args.Namespaces.includes(Namespace));
@@ -172,20 +194,14 @@ async function awaitAnyEnd(
     const open = new Set(openOperations(state).map(({ ID }) => ID));
     return others.some(({ ID }) => !open.has(ID));
   });
+
   const { Deadline } = args.Drain;
-  const leftMs = Math.max(
-    0,
-    Date.parse(stored().Created) + Math.max(Deadline / 1e6, minWaitMs) - clock.nowMs(),
-  );
+  const deadlineMs = Date.parse(stored().Created) + Math.max(Deadline / 1e6, minWaitMs);
+  const leftMs = Math.max(0, deadlineMs - clock.nowMs());
   const late = Promise.withResolvers<false>();
   const timer = Deadline === 0 ? undefined : clock.after(leftMs, () => late.resolve(false));
-  if (
-    await waitFor(
-      what,
-      Promise.race([ended, late.promise]).finally(() => timer?.cancel()),
-    )
-  )
-    return;
+  const outcome = Promise.race([ended, late.promise]).finally(() => timer?.cancel());
+  if (await waitFor(what, outcome)) return;
   throw new AppError(
     'timeout',
     `its deadline passed while it waited for ${what}: let that end or cancel it, and run the command again`,

@@ -3,8 +3,8 @@
 
 import { shellQuote } from '#base';
 import { relocationsOf, type StateReader, updateOperation } from '#state';
-import { type Follower, followerStatus, followersOf, unreadyFollowers } from './followers.ts';
 import type { RelocationRun } from './transfer.ts';
+import { serviceStatus, servicesOn, unreadyServices, type VolumeService } from './volume-services.ts';
 
 /** Timeout in milliseconds for the services of a moved or restored volume to become ready. After it, the operation ends with a warning. */
 const volumeReadyTimeoutMs = 300_000;
@@ -20,7 +20,7 @@ const reasons = {
   starting: 'it is still starting, or fails its health checks',
 };
 
-/** Waits for the services. One that does not become ready is no failure, since the data is in place. */
+/** Waits for the volumes' services, and records their outage. An unready one only warns: the data is in place. */
 export async function awaitReady(run: RelocationRun): Promise<void> {
   const { store } = run.context;
   const { OutageMs, StoppedMs, UnreadyBefore = [] } = run.stored().Data;
@@ -28,18 +28,18 @@ export async function awaitReady(run: RelocationRun): Promise<void> {
 
   // A service that does not start may need a release or another restore, so those don't wait for this.
   await run.save((tx) => void updateOperation(tx, run.id, { Locks: [], TakesVolumes: [] }));
-  run.report('tasks', { Step: 'starting', DoneBytes: 0, TotalBytes: 0 });
+  run.report('tasks', { Step: 'starting' });
   const readySinceMs = await watchServices(run);
   run.report('tasks', undefined);
 
   const state = store.snapshot();
-  const followers = followersOf(state, run.args.Listing.VolumeIDs ?? []);
-  const unready = followers.filter((follower) => followerStatus(state, follower) !== 'ready');
-  if (followers.length === 0) await run.log('No service is running on the data');
-  await run.warn(...unready.flatMap((follower) => warningOf(state, follower, UnreadyBefore)));
+  const services = servicesOn(state, run.args.Listing.VolumeIDs ?? []);
+  const unready = services.filter((service) => serviceStatus(state, service) !== 'ready');
+  if (services.length === 0) await run.log('No service is running on the data');
+  await run.warn(...unready.flatMap((service) => warningOf(state, service, UnreadyBefore)));
 
-  const interrupted = followers.filter(({ label }) => !UnreadyBefore.includes(label));
-  const isBack = interrupted.length > 0 && !interrupted.some((follower) => unready.includes(follower));
+  const interrupted = services.filter(({ label }) => !UnreadyBefore.includes(label));
+  const isBack = interrupted.length > 0 && !interrupted.some((service) => unready.includes(service));
   const endMs = Math.max(...interrupted.map(({ label }) => readySinceMs.get(label) ?? 0));
   await run.save(() => ({
     OutageMs: isBack && StoppedMs ? Math.max(0, endMs - StoppedMs) : 0,
@@ -47,42 +47,42 @@ export async function awaitReady(run: RelocationRun): Promise<void> {
   }));
 }
 
-/** Returns since when each ready group has been ready, by label, once more waiting would change nothing. */
+/** Polls until the services are stable or time is up. Returns since when each ready one has been ready, by label. */
 async function watchServices(run: RelocationRun): Promise<Map<string, number>> {
   const { clock, store } = run.context;
   const beganMs = clock.monotonicMs();
   for (let readySinceMs = new Map<string, number>(); ; await clock.sleep(pollMs, run.signal)) {
     const state = store.snapshot();
     const nowMs = clock.nowMs();
-    const ready = followersOf(state, run.args.Listing.VolumeIDs ?? []).filter(
-      (each) => followerStatus(state, each) === 'ready',
+    const ready = servicesOn(state, run.args.Listing.VolumeIDs ?? []).filter(
+      (each) => serviceStatus(state, each) === 'ready',
     );
     readySinceMs = new Map(ready.map(({ label }) => [label, readySinceMs.get(label) ?? nowMs]));
 
     const waitedMs = clock.monotonicMs() - beganMs;
     const isStable = readySinceMs.values().every((sinceMs) => nowMs - sinceMs >= stableMs);
-    if (waitedMs >= volumeReadyTimeoutMs || (isStable && !isWorthWaiting(run, state, waitedMs)))
+    if (waitedMs >= volumeReadyTimeoutMs || (isStable && !mayStillBecomeReady(run, state, waitedMs)))
       return readySinceMs;
   }
 }
 
-function isWorthWaiting(run: RelocationRun, state: StateReader, waitedMs: number): boolean {
+function mayStillBecomeReady(run: RelocationRun, state: StateReader, waitedMs: number): boolean {
   const ids = run.args.Listing.VolumeIDs ?? [];
   if (ids.some((id) => relocationsOf(state, id).length > 0)) return false;
 
   // A restore may repair a broken service, but a move does not.
   const ignored = run.args.Listing.Kind === 'move' ? run.stored().Data.UnreadyBefore : [];
-  const statuses = unreadyFollowers(state, ids)
+  const statuses = unreadyServices(state, ids)
     .filter(({ label }) => !ignored?.includes(label))
-    .map((follower) => followerStatus(state, follower));
+    .map((service) => serviceStatus(state, service));
   return statuses.includes('starting') || (statuses.includes('unplaced') && waitedMs < placementWaitMs);
 }
 
-function warningOf(state: StateReader, follower: Follower, unreadyBefore: readonly string[]): string[] {
-  const status = followerStatus(state, follower);
+function warningOf(state: StateReader, service: VolumeService, unreadyBefore: readonly string[]): string[] {
+  const status = serviceStatus(state, service);
   if (status === 'ready') return [];
 
-  const { label, job } = follower;
+  const { label, job } = service;
   const before = unreadyBefore.includes(label) ? ', and was not before' : '';
   const command = `serai job status -namespace=${job.Namespace} ${shellQuote(job.ID)}`;
   return [`The data is in place, but ${label} is not ready${before}: ${reasons[status]}. See "${command}"`];

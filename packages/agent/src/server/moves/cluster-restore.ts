@@ -15,14 +15,20 @@ import {
   updateBackupSettings,
 } from '#state';
 import { startBackup } from '../backup/back-up.ts';
+import {
+  type ChildOperation,
+  cancelChildren,
+  type ParentData,
+  requireNoErrors,
+  runChildren,
+} from '../backup/child-operations.ts';
 import type { BackupKind, BackupRun } from '../backup/operation.ts';
-import { cancelParts, type Part, type Parts, requireNoErrors, runParts } from '../backup/parts.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { operationView, startOperation } from '../operations/start.ts';
-import { hasIntactSibling, holderOf, keeperOf } from '../volumes/replicas/replica-set.ts';
+import { backupOwnerOf, hasIntactSibling, memberWithBackup } from '../volumes/replicas/replica-set.ts';
 import {
-  areRivals,
-  isNamesake,
+  belongToDifferentGroups,
+  hasSameName,
   isPerNode,
   isStillNeeded,
   labelOf,
@@ -44,20 +50,20 @@ const outcomeMs = 3_600_000;
 /** Milliseconds that the jobs get to start on their restored volumes before scheduled backups resume. */
 const jobStartMs = 60_000;
 
-type Run = BackupRun<ClusterRestore, Parts>;
+type Run = BackupRun<ClusterRestore, ParentData>;
 
 /** The restore of all volumes whose machines were lost. */
-export const clusterRestore: BackupKind<ClusterRestore, Parts> = {
+export const clusterRestore: BackupKind<ClusterRestore, ParentData> = {
   name: 'cluster-restore',
   permissions: () => ({ read: 'management', write: 'management' }),
   steps: {
-    node: { description: 'Wait for the new node', run: awaitNode },
+    node: { description: 'Wait for the new node', run: awaitNewNode },
     volumes: { description: 'Restore the volumes', run: restoreVolumes },
   },
-  undo: cancelParts,
+  undo: cancelChildren,
 };
 
-/** Starts `clusterRestore`. */
+/** Starts the operation that restores all volumes of a restored cluster. */
 export const startClusterRestore = (tx: Tx, args: ClusterRestore, stamp: Stamp): Operation =>
   startOperation(
     tx,
@@ -79,6 +85,7 @@ export function resumeClusterRestore(tx: Tx, given: ClusterRestore, stamp: Stamp
     .sort((a, b) => b.ModifyIndex - a.ModifyIndex);
   const finished = new AppError('not-found', 'the cluster has no unfinished restore');
   if (!last) throw finished;
+
   const isLongOver = last.Status === 'succeeded' && stamp.nowMs - Date.parse(last.Ended) > outcomeMs;
   const difference = differenceOf(last.Args, given);
   if (difference)
@@ -86,12 +93,14 @@ export function resumeClusterRestore(tx: Tx, given: ClusterRestore, stamp: Stamp
       'conflict',
       `this machine was already restored ${difference}, and nothing was changed. Repeat the command as it was, or run "serai reset" to start over${given.Trial && !last.Args.Trial && !isLongOver ? '. Do that now: this cluster takes over the target, and may have done so. If the original reports that, run "serai backup setup -take-over" with the target there' : ''}`,
     );
+
   if (isLongOver) throw finished;
   return isOperationOpen(last) || last.Status === 'succeeded'
     ? operationView(tx, last)
     : startClusterRestore(tx, last.Args, stamp);
 }
 
+/** Describes how the first `serai restore` differs from a repeated one, if it does. */
 function differenceOf(
   first: ClusterRestore,
   { URL, Backup, Trial, Surviving }: ClusterRestore,
@@ -105,47 +114,40 @@ function differenceOf(
     : undefined;
 }
 
-/** Of a replicated volume, one member is restored, and only if none has survived. */
-const lacksData = (state: StateReader, { row, nodeId }: Source): boolean =>
+/** Whether a volume has lost its node or its dump. Of replicas, only one is restored, and only if none survived. */
+const needsRestore = (state: StateReader, { row, nodeId }: Source): boolean =>
   nodeId !== '' &&
   (!state.node(nodeId) || (lacksDump(row) && !deferredDump(row))) &&
   !hasIntactSibling(state, row) &&
-  holderOf(state, keeperOf(state, row), '').ID === row.ID;
+  memberWithBackup(state, backupOwnerOf(state, row), '').ID === row.ID;
 
 /**
  * Returns the volumes whose node has left the cluster, or whose dump is not loaded. A node has one static or Docker volume
- * of each name, so of one job's, only that which it used last counts.
+ * of each name, so if a job has left several, only the one that it used last counts.
  */
 export function missingVolumes(state: StateReader): Source[] {
+  const existing = volumeSources(state).filter(({ nodeId }) => nodeId !== '');
+  const needed = new Set(existing.filter((source) => isStillNeeded(state, source)));
   const isPresent = (source: Source): number => Number(!source.isLost && !isPerNode(source));
-  const needed = new Set(
-    volumeSources(state).flatMap((source) => (isStillNeeded(state, source) ? source.row.ID : [])),
-  );
-  const isNeeded = ({ row }: Source): number => Number(needed.has(row.ID));
   const usedAt = (source: Source): number => lastUserOf(source)?.CreateIndex ?? 0;
   const newestMs = ({ row }: Source): number => Date.parse(row.Backups[0]?.Time ?? '') || 0;
-  const all = volumeSources(state)
-    .filter(({ nodeId }) => nodeId !== '')
-    .sort(
-      (a, b) =>
-        isNeeded(b) - isNeeded(a) ||
-        usedAt(b) - usedAt(a) ||
-        isPresent(b) - isPresent(a) ||
-        newestMs(b) - newestMs(a),
-    );
-  return all.filter(
-    (source, at) =>
-      lacksData(state, source) &&
-      !(
-        source.isLost &&
-        all
-          .slice(0, at)
-          .some((other) => isNamesake(other.row, source.row) && !areRivals(state, other, source))
-      ),
+  const bestFirst = existing.sort(
+    (a, b) =>
+      Number(needed.has(b)) - Number(needed.has(a)) ||
+      usedAt(b) - usedAt(a) ||
+      isPresent(b) - isPresent(a) ||
+      newestMs(b) - newestMs(a),
   );
+
+  const isSuperseded = (source: Source, at: number): boolean =>
+    source.isLost &&
+    bestFirst
+      .slice(0, at)
+      .some((other) => hasSameName(other.row, source.row) && !belongToDifferentGroups(state, other, source));
+  return bestFirst.filter((source, at) => needsRestore(state, source) && !isSuperseded(source, at));
 }
 
-async function awaitNode({ context, args, until, log, signal }: Run): Promise<void> {
+async function awaitNewNode({ context, args, until, log, signal }: Run): Promise<void> {
   const { store, clock } = context;
   const missing = missingVolumes(store.snapshot());
   const newNodes = (state: StateReader) =>
@@ -154,6 +156,7 @@ async function awaitNode({ context, args, until, log, signal }: Run): Promise<vo
     watch.table('nodes');
     return missing.length === 0 || newNodes(state).length > 0;
   });
+
   // A new agent can be ready before its driver is. Without Docker, the restore of each Docker volume says so.
   if (missing.some(({ row }) => row.Kind === 'docker'))
     await poll({ clock, signal }, { everyMs: 500, retries: dockerWaitMs / 500 }, async () => {
@@ -177,18 +180,19 @@ async function restoreVolumes(run: Run): Promise<void> {
       row.Backups.slice(0, 1).map(({ Time }) => `The backup of ${labelOf(row)} was made ${ageOf(Time)} ago`),
     ),
   );
-  // Small ones first, so that most jobs start early. Dumps last, since they wait for tasks that may need the others.
-  const isDump = ({ row }: Source): number => Number(row.Backups[0]?.Mode === 'dump');
-  const bytesOf = ({ row }: Source): number => row.Backups[0]?.Bytes ?? 0;
-  const partOf = ({ row }: Source): Part => ({
+
+  const restoreOf = ({ row }: Source): ChildOperation => ({
     key: row.ID,
     label: `${labelOf(row)} was not restored`,
     obstacle: (_state, { open }) => (open < restoredAtOnce ? undefined : 'other restores'),
     start: (tx, stamp) => {
       const source = sourceOf(tx, row);
-      if (!lacksData(tx, source))
+      if (!needsRestore(tx, source))
         throw new AppError('conflict', 'it was restored or deleted in the meantime');
-      if (source.isLost && volumeSources(tx).some((other) => other.isLost && areRivals(tx, other, source)))
+      if (
+        source.isLost &&
+        volumeSources(tx).some((other) => other.isLost && belongToDifferentGroups(tx, other, source))
+      )
         throw new AppError(
           'conflict',
           `several jobs had their own volume of this name. Constrain each to a node, and run "serai volume restore -namespace=${row.Namespace} -node=<name> ${row.ID.slice(0, 8)}" for job ${lastUserOf(source)?.JobID}`,
@@ -197,19 +201,22 @@ async function restoreVolumes(run: Run): Promise<void> {
       return startRelocation(tx, { context, sources: [source], wanted: '', backup, by: run.stored() }, stamp);
     },
   });
-  await runParts(
-    run,
-    restorable.sort((a, b) => isDump(a) - isDump(b) || bytesOf(a) - bytesOf(b)).map(partOf),
-  );
+
+  // Small ones first, so that most jobs start early. Dumps last, since they wait for tasks that may need the others.
+  const isDump = ({ row }: Source): number => Number(row.Backups[0]?.Mode === 'dump');
+  const bytesOf = ({ row }: Source): number => row.Backups[0]?.Bytes ?? 0;
+  restorable.sort((a, b) => isDump(a) - isDump(b) || bytesOf(a) - bytesOf(b));
+  await runChildren(run, restorable.map(restoreOf));
   requireNoErrors(run);
   await run.save((tx, stamp) => void takeOverTarget(tx, stamp));
 }
 
-/** A backup of the state is what tells the old cluster, if it returns, that it has a successor. */
+/** Backs up the state, which shows the old cluster that it was replaced, and resumes the schedule soon. */
 function takeOverTarget(tx: Tx, stamp: Stamp): void {
   const settings = backupSettings(tx);
   if (!settings || isTrialCluster(tx)) return;
   startBackup(tx, { sources: [sourceOf(tx, stateSourceRow(tx))], cause: 'interim' }, stamp);
+
   const resumeMs = stamp.nowMs + jobStartMs;
   if (resumeMs < (settings.QuietUntilMs ?? 0))
     updateBackupSettings(tx, { QuietUntilMs: resumeMs, NextRun: new Date(resumeMs).toISOString() });

@@ -9,9 +9,9 @@ import { type BackupSourceRow, openOperations, type StateReader } from '#state';
 import type { BackupContext } from '../backup/context.ts';
 import { siblingsOf } from '../volumes/replicas/replica-set.ts';
 import {
-  areRivals,
+  belongToDifferentGroups,
   groupsUsing,
-  isNamesake,
+  hasSameName,
   isPerNode,
   labelOf,
   type Source,
@@ -30,14 +30,15 @@ export interface Arrival {
   readonly replaces: BackupSourceRow | undefined;
 }
 
-/** Returns what a volume becomes on a node. Where its plugin or directory is missing, `mkdir` provides one. */
+/** Returns a volume's kind and specification on a new node. If that lacks its plugin or directory, it uses `mkdir`. */
 export function arrivalOn(node: Node, source: Source, all: readonly Source[]): Arrival {
   const { row, volume, nodeId } = source;
   const offered = node.HostVolumes?.[row.Name];
   if (row.Kind === 'docker' || (row.Kind === 'static' && offered && !offered.ID)) {
-    const replaces = all.find((other) => other.nodeId === node.ID && isNamesake(other.row, row));
+    const replaces = all.find((other) => other.nodeId === node.ID && hasSameName(other.row, row));
     return { source, kind: row.Kind, spec: undefined, replaces: replaces?.row };
   }
+
   const { ID, Namespace, Name } = row;
   const known = volume ?? row.Spec ?? make(HostVolume, { ID, Namespace, Name });
   const hasPlugin = node.Attributes?.[`plugins.host_volume.${known.PluginID}.version`] !== undefined;
@@ -48,11 +49,11 @@ export function arrivalOn(node: Node, source: Source, all: readonly Source[]): A
 }
 
 /** A request for the node of some volumes. */
-interface DestinationRequest {
+export interface DestinationRequest {
   readonly sources: readonly Source[];
   readonly isMove: boolean;
-  /** Whether the other members of a replicated volume stop, and wait for this one. */
-  readonly seeds?: boolean | undefined;
+  /** Whether the other members of a replicated volume stop too, to be rebuilt from this one. */
+  readonly resetsReplicas?: boolean | undefined;
   /** A node's name or ID prefix, or '' for the best one. */
   readonly wanted: string;
   readonly context: Pick<BackupContext, 'options' | 'random' | 'clock'>;
@@ -66,26 +67,28 @@ interface DestinationRequest {
 export function chooseDestination(state: StateReader, request: DestinationRequest): Node {
   const { sources, isMove, wanted } = request;
   const own = state.node(sources[0]?.nodeId ?? '');
-  if (!isMove && wanted === '' && own?.Status === 'ready' && !request.seeds) return own;
-  const successor = !isMove && wanted === '' ? successorNode(state, sources[0]) : undefined;
+  if (!isMove && wanted === '' && own?.Status === 'ready' && !request.resetsReplicas) return own;
+  const successor = !isMove && wanted === '' ? nodeOfReplacement(state, sources[0]) : undefined;
   if (successor) return successor;
+
   const groups = sources.flatMap(({ row }) => groupsUsing(state, row));
-  const judged = (wanted === '' ? [...state.nodes()] : [namedNode(state, wanted)]).map((node) => {
-    const doubts = doubtsAbout(state, node, { ...request, groups });
-    const refusals = [...refusalsOf(state, node, request), ...(isMove ? doubts : [])];
-    return { node, doubts, refusal: refusals[0], freeMb: freeMemoryMb(state, node) };
+  const candidates = (wanted === '' ? [...state.nodes()] : [namedNode(state, wanted)]).map((node) => {
+    const problems = placementProblems(state, node, { ...request, groups });
+    const refusals = [...refusalsOf(state, node, request), ...(isMove ? problems : [])];
+    return { node, problems, refusal: refusals[0], freeMb: freeMemoryMb(state, node) };
   });
-  const [best] = judged
+  const [best] = candidates
     .filter(({ refusal }) => refusal === undefined)
     .sort(
       (a, b) =>
-        a.doubts.length - b.doubts.length ||
+        a.problems.length - b.problems.length ||
         Number(b.node.ID === own?.ID) - Number(a.node.ID === own?.ID) ||
         Number(b.node.NodePool === own?.NodePool) - Number(a.node.NodePool === own?.NodePool) ||
         b.freeMb - a.freeMb,
     );
   if (best) return best.node;
-  const reasons = [...Map.groupBy(judged, ({ refusal }) => refusal)].map(([reason, same]) =>
+
+  const reasons = [...Map.groupBy(candidates, ({ refusal }) => refusal)].map(([reason, same]) =>
     wanted === '' ? `${same.length} × ${reason}` : reason,
   );
   throw new AppError(
@@ -94,57 +97,54 @@ export function chooseDestination(state: StateReader, request: DestinationReques
   );
 }
 
-/** Returns why the jobs of some volumes could not follow them to the node that a restore has chosen. */
-export function destinationDoubt(
+/** Returns why the jobs of some volumes could not run on the node that a restore has chosen. */
+export function placementWarning(
   state: StateReader,
   node: Node,
   request: DestinationRequest,
 ): string | undefined {
   const groups = request.sources.flatMap(({ row }) => groupsUsing(state, row));
-  return groups.length > 0 ? doubtsAbout(state, node, { ...request, groups })[0] : undefined;
+  return groups.length > 0 ? placementProblems(state, node, { ...request, groups })[0] : undefined;
 }
 
-/** Returns a node on which a member of a replicated volume can run without its data: its own, or one that has no other. */
+/** Returns the node on which to rebuild a replica: its own if possible, or else one without another replica. */
 export function rebuildDestination(
   state: StateReader,
   source: Source,
   context: DestinationRequest['context'],
 ): Node | undefined {
-  const request = {
-    sources: [source],
-    isMove: false,
-    wanted: '',
-    context,
-    groups: groupsUsing(state, source.row),
-  };
+  const groups = groupsUsing(state, source.row);
+  const request = { sources: [source], isMove: false, wanted: '', context, groups };
   const taken = siblingsOf(state, source.row).flatMap((row) =>
     row.HasData ? sourceOf(state, row).nodeId : [],
   );
+
   const rank = ({ ID }: Node): number => Number(ID !== source.nodeId);
   return [...state.nodes()]
     .filter(({ ID }) => ID === source.nodeId || !taken.includes(ID))
     .filter((node) => refusalsOf(state, node, request).length === 0)
     .map((node) => ({ node, freeMb: freeMemoryMb(state, node) }))
     .sort((a, b) => rank(a.node) - rank(b.node) || b.freeMb - a.freeMb)
-    .find(({ node }) => doubtsAbout(state, node, request).length === 0)?.node;
+    .find(({ node }) => placementProblems(state, node, request).length === 0)?.node;
 }
 
-/** A job that has started on an empty static or Docker volume elsewhere gets its data only if that one is replaced. */
-function successorNode(state: StateReader, source: Source | undefined): Node | undefined {
+/** Returns the node on which a volume's job has since got an empty one of that name, which a restore must replace. */
+function nodeOfReplacement(state: StateReader, source: Source | undefined): Node | undefined {
   if (!source?.nodeId || source.row.Kind === 'host') return undefined;
   // With several jobs, the other volume may have data of its own.
   if (new Set(groupsUsing(state, source.row).map(({ job }) => job.ID)).size > 1) return undefined;
-  const namesakes = volumeSources(state).filter(
-    (each) => isNamesake(each.row, source.row) && !isPerNode(each) && state.node(each.nodeId),
+
+  const sameName = volumeSources(state).filter(
+    (each) => hasSameName(each.row, source.row) && !isPerNode(each) && state.node(each.nodeId),
   );
-  const used = namesakes.filter(({ users }) => users.some((alloc) => !isTerminal(alloc)));
+  const used = sameName.filter(({ users }) => users.some((alloc) => !isTerminal(alloc)));
   // It could also start on one that it has left behind.
-  const [only, other] = used.length > 0 || isPerNode(source) ? used : namesakes;
+  const [only, other] = used.length > 0 || isPerNode(source) ? used : sameName;
   const node = other ? undefined : state.node(only?.nodeId ?? '');
   return node?.Status === 'ready' ? node : undefined;
 }
 
-/** A machine that was replaced under its name leaves a node that is down, so those count last. */
+/** Finds a node by name or ID prefix. It prefers a ready one, since a replaced machine's old node has its name. */
 function namedNode(state: StateReader, wanted: string): Node {
   const all = [...state.nodes()].filter(({ ID, Name }) => Name === wanted || ID.startsWith(wanted));
   const named = all.some(({ Name }) => Name === wanted) ? all.filter(({ Name }) => Name === wanted) : all;
@@ -165,9 +165,11 @@ function refusalsOf(
 ): string[] {
   const reasons = sources.flatMap((source): [boolean, string][] => {
     const { row, nodeId } = source;
-    const hasRival = state
+    const hasOtherJobsVolume = state
       .volumeRecords(row.Namespace, row.Name)
-      .some((other) => other.NodeID === node.ID && areRivals(state, sourceOf(state, other), source));
+      .some(
+        (other) => other.NodeID === node.ID && belongToDifferentGroups(state, sourceOf(state, other), source),
+      );
     const rules = state.namespace(row.Namespace);
     const offered = node.HostVolumes?.[row.Name];
     const isTaken =
@@ -175,6 +177,7 @@ function refusalsOf(
       state
         .byIndex('hostVolumes', 'node', node.ID)
         .some(({ ID, Name }) => Name === row.Name && ID !== row.ID);
+
     const isDocker = row.Kind === 'docker';
     return [
       [isMove && nodeId === node.ID, 'the volume is already there'],
@@ -184,7 +187,7 @@ function refusalsOf(
         !rules || !(allowsPool(rules, 'all') || allowsPool(rules, node.NodePool)),
         "the volume's namespace may not use its node pool",
       ],
-      [wanted === '' && hasRival, `it has another job's volume named ${row.Name}`],
+      [wanted === '' && hasOtherJobsVolume, `it has another job's volume named ${row.Name}`],
       [!isDocker && isTaken, `it has another volume named ${row.Name}`],
       [
         isDocker && node.Attributes?.['driver.docker.volumes.enabled'] !== 'true',
@@ -197,17 +200,19 @@ function refusalsOf(
   return reasons.filter(([applies]) => applies).map(([, reason]) => reason);
 }
 
-/** Returns why the volumes' jobs could not follow them to a node. */
-function doubtsAbout(
+/** Returns why the volumes' jobs could not run on a node. */
+function placementProblems(
   state: StateReader,
   node: Node,
-  { sources, groups, seeds, context }: DestinationRequest & { readonly groups: readonly UsingGroup[] },
+  {
+    sources,
+    groups,
+    resetsReplicas,
+    context,
+  }: DestinationRequest & { readonly groups: readonly UsingGroup[] },
 ): string[] {
-  const {
-    random,
-    clock,
-    options: { region },
-  } = context;
+  const { random, clock } = context;
+  const { region } = context.options;
   const arriving = sources.map(({ row }) => row.Name);
   const ofVolumes = sources.flatMap(({ volume, row }) => {
     const known = volume ?? row.Spec;
@@ -216,7 +221,8 @@ function doubtsAbout(
     const found = chooseVolumeNode([node], request, random);
     return 'refused' in found ? [...found.refused.keys()] : [];
   });
-  const doubts = [
+
+  const problems = [
     ...(node.SchedulingEligibility === 'eligible' ? [] : ['it is not eligible']),
     ...(openOperations(state, `node/${node.ID}`).some(
       ({ Kind, IsCanceled }) => Kind === 'volume-drain' && !IsCanceled,
@@ -228,16 +234,17 @@ function doubtsAbout(
       groupRefusals(of, node, arriving).map((reason) => `job ${of.job.ID}: ${reason}`),
     ),
   ];
-  if (doubts.length > 0) return doubts;
+  if (problems.length > 0) return problems;
+
   const deps = { random, region, nowNs: () => clock.nowNs() };
   const { stopped, users } = instancesOf(state, sources, groups);
-  for (const row of seeds ? sources.flatMap((source) => siblingsOf(state, source.row)) : [])
+  for (const row of resetsReplicas ? sources.flatMap((source) => siblingsOf(state, source.row)) : [])
     stopped.push(...sourceOf(state, row).users.filter((alloc) => !isTerminal(alloc)));
   const refusal = volumeMoveRefusal(state, { deps, node, arriving, stopped, users });
   return refusal === undefined ? [] : [refusal];
 }
 
-/** Returns the allocations that stop for some volumes, and the instances that must follow: those, and any that wait for them. */
+/** Returns the allocations that a move stops, and the instances to place afterward, including any not yet placed. */
 function instancesOf(state: StateReader, sources: readonly Source[], groups: readonly UsingGroup[]) {
   const live = sources.flatMap(({ users }) => users).filter((alloc) => !isTerminal(alloc));
   const stopped = [...new Map(live.map((alloc) => [alloc.ID, alloc])).values()];

@@ -7,10 +7,14 @@ import { requireSettledVolume, type Tx, updateBackupSource } from '#state';
 import { shrinksOf } from '../backup/records.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { rescheduleUsers } from '../volumes/holds.ts';
-import { keeperOf, siblingsOf } from '../volumes/replicas/replica-set.ts';
+import { backupOwnerOf, siblingsOf } from '../volumes/replicas/replica-set.ts';
 import { labelOf, type Source } from '../volumes/sources.ts';
 
-/** Lets one item, or `all`, expire. Nothing is deleted at once. @throws AppError unless `item` is unambiguous */
+/**
+ * Lets a diverged copy, a backup from before a shrink or a lost volume expire, or ends the report of an empty start or
+ * a failed restore. Nothing is deleted at once.
+ * @throws AppError unless `item` is `all` or unambiguous
+ */
 export function dismiss(
   tx: Tx,
   { source: { row, isLost }, item }: { readonly source: Source; readonly item: string },
@@ -19,7 +23,7 @@ export function dismiss(
   requireSettledVolume(tx, row);
   const kept = [
     ...row.Copies.filter(({ Diverged, NodeID }) => Diverged && tx.node(NodeID)).map(({ ID }) => ID),
-    ...shrinksOf(keeperOf(tx, row)).map(({ Backup }) => Backup),
+    ...shrinksOf(backupOwnerOf(tx, row)).map(({ Backup }) => Backup),
     ...(isLost ? ['lost'] : []),
     ...(row.EmptyStart && item === 'empty' ? [item] : []),
     ...(row.UndoneLoad && item === 'restore' ? [item] : []),
@@ -30,7 +34,8 @@ export function dismiss(
       'invalid',
       `nothing was dismissed: -item must name one kept item of ${labelOf(row)} (${kept.map((id) => id.slice(0, 8)).join(', ') || 'it has none'}). See "serai attention"`,
     );
-  updateBackupSource(tx, keeperOf(tx, row), ({ Shrinks = [] }) => ({
+
+  updateBackupSource(tx, backupOwnerOf(tx, row), ({ Shrinks = [] }) => ({
     Shrinks: Shrinks.filter(({ Backup }) => !chosen.includes(Backup)),
   }));
   updateBackupSource(tx, row, ({ Copies, EmptyStart }) => ({

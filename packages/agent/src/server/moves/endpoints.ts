@@ -24,11 +24,11 @@ import {
   drainedVolumes,
   findBackup,
   findCopyable,
-  findHolder,
+  findRestorable,
   movedWith,
   requireMovable,
+  requireRecreatable,
   requireReplaceable,
-  requireRoom,
 } from './requests.ts';
 
 /** Returns the endpoints that restore, clone and move volumes, and dismiss the data that those have kept. */
@@ -37,10 +37,10 @@ export function moveEndpoints(context: BackupContext): readonly Endpoint[] {
   return [
     endpoint(Backup_RestoreVolume, ({ Restore }, { guard }) => {
       const state = store.snapshot();
-      const source = findHolder(state, guard, Restore);
+      const source = findRestorable(state, guard, Restore);
       requireReplaceable(guard, [source]);
       const backup = chooseBackup(state, source, Restore.Backup);
-      if (!source.volume) requireRoom(state, source, context.options.region);
+      if (!source.volume) requireRecreatable(state, source, context.options.region);
       const request = { context, sources: [source], wanted: Restore.Node, backup, by: guard.caller };
       return startListed(context, (tx, stamp) => startRelocation(tx, request, stamp));
     }),
@@ -73,6 +73,7 @@ export function moveEndpoints(context: BackupContext): readonly Endpoint[] {
   ];
 }
 
+/** Starts the restore of a backup into a new volume, preferably on the original's node. */
 async function startClone(
   context: BackupContext,
   guard: AccessGuard,
@@ -83,12 +84,9 @@ async function startClone(
   const backup = findBackup(source, Clone.Backup);
   return await startListed(context, (tx, stamp) => {
     const clone = cloneOf(tx, source, { ID: stamp.uuid(), name: Clone.As });
-    requireRoom(tx, clone, context.options.region);
+    requireRecreatable(tx, clone, context.options.region);
     const wanted = Clone.Node || (tx.node(source.nodeId)?.Status === 'ready' ? source.nodeId : '');
-    return startRelocation(
-      tx,
-      { context, sources: [clone], wanted, backup, cloneOf: ID, by: guard.caller },
-      stamp,
-    );
+    const request = { context, sources: [clone], wanted, backup, cloneOf: ID, by: guard.caller };
+    return startRelocation(tx, request, stamp);
   });
 }

@@ -3,29 +3,27 @@
 
 import type { KeptCopy, Operation } from '@serai/api';
 import { volumeState } from '#model';
-import {
-  type BackupSourceRow,
-  type StateReader,
-  type Tx,
-  updateBackupSource,
-  volumeLock,
-  volumeNodeId,
-} from '#state';
+import { type BackupSourceRow, type StateReader, type Tx, volumeLock, volumeNodeId } from '#state';
 import { NodeOrder, orderCall, orderedVolume } from '../backup/node-order.ts';
-import { awaitWork, type BackupKind, type BackupRun, replacePermissions } from '../backup/operation.ts';
+import {
+  awaitWork,
+  type BackupKind,
+  type BackupRun,
+  replacePermissions,
+  saveSource,
+} from '../backup/operation.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { startOperation } from '../operations/start.ts';
 import { labelOf } from '../volumes/sources.ts';
 
-const dayMs = 86_400_000;
 /** Maximum age in milliseconds of the data that a restore or move has replaced. After it, the data is deleted. */
 const maxKeptCopyAgeMs = 7 * 86_400_000;
 /** Maximum number of replaced copies that are kept of one volume. Beyond it, the oldest is deleted. */
 const maxKeptCopies = 8;
 /** Milliseconds for which a copy on a node that is no longer in the cluster is remembered, in case the node returns. */
-const lostCopyMs = 90 * dayMs;
+const lostCopyMs = 90 * 86_400_000;
 
-/** Returns the next of a volume's copies that something can be done about. */
+/** Returns the next kept copy of a volume that must be set aside, deleted, or forgotten because its node is gone. */
 export function dueCopy(
   state: StateReader,
   { Copies }: BackupSourceRow,
@@ -54,40 +52,37 @@ export const copyCleanup: BackupKind<string> = {
     settle: {
       description: 'Set aside or delete the copy',
       isIrreversible: true,
-      run: (run) => awaitWork(run, settleDueCopy(run)),
+      run: (run) => awaitWork(run, cleanUpDueCopy(run)),
     },
   },
 };
 
-/** Starts `copyCleanup`. */
+/** Starts the operation that sets aside or deletes a volume's next due copy. */
 export function startCopyCleanup(tx: Tx, row: BackupSourceRow, stamp: Stamp): Operation {
-  const description = `cleanup of a replaced copy of ${labelOf(row)}`;
-  return startOperation(
-    tx,
-    {
-      kind: copyCleanup,
-      namespace: row.Namespace,
-      description,
-      locks: [volumeLock(row.ID)],
-      args: row.ID,
-      by: null,
-    },
-    stamp,
-  );
+  const request = {
+    kind: copyCleanup,
+    namespace: row.Namespace,
+    description: `cleanup of a replaced copy of ${labelOf(row)}`,
+    locks: [volumeLock(row.ID)],
+    args: row.ID,
+    by: null,
+  };
+  return startOperation(tx, request, stamp);
 }
 
-async function settleDueCopy(run: BackupRun<string>): Promise<void> {
+async function cleanUpDueCopy(run: BackupRun<string>): Promise<void> {
   const state = run.context.store.snapshot();
   const row = state.get('backupSources', run.args);
   const copy = row && dueCopy(state, row, run.context.clock.nowMs());
-  if (row && copy) await settleCopy(run, row, copy);
+  if (row && copy) await cleanUpCopy(run, row, copy);
 }
 
 /** Has its node set a pending copy aside, or delete any other. The operation must have the volume's lock. */
-export async function settleCopy(run: BackupRun, row: BackupSourceRow, copy: KeptCopy): Promise<void> {
+export async function cleanUpCopy(run: BackupRun, row: BackupSourceRow, copy: KeptCopy): Promise<void> {
   const { store, clock } = run.context;
   const state = store.snapshot();
   const { ID: CopyID, NodeID, Pending } = copy;
+
   // The node may have the volume again, or by now a Docker volume of its own with that name.
   const isCurrent = (other: BackupSourceRow): boolean =>
     volumeNodeId(state, other) === NodeID &&
@@ -96,15 +91,13 @@ export async function settleCopy(run: BackupRun, row: BackupSourceRow, copy: Kep
     state.node(NodeID) && !copy.InPlace && !(Pending && state.list('backupSources').some(isCurrent));
   const order = { NodeID, Action: Pending ? 'retire' : 'discard', Volumes: [orderedVolume(row)], CopyID };
   const [result] = needsNode ? await NodeOrder.carryOut(order, orderCall(run, labelOf(row))) : [];
+
   const kept = result?.KeptPath
     ? [{ ...copy, Pending: false, Path: result.KeptPath, Time: clock.nowIso() }]
     : [];
-  await run.save(
-    (tx) =>
-      void updateBackupSource(tx, row, ({ Copies }) => ({
-        Copies: [...kept, ...Copies.filter(({ ID }) => ID !== CopyID)],
-      })),
-  );
+  await saveSource(run, row, ({ Copies }) => ({
+    Copies: [...kept, ...Copies.filter(({ ID }) => ID !== CopyID)],
+  }));
 }
 
 /** Whether a row records nothing any more: no backup, no copy, and no volume. */

@@ -21,9 +21,9 @@ import {
 } from '#model';
 import { hasReason } from '#rpc';
 import { callNode } from '../cluster/to-node.ts';
-import { isCutOff } from '../volumes/sources.ts';
-import { type Follower, followersOf } from './followers.ts';
+import { isUnreachable } from '../volumes/sources.ts';
 import type { RelocationRun } from './transfer.ts';
+import { servicesOn, type VolumeService } from './volume-services.ts';
 
 /** Timeout in milliseconds for the destination of a move or restore to pull one image. After it, a move fails. */
 const movePullTimeoutMs = 1_800_000;
@@ -37,8 +37,8 @@ interface Version {
   readonly isRunning: boolean;
 }
 
-/** A replacement gets either its predecessor's version or the job's current one. */
-function versionsOf({ job, group, allocs }: Follower): Version[] {
+/** Returns the versions that a service's replacement may get: the job's current one, and those that run now. */
+function versionsOf({ job, group, allocs }: VolumeService): Version[] {
   const versions = new Map([[job.Version, { job, group, isRunning: false }]]);
   for (const { Job: ran, ClientStatus } of allocs) {
     const own = findTaskGroup(ran, group.Name);
@@ -58,7 +58,7 @@ export async function pullAhead(run: RelocationRun): Promise<void> {
   const node = state.node(must(run.stored().Data.Node, 'destination').NodeID);
   if (!node?.Attributes?.[releasesAttribute]) return;
 
-  const versions = followersOf(state, VolumeIDs ?? [])
+  const versions = servicesOn(state, VolumeIDs ?? [])
     .filter(({ allocs }) => !allocs.some(({ NodeID }) => NodeID === node.ID))
     // A service that is down already gains nothing, and its data must not wait for a registry.
     .filter(({ allocs }) => allocs.length > 0)
@@ -69,8 +69,8 @@ export async function pullAhead(run: RelocationRun): Promise<void> {
   for (const version of versions)
     for (const task of (version.group.Tasks ?? []).filter(isPinnable)) {
       const image = `image ${JSON.stringify(task.Config?.['image'])}`;
-      run.report(image, { Step: 'pulling', DoneBytes: 0, TotalBytes: 0 });
-      const error = await pull(run, node, version, task).then(() => undefined, AppError.from);
+      run.report(image, { Step: 'pulling' });
+      const error = await pullImage(run, node, version, task).then(() => undefined, AppError.from);
       run.report(image, undefined);
       run.signal.throwIfAborted();
       if (!error) continue;
@@ -83,7 +83,7 @@ export async function pullAhead(run: RelocationRun): Promise<void> {
     }
 }
 
-async function pull(run: RelocationRun, node: Node, { job, group }: Version, task: Task): Promise<void> {
+async function pullImage(run: RelocationRun, node: Node, { job, group }: Version, task: Task): Promise<void> {
   const { context } = run;
   const { clock, store } = context;
   const method = ClientAllocations_PullImage;
@@ -101,7 +101,7 @@ async function pull(run: RelocationRun, node: Node, { job, group }: Version, tas
   const signal = AbortSignal.any([run.signal, end.signal]);
   const deadlineMs = clock.monotonicMs() + movePullTimeoutMs;
   const timer = clock.every(reconnection.everyMs, () => {
-    if (isCutOff(store.snapshot(), node.ID)) end.abort(new AppError('unavailable', 'the node is lost'));
+    if (isUnreachable(store.snapshot(), node.ID)) end.abort(new AppError('unavailable', 'the node is lost'));
     if (clock.monotonicMs() > deadlineMs) end.abort(new AppError('timeout', 'it took too long'));
   });
 

@@ -32,7 +32,7 @@ export class ReplicaRebuilder {
     this.#context = context;
   }
 
-  /** Returns the milliseconds until it must run again, unless the state changes. */
+  /** Records the replicas' health and starts due rebuilds. Returns the milliseconds until it must run again. */
   async tick(): Promise<number> {
     const { store } = this.#context;
     const members = [...store.snapshot().list('backupSources')].filter(({ ReplicaOf }) => ReplicaOf);
@@ -40,18 +40,21 @@ export class ReplicaRebuilder {
     for (const row of members) {
       const alloc = healthyUser(store.snapshot(), sourceOf(store.snapshot(), row));
       if (alloc) healthy.add(alloc.ID);
-      await this.#noteData(row, { isNewlyHealthy: alloc !== undefined && !this.#healthy.has(alloc.ID) });
+      await this.#recordDataStatus(row, {
+        isNewlyHealthy: alloc !== undefined && !this.#healthy.has(alloc.ID),
+      });
     }
     this.#healthy = healthy;
+
     const waiting = members.filter((row) => awaitsRebuild(store.snapshot(), row));
     for (const id of this.#attempts.keys())
       if (!waiting.some(({ ID }) => ID === id)) this.#attempts.delete(id);
-    for (const row of waiting) await this.#rebuild(row);
+    for (const row of waiting) await this.#rebuildIfDue(row);
     return this.#attempts.size > 0 ? 0 : Infinity;
   }
 
-  /** Records whether a member has the data, and has those placed that waited for a healthy one. */
-  async #noteData(
+  /** Records whether a replica has the data, and reschedules the instances that waited for a healthy one. */
+  async #recordDataStatus(
     row: BackupSourceRow,
     { isNewlyHealthy }: { readonly isNewlyHealthy: boolean },
   ): Promise<void> {
@@ -60,14 +63,15 @@ export class ReplicaRebuilder {
     const { HasData, BehindSinceMs } = dataStatusOf(store.snapshot(), row, nowMs);
     if (!isNewlyHealthy && HasData === Boolean(row.HasData) && BehindSinceMs === (row.BehindSinceMs ?? 0))
       return;
+
     const stamp = stampFor(this.#context);
     await writes.write('note data of replicated volume', (tx) => {
-      updateBackupSource(tx, row, () => dataStatusOf(tx, row, nowMs));
+      updateBackupSource(tx, row, dataStatusOf(tx, row, nowMs));
       rescheduleUsers(tx, [row], stamp());
     });
   }
 
-  async #rebuild(known: BackupSourceRow): Promise<void> {
+  async #rebuildIfDue(known: BackupSourceRow): Promise<void> {
     const context = this.#context;
     const { store, writes, clock } = context;
     const { count = 0, nextMs = 0 } = this.#attempts.get(known.ID) ?? {};
@@ -76,15 +80,12 @@ export class ReplicaRebuilder {
       count: count + 1,
       nextMs: clock.nowMs() + backoffMs(rebuildBackoff, count),
     });
+
     const stamp = stampFor(context);
     await writes.write('rebuild replicated volume', (tx) => {
       const wanted = this.#destination(tx, known);
-      if (wanted)
-        startRelocation(
-          tx,
-          { context, sources: [sourceOf(tx, known)], wanted, backup: 'empty', by: null },
-          stamp(),
-        );
+      const sources = [sourceOf(tx, known)];
+      if (wanted) startRelocation(tx, { context, sources, wanted, backup: 'empty', by: null }, stamp());
     });
   }
 

@@ -24,7 +24,7 @@ import {
 import { sealTarget, type TargetSecrets, unsealTarget } from '../backup/target.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { nodeEvaluations } from '../nodes/node-evaluations.ts';
-import { giveUpAllocs, staysHeld } from '../volumes/holds.ts';
+import { staysHeld, stopUnreachableAllocs } from '../volumes/holds.ts';
 import { stateSourceRow } from '../volumes/sources.ts';
 import { missingVolumes, startClusterRestore } from './cluster-restore.ts';
 
@@ -48,7 +48,7 @@ const firstBackupMs = 600_000;
 
 /** Changes a restored state so that its jobs start on the new machine at once. Returns the lost nodes. */
 export function adoptRecoveredState(tx: Tx, recovery: Recovery, stamp: Stamp): Node[] {
-  const { target, key, surviving, sealer } = recovery;
+  const { target, surviving } = recovery;
   const nodes = [...tx.nodes()];
   const unknown = surviving.find((name) => !nodes.some(({ Name }) => Name === name));
   if (unknown !== undefined)
@@ -56,13 +56,38 @@ export function adoptRecoveredState(tx: Tx, recovery: Recovery, stamp: Stamp): N
       'invalid',
       `the backup has no node named ${JSON.stringify(unknown)}: it has ${nodes.map(({ Name }) => Name).join(', ')}`,
     );
+
   for (const [id, Wrapped] of recovery.wrapped)
     rewrapRootKey(tx, id, { Wrapped, SealingKeyMs: stamp.nowNs / 1e6 });
   const lost = nodes.filter(({ Name }) => !surviving.includes(Name));
   removeNodes(tx, lost, stamp);
+  replaceCredentials(tx, recovery, stamp);
+  adoptTarget(tx, recovery, stamp);
+  dropOperations(tx);
+  markExposureGap(tx);
+
+  // Their jobs must wait for the data, instead of starting on an empty Docker volume.
+  for (const { row, isLost } of missingVolumes(tx))
+    if (isLost) updateBackupSource(tx, row, { Generation: volumeGeneration(row) + 1 });
+  const Trial = recovery.epoch === 0;
+  startClusterRestore(
+    tx,
+    { URL: target.URL, Backup: recovery.backup.ID, Trial, Surviving: surviving },
+    stamp,
+  );
+  updateBackupSource(tx, stateSourceRow(tx), ({ Backups }) => ({
+    Backups: [recovery.backup, ...Backups],
+    CleanedMs: stamp.nowMs,
+  }));
+  return lost;
+}
+
+/** Revokes the lost servers' certificates, records a new gossip key, and adds the new management token. */
+function replaceCredentials(tx: Tx, recovery: Recovery, stamp: Stamp): void {
   for (const { Role, Holder } of [...tx.list('pkiHolders', { prefix: 'server/' })])
     revokeCertSubject(tx, Role, Holder, { at: stamp.nowIso, reason: 'lost before a restore' });
   recordNewGossipKey(tx, stamp.nowNs);
+
   const { SecretID: _, ...token } = make(ACLToken, {
     AccessorID: stamp.uuid(),
     Name: restoreTokenName,
@@ -71,6 +96,11 @@ export function adoptRecoveredState(tx: Tx, recovery: Recovery, stamp: Stamp): N
   });
   const SecretHash = secretHash(recovery.token.reveal());
   bootstrapAcl(tx, { ...token, SecretHash }, aclBootstrap(tx)?.ResetIndex ?? 0);
+}
+
+/** Makes the target that was restored from this cluster's own, and postpones its first backup. */
+function adoptTarget(tx: Tx, recovery: Recovery, stamp: Stamp): void {
+  const { target, key, sealer } = recovery;
   const before = backupSettings(tx);
   const nodeTarget = before?.URL === target.URL ? unsealTarget(sealer, before).nodeTarget : undefined;
   // The credentials in the backup may have been replaced since, and the target may be a copy.
@@ -87,39 +117,26 @@ export function adoptRecoveredState(tx: Tx, recovery: Recovery, stamp: Stamp): N
     QuietUntilMs: stamp.nowMs + firstBackupMs,
     NextRun: new Date(stamp.nowMs + firstBackupMs).toISOString(),
   });
+}
+
+/** Deletes the lost cluster's operations, with their holds on volumes and their backup errors. */
+function dropOperations(tx: Tx): void {
   for (const { ID } of [...tx.list('backupOperations')]) tx.delete('backupOperations', ID);
-  markExposureGap(tx);
   for (const { ID } of [...tx.list('operations')]) tx.delete('operations', ID);
   for (const { OperationID } of [...tx.list('releaseDrafts')]) tx.delete('releaseDrafts', OperationID);
   for (const row of [...tx.list('backupSources')])
-    updateBackupSource(tx, row, () => ({
+    updateBackupSource(tx, row, {
       ...(!staysHeld(row) && { HeldBy: '' }),
       Error: '',
       FailingSinceMs: 0,
-    }));
-  // Their jobs must wait for the data, instead of starting on an empty Docker volume.
-  for (const { row, isLost } of missingVolumes(tx))
-    if (isLost) updateBackupSource(tx, row, () => ({ Generation: volumeGeneration(row) + 1 }));
-  startClusterRestore(
-    tx,
-    { URL: target.URL, Backup: recovery.backup.ID, Trial: recovery.epoch === 0, Surviving: surviving },
-    stamp,
-  );
-  updateBackupSource(tx, stateSourceRow(tx), ({ Backups }) => ({
-    Backups: [recovery.backup, ...Backups],
-    CleanedMs: stamp.nowMs,
-  }));
-  return lost;
+    });
 }
 
 function removeNodes(tx: Tx, nodes: readonly Node[], stamp: Stamp): void {
   const evals = nodes.flatMap((node) => nodeEvaluations(tx, node, stamp));
   const allocs = nodes.flatMap(({ ID }) => tx.allocsByNode(ID)).filter((alloc) => !isClientTerminal(alloc));
-  giveUpAllocs(tx, allocs, 'its machine was lost before the cluster was restored', stamp);
+  stopUnreachableAllocs(tx, allocs, 'its machine was lost before the cluster was restored', stamp);
   const oncePerJob = new Map(evals.map((each) => [`${each.Namespace}\0${each.JobID}`, each]));
-  deleteNodes(
-    tx,
-    nodes.map(({ ID }) => ID),
-    [...oncePerJob.values()],
-  );
+  const ids = nodes.map(({ ID }) => ID);
+  deleteNodes(tx, ids, [...oncePerJob.values()]);
 }

@@ -13,37 +13,43 @@ import {
   type Tx,
   updateBackupSource,
   updateOperation,
-  volumeBlockerOf,
   volumeLock,
 } from '#state';
 import type { Principal } from '../authz/principal.ts';
 import { sourceBackup } from '../backup/back-up.ts';
 import type { BackupContext } from '../backup/context.ts';
-import { dueDumpAction } from '../backup/deferred-dump.ts';
 import { whileReconnecting } from '../backup/node-order.ts';
-import { attend, awaitWork, type BackupKind, coverageOf, replacePermissions } from '../backup/operation.ts';
+import {
+  awaitWork,
+  type BackupKind,
+  coverageOf,
+  replacePermissions,
+  startHeartbeat,
+} from '../backup/operation.ts';
 import { rehearsal, rehearsalLock } from '../backup/rehearsal.ts';
 import { repositoryCheck } from '../backup/repositories.ts';
+import { isWaitingMove } from '../backup/waiting-moves.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { startOperation } from '../operations/start.ts';
-import { requireComplete } from '../volumes/holds.ts';
+import { requireUsableFiles } from '../volumes/holds.ts';
 import { requireProvenVersion, requireSpareMember } from '../volumes/replicas/replica-health.ts';
 import { hasIntactSibling, siblingsOf } from '../volumes/replicas/replica-set.ts';
 import {
-  isCutOff,
   isPerNode,
+  isUnreachable,
   type Source,
   sourceOf,
   storedSources,
   volumeSources,
 } from '../volumes/sources.ts';
 import { awaitReady } from './await-ready.ts';
-import { arrivalOn, chooseDestination, destinationDoubt } from './destination.ts';
+import { arrivalOn, chooseDestination, placementWarning } from './destination.ts';
 import { pullAhead } from './pull-ahead.ts';
-import { chooseBackup, movedWith, requireMovable, requireRoom } from './requests.ts';
-import { recordRestore, returnToReplacedData } from './restore-outcome.ts';
+import { chooseBackup, movedWith, requireMovable, requireRecreatable } from './requests.ts';
+import { recordRestore, rollBackFailedLoad } from './restore-outcome.ts';
 import { removeStages, switchOver, undoSwitch } from './switch.ts';
 import {
+  destinationRequest,
   ownFiles,
   planTransfer,
   type Relocation,
@@ -58,7 +64,7 @@ const pullAgainMs = 600_000;
 const deferredLoadBackoff = { minMs: 5_000, maxMs: 300_000 };
 
 /** Returns a step that is repeated if the connection to a node breaks. */
-const onNodes =
+const reconnectingStep =
   (work: (run: RelocationRun) => Promise<void>) =>
   (run: RelocationRun): Promise<void> =>
     whileReconnecting(run, () => awaitWork(run, work(run)));
@@ -70,39 +76,42 @@ export const volumeMove: BackupKind<RelocationArgs, Relocation> = {
   permissions: replacePermissions,
   // A leader of an earlier release continues only operations whose steps it knows by name.
   steps: {
-    stage: { description: 'Pull the images and copy the data while the tasks run', run: onNodes(stage) },
-    switch: { description: 'Stop the tasks and put the data in place', run: onNodes(switchOver) },
-    clean: { description: 'Clean up, and wait for the services', run: onNodes(finish) },
+    stage: {
+      description: 'Pull the images and copy the data while the tasks run',
+      run: reconnectingStep(stage),
+    },
+    switch: { description: 'Stop the tasks and put the data in place', run: reconnectingStep(switchOver) },
+    clean: { description: 'Clean up, and wait for the services', run: reconnectingStep(finish) },
   },
-  undo: onNodes(undoSwitch),
+  undo: reconnectingStep(undoSwitch),
 };
 
 /** The restore of a volume. */
 export const volumeRestore: typeof volumeMove = {
   ...volumeMove,
   name: 'volume-restore',
-  undo: onNodes(async (run) => {
+  undo: reconnectingStep(async (run) => {
     await undoSwitch(run);
-    await returnToReplacedData(run, (tx, request, stamp) =>
-      startRelocation(tx, { ...request, context: run.context, by: null, isReturn: true }, stamp),
+    await rollBackFailedLoad(run, (tx, request, stamp) =>
+      startRelocation(tx, { ...request, context: run.context, by: null, isRollback: true }, stamp),
     );
   }),
   onEnd: (tx, ended, { nowMs }) => {
-    const { Args, Status, Error: error } = ended;
-    if (Status === 'succeeded') recordRestore(tx, ended);
-    if (!Args.IsDeferred || Status === 'succeeded') return;
-    for (const { row } of storedSources(tx, Args.Listing.VolumeIDs ?? [])) {
-      const Backup = deferredDump(row);
-      const count = volumeState(row).deferral?.Failure?.Count ?? 0;
-      const Failure = {
-        Error: error,
-        Count: count + 1,
-        RetryMs: nowMs + backoffMs(deferredLoadBackoff, count),
-      };
-      if (Backup) updateBackupSource(tx, row, () => ({ DeferredDump: { Backup, EndedMs: 0, Failure } }));
-    }
+    if (ended.Status === 'succeeded') recordRestore(tx, ended);
+    else if (ended.Args.IsDeferred) scheduleLoadRetry(tx, ended, nowMs);
   },
 };
+
+/** Records a failed attempt at a dump that is still deferred, and when to try again. */
+function scheduleLoadRetry(tx: Tx, failed: OperationRow<RelocationArgs>, nowMs: number): void {
+  for (const { row } of storedSources(tx, failed.Args.Listing.VolumeIDs ?? [])) {
+    const Backup = deferredDump(row);
+    const count = volumeState(row).deferral?.Failure?.Count ?? 0;
+    const RetryMs = nowMs + backoffMs(deferredLoadBackoff, count);
+    const Failure = { Error: failed.Error, Count: count + 1, RetryMs };
+    if (Backup) updateBackupSource(tx, row, { DeferredDump: { Backup, EndedMs: 0, Failure } });
+  }
+}
 
 interface RelocationRequest {
   readonly context: BackupContext;
@@ -112,38 +121,39 @@ interface RelocationRequest {
   /** The ID of a backup or kept copy, or `empty`. A move has none. */
   readonly backup?: string;
   readonly cloneOf?: string;
-  readonly isReturn?: boolean;
+  readonly isRollback?: boolean;
   readonly by: Principal | OperationRow | null;
 }
 
 /** Starts a restore or move. @throws AppError if no node suits, or another one is under way */
 export function startRelocation(
   tx: Tx,
-  { context, sources, wanted, backup = '', cloneOf = '', isReturn = false, by }: RelocationRequest,
+  { context, sources, wanted, backup = '', cloneOf = '', isRollback = false, by }: RelocationRequest,
   stamp: Stamp,
 ): Operation {
   const isMove = backup === '';
   const rows = sources.map(({ row }) => row);
-  const seeds =
+  // Restoring one replica resets them all, unless it is only emptied to copy the data of the others.
+  const resetsReplicas =
     !isMove && rows.some((row) => row.ReplicaOf && (backup !== 'empty' || !hasIntactSibling(tx, row)));
-  if (seeds) for (const row of rows) requireProvenVersion(tx, row);
+  if (resetsReplicas) for (const row of rows) requireProvenVersion(tx, row);
   else for (const source of sources) requireSpareMember(tx, source);
-  const node = chooseDestination(tx, { sources, wanted, isMove, seeds, context });
+  const node = chooseDestination(tx, { sources, wanted, isMove, resetsReplicas, context });
+
   const all = volumeSources(tx);
   const locked = [...rows, ...sources.flatMap((source) => arrivalOn(node, source, all).replaces ?? [])];
-  if (seeds) locked.push(...rows.flatMap((row) => siblingsOf(tx, row)));
+  if (resetsReplicas) locked.push(...rows.flatMap((row) => siblingsOf(tx, row)));
   // A move may be queued behind the very release that needs this restore.
-  const givesWay = (other: OperationRow): boolean =>
-    !isMove && other.Kind === volumeMove.name && volumeBlockerOf(tx, other) !== undefined;
-  for (const row of locked)
-    requireSettledVolume(
-      tx,
-      row,
-      relocationsOf(tx, row.ID).find((other) => !givesWay(other)),
-    );
-  const displaced = locked.flatMap(({ ID }) => relocationsOf(tx, ID));
-  if (isMove) for (const row of rows) requireComplete(row);
-  for (const row of rows) updateBackupSource(tx, row, () => ({}));
+  const canPreempt = (other: OperationRow): boolean => !isMove && isWaitingMove(tx, other);
+  for (const row of locked) {
+    const conflicting = relocationsOf(tx, row.ID).find((other) => !canPreempt(other));
+    requireSettledVolume(tx, row, conflicting);
+  }
+  const preempted = locked.flatMap(({ ID }) => relocationsOf(tx, ID));
+  if (isMove) for (const row of rows) requireUsableFiles(row);
+
+  // This stores the rows of volumes that have none yet.
+  for (const row of rows) updateBackupSource(tx, row, {});
   const Listing = {
     ...coverageOf(rows),
     Kind: isMove ? 'move' : 'restore',
@@ -164,25 +174,21 @@ export function startRelocation(
       Listing,
       IsAnyNode: wanted === '',
       CloneOf: cloneOf,
-      Seeds: seeds,
+      Seeds: resetsReplicas,
       AwaitsServices,
-      IsReturn: isReturn,
+      IsReturn: isRollback,
     },
     by,
   };
-  for (const { ID } of displaced) cancelOperation(tx, ID, `it gave way to the ${request.description}`);
+  for (const { ID } of preempted) cancelOperation(tx, ID, `it gave way to the ${request.description}`);
   return startOperation(tx, request, stamp);
 }
 
-/** Starts a restore of which only the load is left, or gives a deferred dump up if its job can't load it. */
-export function resumeDeferredDump(tx: Tx, id: string, stamp: Stamp): void {
+/** Starts a restore that only loads a volume's deferred dump. */
+export function startDeferredLoad(tx: Tx, id: string, stamp: Stamp): void {
   const source = sourceOf(tx, volumeRow(tx, id));
   const { row, nodeId } = source;
   const Backup = must(deferredDump(row), 'deferred dump');
-  if (dueDumpAction(tx, id, stamp.nowMs) === 'give-up') {
-    updateBackupSource(tx, row, () => ({ DeferredDump: { Backup, EndedMs: stamp.nowMs } }));
-    return;
-  }
   const node = must(tx.node(nodeId), 'node');
   const Listing = { ...coverageOf([row]), Kind: 'restore', Backup, NodeID: node.ID, NodeName: node.Name };
   const args = { Listing, IsAnyNode: false, CloneOf: '', IsDeferred: true };
@@ -196,14 +202,16 @@ export function resumeDeferredDump(tx: Tx, id: string, stamp: Stamp): void {
     by: null,
     steps: ['switch'],
   };
+
   const Data = { Phase: 'switched', Transfers: [planTransfer(tx, { source, node, args }, stamp)] };
   // A queued move waits for the release, which waits for this load.
   const goesFirst = relocationsOf(tx, id).length > 0;
   updateOperation(tx, startOperation(tx, request, stamp).ID, goesFirst ? { Data, Sequence: 0 } : { Data });
 }
 
+/** Plans the transfers and copies the data while the tasks run. If the chosen node is lost, it chooses another. */
 async function stage(run: RelocationRun): Promise<void> {
-  using _attended = await attend(run);
+  using _heartbeat = await startHeartbeat(run);
   const { Listing, IsAnyNode } = run.args;
   if (!run.stored().Data.Transfers) await plan(run, Listing.NodeID);
   try {
@@ -211,26 +219,19 @@ async function stage(run: RelocationRun): Promise<void> {
   } catch (error) {
     // A machine that has just failed still counts as ready, so the servers may have chosen it.
     const { NodeID, NodeName } = must(run.stored().Data.Node, 'destination');
-    if (!IsAnyNode || !isCutOff(run.context.store.snapshot(), NodeID)) throw error;
+    if (!IsAnyNode || !isUnreachable(run.context.store.snapshot(), NodeID)) throw error;
     await run.log(`Node ${NodeName} is lost: repeating the ${Listing.Kind} on another node`);
     await plan(run, '');
     await stageAhead(run);
   }
 }
 
-/** Stores the plan for a node, or with '' for the best one. */
+/** Plans and stores the transfer of each volume to a node, or with '' to the best one. */
 async function plan({ context, args, id, save }: RelocationRun, nodeId: string): Promise<void> {
   await save((tx, stamp) => {
     const sources = (args.Listing.VolumeIDs ?? []).map((each) => sourceOf(tx, volumeRow(tx, each)));
-    for (const source of sources) checkAgain(tx, source, { context, args });
-    const request = {
-      sources,
-      wanted: nodeId,
-      isMove: args.Listing.Kind === 'move',
-      seeds: args.Seeds,
-      context,
-    };
-    const node = tx.node(nodeId) ?? chooseDestination(tx, request);
+    for (const source of sources) revalidate(tx, source, { context, args });
+    const node = tx.node(nodeId) ?? chooseDestination(tx, destinationRequest({ context, args }, tx, nodeId));
     const Node = { NodeID: node.ID, NodeName: node.Name };
     updateOperation(tx, id, { Description: backupOperationText({ ...args.Listing, ...Node }) });
     return {
@@ -241,18 +242,19 @@ async function plan({ context, args, id, save }: RelocationRun, nodeId: string):
   });
 }
 
-/** A project may have changed or deleted the volume while the operation was queued. */
-function checkAgain(
+/** Repeats the request's checks, since a project may have changed the volume while the operation was queued. */
+function revalidate(
   tx: Tx,
   source: Source,
   { context, args }: Pick<RelocationRun, 'context' | 'args'>,
 ): void {
   const { Kind, Backup, VolumeIDs } = args.Listing;
   if (Kind === 'restore') {
-    if (!source.volume) requireRoom(tx, source, context.options.region);
+    if (!source.volume) requireRecreatable(tx, source, context.options.region);
     if (args.CloneOf === '' && Backup !== ownFiles) chooseBackup(tx, source, Backup);
     return;
   }
+
   if (source.nodeId === '') throw new AppError('not-found', 'the volume no longer exists');
   requireMovable(tx, source);
   const others = volumeSources(tx).filter(
@@ -262,22 +264,15 @@ function checkAgain(
     throw new AppError('conflict', 'its tasks now use another volume too: run the command again');
 }
 
-/** The node may have changed while the operation was queued. A restore goes on, since its data may have to be saved. */
+/** Fails a move whose tasks can no longer run on its node, and warns of that in a restore, or of a full disk. */
 async function checkDestination({ context, args, stored, warn }: RelocationRun): Promise<void> {
   const state = context.store.snapshot();
   const { NodeID, NodeName } = must(stored().Data.Node, 'destination');
-  const sources = storedSources(state, args.Listing.VolumeIDs ?? []);
-  const request = {
-    sources,
-    wanted: NodeID,
-    isMove: args.Listing.Kind === 'move',
-    seeds: args.Seeds,
-    context,
-  };
+  const request = destinationRequest({ context, args }, state, NodeID);
 
   const node = request.isMove ? chooseDestination(state, request) : state.node(NodeID);
-  const doubt = node && !request.isMove && destinationDoubt(state, node, request);
-  if (doubt) await warn(`The volume's tasks will not be able to start on node ${NodeName}: ${doubt}`);
+  const problem = node && !request.isMove && placementWarning(state, node, request);
+  if (problem) await warn(`The volume's tasks will not be able to start on node ${NodeName}: ${problem}`);
 
   // A machine with a server reports its disks as that server.
   const server = context.serverReports.all.find(({ id }) => id === node?.Attributes?.[serverAttribute]);
@@ -286,13 +281,14 @@ async function checkDestination({ context, args, stored, warn }: RelocationRun):
     await warn(`Node ${NodeName} is short of disk space, so the data may not fit: see "serai attention"`);
 }
 
-/** An estimate only warns. The node itself stops a transfer that really fills its disk. */
+/** Warns if the data may not fit on the destination. The node itself stops a transfer that fills its disk. */
 async function checkSpace({ stored, warn }: RelocationRun, all: readonly TransferOrders[]): Promise<void> {
   const bytes = all.reduce((sum, { neededBytes }) => sum + neededBytes, 0);
-  const problem = bytes > 0 && (await all[0]?.spaceProblem(bytes));
+  const problem = bytes > 0 && (await all[0]?.send('status', { Bytes: bytes }))?.Problem;
   if (problem) await warn(`The data may not fit on node ${stored().Data.Node?.NodeName}: ${problem}`);
 }
 
+/** Checks the destination, pulls the images there, and copies as much as possible while the tasks still run. */
 async function stageAhead(run: RelocationRun): Promise<void> {
   const all = ordersOf(run);
   const HasStages = await must(all[0], 'transfer').haveStages();
@@ -315,6 +311,7 @@ async function stageAhead(run: RelocationRun): Promise<void> {
   if (run.args.AwaitsServices && clock.monotonicMs() - beganMs > pullAgainMs) await pullAhead(run);
 }
 
+/** Deletes the staging directories, logs what the user should know, and waits for the services. */
 async function finish(run: RelocationRun): Promise<void> {
   await removeStages(run);
   const { Node, Results = {} } = run.stored().Data;

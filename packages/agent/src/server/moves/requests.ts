@@ -11,7 +11,7 @@ import type { BackupContext } from '../backup/context.ts';
 import { lacksRestoreCommand } from '../backup/deferred-dump.ts';
 import { operationOn } from '../backup/operation.ts';
 import { findSource, mayRead } from '../backup/overview.ts';
-import { holderOf } from '../volumes/replicas/replica-set.ts';
+import { memberWithBackup } from '../volumes/replicas/replica-set.ts';
 import {
   groupsUsing,
   isPerNode,
@@ -24,22 +24,25 @@ import {
 } from '../volumes/sources.ts';
 import { chooseDestination } from './destination.ts';
 
-/** Like `findSource`, but of a replicated volume it returns the member that has the wanted backup. */
-export function findHolder(
+/** Finds a volume that the caller may see. Of a replicated one, it returns the member with the wanted backup. */
+export function findRestorable(
   state: StateReader,
   guard: AccessGuard,
   { VolumeID, Backup }: { readonly VolumeID: string; readonly Backup: string },
 ): Source {
-  return sourceOf(state, holderOf(state, findSource(guard, volumeSources(state), VolumeID).row, Backup));
+  return sourceOf(
+    state,
+    memberWithBackup(state, findSource(guard, volumeSources(state), VolumeID).row, Backup),
+  );
 }
 
-/** Like `findHolder`, for a caller that takes a copy of the data, as a new volume or as a download. */
+/** Finds the volume with a backup, and requires the permissions to clone or download its data. */
 export function findCopyable(
   state: StateReader,
   guard: AccessGuard,
-  wanted: Parameters<typeof findHolder>[2],
+  wanted: Parameters<typeof findRestorable>[2],
 ): Source {
-  const source = findHolder(state, guard, wanted);
+  const source = findRestorable(state, guard, wanted);
   const { Kind, Name, Namespace } = source.row;
   requireReplaceable(guard, [source]);
   // A copy must not be a way around the policies for mounting the volume.
@@ -48,7 +51,7 @@ export function findCopyable(
   return source;
 }
 
-/** A directory that an operator has provided may serve more than this namespace. */
+/** Requires an extra permission for directories that an operator has provided, which other namespaces may use. */
 export function requireReplaceable(guard: AccessGuard, sources: readonly Source[]): void {
   for (const { row } of sources.filter(isOperatorsDirectory))
     guard.require(backupPermissions.replaceDirectory, row.Namespace);
@@ -58,11 +61,12 @@ export function requireReplaceable(guard: AccessGuard, sources: readonly Source[
 export const isOperatorsDirectory = ({ row, volume }: Source): boolean =>
   row.Kind === 'static' || volume?.PluginID === '';
 
-/** A deleted host volume counts against its namespace's quota again, and a job must not have created another in its place. */
-export function requireRoom(state: StateReader, { row }: Source, region: string): void {
+/** Throws if recreating a deleted host volume would exceed its quota, or a job has created another in its place. */
+export function requireRecreatable(state: StateReader, { row }: Source, region: string): void {
   const { Namespace: namespace, Name, Spec } = row;
   if (!Spec) return;
   storageCheck(state, { namespace, region, kind: 'host_volumes' })(Math.max(1, hostVolumeBytes(Spec)));
+
   const isCreated = unqualifiedVolumeName(Name, namespace) !== Name;
   const successor = isCreated && state.hostVolumesOf(namespace).find((volume) => volume.Name === Name);
   if (successor)
@@ -87,7 +91,7 @@ export function findBackup({ row }: Source, wanted: string): string {
   return found.ID;
 }
 
-/** Like `findBackup`, but refuses a dump that the volume's running job could not load. */
+/** Resolves the backup to restore. @throws AppError for an unused replica, or a dump that the job can't load */
 export function chooseBackup(state: StateReader, source: Source, wanted: string): string {
   const { row } = source;
   const id = findBackup(source, wanted);
@@ -99,6 +103,7 @@ export function chooseBackup(state: StateReader, source: Source, wanted: string)
       'invalid',
       `the other members would wait for ${labelOf(row)}, which no instance uses: first scale group ${surplus.group.Name} to ${surplus.index + 1}`,
     );
+
   if (row.Backups.find(({ ID }) => ID === id)?.Mode === 'dump' && lacksRestoreCommand(state, row))
     throw new AppError(
       'invalid',
@@ -107,7 +112,7 @@ export function chooseBackup(state: StateReader, source: Source, wanted: string)
   return id;
 }
 
-/** Returns a volume with those that its allocations also use, since those could not follow only some of them. */
+/** Returns a volume and the others that its allocations use, which must move together. */
 export function movedWith(source: Source, all: readonly Source[]): Source[] {
   const near = all.filter(
     (each) => each === source || (each.nodeId === source.nodeId && each.row.Kind !== 'static'),
@@ -137,6 +142,7 @@ export function drainedVolumes(context: BackupContext, guard: AccessGuard, nodeI
   for (const { row } of leaving) guard.require(backupPermissions.replaceVolume, row.Namespace);
   requireReplaceable(guard, leaving);
   for (const source of leaving) requireMovable(state, source);
+
   const refusals = linkedSets(leaving).flatMap((sources) => {
     try {
       chooseDestination(state, { sources, wanted: '', isMove: true, context });
@@ -167,6 +173,7 @@ export function cloneOf(
     Parameters,
     RequestedCapacityMinBytes: row.Spec ? hostVolumeBytes(row.Spec) : 0,
   });
+
   const [error] = validateHostVolume({ ...Spec, Name: short }, { made: true });
   if (error) throw new AppError('invalid', `invalid volume: ${error}`);
   const isTaken = volumeSources(state).some(
@@ -177,6 +184,7 @@ export function cloneOf(
   );
   if (isTaken)
     throw new AppError('conflict', `there is already a volume named ${short}: choose another name`);
+
   const Policy = { Mode: 'off', MaxPause: defaultMaxPause };
   return sourceOf(state, {
     ...newBackupSource({ ID, Kind: 'host', Namespace, Name, NodeID: '' }),

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What follows a restore: the record of its success, or after a failed load the return to the data that it replaced.
+// What follows a restore: the record of its success, or the rollback after a failed load.
 
 import { isOperationOpen, type Operation } from '@serai/api';
 import { AppError } from '#base';
@@ -14,10 +14,10 @@ import {
 import { isConnectionLost } from '../backup/node-order.ts';
 import { endsRehearsalError } from '../backup/rehearsal.ts';
 import type { Stamp } from '../core/stamp.ts';
-import { keeperOf } from '../volumes/replicas/replica-set.ts';
+import { backupOwnerOf } from '../volumes/replicas/replica-set.ts';
 import { labelOf, type Source, sourceOf, storedSources } from '../volumes/sources.ts';
 import { awaitReady } from './await-ready.ts';
-import { settleCopy } from './kept-copies.ts';
+import { cleanUpCopy } from './kept-copies.ts';
 import { ownFiles, type Relocation, type RelocationArgs, type RelocationRun, volumeRow } from './transfer.ts';
 
 type StartRestore = (
@@ -26,7 +26,7 @@ type StartRestore = (
   stamp: Stamp,
 ) => Operation;
 
-/** Records that a backup has restored. A kept copy, or a dump that is not loaded yet, proves nothing. */
+/** Records a successful restore as proof that the backup works. A kept copy or an unloaded dump is no proof. */
 export function recordRestore(
   tx: Tx,
   { Args, Data, Created, Ended }: OperationRow<RelocationArgs, Relocation>,
@@ -38,23 +38,24 @@ export function recordRestore(
     const at = row.Backups.findIndex(({ ID }) => ID === Backup);
     const restored = row.Backups[at];
     if (lacksDump(row) || !restored) continue;
-    const keeper = sourceOf(tx, keeperOf(tx, row));
-    const { RehearsedMs = 0 } = keeper.row;
+
+    const owner = sourceOf(tx, backupOwnerOf(tx, row));
+    const { RehearsedMs = 0 } = owner.row;
     const wasNewerRehearsed = row.Backups.slice(0, at).some(({ Time }) => Date.parse(Time) <= RehearsedMs);
-    const isProof = !wasNewerRehearsed && endsRehearsalError(keeper, restored);
-    updateBackupSource(tx, keeper.row, () => ({
+    const isProof = !wasNewerRehearsed && endsRehearsalError(owner, restored);
+    updateBackupSource(tx, owner.row, {
       LastRestore,
       ...(isProof && { RehearsalError: '', RehearsalObstacle: '' }),
-    }));
+    });
   }
 }
 
-/** Restores the data of a volume that was emptied for a dump in vain. @throws AppError if that fails too */
-export async function returnToReplacedData(run: RelocationRun, start: StartRestore): Promise<void> {
+/** Rolls a volume back to its previous data after its dump has failed to load. @throws AppError if that fails too */
+export async function rollBackFailedLoad(run: RelocationRun, start: StartRestore): Promise<void> {
   const { Phase, Transfers: [transfer] = [] } = run.stored().Data;
   if (Phase !== 'switched' || !transfer?.LoadsDump) return;
   const row = volumeRow(run.context.store.snapshot(), transfer.ID);
-  const notBack = (why = ''): AppError => {
+  const rollbackError = (why = ''): AppError => {
     const { CopyID = ownFiles } = row.ReturnsTo ?? {};
     const advice =
       CopyID === ownFiles
@@ -64,9 +65,9 @@ export async function returnToReplacedData(run: RelocationRun, start: StartResto
   };
 
   if (!run.stored().Data.ReturnID)
-    await startReturn(run, row, start).catch((error: unknown) => {
+    await startRollback(run, row, start).catch((error: unknown) => {
       run.signal.throwIfAborted();
-      throw isConnectionLost(error) ? error : notBack(AppError.from(error).message);
+      throw isConnectionLost(error) ? error : rollbackError(AppError.from(error).message);
     });
   const { ReturnID } = run.stored().Data;
   if (!ReturnID) return;
@@ -77,26 +78,26 @@ export async function returnToReplacedData(run: RelocationRun, start: StartResto
     const found = state.get('operations', ReturnID);
     return !(found && isOperationOpen(found)) && { ended: found };
   });
-  if (ended?.Status !== 'succeeded') throw notBack(ended?.Error);
+  if (ended?.Status !== 'succeeded') throw rollbackError(ended?.Error);
 
   await run.log(`The data from before is back in ${labelOf(row)}`);
   if (run.args.AwaitsServices) await awaitReady(run);
 }
 
-/** Starts nothing if there is no data to return to, or if the servers will try the dump again. */
-async function startReturn(run: RelocationRun, row: BackupSourceRow, start: StartRestore): Promise<void> {
+/** Starts the restore of a volume's previous data, unless there is none or the servers will retry the dump. */
+async function startRollback(run: RelocationRun, row: BackupSourceRow, start: StartRestore): Promise<void> {
   if (!lacksDump(row) || !row.ReturnsTo || deferredDump(row)) return;
   const { VolumeID, CopyID } = row.ReturnsTo;
   const copy = row.Copies.find(({ ID }) => ID === CopyID);
   if (!copy && CopyID !== ownFiles) return;
-  if (copy?.Pending) await settleCopy(run, row, copy);
+  if (copy?.Pending) await cleanUpCopy(run, row, copy);
 
   await run.save((tx, stamp) => {
     updateOperation(tx, run.id, { Locks: [], TakesVolumes: [] });
-    // Outdated members stay stopped without this operation's hold, which would keep the return from taking them.
-    if (!copy) updateBackupSource(tx, volumeRow(tx, VolumeID), () => ({ HeldBy: '' }));
+    // Outdated members stay stopped without this operation's hold, which would keep the rollback from taking them.
+    if (!copy) updateBackupSource(tx, volumeRow(tx, VolumeID), { HeldBy: '' });
     const UndoneLoad = { Backup: run.args.Listing.Backup, Error: run.stored().Error, Index: tx.index };
-    if (run.args.IsDeferred) updateBackupSource(tx, row, () => ({ UndoneLoad }));
+    if (run.args.IsDeferred) updateBackupSource(tx, row, { UndoneLoad });
 
     const source = sourceOf(tx, volumeRow(tx, VolumeID));
     const wanted = copy?.NodeID ?? source.nodeId;

@@ -3,7 +3,7 @@
 
 import { operatorToken, type StateReader } from '#state';
 
-/** The tokens are kept, because their owners' copies outside the cluster are expected to work after a restore. */
+/** Warns of tokens that a cluster's restore leaves valid or breaks. It deletes none, since copies may be in use. */
 export function restoreWarnings(state: StateReader): string[] {
   const warnings: string[] = [];
 

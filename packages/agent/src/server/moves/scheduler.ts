@@ -12,16 +12,17 @@ import {
   volumeBlockerOf,
 } from '#state';
 import type { BackupContext } from '../backup/context.ts';
-import { dueDumpAction } from '../backup/deferred-dump.ts';
+import { isLoadDue } from '../backup/deferred-dump.ts';
 import { maxUnattendedMs, operationOn } from '../backup/operation.ts';
 import { delayedMove } from '../backup/waiting-moves.ts';
 import { writeIf } from '../backup/writes.ts';
 import { mention, preemptOperation } from '../operations/start.ts';
 import { missingDataChange } from '../volumes/missing-data.ts';
 import { volumeSources } from '../volumes/sources.ts';
+import { mayBypass } from './bypass.ts';
 import { copyCleanup, dueCopy, isObsolete, startCopyCleanup } from './kept-copies.ts';
-import { resumeDeferredDump } from './relocate.ts';
-import { mayOvertake } from './turns.ts';
+import { abandonOverwrittenDump } from './legacy-dumps.ts';
+import { startDeferredLoad } from './relocate.ts';
 
 /** Maximum number of replaced copies that are set aside or deleted at the same time. */
 const maxCopyCleanups = 8;
@@ -41,13 +42,13 @@ export class MoveScheduler {
     this.#context = context;
   }
 
-  /** Returns the milliseconds until something is next due. */
+  /** Starts the work that is due, and returns the milliseconds until more is. */
   async tick(): Promise<number> {
     await this.#recordMissingData();
-    const retryMs = await this.#resumeDumps();
-    const turnMs = await this.#limitWaits();
-    const cleanupMs = await this.#tidy();
-    return Math.max(0, Math.min(retryMs, turnMs, cleanupMs) - this.#context.clock.nowMs());
+    const retryMs = await this.#loadDeferredDumps();
+    const waitMs = await this.#limitWaits();
+    const cleanupMs = await this.#cleanUp();
+    return Math.max(0, Math.min(retryMs, waitMs, cleanupMs) - this.#context.clock.nowMs());
   }
 
   async #recordMissingData(): Promise<void> {
@@ -60,54 +61,59 @@ export class MoveScheduler {
       const change = missingDataChange(state, source, { all, nowMs: clock.nowMs() });
       const isCurrent = (now: StateReader): boolean =>
         (now.get('backupSources', source.row.ID)?.ModifyIndex ?? 0) === source.row.ModifyIndex;
-      if (change)
-        await writeIf(this.#context, isCurrent, (tx) => updateBackupSource(tx, source.row, () => change));
+      if (change) await writeIf(this.#context, isCurrent, (tx) => updateBackupSource(tx, source.row, change));
     }
     this.#examinedIndex = state.index;
   }
 
-  async #resumeDumps(): Promise<number> {
+  /** Starts the loads of deferred dumps that are due. Returns the time of the next retry. */
+  async #loadDeferredDumps(): Promise<number> {
     const { store, clock } = this.#context;
     const rows = [...store.snapshot().list('backupSources').filter(deferredDump)];
     const retries = rows
       .map((row) => volumeState(row).deferral?.Failure?.RetryMs ?? 0)
       .filter((ms) => ms > clock.nowMs());
-    for (const { ID } of rows)
+
+    for (const { ID } of rows) {
+      await abandonOverwrittenDump(this.#context, ID);
       await writeIf(
         this.#context,
-        (state, nowMs) => dueDumpAction(state, ID, nowMs) !== undefined,
-        (tx, stamp) => resumeDeferredDump(tx, ID, stamp),
+        (state, nowMs) => isLoadDue(state, ID, nowMs),
+        (tx, stamp) => startDeferredLoad(tx, ID, stamp),
       ).catch((error: unknown) => {
         // One namespace's full queue must not stop the backups of all. The end of a restore brings the next tick.
         if (AppError.from(error).code !== 'limit') throw error;
       });
+    }
     return Math.min(...retries);
   }
 
+  /**
+   * Cancels moves and restores that are queued for too long, lets them bypass stuck operations, and preempts the
+   * backups that delay a move. Returns when to check again.
+   */
   async #limitWaits(): Promise<number> {
     const state = this.#context.store.snapshot();
     const waiting = openOperations(state).filter((row) => row.TakesVolumes && volumeBlockerOf(state, row));
     for (const row of waiting) {
-      // It would fail at its turn.
+      // Once it began, it would fail for lack of a recent heartbeat.
       await writeIf(
         this.#context,
         (_now, nowMs) => row.Cancelable && nowMs - Date.parse(row.Created) > maxUnattendedMs,
         (tx) => {
           const other = volumeBlockerOf(tx, row);
-          if (other)
-            cancelOperation(
-              tx,
-              row.ID,
-              `it waited over an hour for ${mention(other, row.Namespace)}: start it again if it is still wanted`,
-            );
+          if (!other) return;
+          const reason = `it waited over an hour for ${mention(other, row.Namespace)}: start it again if it is still wanted`;
+          cancelOperation(tx, row.ID, reason);
         },
       );
       await writeIf(
         this.#context,
-        (now, nowMs) => mayOvertake(now, row, nowMs),
+        (now, nowMs) => mayBypass(now, row, nowMs),
         (tx) => updateOperation(tx, row.ID, { Overtakes: true }),
       );
     }
+
     for (const row of openOperations(state))
       await writeIf(
         this.#context,
@@ -117,7 +123,8 @@ export class MoveScheduler {
     return waiting.length > 0 ? 0 : Infinity;
   }
 
-  async #tidy(): Promise<number> {
+  /** Deletes obsolete records and starts the cleanups of kept copies. Returns the time of the next retry. */
+  async #cleanUp(): Promise<number> {
     const { store, clock } = this.#context;
     for (const row of [...store.snapshot().list('backupSources')]) {
       const isFree = (state: StateReader): boolean =>
@@ -127,6 +134,7 @@ export class MoveScheduler {
         (state) => isObsolete(state, row) && isFree(state),
         (tx) => tx.delete('backupSources', row.ID),
       );
+
       const copy = dueCopy(store.snapshot(), row, clock.nowMs());
       if (this.#cleanups.get(row.ID)?.copyId !== copy?.ID) this.#cleanups.delete(row.ID);
       if (!copy) continue;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The step of a restore or move that stops the tasks and puts the new contents in place, and its undoing. It is one step
-// with stored phases, because a downloaded dump and the data on a node of 0.4.0 last only as long as their streams.
+// The step of a restore or move that stops the tasks and puts the new contents in place, and its undo. It is one step
+// with stored phases, because a downloaded dump lasts only as long as its stream.
 
 import { AppError, must, poll } from '#base';
 import { lacksDump, volumeGeneration, volumeState } from '#model';
@@ -12,17 +12,17 @@ import {
   updateOperation,
   volumeNodeId,
 } from '#state';
-import { attend, requireAttended } from '../backup/operation.ts';
+import { requireRecentHeartbeat, startHeartbeat } from '../backup/operation.ts';
 import { holdVolumes, liveUsers, needsStopping, releaseFromDump, releaseVolumes } from '../volumes/holds.ts';
 import { recordMemberStop, requireSpareMember } from '../volumes/replicas/replica-health.ts';
 import { hasIntactSibling, siblingsOf } from '../volumes/replicas/replica-set.ts';
-import { isCutOff, labelOf, sourceOf, storedSources } from '../volumes/sources.ts';
+import { isUnreachable, labelOf, sourceOf, storedSources } from '../volumes/sources.ts';
 import { chooseDestination } from './destination.ts';
-import { unreadyFollowers } from './followers.ts';
 import { loadOrDefer } from './load-dump.ts';
-import { requireRoom } from './requests.ts';
+import { requireRecreatable } from './requests.ts';
 import {
   addCopy,
+  destinationRequest,
   type RelocationRun,
   recordIntent,
   recordKeptPath,
@@ -31,6 +31,7 @@ import {
   volumeRow,
 } from './transfer.ts';
 import { ordersOf, type TransferOrders } from './transfer-orders.ts';
+import { unreadyServices } from './volume-services.ts';
 
 /** Timeout in milliseconds for the tasks of a volume that is moved or restored to stop. After it, the operation fails. */
 const volumeStopTimeoutMs = 900_000;
@@ -43,7 +44,7 @@ const transfersOf = (run: RelocationRun): readonly Transfer[] => run.stored().Da
 const pauseMs = (run: RelocationRun, nowMs: number): number =>
   Math.max(0, nowMs - (run.stored().Data.StoppedMs || nowMs));
 
-/** Continues from the stored phase until the volumes have their new contents. */
+/** Stops the tasks, puts the staged data in place and loads any dumps. It resumes from the stored phase. */
 export async function switchOver(run: RelocationRun): Promise<void> {
   const all = ordersOf(run);
   const { Phase } = run.stored().Data;
@@ -54,6 +55,7 @@ export async function switchOver(run: RelocationRun): Promise<void> {
       else await prepareCommit(run, all);
       await commit(run, all);
     }
+
     for (const orders of all) {
       const { ID, LoadsDump } = orders.transfer;
       const row = volumeRow(run.context.store.snapshot(), ID);
@@ -67,7 +69,7 @@ export async function switchOver(run: RelocationRun): Promise<void> {
   }
 }
 
-/** A leader of 0.4.0 does not know this operation, and may have let another take the volume. */
+/** Throws if a volume has changed since its transfer was planned, or if this operation has lost its hold on it. */
 function requireUnchanged(run: RelocationRun, state: StateReader): void {
   for (const { ID, OldNodeID, Generation } of transfersOf(run)) {
     const row = volumeRow(state, ID);
@@ -79,8 +81,9 @@ function requireUnchanged(run: RelocationRun, state: StateReader): void {
   }
 }
 
+/** Stops the tasks and completes the staged data. Then it enters `committing`, which can't be canceled. */
 async function prepareCommit(run: RelocationRun, all: readonly TransferOrders[]): Promise<void> {
-  using _attended = await attend(run);
+  using _heartbeat = await startHeartbeat(run);
   const { HasStages } = run.stored().Data;
   const isMove = run.args.Listing.Kind === 'move';
   // A restore's tasks keep running until the data is ready. A move needs all that they have written.
@@ -91,18 +94,20 @@ async function prepareCommit(run: RelocationRun, all: readonly TransferOrders[])
     if (orders.transfer.LoadsDump) await orders.fetchDump();
   }
   if (!isMove) await stopUsers(run);
-  requireAttended(run);
+
+  requireRecentHeartbeat(run);
   await run.save((tx, stamp) => {
     if (tx.get('operations', run.id)?.IsCanceled) throw new AppError('canceled', 'it was canceled');
     // A job that is registered directly waits for no operation.
     for (const source of storedSources(tx, run.args.Listing.VolumeIDs ?? []))
-      if (!source.volume) requireRoom(tx, source, run.context.options.region);
+      if (!source.volume) requireRecreatable(tx, source, run.context.options.region);
     updateOperation(tx, run.id, { Cancelable: false });
     for (const transfer of transfersOf(run)) recordIntent(tx, transfer, stamp);
     return { Phase: 'committing' };
   });
 }
 
+/** Sends the uncommitted data again after an interruption, if the node can't keep staged data. */
 async function receiveAgain(run: RelocationRun, all: readonly TransferOrders[]): Promise<void> {
   const { HasStages, Results } = run.stored().Data;
   for (const orders of all) if (!HasStages && !Results?.[orders.transfer.ID]) await orders.receive();
@@ -115,7 +120,8 @@ async function stopUsers(run: RelocationRun): Promise<void> {
   const rows = [...new Set(ids)].map((id) => volumeRow(store.snapshot(), id));
   if (run.args.Seeds) rows.push(...rows.flatMap((row) => siblingsOf(store.snapshot(), row)));
   if (!run.stored().Data.Phase) await hold(run, rows);
-  run.report('tasks', { Step: 'stopping', DoneBytes: 0, TotalBytes: 0 });
+
+  run.report('tasks', { Step: 'stopping' });
   for (const beganMs = clock.monotonicMs(); ; await clock.sleep(pollMs, run.signal)) {
     const state = store.snapshot();
     const users = liveUsers(state, rows);
@@ -128,23 +134,20 @@ async function stopUsers(run: RelocationRun): Promise<void> {
   run.report('tasks', undefined);
 }
 
+/** Rechecks that the switch is safe, holds the volumes so that their tasks stop, and enters the phase `held`. */
 async function hold(run: RelocationRun, rows: readonly BackupSourceRow[]): Promise<void> {
   const { context, args } = run;
   const state = context.store.snapshot();
   const { NodeID } = must(transfersOf(run)[0], 'transfer');
   // The node may have filled up during the copy.
-  if (args.Listing.Kind === 'move')
-    chooseDestination(state, {
-      sources: storedSources(state, args.Listing.VolumeIDs ?? []),
-      isMove: true,
-      wanted: NodeID,
-      context,
-    });
+  if (args.Listing.Kind === 'move') chooseDestination(state, destinationRequest(run, state, NodeID));
+
   for (const old of new Set(rows.flatMap((row) => state.node(volumeNodeId(state, row)) ?? [])))
-    if (args.Listing.Kind !== 'move' && isCutOff(state, old.ID))
+    if (args.Listing.Kind !== 'move' && isUnreachable(state, old.ID))
       await run.log(
         `Node ${old.Name} is ${old.Status}, but its tasks may still serve and write to the old copy. Turn it off, or keep clients from it`,
       );
+
   await run.save((tx, stamp) => {
     // The plan may have changed to a volume that this operation has not locked.
     for (const { Replaces } of transfersOf(run).filter((each) => each.Replaces !== '')) {
@@ -155,7 +158,8 @@ async function hold(run: RelocationRun, rows: readonly BackupSourceRow[]): Promi
       )
         throw new AppError('conflict', `${labelOf(row)} was moved, restored or deleted in the meantime`);
     }
-    const UnreadyBefore = unreadyFollowers(tx, args.Listing.VolumeIDs ?? []).map(({ label }) => label);
+
+    const UnreadyBefore = unreadyServices(tx, args.Listing.VolumeIDs ?? []).map(({ label }) => label);
     if (!args.Seeds) for (const row of rows) requireSpareMember(tx, sourceOf(tx, row));
     for (const row of rows) recordMemberStop(tx, sourceOf(tx, row));
     const StoppedMs = liveUsers(tx, rows).length > 0 ? stamp.nowMs : 0;
@@ -164,6 +168,7 @@ async function hold(run: RelocationRun, rows: readonly BackupSourceRow[]): Promi
   });
 }
 
+/** Has the destination put the staged data in place. Then it records that and releases the volumes. */
 async function commit(run: RelocationRun, all: readonly TransferOrders[]): Promise<void> {
   const { clock, store } = run.context;
   for (const orders of all) {
@@ -171,15 +176,17 @@ async function commit(run: RelocationRun, all: readonly TransferOrders[]): Promi
     const result = Results?.[orders.transfer.ID] ?? (await orders.commit());
     await run.save(() => ({ Results: { ...Results, [orders.transfer.ID]: result } }));
   }
+
   const isOffered = ({ Spec, NodeID }: Transfer): boolean =>
     !Spec || store.snapshot().node(NodeID)?.HostVolumes?.[Spec.Name]?.ID === Spec.ID;
   await poll({ clock, signal: run.signal }, { everyMs: pollMs, retries: offerWaitMs / pollMs }, async () =>
     transfersOf(run).every(isOffered),
   );
+
   const { Results } = run.stored().Data;
   await run.save((tx, stamp) => {
     for (const transfer of transfersOf(run))
-      recordSwitch(tx, { transfer, result: must(Results?.[transfer.ID], 'result'), args: run.args }, stamp);
+      recordSwitch(tx, transfer, { result: must(Results?.[transfer.ID], 'result'), args: run.args }, stamp);
     releaseVolumes(tx, run.id, stamp);
     return { Phase: 'switched', PauseMs: pauseMs(run, stamp.nowMs) };
   });
@@ -190,34 +197,35 @@ export async function removeStages(run: RelocationRun): Promise<void> {
   for (const orders of run.stored().Data.HasStages ? ordersOf(run) : []) {
     const { NodeID, From } = orders.transfer;
     for (const id of new Set([NodeID, From?.NodeID ?? NodeID]))
-      await orders.ask('unstage', id).catch(() => run.signal.throwIfAborted());
+      await orders.send('unstage', { NodeID: id }).catch(() => run.signal.throwIfAborted());
   }
 }
 
-/** Gives the volumes back to their jobs. @throws AppError if their contents may have been replaced */
+/** Releases the volumes of a failed move or restore. @throws AppError if their contents may have been replaced */
 export async function undoSwitch(run: RelocationRun): Promise<void> {
   const begun = run.stored().Data.Phase === 'committing' ? ordersOf(run) : [];
-  const doubts: string[] = [];
+  const problems: string[] = [];
   for (const orders of begun)
-    if (orders.transfer.Replaces !== '') doubts.push(...(await undoReplacement(run, orders)));
+    if (orders.transfer.Replaces !== '') problems.push(...(await undoReplacement(run, orders)));
   await run.save((tx, stamp) => void releaseVolumes(tx, run.id, stamp));
   for (const orders of begun) if (orders.transfer.Replaces === '') await undoCreation(run, orders);
   await removeStages(run);
-  if (doubts.length > 0) throw new AppError('conflict', doubts.join('\n'));
+  if (problems.length > 0) throw new AppError('conflict', problems.join('\n'));
 }
 
-/** Returns a message unless the node confirms that it has replaced nothing. */
+/** Undoes the records of a replacement that its node has not begun. Otherwise returns what the user must do. */
 async function undoReplacement(run: RelocationRun, orders: TransferOrders): Promise<string[]> {
   const { ID, CopyID, Replaces, AwaitedDump } = orders.transfer;
-  const result = run.stored().Data.HasStages ? await orders.ask('unstage').catch(() => undefined) : undefined;
+  const result = run.stored().Data.HasStages
+    ? await orders.send('unstage').catch(() => undefined)
+    : undefined;
   const row = volumeRow(run.context.store.snapshot(), ID);
   const label = labelOf(row);
   const advice = `restore it again. What was replaced is the kept copy ${CopyID.slice(0, 8)}`;
-  // A member that may have gone back must not start beside those that have not.
+
+  // A member that may have the restored data must not start beside those that have newer data.
   if (result?.Stage === 'committing' || (run.args.Seeds && result?.Stage !== '')) {
-    await run.save(
-      (tx) => void updateBackupSource(tx, volumeRow(tx, Replaces), () => ({ IsIncomplete: true })),
-    );
+    await run.save((tx) => void updateBackupSource(tx, volumeRow(tx, Replaces), { IsIncomplete: true }));
     if (run.args.Seeds && hasIntactSibling(run.context.store.snapshot(), row))
       return [
         `${label} may be half replaced, so it stays stopped, and the other members resume with their data. Restart its node's agent. Then restore it again to take all back, or with -backup=empty to rebuild only this one`,
@@ -226,6 +234,7 @@ async function undoReplacement(run: RelocationRun, orders: TransferOrders): Prom
   }
   if (result?.Stage !== '')
     return [`the contents of ${label} ${result ? 'were' : 'may have been'} replaced: ${advice}`];
+
   await run.save((tx, stamp) => {
     recordKeptPath(tx, orders.transfer, '');
     if (!AwaitedDump) releaseFromDump(tx, Replaces, stamp);
@@ -240,7 +249,8 @@ async function undoCreation(run: RelocationRun, orders: TransferOrders): Promise
   const { HasStages, Results } = run.stored().Data;
   const state = run.context.store.snapshot();
   if (volumeNodeId(state, volumeRow(state, ID)) === NodeID) return;
-  const result = HasStages ? await orders.ask('abandon').catch(() => undefined) : undefined;
+
+  const result = HasStages ? await orders.send('abandon').catch(() => undefined) : undefined;
   // A Docker volume that a node of 0.4.0 refuses to replace is not this one's to retire.
   const isOwn = Kind === 'host' || (Kind === 'docker' && (HasStages || Results?.[ID]));
   await run.save((tx, { nowIso }) => {

@@ -23,17 +23,17 @@ export class TransferOrders {
     this.transfer = transfer;
   }
 
-  /** Sends an order that needs nothing more, by default to the destination. */
-  async ask(Action: string, NodeID = this.transfer.NodeID): Promise<BackupOrderResult> {
-    using order = await this.#start({ Action, NodeID });
+  /** Sends a single order, by default to the destination, and returns its result. */
+  async send(Action: string, fields: Partial<BackupOrder> = {}): Promise<BackupOrderResult> {
+    using order = await this.#startOrder({ Action, ...fields });
     return must((await order.until('done'))[0], 'result of the node');
   }
 
-  /** Whether both nodes know stages. */
+  /** Whether both nodes can keep staged data by ID, so that it survives an interruption. */
   async haveStages(): Promise<boolean> {
     try {
-      await this.ask('status');
-      if (this.transfer.From) await this.ask('status', this.transfer.From.NodeID);
+      await this.send('status');
+      if (this.transfer.From) await this.send('status', { NodeID: this.transfer.From.NodeID });
       return true;
     } catch (error) {
       if (AppError.from(error).code === 'unsupported') return false;
@@ -51,39 +51,33 @@ export class TransferOrders {
     return (backup?.Bytes ?? 0) * (LoadsDump ? 2 : 1);
   }
 
-  /** Returns why the destination may not hold so many bytes, or ''. Nodes before 0.6.0 don't know. */
-  async spaceProblem(Bytes: number): Promise<string> {
-    using order = await this.#start({ Action: 'status', Bytes });
-    return (await order.until('done'))[0]?.Problem ?? '';
-  }
-
-  /** Stages as much as can be while the tasks run, unless an earlier leader has. */
+  /** Copies as much to the destination as is possible while the tasks run, unless an earlier leader has. */
   async stageAhead(): Promise<void> {
-    if (['ahead', 'staged'].includes((await this.ask('status')).Stage)) return;
+    if (['ahead', 'staged'].includes((await this.send('status')).Stage)) return;
     if (this.#run.args.Listing.Backup === ownFiles) return await this.#stage('all');
     if (this.#run.args.IsReturn && (await this.#stageKept())) return;
-    await this.#stage(this.transfer.From?.CopyID === '' ? 'ahead' : 'all').catch(unlessStale);
+    await this.#stage(this.transfer.From?.CopyID === '' ? 'ahead' : 'all').catch(ignoreStaleStage);
   }
 
   /** Completes the stage of a move, once its tasks have stopped. */
   async stageRest(): Promise<void> {
-    const { Stage } = await this.ask('status');
+    const { Stage } = await this.send('status');
     if (Stage === 'staged') return;
     await this.#stage(Stage === 'ahead' ? 'changes' : 'all').catch((error: unknown) => {
-      unlessStale(error);
+      ignoreStaleStage(error);
       return this.#stage('all');
     });
   }
 
   /** Passes all data to a node without stages. */
   async receive(): Promise<void> {
-    this.#receiving = await this.#start({ Action: 'receive', ...this.#contents() });
+    this.#receiving = await this.#startOrder({ Action: 'receive', ...this.#contentFields() });
     await this.#relay(this.#receiving, { Action: 'send' });
     await this.#receiving.until('staged');
   }
 
   async commit(): Promise<BackupOrderResult> {
-    if (!this.#receiving) return await this.ask('commit');
+    if (!this.#receiving) return await this.send('commit');
     await this.#receiving.send({ Signal: 'commit' });
     return must((await this.#receiving.until('done'))[0], 'result of the node');
   }
@@ -92,7 +86,7 @@ export class TransferOrders {
   async fetchDump(): Promise<NodeOrder> {
     // After the switch, a refusal would leave the dump without any way to be restored.
     const ProtectsOthers = this.#run.stored().Data.Phase !== 'switched';
-    this.#dump ??= await this.#start({ Action: 'load', ProtectsOthers, ...this.#backup() });
+    this.#dump ??= await this.#startOrder({ Action: 'load', ProtectsOthers, ...this.#backupFields() });
     await this.#dump.until('staged');
     return this.#dump;
   }
@@ -108,11 +102,10 @@ export class TransferOrders {
     this.#dump?.[Symbol.dispose]();
   }
 
-  /** This needs no free space, which the failed load may have used up. Returns false if the node is too old for it. */
+  /** Stages a kept copy by linking it, which works on a full disk. Returns false if the node can't do that. */
   async #stageKept(): Promise<boolean> {
     try {
-      using order = await this.#start({ Action: 'stage-kept', Backup: 'kept', ...this.transfer.From });
-      await order.until('done');
+      await this.send('stage-kept', { Backup: 'kept', ...this.transfer.From });
       return true;
     } catch (error) {
       if (AppError.from(error).code === 'unsupported') return false;
@@ -121,11 +114,12 @@ export class TransferOrders {
   }
 
   async #stage(Pass: string): Promise<void> {
-    using order = await this.#start({ Action: 'stage', ...this.#contents() });
+    using order = await this.#startOrder({ Action: 'stage', ...this.#contentFields() });
     await this.#relay(order, { Action: 'copy', Pass });
     await order.until('done');
   }
 
+  /** Streams the files from the source node to the destination's order. A backup's restore has no source node. */
   async #relay(to: NodeOrder, fields: Partial<BackupOrder>): Promise<void> {
     const { ID, From, StageID } = this.transfer;
     if (!From) return;
@@ -138,14 +132,15 @@ export class TransferOrders {
     await to.send({ Signal: 'end' });
   }
 
-  #contents(): Partial<BackupOrder> {
+  /** Returns the fields of an order that say what to stage: relayed files, nothing, or a backup. */
+  #contentFields(): Partial<BackupOrder> {
     if (this.transfer.From) return {};
     return this.transfer.LoadsDump || this.#run.args.Listing.Backup === 'empty'
       ? { Backup: 'empty' }
-      : this.#backup();
+      : this.#backupFields();
   }
 
-  #backup(): Partial<BackupOrder> {
+  #backupFields(): Partial<BackupOrder> {
     const { context, args } = this.#run;
     const { ID, Kind } = this.transfer;
     const state = context.store.snapshot();
@@ -157,20 +152,14 @@ export class TransferOrders {
     return { Volumes, Target: targetForNodes(open), Backup, Mode, Bytes };
   }
 
-  #start(fields: Partial<BackupOrder>): Promise<NodeOrder> {
+  #startOrder(fields: Partial<BackupOrder>): Promise<NodeOrder> {
     const { context, stored } = this.#run;
     const { ID, Kind, Spec, NodeID, StageID, CopyID, MustBeNew, Replaces } = this.transfer;
     const row = volumeRow(context.store.snapshot(), ID);
     const Create = Spec && nodeVolumeOrder(Spec, context.options.region);
-    const order = {
-      NodeID,
-      StageID,
-      CopyID,
-      MustBeNew,
-      Create,
-      Volumes: [orderedVolume({ ...row, Kind })],
-      ...fields,
-    };
+    const Volumes = [orderedVolume({ ...row, Kind })];
+    const order = { NodeID, StageID, CopyID, MustBeNew, Create, Volumes, ...fields };
+
     const { Status, Data } = stored();
     // Only this node can finish what it may have begun.
     const awaitsReturn = Status === 'running' && Data.Phase === 'committing' && Replaces !== '';
@@ -181,7 +170,7 @@ export class TransferOrders {
   }
 }
 
-function unlessStale(error: unknown): void {
+function ignoreStaleStage(error: unknown): void {
   if (backupFaultOf(error) !== 'stage-stale') throw error;
 }
 

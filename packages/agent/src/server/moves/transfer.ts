@@ -19,8 +19,8 @@ import type { BackupRun, Outcome } from '../backup/operation.ts';
 import type { Stamp } from '../core/stamp.ts';
 import type { GrantsImages } from '../images/grants.ts';
 import { siblingsOf } from '../volumes/replicas/replica-set.ts';
-import { isCutOff, type Source, volumeSources } from '../volumes/sources.ts';
-import { arrivalOn } from './destination.ts';
+import { isUnreachable, type Source, storedSources, volumeSources } from '../volumes/sources.ts';
+import { arrivalOn, type DestinationRequest } from './destination.ts';
 
 /** In place of a backup's ID: the files that a stopped member still has. */
 export const ownFiles = 'itself';
@@ -36,7 +36,7 @@ export interface RelocationArgs {
   readonly Seeds?: boolean;
   /** Whether it only loads a deferred dump. */
   readonly IsDeferred?: boolean;
-  /** Whether it brings a kept copy back after a failed load, whose remains need not be kept. */
+  /** Whether it is the rollback after a failed load, whose partial data need not be kept. */
   readonly IsReturn?: boolean;
   /** Whether it prepares the destination for the volumes' services, and ends when they are ready. */
   readonly AwaitsServices?: boolean;
@@ -70,13 +70,13 @@ export interface Transfer {
 /** What a restore or move saves. */
 export interface Relocation extends Outcome, GrantsImages {
   readonly Transfers: readonly Transfer[];
-  /** False if a node runs 0.4.0, whose staged data ends with its stream. */
+  /** Whether both nodes keep staged data by ID. Otherwise it lasts only as long as its stream. */
   readonly HasStages: boolean;
   /** `held`: the tasks are told to stop. `committing`: the node may have replaced the data. `switched`: that is recorded. */
   readonly Phase: 'held' | 'committing' | 'switched';
   /** When running tasks were told to stop, in Unix milliseconds. */
   readonly StoppedMs: number;
-  /** The restore that brings back the data from before, after this one has failed. */
+  /** The restore that rolls this one back after it has failed. */
   readonly ReturnID: string;
   /** When its first step began, in Unix milliseconds. */
   readonly BeganMs: number;
@@ -86,6 +86,19 @@ export interface Relocation extends Outcome, GrantsImages {
 
 /** A restore or move, as its steps see it. */
 export type RelocationRun = BackupRun<RelocationArgs, Relocation>;
+
+/** Returns the request with which a stored restore or move chooses or checks its node. */
+export const destinationRequest = (
+  { context, args }: Pick<RelocationRun, 'context' | 'args'>,
+  state: StateReader,
+  wanted: string,
+): DestinationRequest => ({
+  sources: storedSources(state, args.Listing.VolumeIDs ?? []),
+  wanted,
+  isMove: args.Listing.Kind === 'move',
+  resetsReplicas: args.Seeds,
+  context,
+});
 
 /** Returns a volume's stored row. @throws AppError `not-found` */
 export function volumeRow(state: StateReader, id: string): BackupSourceRow {
@@ -105,7 +118,8 @@ export function planTransfer(
   requireNoDeletion(tx, row.ID);
   const { Kind, Backup } = args.Listing;
   const { kind, spec, replaces } = arrivalOn(node, source, volumeSources(tx));
-  if (replaces) updateBackupSource(tx, replaces, () => ({}));
+  if (replaces) updateBackupSource(tx, replaces, {});
+
   const origin = volumeRow(tx, args.CloneOf || row.ID);
   const backup = origin.Backups.find(({ ID }) => ID === Backup);
   const copy =
@@ -113,12 +127,13 @@ export function planTransfer(
       ? { NodeID: nodeId, ID: '' }
       : origin.Copies.find(({ ID }) => ID === Backup);
   if (!backup && !copy && Backup !== 'empty') throw new AppError('not-found', `backup ${Backup} has expired`);
+
   const replaced = nodeId === node.ID ? row : replaces;
   return {
     ID: row.ID,
     OldNodeID: nodeId,
     Generation: volumeGeneration(row),
-    WasCutOff: isCutOff(tx, nodeId),
+    WasCutOff: isUnreachable(tx, nodeId),
     NodeID: node.ID,
     Kind: kind,
     Spec: spec ?? null,
@@ -159,7 +174,7 @@ export function recordKeptPath(tx: Tx, { ID, CopyID }: Transfer, Path: string): 
   }));
 }
 
-/** Records what the destination is about to do, so that the record is safe even if its response never arrives. */
+/** Before a node replaces a volume, records the copy that it will keep, in case its response never arrives. */
 export function recordIntent(
   tx: Tx,
   { ID, NodeID, CopyID, Replaces, LoadsDump }: Transfer,
@@ -181,16 +196,15 @@ export function recordIntent(
 /** Makes the destination's copy the volume. The old node sets its own aside as soon as it can be reached. */
 export function recordSwitch(
   tx: Tx,
-  {
-    transfer,
-    result,
-    args,
-  }: { readonly transfer: Transfer; readonly result: BackupOrderResult; readonly args: RelocationArgs },
-  { nowNs, nowMs, nowIso, uuid }: Stamp,
+  transfer: Transfer,
+  { result, args }: { readonly result: BackupOrderResult; readonly args: RelocationArgs },
+  stamp: Stamp,
 ): void {
-  const { ID, OldNodeID, NodeID, Kind, Spec: spec, Replaces, LoadsDump } = transfer;
+  const { nowNs, nowMs, nowIso, uuid } = stamp;
+  const { ID, OldNodeID, NodeID, Kind, Spec: spec, Replaces } = transfer;
   const row = volumeRow(tx, ID);
   if (!tx.namespace(row.Namespace)) throw new AppError('not-found', `namespace ${row.Namespace} was deleted`);
+
   const Spec =
     spec &&
     putHostVolume(tx, {
@@ -202,11 +216,8 @@ export function recordSwitch(
       ModifyTime: nowNs,
     });
   if (Replaces !== '' && Replaces !== ID)
-    updateBackupSource(tx, volumeRow(tx, Replaces), () => ({
-      NodeID: '',
-      Generation: 0,
-      IsIncomplete: false,
-    }));
+    updateBackupSource(tx, volumeRow(tx, Replaces), { NodeID: '', Generation: 0, IsIncomplete: false });
+
   recordKeptPath(tx, transfer, result.KeptPath);
   if (result.TookCopy) recordKeptPath(tx, { ...transfer, CopyID: args.Listing.Backup }, '');
   updateBackupSource(tx, row, ({ Copies }) => ({
@@ -218,34 +229,45 @@ export function recordSwitch(
     Spec,
     Copies: Copies.filter((copy) => !(copy.Pending || copy.InPlace) || copy.NodeID !== NodeID),
   }));
-  const { Kind: kind, Backup } = args.Listing;
+
+  const isRestore = args.Listing.Kind === 'restore';
   if (OldNodeID !== '' && OldNodeID !== NodeID) {
-    const Diverged = kind === 'restore' && (transfer.WasCutOff || isCutOff(tx, OldNodeID));
+    const Diverged = isRestore && (transfer.WasCutOff || isUnreachable(tx, OldNodeID));
     const copy = { ID: uuid(), NodeID: OldNodeID, Time: nowIso, Pending: row.Kind !== 'static', Diverged };
     if (copy.Pending) addCopy(tx, ID, copy);
     else if (Diverged) addCopy(tx, ID, { ...copy, InPlace: true });
   }
-  const ReturnsTo = LoadsDump ? dataFromBefore(tx, transfer) : null;
-  if (args.Seeds) recordSeed(tx, row, nowMs);
-  if (kind === 'restore')
-    updateBackupSource(tx, row, ({ Copies, Shrinks = [] }) => ({
-      AwaitsDump: LoadsDump,
-      ReturnsTo,
-      ...(!args.IsReturn && { UndoneLoad: null }),
-      DeferredDump: LoadsDump && !dumpLoader(tx, row) ? { Backup, EndedMs: 0 } : null,
-      HasData: args.Seeds === true,
-      BehindSinceMs: 0,
-      RestoredMs: nowMs,
-      // Restoring what was kept for a decision is that decision.
-      Shrinks: Shrinks.filter((shrink) => shrink.Backup !== Backup),
-      Copies: Copies.map((copy) =>
-        copy.ID === Backup && copy.Diverged ? { ...copy, Diverged: false, Dismissed: nowIso } : copy,
-      ),
-    }));
+  if (isRestore) recordRestoredData(tx, { row, transfer, args }, stamp);
 }
 
-/** Finds the data that a restore has just replaced. Members return only to their primary's, which has all writes. */
-function dataFromBefore(state: StateReader, transfer: Transfer): Required<BackupSourceRow>['ReturnsTo'] {
+/** Records that a restore has replaced a volume's data, and whether a dump must still be loaded. */
+function recordRestoredData(
+  tx: Tx,
+  { row, transfer, args }: { row: BackupSourceRow; transfer: Transfer; args: RelocationArgs },
+  { nowMs, nowIso }: Stamp,
+): void {
+  const { LoadsDump } = transfer;
+  const { Backup } = args.Listing;
+  const ReturnsTo = LoadsDump ? rollbackTarget(tx, transfer) : null;
+  if (args.Seeds) outdateOtherMembers(tx, row, nowMs);
+  updateBackupSource(tx, row, ({ Copies, Shrinks = [] }) => ({
+    AwaitsDump: LoadsDump,
+    ReturnsTo,
+    ...(!args.IsReturn && { UndoneLoad: null }),
+    DeferredDump: LoadsDump && !dumpLoader(tx, row) ? { Backup, EndedMs: 0 } : null,
+    HasData: args.Seeds === true,
+    BehindSinceMs: 0,
+    RestoredMs: nowMs,
+    // Restoring what was kept for a decision is that decision.
+    Shrinks: Shrinks.filter((shrink) => shrink.Backup !== Backup),
+    Copies: Copies.map((copy) =>
+      copy.ID === Backup && copy.Diverged ? { ...copy, Diverged: false, Dismissed: nowIso } : copy,
+    ),
+  }));
+}
+
+/** Returns the data to roll back to if a dump fails to load. Of replicas, only the primary's has all writes. */
+function rollbackTarget(state: StateReader, transfer: Transfer): Required<BackupSourceRow>['ReturnsTo'] {
   const { ID, CopyID, OldNodeID, NodeID, AwaitedDump } = transfer;
   const row = volumeRow(state, ID);
   const hasMoved = OldNodeID !== NodeID;
@@ -262,10 +284,10 @@ function dataFromBefore(state: StateReader, transfer: Transfer): Required<Backup
   return copy && (!row.ReplicaOf || copy.Member === 'primary') ? { VolumeID: ID, CopyID: copy.ID } : null;
 }
 
-/** The group's keys in the catalog go too: they name a leader and a history that the restored data doesn't have. */
-function recordSeed(tx: Tx, row: BackupSourceRow, nowMs: number): void {
+/** Marks the other replicas as outdated, and deletes the group's catalog keys, which name a former leader. */
+function outdateOtherMembers(tx: Tx, row: BackupSourceRow, nowMs: number): void {
   for (const other of siblingsOf(tx, row))
-    updateBackupSource(tx, other, () => ({ HasData: false, IsOutdated: true, AwaitsDump: false }));
+    updateBackupSource(tx, other, { HasData: false, IsOutdated: true, AwaitsDump: false });
   if (row.ReplicaOf)
     deleteTree(tx, `${jobKeyPrefix(row.Namespace, row.ReplicaOf.JobID)}${row.ReplicaOf.TaskGroup}/`, nowMs);
 }

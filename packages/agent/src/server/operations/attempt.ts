@@ -56,17 +56,19 @@ export class Attempt implements Run {
     return { WaitingFor: [...this.#waits].at(-1)?.what ?? '', Progress: [...this.#progress.values()] };
   }
 
-  /** Resolves with the step's error, if it has one. @throws if the state could not be written, which is not its fault */
+  /** Runs the step and returns its error, if any. @throws if the state can't be written, which is not its fault */
   async finish(): Promise<AppError | undefined> {
-    this.#noteProgress();
+    this.#restartStallTimer();
     const work = Promise.resolve().then(() => this.#step.run(this));
     const error = await unlessAborted(work, this.signal).then(() => undefined, AppError.from);
     this.stop();
     this.#stall?.cancel();
+
     // What is under way must have had its effect before the operation is undone.
-    const patience = this.context.clock.after(stepStopTimeoutMs, () => this.#abandon.abort());
+    const stopTimer = this.context.clock.after(stepStopTimeoutMs, () => this.#abandon.abort());
     await unlessAborted(Promise.allSettled([work, ...this.#calls]), this.#callSignal).catch(() => undefined);
-    patience.cancel();
+    stopTimer.cancel();
+
     if (this.#storageError) throw this.#storageError;
     return error;
   }
@@ -84,7 +86,7 @@ export class Attempt implements Run {
     this.stop();
   }
 
-  #noteProgress(): void {
+  #restartStallTimer(): void {
     this.#stall?.cancel();
     if (this.#waits.size > 0 || this.signal.aborted) return;
     const { description, stallMs = operationStallTimeoutMs } = this.#step;
@@ -96,6 +98,7 @@ export class Attempt implements Run {
     return must(state.get('operations', this.id), 'operation');
   }
 
+  /** Commits a change of the operation's row. A storage failure stops the attempt, so that it is repeated. */
   async #update(change: (tx: Tx, stamp: Stamp) => Partial<OperationRow>): Promise<void> {
     const stamp = stampFor(this.context);
     let isRejectedByStep = false;
@@ -110,7 +113,7 @@ export class Attempt implements Run {
       if (!isRejectedByStep && AppError.from(error).code !== 'invalid') this.#stopForStorage(error);
       throw error;
     }
-    this.#noteProgress();
+    this.#restartStallTimer();
   }
 
   readonly stored: Run['stored'] = () => this.#rowIn(this.context.store.snapshot());
@@ -128,6 +131,7 @@ export class Attempt implements Run {
       .map((line) => line.slice(0, maxOperationLineLength))
       .filter((line) => !known.has(line));
     if (added.length === 0) return;
+
     await this.#update((tx, { nowIso }) => {
       const old = this.#rowIn(tx).Log ?? [];
       const first = (old.at(-1)?.Number ?? 0) + 1;
@@ -137,22 +141,22 @@ export class Attempt implements Run {
   }
 
   readonly report: Run['report'] = (Name, progress) => {
-    const shown = progress && { ...progress, Name };
+    const shown = progress && { DoneBytes: 0, TotalBytes: 0, ...progress, Name };
     if (isDeepStrictEqual(shown, this.#progress.get(Name))) return;
     if (shown) this.#progress.set(Name, shown);
     else this.#progress.delete(Name);
-    this.#noteProgress();
+    this.#restartStallTimer();
   };
 
   readonly waitFor: Run['waitFor'] = async (what, work) => {
     const wait = { what };
     this.#waits.add(wait);
-    this.#noteProgress();
+    this.#restartStallTimer();
     try {
       return await unlessAborted(work, this.signal);
     } finally {
       this.#waits.delete(wait);
-      this.#noteProgress();
+      this.#restartStallTimer();
     }
   };
 
@@ -188,6 +192,7 @@ export class Attempt implements Run {
     const { Starter, Namespace } = this.stored();
     const starter = must(Starter, 'starter of the operation');
     this.signal.throwIfAborted();
+
     const AuthToken = random.uuid();
     const args = make(method.request, {
       Namespace,
@@ -202,6 +207,7 @@ export class Attempt implements Run {
         unlessAborted(self().call(method, args as never, { signal }), signal),
       ),
     );
+
     this.#calls.add(call);
     try {
       return await call;

@@ -20,7 +20,7 @@ export interface OperationContext extends CoreContext {
   readonly operationActivity: (id: string) => Activity | undefined;
 }
 
-/** Returns undefined for an operation that a newer release has started. */
+/** Returns the definition of an operation's kind, or undefined if only a newer release knows it. */
 export const kindOf = (
   { operationKinds }: OperationContext,
   { Kind }: Pick<Operation, 'Kind'>,

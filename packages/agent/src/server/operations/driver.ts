@@ -60,13 +60,15 @@ export class OperationDriver {
     if (changes.some(({ table }) => table === 'operations')) this.reconcile();
   }
 
-  /** Stops the steps of operations that are canceled or gone, and takes up those that have their turn. */
+  /** Stops the steps of operations that are canceled or gone, and starts driving those that nothing blocks. */
   reconcile(): void {
     const state = this.#context.store.snapshot();
     for (const [id, attempt] of this.#driven) {
       const row = state.get('operations', id);
-      if (!row || this.#isRewound(row) || (row.IsCanceled && row.Status === 'running')) attempt?.stop();
+      if (!row || this.#isEndedBySnapshotRestore(row) || (row.IsCanceled && row.Status === 'running'))
+        attempt?.stop();
     }
+
     for (const row of openOperations(state)) {
       if (this.#driven.has(row.ID) || (!row.IsCanceled && blockerOf(state, row))) continue;
       // A newer release has started it, and will continue it.
@@ -78,14 +80,18 @@ export class OperationDriver {
     }
   }
 
+  /** Advances an operation until it has ended, or this leadership term has. */
   async #drive({ ID, Kind, Status }: OperationRow, term: AbortSignal): Promise<void> {
     const { store, clock, log } = this.#context;
     const fields = { kind: Kind, operation_id: ID };
     for (let isResumed = Status !== 'queued'; !term.aborted; ) {
       try {
         if (isResumed)
-          await this.#change(ID, ({ Resumptions, Needs }) => (Needs ? {} : { Resumptions: Resumptions + 1 }));
+          await this.#updateIfOpen(ID, ({ Resumptions, Needs }) =>
+            Needs ? {} : { Resumptions: Resumptions + 1 },
+          );
         isResumed = false;
+
         const row = store.snapshot().get('operations', ID);
         if (!row) return;
         if (!isOperationOpen(row)) auditResult(this.#context, row);
@@ -101,37 +107,42 @@ export class OperationDriver {
     }
   }
 
-  #isRewound(row: OperationRow): boolean {
+  #isEndedBySnapshotRestore(row: OperationRow): boolean {
     return row.IsRewound === true && !kindOf(this.#context, row)?.outlivesSnapshotRestore;
   }
 
+  /** Takes the next action for an operation's status: begins it, runs its current step, or undoes it. */
   async #advance(row: OperationRow, term: AbortSignal): Promise<void> {
-    if (this.#isRewound(row))
-      return await this.#change(row.ID, () => ({
+    if (this.#isEndedBySnapshotRestore(row))
+      return await this.#updateIfOpen(row.ID, () => ({
         ...failure('a snapshot of the state was restored meanwhile'),
         Status: 'failed',
       }));
-    if (row.Status === 'queued') return await this.#change(row.ID, (now) => this.#begin(now));
+    if (row.Status === 'queued') return await this.#updateIfOpen(row.ID, (now) => this.#begin(now));
     if (row.Status === 'undoing') return await this.#undo(row, term);
+
     const error = row.IsCanceled
       ? undefined
       : await this.#attempt(row, this.#stepAt(row, row.Position), term);
-    if (error && row.FinishWith && isTemporary(error) && row.Resumptions < maxLockoutRetries) {
+    const isLockout = Boolean(row.FinishWith);
+    if (error && isLockout && isTemporary(error) && row.Resumptions < maxLockoutRetries) {
       await this.#context.clock.sleep(retryMs, term);
-      return await this.#change(row.ID, ({ Resumptions }) => ({ Resumptions: Resumptions + 1 }));
+      return await this.#updateIfOpen(row.ID, ({ Resumptions }) => ({ Resumptions: Resumptions + 1 }));
     }
-    await this.#change(row.ID, (now) => {
-      if (this.#isRewound(now)) return {};
+
+    await this.#updateIfOpen(row.ID, (now) => {
+      if (this.#isEndedBySnapshotRestore(now)) return {};
       if (now.IsCanceled) return { Status: 'undoing', Resumptions: 0 };
       if (error) return { ...failure(error.message), Status: 'undoing', Resumptions: 0 };
-      return this.#enter(now, row.Position + 1);
+      return this.#enterStep(now, row.Position + 1);
     });
   }
 
-  /** The starter may have lost its permissions while the operation was queued. */
+  /** Returns the change that begins a queued operation, or ends it if it is canceled or its starter lost permission. */
   #begin(row: OperationRow): Change {
     if (row.IsCanceled) return { Status: 'canceled' };
-    if (row.FinishWith) return this.#enter(row, 0);
+    if (row.FinishWith) return this.#enterStep(row, 0);
+
     const needed = kindOf(this.#context, row)?.permissions(row.Namespace, row.Args).write ?? 'management';
     try {
       const acl = row.Starter && this.#context.authorizer.byReference(row.Starter).acl;
@@ -143,10 +154,10 @@ export class OperationDriver {
         Status: 'failed',
       };
     }
-    return this.#enter(row, 0);
+    return this.#enterStep(row, 0);
   }
 
-  #enter(row: OperationRow, Position: number): Change {
+  #enterStep(row: OperationRow, Position: number): Change {
     return {
       Position,
       Status: Position < (row.Steps?.length ?? 0) ? 'running' : 'succeeded',
@@ -165,20 +176,22 @@ export class OperationDriver {
       description: 'Undo',
       run: async (run) => await kind.undo?.(run),
     };
+
     let error = await this.#attempt(row, step, term);
     for (let retries = 0; error && retries < maxUndoRetries; retries++) {
       await this.#context.clock.sleep(retryMs, term);
       const now = this.#context.store.snapshot().get('operations', row.ID);
-      if (!now || this.#isRewound(now)) return;
+      if (!now || this.#isEndedBySnapshotRestore(now)) return;
       error = await this.#attempt(row, step, term);
     }
-    await this.#change(row.ID, () => ({
+
+    await this.#updateIfOpen(row.ID, () => ({
       Status: row.IsCanceled && !error ? 'canceled' : 'failed',
       UndoError: error?.message.slice(0, maxOperationErrorLength) ?? '',
     }));
   }
 
-  /** Returns the step's error. @throws if the term has ended, which is no failure of the step */
+  /** Runs a step once and returns its error. @throws if the term has ended, which is no failure of the step */
   async #attempt(
     row: OperationRow,
     step: Step | undefined,
@@ -190,6 +203,7 @@ export class OperationDriver {
         'unavailable',
         `the step "${step.description}" was interrupted ${row.Resumptions} times`,
       );
+
     const attempt = new Attempt(this.#context, { row, step, term });
     this.#driven.set(row.ID, attempt);
     const error = await attempt.finish();
@@ -199,7 +213,7 @@ export class OperationDriver {
     return error;
   }
 
-  async #change(id: string, change: (row: OperationRow) => Change): Promise<void> {
+  async #updateIfOpen(id: string, change: (row: OperationRow) => Change): Promise<void> {
     const stamp = stampFor(this.#context);
     await this.#context.writes.write('advance operation', (tx) => {
       const row = tx.get('operations', id);

@@ -46,6 +46,13 @@ export function operationEndpoints(context: OperationContext): readonly Endpoint
     return row && isVisible(guard, row) ? row : undefined;
   };
   const view = (state: StateReader, row: OperationRow): Operation => liveView(context, state, row);
+  const findWritable = (state: StateReader, guard: AccessGuard, id: string): OperationRow => {
+    const row = find(state, guard, id);
+    if (!row) throw new AppError('not-found', 'operation not found');
+    guard.require(needs(row, 'write'), row.Namespace);
+    return row;
+  };
+
   return [
     endpoint(Operation_List, (args, rpc) =>
       query(context, { args, rpc }, (state, watch) => {
@@ -79,9 +86,7 @@ export function operationEndpoints(context: OperationContext): readonly Endpoint
     }),
     endpoint(Operation_Resolve, async ({ OperationID }, { guard }) => {
       const { index, result } = await context.writes.write('resolve operation', (tx) => {
-        const row = find(tx, guard, OperationID);
-        if (!row) throw new AppError('not-found', 'operation not found');
-        guard.require(needs(row, 'write'), row.Namespace);
+        const row = findWritable(tx, guard, OperationID);
         resolve(tx, row);
         return view(tx, tx.get('operations', row.ID) ?? row);
       });
@@ -89,9 +94,7 @@ export function operationEndpoints(context: OperationContext): readonly Endpoint
     }),
     endpoint(Operation_Cancel, async ({ OperationID, IfQueued }, { guard }) => {
       const { index, result } = await context.writes.write('cancel operation', (tx) => {
-        const row = find(tx, guard, OperationID);
-        if (!row) throw new AppError('not-found', 'operation not found');
-        guard.require(needs(row, 'write'), row.Namespace);
+        const row = findWritable(tx, guard, OperationID);
         if (!IfQueued || row.Status === 'queued') cancel(context, tx, row, callerName(guard.caller));
         return view(tx, tx.get('operations', row.ID) ?? row);
       });
@@ -126,9 +129,10 @@ function adviceAbout(context: OperationContext, blocker: OperationRow): string {
 function cancel(context: OperationContext, tx: Tx, row: OperationRow, caller: string): void {
   if (isUndoCancelable(context, row)) updateOperation(tx, row.ID, { IsUndoCanceled: true, IsUnseen: false });
   else if (!row.IsCanceled && !row.IsUndoCanceled && !cancelOperation(tx, row.ID, `${caller} canceled it`))
-    throw new AppError('conflict', `the ${row.Description} ${whyTooLate(row)}`);
+    throw new AppError('conflict', `the ${row.Description} ${whyNotCancelable(row)}`);
 }
 
+/** Applies `serai operation resolve`: confirms a manual step, closes a failed lockout, or dismisses a failure. */
 function resolve(tx: Tx, row: OperationRow): void {
   if (row.Status === 'failed' && row.FinishWith && hasPendingSteps(tx, row))
     throw new AppError(
@@ -142,7 +146,7 @@ function resolve(tx: Tx, row: OperationRow): void {
     throw new AppError('conflict', `the ${row.Description} needs nothing from you`);
 }
 
-function whyTooLate(row: OperationRow): string {
+function whyNotCancelable(row: OperationRow): string {
   if (!isOperationOpen(row)) return `has already ${row.Status}`;
   return row.Status === 'undoing'
     ? 'has failed, and is being undone'

@@ -7,6 +7,8 @@ import type { OperationRow, StateSnapshot, Tx, WatchSet } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import type { Stamp } from '../core/stamp.ts';
 
+type StepProgress = Pick<OperationProgress, 'Step'> & Partial<OperationProgress>;
+
 /** An operation as one of its steps sees it. Its functions throw once `signal` is aborted. */
 export interface OperationRun<Context, Args, Data> {
   readonly context: Context;
@@ -23,7 +25,7 @@ export interface OperationRun<Context, Args, Data> {
   /** Logs lines that commands print to stderr. */
   readonly warn: (...lines: readonly string[]) => Promise<void>;
   /** Shows what is being done with an object, or with undefined that it is finished. Only a change is progress. */
-  readonly report: (name: string, progress: Omit<OperationProgress, 'Name'> | undefined) => void;
+  readonly report: (name: string, progress: StepProgress | undefined) => void;
   /** Awaits something that has its own limit, such as another operation. The step can't stall meanwhile. */
   readonly waitFor: <T>(what: string, work: Promise<T>) => Promise<T>;
   /** Waits until a person reports with `Operation.Resolve` having done `what`. For lockouts, which `attention` shows. */

@@ -73,7 +73,7 @@ async function scene(t: TestContext, run: (run: Run) => Promise<void>, more: Par
   return { ...api, deployer, viewer, stranger, undone, audited, start, read, cancel };
 }
 
-test('operations on one object take turns, and the waiting one names the other', async (t) => {
+test('operations on one object run one at a time, and the waiting one names the other', async (t) => {
   const { start, read, cancel, undone } = await scene(t, hang);
   const first = await start();
   const second = await start('second');

@@ -25,11 +25,11 @@ interface OperationRequest<Args> {
   readonly namespace: string;
   /** Follows "the" in messages, such as `release of project shop`. */
   readonly description: string;
-  /** Such as `project/default/shop`. Operations that share one take turns. */
+  /** Such as `project/default/shop`. Operations that share one run one after another. */
   readonly locks: readonly string[];
   readonly volumes?: Pick<OperationRow, 'UsesVolumes' | 'TakesVolumes' | 'Overtakes'>;
   readonly args: Args;
-  /** The caller, which the endpoint has authorized; the operation that this one is a part of; or null for the servers. */
+  /** The caller, which the endpoint has authorized; the parent operation; or null for the servers. */
   readonly by: Principal | OperationRow | null;
   /** The name of the caller whose change makes the servers start it. */
   readonly causedBy?: string;
@@ -49,7 +49,7 @@ function starterOf({
   return { Starter: null, StartedBy: causedBy, IsUnseen: causedBy !== '' };
 }
 
-/** Stores a new operation. The leader begins it when it has its turn. */
+/** Stores a new operation. The leader begins it once no other blocks it. */
 export function startOperation<Context, Args, Data>(
   tx: Tx,
   {
@@ -86,6 +86,7 @@ export function startOperation<Context, Args, Data>(
     Resumptions: 0,
     IsCanceled: false,
   });
+
   for (const other of openOperations(tx)) {
     if (other.ID === row.ID || !kind.preempts?.includes(other.Kind) || !sharesLock(row, other)) continue;
     preemptOperation(tx, other, row);
@@ -100,6 +101,7 @@ export function preemptOperation(tx: Tx, { ID, Namespace }: OperationRow, by: Op
     updateOperation(tx, ID, { IsPreempted: true });
 }
 
+/** Makes a new lockout replace the earlier ones of the same object, and cancels any that is still open. */
 function replaceEarlierLockouts(tx: Tx, row: OperationRow): void {
   for (const other of [...operationsOf(tx, row.Namespace)]) {
     if (other.ID === row.ID || !other.FinishWith || !sharesLock(row, other)) continue;
@@ -112,7 +114,7 @@ function replaceEarlierLockouts(tx: Tx, row: OperationRow): void {
   }
 }
 
-/** Names an operation to the readers of a namespace, who learn nothing about that of another namespace. */
+/** Names an operation in a message for the namespace `readers`, and hides the details of another namespace's. */
 export function mention(
   { ID, Kind, Namespace, Description, StartedBy }: OperationRow,
   readers: string,

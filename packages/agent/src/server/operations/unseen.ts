@@ -13,7 +13,7 @@ export const unseenFailureMs = 15_000;
 export const isUnseenFailure = ({ Status, IsUnseen }: OperationRow): boolean =>
   Status === 'failed' && IsUnseen === true;
 
-/** Records that a caller has read an operation. Only its starter's reading of a recent failure counts. */
+/** Marks a recent failure as seen if the caller that reads it has started the operation, so that it raises no issue. */
 export async function noteReader(context: CoreContext, id: string, caller: Principal): Promise<void> {
   const row = context.store.snapshot().get('operations', id);
   if (!row || !isUnseenFailure(row) || row.StartedBy !== callerName(caller)) return;

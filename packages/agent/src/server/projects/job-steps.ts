@@ -15,8 +15,8 @@ import {
   upsertJob,
   withScope,
 } from '#state';
+import { interruptedDumpLines } from '../backup/dump-preemption.ts';
 import { dumpRetryLines } from '../backup/dump-waits.ts';
-import { interruptedDumpLines } from '../backup/migration-turns.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import { jobNeedsEvaluation } from '../jobs/job-writes.ts';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Takes a volume from its allocations while it is moved or restored, and gives it back. State operations.
+// Holds a volume while it is moved or restored: stops its allocations and keeps new ones off it. State operations.
 
 import type { Allocation } from '@serai/api';
 import { AppError } from '#base';
@@ -27,7 +27,7 @@ import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import { abandonLostAllocs } from '../nodes/lost-allocs.ts';
 import { markAllocsLost } from '../nodes/node-status.ts';
-import { groupsUsing, isCutOff, labelOf, usersOn } from './sources.ts';
+import { groupsUsing, isUnreachable, labelOf, usersOn } from './sources.ts';
 
 /** Returns the allocations that may still have one of the volumes open. */
 export function liveUsers(state: StateReader, rows: readonly BackupSourceRow[]): Allocation[] {
@@ -37,19 +37,22 @@ export function liveUsers(state: StateReader, rows: readonly BackupSourceRow[]):
   );
 }
 
-/** Whether `holdVolumes` has something to do for an allocation, rather than waiting for it to stop. */
+/** Whether an allocation must still be told to stop, or be marked as lost because its node is unreachable. */
 export const needsStopping = (state: StateReader, alloc: Allocation): boolean =>
-  isCutOff(state, alloc.NodeID) ||
+  isUnreachable(state, alloc.NodeID) ||
   !(isServerTerminal(alloc) || (alloc.DesiredTransition.Migrate && !alloc.DesiredTransition.Surge));
 
 /** Stops allocations whose node can't be asked, so that they don't resume when it returns. */
-export function giveUpAllocs(tx: Tx, allocs: readonly Allocation[], description: string, stamp: Stamp): void {
-  stopAllocs(tx, { ids: allocs.map(({ ID }) => ID), description, nowNs: stamp.nowNs });
-  markAllocsLost(
-    tx,
-    allocs.flatMap(({ ID }) => tx.alloc(ID) ?? []),
-    stamp,
-  );
+export function stopUnreachableAllocs(
+  tx: Tx,
+  allocs: readonly Allocation[],
+  description: string,
+  stamp: Stamp,
+): void {
+  const ids = allocs.map(({ ID }) => ID);
+  stopAllocs(tx, { ids, description, nowNs: stamp.nowNs });
+  const stopped = ids.flatMap((id) => tx.alloc(id) ?? []);
+  markAllocsLost(tx, stopped, stamp);
 }
 
 /** Raises the generation of some volumes, keeps new allocations off them, and stops those that use them. */
@@ -65,15 +68,13 @@ export function holdVolumes(
         ? {}
         : { HeldBy: operationId, Generation: volumeGeneration(stored) + 1 },
     );
+
   for (const row of rows) abandonLostAllocs(tx, usersOn(tx, row, volumeNodeId(tx, row)), stamp);
   const users = liveUsers(tx, rows).filter((alloc) => needsStopping(tx, alloc));
-  const reachable = users.filter((alloc) => !isCutOff(tx, alloc.NodeID));
-  giveUpAllocs(
-    tx,
-    users.filter((alloc) => isCutOff(tx, alloc.NodeID)),
-    'its volume is restored on another node',
-    stamp,
-  );
+  const reachable = users.filter((alloc) => !isUnreachable(tx, alloc.NodeID));
+  const unreachable = users.filter((alloc) => isUnreachable(tx, alloc.NodeID));
+  stopUnreachableAllocs(tx, unreachable, 'its volume is restored on another node', stamp);
+
   const jobs = new Map(
     users.map((alloc) => [alloc.JobID, tx.job(alloc.Namespace, alloc.JobID) ?? alloc.Job]),
   );
@@ -96,8 +97,8 @@ export function holdVolumes(
   });
 }
 
-/** Throws if a volume's files must not be taken for its data. @throws AppError `conflict` */
-export function requireComplete(row: BackupSourceRow): void {
+/** Throws if a volume's files are half replaced or outdated. @throws AppError `conflict` */
+export function requireUsableFiles(row: BackupSourceRow): void {
   if (hasIncompleteFiles(row))
     throw new AppError('conflict', `${labelOf(row)} is half replaced: restore it again first`);
   if (hasOutdatedFiles(row))
@@ -114,28 +115,26 @@ export const vanishedHolders = (state: StateReader): string[] =>
     .filter(({ heldBy, files }) => heldBy !== '' && files === 'usable' && !state.get('operations', heldBy))
     .map(({ heldBy }) => heldBy);
 
-/** Ends an operation's holds on complete volumes, and has the jobs that waited scheduled again. */
+/** Ends an operation's holds on the volumes whose files are usable, and reschedules their jobs. */
 export function releaseVolumes(tx: Tx, operationId: string, stamp: Stamp): void {
   const rows = [...tx.list('backupSources')].filter(
     (row) => volumeState(row).heldBy === operationId && !staysHeld(row),
   );
-  for (const row of rows) updateBackupSource(tx, row, () => ({ HeldBy: '' }));
+  for (const row of rows) updateBackupSource(tx, row, { HeldBy: '' });
   rescheduleUsers(tx, rows, stamp);
 }
 
-/** Ends a volume's wait for its dump. A deferred one has kept the writers of other jobs from being placed. */
+/** Records that a volume no longer lacks its dump, and reschedules the jobs that a deferred one has blocked. */
 export function releaseFromDump(tx: Tx, id: string, stamp: Stamp): undefined {
   const row = tx.get('backupSources', id);
   endDumpWait(tx, id, stamp.nowNs);
-  if (row?.ReturnsTo) updateBackupSource(tx, row, () => ({ ReturnsTo: null }));
+  if (row?.ReturnsTo) updateBackupSource(tx, row, { ReturnsTo: null });
   if (row && isReservedForDump(row)) rescheduleUsers(tx, [row], stamp);
 }
 
 /** Has the jobs that use some volumes scheduled again. */
 export function rescheduleUsers(tx: Tx, rows: readonly BackupSourceRow[], stamp: Stamp): void {
   const jobs = new Set(rows.flatMap((row) => groupsUsing(tx, row)).map(({ job }) => job));
-  upsertEvals(
-    tx,
-    [...jobs].map((job) => jobEvaluation(job, { triggeredBy: 'node-update' }, stamp)),
-  );
+  const evals = [...jobs].map((job) => jobEvaluation(job, { triggeredBy: 'node-update' }, stamp));
+  upsertEvals(tx, evals);
 }

@@ -4,7 +4,14 @@
 import { type Allocation, hostVolumeStates } from '@serai/api';
 import { hasWrittenTo, isBeingDeleted, isSystemLike, newVolumeDetail, volumeGeneration } from '#model';
 import { activeRelocation, type BackupSourceRow, type StateReader } from '#state';
-import { areRivals, isNamesake, isPerNode, lastUserOf, type Source, usersOn } from './sources.ts';
+import {
+  belongToDifferentGroups,
+  hasSameName,
+  isPerNode,
+  lastUserOf,
+  type Source,
+  usersOn,
+} from './sources.ts';
 
 /** Milliseconds for which a start is examined. What happens to other volumes later says nothing about it. */
 const recentStartMs = 3_600_000;
@@ -21,10 +28,10 @@ interface Creation {
 interface Start {
   readonly alloc: Allocation;
   readonly creation: Creation | undefined;
-  readonly namesakes: readonly Source[];
+  readonly sameName: readonly Source[];
 }
 
-/** Returns what a volume's record should newly say about missing data, if anything. */
+/** Returns the change to a volume's record if it has vanished, has reappeared, or a job has started on it empty. */
 export function missingDataChange(
   state: StateReader,
   source: Source,
@@ -40,8 +47,8 @@ export function missingDataChange(
     const creation = lastCreation(alloc, row);
     const SinceMs = (creation?.time ?? alloc.CreateTime) / 1e6;
     if (SinceMs <= (row.EmptyStart?.SinceMs ?? 0) || nowMs - SinceMs > recentStartMs) continue;
-    const namesakes = all.filter((other) => isNamesake(other.row, row));
-    const FormerNodeID = formerNodeId(state, { ...source, users }, { alloc, creation, namesakes });
+    const sameName = all.filter((other) => hasSameName(other.row, row));
+    const FormerNodeID = formerNodeId(state, { ...source, users }, { alloc, creation, sameName });
     if (FormerNodeID !== undefined) return { EmptyStart: { JobID: alloc.JobID, SinceMs, FormerNodeID } };
   }
   return undefined;
@@ -49,6 +56,7 @@ export function missingDataChange(
 
 const tasksOf = ({ TaskStates }: Allocation) => Object.values(TaskStates ?? {});
 
+/** Returns the latest task event of an allocation that reports the creation of this Docker volume. */
 function lastCreation(alloc: Allocation, { Kind, Name }: BackupSourceRow): Creation | undefined {
   if (Kind !== 'docker') return undefined;
   const creations = tasksOf(alloc).flatMap((task) => {
@@ -70,11 +78,11 @@ function hasVanished(state: StateReader, { row, nodeId, volume, users }: Source)
   );
 }
 
-/** Returns the node with the data that an allocation has started without, or '' if that data was deleted. */
+/** If an allocation started without its earlier data, returns the node that has it, or '' if it was deleted. */
 function formerNodeId(
   state: StateReader,
   source: Source,
-  { alloc, creation, namesakes }: Start,
+  { alloc, creation, sameName }: Start,
 ): string | undefined {
   const { row, users } = source;
   const isEarlier = (time: string, ns: number): boolean =>
@@ -86,14 +94,15 @@ function formerNodeId(
     const hasEnded = (each: Allocation): boolean =>
       tasksOf(each).every((task) => isEarlier(task.FinishedAt, creation.time));
     if (hadBackup || creation.isRestart || writers.some(hasEnded)) return '';
-    const former = namesakes.find(
+    const former = sameName.find(
       (other) =>
-        (lastUserOf(other)?.CreateIndex ?? Infinity) < alloc.CreateIndex && !areRivals(state, other, source),
+        (lastUserOf(other)?.CreateIndex ?? Infinity) < alloc.CreateIndex &&
+        !belongToDifferentGroups(state, other, source),
     );
     if (former && !isPerNode(source)) return former.nodeId;
   }
 
-  // Host volumes and nodes before 0.6.0 report no creation, but an instance's first start on another machine shows.
+  // Without a creation event, as for host volumes, the evidence is an instance's first start on another machine.
   if (hadBackup || writers.length > 0 || volumeGeneration(row) > 0 || !hasWrittenTo(alloc, row))
     return undefined;
   const [previous] = state
@@ -104,10 +113,11 @@ function formerNodeId(
     .sort((a, b) => b.CreateIndex - a.CreateIndex);
   if (!previous || previous.NodeName === alloc.NodeName || isSystemLike(alloc.Job?.Type ?? ''))
     return undefined;
+
   const node = state.node(previous.NodeID);
   const isGivenUp =
     row.Kind === 'host'
       ? !node?.HostVolumes?.[row.Name]
-      : !node && namesakes.some((other) => other.row.NodeID === '');
+      : !node && sameName.some((other) => other.row.NodeID === '');
   return isGivenUp ? undefined : previous.NodeID;
 }

@@ -36,9 +36,9 @@ import {
   stateSourceId,
   volumeNodeId,
 } from '#state';
-import { keeperOf } from './replicas/replica-set.ts';
+import { backupOwnerOf } from './replicas/replica-set.ts';
 
-/** Something that is backed up, as it is now. */
+/** A backup source: a volume or the cluster state, with what the current state says about it. */
 export interface Source {
   /** Its stored row, or the one that it would get. */
   readonly row: BackupSourceRow;
@@ -84,7 +84,7 @@ export const usersOn = (state: StateReader, row: BackupSourceRow, nodeId: string
       (alloc) => alloc.Namespace === row.Namespace && allocVolumeUses(alloc).some((use) => isUseOf(use, row)),
     );
 
-/** Describes a source from the latest state, given any earlier version of its row. */
+/** Returns a backup source with its current node, allocations and policy, given any earlier version of its row. */
 export function sourceOf(state: StateReader, known: BackupSourceRow): Source {
   const row = state.get('backupSources', known.ID) ?? known;
   const nodeId = volumeNodeId(state, row);
@@ -92,29 +92,22 @@ export function sourceOf(state: StateReader, known: BackupSourceRow): Source {
   const live = all.filter((alloc) => !isClientTerminal(alloc));
   const newest = Math.max(...all.map(({ CreateIndex }) => CreateIndex));
   const users = live.length > 0 ? live : all.filter(({ CreateIndex }) => CreateIndex === newest);
+
   const uses = users.flatMap(allocVolumeUses).filter((use) => isUseOf(use, row));
   const policy = (uses.every(({ readOnly }) => readOnly) && row.Policy) || backupPolicyOf(uses);
   const isUnwanted = row.Kind === 'static' && !uses.some((use) => backupBlockOf(use));
   const volume = row.Kind === 'host' && nodeId !== '' ? state.hostVolume(row.ID) : undefined;
-  const isOff = isUnwanted || (live.length === 0 && isNowCache(state, { row, users }));
+  const isOff = isUnwanted || (live.length === 0 && hasTurnedBackupsOff(state, { row, users }));
   const mode = row.Kind === 'state' ? '' : isOff ? 'off' : policy.Mode;
   const lacksBlock = isUnwanted && uses.some(({ readOnly }) => !readOnly);
+
   const isLost = row.Kind !== 'host' && nodeId !== '' && !state.node(nodeId);
-  return {
-    row,
-    nodeId,
-    volume,
-    users,
-    mode,
-    lacksBlock,
-    policy,
-    isLost,
-    isCovered: keeperOf(state, row).ID !== row.ID,
-  };
+  const isCovered = backupOwnerOf(state, row).ID !== row.ID;
+  return { row, nodeId, volume, users, mode, lacksBlock, policy, isLost, isCovered };
 }
 
 /** Whether the group that last used a Docker volume has turned its backups off since. */
-function isNowCache(state: StateReader, { row, users }: Pick<Source, 'row' | 'users'>): boolean {
+function hasTurnedBackupsOff(state: StateReader, { row, users }: Pick<Source, 'row' | 'users'>): boolean {
   const last = row.Kind === 'docker' ? lastUserOf({ row, users }) : null;
   const job = last && state.job(row.Namespace, last.JobID);
   const group = job && findTaskGroup(job, last.TaskGroup);
@@ -130,33 +123,38 @@ export function volumeSources(state: StateReader): Source[] {
       .filter(({ Kind }) => Kind !== 'state')
       .map((row) => [row.ID, row]),
   );
+
   // A node that was lost before it confirmed a new volume may have written to it, so only a restore can replace it.
   for (const { ID, Namespace, Name, State, NodeID } of state.list('hostVolumes'))
-    if (!rows.has(ID) && (State !== hostVolumeStates.pending || isCutOff(state, NodeID)))
+    if (!rows.has(ID) && (State !== hostVolumeStates.pending || isUnreachable(state, NodeID)))
       rows.set(ID, newBackupSource({ ID, Kind: 'host', Namespace, Name, NodeID: '' }));
+
   for (const { Namespace, ID } of state.byIndex('jobs', 'data', 'yes'))
     for (const alloc of state.allocsByJob(Namespace, ID))
       for (const use of allocVolumeUses(alloc)) {
-        const row = unlistedRow(state, alloc, use);
+        const row = newVolumeRow(state, alloc, use);
         if (row) rows.set(row.ID, row);
       }
   return [...rows.values()].map((row) => sourceOf(state, row));
 }
 
-/** Returns the first row of a static or Docker volume. Only a task that has started proves that its node allows it. */
-function unlistedRow(state: StateReader, alloc: Allocation, use: VolumeUse): BackupSourceRow | undefined {
+/** Returns a row for a static or Docker volume that has none, once a started task proves that its node allows it. */
+function newVolumeRow(state: StateReader, alloc: Allocation, use: VolumeUse): BackupSourceRow | undefined {
   const { Namespace, NodeID } = alloc;
   const node = state.node(NodeID);
   const hasStarted = (alloc.TaskStates?.[use.task.Name]?.StartedAt ?? zeroTime) !== zeroTime;
   const isStatic = node?.HostVolumes?.[use.name] !== undefined && !node.HostVolumes[use.name]?.ID;
   if (!node || !hasStarted || use.readOnly) return undefined;
   if (use.kind === 'host' && !(isStatic && (backupBlockOf(use) || backupSettings(state)))) return undefined;
+
   const Kind = use.kind === 'docker' ? 'docker' : 'static';
   const same = state.volumeRecords(Namespace, use.name).filter((row) => isUseOf(use, row));
   if (same.some((row) => row.Kind === Kind && row.NodeID === NodeID)) return undefined;
   // A finished allocation says nothing about a volume that has since moved or disappeared.
   if (isTerminal(alloc) && same.some((row) => volumeGeneration(row) > 0 || row.NodeID === ''))
     return undefined;
+
+  // The ID is derived, so that it is stable until the row is stored. A moved volume may have the first one.
   for (let attempt = 0; ; attempt++) {
     const hex = createHash('sha256')
       .update(JSON.stringify([Kind, Namespace, use.name, NodeID, attempt]))
@@ -167,7 +165,7 @@ function unlistedRow(state: StateReader, alloc: Allocation, use: VolumeUse): Bac
   }
 }
 
-/** Splits sources into sets whose members are linked by allocations that use several of them. */
+/** Groups volumes into sets, such that two volumes that share an allocation are in the same set. */
 export function linkedSets(sources: readonly Source[]): Source[][] {
   const sets = new Set<Source[]>();
   const setOfAlloc = new Map<string, Source[]>();
@@ -228,12 +226,12 @@ export function backupSets(sources: readonly Source[]): Source[][] {
   ];
 }
 
-/** Returns the volumes with these IDs that have a stored row, as all have that an operation works on. */
+/** Returns the sources with these IDs that have a stored row. Every operation's volumes do. */
 export const storedSources = (state: StateReader, ids: readonly string[]): Source[] =>
   ids.flatMap((id) => state.get('backupSources', id) ?? []).map((row) => sourceOf(state, row));
 
-/** Whether two rows are of volumes that a job can't tell apart. */
-export const isNamesake = (a: BackupSourceRow, b: BackupSourceRow): boolean =>
+/** Whether two different volumes have the same kind, namespace and name, so that a job can't tell them apart. */
+export const hasSameName = (a: BackupSourceRow, b: BackupSourceRow): boolean =>
   a.ID !== b.ID && a.Kind === b.Kind && a.Namespace === b.Namespace && a.Name === b.Name;
 
 /** Returns the newest allocation that has used a volume, even if it was garbage collected. */
@@ -248,8 +246,8 @@ export function lastUserOf({
 }
 
 /** Whether two volumes of one name hold the data of two groups that both still need it. */
-export function areRivals(state: StateReader, a: Source, b: Source): boolean {
-  if (!isNamesake(a.row, b.row) || a.row.Kind === 'host' || isPerNode(a) || isPerNode(b)) return false;
+export function belongToDifferentGroups(state: StateReader, a: Source, b: Source): boolean {
+  if (!hasSameName(a.row, b.row) || a.row.Kind === 'host' || isPerNode(a) || isPerNode(b)) return false;
   const [one, other] = [a, b].map(lastUserOf);
   const isSameGroup = one?.JobID === other?.JobID && one?.TaskGroup === other?.TaskGroup;
   return !isSameGroup && isStillNeeded(state, a) && isStillNeeded(state, b);
@@ -264,7 +262,7 @@ export function isStillNeeded(state: StateReader, source: Source): boolean {
 }
 
 /** Whether a node is down, disconnected or removed. Its tasks may still run. */
-export const isCutOff = (state: StateReader, nodeId: string): boolean =>
+export const isUnreachable = (state: StateReader, nodeId: string): boolean =>
   ['down', 'disconnected'].includes(state.node(nodeId)?.Status ?? 'down');
 
 /** Returns when a volume came into use, in Unix milliseconds. */

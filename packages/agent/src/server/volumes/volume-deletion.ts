@@ -22,6 +22,7 @@ import {
 import { callNode } from '../cluster/to-node.ts';
 import type { Args, Reply, ServerCall } from '../core/endpoint.ts';
 import type { VolumeContext } from './context.ts';
+import { wasUsedDespiteDeletion } from './legacy.ts';
 
 type DeleteReply = Reply<typeof HostVolume_Delete>;
 
@@ -40,6 +41,7 @@ export async function removeHostVolume(
   const { store, writes, log, volumeDeleteRequests } = context;
   volumeDeleteRequests.add(args);
   using _request = { [Symbol.dispose]: () => volumeDeleteRequests.delete(args) };
+
   const { result } = await writes.write('begin host volume deletion', (tx) => {
     const stored = rpc.guard.ifVisible(tx.hostVolume(args.VolumeID));
     if (!stored) throw new AppError('not-found', 'volume not found');
@@ -56,6 +58,7 @@ export async function removeHostVolume(
       isRepeated: isBeingDeleted(stored),
     };
   });
+
   const { volume, isRepeated } = result;
   const failure = await deleteOnNode(context, volume, rpc.signal);
   if (failure && args.Force)
@@ -63,11 +66,12 @@ export async function removeHostVolume(
       volume_id: volume.ID,
       error: failure.error,
     });
+
   try {
     if (!failure || args.Force) return await deleteRow(context, volume);
     // A call that was refused or not sent says nothing about an earlier one.
     const isKept = failure.kind !== 'unknown' && !isRepeated;
-    if (!isKept || !(await giveUp(context, volume))) throw failure.error;
+    if (!isKept || !(await cancelDeletion(context, volume))) throw failure.error;
   } catch (cause) {
     const reason = beingDeletedReason(volume, store.snapshot().node(volume.NodeID)?.Name);
     throw new AppError(
@@ -76,6 +80,7 @@ export async function removeHostVolume(
       { cause },
     );
   }
+
   throw new AppError(
     failure.error.code,
     `the node failed to delete the volume: ${failure.error.message}. Use -force to remove it from the state anyway`,
@@ -92,13 +97,14 @@ export async function resumeDeletion(
   const state = context.store.snapshot();
   const isRequested = context.volumeDeleteRequests.values().some(({ VolumeID }) => VolumeID === volume.ID);
   if (isRequested || activeRelocation(state, volume.ID)) return;
+
   const users = usersOf(state, volume);
-  // A leader with Serai 0.4.0 places allocations despite the mark, and they may have ended since.
-  if (users.some(({ CreateIndex }) => CreateIndex > volume.ModifyIndex)) {
-    if (await giveUp(context, volume))
+  if (wasUsedDespiteDeletion(volume, users)) {
+    if (await cancelDeletion(context, volume))
       context.log.warn('gave up the deletion of a volume that was used again', { volume_id: volume.ID });
     return;
   }
+
   if (!users.every(isTerminal) || isDeletionOverdue(volume, context.clock.nowMs())) return;
   const failure = await deleteOnNode(context, volume, signal);
   if (failure) throw failure.error;
@@ -137,7 +143,7 @@ async function deleteRow({ writes }: VolumeContext, { ID, CreateIndex }: HostVol
 }
 
 /** Makes a volume usable again. Returns false if a later request has taken over its deletion. */
-async function giveUp({ writes }: VolumeContext, volume: HostVolume): Promise<boolean> {
+async function cancelDeletion({ writes }: VolumeContext, volume: HostVolume): Promise<boolean> {
   const { result } = await writes.write('give up host volume deletion', (tx) => {
     const isOwn = tx.hostVolume(volume.ID)?.ModifyIndex === volume.ModifyIndex;
     if (isOwn) unmarkVolumeDeletion(tx, volume);

@@ -8,7 +8,7 @@ import { isBeingDeleted } from '#model';
 import { putHostVolume, type RowChange, type StateSnapshot } from '#state';
 import type { VolumeContext } from './context.ts';
 import { resumeDeletion } from './volume-deletion.ts';
-import { askNode } from './volume-writes.ts';
+import { createOnNode } from './volume-writes.ts';
 
 /** First and longest delay before a node is asked again, in milliseconds. */
 const retryMs = { first: 1_000, longest: 60_000 };
@@ -25,23 +25,23 @@ export class VolumeFinisher {
   }
 
   restore(snapshot: StateSnapshot): void {
-    for (const volume of snapshot.list('hostVolumes')) this.#follow(volume);
+    for (const volume of snapshot.list('hostVolumes')) this.#startIfUnfinished(volume);
   }
 
   onCommit(changes: readonly RowChange[]): void {
     for (const { table, after } of changes)
-      if (table === 'hostVolumes' && after) this.#follow(after as HostVolume);
+      if (table === 'hostVolumes' && after) this.#startIfUnfinished(after as HostVolume);
   }
 
-  #follow(volume: HostVolume): void {
+  #startIfUnfinished(volume: HostVolume): void {
     if (!isUnfinished(volume) || this.#running.has(volume.ID)) return;
     this.#running.add(volume.ID);
     this.#tasks.run('finish volume', (signal) =>
-      this.#finish(volume, signal).finally(() => this.#running.delete(volume.ID)),
+      this.#retryUntilFinished(volume, signal).finally(() => this.#running.delete(volume.ID)),
     );
   }
 
-  async #finish(first: HostVolume, signal: AbortSignal): Promise<void> {
+  async #retryUntilFinished(first: HostVolume, signal: AbortSignal): Promise<void> {
     const { store, clock, log } = this.#context;
     let volume: HostVolume | undefined = first;
     for (
@@ -67,7 +67,7 @@ export class VolumeFinisher {
   }
 
   async #create(volume: HostVolume, signal: AbortSignal): Promise<void> {
-    const { HostPath, CapacityBytes } = await askNode(this.#context, volume, { signal });
+    const { HostPath, CapacityBytes } = await createOnNode(this.#context, volume, { signal });
     await this.#context.writes.write('register host volume', (tx) => {
       const stored = tx.hostVolume(volume.ID);
       if (stored && isPending(stored)) putHostVolume(tx, { ...stored, HostPath, CapacityBytes, State: '' });

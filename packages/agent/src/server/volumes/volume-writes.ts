@@ -57,14 +57,15 @@ export async function upsertHostVolume(
   const state = context.store.snapshot();
   const rules = state.namespace(namespace);
   if (!rules) throw new AppError('invalid', `there is no namespace ${JSON.stringify(namespace)}`);
+
   const orphanNode = rpc.guard.allows({ on: 'management' }) ? nodeOfOrphan(state, given) : undefined;
   const before =
     given.ID === '' || orphanNode
       ? undefined
-      : existing(state, { ...given, Namespace: namespace }, context.clock.nowMs());
+      : volumeToUpdate(state, { ...given, Namespace: namespace }, context.clock.nowMs());
   const wanted = { ...given, Namespace: namespace, ID: given.ID || context.random.uuid() };
   const node =
-    orphanNode ?? (before ? nodeOf(state, before) : placeFor(context, state, { volume: wanted, rules }));
+    orphanNode ?? (before ? nodeOf(state, before) : chooseNode(context, state, { volume: wanted, rules }));
   const nowNs = context.clock.nowNs();
   const volume: HostVolume = {
     ...wanted,
@@ -76,16 +77,18 @@ export async function upsertHostVolume(
     CreateTime: before?.CreateTime ?? nowNs,
     ModifyTime: nowNs,
   };
+
   await context.writes.write('register host volume', (tx) => {
     requireQuota(tx, volume, context.options.region);
     const stored = tx.hostVolume(volume.ID);
     if (stored && isDeletionOverdue(stored, context.clock.nowMs())) unmarkVolumeDeletion(tx, stored);
     putHostVolume(tx, volume);
   });
+
   try {
-    const answer = await askNode(context, volume, rpc);
+    const response = await createOnNode(context, volume, rpc);
     const { result, index } = await context.writes.write('register host volume', (tx) =>
-      putHostVolume(tx, { ...volume, HostPath: answer.HostPath, CapacityBytes: answer.CapacityBytes }),
+      putHostVolume(tx, { ...volume, HostPath: response.HostPath, CapacityBytes: response.CapacityBytes }),
     );
     return {
       ...queryMetaAt(index),
@@ -134,8 +137,8 @@ function nodeOfOrphan(state: StateReader, { ID, Name }: HostVolume): Node | unde
   return [...state.nodes()].find(({ HostVolumes }) => HostVolumes?.[Name]?.ID === ID);
 }
 
-/** A node that has finished a deletion would make an empty directory for an update. */
-function requireRemains(state: StateReader, { ID, Name, NodeID }: HostVolume): void {
+/** Throws unless a ready node still has a half-deleted volume. Otherwise an update would create it empty. */
+function requireStillOnNode(state: StateReader, { ID, Name, NodeID }: HostVolume): void {
   const node = state.node(NodeID);
   if (node?.Status !== 'ready' || node.HostVolumes?.[Name]?.ID !== ID)
     throw new AppError(
@@ -145,14 +148,14 @@ function requireRemains(state: StateReader, { ID, Name, NodeID }: HostVolume): v
 }
 
 /** Returns the volume that a request with an ID updates. */
-function existing(state: StateReader, given: HostVolume, nowMs: number): HostVolume {
+function volumeToUpdate(state: StateReader, given: HostVolume, nowMs: number): HostVolume {
   const found = state.get('hostVolumes', given.ID);
   if (!found || found.Namespace !== given.Namespace)
     throw new AppError(
       'not-found',
       `there is no volume ${given.ID} to update: omit the ID to create a new one`,
     );
-  if (isDeletionOverdue(found, nowMs)) requireRemains(state, found);
+  if (isDeletionOverdue(found, nowMs)) requireStillOnNode(state, found);
   else requireSettledVolume(state, found);
   for (const field of ['Name', 'PluginID', 'NodeID'] as const)
     if (given[field] !== '' && given[field] !== found[field])
@@ -170,7 +173,7 @@ function nodeOf(state: StateReader, { NodeID }: HostVolume): Node {
 }
 
 /** Chooses a new volume's node among the node pools that its namespace allows. */
-function placeFor(
+function chooseNode(
   context: VolumeContext,
   state: StateReader,
   { volume: given, rules }: { readonly volume: HostVolume; readonly rules: Namespace },
@@ -182,6 +185,7 @@ function placeFor(
       'invalid',
       `node pool ${JSON.stringify(named)} is not allowed in namespace ${JSON.stringify(rules.Name)}`,
     );
+
   const pool = named ?? rules.NodePoolConfiguration?.Default ?? '';
   const volume = { ...given, NodePool: pool === 'all' ? '' : pool };
   const nodes = [...state.nodes()].filter(({ NodePool }) => mayUse(NodePool));
@@ -189,13 +193,12 @@ function placeFor(
   const volumesOf = (nodeId: string): readonly HostVolume[] => state.byIndex('hostVolumes', 'node', nodeId);
   const found = chooseVolumeNode(nodes, { volume, region, volumesOf }, context.random);
   if ('node' in found) return found.node;
+
   const reasons = [...found.refused].map(([reason, count]) => `${count} × ${reason}`).join(', ');
   throw new AppError(
     'invalid',
     `no node can host the volume: ${reasons === '' ? 'there are no nodes' : reasons}`,
-    {
-      status: 500,
-    },
+    { status: 500 },
   );
 }
 
@@ -218,7 +221,7 @@ export function nodeVolumeOrder(volume: HostVolume, region: string): Args<typeof
 }
 
 /** Has a volume's node create or register it. */
-export async function askNode(
+export async function createOnNode(
   context: VolumeContext,
   volume: HostVolume,
   rpc: Pick<ServerCall, 'signal'>,
@@ -226,8 +229,10 @@ export async function askNode(
   const args = nodeVolumeOrder(volume, context.options.region);
   const method = ClientHostVolume_Create;
   const call = { nodeId: volume.NodeID, from: method, to: method, args, rpc };
-  const answer = (await callNode(context, call)) as ReplyOf<typeof method>;
-  return volume.PluginID === '' ? { HostPath: volume.HostPath, CapacityBytes: volume.CapacityBytes } : answer;
+  const response = (await callNode(context, call)) as ReplyOf<typeof method>;
+  return volume.PluginID === ''
+    ? { HostPath: volume.HostPath, CapacityBytes: volume.CapacityBytes }
+    : response;
 }
 
 function isReadOnly({ RequestedCapabilities: capabilities }: HostVolume): boolean {

@@ -20,7 +20,7 @@ export const backupSettings = (state: StateReader): BackupSettingsRow | undefine
 /** Whether the cluster is a trial restore, which never writes to its backup target. */
 export const isTrialCluster = (state: StateReader): boolean => backupSettings(state)?.Epoch === 0;
 
-/** Whether a trial must not act with its source cluster's credentials. One from Serai 0.4.0 may be in production, and goes on. */
+/** Whether this is a trial restore that must not call outside services with its source cluster's credentials. */
 export const isMutedCluster = (state: StateReader): boolean =>
   isTrialCluster(state) && backupSettings(state)?.IsMuted === true;
 
@@ -42,15 +42,16 @@ export function volumeNodeId(state: StateReader, row: BackupSourceRow): string {
   return volume?.Namespace === row.Namespace ? volume.NodeID : '';
 }
 
-/** Returns the volumes that a task's use may mean, if the task has the commands that dump and load them. */
+/** Returns the records of the volume that a task uses, if the task backs it up as a dump. */
 export const dumpedVolumes = (state: StateReader, namespace: string, use: VolumeUse): BackupSourceRow[] =>
   backupBlockOf(use)?.Mode === 'dump'
     ? state.volumeRecords(namespace, use.name).filter((row) => isUseOf(use, row))
     : [];
 
-/** Returns an allocation that lists the tasks whose dump is not loaded. Its node and the servers keep traffic from it. */
+/** Returns the allocation with a list of its tasks whose dump is not loaded, which keeps traffic from it. */
 export function withAwaitedDumps(state: StateReader, alloc: Allocation): Allocation {
   if (!alloc.DesiredTransition.AwaitsDump && state.count('backupSources') === 0) return alloc;
+
   const tasks = allocVolumeUses(alloc)
     .filter((use) =>
       dumpedVolumes(state, alloc.Namespace, use).some(
@@ -58,6 +59,7 @@ export function withAwaitedDumps(state: StateReader, alloc: Allocation): Allocat
       ),
     )
     .map(({ task }) => task.Name);
+
   const { AwaitsDump: before, ...rest } = alloc.DesiredTransition;
   if (tasks.length > 0) return { ...alloc, DesiredTransition: { ...rest, AwaitsDump: tasks } };
   return before ? { ...alloc, DesiredTransition: rest } : alloc;
@@ -67,7 +69,8 @@ export function withAwaitedDumps(state: StateReader, alloc: Allocation): Allocat
 export function endDumpWait(tx: Tx, sourceId: string, nowNs: number): void {
   const row = tx.get('backupSources', sourceId);
   if (!row || !lacksDump(row)) return;
-  updateBackupSource(tx, row, () => ({ AwaitsDump: false }));
+  updateBackupSource(tx, row, { AwaitsDump: false });
+
   const writer = new AllocWriter(tx, nowNs);
   for (const alloc of tx.allocsByNode(volumeNodeId(tx, row)))
     if (alloc.DesiredTransition.AwaitsDump)
@@ -77,7 +80,7 @@ export function endDumpWait(tx: Tx, sourceId: string, nowNs: number): void {
 
 /** Takes a volume's backups from its deleted namespace, so that a later one of that name can't restore them. */
 export function disownBackupSource(tx: Tx, source: BackupSourceRow): void {
-  updateBackupSource(tx, source, () => ({ Namespace: '(deleted)', NodeID: '', Generation: 0 }));
+  updateBackupSource(tx, source, { Namespace: '(deleted)', NodeID: '', Generation: 0 });
 }
 
 /** Returns the lock of the operations on a volume and its repository, or on the state's repository. */

@@ -47,19 +47,19 @@ export const isProjectOperation = ({ Kind }: OperationRow): boolean => Kind.star
 export const sharesLock = (a: OperationRow, b: OperationRow): boolean =>
   a.Locks.some((lock) => b.Locks.includes(lock));
 
-const takesFrom = (taker: OperationRow, user: OperationRow): boolean =>
-  (taker.TakesVolumes ?? []).some((name) => user.UsesVolumes?.includes(name));
+const relocatesVolumeOf = (relocation: OperationRow, user: OperationRow): boolean =>
+  (relocation.TakesVolumes ?? []).some((name) => user.UsesVolumes?.includes(name));
 
 /** Whether one of two operations moves or restores a volume that the other uses. */
-export const meetOnVolume = (a: OperationRow, b: OperationRow): boolean =>
-  a.Namespace === b.Namespace && (takesFrom(a, b) || takesFrom(b, a));
+export const conflictOnVolume = (a: OperationRow, b: OperationRow): boolean =>
+  a.Namespace === b.Namespace && (relocatesVolumeOf(a, b) || relocatesVolumeOf(b, a));
 
-/** Returns the operation with which a queued one takes turns on a volume, if that goes first. */
+/** Returns the operation that a queued one waits for because one of them relocates a volume that the other uses. */
 export const volumeBlockerOf = (state: StateReader, row: OperationRow): OperationRow | undefined =>
   row.Status !== 'queued' || row.Overtakes
     ? undefined
     : openOperations(state).find(
-        (other) => (other.Sequence < row.Sequence || other.Overtakes) && meetOnVolume(row, other),
+        (other) => (other.Sequence < row.Sequence || other.Overtakes) && conflictOnVolume(row, other),
       );
 
 /** Returns the operation that a queued one must wait for. */
@@ -91,12 +91,14 @@ export function queueOperation(
       'invalid',
       `the ${given.Description} has more than ${maxOperationArgumentBytes} bytes of arguments`,
     );
+
   // Those that need attention are dropped last.
   const rank = (row: OperationRow): number => Number(row.UndoError !== '' || isUnfinishedLockout(row));
   const finished = same
     .filter((row) => !isOperationOpen(row))
     .sort((a, b) => rank(b) - rank(a) || b.ModifyIndex - a.ModifyIndex);
   for (const { ID } of finished.slice(maxFinishedOperations - 1)) tx.delete('operations', ID);
+
   const open = openOperations(tx);
   const row = {
     ...given,

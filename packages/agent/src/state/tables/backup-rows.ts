@@ -27,7 +27,7 @@ export interface BackupSettingsRow extends BackupSettings {
   readonly Writer: string;
   /** The target's credentials and the recovery key as JSON, encrypted with a root key. */
   readonly Sealed: string;
-  /** When the recovery key was set, in Unix milliseconds. Releases up to 0.5.0 did not record it. */
+  /** When the recovery key was set, in Unix milliseconds, if that is known. */
   readonly KeyMs?: number;
   /** When `NextRun` last passed, in Unix milliseconds. What follows this schedule is due unless it was tried since. */
   readonly RoundMs?: number;
@@ -35,12 +35,12 @@ export interface BackupSettingsRow extends BackupSettings {
   readonly QuietUntilMs?: number;
   /** When the leader found that another cluster has taken over the target, in Unix milliseconds, or 0. */
   readonly SupersededMs?: number;
-  /** Whether the cluster calls no outside service while it is a trial. Serai 0.4.0 did not set it. */
+  /** Whether the cluster calls no outside service while it is a trial restore. */
   readonly IsMuted?: boolean;
   readonly ModifyIndex: number;
 }
 
-/** A backup as it is recorded. Those of 0.4.0 lack the optional fields. */
+/** A backup as the state records it. */
 export interface RecordedBackup extends BackupEntry {
   /** Of a volume, the index at which it was recorded. Of the state, the index that it holds. */
   readonly Index?: number;
@@ -84,11 +84,11 @@ export interface BackupSourceRow extends VolumeLifecycle {
   readonly CleanedMs: number;
   /** Read it with `volumeGeneration`. */
   readonly Generation?: number;
-  /** Whether the generation is above 0, as servers of 0.4.0 read and write it. `updateBackupSource` derives it. */
+  /** Whether the generation is above 0. `updateBackupSource` derives it: see `model/legacy-volumes.ts`. */
   readonly Pinned: boolean;
-  /** Where the data from before is while it awaits a dump: in a kept copy, or in another member. */
+  /** What to roll back to if the dump fails to load: a kept copy, or another member's files. */
   readonly ReturnsTo?: { readonly VolumeID: string; readonly CopyID: string } | null;
-  /** The deferred dump that failed to load at this state index, after which it returned to the data from before. */
+  /** The deferred dump that failed to load at this state index, after which the restore was rolled back. */
   readonly UndoneLoad?: { readonly Backup: string; readonly Error: string; readonly Index: number } | null;
   /** What its writers last declared. It outlives their allocations. */
   readonly Policy?: BackupPolicy;

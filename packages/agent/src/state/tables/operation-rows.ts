@@ -17,17 +17,17 @@ export interface OperationRow<Args = unknown, Data = unknown>
   readonly Args: Args;
   /** What its steps have saved. The API shows only the `Cause`. */
   readonly Data: Partial<Data> & Pick<Operation, 'Cause'>;
-  /** The objects on which it takes turns with others. */
+  /** The objects that it locks. Operations that share a lock run one after another. */
   readonly Locks: readonly string[];
   /** Further objects on which no operation may begin for now, whenever it was queued. */
   readonly Holds?: readonly string[];
-  /** The names of the volumes that a project's operation needs in place. It takes turns with those that take one. */
+  /** The names of the volumes that a project's operation needs in place. It conflicts with their moves and restores. */
   readonly UsesVolumes?: readonly string[];
   /** The names of the volumes that it moves or restores. */
   readonly TakesVolumes?: readonly string[];
-  /** Whether it takes them without waiting, because the operations that use them may be waiting for it. */
+  /** Whether it bypasses the operations that use those volumes, because they may be waiting for it. */
   readonly Overtakes?: boolean;
-  /** Whether it was canceled to give way to another. */
+  /** Whether another operation has preempted it. */
   readonly IsPreempted?: true;
   /** Null if the servers started it. */
   readonly Starter: CallerReference | null;

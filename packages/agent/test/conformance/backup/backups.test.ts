@@ -158,7 +158,7 @@ test('a cluster stops writing to a target that a restored cluster has taken over
   await assert.rejects(scene.setUp({ Target: target }), /backups of another cluster/);
 });
 
-test('a trial makes no backups, says so, and takes the target only with the flag', async (t) => {
+test('a trial restore makes no backups, says so, and takes the target only with the flag', async (t) => {
   const scene = await Scene.start(t);
   await scene.setUp();
   await scene.backUp();
@@ -292,7 +292,7 @@ test('a new leader repeats an interrupted first backup, which gets attention unt
   assert.deepEqual(await scene.attention(), []);
 });
 
-test('a new leader notices a successor without waiting for a backup', async (t) => {
+test('a new leader notices a takeover of its target without waiting for a backup', async (t) => {
   const scene = await Scene.start(t);
   await scene.setUp();
   await scene.backUp();

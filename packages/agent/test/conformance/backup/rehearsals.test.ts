@@ -75,7 +75,7 @@ async function backedUp(t: TestContext, policy?: Partial<api.TaskBackup>) {
 }
 
 for (const policy of [{ Mode: 'freeze' }, { Mode: 'dump', DumpCommand: ['dump'], RestoreCommand: ['load'] }])
-  test(`a rehearsal lets backups pass, keeps its snapshot, and gives way to a restore (${policy.Mode})`, async (t) => {
+  test(`a rehearsal lets backups pass, keeps its snapshot, and is preempted by a restore (${policy.Mode})`, async (t) => {
     const { scene, id } = await backedUp(t, policy);
     const open = () => openOperations(scene.cluster.state).map(({ Kind }) => Kind);
     scene.machines[0].hangs = ({ Action }) => (Action === 'rehearse' ? { Signal: 'staged' } : undefined);

@@ -82,7 +82,7 @@ for (const [Backup, rows] of [
     assert.deepEqual(db.served(), all('much later rows'));
   });
 
-test('a restore also holds for a job that was purged, and for a member that was deleted', async (t) => {
+test('a restore also works for a job that was purged, and for a member that was deleted', async (t) => {
   const db = await replicatedScene(t);
   const { scene, cluster } = db;
   await scene.backUp();
@@ -129,7 +129,7 @@ test("a removed machine's member is rebuilt once it has a node and the others ar
   assert.equal((await scene.source(db.volume(0).ID)).Backups?.length, 2);
 });
 
-test("a failed load into a standby returns all members to the primary's data", async (t) => {
+test("a failed load into a standby rolls all members back to the primary's data", async (t) => {
   const db = await replicatedScene(t, { job: replicatedJob({ Backup: dump }) });
   db.primary = 1;
   await db.scene.backUp();

@@ -44,7 +44,7 @@ test('the load of a dump counts as a pause, and is reported only if it is slow',
   assert.ok((await read(ID)).Pause >= 60 * api.second);
 });
 
-test('the report of a hung dump names its operation, which gives way to a move', async (t) => {
+test('the report of a hung dump names its operation, which is preempted by a move', async (t) => {
   const { scene, cluster, VolumeID, advice, machine } = await dumped(t);
   machine.hangs = ({ Action }) => (Action === 'backup' ? {} : undefined);
   await scene.setUp({ Interval: 60 * api.second });
@@ -132,7 +132,7 @@ test('the leader removes the snapshots that a node discards, but no recorded bac
   );
 });
 
-test('canceling the only part of a requested backup cancels the request', async (t) => {
+test('canceling the only child of a requested backup cancels the request', async (t) => {
   const { scene, cluster, VolumeID, read, machine } = await dumped(t);
   machine.hangs = () => ({});
   const { ID } = (await scene.startBackup(VolumeID)).Operation;

@@ -32,7 +32,7 @@ async function backedUp(t: TestContext, policy: Partial<TaskBackup> = {}) {
   return { scene, id, backups, cluster: scene.cluster, machine: scene.machines[0] };
 }
 
-test('hung backups are reported, hold up no other, and give way to a restore', async (t) => {
+test('hung backups are reported, delay no other, and are preempted by a restore', async (t) => {
   const { scene, id, backups, machine } = await backedUp(t);
   await scene.addVolume('queue');
   const other = await scene.addVolume('other');

@@ -5,7 +5,7 @@
 import { type BackupOperation, isOperationOpen } from '@serai/api';
 import { must } from '#base';
 import { findProject, type OperationRow, type ProjectRow } from '#state';
-import type { Parts } from '../../../src/server/backup/parts.ts';
+import type { ParentData } from '../../../src/server/backup/child-operations.ts';
 import { type Files, isGood, projectId, volumeName } from '../projects/files.ts';
 import type { Project, World } from '../projects/world.ts';
 import { short } from '../trace.ts';
@@ -56,7 +56,7 @@ export class OperationChecks {
     const { time, trace, violation } = this.#world.deps;
     for (const row of this.#world.state.list('operations')) {
       if (this.ended.has(row.ID)) continue;
-      for (const { ID } of (row.Data as Partial<Parts>).Open ?? []) this.#parents.set(ID, row.ID);
+      for (const { ID } of (row.Data as Partial<ParentData>).Open ?? []) this.#parents.set(ID, row.ID);
       const name = `operation ${short(row.ID)} (${row.Namespace} ${row.Description})`;
       if (!this.#open.has(row.ID)) trace.add(`${name} is recorded`);
       const open = this.#open.get(row.ID) ?? { sinceMs: time.nowMs, verdict: this.#begin(row) };
@@ -90,7 +90,7 @@ export class OperationChecks {
     const parts = canceled
       .flatMap((each) => this.ended.get(each) ?? [])
       .filter(({ ID, Status }) => Status === 'canceled' && this.#parents.get(ID) === id);
-    const { Errors = [] } = row.Data as Partial<Parts>;
+    const { Errors = [] } = row.Data as Partial<ParentData>;
     return Errors.length > 0 && Errors.every((error) => parts.some((part) => error.includes(part.Error)));
   }
 

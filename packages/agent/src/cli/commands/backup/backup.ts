@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // The `backup` commands.
 
-import { type BackupSettings, type BackupSource, BackupTargetSpec, routes, zero } from '@serai/api';
+import {
+  type BackupSettings,
+  type BackupSetup,
+  type BackupSource,
+  BackupTargetSpec,
+  routes,
+  zero,
+} from '@serai/api';
 import { newRecoveryKey, recoveryKeyId } from '#backup';
 import { type Secret, systemRandom, UsageError } from '#base';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
@@ -69,21 +76,24 @@ Without a target, the command changes only the schedule, the retention and -node
     );
     if (url === undefined && (!Configured || needsTarget))
       throw new UsageError(`name the backup target:\n${targetHelp}`);
+
     const Target = url === undefined ? zero(BackupTargetSpec) : await readTarget(context, flags, url);
     const key = !Configured || flags.bool('new-key') ? newRecoveryKey(systemRandom) : undefined;
     const NodeTarget = await readNodeTarget(context, flags);
-    // They would ignore it, and give nodes the target's credentials.
+    // Older servers would ignore it, and give nodes the target's credentials.
     if (NodeTarget && !CanDrain) throw new Error('-node-target needs servers that are newer than 0.4.0');
     if (flags.bool('take-over'))
       await confirmNewLoss(context, takeOverLines(Target, Trial), flags.bool('yes'));
-    await confirmNewLoss(context, retentionLines(Settings, flags), flags.bool('yes'));
-    const settings = await save(api, flags, { Target, NodeTarget, key });
+    await confirmNewLoss(context, retentionWarnings(Settings, flags), flags.bool('yes'));
+
+    const settings = await saveSettings(api, flags, { Target, ...(NodeTarget && { NodeTarget }), key });
     const isTrial = Trial && !flags.bool('take-over');
     context.ui.output(isTrial ? trialText : `Backups go to ${settings.URL}: ${scheduleText(settings)}.`);
     if (settings.NodeURL) context.ui.output(`Nodes reach the target through ${settings.NodeURL}.`);
     if (key) context.ui.output(keyText(key, settings));
     if (flags.durationMs('rehearse') > 0 && !settings.RehearsalInterval)
       throw new Error('-rehearse had no effect: it needs servers that are newer than 0.5.0');
+
     if (url === undefined || !flags.bool('first-backup')) return 0;
     const operation = await api.client.value(routes.backup.run, { body: { VolumeIDs: [] } });
     return (await followBackup(context, api, { operation })) ? 0 : 1;
@@ -99,24 +109,15 @@ const takeOverLines = ({ URL }: BackupTargetSpec, isTrial: boolean): string[] =>
     : []),
 ];
 
-async function save(
+async function saveSettings(
   api: Api,
   flags: FlagsOf<typeof setup>,
-  {
-    Target,
-    NodeTarget,
-    key,
-  }: {
-    readonly NodeTarget: BackupTargetSpec | undefined;
-    readonly Target: BackupTargetSpec;
-    readonly key: Secret | undefined;
-  },
+  { key, ...targets }: Pick<BackupSetup, 'Target' | 'NodeTarget'> & { readonly key: Secret | undefined },
 ): Promise<BackupSettings> {
   const count = (name: 'keep-last' | 'keep-daily' | 'keep-weekly'): number | null =>
     flags.has(name) ? flags.int(name) : null;
   const body = {
-    Target,
-    ...(NodeTarget && { NodeTarget }),
+    ...targets,
     RecoveryKey: key?.reveal() ?? '',
     TakeOver: flags.bool('take-over'),
     Interval: flags.has('interval') ? flags.durationMs('interval') * 1e6 : null,
@@ -135,7 +136,7 @@ async function save(
   }
 }
 
-function retentionLines(
+function retentionWarnings(
   now: BackupSettings | null,
   flags: Flags<'keep-last' | 'keep-daily' | 'keep-weekly'>,
 ): string[] {
@@ -170,12 +171,14 @@ async function runOn(
   const overview = await readOverview(api);
   if (!overview.Configured)
     throw new Error('The cluster has no backup target: add one with "serai backup setup"');
+
   const own = (overview.Sources ?? []).filter(({ Kind, NodeID, Mode, Backups }) =>
     of.route !== 'verify' ? NodeID !== '' && Mode !== 'off' : Kind !== 'state' && Backups?.length,
   );
   const volumes = of.names.length > 0 ? of.names.map((name) => findSource(overview, name)) : own;
   const isAll =
     of.names.length === 0 && overview.Settings !== null && (!api.namespaceGiven || api.namespace === '*');
+
   // The servers take a selected volume for one that the user has named, and would accept its contents.
   const isImplied = of.route === 'run' && of.names.length === 0 && !isAll;
   const unloaded = volumes.filter(({ AwaitsDump }) => isImplied && AwaitsDump);
@@ -183,19 +186,21 @@ async function runOn(
     context.ui.error(
       `==> Skipped volume ${sourceName(source)}: its dump was not loaded after its restore. If its job was stopped then, start it. Otherwise restore it again, or back it up by name to accept its present contents`,
     );
+
   const wanted = volumes.filter((source) => !unloaded.includes(source));
   const selections: BackupSource[][] = isAll
     ? [[]]
     : [...Map.groupBy(wanted, ({ Namespace }) => Namespace).values()];
   if (selections.length === 0)
     throw new Error(`There is no volume to ${of.route === 'run' ? 'back up' : of.route}`);
-  let isGood = unloaded.length === 0;
+
+  let allSucceeded = unloaded.length === 0;
   for (const selected of selections) {
     const body = { VolumeIDs: selected.map(({ ID }) => ID) };
     const operation = await api.client.value(routes.backup[of.route], { body });
-    isGood = (await followBackup(context, api, { operation, detach: of.detach })) && isGood;
+    allSucceeded = (await followBackup(context, api, { operation, detach: of.detach })) && allSucceeded;
   }
-  return isGood ? 0 : 1;
+  return allSucceeded ? 0 : 1;
 }
 
 /** The `serai backup run` command. */
@@ -279,7 +284,8 @@ can then no longer be undone.`,
       );
       return 0;
     }
-    const chosen = keptItems(source).filter(({ id }) => Item === 'all' || id.startsWith(Item));
+
+    const chosen = dismissibleItems(source).filter(({ id }) => Item === 'all' || id.startsWith(Item));
     if (Item === 'restore') chosen.push({ id: Item, effect: 'Its failed restore is no longer reported.' });
     if (Item === 'empty')
       chosen.push({ id: Item, effect: 'Its start without the earlier data is no longer reported.' });
@@ -289,11 +295,9 @@ can then no longer be undone.`,
       throw new Error(
         `Nothing was dismissed. Choose one of these, or -item=all:\n${chosen.map(({ id, effect }) => `  -item=${id.slice(0, 8)}  ${effect}`).join('\n')}`,
       );
-    await confirmLoss(
-      context,
-      chosen.map(({ effect }) => effect),
-      flags.bool('yes'),
-    );
+
+    const effects = chosen.map(({ effect }) => effect);
+    await confirmLoss(context, effects, flags.bool('yes'));
     await api.client.value(routes.backup.dismiss, { body: { VolumeID: source.ID, Item } });
     context.ui.output(
       `==> Dismissed ${Item === '' || Item === 'all' ? 'the kept data' : `item ${Item}`} of volume ${sourceName(source)}`,
@@ -314,14 +318,8 @@ function deletionText(source: BackupSource, item: string): string {
   return `The copy from ${copy.Time} on node ${copy.NodeName} is deleted now. What it has beyond the backups is lost.`;
 }
 
-function keptItems({
-  Kind,
-  NodeID,
-  NodeName,
-  Copies,
-  BeforeShrink,
-  BeforeEarlierShrinks,
-}: BackupSource): { id: string; effect: string }[] {
+function dismissibleItems(source: BackupSource): { id: string; effect: string }[] {
+  const { Kind, NodeID, NodeName, Copies, BeforeShrink, BeforeEarlierShrinks } = source;
   const items = (Copies ?? [])
     .filter(({ Diverged }) => Diverged)
     .map((copy) => ({

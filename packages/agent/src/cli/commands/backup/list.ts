@@ -47,13 +47,8 @@ Without -namespace, it covers all namespaces that your token can read.`,
 export const trialText = 'This cluster is a trial restore: it makes no backups.';
 
 /** Describes the schedule and the retention. */
-export function scheduleText({
-  Interval,
-  KeepLast,
-  KeepDaily,
-  KeepWeekly,
-  RehearsalInterval,
-}: BackupSettings): string {
+export function scheduleText(settings: BackupSettings): string {
+  const { Interval, KeepLast, KeepDaily, KeepWeekly, RehearsalInterval } = settings;
   const short = (ns: number): string =>
     formatDuration(ns / 1e6)
       .replace(/m0s$/, 'm')
@@ -76,15 +71,10 @@ function statusOf(source: BackupSource): string {
   return Backups?.length ? 'ok' : 'no backup';
 }
 
-const problemsOf = ({
-  Error: error,
-  RepositoryError,
-  RehearsalError = '',
-  RehearsalObstacle = '',
-}: BackupSource): string[] =>
-  [error, RepositoryError, RehearsalError, RehearsalObstacle && `not rehearsed: ${RehearsalObstacle}`].filter(
-    Boolean,
-  );
+function problemsOf(source: BackupSource): string[] {
+  const obstacle = source.RehearsalObstacle ? `not rehearsed: ${source.RehearsalObstacle}` : '';
+  return [source.Error, source.RepositoryError, source.RehearsalError ?? '', obstacle].filter(Boolean);
+}
 
 function restoredText({ LastRestore }: BackupSource, nowMs: number): string {
   if (!LastRestore) return 'never';
@@ -110,6 +100,7 @@ function overviewSections(
   const errors = sources.flatMap((source) =>
     problemsOf(source).map((error) => `${sourceName(source)}: ${error}`),
   );
+
   const operations = (Operations ?? [])
     .filter(({ Status }, at) => at < shownOperations || Status === 'queued' || Status === 'running')
     .map((each) => {
@@ -122,6 +113,7 @@ function overviewSections(
     });
   const volumes = sources.filter(({ Kind, Backups }) => Kind !== 'state' && Backups?.length);
   const restores = volumes.map((source) => [restoredText(source, nowMs), sourceName(source)]);
+
   const header = ['ID', 'Name', 'Kind', 'Node', 'Mode', 'Last Backup', 'Size', 'Backups', 'Status'];
   return [
     Configured ? '' : 'The cluster has no backup target: add one with "serai backup setup".',
@@ -154,6 +146,7 @@ function sourceSections(source: BackupSource, nowMs: number): string[] {
       `${Pending ? 'not set aside yet' : Path || '-'}${Diverged ? ' (diverged)' : ''}${Member ? ` (${Member} member)` : ''}`,
     ],
   );
+
   return [
     formatKeyValue([
       ['ID', source.ID],

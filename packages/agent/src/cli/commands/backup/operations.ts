@@ -13,9 +13,10 @@ import {
 import { unqualifiedVolumeName } from '#model';
 import type { Api } from '../../connection/api.ts';
 import type { FlagSpecs } from '../../flags.ts';
-import { lostTrack } from '../../operations/follow.ts';
+import { lostTrack, outageMs } from '../../operations/follow.ts';
 import { elapsedSince, ProgressDisplay, type Terminal } from '../../operations/progress.ts';
 import { formatDuration } from '../../output/format.ts';
+import { namesVolume } from '../volume/find.ts';
 
 /** The flag of the commands that start an operation. */
 export const detachFlag = {
@@ -23,8 +24,6 @@ export const detachFlag = {
 } as const satisfies FlagSpecs;
 
 const pollMs = 250;
-/** Milliseconds for which an operation is followed through errors, such as those of a leader change. */
-const outageMs = 120_000;
 
 /** Returns the backups of the selected namespace, or by default of all that the token can read. */
 export async function readOverview({ client, namespace, namespaceGiven }: Api): Promise<BackupOverview> {
@@ -42,15 +41,12 @@ export function findSource(
   { mayBeLost = false } = {},
 ): BackupSource {
   const volumes = (Sources ?? []).filter(({ Kind }) => Kind !== 'state');
-  const isNamed = ({ Name, Namespace }: BackupSource, name: string): boolean => {
-    const short = unqualifiedVolumeName(Name, Namespace);
-    return name === short || name === `${Namespace}/${short}`;
-  };
   const matches =
     [
-      volumes.filter((each) => isNamed(each, input)),
-      volumes.filter((each) => each.Replicated && isNamed(each, `${input}[0]`)),
+      volumes.filter((each) => namesVolume(input, each)),
+      volumes.filter((each) => each.Replicated && namesVolume(`${input}[0]`, each)),
     ].find(({ length }) => length > 0) ?? volumes.filter(({ ID }) => input !== '' && ID.startsWith(input));
+
   const existing = matches.filter(({ NodeID }) => NodeID !== '');
   const present = existing.filter(({ NodeName }) => mayBeLost || NodeName !== '');
   const [found, other] = [present, existing].find(({ length }) => length > 0) ?? matches;
@@ -76,6 +72,7 @@ export async function followBackup(
   const beganMs = clock.monotonicMs();
   await display.print('output', `==> Started the ${what}`);
   if (detach) return true;
+
   const ended = await untilEnded(terminal, { api, operation, display })
     .catch(async (error: unknown) => {
       throw await lostTrack(terminal, api, { operation: { ...operation, Description: what } }, error);
@@ -83,15 +80,11 @@ export async function followBackup(
     .finally(() => display.clear(operation.ID));
   if (ended.Status === 'failed') {
     const errors = (ended.Errors ?? []).map((line) => `    ${line}`);
-    await display.print(
-      'error',
-      [
-        `==> The ${backupOperationText(ended)} ${ended.Canceled ? 'was canceled' : 'failed'}:`,
-        ...errors,
-      ].join('\n'),
-    );
+    const heading = `==> The ${backupOperationText(ended)} ${ended.Canceled ? 'was canceled' : 'failed'}:`;
+    await display.print('error', [heading, ...errors].join('\n'));
     return false;
   }
+
   const effect = backupEffectText(ended, (ns) => formatDuration(ns / 1e6));
   await display.print(
     'output',
@@ -100,20 +93,21 @@ export async function followBackup(
   return true;
 }
 
-/** Polls `/v1/backup`, which servers of 0.4.0 also have. */
+/** Polls a backup operation until it ends, and shows its notes and progress. It retries through outages. */
 async function untilEnded(
   { clock, signal }: Terminal,
   { api, operation, display }: { api: Api; operation: BackupOperation; display: ProgressDisplay },
 ): Promise<BackupOperation> {
   const request = { params: { id: operation.ID }, options: { namespace: operation.Namespace || 'default' } };
   let notes = 0;
-  for (let heardMs = clock.monotonicMs(); ; await clock.sleep(pollMs, signal)) {
+  for (let respondedMs = clock.monotonicMs(); ; await clock.sleep(pollMs, signal)) {
     const now = await api.client.value(routes.backup.operation, request).catch((error: unknown) => {
-      if ((error instanceof ApiError && error.status < 500) || clock.monotonicMs() - heardMs > outageMs)
+      if ((error instanceof ApiError && error.status < 500) || clock.monotonicMs() - respondedMs > outageMs)
         throw error;
     });
     if (!now) continue;
-    heardMs = clock.monotonicMs();
+    respondedMs = clock.monotonicMs();
+
     for (const note of now.Notes?.slice(notes) ?? []) await display.print('output', `==> ${note}`);
     notes = now.Notes?.length ?? notes;
     if (now.Status === 'succeeded' || now.Status === 'failed') return now;

@@ -53,21 +53,20 @@ All members of a replicated volume go back together. Only -backup=empty applies 
     const copies = wanted === '' ? [] : (source.Copies ?? []);
     const found = [...(source.Backups ?? []), ...copies].find(({ ID }) => ID.startsWith(wanted));
     const age = found && `its contents of ${formatAge(Date.parse(found.Time), context.clock.nowMs())}`;
+
     // Without a match, the servers reject the request.
     if (!flags.has('as') && source.NodeID !== '' && (found || wanted === 'empty')) {
-      await confirmLoss(
-        context,
-        [
-          ...lossLines(source, age),
-          ...replicaLines(source, wanted),
-          ...(wanted === '' ? shrinkLines(source) : []),
-          ...namesakeLines(source, overview.Sources ?? []),
-        ],
-        flags.bool('yes'),
-      );
+      const losses = [
+        ...lossLines(source, age),
+        ...replicaLines(source, wanted),
+        ...(wanted === '' ? shrinkLines(source) : []),
+        ...sameNameLines(source, overview.Sources ?? []),
+      ];
+      await confirmLoss(context, losses, flags.bool('yes'));
       if (!found && !context.ask && !flags.bool('yes'))
         throw new UsageError('nothing was changed: confirm with -yes');
     }
+
     const body = { VolumeID: source.ID, Node: flags.text('node'), Backup: wanted || (found?.ID ?? '') };
     const operation = flags.has('as')
       ? await api.client.value(routes.backup.clone, { body: { ...body, As: flags.text('as') } })
@@ -117,8 +116,8 @@ function shrinkLines({ Backups, BeforeShrink }: BackupSource): string[] {
   ];
 }
 
-/** A static or Docker volume that goes to another node replaces the one of its name there. */
-function namesakeLines(
+/** Warns that a static or Docker volume which is restored on another node replaces the one of its name there. */
+function sameNameLines(
   { ID, Kind, Namespace, Name, NodeName, CutOff }: BackupSource,
   all: readonly BackupSource[],
 ): string[] {

@@ -25,7 +25,7 @@ export function ignoreCsiDenial(type: ReturnType<typeof volumeType>): (error: un
 }
 
 /** Whether the input is a volume's name as its job writes it, alone or after its namespace. */
-function namesVolume(
+export function namesVolume(
   input: string,
   { Name, Namespace }: Pick<HostVolumeStub, 'Name' | 'Namespace'>,
 ): boolean {

@@ -56,11 +56,13 @@ async function putVolume(
       volume: parseCsiVolume(file, systemRandom),
       made: of.made,
     });
+
   const parsed = parseVolume(file, systemRandom);
   const volume = flags.has('id')
     ? { ...parsed, ID: (await findHostVolume(client, flags.text('id'))).ID }
     : parsed;
   if (of.made && !volume.ID && !volume.NodeID && !(await confirmDuplicate(context, client, volume))) return 1;
+
   const body = { Volume: volume, PolicyOverride: false };
   const { Volume: stored, Warnings } = of.made
     ? await attempting('Error creating volume', client.value(routes.volumes.createHost, { body }))
@@ -71,6 +73,7 @@ async function putVolume(
   const did = volume.ID ? 'Updated' : of.made ? 'Created' : 'Registered';
   context.ui.output(`==> ${did} host volume ${stored.Name} with ID ${ID}`);
   if (flags.bool('detach')) return 0;
+
   const input = { params: { id: ID }, options: { namespace: Namespace } };
   for await (const { value } of client.follow(routes.volumes.getHost, input)) {
     if (!isSettled(value)) continue;

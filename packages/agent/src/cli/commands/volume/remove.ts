@@ -56,6 +56,7 @@ Deletes a volume and its data. The directory of a registered host volume is pres
       return 0;
     }
     if (type === 'csi') throw new Error(`No CSI volume with the id ${JSON.stringify(arg)}`);
+
     const { ID, Namespace, Name, NodeID, PluginID } = await findHostVolume(client, arg);
     const data = PluginID === '' ? 'Its directory remains' : 'Its data is permanently deleted';
     await confirmNewLoss(

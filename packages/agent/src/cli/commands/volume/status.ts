@@ -45,6 +45,7 @@ volumes, or only CSI volumes with -type=csi.`,
       return 0;
     }
     if (type === 'csi') return await listCsiVolumes(context, flags, client);
+
     const query = {
       type: 'host',
       node_id: flags.text('node'),
@@ -54,6 +55,7 @@ volumes, or only CSI volumes with -type=csi.`,
     const { value, meta } = await client.request(routes.volumes.list, { query, options: pageOptions(flags) });
     const volumes = (value ?? []) as HostVolumeStub[];
     if (await printData(context, flags, { value: volumes, schema: list(HostVolumeStub) })) return 0;
+
     const rows = volumes.map((volume) => [
       short(volume.ID),
       volume.Name,

@@ -33,7 +33,7 @@ const named = (paths: readonly string[]): string =>
 /** Reports the files that seeding has deleted or withheld. */
 function report(
   context: TaskContext,
-  { isFile, held, deleted }: Awaited<ReturnType<typeof seedVolume>>,
+  { isFile, skipped, deleted }: Awaited<ReturnType<typeof seedVolume>>,
   { target, readOnly, mode, isInUse }: Mount & { readonly mode: string; readonly isInUse: boolean },
 ): void {
   if (deleted.length > 0)
@@ -43,9 +43,9 @@ function report(
 
   const awaitsWriter = isInUse && mode !== 'files';
   // The writer applies or reports them when it is replaced.
-  if (held.length === 0 || (readOnly && awaitsWriter)) return;
+  if (skipped.length === 0 || (readOnly && awaitsWriter)) return;
 
-  const what = isFile ? target : `${named(held)} in ${target}`;
+  const what = isFile ? target : `${named(skipped)} in ${target}`;
   const why = awaitsWriter
     ? 'since another instance can write there: stop all its writers and start them again, or mount it read-only'
     : "to keep the service's data there: make them in the container";

@@ -14,11 +14,12 @@ import {
   volumeLock,
 } from '#state';
 import { dumpLoader } from '../../backup/deferred-dump.ts';
+import { migrationOn } from '../../backup/dump-preemption.ts';
 import { restoreAgainCommand } from '../../backup/dump-waits.ts';
-import { migrationOn } from '../../backup/migration-turns.ts';
-import { asBackedUp } from '../../backup/operation.ts';
+import { withBackupName } from '../../backup/operation.ts';
 import { backoffOf } from '../../backup/records.ts';
 import { intervalMsOf, lateness, skipReason } from '../../backup/schedule.ts';
+import { unmutedTrialReason } from '../../volumes/legacy.ts';
 import {
   createdMs,
   isBackedUp,
@@ -32,6 +33,7 @@ import type { Issue } from './issue.ts';
 import { keptDataIssues, strandedVolumeIssues } from './kept-data.ts';
 import { emptyStartIssues, vanishedVolumeIssues } from './missing-data.ts';
 import { replicaIssues } from './replicas.ts';
+import { volumeSubject } from './volume-subject.ts';
 
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;
@@ -39,6 +41,8 @@ const dayMs = 24 * hourMs;
 const slowLoadMs = hourMs / 4;
 /** Number of the schedule's intervals after which a rehearsal that still can't be tried is alerted. */
 const unrehearsedIntervals = 2;
+
+const targetSubject = { object: 'backup', id: 'target', name: 'backups' } as const;
 
 /** Returns the problems of backups. Those of one volume have its namespace. */
 export function backupIssues(state: StateReader): readonly Issue[] {
@@ -50,12 +54,13 @@ export function backupIssues(state: StateReader): readonly Issue[] {
     ...strandedVolumeIssues(state, source),
     ...emptyStartIssues(source),
     ...(source.row.UndoneLoad && !lacksDump(source.row) && source.nodeId !== ''
-      ? [undoneRestore(source)]
+      ? [rolledBackRestore(source)]
       : []),
     ...vanishedVolumeIssues(source),
     ...replicaIssues(state, source),
   ]);
   if (!settings) return [...kept, ...withoutTarget(state, volumes)];
+
   const unloaded = all
     .filter(({ row, nodeId }) => lacksDump(row) && nodeId !== '')
     .map((source) => ({
@@ -63,7 +68,8 @@ export function backupIssues(state: StateReader): readonly Issue[] {
       ...whileDeferred(state, source),
       ...whileRestoring(state, source),
     }));
-  if (isTrialCluster(state)) return [...kept, ...unloaded, isMutedCluster(state) ? trial : olderTrial];
+  if (isTrialCluster(state))
+    return [...kept, ...unloaded, isMutedCluster(state) ? trialIssue : unmutedTrialIssue];
   if (settings.SupersededMs) return [...kept, ...unloaded, superseded(settings.SupersededMs)];
   return [
     ...kept,
@@ -77,17 +83,14 @@ export function backupIssues(state: StateReader): readonly Issue[] {
   ];
 }
 
-/** A rehearsal's error may name files, so it stays out of notifications. */
+/** Reports a rehearsal that failed or could not be tried. The error may name files, so the issue omits it. */
 function rehearsalIssues({ row, policy }: Source, { RehearsalInterval }: BackupSettingsRow): Issue[] {
-  const label = labelOf(asBackedUp(row));
+  const label = labelOf(withBackupName(row));
   const argument = `-namespace=${row.Namespace} ${shellQuote(row.ID.slice(0, 8))}`;
   const failed: Issue = {
     kind: 'backup-unrestorable',
     severity: 'high',
-    object: 'backup',
-    namespace: row.Namespace,
-    id: row.ID,
-    name: row.Name,
+    ...volumeSubject(row),
     what: `The backup of ${label} could not be restored in a rehearsal`,
     why: `"serai backup list ${argument}" shows the error`,
     next: 'fix the cause, back it up, and rehearse again. If it restores only with a network, set skip_rehearsal in its backup policy',
@@ -112,11 +115,8 @@ function rehearsalIssues({ row, policy }: Source, { RehearsalInterval }: BackupS
 const wrongRecipe = ({ row }: Source): Issue => ({
   kind: 'backup-wrong-recipe',
   severity: 'medium',
-  object: 'backup',
-  namespace: row.Namespace,
-  id: row.ID,
-  name: row.Name,
-  what: `The recipe of ${labelOf(asBackedUp(row))} does not suit its database`,
+  ...volumeSubject(row),
+  what: `The recipe of ${labelOf(withBackupName(row))} does not suit its database`,
   why: row.RecipeProblem ?? '',
   next: 'change its backup policy, then back it up',
   sinceMs: 0,
@@ -125,39 +125,29 @@ const wrongRecipe = ({ row }: Source): Issue => ({
 const superseded = (sinceMs: number): Issue => ({
   kind: 'cluster-superseded',
   severity: 'high',
-  object: 'backup',
-  id: 'target',
-  name: 'backups',
+  ...targetSubject,
   what: 'A cluster that was restored from its backups has taken over',
   why: 'both may run the same jobs and accept writes, and this one can no longer back them up',
   next: 'turn off the machines of this cluster. Only if it is the one in use, stop the other, and run "serai backup setup -take-over" with the target here',
   sinceMs,
 });
 
-const trial: Issue = {
+const trialIssue: Issue = {
   kind: 'backup-trial',
   severity: 'low',
-  object: 'backup',
-  id: 'target',
-  name: 'backups',
+  ...targetSubject,
   what: 'This cluster is a trial restore, and makes no backups',
   why: 'the backup target, alerts, pings, log sinks, certificate orders and CSI volumes belong to the source cluster',
   next: 'discard it after the trial. Only if it is to replace the original, run "serai backup setup -take-over" with the target',
   sinceMs: 0,
 };
 
-const olderTrial: Issue = {
-  ...trial,
-  why: 'the backup target belongs to the source cluster. As a trial from Serai 0.4.0, it still sends alerts, pings and logs, and orders certificates',
-};
+const unmutedTrialIssue: Issue = { ...trialIssue, why: unmutedTrialReason };
 
 const unloadedDump = ({ row }: Source): Issue => ({
   kind: 'backup-not-loaded',
   severity: 'high',
-  object: 'backup',
-  namespace: row.Namespace,
-  id: row.ID,
-  name: row.Name,
+  ...volumeSubject(row),
   what: `The tasks of ${labelOf(row)} run without its data`,
   why: 'a restore has emptied it, and its dump has not been loaded. Until then, their services get no traffic',
   next: 'fix the cause and restore it again',
@@ -165,14 +155,14 @@ const unloadedDump = ({ row }: Source): Issue => ({
   sinceMs: 0,
 });
 
-const undoneRestore = (source: Source): Issue => ({
+const rolledBackRestore = (source: Source): Issue => ({
   ...unloadedDump(source),
   what: `The restore of ${labelOf(source.row)} failed when its job started, so it has its data from before`,
   why: 'its dump could not be loaded: "serai backup list" shows the error',
   next: `fix the cause and restore it again, or accept that data with "serai backup dismiss -namespace=${source.row.Namespace} -item=restore ${source.row.ID.slice(0, 8)}"`,
 });
 
-/** A job may be stopped on purpose. One that was started has some time to run its task. */
+/** Adjusts the issue of an unloaded dump that is deferred: its job may be stopped on purpose, or still starting. */
 function whileDeferred(state: StateReader, { row }: Source): Partial<Issue> {
   if (!deferredDump(row)) return {};
   const what = `The dump of ${labelOf(row)} is loaded when its job starts`;
@@ -205,7 +195,7 @@ function whileDeferred(state: StateReader, { row }: Source): Partial<Issue> {
   };
 }
 
-/** A restore that is under way is reported only if it is slow, and must not be repeated. */
+/** Adjusts the issue of an unloaded dump while its restore runs: it is reported only if that is slow. */
 function whileRestoring(state: StateReader, { row }: Source): Partial<Issue> {
   const restore = openOperations(state, volumeLock(row.ID)).find(({ Kind }) => Kind === 'volume-restore');
   if (!restore || volumeState(row).deferral?.Failure) return {};
@@ -219,7 +209,7 @@ function whileRestoring(state: StateReader, { row }: Source): Partial<Issue> {
   };
 }
 
-/** Another backup would only wait behind the operation that has the volume. */
+/** Adjusts the issue of a late backup to name the operation that locks its volume, if any. */
 function whileBusy(state: StateReader, { row, mode }: Source): Partial<Issue> {
   const [busy] = openOperations(state, volumeLock(row.ID));
   if (!busy || row.Error !== '') return {};
@@ -262,13 +252,11 @@ function withoutBlock(state: StateReader, all: readonly Source[]): Issue[] {
   );
 }
 
-/** A new cluster is often an experiment, so the issue grows with the age of the data. */
+/** Reports that the cluster has no backup target. A new one is often an experiment, so severity grows with age. */
 function withoutTarget(state: StateReader, volumes: readonly Source[]): Issue[] {
   const common = {
     kind: 'backup-missing',
-    object: 'backup',
-    id: 'target',
-    name: 'backups',
+    ...targetSubject,
     why: 'the cluster has no backup target',
     next: 'add one outside the cluster: S3, SFTP or a mounted directory',
     command: 'serai backup setup -help',
@@ -279,6 +267,7 @@ function withoutTarget(state: StateReader, volumes: readonly Source[]): Issue[] 
     const hasData = state.count('variables') > 0 && Number.isFinite(sinceMs);
     return hasData ? [{ ...common, severity: 'low', what, sinceMs, fromMs: sinceMs + 7 * dayMs }] : [];
   }
+
   const oldestMs = Math.min(...volumes.map(createdMs));
   const sinceMs = Number.isFinite(oldestMs) ? oldestMs : 0;
   const what = `${counted(volumes.length, 'volume')} would be lost with ${volumes.length === 1 ? 'its machine' : 'their machines'}`;
@@ -289,9 +278,10 @@ function withoutTarget(state: StateReader, volumes: readonly Source[]): Issue[] 
   ];
 }
 
+/** Reports a source's damaged repository, and a backup that fails, is overdue or pauses its tasks for too long. */
 function issuesOf(state: StateReader, source: Source, settings: BackupSettingsRow): Issue[] {
   const { row } = source;
-  const label = labelOf(asBackedUp(row));
+  const label = labelOf(withBackupName(row));
   const isState = row.Kind === 'state';
   const argument = isState ? '' : ` ${shellQuote(row.ID.slice(0, 8))}`;
   const common = {
@@ -300,24 +290,22 @@ function issuesOf(state: StateReader, source: Source, settings: BackupSettingsRo
     name: row.Name,
     ...(isState ? {} : { namespace: row.Namespace }),
   } as const;
-  const damaged: Issue[] =
-    row.RepositoryError === ''
-      ? []
-      : [
-          {
-            ...common,
-            kind: 'backup-unverified',
-            severity: 'high',
-            what: `The backups of ${label} could not be verified or cleaned up`,
-            why: row.RepositoryError,
-            next: row.IsDamaged
-              ? `repair ${row.Repository} in the target with "restic repair", as docs/guides/backups.md shows, then verify them`
-              : 'fix the cause, then verify them',
-            command: `serai backup verify${argument}`,
-            sinceMs: Math.max(row.VerifiedMs, row.CleanedMs),
-          },
-        ];
+
+  const unverified: Issue = {
+    ...common,
+    kind: 'backup-unverified',
+    severity: 'high',
+    what: `The backups of ${label} could not be verified or cleaned up`,
+    why: row.RepositoryError,
+    next: row.IsDamaged
+      ? `repair ${row.Repository} in the target with "restic repair", as docs/guides/backups.md shows, then verify them`
+      : 'fix the cause, then verify them',
+    command: `serai backup verify${argument}`,
+    sinceMs: Math.max(row.VerifiedMs, row.CleanedMs),
+  };
+  const damaged = row.RepositoryError === '' ? [] : [unverified];
   if (skipReason(state, source)) return damaged;
+
   const last = row.Backups[0];
   const intervalMs = intervalMsOf(source, settings);
   const { sinceMs, overdueMs } = lateness(source, settings);
@@ -336,24 +324,18 @@ function issuesOf(state: StateReader, source: Source, settings: BackupSettingsRo
     sinceMs,
     ...whileBusy(state, source),
   };
+
   const backoff = backoffOf(source);
   if (backoff) {
     const what = `The backup of ${label} pauses its tasks for too long, so it is not tried again before ${new Date(backoff.UntilMs).toISOString().replace(/\.\d+/, '')}`;
-    return [
-      ...damaged,
-      {
-        ...issue,
-        kind: 'backup-pause-too-long',
-        severity: 'high',
-        what,
-        next: 'change its backup policy, then back it up',
-      },
-    ];
+    const next = 'change its backup policy, then back it up';
+    return [...damaged, { ...issue, kind: 'backup-pause-too-long', severity: 'high', what, next }];
   }
-  const isNews = row.Error !== '' || (!last && intervalMs === 0);
+
+  const isReportedAtOnce = row.Error !== '' || (!last && intervalMs === 0);
   return [
     ...damaged,
-    { ...issue, severity: 'medium', fromMs: isNews ? 0 : overdueMs, goneMs: lateMs },
+    { ...issue, severity: 'medium', fromMs: isReportedAtOnce ? 0 : overdueMs, goneMs: lateMs },
     { ...issue, severity: 'high', fromMs: lateMs },
   ];
 }

@@ -7,13 +7,14 @@ import { hasIncompleteFiles, isBeingDeleted, isSystemLike } from '#model';
 import { activeRelocation, type BackupSourceRow, type StateReader } from '#state';
 import { shrinksOf } from '../../backup/records.ts';
 import { hasIntactSibling } from '../../volumes/replicas/replica-set.ts';
-import { groupsUsing, isNamesake, labelOf, type Source } from '../../volumes/sources.ts';
+import { groupsUsing, hasSameName, labelOf, type Source } from '../../volumes/sources.ts';
 import type { Issue } from './issue.ts';
+import { volumeSubject } from './volume-subject.ts';
 
 /** Milliseconds after which a volume's unconfirmed deletion is reported. */
 const slowDeletionMs = 120_000;
 
-/** Returns the decisions that a volume waits for. */
+/** Reports a volume's diverged copies, sharp shrinks, half-replaced files, unfinished deletion and loss. */
 export function keptDataIssues(
   state: StateReader,
   { row, nodeId, isLost, volume, mode }: Source,
@@ -21,11 +22,12 @@ export function keptDataIssues(
 ): Issue[] {
   const label = labelOf(row);
   const id = row.ID.slice(0, 8);
-  const common = { object: 'backup', namespace: row.Namespace, id: row.ID, name: row.Name } as const;
+  const common = volumeSubject(row);
   const dismiss = (item: string): string =>
     `"serai backup dismiss -namespace=${row.Namespace} -item=${item.slice(0, 8)} ${id}"`;
   const inspect = (backup: string): string =>
     `serai volume restore -namespace=${row.Namespace} -backup=${backup.slice(0, 8)} -as=copy-${backup.slice(0, 8)} ${id}`;
+
   const issues = row.Copies.filter(
     ({ Diverged, NodeID }) => Diverged && state.node(NodeID)?.Status === 'ready',
   ).map(
@@ -41,6 +43,7 @@ export function keptDataIssues(
       sinceMs: Date.parse(copy.Time),
     }),
   );
+
   for (const shrink of nodeId === '' ? [] : shrinksOf(row))
     issues.push({
       ...common,
@@ -53,6 +56,7 @@ export function keptDataIssues(
       command: inspect(shrink.Backup),
       sinceMs: shrink.SinceMs,
     });
+
   if (hasIncompleteFiles(row) && nodeId !== '')
     issues.push({
       ...common,
@@ -65,8 +69,9 @@ export function keptDataIssues(
       sinceMs: 0,
     });
   if (volume && isBeingDeleted(volume)) issues.push({ ...common, ...pendingDeletion(row, volume) });
+
   if (isLost && row.Backups[0]) {
-    const hasSuccessor = all.some((other) => isNamesake(other.row, row) && state.node(other.nodeId));
+    const hasSuccessor = all.some((other) => hasSameName(other.row, row) && state.node(other.nodeId));
     const isSpare =
       (row.Kind === 'docker' && mode === 'off') ||
       (hasSuccessor && (row.WasIdle || groupsUsing(state, row).some(({ job }) => isSystemLike(job.Type))));
@@ -110,10 +115,7 @@ export function strandedVolumeIssues(state: StateReader, { row, nodeId, volume }
   const restore = `serai volume restore -namespace=${row.Namespace} ${last ? '' : '-backup=empty '}${row.ID.slice(0, 8)}`;
   return [
     {
-      object: 'backup',
-      namespace: row.Namespace,
-      id: row.ID,
-      name: row.Name,
+      ...volumeSubject(row),
       kind: 'volume-lost',
       severity: 'high',
       what: `The node of ${labelOf(row)} is no longer in the cluster`,

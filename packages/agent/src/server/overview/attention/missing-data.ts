@@ -5,23 +5,21 @@ import { shellQuote } from '#base';
 import { labelOf, type Source } from '../../volumes/sources.ts';
 import { cacheAdvice } from '../placement/unavailable-volume.ts';
 import type { Issue } from './issue.ts';
+import { volumeSubject } from './volume-subject.ts';
 
 /** Milliseconds that a restarted agent has to offer a volume again. */
 const offerGraceMs = 60_000;
 
-const subjectOf = ({ row }: Source) =>
-  ({ object: 'backup', severity: 'high', namespace: row.Namespace, id: row.ID, name: row.Name }) as const;
-
 /** Reports a start without the earlier data, until the volume is restored or somebody dismisses it. */
-export function emptyStartIssues(source: Source): Issue[] {
-  const { row, nodeId, mode } = source;
+export function emptyStartIssues({ row, nodeId, mode }: Source): Issue[] {
   if (!row.EmptyStart || nodeId === '' || mode === 'off') return [];
   const { JobID, SinceMs: sinceMs, FormerNodeID, IsDismissed } = row.EmptyStart;
   if (IsDismissed || (row.RestoredMs ?? 0) >= sinceMs) return [];
 
   return [
     {
-      ...subjectOf(source),
+      ...volumeSubject(row),
+      severity: 'high',
       kind: 'volume-left-behind',
       what: `Job ${JobID} has started without the data of ${labelOf(row)}`,
       why: `what was written before ${FormerNodeID ? `stayed on node ${FormerNodeID.slice(0, 8)}` : 'was deleted'}`,
@@ -33,15 +31,15 @@ export function emptyStartIssues(source: Source): Issue[] {
 }
 
 /** Reports a dynamic host volume that its node lacks. */
-export function vanishedVolumeIssues(source: Source): Issue[] {
-  const { row } = source;
+export function vanishedVolumeIssues({ row }: Source): Issue[] {
   const sinceMs = row.MissingSinceMs;
   if (!sinceMs) return [];
 
   const hasBackup = row.Backups.length > 0;
   return [
     {
-      ...subjectOf(source),
+      ...volumeSubject(row),
+      severity: 'high',
       kind: 'volume-lost',
       what: `The data of ${labelOf(row)} is gone from its node`,
       why: `the node no longer offers that volume, so no job can start on it${hasBackup ? '' : ', and it has no backup'}`,

@@ -31,7 +31,7 @@ const subjectOf = ({ ID, Namespace, Description }: OperationRow): Subject => ({
   command: `serai operation status ${ID.slice(0, 8)}`,
 });
 
-/** Other operations need more permissions than the list of issues, which therefore names only their step. */
+/** Returns `text` for a project's operation. Reading any other needs more permissions, so it names only the step. */
 const detailOf = (row: OperationRow, text: string | undefined): string =>
   (isProjectOperation(row) && text) || `its last step is "${row.Steps?.[row.Position]?.Description ?? ''}"`;
 
@@ -51,7 +51,7 @@ export function operationIssues(state: StateReader): readonly Issue[] {
   return [...failures, ...waitingIssues(state)];
 }
 
-/** A failed deployment and an unhealthy service have issues of their own. Those don't say that a secret was set back. */
+/** Whether nobody saw a failure, and no other issue covers it. A deployment's omits that a secret was rolled back. */
 function isUnreported(row: OperationRow): boolean {
   const hasFailedDeployment = 'Outcome' in row.Data && row.Data.Outcome === 'failed';
   const hasOwnIssue =

@@ -26,7 +26,7 @@ export class CsiClaimWatcher {
   }
 
   restore(snapshot: StateSnapshot): void {
-    if (snapshot.count('csiClaims') > 0) this.#kick();
+    if (snapshot.count('csiClaims') > 0) this.#scheduleRound();
   }
 
   onCommit(changes: readonly RowChange[], snapshot: StateSnapshot): void {
@@ -38,15 +38,15 @@ export class CsiClaimWatcher {
         return snapshot.byIndex('csiClaims', 'node', key).length > 0;
       return false;
     });
-    if (matters) this.#kick();
+    if (matters) this.#scheduleRound();
   }
 
   /** Runs a pass that also has live nodes unmount the volumes of long-terminal allocations. */
   async collect(signal: AbortSignal): Promise<void> {
-    await this.#round({ signal, asksNodes: true });
+    await this.#round(signal, { asksNodes: true });
   }
 
-  #kick(): void {
+  #scheduleRound(): void {
     this.#again = true;
     if (this.#running) return;
     this.#running = true;
@@ -54,7 +54,7 @@ export class CsiClaimWatcher {
       try {
         while (this.#again && !signal.aborted) {
           this.#again = false;
-          const isDone = await this.#round({ signal, asksNodes: false });
+          const isDone = await this.#round(signal, { asksNodes: false });
           if (isDone) continue;
           this.#again = true;
           await this.#context.clock.sleep(retryMs, signal);
@@ -66,13 +66,7 @@ export class CsiClaimWatcher {
   }
 
   /** Releases claims one at a time, since storage is slow and rate-limited. Returns whether all succeeded. */
-  async #round({
-    signal,
-    asksNodes,
-  }: {
-    readonly signal: AbortSignal;
-    readonly asksNodes: boolean;
-  }): Promise<boolean> {
+  async #round(signal: AbortSignal, { asksNodes }: { readonly asksNodes: boolean }): Promise<boolean> {
     const { store, writes, log } = this.#context;
     let isDone = true;
     for (const claim of [...store.snapshot().list('csiClaims')]) {
@@ -83,12 +77,13 @@ export class CsiClaimWatcher {
         await writes.write('release CSI volume', (tx) => deleteCsiClaim(tx, claim));
         continue;
       }
+
       const isLost = isNodeLost(state, claim);
-      const isForgotten = asksNodes && this.#isLongOver(state, claim);
+      const isForgotten = asksNodes && this.#isPastGcThreshold(state, claim);
       if (!isLost && !isForgotten && claim.State !== 'unmounted') continue;
       try {
         await releaseClaim(this.#context, { row, claim, isUnmounted: isLost, signal });
-        if (isLost) await this.#note(claim);
+        if (isLost) await this.#recordDetachEvent(claim);
         log.info('CSI volume released', {
           volume_id: row.ID,
           node_id: claim.NodeID,
@@ -103,7 +98,7 @@ export class CsiClaimWatcher {
   }
 
   /** Records a node event that explains why the volume was detached. */
-  async #note({ VolumeID, AllocID, NodeID }: CsiClaimRow): Promise<void> {
+  async #recordDetachEvent({ VolumeID, AllocID, NodeID }: CsiClaimRow): Promise<void> {
     const event = {
       message: `CSI volume "${VolumeID}" was taken from this node, which is lost`,
       subsystem: 'Storage',
@@ -116,7 +111,7 @@ export class CsiClaimWatcher {
   }
 
   /** Whether an allocation has been terminal for longer than the claim GC threshold. */
-  #isLongOver(state: StateSnapshot, { AllocID }: CsiClaimRow): boolean {
+  #isPastGcThreshold(state: StateSnapshot, { AllocID }: CsiClaimRow): boolean {
     const { clock, options } = this.#context;
     const endedMs = (state.alloc(AllocID)?.ModifyTime ?? 0) / 1e6;
     return clock.nowMs() - endedMs >= options.gc.csiClaimThresholdMs;

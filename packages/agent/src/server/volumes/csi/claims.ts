@@ -42,6 +42,7 @@ export async function claimVolume(
   const row = requested && state.csiVolume(alloc.Namespace, requested.volumeId);
   if (!requested || !row) throw new AppError('not-found', `volume not found: ${args.VolumeID}`);
   if (isTerminal(alloc)) throw new AppError('conflict', `allocation ${alloc.ID} is terminal`);
+
   const info = node.CSINodePlugins?.[row.Volume.PluginID];
   const attaches = attachesVolumes(state, row.Volume.PluginID);
   const nodeName = info?.NodeInfo?.ID ?? args.ExternalNodeID;
@@ -56,6 +57,7 @@ export async function claimVolume(
   } as const;
   // Written first, so that the volume is detached later even if the rest fails.
   const { index } = await context.writes.write('claim CSI volume', (tx) => publishCsiClaim(tx, claim));
+
   const MountOptions = requested.request.MountOptions ?? row.Volume.MountOptions;
   const Secrets = csiVolumeSecrets(context, row);
   const { PublishContext } = attaches
@@ -110,6 +112,7 @@ export async function unpublishVolume(
   const allowed = rpc.guard.ifVisible({ Namespace, NodeID: given.NodeID });
   if (given.NodeID === '')
     throw new AppError('invalid', 'missing node: specify the node to detach the volume from');
+
   const row = allowed && state.csiVolume(Namespace, VolumeID);
   const isUser = given.AllocationID === '';
   // A node may repeat the call, even after the volume was deregistered.
@@ -117,16 +120,17 @@ export async function unpublishVolume(
     if (isUser) throw new AppError('not-found', `volume not found: ${VolumeID}`);
     return queryMetaAt(context.store.index);
   }
+
   const claims = state
     .csiClaims(Namespace, VolumeID)
     .filter(({ NodeID, AllocID }) => NodeID === given.NodeID && (isUser || AllocID === given.AllocationID));
-  if (isUser) refuseRunning(state, { claims, node: given.NodeID, volume: VolumeID });
+  if (isUser) requireStoppedClaims(state, { claims, node: given.NodeID, volume: VolumeID });
   for (const claim of claims)
     await releaseClaim(context, { row, claim, isUnmounted: !isUser, signal: rpc.signal });
   return queryMetaAt(context.store.index);
 }
 
-function refuseRunning(
+function requireStoppedClaims(
   state: StateReader,
   of: { readonly claims: readonly CsiClaimRow[]; readonly node: string; readonly volume: string },
 ): void {
@@ -169,7 +173,7 @@ export async function releaseClaim(
   if (claim.ExternalNodeID !== '') {
     if (claim.State === 'published')
       await writes.write('CSI volume unmounted', (tx) => putCsiClaim(tx, { ...claim, State: 'unmounted' }));
-    if (!isNeededThere(store.snapshot(), claim))
+    if (!isStillUsedOnNode(store.snapshot(), claim))
       await callCsiController(context, csiCalls.detach, {
         pluginId: row.Volume.PluginID,
         signal,
@@ -204,7 +208,10 @@ async function unmountAt(
 }
 
 /** Whether another allocation on the node still uses the volume, which is attached once per node. */
-function isNeededThere(state: StateReader, { Namespace, VolumeID, AllocID, NodeID }: CsiClaimRow): boolean {
+function isStillUsedOnNode(
+  state: StateReader,
+  { Namespace, VolumeID, AllocID, NodeID }: CsiClaimRow,
+): boolean {
   return state
     .csiClaims(Namespace, VolumeID)
     .some((other) => other.NodeID === NodeID && other.AllocID !== AllocID && other.State === 'published');

@@ -37,6 +37,7 @@ export async function expandCsiVolume(
       `volume ${row.ID} has ${capacity} bytes and cannot shrink: capacity_max can't be ${most}`,
     );
   if (least <= capacity || least === leastBefore) return same;
+
   const state = context.store.snapshot();
   const by = expandsBy(csiPlugins(state, pluginId).get(pluginId));
   if (by === 'nobody')
@@ -45,6 +46,7 @@ export async function expandCsiVolume(
       `CSI plugin ${JSON.stringify(pluginId)} can't expand volumes: this one has ${capacity} bytes, less than the capacity_min of ${least}`,
     );
   if (by === 'nodes') return { capacity: least, nodeBytes: least };
+
   const [use] = state.csiClaims(row.Namespace, row.ID);
   const { CapacityBytes, NodeExpansionRequired } = await callCsiController(context, csiCalls.expand, {
     pluginId,
@@ -100,6 +102,7 @@ export async function expandOnNodes(
       failures.push(`${node.Name}: ${AppError.from(error).message}`),
     );
   }
+
   if (failures.length === 0) return;
   throw new AppError(
     'unavailable',

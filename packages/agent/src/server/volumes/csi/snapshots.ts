@@ -63,7 +63,7 @@ export async function createSnapshots(
     const { PluginID, ExternalID } = row.Volume;
     if (wanted.PluginID !== '' && wanted.PluginID !== PluginID)
       throw new AppError('invalid', `volume ${row.ID} belongs to plugin ${PluginID}, not ${wanted.PluginID}`);
-    const answer = await callCsiController(context, csiCalls.createSnapshot, {
+    const response = await callCsiController(context, csiCalls.createSnapshot, {
       pluginId: PluginID,
       signal,
       args: {
@@ -73,7 +73,7 @@ export async function createSnapshots(
         Parameters: wanted.Parameters,
       },
     });
-    made.push({ ...wanted, ...answer, PluginID, Secrets: null });
+    made.push({ ...wanted, ...response, PluginID, Secrets: null });
   }
   return { ...queryMetaAt(context.store.index), Snapshots: made };
 }
@@ -102,9 +102,7 @@ function pluginOf({ PluginID }: { readonly PluginID: string }): string {
 
 function snapshotsOf({
   Snapshots,
-}: {
-  readonly Snapshots: readonly CSISnapshot[] | null;
-}): readonly CSISnapshot[] {
+}: Pick<Args<typeof CSIVolume_CreateSnapshot>, 'Snapshots'>): readonly CSISnapshot[] {
   const snapshots = Snapshots ?? [];
   if (snapshots.length === 0) throw new AppError('invalid', 'missing snapshot: {"Snapshots": [{…}]}');
   if (snapshots.length > maxSnapshots)

@@ -44,13 +44,14 @@ export async function registerVolumes(
   rpc: ServerCall,
 ): Promise<Reply<typeof CSIVolume_Register>> {
   let index = 0;
-  for (const given of checked(context, { args, rpc, made: false })) {
+  for (const given of validatedVolumes(context, { args, rpc, made: false })) {
     await validateAtPlugin(context, given, rpc);
     const before = context.store.snapshot().csiVolume(given.Namespace, given.ID);
     // No plugin reports where an existing volume is, so the required topology stands for that.
     const known = [given.Topologies, given.RequestedTopologies?.Required, before?.Volume.Topologies];
     const volume = { ...given, Topologies: known.find((topologies) => topologies?.length) ?? null };
-    index = (await (before ? change(context, { before, volume, rpc }) : store(context, volume))).index;
+    index = (await (before ? updateVolume(context, { before, volume, rpc }) : storeVolume(context, volume)))
+      .index;
   }
   return { Index: index };
 }
@@ -63,11 +64,11 @@ export async function createVolumes(
 ): Promise<Reply<typeof CSIVolume_Create>> {
   const made: CSIVolume[] = [];
   let index = 0;
-  for (const volume of checked(context, { args, rpc, made: true })) {
+  for (const volume of validatedVolumes(context, { args, rpc, made: true })) {
     const before = context.store.snapshot().csiVolume(volume.Namespace, volume.ID);
     const stored = before
-      ? await change(context, { before, volume: { ...volume, ...madeOf(before.Volume) }, rpc })
-      : await create(context, volume, rpc);
+      ? await updateVolume(context, { before, volume: { ...volume, ...immutableFields(before.Volume) }, rpc })
+      : await createInStorage(context, volume, rpc);
     index = stored.index;
     const state = context.store.snapshot();
     const plugin = csiPlugins(state, volume.PluginID).get(volume.PluginID);
@@ -81,7 +82,11 @@ interface Stored {
   readonly index: number;
 }
 
-async function create(context: VolumeContext, volume: CSIVolume, { signal }: ServerCall): Promise<Stored> {
+async function createInStorage(
+  context: VolumeContext,
+  volume: CSIVolume,
+  { signal }: ServerCall,
+): Promise<Stored> {
   const foreign = (): CSIVolume[] =>
     [...context.store.snapshot().list('csiVolumes')]
       .map((row) => row.Volume)
@@ -89,7 +94,8 @@ async function create(context: VolumeContext, volume: CSIVolume, { signal }: Ser
   // Plugins identify storage by its name alone, and would return the other namespace's.
   const name = volume.Name || volume.ID;
   const isTaken = foreign().some(({ Name, ID }) => (Name || ID) === name);
-  const answer = await callCsiController(context, csiCalls.create, {
+
+  const response = await callCsiController(context, csiCalls.create, {
     pluginId: volume.PluginID,
     signal,
     args: {
@@ -105,22 +111,22 @@ async function create(context: VolumeContext, volume: CSIVolume, { signal }: Ser
       RequestedTopologies: volume.RequestedTopologies,
     },
   });
-  if (foreign().some(({ ExternalID }) => ExternalID === answer.ExternalVolumeID))
+  if (foreign().some(({ ExternalID }) => ExternalID === response.ExternalVolumeID))
     throw new AppError(
       'conflict',
       `the plugin has storage named ${JSON.stringify(name)} for another namespace: choose another name`,
     );
-  return await store(context, {
+  return await storeVolume(context, {
     ...volume,
-    ExternalID: answer.ExternalVolumeID,
-    Capacity: answer.CapacityBytes,
-    Context: answer.VolumeContext,
-    Topologies: answer.Topologies,
+    ExternalID: response.ExternalVolumeID,
+    Capacity: response.CapacityBytes,
+    Context: response.VolumeContext,
+    Topologies: response.Topologies,
   });
 }
 
 /** Returns the fields that are fixed when a volume is created. */
-const madeOf = ({ ExternalID, Context, Topologies, SnapshotID, CloneID }: CSIVolume) => ({
+const immutableFields = ({ ExternalID, Context, Topologies, SnapshotID, CloneID }: CSIVolume) => ({
   ExternalID,
   Context,
   Topologies,
@@ -129,7 +135,7 @@ const madeOf = ({ ExternalID, Context, Topologies, SnapshotID, CloneID }: CSIVol
 });
 
 /** Updates a registered volume, expanding it if needed. */
-async function change(
+async function updateVolume(
   context: VolumeContext,
   of: { readonly before: CsiVolumeRow; readonly volume: CSIVolume; readonly rpc: ServerCall },
 ): Promise<Stored> {
@@ -137,18 +143,20 @@ async function change(
   const { signal } = of.rpc;
   const { ExternalID, PluginID, RequestedCapacityMin, RequestedCapacityMax } = before.Volume;
   // A different external ID or plugin is rejected by the state operation.
-  if (volume.ExternalID !== ExternalID || volume.PluginID !== PluginID) return await store(context, volume);
+  if (volume.ExternalID !== ExternalID || volume.PluginID !== PluginID)
+    return await storeVolume(context, volume);
+
   const hasCapacity = volume.RequestedCapacityMin + volume.RequestedCapacityMax > 0;
   const wanted = hasCapacity ? volume : { ...volume, RequestedCapacityMin, RequestedCapacityMax };
   const secrets = { ...csiVolumeSecrets(context, before), ...volume.Secrets };
   const { capacity, nodeBytes } = await expandCsiVolume(context, { row: before, wanted, secrets, signal });
-  const stored = await store(context, { ...wanted, Capacity: capacity || volume.Capacity }, nodeBytes);
+  const stored = await storeVolume(context, { ...wanted, Capacity: capacity || volume.Capacity }, nodeBytes);
   await expandOnNodes(context, { row: stored.row, secrets, signal });
   return stored;
 }
 
 /** Authorizes and validates all volumes of a request before any is changed. @throws AppError */
-function checked(
+function validatedVolumes(
   context: VolumeContext,
   {
     args,
@@ -167,6 +175,7 @@ function checked(
   const { capability } = (made ? CSIVolume_Create : CSIVolume_Register).access;
   rpc.guard.require(capability, volumes[0]?.Namespace ?? namespaceOf(args));
   for (const { Namespace } of volumes) rpc.guard.require(capability, Namespace);
+
   if (volumes.length === 0) throw new AppError('invalid', 'missing volume definition: {"Volumes": [{…}]}');
   if (volumes.length > maxVolumes)
     throw new AppError('limit', `a request may have ${maxVolumes} volumes, not ${volumes.length}`);
@@ -203,7 +212,7 @@ async function validateAtPlugin(context: VolumeContext, volume: CSIVolume, rpc: 
   });
 }
 
-async function store(context: VolumeContext, volume: CSIVolume, nodeBytes = 0): Promise<Stored> {
+async function storeVolume(context: VolumeContext, volume: CSIVolume, nodeBytes = 0): Promise<Stored> {
   const { Namespace, ID, Secrets } = volume;
   const state = context.store.snapshot();
   const plugin = csiPlugins(state, volume.PluginID).get(volume.PluginID);
@@ -213,6 +222,7 @@ async function store(context: VolumeContext, volume: CSIVolume, nodeBytes = 0): 
     Secrets && Object.keys(Secrets).length > 0
       ? context.keyring.seal(JSON.stringify(Secrets), csiSecretsPurpose(volume))
       : (before?.SealedSecrets ?? '');
+
   const { result: row, index } = await context.writes.write('register CSI volume', (tx) =>
     putCsiVolume(tx, {
       Namespace,
@@ -275,10 +285,9 @@ export async function deleteVolumes(
       throw new AppError(
         'conflict',
         `volume in use: ${id} by allocation ${claim.AllocID}: stop its job first`,
-        {
-          status: 500,
-        },
+        { status: 500 },
       );
+
     await callCsiController(context, csiCalls.delete, {
       pluginId: row.Volume.PluginID,
       signal: rpc.signal,

@@ -14,10 +14,10 @@ import {
 } from '#model';
 import { failingFirst } from '#scheduler';
 import { type BackupSourceRow, type StateReader, type Tx, updateBackupSource } from '#state';
-import { groupsUsing, isCutOff, labelOf, type Source, sourceOf } from '../sources.ts';
+import { groupsUsing, isUnreachable, labelOf, type Source, sourceOf } from '../sources.ts';
 import { awaitsRebuild, isIntact, membersOf, siblingsOf } from './replica-set.ts';
 
-/** Returns the allocation that runs on a member, if its node reports it as healthy. */
+/** Returns the allocation on a member of a replicated volume, if its node reports it as healthy. */
 export function healthyUser(state: StateReader, { row, users }: Source): Allocation | undefined {
   return users.find(
     (alloc) =>
@@ -27,7 +27,7 @@ export function healthyUser(state: StateReader, { row, users }: Source): Allocat
   );
 }
 
-/** Whether a member's instance should be running. */
+/** Whether a member of a replicated volume is within the count of a group that should be running. */
 export const isWantedMember = (state: StateReader, row: BackupSourceRow): boolean =>
   groupsUsing(state, row).some(
     ({ job, group, index }) => job.ID === row.ReplicaOf?.JobID && index < group.Count,
@@ -37,17 +37,18 @@ export const isWantedMember = (state: StateReader, row: BackupSourceRow): boolea
  * Returns the volume that a backup reads: of a replicated one, a healthy member, and the primary only as the last choice.
  * @throws AppError `unavailable` if no member is known to have good data
  */
-export function backupReader(state: StateReader, source: Source): Source {
+export function volumeToRead(state: StateReader, source: Source): Source {
   if (!source.row.ReplicaOf) return source;
   const members = membersOf(state, source.row)
     .map((row) => sourceOf(state, row))
     .filter((member) => isIntact(state, member.row) || healthyUser(state, member));
   const healthy = members.flatMap((member) => healthyUser(state, member) ?? []);
   const [best] = healthy.toSorted(failingFirst(state, healthy));
+
   const isStopped = members.every(
     ({ row, users }) => users.every(isClientTerminal) && !isWantedMember(state, row),
   );
-  const current = members.find(({ row, nodeId }) => !row.BehindSinceMs && !isCutOff(state, nodeId));
+  const current = members.find(({ row, nodeId }) => !row.BehindSinceMs && !isUnreachable(state, nodeId));
   const reader =
     members.find(({ row, users }) => lacksDump(row) || users.some(({ ID }) => ID === best?.ID)) ??
     (isStopped ? current : undefined);
@@ -55,7 +56,7 @@ export function backupReader(state: StateReader, source: Source): Source {
   throw new AppError('unavailable', 'none of its members is healthy');
 }
 
-/** Throws if a member's group can't do without it now. @throws AppError `conflict` */
+/** Throws if stopping this member would leave a replicated volume too few healthy ones. @throws AppError */
 export function requireSpareMember(state: StateReader, source: Source): void {
   const alloc = healthyUser(state, source);
   const group = alloc && findTaskGroup(state.job(alloc.Namespace, alloc.JobID), alloc.TaskGroup);
@@ -72,11 +73,14 @@ export function rebuildObstacle(state: StateReader, row: BackupSourceRow): strin
     (other) => !awaitsRebuild(state, other) && isWantedMember(state, other),
   );
   if (!others.some((other) => isIntact(state, other))) return 'no other member has the data';
-  const weak = others.find((other) => !healthyUser(state, sourceOf(state, other)));
-  return weak && `the instance with ${labelOf(weak)} is not healthy`;
+  const unhealthy = others.find((other) => !healthyUser(state, sourceOf(state, other)));
+  return unhealthy && `the instance with ${labelOf(unhealthy)} is not healthy`;
 }
 
-/** Returns what is known of a member's data now. One beyond the group's count loses its claim while the others run. */
+/**
+ * Returns whether a replica has its group's data, and since when it has been unhealthy while another is healthy. One
+ * that scaling has left unused then no longer counts as having the data.
+ */
 export function dataStatusOf(
   state: StateReader,
   known: BackupSourceRow,
@@ -86,24 +90,25 @@ export function dataStatusOf(
   const { row } = source;
   const { HasData = false, BehindSinceMs = 0 } = row;
   if (healthyUser(state, source)) return { HasData: true, BehindSinceMs: 0 };
+
   const isAhead = (other: BackupSourceRow): boolean =>
     isWantedMember(state, other) && healthyUser(state, sourceOf(state, other)) !== undefined;
   if (!siblingsOf(state, row).some(isAhead)) return { HasData, BehindSinceMs };
   return { HasData: HasData && isWantedMember(state, row), BehindSinceMs: BehindSinceMs || nowMs };
 }
 
-/** Records what a member is now, unless an earlier restore has stopped it already. */
+/** Records a replica's role and health as it is stopped, unless an earlier restore has stopped it already. */
 export function recordMemberStop(tx: Tx, source: Source): void {
   if (!source.row.ReplicaOf || hasOutdatedFiles(source.row)) return;
   const alloc = healthyUser(tx, source);
   const isPrimary = alloc !== undefined && tx.reportedChecks(alloc).byService.some(claimsPrimary);
   const isSound = alloc !== undefined || (source.row.HasData && !source.row.BehindSinceMs);
-  updateBackupSource(tx, source.row, () => ({
+  updateBackupSource(tx, source.row, {
     StoppedAs: isPrimary ? 'primary' : isSound ? 'healthy' : 'unhealthy',
-  }));
+  });
 }
 
-/** A restore starts the job's newest version, so it must not stop members for one that may not work. @throws AppError */
+/** Throws if no healthy replica runs the job's newest version, which a restore would start. @throws AppError */
 export function requireProvenVersion(state: StateReader, row: BackupSourceRow): void {
   const job = state.job(row.Namespace, row.ReplicaOf?.JobID ?? '');
   const versions = membersOf(state, row).flatMap(

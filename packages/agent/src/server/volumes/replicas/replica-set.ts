@@ -20,12 +20,12 @@ export function membersOf(
     .sort((a, b) => allocIndex(a.Name) - allocIndex(b.Name));
 }
 
-/** Returns the members other than this one. */
+/** Returns the other members of the replicated volume that this one belongs to. */
 export const siblingsOf = (state: StateReader, row: BackupSourceRow): BackupSourceRow[] =>
   membersOf(state, row).filter(({ ID }) => ID !== row.ID);
 
-/** Returns the record that gets a volume's next backup: that of the first member, or its own. */
-export const keeperOf = (state: StateReader, row: BackupSourceRow): BackupSourceRow =>
+/** Returns the record that gets a volume's next backup: its own, or that of a replicated volume's first member. */
+export const backupOwnerOf = (state: StateReader, row: BackupSourceRow): BackupSourceRow =>
   (state.hostVolume(row.ID) && membersOf(state, row)[0]) || row;
 
 /** Returns the backups of a volume and of the other members, newest first. */
@@ -37,13 +37,13 @@ export function backupsOf(state: StateReader, row: BackupSourceRow): readonly Re
 }
 
 /** Returns the member that has the backup or kept copy with this ID prefix, or with '' the newest backup. By default, it is `row`. */
-export function holderOf(state: StateReader, row: BackupSourceRow, wanted: string): BackupSourceRow {
+export function memberWithBackup(state: StateReader, row: BackupSourceRow, wanted: string): BackupSourceRow {
   const backup = backupsOf(state, row).find(({ ID }) => ID.startsWith(wanted));
-  const holds = ({ Backups, Copies }: BackupSourceRow): boolean =>
+  const hasWanted = ({ Backups, Copies }: BackupSourceRow): boolean =>
     backup
       ? Backups.some(({ ID }) => ID === backup.ID)
       : wanted !== '' && Copies.some(({ ID }) => ID.startsWith(wanted));
-  return siblingsOf(state, row).find(holds) ?? row;
+  return siblingsOf(state, row).find(hasWanted) ?? row;
 }
 
 /** Whether a member must start again without data, because a restore has outdated it or its machine was removed. */

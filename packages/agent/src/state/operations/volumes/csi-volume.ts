@@ -41,15 +41,15 @@ export function deleteCsiVolume(
 ): void {
   if (!tx.csiVolume(namespace, id)) throw new AppError('not-found', `volume not found: ${id}`);
   const claims = tx.csiClaims(namespace, id);
-  const holder = claims.find((claim) => isHeld(tx, claim));
-  if (holder && !force)
-    throw new AppError('conflict', `volume in use: ${id} by allocation ${holder.AllocID}`, { status: 500 });
+  const inUse = claims.find((claim) => isClaimInUse(tx, claim));
+  if (inUse && !force)
+    throw new AppError('conflict', `volume in use: ${id} by allocation ${inUse.AllocID}`, { status: 500 });
   for (const claim of claims) tx.delete('csiClaims', csiClaimKey(claim));
   tx.delete('csiVolumes', csiVolumeKey(namespace, id));
 }
 
-/** Its allocation runs, or something of it may still be mounted or attached. */
-function isHeld(tx: Tx, { AllocID, State }: CsiClaimRow): boolean {
+/** Whether a claim's allocation runs, or its volume may still be mounted or attached. */
+function isClaimInUse(tx: Tx, { AllocID, State }: CsiClaimRow): boolean {
   const alloc = tx.alloc(AllocID);
   return State !== 'reserved' || (alloc !== undefined && !isTerminal(alloc));
 }

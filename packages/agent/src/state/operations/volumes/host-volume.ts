@@ -30,6 +30,7 @@ export function putHostVolume(tx: Tx, volume: HostVolume): HostVolume {
       'conflict',
       `node ${volume.NodeID} has a volume named ${JSON.stringify(volume.Name)} already: ${other.ID}`,
     );
+
   const CreateIndex = tx.get('hostVolumes', volume.ID)?.CreateIndex ?? tx.index;
   const stored = { ...volume, CreateIndex, ModifyIndex: tx.index };
   tx.put('hostVolumes', stored);
@@ -63,15 +64,16 @@ export function deleteHostVolume(tx: Tx, id: string): void {
   const claims = tx.byIndex('volumeClaims', 'volume', id).map(({ ID }) => ID);
   for (const claim of claims) tx.delete('volumeClaims', claim);
   tx.delete('hostVolumes', id);
+
   const row = tx.get('backupSources', id);
   if (row?.ReplicaOf)
-    updateBackupSource(tx, row, () => ({
+    updateBackupSource(tx, row, {
       HeldBy: '',
       HasData: false,
       IsOutdated: false,
       IsIncomplete: false,
       AwaitsDump: false,
-    }));
+    });
 }
 
 /** Deletes a task group's sticky claim on a host volume. */
@@ -89,6 +91,7 @@ export function recordCreatedVolumes(tx: Tx, alloc: Allocation): void {
     const Name = request.PerAlloc ? `${request.Source}[${allocIndex(alloc.Name)}]` : request.Source;
     const { Namespace, NodeID, CreateTime } = alloc;
     const existing = tx.byIndex('hostVolumes', 'node', NodeID).find((volume) => volume.Name === Name);
+
     // A member that is created again keeps its record, which may have the backups of all members.
     const former = request.Replicated
       ? tx.volumeRecords(Namespace, Name).find((row) => row.ReplicaOf && !tx.hostVolume(row.ID))
@@ -96,6 +99,7 @@ export function recordCreatedVolumes(tx: Tx, alloc: Allocation): void {
     const ID = existing?.ID ?? former?.ID ?? derivedId(alloc.ID, Name);
     if (request.PerAlloc && !request.ReadOnly && alloc.Job?.Type === 'service')
       recordReplication(tx, { ID, Name }, { alloc, isReplicated: request.Replicated === true });
+
     if (existing) continue;
     putHostVolume(
       tx,
@@ -116,6 +120,7 @@ export function recordCreatedVolumes(tx: Tx, alloc: Allocation): void {
   }
 }
 
+/** Records that an allocation's group has begun or ceased to replicate a volume. */
 function recordReplication(
   tx: Tx,
   { ID, Name }: Pick<HostVolume, 'ID' | 'Name'>,
@@ -127,7 +132,7 @@ function recordReplication(
   const isOwn = row.ReplicaOf?.JobID === JobID && row.ReplicaOf.TaskGroup === TaskGroup;
   if (isReplicated === isOwn) return;
   const HasData = isReplicated && (row.ReplicaOf ? row.HasData === true : tx.hostVolume(ID) !== undefined);
-  updateBackupSource(tx, row, () => ({ ReplicaOf: isReplicated ? { JobID, TaskGroup } : null, HasData }));
+  updateBackupSource(tx, row, { ReplicaOf: isReplicated ? { JobID, TaskGroup } : null, HasData });
 }
 
 /** Records a new allocation's `sticky` host volumes as claims of its task group. */
@@ -138,6 +143,7 @@ export function claimVolumes(tx: Tx, alloc: Allocation): void {
     const name = request.PerAlloc ? `${request.Source}[${allocIndex(alloc.Name)}]` : request.Source;
     const volumeId = tx.node(alloc.NodeID)?.HostVolumes?.[name]?.ID ?? '';
     if (volumeId === '') continue;
+
     const free = tx
       .volumeClaims(alloc.Namespace, alloc.JobID)
       .filter((claim) => claim.TaskGroupName === alloc.TaskGroup && claim.VolumeID === volumeId)

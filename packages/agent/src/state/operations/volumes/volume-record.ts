@@ -28,13 +28,14 @@ export function newBackupSource(
   };
 }
 
+type SourceFields = Partial<Omit<BackupSourceRow, 'Pinned'>>;
+/** The new fields of a backup source's row, or a function that derives them from the stored row. */
+export type SourceChange = SourceFields | ((stored: BackupSourceRow) => SourceFields);
+
 /** Changes the stored row of a backup source. If there is none, the change applies to `source`. */
-export function updateBackupSource(
-  tx: Tx,
-  source: BackupSourceRow,
-  change: (row: BackupSourceRow) => Partial<Omit<BackupSourceRow, 'Pinned'>>,
-): void {
+export function updateBackupSource(tx: Tx, source: BackupSourceRow, change: SourceChange): void {
   const row = tx.get('backupSources', source.ID) ?? source;
-  const next = { ...row, Generation: volumeGeneration(row), ...change(row) };
+  const fields = typeof change === 'function' ? change(row) : change;
+  const next = { ...row, Generation: volumeGeneration(row), ...fields };
   tx.put('backupSources', { ...next, Pinned: next.Generation > 0, ModifyIndex: tx.index });
 }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// Dumps and migrations take turns. A schema change waits for the locks of a dump, and every query then waits behind it.
-// The dump gives way as soon as a migration is placed, however its job was submitted, so no release waits.
+// Migrations preempt dumps. A schema change waits for the locks of a dump, and every query then waits behind it. So a
+// dump is interrupted as soon as a migration is placed, however its job was submitted.
 
 import type { Allocation, Job } from '@serai/api';
 import { findTaskGroup, isClientTerminal, isOneOffJob, runsOnce } from '#model';
 import { type BackupSourceRow, jobKey, openOperations, type StateReader } from '#state';
-import { groupsUsing, isCutOff, labelOf } from '../volumes/sources.ts';
-import { asBackedUp, type BackupRun, type Listed, type Outcome } from './operation.ts';
+import { groupsUsing, isUnreachable, labelOf } from '../volumes/sources.ts';
+import { type BackupRun, type Listed, type Outcome, withBackupName } from './operation.ts';
 
 /** Number of releases that interrupt one dump before that is reported. */
 const reportedInterruptions = 3;
@@ -21,29 +21,29 @@ const isRequestedSince = (state: StateReader, { ID }: BackupSourceRow, migration
     .some((ids) => ids.length === 0 || ids.includes(ID));
 
 /** Returns the jobs that use a volume, and their one-off runs. */
-const jobsAround = (state: StateReader, row: BackupSourceRow): Job[] =>
+const jobsAndRunsUsing = (state: StateReader, row: BackupSourceRow): Job[] =>
   groupsUsing(state, row).flatMap(({ job }) => [
     job,
     ...state.jobsByParent(job.Namespace, job.ID).filter(isOneOffJob),
   ]);
 
-/** The group of a one-off run no longer says that it is a migration, but its parent's does. */
+/** Whether an allocation's group runs once, as a migration does. For a one-off run, its parent job says so. */
 function isMigration(state: StateReader, { Job: job, Namespace, TaskGroup }: Allocation): boolean {
   return runsOnce(
     findTaskGroup(job && isOneOffJob(job) ? state.job(Namespace, job.ParentID) : job, TaskGroup),
   );
 }
 
-/** Returns a migration to which a volume's dump gives way. One that has missed its deadline may hang for good. */
+/** Returns a running migration that preempts a volume's dump. One past its deadline may hang, and doesn't count. */
 export const migrationOn = (state: StateReader, row: BackupSourceRow): Allocation | undefined =>
-  jobsAround(state, row)
+  jobsAndRunsUsing(state, row)
     .flatMap((job) => state.allocsByJob(job.Namespace, job.ID))
     .find(
       (alloc) =>
         !isClientTerminal(alloc) &&
         isMigration(state, alloc) &&
         alloc.DeploymentStatus?.Healthy !== false &&
-        !isCutOff(state, alloc.NodeID) &&
+        !isUnreachable(state, alloc.NodeID) &&
         !isRequestedSince(state, row, alloc),
     );
 
@@ -67,35 +67,32 @@ export async function dumpBetweenMigrations(
   run: BackupRun,
   { row, dump, onStarved }: Dumping,
 ): Promise<void> {
-  const label = labelOf(asBackedUp(row));
+  const label = labelOf(withBackupName(row));
   const until = <T>(look: (migration: Allocation | undefined) => T | false | undefined): Promise<T> =>
     run.until((state, watch) => {
       watch.table('jobs').table('nodes').table('operations');
-      for (const job of jobsAround(state, row)) watch.index('allocs', 'job', jobKey(job.Namespace, job.ID));
+      for (const job of jobsAndRunsUsing(state, row))
+        watch.index('allocs', 'job', jobKey(job.Namespace, job.ID));
       return look(migrationOn(state, row));
     });
 
   for (;;) {
     const running = migrationOn(run.context.store.snapshot(), row);
     if (running) {
-      run.report(label, {
-        Step: `waiting for the migration "${running.TaskGroup}"`,
-        DoneBytes: 0,
-        TotalBytes: 0,
-      });
+      run.report(label, { Step: `waiting for the migration "${running.TaskGroup}"` });
       await until((migration) => !migration);
     }
 
-    const turn = new AbortController();
+    const preempted = new AbortController();
     const next = until((migration) => migration);
     next.then(
-      () => turn.abort(),
+      () => preempted.abort(),
       () => {},
     );
     try {
-      return await dump(AbortSignal.any([run.signal, turn.signal]));
+      return await dump(AbortSignal.any([run.signal, preempted.signal]));
     } catch (error) {
-      if (!turn.signal.aborted) throw error;
+      if (!preempted.signal.aborted) throw error;
     }
 
     const { Job: job, TaskGroup } = await next;

@@ -8,27 +8,27 @@ const requiredPercent = 90;
 const tableMarker = '\nCREATE TABLE ';
 
 /** The size of a dump, and its number of tables if it is SQL. */
-export interface Census {
+export interface DumpSize {
   readonly bytes: number;
   readonly tables: number;
 }
 
-/** Reads a dump to its end. */
-export async function censusOf(dump: AsyncIterable<Uint8Array>): Promise<Census> {
-  const census = { bytes: 0, tables: 0 };
+/** Counts a dump's bytes and `CREATE TABLE` statements. */
+export async function measureDump(dump: AsyncIterable<Uint8Array>): Promise<DumpSize> {
+  const size = { bytes: 0, tables: 0 };
   let text = '\n';
   for await (const chunk of dump) {
     text = text.slice(1 - tableMarker.length) + Buffer.from(chunk).toString('latin1');
-    census.bytes += chunk.length;
-    census.tables += text.split(tableMarker).length - 1;
+    size.bytes += chunk.length;
+    size.tables += text.split(tableMarker).length - 1;
   }
-  return census;
+  return size;
 }
 
-/** Says how much of a backup has arrived. Init scripts may have added more. */
+/** Compares a backup with a dump of the database that has loaded it, to which init scripts may have added more. */
 export function compareDumps(
-  backup: Census,
-  loaded: Census,
+  backup: DumpSize,
+  loaded: DumpSize,
 ): { readonly isComplete: boolean; readonly text: string } {
   const percent = Math.round((100 * loaded.bytes) / backup.bytes);
   const tables = backup.tables > 0 ? `${loaded.tables} of ${counted(backup.tables, 'table')} and ` : '';

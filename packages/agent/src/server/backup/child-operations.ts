@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Lets an operation start others as its parts, a few at a time, and collects their outcomes.
+// Lets an operation start child operations, a few at a time, and collects their outcomes.
 
 import {
   backupEffectText,
@@ -14,68 +14,68 @@ import { cancelOperation, type OperationRow, type StateReader, type Tx } from '#
 import type { Stamp } from '../core/stamp.ts';
 import { asBackupOperation, type BackupRun, isListed, type Outcome } from './operation.ts';
 
-/** Maximum number of errors of its parts that an operation records. */
+/** Maximum number of errors of its children that an operation records. */
 const maxPartErrors = 20;
-/** Interval in milliseconds at which the parts' progress is passed on. */
+/** Interval in milliseconds at which the children's progress is passed on. */
 const progressMs = 500;
 
 /** An operation that another one starts. */
-export interface Part {
-  /** The same when a new leader lists the parts again. */
+export interface ChildOperation {
+  /** The same when a new leader lists the children again. */
   readonly key: string;
   /** Precedes its errors, unless they name their object. */
   readonly label?: string;
-  /** Returns what it must wait for, if anything. `open` counts the other parts that are under way. */
+  /** Returns what it must wait for, if anything. `open` counts the other children that are under way. */
   readonly obstacle: (
     state: StateReader,
     at: { readonly nowMs: number; readonly open: number },
   ) => string | undefined;
-  /** Whether it is started again after it has given way to another operation. */
+  /** Whether it is started again after another operation has preempted it. */
   readonly repeats?: true;
   /** Returns undefined to skip it. */
   readonly start: (tx: Tx, stamp: Stamp) => Operation | undefined;
 }
 
-/** The saved data of an operation with parts. */
-export interface Parts extends Outcome {
+/** The saved data of an operation with children. */
+export interface ParentData extends Outcome {
   readonly ErrorCount: number;
   readonly Started: readonly string[];
   readonly Open: readonly { readonly ID: string; readonly Label: string; readonly RepeatKey?: string }[];
 }
 
-type Run = BackupRun<unknown, Parts>;
+type Run = BackupRun<unknown, ParentData>;
 
 function withErrors(
-  { Errors = [], ErrorCount = 0 }: Partial<Parts>,
+  { Errors = [], ErrorCount = 0 }: Partial<ParentData>,
   label: string,
   more: readonly string[],
-): Partial<Parts> {
+): Partial<ParentData> {
   const count = ErrorCount + more.length;
-  const listed = [...Errors, ...more.map((error) => (label === '' ? error : `${label}: ${error}`))].slice(
-    0,
-    maxPartErrors,
-  );
+  const labeled = more.map((error) => (label === '' ? error : `${label}: ${error}`));
+  const listed = [...Errors, ...labeled].slice(0, maxPartErrors);
   return {
     ErrorCount: count,
     Errors: count > maxPartErrors ? [...listed, `and ${count - maxPartErrors} more`] : listed,
   };
 }
 
-/** Starts each part once, and resolves when all have ended. One's failure does not stop the others. */
-export async function runParts(run: Run, parts: readonly Part[]): Promise<void> {
+/** Starts each child operation once, and resolves when all have ended. A failure does not stop the others. */
+export async function runChildren(run: Run, children: readonly ChildOperation[]): Promise<void> {
   const { store, clock } = run.context;
   for (let shown: string[] = []; ; ) {
     run.signal.throwIfAborted();
     const state = store.snapshot();
     await collectEnded(run, state);
+
     const { Started, Open = [] } = run.stored().Data;
     const started = new Set(Started);
-    const left = parts.filter(({ key }) => !started.has(key));
+    const left = children.filter(({ key }) => !started.has(key));
     const at = { nowMs: clock.nowMs(), open: Open.length };
     shown = showProgress(run, shown);
     if (left.length + Open.length === 0) return;
-    const next = left.find((part) => part.obstacle(state, at) === undefined);
-    if (next) await startPart(run, next);
+
+    const next = left.find((child) => child.obstacle(state, at) === undefined);
+    if (next) await startChild(run, next);
     else {
       const changed = store.blockingQuery({
         minIndex: state.tableIndex('operations'),
@@ -91,6 +91,7 @@ export async function runParts(run: Run, parts: readonly Part[]): Promise<void> 
   }
 }
 
+/** Reports the open children's progress in place of the names in `shown`, and returns the new names. */
 function showProgress({ context, stored, report }: Run, shown: readonly string[]): string[] {
   const all = (stored().Data.Open ?? []).flatMap(({ ID }) => context.operationActivity(ID)?.Progress ?? []);
   for (const name of shown) report(name, undefined);
@@ -98,7 +99,11 @@ function showProgress({ context, stored, report }: Run, shown: readonly string[]
   return all.map(({ Name }) => Name);
 }
 
-async function startPart(run: Run, { key, label = '', obstacle, start, repeats }: Part): Promise<void> {
+/** Starts a child operation and records it in the same commit. A rejection is recorded as the child's error. */
+async function startChild(
+  run: Run,
+  { key, label = '', obstacle, start, repeats }: ChildOperation,
+): Promise<void> {
   const { Data } = run.stored();
   const { Open = [] } = Data;
   const Started = [...(Data.Started ?? []), key];
@@ -118,10 +123,11 @@ async function startPart(run: Run, { key, label = '', obstacle, start, repeats }
   }
 }
 
+/** Copies the children's logs, and records the outcomes of those that have ended. A preempted one may start again. */
 async function collectEnded(run: Run, state: StateReader): Promise<void> {
   for (const { ID, Label, RepeatKey } of run.stored().Data.Open ?? []) {
     const row = state.get('operations', ID);
-    if (row && isListed(row)) await run.log(...linesOf(row));
+    if (row && isListed(row)) await run.log(...logLinesOf(row));
     for (const { Text, IsWarning } of row?.Log ?? [])
       if (IsWarning) await run.warn(Text);
       else if (row && !isListed(row)) await run.log(Text);
@@ -139,32 +145,30 @@ async function collectEnded(run: Run, state: StateReader): Promise<void> {
       }));
       continue;
     }
+
     const { Errors, Pause } = row
       ? asBackupOperation(row)
       : { Errors: ['the record of a part is gone'], Pause: 0 };
     await adoptCancellation(run, row);
     const { Data, IsCanceled } = run.stored();
-    const isAsWanted = IsCanceled && row?.Status === 'canceled' && !row.UndoError;
+    const label = Label || (row?.IsCanceled ? `the ${row.Description}` : '');
+    const isCleanCancel = IsCanceled && row?.Status === 'canceled' && !row.UndoError;
     await run.save(() => ({
       Open: (Data.Open ?? []).filter((each) => each.ID !== ID),
-      ...withErrors(
-        Data,
-        Label || (row?.IsCanceled ? `the ${row.Description}` : ''),
-        isAsWanted ? [] : (Errors ?? []),
-      ),
+      ...withErrors(Data, label, isCleanCancel ? [] : (Errors ?? [])),
       PauseMs: Math.max(Data.PauseMs ?? 0, Pause / 1e6),
     }));
   }
 }
 
-/** A part that has the description of the whole stands for it, so canceling either has the same outcome. */
-async function adoptCancellation(run: Run, part: OperationRow | undefined): Promise<void> {
+/** Cancels the parent of a canceled child with the same description, since users can't tell the two apart. */
+async function adoptCancellation(run: Run, child: OperationRow | undefined): Promise<void> {
   const { ID, Description, Cancelable } = run.stored();
-  if (Cancelable && part?.Status === 'canceled' && part.Description === Description)
-    await run.save((tx) => void cancelOperation(tx, ID, part.Error));
+  if (Cancelable && child?.Status === 'canceled' && child.Description === Description)
+    await run.save((tx) => void cancelOperation(tx, ID, child.Error));
 }
 
-function linesOf(row: OperationRow): string[] {
+function logLinesOf(row: OperationRow): string[] {
   const { Description, Status, Created, Ended } = row;
   const started = `Started the ${Description}`;
   if (Status !== 'succeeded') return [started];
@@ -181,18 +185,15 @@ export function requireNoErrors({ stored }: BackupRun): void {
   if (Errors.length > 0) throw new AppError('unavailable', Errors.join('\n'));
 }
 
-/** Cancels the parts that are under way, and waits for their end. Those that have finished stay. */
-export async function cancelParts(run: Run): Promise<void> {
-  const {
-    Data: { Open = [] },
-    IsCanceled,
-    Error: error,
-  } = run.stored();
+/** Cancels the children that are under way, and waits for their end. Those that have finished stay. */
+export async function cancelChildren(run: Run): Promise<void> {
+  const { Data, IsCanceled, Error: error } = run.stored();
+  const { Open = [] } = Data;
   if (Open.length === 0) return;
   await run.save((tx) => {
     for (const { ID } of Open)
       cancelOperation(tx, ID, IsCanceled ? error : 'the operation that started it has failed');
     return undefined;
   });
-  await runParts(run, []);
+  await runChildren(run, []);
 }

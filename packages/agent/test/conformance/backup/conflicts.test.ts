@@ -253,7 +253,7 @@ test('a backup by name fails if its volume is deleted meanwhile', async (t) => {
   assert.match(await ends(backup, 'failed'), /no longer exists/);
 });
 
-test('a requested backup that gives way to a move is repeated', async (t) => {
+test('a requested backup that is preempted by a move is repeated', async (t) => {
   const { ends, move, scene, holdUp, inOrder, VolumeID } = await shop(t);
   const resume = holdUp('backup');
   const [backup, moving] = await inOrder(() => scene.startBackup(VolumeID), move);
@@ -281,7 +281,7 @@ test('a release fails with the error of its deferred load, and its advice helps'
   assert.deepEqual(contents(), ['loaded rows']);
 });
 
-test('a release reports a target that stays away and fails, but the next one tries again', async (t) => {
+test('a release reports a target that stays unreachable and fails, but the next one tries again', async (t) => {
   const { ends, down, restore, up, stall, read, contents, scene } = await shop(t);
   await ends(down());
   await ends(restore());
@@ -327,7 +327,7 @@ test('a forced drain moves the free volumes first, and waits for a release only 
   assert.notEqual(must(cluster.state.hostVolume(free), 'volume').NodeID, NodeID);
 });
 
-test('a queued move gives way to a restore', async (t) => {
+test('a queued move is preempted by a restore', async (t) => {
   const { ends, up, stall, inOrder, move, restore } = await shop(t);
   stall();
   const [, moving] = await inOrder(() => up('two'), move);
@@ -343,7 +343,7 @@ test('a queued move is canceled after an hour', async (t) => {
   assert.match(await ends(moving, 'canceled'), /over an hour for the release of/);
 });
 
-test('backups go on while a move is queued, and give way at its turn', async (t) => {
+test('backups go on while a move is queued, and are preempted once it can begin', async (t) => {
   const { ends, up, stall, inOrder, move, read, holdUp, scene, cluster, VolumeID } = await shop(t);
   const heal = stall();
   const [release, moving] = await inOrder(() => up('two'), move);
@@ -473,7 +473,7 @@ test("a backup that is requested before a moved group is placed reads the group'
   );
 });
 
-test('a requested backup that gives way to a restore warns that it has the restored data', async (t) => {
+test('a requested backup that is preempted by a restore warns that it has the restored data', async (t) => {
   const { ends, restore, read, scene, holdUp, inOrder, VolumeID } = await shop(t);
   const resume = holdUp('backup');
   const [backup, restoring] = await inOrder(() => scene.startBackup(VolumeID), restore);
@@ -495,7 +495,7 @@ test('a restore that is interrupted does not inherit the dump of an earlier one'
   assert.deepEqual([row.AwaitsDump, row.DeferredDump], [true, null]);
 });
 
-test('a dump gives way to each migration and is repeated, and being starved is reported', async (t) => {
+test('a dump is preempted by each migration and is repeated, and being starved is reported', async (t) => {
   const { ends, holdUp, read, scene, cluster, VolumeID } = await shop(t);
   let isMigrating = false;
   for (const { node } of scene.machines) {
@@ -530,7 +530,7 @@ test('a dump gives way to each migration and is repeated, and being starved is r
   assert.deepEqual([(await scene.source(VolumeID)).Backups?.length, await scene.attention()], [2, []]);
 });
 
-test('a failed load returns to the data from before, ahead of a release and across a leader change', async (t) => {
+test('a failed load rolls back to the previous data, ahead of a release and across a leader change', async (t) => {
   const { ends, restore, up, inOrder, holdUp, contents, host, scene, VolumeID } = await shop(t);
   host().disk.set(VolumeID, 'later rows');
   host().rejectsDump = true;
@@ -551,7 +551,7 @@ test('a failed load returns to the data from before, ahead of a release and acro
   assert.equal((await scene.source(VolumeID)).LastRestore?.IsRehearsal, false);
 });
 
-test('a failed deferred load returns to the data from before, fails its release and is reported', async (t) => {
+test('a failed deferred load rolls back to the previous data, fails its release and is reported', async (t) => {
   const { ends, down, restore, up, stall, contents, host, scene, cluster, VolumeID } = await shop(t);
   host().disk.set(VolumeID, 'later rows');
   await ends(down());
@@ -571,7 +571,7 @@ test('a failed deferred load returns to the data from before, fails its release 
   assert.deepEqual(await scene.attention(), []);
 });
 
-test('a failed load on another node returns to the old node and its data', async (t) => {
+test('a failed load on another node rolls back to the old node and its data', async (t) => {
   const { ends, contents, host, scene, cluster, VolumeID } = await shop(t);
   const old = host();
   old.disk.set(VolumeID, 'later rows');
@@ -588,7 +588,7 @@ test('a failed load on another node returns to the old node and its data', async
   assert.deepEqual([host().node.id, contents(), await scene.attention()], [old.node.id, ['later rows'], []]);
 });
 
-test('a node of 0.5.0 returns to the data from before by copying it', async (t) => {
+test('a node of 0.5.0 rolls back to the previous data by copying it', async (t) => {
   const { ends, restore, contents, host, VolumeID } = await shop(t);
   host().disk.set(VolumeID, 'later rows');
   host().rejectsDump = true;
@@ -645,7 +645,7 @@ test('a dump that its recipe may not restore succeeds, with a warning and an iss
   assert.deepEqual(await scene.attention(), []);
 });
 
-test('a dump gives way to a one-off run of a migration, but not of another service', async (t) => {
+test('a dump is preempted by a one-off run of a migration, but not of another service', async (t) => {
   const { ends, holdUp, read, scene, cluster, VolumeID } = await shop(t);
   let status: 'running' | 'complete' = 'complete';
   for (const { node } of scene.machines) {

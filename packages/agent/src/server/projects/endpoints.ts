@@ -20,12 +20,20 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { admittedSpans, interpolatedItems, isProjectJob, projectVariablePath, scheduledGroups } from '#model';
-import { findProject, findVariable, jobKey, knownServices, type Tx, updateProject } from '#state';
+import {
+  findProject,
+  findVariable,
+  jobKey,
+  knownServices,
+  type StateSnapshot,
+  type Tx,
+  updateProject,
+} from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { namespaceOf, queryMetaAt } from '../core/query.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
-import { ingressStatus } from '../ingress/status.ts';
+import { ingressRoutes } from '../ingress/routes.ts';
 import { submitterOf } from '../jobs/job-permissions.ts';
 import { keptSubmission } from '../jobs/job-writes.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
@@ -69,11 +77,11 @@ const defaultsEndpoint = ({ store }: ProjectContext): Endpoint =>
     ComposeDefaults: store.snapshot().schedulerConfig().ComposeDefaults ?? '',
   }));
 
-const surroundings = (context: ProjectContext, guard: AccessGuard): Surroundings => ({
-  routes: ingressStatus(context, guard).Routes ?? [],
+const surroundings = (context: ProjectContext, state: StateSnapshot): Surroundings => ({
+  routes: ingressRoutes(state),
   nowMs: context.clock.nowMs(),
-  unreachable: unreachableNodes(context, context.store.snapshot()),
-  requests: requestFailures(context, context.store.snapshot()),
+  unreachable: unreachableNodes(context, state),
+  requests: requestFailures(context, state),
 });
 
 /** Returns the `Project.*` endpoints. */
@@ -84,7 +92,7 @@ export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
     endpoint(Project_List, (_, { guard }) => {
       const state = store.snapshot();
       const isListed = guard.listFilter();
-      const around = surroundings(context, guard);
+      const around = surroundings(context, state);
       const jobs = [...state.jobs()].filter((job) => isProjectJob(job) && isListed(job));
       const projects = jobs.flatMap(({ Namespace, ID }) => findProject(state, Namespace, ID) ?? []);
       return {
@@ -100,7 +108,7 @@ export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
       const values = new ProjectValues(context, state, project);
       return {
         ...queryMetaAt(state.index),
-        Project: projectView(state, project, { ...surroundings(context, guard), values, guard }),
+        Project: projectView(state, project, { ...surroundings(context, state), values, guard }),
       };
     }),
     endpoint(Project_Release, (args, { guard }) => release(context, args, guard)),

@@ -122,7 +122,8 @@ function versions(
         Operation: by?.Operation ?? 'job.register',
         Namespace: job.Namespace,
         Object: job.ID,
-        What: versionText(state, job),
+        // The merged history describes a project by its releases, which needs no costly diff.
+        What: wanted.merged && isProjectJob(job) ? '' : versionText(state, job),
         Why: job.VersionTag?.Description ?? '',
         ...author(by),
       };

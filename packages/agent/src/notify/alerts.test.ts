@@ -209,14 +209,20 @@ test('what 0.5.0 has announced for a job is not repeated, and ends with its last
 });
 
 test('a failing route that 0.5.0 has announced is not repeated for its service', () => {
-  const alert = {
-    ...ofShop('web', true, { Kind: 'ingress-route-unreachable', Command: 'serai compose logs' }),
-    isStaged: false,
-  };
+  const alert = ofShop('web', true, { Kind: 'ingress-route-unreachable', Command: 'serai compose logs' });
   const { Service: _, ...item } = alert.item;
   const stored = [{ ...item, Key: shopKey, Command: 'serai ingress status' }];
   assert.deepEqual(
     messages(200, () => [alert], [], 200, stored),
+    [],
+  );
+});
+
+test('a new leader waits for the ingress before it takes a failing route for a new outage', () => {
+  const alert = ofShop('web', true, { Kind: 'ingress-route-unreachable' });
+  const stored = [{ ...alert.item, Key: shopKey, Part: 'web' }];
+  assert.deepEqual(
+    messages(200, (second) => during(second, 20, 999, alert), [], 200, stored),
     [],
   );
 });

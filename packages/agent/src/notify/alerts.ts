@@ -6,7 +6,7 @@ import { AttentionItem, make, type NotifyTarget } from '@serai/api';
 import type { Clock } from '#base';
 import type { Alert, AnnouncedAlert } from './alert.ts';
 import { CommandChanges, type OngoingProblem } from './command-changes.ts';
-import { keyOf, resolvable, sharedKeyOf, withCurrentKeys } from './job-alerts.ts';
+import { isRequestKind, keyOf, resolvable, sharedKeyOf, withCurrentKeys } from './job-alerts.ts';
 
 /** A problem in a notification: one that has begun, or one that is over. */
 export interface AlertChange extends AttentionItem {
@@ -27,6 +27,8 @@ const resolveAfterMs = 60_000;
  * `resolveAfterMs`, so that flapping causes few alerts.
  */
 const newOutageAfterMs = 10_000;
+/** Time that the ingress has to report failing requests again to a new leader, as after an upgrade, in milliseconds. */
+const ingressWarmupMs = 60_000;
 /** Maximum number of problems in one notification. The others go into the next. */
 const maxAlertsPerMessage = 100;
 /** Maximum number of problems in one notification whose expensive details are computed. */
@@ -80,6 +82,7 @@ type Filter = Pick<NotifyTarget, 'Namespaces' | 'Severity'>;
 export class AlertTracker {
   /** When each unannounced problem was first seen, on the monotonic clock. */
   #pendingSinceMs = new Map<string, number>();
+  #startedMs: number | undefined;
   readonly #commands = new CommandChanges();
 
   readonly #isUnresolved: (alert: AnnouncedAlert) => boolean;
@@ -97,11 +100,15 @@ export class AlertTracker {
   ): DueNotification | undefined {
     const nowMs = clock.nowMs();
     const tickMs = clock.monotonicMs();
+    this.#startedMs ??= tickMs;
+    const awaitsIngress = tickMs - this.#startedMs < ingressWarmupMs;
     const covers = ({ Namespace }: Pick<AttentionItem, 'Namespace'>): boolean =>
       !target.Namespaces?.length || target.Namespaces.includes(Namespace);
     const stored = target.Announced.filter(covers);
     const updated = withCurrentKeys(stored, current).map((told) =>
-      this.#withAbsence(told, current.get(keyOf(told)), nowMs),
+      awaitsIngress && isRequestKind(told.Kind) && !current.has(keyOf(told))
+        ? told
+        : this.#withAbsence(told, current.get(keyOf(told)), nowMs),
     );
     const announced = new Map(updated.map((told) => [keyOf(told), told]));
     const wanted = [...current.values()].filter(

@@ -5,6 +5,6 @@
 export type { Alert, AnnouncedAlert } from './alert.ts';
 export { type AlertChange, AlertTracker, isFailedDeploymentAlert, withOverflow } from './alerts.ts';
 export type { Notification } from './formats.ts';
-export { isFailingKind } from './job-alerts.ts';
+export { isFailingKind, isRequestKind } from './job-alerts.ts';
 export { DeliveryError, type Receiver, sendNotification } from './send.ts';
 export { checkTargetSpec, destinationOf, isPingTarget, newSigningSecret } from './target.ts';

@@ -19,14 +19,17 @@ const failingKinds = [
   'name-down',
   'route-down',
   'route-degraded',
-  'requests-failing',
 ];
 
 /** Whether an issue of this kind is a stage of a service's failure. */
 export const isFailingKind = (kind: string): boolean => failingKinds.includes(kind);
 
+/** Whether an issue of this kind is about failing requests, which only the ingress nodes' reports show. */
+export const isRequestKind = (kind: string): boolean =>
+  ['requests-failing', 'ingress-route-unreachable'].includes(kind);
+
 /** Whether an issue of this kind can have one alert for each service. */
-const isServiceKind = (kind: string): boolean => isFailingKind(kind) || kind === 'ingress-route-unreachable';
+const isServiceKind = (kind: string): boolean => isFailingKind(kind) || isRequestKind(kind);
 
 /** Returns the key of the alert that was announced. */
 export const keyOf = ({ Key, Part = '' }: AnnouncedAlert): string => Key + Part;
@@ -55,11 +58,10 @@ export function withCurrentKeys(
     );
     for (const { key } of heirs) taken.add(key);
     if (heirs.length === 0) return isOld ? withCurrentAdvice(told, current.get(told.Key)) : told;
-    return heirs.map(({ part = '', item: { Service, Kind, What, Severity, Command } }) => ({
+    return heirs.map(({ part = '', item: { Service, Kind, What, Severity } }) => ({
       ...told,
       Part: part,
       Service,
-      Command,
       // The announced severity was that of the worst service. Another one's outage is still news.
       ...(heirs.length > 1 && { Kind, What, ...(Severity !== 'high' && { Severity }) }),
     }));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Issues that need an operator's attention: what is failing, waiting or expiring in a region. Not in Nomad.
 
-import { int, list, map, type Static, str, struct, time } from '../schema.ts';
+import { bool, int, list, map, opt, type Static, str, struct, time } from '../schema.ts';
 
 /**
  * One entry of the report of cluster problems that need an operator's attention, such as a crashing task or a down
@@ -21,6 +21,8 @@ export const AttentionItem = struct('AttentionItem', {
   Name: str,
   /** The Compose service or the job's group, or '' if the issue is not about a single one. */
   Service: str,
+  /** Set in the attention list if the job is a Compose project. */
+  IsProject: opt(bool),
   /** A one-sentence summary. */
   What: str,
   /** The cause, with supporting numbers. */

@@ -110,6 +110,8 @@ export const Ingress_Report = method('Ingress.Report', repeatable(clientOnly('wr
     RoutesIndex: int,
     /** Why the proxy can't connect to some backends or serve some routes, by connection or failure key. */
     Unreachable: opt(map(str)),
+    /** When each of those failures began, in Unix milliseconds. It is missing or 0 if the proxy doesn't say. */
+    FailingSinceMs: opt(map(int)),
     ...writeRequest,
   }),
   reply: GenericResponse,

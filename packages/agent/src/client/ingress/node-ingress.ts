@@ -92,7 +92,9 @@ interface Options {
 }
 
 /** What a process last reported, and when. */
-type WorkerStatus = Required<Pick<IngressProxyReport, 'draining' | 'connections' | 'unreachable'>> & {
+type WorkerStatus = Required<
+  Pick<IngressProxyReport, 'draining' | 'connections' | 'unreachable' | 'failingSinceMs'>
+> & {
   readonly sharesCounts: boolean;
   readonly capacityProblem: IngressProxyReport['capacityProblem'];
   readonly atMs: number;
@@ -395,6 +397,9 @@ export class NodeIngress {
       capacityProblem: report.capacityProblem,
       atMs,
       unreachable: Object.fromEntries(failures),
+      failingSinceMs: Object.fromEntries(
+        failures.map(([key]) => [key, Math.round(Number(report.failingSinceMs?.[key])) || 0]),
+      ),
     });
     for (const [target, error] of failures)
       if (known[target] === undefined) log.warn('failed to forward requests', { target, error });
@@ -451,6 +456,9 @@ export class NodeIngress {
           Problem,
           RoutesIndex: this.#applied.index,
           Unreachable: this.#unreachable,
+          FailingSinceMs: Object.fromEntries(
+            this.#workers.values().flatMap((each) => Object.entries(each.failingSinceMs)),
+          ),
         });
         await rpc.call(Ingress_Report, args, { signal, timeoutMs: 2 * reportIntervalMs }).catch(() => {
           waitMs = 1_000;

@@ -52,6 +52,8 @@ export interface IngressProxyReport {
   readonly draining: readonly string[];
   /** Why the last connection to a backend failed, by its connection key, and why a route's requests keep failing, by its failure key. */
   readonly unreachable?: Readonly<Record<string, string>>;
+  /** Since when each of those has been reported, in Unix milliseconds. The process outlives agents and leaders. */
+  readonly failingSinceMs?: Readonly<Record<string, number>>;
   readonly connections: number;
   /** When it last told a load balancer that it is ready, in Unix milliseconds. */
   readonly readyAtMs?: number | undefined;

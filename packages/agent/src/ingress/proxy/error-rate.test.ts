@@ -32,9 +32,10 @@ test('hours of good requests hide new errors for only a few seconds', () => {
   assert.equal(reported('.'.repeat(100_000) + '.x'.repeat(15), { everyMs: 100 }), 9);
 });
 
-test('errors end soon after a good request, and late without one', () => {
+test('errors end soon after many good requests, and late without them', () => {
   assert.equal(reported('xxx.'), 75);
-  assert.equal(reported('xxx.', { laterMs: 30_000 }), undefined);
+  assert.equal(reported('xxx.', { laterMs: 30_000 }), 75);
+  assert.equal(reported(`xxx${'.'.repeat(20)}`, { laterMs: 11_000 }), undefined);
   assert.equal(reported('xxx', { laterMs: 290_000 }), 100);
   assert.equal(reported('xxx', { laterMs: 310_000 }), undefined);
 });

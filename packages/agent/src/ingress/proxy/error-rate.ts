@@ -9,8 +9,8 @@ const minErrors = 3;
 const halfLifeMs = 10_000;
 /** About this many requests count whatever their age, so that a quiet site has a meaningful share. */
 const minSampleSize = 50;
-/** Time in milliseconds without an error after which an instance has recovered, if its last request succeeded. */
-const recoveryMs = 30_000;
+/** An instance has recovered once it has had no error for this long, and in this many requests. */
+const recovery = { ms: 30_000, requests: 20 };
 /** Time in milliseconds without an error after which all errors are forgotten. */
 const rememberedMs = 300_000;
 
@@ -20,6 +20,7 @@ export class ErrorRate {
   #errors = 0;
   #lastRequestMs = 0;
   #lastErrorMs = 0;
+  #successesInRow = 0;
 
   /** Counts a finished request. */
   count(isError: boolean, nowMs: number): void {
@@ -33,6 +34,7 @@ export class ErrorRate {
 
     this.#requests += 1;
     this.#lastRequestMs = nowMs;
+    this.#successesInRow = isError ? 0 : this.#successesInRow + 1;
     if (!isError) return;
     this.#errors += 1;
     this.#lastErrorMs = nowMs;
@@ -42,8 +44,8 @@ export class ErrorRate {
   problemAt(nowMs: number): string | undefined {
     const share = this.#errors / this.#requests;
     if (Math.round(this.#errors) < minErrors || share < reportedShare) return undefined;
-    const hasSucceededSince = this.#lastRequestMs > this.#lastErrorMs;
-    if (nowMs - this.#lastErrorMs > (hasSucceededSince ? recoveryMs : rememberedMs)) return undefined;
+    const reportedMs = this.#successesInRow >= recovery.requests ? recovery.ms : rememberedMs;
+    if (nowMs - this.#lastErrorMs > reportedMs) return undefined;
     return `${Math.round(share * 100)}% of an instance's recent requests got a 5xx response`;
   }
 }

@@ -106,6 +106,7 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
   readonly #traffic = new TrafficCounter();
   readonly #perAddress = new Map<string, number>();
   #ready: LocalResponse = { status: 503, text: 'this machine has no routes yet' };
+  #failingSinceMs: Readonly<Record<string, number>> = {};
   #readyAtMs: number | undefined;
   #rules: RequestRules;
   #backends = new Map<string, Backend>();
@@ -497,8 +498,12 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
     const unreachable = this.#failures()
       .slice(0, maxUnreachableBackends)
       .map(([key, reason]) => [key, reason.slice(0, 300)] as const);
+    const failingSinceMs = Object.fromEntries(
+      unreachable.map(([key]) => [key, this.#failingSinceMs[key] ?? Math.round(this.#clock.nowMs())]),
+    );
+    this.#failingSinceMs = failingSinceMs;
     const isSent = this.#host.report({
-      ...(unreachable.length > 0 && { unreachable: Object.fromEntries(unreachable) }),
+      ...(unreachable.length > 0 && { unreachable: Object.fromEntries(unreachable), failingSinceMs }),
       draining: [...this.#retired].map(({ target }) => ingressBackendKey(target)),
       connections: this.#front.size,
       readyAtMs: this.#readyAtMs,

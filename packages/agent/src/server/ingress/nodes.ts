@@ -58,13 +58,21 @@ export class IngressNodes {
     this.#clock = clock;
   }
 
-  record({ NodeID, InUse, Problem, RoutesIndex, Unreachable }: Args<typeof Ingress_Report>): void {
+  record({
+    NodeID,
+    InUse,
+    Problem,
+    RoutesIndex,
+    Unreachable,
+    FailingSinceMs,
+  }: Args<typeof Ingress_Report>): void {
     for (const id of this.#reports.keys()) if (!this.get(id)) this.#reports.delete(id);
     const before = this.#reports.get(NodeID);
     const failures = Object.entries(Unreachable ?? {})
       .slice(0, maxUnreachableBackends)
       .map(([key, reason]): [string, ConnectionFailure] => {
-        const sinceMs = before?.unreachable.get(key)?.sinceMs ?? this.#clock.nowMs();
+        const reportedMs = Math.min(FailingSinceMs?.[key] || Infinity, this.#clock.nowMs());
+        const sinceMs = before?.unreachable.get(key)?.sinceMs ?? reportedMs;
         return [key, { reason: reason.slice(0, 300), sinceMs }];
       });
     this.#reports.set(NodeID, {

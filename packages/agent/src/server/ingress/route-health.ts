@@ -7,6 +7,7 @@ import {
   allIngressBackends,
   ingressClosedReason,
   ingressConnectionKey,
+  ingressErrorRateKey,
   ingressFailureKey,
   ingressRouteKey,
 } from '#ingress';
@@ -24,6 +25,8 @@ export interface RouteHealth {
     readonly sinceMs: number;
     /** Whether it depends on a server that may be restarting. */
     readonly isOutage: boolean;
+    /** Whether the errors come from the route's own instances, and not from the proxy or an authentication server. */
+    readonly isOfInstances?: boolean;
   };
 }
 
@@ -73,7 +76,11 @@ export function ingressRouteHealth(
       const failing = isCutOff ? undefined : unreachable.get(ingressFailureKey(route));
       if (!failing) return { route };
       const { reason, sinceMs } = failing;
-      return { route: { ...route, Failing: reason }, failure: { why: reason, sinceMs, isOutage: true } };
+      const isOfInstances = (Backends ?? []).some((each) => unreachable.has(ingressErrorRateKey(each)));
+      return {
+        route: { ...route, Failing: reason },
+        failure: { why: reason, sinceMs, isOutage: true, isOfInstances },
+      };
     }
     const onsets = allIngressBackends(planned).flatMap((backend) => failureOf(backend)?.sinceMs ?? []);
     const sinceMs =

@@ -7,6 +7,7 @@ import {
   type AnnouncedAlert,
   isFailedDeploymentAlert,
   isFailingKind,
+  isRequestKind,
   withOverflow,
 } from '#notify';
 import { isJobHeldByGitSource, isTerminalDeployment, type StateSnapshot } from '#state';
@@ -88,7 +89,13 @@ export class AlertSources {
       isStaged && issue.severity !== 'high' && state.latestDeployment(item.Namespace, issue.id);
     const isDeploying = deployment ? !isTerminalDeployment(deployment) : false;
     const isHeld = isDeploying || !hasLasted(issue, this.#context.clock.nowMs());
-    return { key, item, explain: issue.detail && explain, isStaged, isHeld };
+    return {
+      key,
+      item,
+      explain: issue.detail && explain,
+      isStaged: isStaged || isRequestKind(issue.kind),
+      isHeld,
+    };
   }
 
   async #countDenied(signal: AbortSignal): Promise<void> {
@@ -185,6 +192,7 @@ function servicePart(issues: readonly Issue[]): (issue: Issue) => string {
 /** The kinds of issues that are a stage of another kind's problem. */
 const sameProblemAs: Readonly<Record<string, string>> = {
   'node-silent': 'node-down',
+  'requests-failing': 'ingress-route-unreachable',
   'backup-pause-too-long': 'backup-late',
 };
 

@@ -17,6 +17,7 @@ import {
 import {
   composeDefaults,
   hasFinished,
+  inProjectTerms,
   isScheduledGroup,
   isServerTerminal,
   isSharedVolume,
@@ -159,6 +160,7 @@ export function projectView(state: StateReader, project: ProjectRow, reading: Re
     Releases: project.Releases.toReversed().map(
       ({ Inputs: _inputs, Files: _files, ...release }): ProjectRelease => ({
         ...release,
+        Error: inProjectTerms(release.Error),
         DeploymentID: deploymentOfVersion(state, { ...job, Version: release.JobVersion })?.ID ?? '',
         CanRollBack: targets.includes(release.Number),
       }),

@@ -61,10 +61,10 @@ export function AttentionRow({ item }: { readonly item: AttentionItem }): JSX.El
   );
 }
 
-function detailsLink({ Object: kind, ID, Namespace }: AttentionItem): string | undefined {
+function detailsLink({ Object: kind, ID, Namespace, IsProject }: AttentionItem): string | undefined {
   switch (kind) {
     case 'job':
-      return linkTo.job({ ID, Namespace });
+      return IsProject ? linkTo.app({ ID, Namespace }) : linkTo.job({ ID, Namespace });
     case 'node':
       return linkTo.node(ID);
     case 'operation':
@@ -112,11 +112,13 @@ function NextStep({ item }: { readonly item: AttentionItem }): JSX.Element | nul
     case 'requests-failing':
     case 'deployment-unhealthy':
     case 'deployment-rolled-back':
-      return <Logs job={job} />;
+      return <Logs item={item} />;
+    case 'ingress-route-unreachable':
+      return item.Service === '' ? null : <Logs item={item} />;
     case 'deployment-failed':
       // The server suggests `job revert` only if there is a stable version to roll back to.
       return !/ job revert /.test(item.Command) ? (
-        <Logs job={job} />
+        <Logs item={item} />
       ) : (
         <>
           <GuardedButton permission={permission} small icon="revert" onClick={() => setOpen(true)}>
@@ -150,10 +152,12 @@ interface JobName {
   readonly Namespace: string;
 }
 
-function Logs({ job }: { readonly job: JobName }): JSX.Element {
+function Logs({ item }: { readonly item: AttentionItem }): JSX.Element {
+  const { ID: job, Namespace: namespace, Service: service, IsProject } = item;
+  const href = IsProject ? linkTo.app(item, 'logs', { service }) : to('logs', { job, namespace });
   return (
-    <IfPermitted anyOf={[`read-logs on namespace ${job.Namespace}`, `read-fs on namespace ${job.Namespace}`]}>
-      <LinkButton small icon="logs" href={to('logs', { job: job.ID, namespace: job.Namespace })}>
+    <IfPermitted anyOf={[`read-logs on namespace ${namespace}`, `read-fs on namespace ${namespace}`]}>
+      <LinkButton small icon="logs" href={href}>
         {strings.logs}
       </LinkButton>
     </IfPermitted>

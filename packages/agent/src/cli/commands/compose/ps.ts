@@ -10,7 +10,7 @@ import {
   unlessStatus,
 } from '@serai/api';
 import { findComposeJob, groupOfService, requireComposeJob } from '#compose';
-import { allocIndex, groupRelease, isScheduledGroup, isStoppedGroup, tasksOf } from '#model';
+import { allocIndex, groupRelease, inProjectTerms, isScheduledGroup, isStoppedGroup, tasksOf } from '#model';
 import { defineCommand } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { dataFlags, printData } from '../../output/data.ts';
@@ -89,7 +89,7 @@ export const command = defineCommand({
     const header = ['Service', 'Allocation', 'Node', 'State', 'Restarts', 'Ports'];
     context.ui.output(rows.length === 0 ? 'No services are running' : formatList([header, ...rows]));
     for (const { Service, Reason } of instances)
-      if (Reason) context.ui.output(`${Service} is not placed: ${Reason}`);
+      if (Reason) context.ui.output(`${Service} is not placed: ${inProjectTerms(Reason)}`);
     for (const { Service, Schedule } of instances)
       if (Schedule) context.ui.output(`${Service}: ${describeSchedule(Schedule)}`);
     for (const service of services)

@@ -8,7 +8,7 @@ import type { RouteHealth } from '../../ingress/route-health.ts';
 import { routeGraceMs } from '../status/requests.ts';
 import { isMain, jobView, type Service, servicesOf } from '../status/service.ts';
 import type { Issue } from './issue.ts';
-import { requestAdvice } from './services.ts';
+import { requestTexts } from './services.ts';
 
 /** Names a route, and counts the `more` that share its problem. */
 export function routesText({ Host, Path }: IngressRoute, more: number): string {
@@ -47,7 +47,7 @@ export function closedRouteIssues(state: StateReader, routes: readonly RouteHeal
     const main = all.find(({ route }) => route.RedirectTo === '') ?? all[0];
     if (!main) return [];
     const { Host, Namespace: namespace, JobID, Service, Closed, Failing } = main.route;
-    const { why, isOutage } = main.failure;
+    const { why, isOutage, isOfInstances } = main.failure;
     const { service } = main;
     const address = routesText(main.route, all.length - 1);
     const sinceMs = Math.min(...all.map(({ failure }) => failure.sinceMs));
@@ -69,8 +69,9 @@ export function closedRouteIssues(state: StateReader, routes: readonly RouteHeal
           : "define what the route's tags refer to, or change the tags",
         command: `serai ingress status -namespace=${shellQuote(namespace || '*')} ${shellQuote(Host)}`,
         service: service?.name,
-        // An instance that accepts connections is itself at fault. Otherwise, its machine may be lost.
-        ...(Failing && service && { group: service.group.Name, ...requestAdvice(service) }),
+        // Services that accept no connections share one alert, since their machine may be lost.
+        ...(Failing && service && { group: service.group.Name }),
+        ...(isOfInstances && service && requestTexts(service)),
         sinceMs,
         fromMs: isOutage ? sinceMs + routeGraceMs : 0,
       },

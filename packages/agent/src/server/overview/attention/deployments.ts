@@ -154,7 +154,7 @@ function waiting(
     kind,
     severity: isPromotion ? 'medium' : 'low',
     what: `${titleOf(view)} ${isPromotion ? 'needs promotion' : 'is paused'}`,
-    why: isPromotion ? 'its canaries are healthy' : 'a user paused it',
+    why: isPromotion ? 'its canaries pass their health checks' : 'a user paused it',
     next: isPromotion ? 'promote or fail the deployment' : 'resume or fail the deployment',
     command: `serai deployment ${verb} -namespace=${job.Namespace} ${shellQuote(ID.slice(0, 8))}`,
     sinceMs: job.SubmitTime / 1e6,

@@ -2,6 +2,7 @@
 // Overview.Attention: what is failing, waiting or expiring. Categories that the caller may not read are named as hidden.
 
 import { Overview_Attention, requirementText } from '@serai/api';
+import { isProjectJob } from '#model';
 import type { AccessGuard } from '../../authz/guard.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { query } from '../../core/query.ts';
@@ -80,7 +81,11 @@ export function attentionEndpoint(context: OverviewContext): Endpoint {
             nowMs: context.clock.nowMs(),
             details: sources.details(state, guard.has('node:read'), (name) => guard.has(jobs.needs, name)),
           });
-          const Items = (Attention.Items ?? []).map((item) => withOrigin(state, item));
+          const Items = (Attention.Items ?? []).map((item) => ({
+            ...withOrigin(state, item),
+            ...(item.Object === 'job' &&
+              isProjectJob(state.job(item.Namespace, item.ID)) && { IsProject: true }),
+          }));
           return { Attention: { ...Attention, Items } };
         },
       };

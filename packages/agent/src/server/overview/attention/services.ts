@@ -186,11 +186,15 @@ function flappingCheckIssue(service: Service, problem: InstanceProblem): Issue {
   };
 }
 
-/** Returns the first step for a service whose requests fail although it runs. */
-export function requestAdvice(service: Service): Pick<Issue, 'next' | 'command'> {
+/** Returns the title and first step for a service whose requests fail although it runs. */
+export function requestTexts(service: Service): Pick<Issue, 'what' | 'next' | 'command'> {
   const { job, group, task } = service;
   const main = task ?? group.Tasks?.find(({ Lifecycle }) => !Lifecycle)?.Name ?? group.Name;
-  return { next: `check its logs${rollbackAdvice(service)}`, command: logsCommand(job, main) };
+  return {
+    what: `Requests to ${nameOf(service)} are failing`,
+    next: `check its logs${rollbackAdvice(service)}`,
+    command: logsCommand(job, main),
+  };
 }
 
 /** Returns the issues of a job's services of which some requests fail. If all do, the route has an issue instead. */
@@ -201,9 +205,8 @@ export function requestIssues(view: JobView, failures: RequestFailures): Issue[]
     return {
       ...issueOf(service, problem),
       kind: 'requests-failing',
-      what: `Requests to ${nameOf(service)} are failing`,
       why: problem.reason,
-      ...requestAdvice(service),
+      ...requestTexts(service),
       notifyFromMs: problem.sinceMs + errorAlertDelayMs,
     };
   });

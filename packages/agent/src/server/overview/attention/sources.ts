@@ -159,7 +159,8 @@ export class IssueSources {
     return [
       ...causes,
       ...this.#ofSchedules(state),
-      ...[...this.#ofNames(state), ...ofRequests].filter((issue) => !isExplained(issue)),
+      ...ofRequests.filter((issue) => !explained.has(subjectOf(issue))),
+      ...this.#ofNames(state).filter((issue) => !isExplained(issue)),
       ...this.#concentration.issues(state, groups),
       ...sharedWriteIssues(groups),
     ];

@@ -55,14 +55,17 @@ function readyUntilMs(state: StateReader, alloc: Allocation): number {
 }
 
 /** Returns why none of these allocations is ready. */
-function causeOf(state: StateReader, live: readonly Allocation[]): string {
+function causeOf(state: StateReader, job: Job, live: readonly Allocation[]): string {
   for (const { ID, NodeID } of live) {
     const Checks = [
       ...state.checksOfAlloc(ID).map(({ check }) => check),
       ...failingNodeChecks(state, NodeID),
     ];
     const readiness = readinessOf({ Checks });
-    if (!isServing(readiness)) return `allocation ${ID.slice(0, 8)}: ${readinessReason(readiness, Checks)}`;
+    if (isServing(readiness)) continue;
+    // The name of a Compose service's check is generated.
+    if (isProjectJob(job)) return 'no instance passes its health check';
+    return `allocation ${ID.slice(0, 8)}: ${readinessReason(readiness, Checks)}`;
   }
   return live.length > 0 ? 'it is starting or restarting' : 'no instance is running';
 }
@@ -90,6 +93,7 @@ function outageOf({ state, job, allocs }: JobView, name: string): Omit<Issue, 'k
     severity: isStarting ? 'low' : 'high',
     why: causeOf(
       state,
+      job,
       own.filter((alloc) => !isTerminal(alloc)),
     ),
     next: `check ${isProjectJob(job) ? 'its state' : "the job's allocations"} and health checks`,
@@ -146,7 +150,7 @@ export function unservedRouteIssues(state: StateReader, routes: readonly Ingress
         }),
       ];
     const cause = backend && {
-      why: `allocation ${backend.AllocID.slice(0, 8)}: ${backend.Problem}`,
+      why: `${isProjectJob(job) ? 'instance' : 'allocation'} ${backend.AllocID.slice(0, 8)}: ${backend.Problem}`,
       command: `serai ingress status -namespace=${shellQuote(main.Namespace)} ${shellQuote(main.Host)}`,
     };
     return [{ ...outage, ...cause, kind: 'route-down', what: `No ready instance serves ${address}` }];

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Job.Overview and Job.LaunchTimes.
 
-import { Job_LaunchTimes, Job_Overview, type JobOverview } from '@serai/api';
+import { Job_LaunchTimes, Job_Overview } from '@serai/api';
 import { isPeriodicActive } from '#model';
 import { jobKey } from '#state';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
@@ -40,11 +40,11 @@ export function jobOverviewEndpoints(context: OverviewContext): readonly Endpoin
             const nowMs = context.clock.nowMs();
             const failing = jobsWithFailures(state, requestFailures(context, state));
             const keys = new Set(failing.values().map(({ Namespace, ID }) => jobKey(Namespace, ID)));
-            const jobs = [...board.all()].filter(isWanted).map((facts): JobOverview => {
-              const job = jobOverviewAt(facts, nowMs);
-              const hasErrors = job.State === 'healthy' && keys.has(jobKey(job.Namespace, job.ID));
-              return hasErrors ? { ...job, State: 'degraded' } : job;
-            });
+            const jobs = [...board.all()]
+              .filter(isWanted)
+              .map((facts) =>
+                jobOverviewAt(facts, nowMs, keys.has(jobKey(facts.overview.Namespace, facts.overview.ID))),
+              );
             return pageOfJobs(jobs, args);
           },
         };

@@ -80,6 +80,7 @@ describe('the health of a job', () => {
         latestDeployment: () => undefined,
         get: () => undefined,
         checksOfAlloc: () => [],
+        servicesByAlloc: () => [],
       };
       return jobOverviewAt(jobHealth(state as unknown as StateReader, job), Date.parse(LastRestart)).State;
     };

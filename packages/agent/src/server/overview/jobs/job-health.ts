@@ -21,8 +21,11 @@ import {
   runsOnce,
 } from '#model';
 import { awaitsPromotion, isTerminalDeployment, type StateReader } from '#state';
+import { shouldServe } from '../status/absence.ts';
 import { restartedCrashes } from '../status/crashes.ts';
 import { awaitsChecks, failingChecksOf } from '../status/failing-checks.ts';
+import { jobView, type Problem } from '../status/service.ts';
+import { appliesAt, problemsOf, serviceReports } from '../status/status.ts';
 
 /**
  * The counts and restart times of a job's allocations from which the cluster overview derives the job's health. They
@@ -31,6 +34,8 @@ import { awaitsChecks, failingChecksOf } from '../status/failing-checks.ts';
 export interface JobHealth {
   readonly overview: JobOverview;
   readonly stopped: boolean;
+  /** The problems of its services. While one applies, the job is not healthy, whatever its counts. */
+  readonly problems: readonly Problem[];
   /** When each allocation in a crash loop stops counting as crashing. */
   readonly calmAtMs: readonly number[];
   /** The same time, or 0, for each running allocation that fails a health check. */
@@ -42,10 +47,8 @@ export interface JobHealth {
 
 /** Computes the time-independent part of a job's health overview. */
 export function jobHealth(state: StateReader, job: Job): JobHealth {
-  const allocs = state
-    .allocsByJob(job.Namespace, job.ID)
-    .filter((alloc) => !alloc.Job || alloc.Job.CreateIndex === job.CreateIndex);
-  const live = allocs.filter((alloc) => !isTerminal(alloc));
+  const view = jobView(state, job);
+  const { allocs, live } = view;
   const waiting = job.Stop ? 0 : unplaced(state, job);
   // An allocation in a crash loop is pending between its restarts. It counts as crashing, not as starting.
   const running = live.filter(
@@ -72,6 +75,7 @@ export function jobHealth(state: StateReader, job: Job): JobHealth {
       Deployment: rollOut(state, job),
     }),
     stopped: job.Stop,
+    problems: shouldServe(job) ? serviceReports(view).flatMap(problemsOf) : [],
     calmAtMs: running.map(crashingUntilMs).filter((ms) => ms > 0),
     unhealthyCalmAtMs: running
       .filter((alloc) => failingChecksOf(state, alloc).length > 0)
@@ -180,7 +184,7 @@ function needsPromotion(state: StateReader, { Status, TaskGroups }: Deployment):
  * Returns a job's entry in the cluster overview at the given time: its cached allocation counts, how many allocations
  * are crashing or unhealthy then, and its overall health state.
  */
-export function jobOverviewAt(facts: JobHealth, nowMs: number): JobOverview {
+export function jobOverviewAt(facts: JobHealth, nowMs: number, hasFailingRequests = false): JobOverview {
   const crashing = facts.calmAtMs.filter((ms) => ms > nowMs).length;
   const unhealthy = facts.unhealthyCalmAtMs.filter((ms) => ms <= nowMs).length;
   const counts = {
@@ -188,7 +192,9 @@ export function jobOverviewAt(facts: JobHealth, nowMs: number): JobOverview {
     Crashing: crashing,
     Unhealthy: unhealthy,
   };
-  return { ...facts.overview, ...counts, State: stateOf(facts, counts) };
+  const state = stateOf(facts, counts);
+  const hasProblem = hasFailingRequests || facts.problems.some((problem) => appliesAt(problem, nowMs));
+  return { ...facts.overview, ...counts, State: state === 'healthy' && hasProblem ? 'degraded' : state };
 }
 
 function stateOf(

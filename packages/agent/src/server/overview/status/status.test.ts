@@ -121,6 +121,8 @@ async function start(t: TestContext, ...names: string[]) {
       listed.map((each) => each.split(' ')[0]),
     );
     assert.equal(Status, failing.length > 0 ? 'unhealthy' : 'healthy');
+    const { Page } = await cluster.call(Job_Overview, { Namespace: 'default' });
+    assert.equal(Page?.Jobs?.[0]?.State === 'healthy', failing.length === 0);
     return listed.map((each) =>
       each.replace(' ', ` ${failing.find(({ Name }) => each.startsWith(Name))?.Status} `),
     );
@@ -403,23 +405,31 @@ test('services that pass their checks but return errors have one verdict each, u
   const errors = served()
     .flatMap(({ Backends }) => Backends ?? [])
     .map(ingressErrorRateKey);
+  const FailingSinceMs = Object.fromEntries(errors.map((key) => [key, cluster.clock.nowMs() - 60_000]));
+  const alertKeys = () =>
+    [...new AlertSources(cluster.server.context).current(cluster.state).keys()]
+      .filter((key) => key.includes('shop'))
+      .sort();
   const reportFor = async (seconds: number, keys: string[]) => {
     const Unreachable = Object.fromEntries(keys.map((key) => [key, '5xx']));
     for (let second = 0; second < seconds; second += 5) {
-      await cluster.call(Ingress_Report, { NodeID, Unreachable });
+      await cluster.call(Ingress_Report, { NodeID, Unreachable, FailingSinceMs });
       await cluster.advance(5_000, 1_000);
     }
   };
-  await reportFor(65, errors);
+  await reportFor(5, errors);
   assert.deepEqual(await verdicts(), ['api degraded medium', 'web degraded medium']);
   assert.equal(
     (await cluster.call(Job_Overview, { Namespace: 'default' })).Page?.Jobs?.[0]?.State,
     'degraded',
   );
 
+  const keys = alertKeys();
   await reportFor(15, [...errors, ...served().map(ingressFailureKey)]);
   assert.deepEqual(await verdicts(), ['api failing high', 'web failing high']);
+  assert.deepEqual(alertKeys(), keys);
   const web = (await issues()).find(({ Service }) => Service === 'web');
+  assert.equal(web?.IsProject, true);
   assert.match(web?.Next ?? '', /roll back to release 1$/);
   assert.match(web?.Command ?? '', /^serai compose .* logs .* web$/);
 

@@ -80,6 +80,24 @@ export interface ServiceStatus {
 export const isOutage = (status: Status): boolean =>
   ['crashing', 'unhealthy', 'failing', 'down'].includes(status);
 
+/** Returns the past, present and future problems of a report, causes before their effects. A start is no problem. */
+export function problemsOf({
+  givenUp,
+  crashing,
+  failingCheck,
+  flappingCheck,
+  unplaced,
+  outage,
+}: ServiceReport): Problem[] {
+  return [givenUp, ...crashing, failingCheck, flappingCheck, unplaced, outage]
+    .filter((problem) => problem !== undefined)
+    .filter(({ status }) => status !== 'starting');
+}
+
+/** Whether a problem counts at this time. */
+export const appliesAt = ({ fromMs = 0, goneMs = Infinity }: Problem, nowMs: number): boolean =>
+  fromMs <= nowMs && nowMs < goneMs;
+
 /** What the leader knows at one moment, apart from the cluster state. */
 export interface Observations {
   readonly nowMs: number;
@@ -93,21 +111,16 @@ export function statusAt(
   report: ServiceReport,
   { nowMs, unreachable, requests }: Observations,
 ): ServiceStatus {
-  const { service, working, givenUp, crashing, failingCheck, flappingCheck, unplaced, outage } = report;
+  const { service, working } = report;
   if (service.job.Stop) return { status: 'stopped' };
   if (working.length > 0 && working.every(({ NodeID }) => unreachable.has(NodeID))) {
     const sinceMs = Math.max(...working.map(({ NodeID }) => unreachable.get(NodeID) ?? 0));
     return { status: 'down', reason: 'its node sends no heartbeats', sinceMs };
   }
 
-  // Causes come before their effects.
-  const effects = [requestProblem(service, working, requests), outage, runProblem(service)];
-  const problems = [givenUp, ...crashing, failingCheck, flappingCheck, unplaced, ...effects]
+  const problems = [...problemsOf(report), requestProblem(service, working, requests), runProblem(service)]
     .filter((problem) => problem !== undefined)
-    .filter(
-      ({ status, fromMs = 0, goneMs = Infinity }) =>
-        status !== 'starting' && fromMs <= nowMs && nowMs < goneMs,
-    );
+    .filter((problem) => appliesAt(problem, nowMs));
   const worst = problems.find(({ status }) => isOutage(status)) ?? problems[0];
   return worst
     ? { status: worst.status, reason: worst.reason, sinceMs: worst.sinceMs }

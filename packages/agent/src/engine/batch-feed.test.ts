@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { heapInUse } from '#testing';
-import { BatchFeed } from './batch-feed.ts';
+import { BatchFeed, maxUnreadBytes } from './batch-feed.ts';
 import type { CommittedBatch } from './contract.ts';
 
 const batch = (index: number, bytes = 0): CommittedBatch => ({
@@ -49,6 +49,40 @@ test('old batches are evicted by count and size, and a follower that needs them 
   for (let i = 1; i <= 6; i++) large.push(batch(i, 1024 * 1024));
   await assert.rejects(indexes(large.follow(0), 1), { code: 'conflict' });
   assert.deepEqual(await indexes(large.follow(3), 3), [4, 5, 6]);
+});
+
+test('a busy follower misses no batch, and the feed shrinks again once it has caught up', async () => {
+  const feed = new BatchFeed(0);
+  const follower = feed.follow(0);
+  feed.push({ index: 1, changes: [], reset: true });
+  await follower.next();
+  // These commits arrive while the follower reloads the state.
+  const committed = Array.from({ length: 5000 }, (_, at) => at + 2);
+  for (const index of committed) feed.push(batch(index, 2048));
+  for (const index of committed) assert.equal((await follower.next()).value?.index, index);
+  await assert.rejects(indexes(feed.follow(1), 1), { code: 'conflict' });
+});
+
+test('batches are kept for a follower only up to a limit, and only until it ends', async () => {
+  const feed = new BatchFeed(0);
+  const stuck = feed.follow(0);
+  feed.push(batch(1));
+  await stuck.next();
+  const { changes } = batch(0, maxUnreadBytes / 16);
+  for (let index = 2; index <= 18; index++) feed.push({ index, changes });
+  assert.deepEqual(await indexes(feed.follow(10), 1), [11]);
+  await assert.rejects(stuck.next(), { code: 'conflict' });
+  await assert.rejects(indexes(feed.follow(10), 1), { code: 'conflict' });
+});
+
+test('the event loop runs while a follower reads a backlog', async () => {
+  const feed = new BatchFeed(0);
+  const changes = Array.from({ length: 500 }, () => ({ key: 'k', value: null }));
+  for (let index = 1; index <= 20; index++) feed.push({ index, changes });
+  const turn = new Promise((resolve) => setImmediate(resolve, 'a turn'));
+  const read = indexes(feed.follow(0), 20);
+  assert.equal(await Promise.race([turn, read]), 'a turn');
+  assert.equal((await read).length, 20);
 });
 
 test('a batch larger than the retention limit still reaches its followers', async () => {

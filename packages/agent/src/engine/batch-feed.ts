@@ -5,12 +5,19 @@ import { AppError } from '#base';
 import type { Change, CommittedBatch } from './contract.ts';
 
 /**
- * Maximum number of recent batches kept for lagging followers. A follower that falls further behind must reload the
+ * Maximum number of recent batches kept for lagging followers. A follower that starts further behind must reload the
  * state.
  */
 const maxBatches = 4096;
 /** Default maximum size in bytes of the recent batches kept for lagging followers. The oldest are dropped first. */
 const defaultMaxBytes = 4 * 1024 * 1024;
+/**
+ * Maximum size in bytes of the batches that are kept beyond those limits because a running follower has yet to read them.
+ * It must hold what is committed during a reload of the state, or else each reload would be followed by another.
+ */
+export const maxUnreadBytes = 256 * 1024 * 1024;
+/** Rows that a follower gets before the event loop has a turn, so that a server with a backlog keeps renewing its lease. */
+const rowsPerTurn = 4_000;
 
 /**
  * A bounded buffer of the write batches that a storage engine recently committed, which follower servers read in order.
@@ -18,6 +25,8 @@ const defaultMaxBytes = 4 * 1024 * 1024;
 export class BatchFeed {
   readonly #recent: { readonly batch: CommittedBatch; readonly bytes: number }[] = [];
   readonly #waiting = new Set<() => void>();
+  /** The index that each running follower has read. */
+  readonly #positions = new Set<{ index: number }>();
   readonly #maxBytes: number;
   #bytes = 0;
   #last: number;
@@ -40,9 +49,7 @@ export class BatchFeed {
     this.#recent.push({ batch, bytes });
     this.#bytes += bytes;
     this.#last = batch.index;
-    while (this.#recent.length > maxBatches || (this.#bytes > this.#maxBytes && this.#recent.length > 1)) {
-      this.#bytes -= this.#recent.shift()?.bytes ?? 0;
-    }
+    this.#evict();
     this.#wake();
   }
 
@@ -52,15 +59,36 @@ export class BatchFeed {
   }
 
   async *follow(from: number, signal?: AbortSignal): AsyncGenerator<CommittedBatch> {
-    let index = from;
-    while (!this.#closed && !signal?.aborted) {
-      const batch = this.#after(index);
-      if (!batch) {
-        await this.#more(signal);
-        continue;
+    const position = { index: from };
+    this.#positions.add(position);
+    let rows = 0;
+    try {
+      while (!this.#closed && !signal?.aborted) {
+        const batch = this.#after(position.index);
+        if (!batch) {
+          await this.#more(signal);
+          continue;
+        }
+        position.index = batch.index;
+        this.#evict();
+        yield batch;
+        rows += batch.changes.length;
+        if (rows < rowsPerTurn) continue;
+        rows = 0;
+        await new Promise<void>((resolve) => setImmediate(resolve));
       }
-      index = batch.index;
-      yield batch;
+    } finally {
+      this.#positions.delete(position);
+      this.#evict();
+    }
+  }
+
+  #evict(): void {
+    while (this.#recent.length > maxBatches || (this.#bytes > this.#maxBytes && this.#recent.length > 1)) {
+      const oldest = this.#recent[0]?.batch.index ?? 0;
+      const isUnread = this.#positions.values().some(({ index }) => index < oldest);
+      if (isUnread && this.#bytes <= maxUnreadBytes) return;
+      this.#bytes -= this.#recent.shift()?.bytes ?? 0;
     }
   }
 

@@ -103,6 +103,8 @@ export class EtcdEngine implements SharedEngine {
   #followers = 0;
   #stopWatch = (): void => {};
   #head: HeadAt = { ...emptyHead, revision: 0 };
+  /** The head that this server last read all rows at, or committed. */
+  #reached: HeadAt = this.#head;
   #leads = false;
   /** The index of the last batch that this server committed. */
   #ownIndex = 0;
@@ -134,6 +136,7 @@ export class EtcdEngine implements SharedEngine {
         : await this.#firstRead(allowStale);
       const head = 'rows' in found ? found.head : found;
       this.#learn(head);
+      this.#reached = head;
       this.#opened ??= this.#openFeed(head);
       if ('rows' in found) return { index: head.index, rows: found.rows, isStale: true };
       return { index: head.index, rows: rowsAt(this.client, this.#keys, head) };
@@ -152,6 +155,7 @@ export class EtcdEngine implements SharedEngine {
     const { feed, watch } = this.#mustBeOpen();
     this.#followers += 1;
     if (this.#followers === 1) {
+      if (from >= this.#reached.index) watch.skipTo(this.#reached);
       const stop = new AbortController();
       this.#stopWatch = () => stop.abort();
       this.#tasks.run('watch etcd', (ended) => watch.run(AbortSignal.any([stop.signal, ended])));
@@ -294,7 +298,8 @@ export class EtcdEngine implements SharedEngine {
       const now = found[0]?.[0]?.value;
       if (succeeded || now?.toString('utf8') === text) {
         this.#ownIndex = batch.index;
-        this.#learn({ index: batch.index, generation, revision });
+        this.#reached = { index: batch.index, generation, revision };
+        this.#learn(this.#reached);
         if (succeeded) this.#feedOwn(batch, { revision, generation });
         return 'committed';
       }

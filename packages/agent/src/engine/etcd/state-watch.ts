@@ -54,6 +54,14 @@ export class StateWatch {
     this.#generation = generation;
   }
 
+  /** Skips the commits up to a head that the follower already has. Replaying them could take longer than a reload. */
+  skipTo({ index, revision, generation }: HeadAt): void {
+    const { feed } = this.#with;
+    if (index <= feed.index) return;
+    this.passed(revision, generation);
+    feed.push({ index, changes: [], reset: true });
+  }
+
   /** Watches until the signal aborts. A later call resumes where it stopped. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#with;

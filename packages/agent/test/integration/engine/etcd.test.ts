@@ -5,6 +5,8 @@ import assert from 'node:assert/strict';
 import { after, before, describe, type TestContext, test } from 'node:test';
 import { nullLogger, systemClock, systemRandom } from '#base';
 import { type CommittedBatch, EtcdEngine } from '#engine';
+import { compact } from '../../../src/engine/etcd/compaction.ts';
+import { transact } from '../../../src/engine/etcd/transact.ts';
 import { MuteLink } from '../../fixtures/engine/mute-link.ts';
 import { TestEtcd, withoutEtcd } from '../../fixtures/engine/test-etcd.ts';
 
@@ -17,6 +19,12 @@ async function indexesOf(engine: EtcdEngine, from: number, upTo: number): Promis
     if (batch.index >= upTo) break;
   }
   return batches;
+}
+
+/** Drops etcd's history, so that a server that replays it gets a reset. */
+async function compactAll({ client }: EtcdEngine): Promise<void> {
+  const { revision } = await transact(client, { guards: [], operations: [] });
+  await compact(client, revision);
 }
 
 describe('servers on etcd', { skip: withoutEtcd }, () => {
@@ -156,6 +164,27 @@ describe('servers on etcd', { skip: withoutEtcd }, () => {
     link.mend();
     assert.equal(await written, 'committed');
     assert.equal(await a.commit({ expect: 2, index: 3, changes: [put('k', 'late')] }), 'fenced');
+  });
+
+  test('a former leader follows from its last commit, even if a response was lost during its term', async (t) => {
+    const [a, b] = (await servers(t, 2)) as [EtcdEngine, EtcdEngine];
+    const call = a.client.call.bind(a.client);
+    const sentTwice = (...args: Parameters<typeof call>) => call(...args).then(() => call(...args));
+    t.mock.method(a.client, 'call', sentTwice, { times: 1 });
+    for (const index of [1, 2, 3])
+      assert.equal(await a.commit({ expect: index - 1, index, changes: [] }), 'committed');
+    await compactAll(b);
+    await b.commit({ expect: 3, index: 4, changes: [] });
+    assert.deepEqual(await indexesOf(a, 3, 4), [{ index: 4, changes: [] }]);
+  });
+
+  test('a server that has reloaded the state follows from there', async (t) => {
+    const [a, b] = (await servers(t, 2)) as [EtcdEngine, EtcdEngine];
+    for (const index of [1, 2, 3]) await b.commit({ expect: index - 1, index, changes: [] });
+    await compactAll(b);
+    const { index } = await a.open();
+    await b.commit({ expect: 3, index: 4, changes: [] });
+    assert.deepEqual(await indexesOf(a, index, 4), [{ index: 4, changes: [] }]);
   });
 
   test('every server learns who the leader is', async (t) => {

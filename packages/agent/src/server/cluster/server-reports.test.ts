@@ -50,8 +50,11 @@ test("another server's conditions are collected, and its silence is noticed befo
   const sink = conditionAttributes([{ kind: 'warning', id: 'sink', what: 'it is down', fix: '' }]);
   assert.equal(await after(4, { Conditions: sink }), 'warning: it is down');
   assert.equal(reports.hasOldPeers, true);
-  await after(4, { LeaderSilence: '11s' });
-  assert.deepEqual([reports.hasOldPeers, reports.linkTo(peer.id)], [false, { leaderSilenceMs: 11_000 }]);
+  await after(4, { LeaderSilence: '11s', LastTerm: 3 });
+  assert.deepEqual(
+    [reports.hasOldPeers, reports.linkTo(peer.id)],
+    [false, { leaderSilenceMs: 11_000, term: 3 }],
+  );
   const old = { Troubles: [{ Stops: true, Text: 'it is full' }] };
   assert.equal(await after(4, old), 'failure: it is full', 'a server of 0.3.0');
   const timeout = new AppError('timeout', 'no response');

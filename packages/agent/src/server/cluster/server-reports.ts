@@ -61,6 +61,8 @@ export interface PeerLink {
   readonly failingMs?: number;
   /** How long the leader has not responded to it, by its own report. */
   readonly leaderSilenceMs?: number;
+  /** The term of the leader that this is about. A lagging server still knows an earlier one. */
+  readonly term?: number;
 }
 
 interface Answer {
@@ -149,7 +151,7 @@ export class ServerReports {
     const { failingSinceMs, stats } = this.#answers.get(serverId) ?? {};
     if (failingSinceMs !== undefined) return { failingMs: this.#deps.clock.monotonicMs() - failingSinceMs };
     const silenceNs = stats?.LeaderSilence ? parseDuration(stats.LeaderSilence) : undefined;
-    return silenceNs === undefined ? {} : { leaderSilenceMs: silenceNs / 1e6 };
+    return stats && silenceNs !== undefined ? { leaderSilenceMs: silenceNs / 1e6, term: stats.LastTerm } : {};
   }
 
   /** Queries a server now, and remembers the result. Returns undefined if that fails. */

@@ -3,7 +3,7 @@
 // needs to stay awake only for what neither announces.
 
 import type { TaskSet } from '#base';
-import { recordSilentNodes, silentNodes } from '#state';
+import { lastLeader, recordSilentNodes, silentNodes } from '#state';
 import type { GitSourceSync } from '../apply/git-sync.ts';
 import { BackupScheduler } from '../backup/scheduler.ts';
 import { LeadershipTransfer } from '../cluster/leadership/transfer.ts';
@@ -85,8 +85,8 @@ export function leaderDuties(context: LeaderContext, services: DutyServices): Du
 }
 
 function serverDuties(context: LeaderContext, { tasks, machines, catalog }: DutyServices): Duty[] {
-  const { engine, servers, selfCheck } = context;
-  const handOver = new LeadershipTransfer(context);
+  const { engine, servers, selfCheck, store } = context;
+  const handOver = new LeadershipTransfer(context, lastLeader(store.snapshot())?.Term ?? 1);
   // Other servers come, go and fall behind without a commit.
   const mayHavePeers = (): boolean => Boolean(engine.shared) || servers.members.length > 0;
   return [

@@ -49,3 +49,15 @@ test('etcd being unresponsive for several seconds is a health condition until it
   for (let i = 0; i < 10; i++) await clock.advance(1_000);
   assert.deepEqual(texts(), [low.Text]);
 });
+
+test('a busy server whose etcd responds slowly stays healthy, and so keeps its leadership', async (t) => {
+  const clock = new VirtualClock();
+  const engine = { shared: true, committedIndex: () => clock.sleep(1_500).then(() => 1) };
+  const selfCheck = new SelfCheck({ engine, clock, log: nullLogger, conditions: new Conditions(clock) });
+  await selfCheck.start();
+  t.after(() => selfCheck.stop());
+  for (let i = 0; i < 40; i++) {
+    await clock.advance(500);
+    assert.deepEqual(selfCheck.conditions, []);
+  }
+});

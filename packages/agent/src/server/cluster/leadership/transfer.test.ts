@@ -12,6 +12,7 @@ import type { PeerLink } from '../server-reports.ts';
 import { LeadershipTransfer } from './transfer.ts';
 
 const full: HealthCondition = { Stops: true, Text: 'the disk is full' };
+const term = 7;
 const region = 'global';
 const peer = (id: string): Peer => ({
   id,
@@ -32,18 +33,21 @@ class Stage {
   recentChanges = 0;
   readonly links: Record<string, PeerLink> = {};
   readonly reports = { unaskedMs: 0, linkTo: (id: string) => this.links[id] ?? {} };
-  readonly handOver = new LeadershipTransfer({
-    clock: this.clock,
-    log: nullLogger,
-    engine: {
-      shared: true,
-      transferLeadership: async (to?: string) => this.given.push(to ?? '') > 0,
-    } as Partial<SharedEngine> as SharedEngine,
-    serverReports: this.reports,
-    selfCheck: this.#selfCheck(),
-    calls: { to: ({ address }) => this.#server(address) },
-    servers: { livePeers: [peer('b'), peer('c')], contact: this.#contact() },
-  });
+  readonly handOver = new LeadershipTransfer(
+    {
+      clock: this.clock,
+      log: nullLogger,
+      engine: {
+        shared: true,
+        transferLeadership: async (to?: string) => this.given.push(to ?? '') > 0,
+      } as Partial<SharedEngine> as SharedEngine,
+      serverReports: this.reports,
+      selfCheck: this.#selfCheck(),
+      calls: { to: ({ address }) => this.#server(address) },
+      servers: { livePeers: [peer('b'), peer('c')], contact: this.#contact() },
+    },
+    term,
+  );
 
   #selfCheck(): { readonly conditions: readonly HealthCondition[] } {
     const stage = this;
@@ -111,15 +115,22 @@ test('a transfer is delayed after frequent leader changes', async () => {
 
 test('a leader hands over once no follower that responds can reach it', async () => {
   const stage = new Stage();
-  Object.assign(stage.links, { b: { failingMs: 1 }, c: { leaderSilenceMs: 11_000 } });
+  Object.assign(stage.links, { b: { failingMs: 1 }, c: { leaderSilenceMs: 11_000, term } });
   assert.deepEqual(await stage.check(), [], 'the report is about the previous leader');
   await stage.clock.advance(11_000);
-  for (const b of [{ leaderSilenceMs: 2_000 }, {}]) {
+  for (const b of [{ leaderSilenceMs: 2_000, term }, {}]) {
     Object.assign(stage.links, { b });
     assert.deepEqual(await stage.check(), [], 'b reaches it, or is too old to say');
   }
   Object.assign(stage.links, { b: { failingMs: 1 } });
   assert.deepEqual(await stage.check(), ['c']);
+});
+
+test('a leader does not hand over to a lagging follower that is still calling its predecessor', async () => {
+  const stage = new Stage();
+  await stage.clock.advance(11_000);
+  Object.assign(stage.links, { b: { failingMs: 17_000 }, c: { leaderSilenceMs: 17_000, term: term - 1 } });
+  assert.deepEqual(await stage.check(), []);
 });
 
 test('a leader without RPC in either direction hands over, but not in its first minute', async () => {

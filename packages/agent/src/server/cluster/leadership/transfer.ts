@@ -32,11 +32,13 @@ interface LeadershipTransferContext extends Pick<ClusterContext, 'engine' | 'clo
 /** Transfers leadership away from this server when it is unhealthy. Create one per leadership term. */
 export class LeadershipTransfer {
   readonly #context: LeadershipTransferContext;
+  readonly #term: number;
   readonly #sinceMs: number;
   #logged = '';
   #nextMs = 0;
 
-  constructor(context: LeadershipTransferContext) {
+  constructor(context: LeadershipTransferContext, term: number) {
+    this.#term = term;
     this.#context = context;
     this.#sinceMs = context.clock.monotonicMs();
   }
@@ -90,7 +92,9 @@ export class LeadershipTransfer {
     if (links.every(({ failingMs = 0 }) => failingMs > unreachableMs))
       return termMs > isolatedTermMs && serverReports.unaskedMs > unreachableMs ? [undefined] : [];
     const responding = links.filter(({ failingMs }) => failingMs === undefined);
-    const isUnreachable = responding.every(({ leaderSilenceMs = 0 }) => leaderSilenceMs > unreachableMs);
+    const isUnreachable = responding.every(
+      ({ leaderSilenceMs = 0, term = 0 }) => term >= this.#term && leaderSilenceMs > unreachableMs,
+    );
     return isUnreachable ? responding.map(({ id }) => id) : [];
   }
 

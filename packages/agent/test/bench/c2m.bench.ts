@@ -4,7 +4,9 @@
 // run has its own namespaces, without a route to other hosts. Needs root, Linux and etcd.
 //   npm run bench -- c2m      SERAI_BENCH_CASES=3x4000x20,3x200000 selects servers, allocations and their number per node,
 //                             SERAI_BENCH_ONLY=serai leaves out Nomad, SERAI_BENCH_PROGRAM=path runs another build,
-//                             SERAI_BENCH_SECONDS=120 shortens the time that a program has to fill the cluster
+//                             SERAI_BENCH_SECONDS=120 shortens the time that a program has to fill the cluster,
+//                             SERAI_BENCH_LEADER=pause@50000,kill@100000 takes the leader away at these numbers of running
+//                             allocations, and fails unless the fill finishes; SERAI_BENCH_LOG=info shows the servers' logs
 // The million-container challenge is SERAI_BENCH_CASES=1x1000000 SERAI_BENCH_ONLY=serai.
 
 import assert from 'node:assert/strict';
@@ -12,6 +14,7 @@ import { appendFileSync, mkdtempDisposableSync, readFileSync, writeFileSync } fr
 import { join } from 'node:path';
 import { installPaths } from '#base';
 import { nomadProgram } from '../conformance/nomad/nomad-program.ts';
+import { parseLeaderFaults } from './c2m/leader-fault.ts';
 import { type Measurements, measure, type Run } from './c2m/measure.ts';
 import { type Figure, programVersion, recordFigure } from './figures.ts';
 import { runIsolated } from './isolated.ts';
@@ -41,7 +44,10 @@ function measureIsolated(run: Run): Measurements {
   writeFileSync(file, '{}');
   const timeoutSeconds = fillSeconds + otherSeconds;
   const env = { SERAI_BENCH_RUN: JSON.stringify(run), SERAI_BENCH_RESULT: file };
-  if (!runIsolated(import.meta.filename, { timeoutSeconds, env })) console.error('this run is incomplete');
+  if (!runIsolated(import.meta.filename, { timeoutSeconds, env })) {
+    console.error('this run is incomplete');
+    if (run.leaderFaults.length > 0) process.exitCode = 1;
+  }
   const lines = readFileSync(file, 'utf8').split('\n');
   return Object.assign({}, ...lines.map((line) => JSON.parse(line)));
 }
@@ -55,8 +61,10 @@ function compare(topic: string, nomad: string | undefined): void {
   );
   const [servers = 0, allocations = 0, perNode] = topic.split('x').map(Number);
   const program = process.env['SERAI_BENCH_PROGRAM'] ?? installPaths.launcher;
-  const ours = measureIsolated({ program, servers, allocations, perNode, fillSeconds });
-  const theirs = nomad ? measureIsolated({ program: nomad, servers, allocations, perNode, fillSeconds }) : {};
+  const leaderFaults = parseLeaderFaults(process.env['SERAI_BENCH_LEADER']);
+  const settings = { servers, allocations, perNode, fillSeconds, leaderFaults };
+  const ours = measureIsolated({ ...settings, program });
+  const theirs = nomad ? measureIsolated({ ...settings, program: nomad }) : {};
   const peerName = nomad && `Nomad ${programVersion(nomad, 'version')}`;
   const isFull = [ours, theirs].every(({ running = allocations }) => running >= allocations);
   const figures = (Object.keys(rows) as (keyof Measurements)[]).flatMap((key) => {

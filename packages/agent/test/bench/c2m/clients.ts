@@ -3,8 +3,9 @@
 
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
+import { setPriority } from 'node:os';
 import { connect as connectTls, createSecureContext } from 'node:tls';
-import { nullLogger, nullMetrics, systemClock, systemRandom, TaskSet } from '#base';
+import { must, nullLogger, nullMetrics, Semaphore, systemClock, systemRandom, TaskSet } from '#base';
 import {
   ConnectionPool,
   clientPool,
@@ -40,6 +41,8 @@ export interface Clients {
 /** The servers' RPC addresses, which must accept one connection per node, and the PEM files for mutual TLS. */
 export interface RpcServers {
   readonly addresses: readonly string[];
+  /** Whether a client changes to another server if its own fails. Otherwise the load stays evenly spread. */
+  readonly failsOver?: boolean;
   readonly tls?: { readonly ca: string; readonly cert: string; readonly key: string };
 }
 
@@ -58,6 +61,8 @@ export async function clientsApart(
   const child: ChildProcess = fork(import.meta.filename, [String(nodes), JSON.stringify(servers)], {
     execArgv: clientFlags,
   });
+  // Agents have ten times the usual CPU weight. Clients that get no CPU time would take healthy servers for dead.
+  if (servers.failsOver) setPriority(must(child.pid, 'the process of the clients'), -10);
   let cpuSeconds = 0;
   const ready = Promise.withResolvers<void>();
   child.once('exit', () => ready.reject(new Error('the process of the clients has ended')));
@@ -88,7 +93,17 @@ function dialOf({ tls }: RpcServers): Dial {
   };
 }
 
-async function connect(address: string, dial: Dial): Promise<RpcCaller> {
+/** Limits the concurrent handshakes with each server. One process that made hundreds at once would finish none in time. */
+function inTurns(dial: Dial, { addresses }: RpcServers): Dial {
+  const turns = new Map(addresses.map((address) => [address, new Semaphore(registering)]));
+  return (address, signal) => must(turns.get(address), address).run(signal, () => dial(address, signal));
+}
+
+async function connect(
+  address: string,
+  { addresses, failsOver }: RpcServers,
+  dial: Dial,
+): Promise<RpcCaller> {
   const dependencies = { clock: systemClock, log: nullLogger };
   const pool = new ConnectionPool(clientPool, {
     ...dependencies,
@@ -96,8 +111,9 @@ async function connect(address: string, dial: Dial): Promise<RpcCaller> {
     dial,
     reverse: new Router(),
   });
-  const servers = { servers: [address], region: 'global' };
+  const servers = { servers: failsOver ? addresses : [address], region: 'global' };
   const rpc = new ServersCaller(servers, { ...dependencies, pool, random: systemRandom });
+  rpc.servers.prefer(address);
   await rpc.start();
   return rpc;
 }
@@ -105,7 +121,7 @@ async function connect(address: string, dial: Dial): Promise<RpcCaller> {
 if (process.argv[1] === import.meta.filename && process.send) {
   const [nodes = '0', json = ''] = process.argv.slice(2);
   const servers: RpcServers = JSON.parse(json);
-  const dial = dialOf(servers);
+  const dial = inTurns(dialOf(servers), servers);
   const tell = (message: Message): void => void process.send?.(message);
   process.once('disconnect', () => process.exit());
   const running: string[] = [];
@@ -121,7 +137,7 @@ if (process.argv[1] === import.meta.filename && process.send) {
       const address = servers.addresses[next % servers.addresses.length] ?? '';
       const node = simulatedNode(next++);
       await new SimulatedClient(node, {
-        rpc: await connect(address, dial),
+        rpc: await connect(address, servers, dial),
         clock: systemClock,
         tasks,
         onRunning,

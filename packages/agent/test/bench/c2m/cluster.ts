@@ -15,6 +15,7 @@ import {
 } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Job } from '@serai/api';
 import { installPaths } from '#base';
@@ -35,6 +36,8 @@ export class BenchCluster {
     mkdtempSync(`${process.env['SERAI_BENCH_DIR'] ?? process.cwd()}/.bench-c2m-`),
   );
   #agents: ChildProcess[] = [];
+  /** The hosts whose servers were killed or stopped on purpose. */
+  readonly #down = new Set<string>();
 
   private constructor(program: string, servers: number) {
     this.#program = program;
@@ -54,6 +57,10 @@ export class BenchCluster {
       await cluster[Symbol.asyncDispose]();
       throw error;
     }
+  }
+
+  get liveHosts(): string[] {
+    return this.hosts.filter((host) => !this.#down.has(host));
   }
 
   get rpcServers(): RpcServers {
@@ -83,7 +90,7 @@ export class BenchCluster {
         `name = "server-${host.split('.').at(-1)}"
 data_dir = "${this.#directory}/${host}"
 bind_addr = "${host}"
-log_level = "error"
+log_level = "${process.env['SERAI_BENCH_LOG'] ?? 'error'}"
 disable_update_check = true
 advertise {
   http = "${host}"
@@ -126,12 +133,29 @@ server {
 
   /** Starts the servers on their existing data. */
   startAgents(): void {
-    this.#agents = this.hosts.map((host) =>
-      spawn(this.#program, ['agent', `-config=${host}.hcl`], {
+    this.#down.clear();
+    this.#agents = this.hosts.map((host) => {
+      const agent = spawn(this.#program, ['agent', `-config=${host}.hcl`], {
         cwd: this.#directory,
-        stdio: ['ignore', 'ignore', 'inherit'],
-      }),
-    );
+        stdio: ['ignore', process.env['SERAI_BENCH_LOG'] ? 'pipe' : 'ignore', 'pipe'],
+      });
+      for (const input of [agent.stdout, agent.stderr])
+        if (input) createInterface({ input }).on('line', (line) => console.error(`${host} ${line}`));
+      return agent;
+    });
+  }
+
+  /** Sends a signal to one server's agent. SIGKILL also goes to its etcd. */
+  signal(host: string, signal: 'SIGKILL' | 'SIGSTOP' | 'SIGCONT'): void {
+    if (signal === 'SIGCONT') this.#down.delete(host);
+    else this.#down.add(host);
+    this.#agentOf(host)?.kill(signal);
+    if (signal !== 'SIGKILL') return;
+    for (const pid of this.#pids(join(this.#directory, host))) unlessExited(() => process.kill(pid, signal));
+  }
+
+  #agentOf(host: string): ChildProcess | undefined {
+    return this.#agents[this.hosts.indexOf(host)];
   }
 
   /** Sends SIGKILL to the servers and their etcd members, and waits until they are gone. */
@@ -154,7 +178,9 @@ server {
         cause = error;
       }
       const waitedMs = performance.now() - startMs;
-      const hasExited = this.#agents.some(({ exitCode, signalCode }) => (exitCode ?? signalCode) !== null);
+      const hasExited = this.liveHosts
+        .map((host) => this.#agentOf(host))
+        .some((agent) => (agent?.exitCode ?? agent?.signalCode) !== null);
       if (hasExited || waitedMs > waitTimeoutMs) throw new Error(`gave up waiting for ${what}`, { cause });
       await sleep(25 + waitedMs / 100);
     }
@@ -167,12 +193,12 @@ server {
     );
   }
 
-  /** Sends a GET request, or a PUT request if there is a body. The default host is the first server. */
+  /** Sends a GET request, or a PUT request if there is a body. The default host is the first live server. */
   async ask<T>(path: string, options: RequestOptions = {}): Promise<T> {
     return JSON.parse((await this.bytes(path, options)).toString()) as T;
   }
 
-  async bytes(path: string, { body, host = this.hosts[0] }: RequestOptions = {}): Promise<Buffer> {
+  async bytes(path: string, { body, host = this.liveHosts[0] }: RequestOptions = {}): Promise<Buffer> {
     const sent = request({ host, port: 4646, path, method: body ? 'PUT' : 'GET' });
     const [response] = await once(sent.end(body && JSON.stringify(body)), 'response');
     const content = Buffer.concat(await response.toArray());
@@ -189,9 +215,9 @@ server {
     return this.usage.reduce((sum, each) => sum + each[field], 0);
   }
 
-  #pids(): number[] {
+  #pids(directory = this.#directory): number[] {
     const isOurs = (pid: number): boolean =>
-      `${readlinkSync(`/proc/${pid}/cwd`)}/`.startsWith(`${this.#directory}/`);
+      `${readlinkSync(`/proc/${pid}/cwd`)}/`.startsWith(`${directory}/`);
     return readdirSync('/proc')
       .map(Number)
       .filter((pid) => pid > 0 && unlessExited(() => isOurs(pid)));

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // One run of the challenge against one program: fills the cluster, then kills and restarts its servers.
 
+import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { JobListStub, NodeListStub } from '@serai/api';
 import { percentile } from '../submit/dev-agent.ts';
 import { clientsApart } from './clients.ts';
 import { BenchCluster } from './cluster.ts';
+import { type LeaderFault, loseLeader } from './leader-fault.ts';
 import { Probes, probeJob } from './probes.ts';
 import { challengeJob, type Scale, scaleOf } from './world.ts';
 
@@ -16,6 +18,7 @@ export interface Run {
   readonly perNode: number | undefined;
   /** After this time, the run continues with the allocations that are running by then. */
   readonly fillSeconds: number;
+  readonly leaderFaults: readonly LeaderFault[];
 }
 
 export interface Measurements {
@@ -38,7 +41,8 @@ export async function measure(run: Run, report: (measured: Measurements) => void
   const scale = scaleOf(run.allocations, run.perNode);
   await using cluster = await BenchCluster.start(run.program, run.servers);
   const probes = new Probes(cluster);
-  const clients = await clientsApart(scale.nodes, cluster.rpcServers, (jobs) => probes.running(jobs));
+  const servers = { ...cluster.rpcServers, failsOver: run.leaderFaults.length > 0 };
+  const clients = await clientsApart(scale.nodes, servers, (jobs) => probes.running(jobs));
   let running = 0;
   try {
     const startMs = performance.now();
@@ -57,12 +61,23 @@ export async function measure(run: Run, report: (measured: Measurements) => void
     console.log(`one-task job, submission to running: ${spreadOf(probes.timesMs)}`);
     const nodes = await cluster.ask<readonly NodeListStub[]>('/v1/nodes');
     console.log(`nodes that are not ready: ${nodes.filter(({ Status }) => Status !== 'ready').length}`);
+    if (run.leaderFaults.length > 0) await assertFilled(cluster, run, running);
   } finally {
     await clients.stop();
   }
   await cluster.kill();
   report({ restartSeconds: await restart(cluster, running) });
   console.table(cluster.usage);
+}
+
+/** Checks that the fill has finished, and that every live server has each allocation exactly once. */
+async function assertFilled(cluster: BenchCluster, { allocations }: Run, running: number): Promise<void> {
+  assert.ok(running >= allocations, `the fill stalled at ${running} allocations`);
+  for (const host of cluster.liveHosts)
+    await cluster.until(
+      `exactly ${allocations} on ${host}`,
+      async () => (await countRunning(cluster, host)) === allocations,
+    );
 }
 
 async function submitJobs(cluster: BenchCluster, scale: Scale): Promise<void> {
@@ -82,7 +97,9 @@ async function countRunning(cluster: BenchCluster, host?: string): Promise<numbe
 }
 
 /** Returns the number of running allocations once all run or the time is up. */
-async function untilRunning(cluster: BenchCluster, { allocations, fillSeconds }: Run): Promise<number> {
+async function untilRunning(cluster: BenchCluster, run: Run): Promise<number> {
+  const { allocations, fillSeconds } = run;
+  const faults = [...run.leaderFaults];
   const endMs = performance.now() + 1_000 * fillSeconds;
   let running = 0;
   const progress = setInterval(() => console.log(`${running} running`), progressMs).unref();
@@ -90,6 +107,8 @@ async function untilRunning(cluster: BenchCluster, { allocations, fillSeconds }:
     await sleep(sampleMs);
     // An overloaded server may fail a request.
     running = await countRunning(cluster).catch(() => running);
+    const due = faults[0] && running >= faults[0].atRunning && faults.shift();
+    if (due) await loseLeader(cluster, due);
   }
   clearInterval(progress);
   return running;

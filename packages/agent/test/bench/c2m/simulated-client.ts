@@ -23,12 +23,21 @@ import type { RpcCaller } from '#rpc';
 
 const waitNs = 300e9;
 const retryMs = 1_000;
+/** An allocation is `unknown` when its node has returned, until that reports it. */
+const liveStatuses = ['pending', 'running', 'unknown'];
 
 /**
  * Decodes only these fields. The server sends full allocations with their jobs, which real clients decode on five
  * thousand CPUs; here they share one.
  */
-const Fetched = struct('Allocation', { ID: str, Namespace: str, NodeID: str, JobID: str, ClientStatus: str });
+const Fetched = struct('Allocation', {
+  ID: str,
+  Namespace: str,
+  NodeID: str,
+  JobID: str,
+  DesiredStatus: str,
+  ClientStatus: str,
+});
 const fetchAllocs = { ...Alloc_GetAllocs, reply: struct('AllocsGetResponse', { Allocs: list(Fetched) }) };
 
 export interface SimulatedClientDependencies {
@@ -44,6 +53,8 @@ export class SimulatedClient {
   readonly #with: SimulatedClientDependencies;
   readonly #caller: { readonly Region: string; readonly AuthToken: string };
   #heartbeat: Timer | undefined;
+  /** The index of the last list of allocations that it has acted on, and the IDs in that list. */
+  #seen: { readonly index: number; readonly ids: readonly string[] } = { index: 0, ids: [] };
   /** Each client has its own signal. One shared by thousands is slow, because all its listeners are in one list. */
   readonly #stopping = new AbortController();
 
@@ -89,6 +100,9 @@ export class SimulatedClient {
       Node_UpdateStatus,
       make(Node_UpdateStatus.request, { ...this.#caller, NodeID: this.#node.ID, Status: 'ready' }),
     );
+    // A node that was marked down is ready again only once it has reported its allocations.
+    if (reply.Index !== 0 && this.#seen.ids.length > 0)
+      tasks.run('report again', () => this.#untilDone(() => this.#fetchAndReport(this.#seen.ids, 0)));
     this.#heartbeat = clock.after(
       Math.max(1_000, reply.HeartbeatTTL / 1e6),
       () => tasks.run('heartbeat', () => this.#untilDone(() => this.#beat())),
@@ -98,8 +112,8 @@ export class SimulatedClient {
 
   async #work(signal: AbortSignal): Promise<void> {
     const { rpc } = this.#with;
-    let index = 0;
     while (!signal.aborted) {
+      const { index } = this.#seen;
       const request = make(Node_GetClientAllocs.request, {
         ...this.#caller,
         NodeID: this.#node.ID,
@@ -109,43 +123,40 @@ export class SimulatedClient {
         AllowStale: index > 0,
       });
       const wanted = await rpc.call(Node_GetClientAllocs, request, { signal });
-      const fresh = this.#fresh(wanted.Allocs ?? {}, index);
+      if (wanted.Index <= index) continue;
+      const ids = Object.keys(wanted.Allocs ?? {});
+      const fresh = ids.filter((id) => (wanted.Allocs?.[id] ?? 0) > index);
       const newest = Math.max(...fresh.map((id) => wanted.Allocs?.[id] ?? 0));
-      if (fresh.length > 0) await this.#fetchAndReport(fresh, { after: newest - 1, signal });
-      index = Math.max(index, wanted.Index);
+      if (fresh.length > 0) await this.#fetchAndReport(fresh, newest - 1);
+      this.#seen = { index: wanted.Index, ids };
     }
   }
 
-  #fresh(wanted: Readonly<Record<string, number>>, after: number): string[] {
-    return Object.keys(wanted).filter((id) => (wanted[id] ?? 0) > after);
-  }
-
-  async #fetchAndReport(
-    ids: readonly string[],
-    { after, signal }: { readonly after: number; readonly signal: AbortSignal },
-  ): Promise<void> {
+  async #fetchAndReport(ids: readonly string[], after: number): Promise<void> {
+    const { signal } = this.#stopping;
     const { rpc, onRunning } = this.#with;
     const asked = { ...this.#caller, AllocIDs: ids, AllowStale: true, MinQueryIndex: after };
     const fetched = await rpc.call(fetchAllocs, make(Alloc_GetAllocs.request, asked), { signal });
-    const news = (fetched.Allocs ?? []).filter((alloc) => alloc.ClientStatus === 'pending');
+    const news = (fetched.Allocs ?? []).filter(({ ClientStatus }) => liveStatuses.includes(ClientStatus));
     if (news.length === 0) return;
-    const request = make(Node_UpdateAlloc.request, { ...this.#caller, Alloc: news.map(running) });
+    const request = make(Node_UpdateAlloc.request, { ...this.#caller, Alloc: news.map(reportOf) });
     await rpc.call(Node_UpdateAlloc, request, { signal });
-    onRunning(news.map(({ JobID }) => JobID));
+    onRunning(news.filter(({ DesiredStatus }) => DesiredStatus === 'run').map(({ JobID }) => JobID));
   }
 }
 
 const task = make(TaskState, { State: 'running', StartedAt: '2026-01-01T00:00:00Z' });
 
-/** Returns a report that the allocation is running. The other fields are zero, so they are not sent. */
-function running({ ID, Namespace, NodeID, JobID }: Static<typeof Fetched>): Allocation {
+/** Returns a report that the allocation runs or has stopped, as desired. The other fields are zero, so they are not sent. */
+function reportOf({ ID, Namespace, NodeID, JobID, DesiredStatus }: Static<typeof Fetched>): Allocation {
+  const runs = DesiredStatus === 'run';
   const report: Partial<Allocation> = {
     ID,
     Namespace,
     NodeID,
     JobID,
-    ClientStatus: 'running',
-    TaskStates: { task },
+    ClientStatus: runs ? 'running' : 'complete',
+    TaskStates: { task: runs ? task : { ...task, State: 'dead' } },
   };
   return report as Allocation;
 }

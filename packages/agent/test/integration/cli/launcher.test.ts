@@ -3,7 +3,17 @@
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  copyFileSync,
+  mkdirSync,
+  mkdtempDisposableSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -13,6 +23,8 @@ const launcher = resolve(import.meta.dirname, '../../../../../serai');
 interface Run {
   readonly status: number | null;
   readonly flags: readonly string[];
+  /** The arguments with which Node was first run. */
+  readonly trial: string | undefined;
   readonly error: string;
   /** The glibc malloc settings: mmap threshold and trim threshold in bytes, and maximum number of arenas. */
   readonly malloc: string | undefined;
@@ -25,7 +37,7 @@ function run(t: TestContext, args: readonly string[], env: NodeJS.ProcessEnv = {
   mkdirSync(bin, { recursive: true });
   writeFileSync(
     join(bin, 'node'),
-    '#!/bin/sh\nfor each in "$@"; do echo "$each"; done\necho "malloc: $MALLOC_MMAP_THRESHOLD_ $MALLOC_TRIM_THRESHOLD_ $MALLOC_ARENA_MAX"\n',
+    '#!/bin/sh\necho "$*" >>"$0.calls"\nfor each in "$@"; do echo "$each"; done\necho "malloc: $MALLOC_MMAP_THRESHOLD_ $MALLOC_TRIM_THRESHOLD_ $MALLOC_ARENA_MAX"\n',
   );
   chmodSync(join(bin, 'node'), 0o755);
   copyFileSync(launcher, join(root, 'serai'));
@@ -33,7 +45,8 @@ function run(t: TestContext, args: readonly string[], env: NodeJS.ProcessEnv = {
   const result = spawnSync('sh', [join(root, 'serai'), ...args], { encoding: 'utf8', env: { PATH, ...env } });
   const flags = result.stdout.split('\n').filter((line) => line.startsWith('--'));
   const malloc = /^malloc: (.*)$/m.exec(result.stdout)?.[1];
-  return { status: result.status, flags, error: result.stderr, malloc };
+  const [trial] = readFileSync(join(bin, 'node.calls'), 'utf8').split('\n');
+  return { status: result.status, flags, trial, error: result.stderr, malloc };
 }
 
 const commandFlags = ['--disable-sigusr1', '--v8-pool-size=1'];
@@ -65,6 +78,23 @@ test('an agent returns free memory to the system unless the environment override
 test("other commands run with Node's default heap limit", (t) => {
   assert.deepEqual(run(t, ['job', 'status'], { SERAI_HEAP: 'junk' }).flags, commandFlags);
   assert.deepEqual(run(t, []).flags, commandFlags);
+});
+
+test('a user who can have no compile cache does not pay for a second start of Node', (t) => {
+  using home = mkdtempDisposableSync(join(tmpdir(), 'serai-launcher-'));
+  assert.equal(run(t, ['job', 'status'], { HOME: home.path }).trial, '--eval=0');
+  assert.equal(run(t, ['job', 'status'], { HOME: join(home.path, 'missing') }).trial, '--version');
+});
+
+test("the CLI package keeps compiled code in the user's cache if it can't beside itself", () => {
+  using home = mkdtempDisposableSync(join(tmpdir(), 'serai-launcher-'));
+  const program = join(home.path, 'serai.cjs');
+  copyFileSync(join(launcher, '../scripts/package/files/cli-launcher'), program);
+  mkdirSync(join(home.path, 'dist'));
+  // A file in the place of the directory also stops root.
+  for (const file of ['serai.mjs', 'compile-cache']) writeFileSync(join(home.path, 'dist', file), '');
+  assert.equal(spawnSync(process.execPath, [program], { env: { HOME: home.path } }).status, 0);
+  assert.equal(readdirSync(join(home.path, '.cache/serai/compiled')).length, 1);
 });
 
 test('an invalid heap limit is rejected with the accepted formats', (t) => {

@@ -2,7 +2,7 @@
 // Tells a command that a person typed from one in a script that runs on the same terminal. A shell makes a typed command
 // the leader of the terminal's foreground process group, while a script's commands are only members of it.
 
-import { readFile } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
 import { localPlatform, runProgram } from '#base';
 
 /** Maximum number of ancestors that are examined. */
@@ -49,9 +49,9 @@ async function describe(pid: number): Promise<readonly (string | undefined)[]> {
     ]);
     return stdout.trim().split(/\s+/);
   }
-  const stat = await readFile(`/proc/${pid}/stat`, 'utf8');
+  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return [fields[1], fields[5], ...(await readFile(`/proc/${pid}/cmdline`, 'utf8')).split('\0')];
+  return [fields[1], fields[5], ...readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0')];
 }
 
 /** Whether a person typed this command. */

@@ -2,7 +2,7 @@
 // Creates the typed API client that commands use.
 
 import { X509Certificate } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
 import { ApiClient, type ApiTransport } from '@serai/api';
 import type { ApiFlag } from '../api-flags.ts';
 import type { CommandContext } from '../command.ts';
@@ -131,7 +131,7 @@ function caFollower(
     if (checked === ofAgent.serialNumber) return;
     checked = ofAgent.serialNumber;
     try {
-      const chain = (await readFile(saved.clientCert, 'utf8')).split(/(?=-----BEGIN)/, 2);
+      const chain = readFileSync(saved.clientCert, 'utf8').split(/(?=-----BEGIN)/, 2);
       const [own, issuer] = chain.map((pem) => new X509Certificate(pem));
       if (!own || !issuer || ofAgent.validFromDate < own.validFromDate || ofAgent.verify(issuer.publicKey))
         return;

@@ -1,75 +1,93 @@
 // SPDX-License-Identifier: MPL-2.0
-// Measures CLI startup time: `./serai version` and commands against a running agent, compared with an empty program.
-// Reports the medians of 40 interleaved runs.
+// Compares everyday commands and small HTTP requests with those of 0.4.0. Each version has its own agent, and they take
+// turns, so that whatever else the machine does weighs on both. Reports medians, in the topics `commands` and `requests`
+// and, by CPU time, in `commands-cpu` and `requests-cpu`. Needs root and Linux, and npm's registry for its first run.
+//   npm run bench -- cli-start
 
-import { type SpawnSyncOptions, spawn } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { Agent } from '#agent';
-import { systemClock } from '#base';
-import { testAgentOptions } from '../../src/testing/agent-options.ts';
-import { recordFigure } from './figures.ts';
+import assert from 'node:assert/strict';
+import { installPaths } from '#base';
+import { oldProgram } from '../released/old-program.ts';
+import { type Cost, Installation } from './cli-start/installation.ts';
+import { type Figure, recordFigure } from './figures.ts';
+import { runIsolated } from './isolated.ts';
 
-const root = fileURLToPath(new URL('../../../../', import.meta.url));
-const runs = 40;
+const baseline = '0.4.0';
+const peerName = `Serai ${baseline}`;
+/** With `-help`, a command loads its code but needs no project. */
+const commands = ['version', 'node status', 'job status', 'compose ps -help'];
+const commandTurns = 31;
+const paths = ['/v1/status/leader', '/v1/job/web', '/v1/nodes'];
+const requestTurns = 21;
+const turnSeconds = 0.5;
+/** Turns that don't count, because they fill the compile cache and warm up the JIT compiler. */
+const warmUpTurns = 4;
 
-const directory = mkdtempSync(join(tmpdir(), 'serai-bench-'));
-const agent = new Agent(testAgentOptions(directory), () => {});
-await agent.start();
-const port = agent.httpAddresses[0]?.port ?? 0;
-const env = { ...process.env, NOMAD_ADDR: `http://127.0.0.1:${port}`, NODE_OPTIONS: '' };
-// Extra CA bundles add 40 ms to every start of Node. The launcher unsets this variable, so the baseline must too.
-delete (env as NodeJS.ProcessEnv)['NODE_EXTRA_CA_CERTS'];
-const nothing = join(directory, 'nothing.cjs');
-writeFileSync(nothing, '');
-const oneRequest = join(directory, 'request.cjs');
-writeFileSync(
-  oneRequest,
-  `require('node:http').get('${env.NOMAD_ADDR}/v1/jobs', (answer) => answer.pipe(process.stdout));`,
-);
+type Pair<T> = Readonly<Record<'ours' | 'theirs', T>>;
 
-/**
- * Returns a process's run time in milliseconds. The agent runs in this process, so nothing may block the event loop.
- */
-function time(command: string, args: readonly string[]): Promise<number> {
-  const options: SpawnSyncOptions = { cwd: root, env, stdio: 'ignore' };
-  const start = systemClock.monotonicMs();
-  return new Promise((resolve, reject) => {
-    const child = spawn(command, args, options);
-    child.once('error', reject);
-    child.once('exit', (code) => {
-      if (code === 0) resolve(systemClock.monotonicMs() - start);
-      else reject(new Error(`${command} ${args.join(' ')} ended with ${code}`));
-    });
-  });
+function medianOf(costs: readonly Cost[]): Cost {
+  const median = (key: keyof Cost): number =>
+    costs.map((cost) => cost[key]).sort((a, b) => a - b)[costs.length >> 1] ?? NaN;
+  return { wallMs: median('wallMs'), cpuMs: median('cpuMs') };
 }
 
-const programs = [
-  { name: 'node, empty program', command: process.execPath, args: [nothing] },
-  { name: 'serai version', command: './serai', args: ['version'] },
-  { name: 'node, one HTTP request', command: process.execPath, args: [oneRequest] },
-  { name: 'serai job status', command: './serai', args: ['job', 'status'] },
-].map((program) => ({ ...program, times: [] as number[] }));
+async function inTurns(
+  versions: Pair<Installation>,
+  turns: number,
+  time: (version: Installation) => Cost | Promise<Cost>,
+): Promise<Pair<Cost>> {
+  const ours: Cost[] = [];
+  const theirs: Cost[] = [];
+  for (let turn = 0; turn < warmUpTurns + turns; turn++) {
+    ours.push(await time(versions.ours));
+    theirs.push(await time(versions.theirs));
+  }
+  return { ours: medianOf(ours.slice(warmUpTurns)), theirs: medianOf(theirs.slice(warmUpTurns)) };
+}
 
-try {
-  // The first run fills the compile cache.
-  for (const { command, args } of programs) await time(command, args);
-  for (let i = 0; i < runs; i++)
-    for (const { command, args, times } of programs) times.push(await time(command, args));
-  const show = (ms: number | undefined): string => (ms ?? 0).toFixed(1).padStart(6);
-  for (const { name, times } of programs) {
-    times.sort((a, b) => a - b);
-    // peer.bench.ts reports the commands that reach an agent.
-    if (name === 'serai version')
-      recordFigure({ what: `\`${name}\``, value: times[runs / 2] ?? 0, unit: 'ms' });
-    console.log(
-      `${name.padEnd(22)} median ${show(times[runs / 2])} ms, fastest ${show(times[0])} ms, slowest ${show(times.at(-1))} ms`,
+async function compare(versions: Pair<Installation>): Promise<Figure[]> {
+  const figures: Figure[] = [];
+  for (const command of commands) {
+    const { ours, theirs } = await inTurns(versions, commandTurns, (each) => each.timeCommand(command));
+    const row = { what: `\`serai ${command}\``, unit: 'ms', peerName };
+    figures.push(
+      { ...row, topic: 'commands', value: ours.wallMs, peer: theirs.wallMs },
+      { ...row, topic: 'commands-cpu', value: ours.cpuMs, peer: theirs.cpuMs },
     );
   }
-} finally {
-  await agent.stop();
-  rmSync(directory, { recursive: true, force: true, maxRetries: 10 });
+  for (const path of paths) {
+    const { ours, theirs } = await inTurns(versions, requestTurns, (each) =>
+      each.timeRequests(path, turnSeconds),
+    );
+    const row = { what: `\`${path}\``, unit: '/s', peerName };
+    figures.push(
+      { ...row, topic: 'requests', value: 1_000 / ours.wallMs, peer: 1_000 / theirs.wallMs },
+      { ...row, topic: 'requests-cpu', value: 1_000 / ours.cpuMs, peer: 1_000 / theirs.cpuMs },
+    );
+  }
+  return figures;
 }
-process.exit(0);
+
+const baselineProgram = process.env['SERAI_BENCH_ISOLATED_BASELINE'];
+if (baselineProgram) {
+  const versions = {
+    ours: new Installation(installPaths.launcher, 4746),
+    theirs: new Installation(baselineProgram, 4846),
+  };
+  versions.ours.start();
+  versions.theirs.start();
+  const figures = await compare(versions);
+  console.table(
+    figures.map(({ topic, what, value, peer = NaN, unit }) => ({
+      topic,
+      what,
+      value: Math.round(value),
+      [peerName]: Math.round(peer),
+      unit,
+      ratio: (value / peer).toFixed(2),
+    })),
+  );
+  figures.forEach(recordFigure);
+} else {
+  const env = { SERAI_BENCH_ISOLATED_BASELINE: oldProgram(baseline) };
+  assert.ok(runIsolated(import.meta.filename, { timeoutSeconds: 600, env }), 'the comparison failed');
+}

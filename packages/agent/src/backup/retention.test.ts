@@ -12,7 +12,7 @@ test('the retention keeps the latest backups, and the last of each day and week'
   const times = ['01-06T12', '01-06T11', '01-05T23', '01-05T01', '01-04T23', '01-04T22', '01-03T12'];
   const backups = times.map((time) => at(`2026-${time}:00:00Z`));
   const keptWith = (KeepLast: number, KeepDaily: number, KeepWeekly: number): string[] =>
-    applyRetention(backups, { KeepLast, KeepDaily, KeepWeekly }).kept.map(({ Time }) => Time.slice(5, 13));
+    applyRetention(backups, { KeepLast, KeepDaily, KeepWeekly }).map(({ Time }) => Time.slice(5, 13));
   assert.deepEqual(keptWith(2, 0, 0), ['01-06T12', '01-06T11']);
   assert.deepEqual(keptWith(1, 2, 0), ['01-06T12', '01-05T23']);
   assert.deepEqual(keptWith(1, 0, 5), ['01-06T12', '01-04T23']);
@@ -22,7 +22,7 @@ test('a year of hourly backups leaves a bounded number, which reaches back for w
   let backups: BackupEntry[] = [];
   const endMs = Date.UTC(2027, 0, 1);
   for (let ms = Date.UTC(2026, 0, 1); ms <= endMs; ms += 3_600_000)
-    backups = applyRetention([at(new Date(ms).toISOString()), ...backups], defaultRetention).kept;
+    backups = applyRetention([at(new Date(ms).toISOString()), ...backups], defaultRetention);
   assert.ok(backups.length >= 24 + 5 && backups.length <= 24 + 7 + 4, String(backups.length));
   assert.ok(endMs - Date.parse(backups.at(-1)?.Time ?? '') > 14 * 86_400_000);
 });

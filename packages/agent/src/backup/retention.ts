@@ -15,11 +15,11 @@ export const incompleteTag = 'incomplete';
 
 const dayMs = 86_400_000;
 
-/** Splits backups, newest first, into those to keep and those that expire. Days and weeks are in UTC. */
+/** Returns the backups to keep, given all of them, newest first. Days and weeks are in UTC. */
 export function applyRetention(
   backups: readonly BackupEntry[],
   { KeepLast, KeepDaily, KeepWeekly }: Retention,
-): { readonly kept: BackupEntry[]; readonly expired: BackupEntry[] } {
+): BackupEntry[] {
   const dayOf = ({ Time }: BackupEntry): number => Math.floor(Date.parse(Time) / dayMs);
   // Day 0 was a Thursday, and weeks begin on Monday.
   const weekOf = (backup: BackupEntry): number => Math.floor((dayOf(backup) + 3) / 7);
@@ -30,10 +30,7 @@ export function applyRetention(
     ...newestPer(dayOf, KeepDaily),
     ...newestPer(weekOf, KeepWeekly),
   ]);
-  return {
-    kept: backups.filter((backup) => kept.has(backup)),
-    expired: backups.filter((backup) => !kept.has(backup)),
-  };
+  return backups.filter((backup) => kept.has(backup));
 }
 
 /** Returns how far back the retention reaches, but at least a week. The backups of a deleted volume are kept this long. */

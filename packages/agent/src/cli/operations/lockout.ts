@@ -56,14 +56,10 @@ export async function cascadeId({ client }: Api, Kind: string, Name: string): Pr
 export async function followLockout(
   context: Terminal,
   api: Api,
-  { id, onState }: { readonly id: string; readonly onState?: (operation: Operation) => Promise<void> },
+  { id, ...callbacks }: { readonly id: string; readonly onState?: (operation: Operation) => Promise<void> },
 ): Promise<Operation> {
   const operation = { ID: id, Namespace: '', Description: 'lockout' };
-  const now = await followOperation(context, api, {
-    operation,
-    isLockout: true,
-    ...(onState && { onState }),
-  });
+  const now = await followOperation(context, api, { operation, isLockout: true, ...callbacks });
   if (now.Error !== '') throw new Error(`${now.Error}\nRun this command again to resume.`);
   return now;
 }

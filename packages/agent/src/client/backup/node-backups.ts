@@ -60,19 +60,14 @@ export class NodeBackups {
     this.#changes = new ChangeTracker(join(directory, 'parents'), dependencies);
     this.#freezer = new Freezer(join(directory, 'frozen'), dependencies);
     this.#store = new VolumeStore(hostVolumesDirectory(options), dependencies);
-    this.#volumes = new NodeVolumes({ ...dependencies, host: dependencies.volumes, store: this.#store });
+    this.#volumes = new NodeVolumes(dependencies.volumes, dependencies.drivers, this.#store);
+    const shared = { ...dependencies, store: this.#store, restic: this.#restic };
     this.#stages = new Stages({
-      clock: dependencies.clock,
-      store: this.#store,
+      ...shared,
       volumes: this.#volumes,
-      restic: this.#restic,
       whileUnused: (volume, work) => this.#whileUnused(volume, work),
     });
-    this.#rehearsals = new Rehearsals(join(directory, 'rehearsal'), {
-      ...dependencies,
-      store: this.#store,
-      restic: this.#restic,
-    });
+    this.#rehearsals = new Rehearsals(join(directory, 'rehearsal'), shared);
     this.#workDirectory = join(directory, 'tar');
   }
 

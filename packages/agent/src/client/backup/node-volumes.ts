@@ -17,14 +17,10 @@ export class NodeVolumes {
   readonly #drivers: TaskDrivers;
   readonly #store: VolumeStore;
 
-  constructor(parts: {
-    readonly host: HostVolumes;
-    readonly drivers: TaskDrivers;
-    readonly store: VolumeStore;
-  }) {
-    this.#host = parts.host;
-    this.#drivers = parts.drivers;
-    this.#store = parts.store;
+  constructor(host: HostVolumes, drivers: TaskDrivers, store: VolumeStore) {
+    this.#host = host;
+    this.#drivers = drivers;
+    this.#store = store;
   }
 
   /** Returns a volume's directory, which may be missing, or undefined if the node has no such volume. */

@@ -138,11 +138,8 @@ export class Stages {
         const createsVolume = hasCreated || (await volumes.find(volume)) === undefined;
         await writeRecord(directory, { ...record, createsVolume });
         const MustBeNew = order.MustBeNew && !hasCreated;
-        return await volumes.install(
-          volume,
-          { ...order, Backup: record.backup, MustBeNew },
-          contentsOf(directory),
-        );
+        const asStaged = { ...order, Backup: record.backup, MustBeNew };
+        return await volumes.install(volume, asStaged, contentsOf(directory));
       });
     });
   }

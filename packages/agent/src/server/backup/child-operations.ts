@@ -1,14 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Lets an operation start child operations, a few at a time, and collects their outcomes.
 
-import {
-  backupEffectText,
-  formatDuration,
-  isOperationOpen,
-  millisecond,
-  type Operation,
-  second,
-} from '@serai/api';
+import { backupEffectText, formatDuration, isOperationOpen, type Operation, second } from '@serai/api';
 import { AppError } from '#base';
 import { cancelOperation, type OperationRow, type StateReader, type Tx } from '#state';
 import type { Stamp } from '../core/stamp.ts';
@@ -137,12 +130,10 @@ async function collectEnded(run: Run, state: StateReader): Promise<void> {
     const leftDown = NotReady.filter((label) => !UnreadyBefore.includes(label));
     if (leftDown.length > 0) await run.save(() => ({ NotReady: leftDown }));
 
+    const Open = (run.stored().Data.Open ?? []).filter((each) => each.ID !== ID);
     if (row?.IsPreempted && RepeatKey !== undefined) {
-      const { Open = [], Started = [] } = run.stored().Data;
-      await run.save(() => ({
-        Open: Open.filter((each) => each.ID !== ID),
-        Started: Started.filter((key) => key !== RepeatKey),
-      }));
+      const Started = (run.stored().Data.Started ?? []).filter((key) => key !== RepeatKey);
+      await run.save(() => ({ Open, Started }));
       continue;
     }
 
@@ -154,7 +145,7 @@ async function collectEnded(run: Run, state: StateReader): Promise<void> {
     const label = Label || (row?.IsCanceled ? `the ${row.Description}` : '');
     const isCleanCancel = IsCanceled && row?.Status === 'canceled' && !row.UndoError;
     await run.save(() => ({
-      Open: (Data.Open ?? []).filter((each) => each.ID !== ID),
+      Open,
       ...withErrors(Data, label, isCleanCancel ? [] : (Errors ?? [])),
       PauseMs: Math.max(Data.PauseMs ?? 0, Pause / 1e6),
     }));
@@ -172,9 +163,7 @@ function logLinesOf(row: OperationRow): string[] {
   const { Description, Status, Created, Ended } = row;
   const started = `Started the ${Description}`;
   if (Status !== 'succeeded') return [started];
-  const took = formatDuration(
-    Math.round(((Date.parse(Ended) - Date.parse(Created)) * millisecond) / second) * second,
-  );
+  const took = formatDuration(Math.round((Date.parse(Ended) - Date.parse(Created)) / 1000) * second);
   const effect = backupEffectText(asBackupOperation(row), formatDuration);
   return [started, `The ${Description} succeeded in ${took}${effect}`];
 }

@@ -8,6 +8,7 @@ import {
   Backup_Run,
   Backup_Setup,
   Backup_Verify,
+  type BackupOperation,
   backupPermissions,
   ClientBackup_Run,
 } from '@serai/api';
@@ -46,15 +47,9 @@ export function backupEndpoints(context: BackupContext): readonly Endpoint[] {
       };
     }),
     endpoint(Backup_Setup, ({ Setup }, { signal }) => setUpBackups(context, Setup, signal)),
-    endpoint(Backup_Run, ({ Selection }, { guard }) =>
-      startOnSelection(context, guard, { Kind: 'backup', ids: Selection.VolumeIDs ?? [] }),
-    ),
-    endpoint(Backup_Verify, ({ Selection }, { guard }) =>
-      startOnSelection(context, guard, { Kind: 'verify', ids: Selection.VolumeIDs ?? [] }),
-    ),
-    endpoint(Backup_Rehearse, ({ Selection }, { guard }) =>
-      startOnSelection(context, guard, { Kind: 'rehearsal', ids: Selection.VolumeIDs ?? [] }),
-    ),
+    endpoint(Backup_Run, ({ Selection }, { guard }) => startOn(context, guard, 'backup', Selection)),
+    endpoint(Backup_Verify, ({ Selection }, { guard }) => startOn(context, guard, 'verify', Selection)),
+    endpoint(Backup_Rehearse, ({ Selection }, { guard }) => startOn(context, guard, 'rehearsal', Selection)),
   ];
 }
 
@@ -68,11 +63,13 @@ export function backupStream(context: BackupContext): StreamEndpoint {
 }
 
 /** Authorizes and starts the backup, verification or rehearsal of some volumes, or without IDs of the cluster. */
-async function startOnSelection(
+async function startOn(
   context: BackupContext,
   guard: AccessGuard,
-  { Kind, ids }: { readonly Kind: string; readonly ids: readonly string[] },
+  Kind: 'backup' | 'verify' | 'rehearsal',
+  selection: Pick<BackupOperation, 'VolumeIDs'>,
 ): Promise<Started> {
+  const ids = selection.VolumeIDs ?? [];
   if (ids.length === 0) guard.require(backupPermissions.runCluster);
   const state = context.store.snapshot();
   const all = volumeSources(state);

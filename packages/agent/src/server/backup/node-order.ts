@@ -17,6 +17,7 @@ import { releasesAttribute } from '#model';
 import { frameError, type RpcStream } from '#rpc';
 import type { BackupSourceRow } from '#state';
 import { streamNode } from '../cluster/to-node.ts';
+import type { StepProgress } from '../operations/kind.ts';
 import type { BackupContext } from './context.ts';
 import { oldBackupTimeoutMs, oldOrderTimeoutMs } from './legacy-timeouts.ts';
 import type { BackupRun } from './operation.ts';
@@ -33,7 +34,7 @@ const reconnectMs = 1_000;
 interface OrderCall {
   readonly context: BackupContext;
   readonly signal: AbortSignal;
-  readonly onProgress?: (progress: OperationProgress) => void;
+  readonly onProgress?: (progress: StepProgress) => void;
   /** Whether to wait for a node that is down, too. One that only does not respond is always waited for. */
   readonly awaitsReturn?: boolean;
   /** Receives snapshots that don't count, and that the node may be unable to remove. */
@@ -128,12 +129,7 @@ export class NodeOrder {
         return new NodeOrder(await streamNode(context, request), node.Name, call, args);
       } catch (cause) {
         if (!takesOrders(node) || waitedMs >= nodeSilenceTimeoutMs) throw unreachable(node, cause);
-        onProgress?.({
-          Name: '',
-          Step: `waiting until node ${node.Name} responds or is marked down`,
-          DoneBytes: 0,
-          TotalBytes: 0,
-        });
+        onProgress?.({ Step: `waiting until node ${node.Name} responds or is marked down` });
       }
       await context.clock.sleep(reconnectMs, signal);
     }

@@ -60,6 +60,7 @@ export function overviewOf(
     .toSorted(
       (a, b) => a.row.Namespace.localeCompare(b.row.Namespace) || a.row.Name.localeCompare(b.row.Name),
     );
+  const listed = state.list('operations').filter(isListed).map(asBackupOperation);
   return {
     Configured: settings !== undefined,
     Trial: isTrialCluster(state),
@@ -67,12 +68,7 @@ export function overviewOf(
     Sources: [sourceOf(state, stateSourceRow(state)), ...volumes]
       .filter(({ row }) => isVisible(row))
       .map((source) => viewOf(state, source, clock.nowMs())),
-    Operations: recentOperations(
-      [
-        ...state.list('operations').filter(isListed).map(asBackupOperation),
-        ...state.list('backupOperations'),
-      ].filter(isVisible),
-    ),
+    Operations: recentOperations([...listed, ...state.list('backupOperations')].filter(isVisible)),
     CanDrain: true,
   };
 }
@@ -87,6 +83,7 @@ function viewOf(state: StateReader, source: Source, nowMs: number): BackupSource
   const ofSiblings = siblingsOf(state, source.row).flatMap((row) =>
     row.Copies.map((copy) => ({ ...copy, Diverged: false })),
   );
+  const [BeforeShrink = '', ...BeforeEarlierShrinks] = shrinksOf(owner.row).map(({ Backup }) => Backup);
   const { Repository, RepositoryError, VerifiedMs, LastRestore, RehearsalError, RehearsalObstacle } =
     owner.row;
 
@@ -117,10 +114,8 @@ function viewOf(state: StateReader, source: Source, nowMs: number): BackupSource
       settings !== undefined &&
       !isTrialCluster(state) &&
       lateness(owner, settings).overdueMs <= nowMs,
-    BeforeShrink: shrinksOf(owner.row)[0]?.Backup ?? '',
-    BeforeEarlierShrinks: shrinksOf(owner.row)
-      .slice(1)
-      .map(({ Backup }) => Backup),
+    BeforeShrink,
+    BeforeEarlierShrinks,
     CutOff: state.node(source.nodeId) !== undefined && isUnreachable(state, source.nodeId),
     AllocIDs: source.users.map((alloc) => alloc.ID),
     Replicated: Boolean(ReplicaOf),

@@ -27,13 +27,11 @@ export function retained(
   ofState: readonly RecordedBackup[],
 ): Pick<BackupSourceRow, 'Backups' | 'Expired'> {
   const { Kind, Backups, Expired, Shrinks } = row;
+  const regular = Backups.filter(({ IsInterim }) => !IsInterim);
   const kept = new Set([
     Backups[0],
     Backups.find(({ ID }) => lacksDump(row) && ID === volumeState(row).deferral?.Backup),
-    ...applyRetention(
-      Backups.filter(({ IsInterim }) => !IsInterim),
-      settings,
-    ).kept,
+    ...applyRetention(regular, settings),
     ...(Kind === 'state'
       ? []
       : ofState.map((each) => Backups.find((backup) => includesBackup(each, backup)))),
@@ -46,10 +44,7 @@ export function retained(
 }
 
 /** Returns a volume's sharp shrinks that are not dismissed, and whose earlier backup is in the target. */
-export const shrinksOf = ({
-  Backups,
-  Shrinks = [],
-}: BackupSourceRow): NonNullable<BackupSourceRow['Shrinks']> =>
+export const shrinksOf = ({ Backups, Shrinks = [] }: BackupSourceRow): typeof Shrinks =>
   Shrinks.filter(({ Backup }) => Backups.some(({ ID }) => ID === Backup));
 
 /** Returns a row with a new backup, and notes if that has less than half the size of the one before. */

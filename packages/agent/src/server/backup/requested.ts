@@ -206,6 +206,10 @@ const obstacleOf =
     return runsOn === undefined || hasBackupSlot(state, runsOn, nowMs) ? undefined : 'other backups';
   };
 
+/**
+ * Returns the child operation that backs up one set of sources. A volume may lack its dump only if the load had failed
+ * before the request.
+ */
 function childBackup(run: Run, sources: readonly Source[]): ChildOperation {
   const rows = sources.map(({ row }) => row);
   const ids = rows.map(({ ID }) => ID);

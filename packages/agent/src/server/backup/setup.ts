@@ -178,7 +178,9 @@ function policyOf(
   const KeepDaily = setup.KeepDaily ?? base.KeepDaily;
   const KeepWeekly = setup.KeepWeekly ?? base.KeepWeekly;
 
-  if (Interval !== 0 && (Interval < 60 * second || Interval > 744 * defaultInterval))
+  const isOutOfRange = (ns: number, min: number): boolean =>
+    ns !== 0 && (ns < min || ns > 744 * defaultInterval);
+  if (isOutOfRange(Interval, 60 * second))
     throw new AppError('invalid', 'the backup interval must be between 1m and 744h, or 0 for no schedule');
   if (KeepLast < 1 || [KeepLast, KeepDaily, KeepWeekly].some((count) => count < 0 || count > maxKeptBackups))
     throw new AppError(
@@ -187,10 +189,7 @@ function policyOf(
     );
 
   const RehearsalInterval = setup.RehearsalInterval ?? before?.RehearsalInterval ?? 0;
-  if (
-    RehearsalInterval !== 0 &&
-    (RehearsalInterval < defaultInterval || RehearsalInterval > 744 * defaultInterval)
-  )
+  if (isOutOfRange(RehearsalInterval, defaultInterval))
     throw new AppError('invalid', 'the interval of rehearsals must be between 1h and 744h, or 0 for none');
   return { Interval, RehearsalInterval, KeepLast, KeepDaily, KeepWeekly };
 }

@@ -158,6 +158,7 @@ class Planner {
     }
   }
 
+  /** Migrates a group's broken instances at once, and the others, worst first, as surge or spare capacity allows. */
   #moveInstances(movable: readonly Allocation[], job: Job, group: TaskGroup): void {
     // Moving an unhealthy allocation doesn't reduce availability.
     this.#move(movable.filter((alloc) => isDown(this.#state, alloc, group)));
@@ -265,13 +266,10 @@ function hasStrandedDependency(
 export function drainObstacles(state: StateReader, onNode: readonly Allocation[]): Map<string, number> {
   const groups = Map.groupBy(onNode.filter(isMovable), groupKey);
   const obstacles = new Map([...groups.values()].flatMap((allocs) => obstaclesInGroup(state, allocs)));
+  const hasFailed = (each: Allocation): boolean =>
+    reportedHealth(each) === false || each.ClientStatus === 'failed';
   for (const alloc of onNode.filter(isSurging))
-    if (
-      replacementsOf(state, alloc).some(
-        (each) => reportedHealth(each) === false || each.ClientStatus === 'failed',
-      )
-    )
-      obstacles.set(alloc.ID, 1);
+    if (replacementsOf(state, alloc).some(hasFailed)) obstacles.set(alloc.ID, 1);
   return obstacles;
 }
 

@@ -14,6 +14,7 @@ import {
 import type { CoreContext } from '../core/context.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
+import { currentJobsOf } from '../volumes/holds.ts';
 import { type DrainedNode, type DrainPlan, planDrains } from './drain-plan.ts';
 
 /** Delay after a failed drain write, in milliseconds. */
@@ -33,11 +34,6 @@ export class Drainer {
   constructor(context: CoreContext, tasks: TaskSet) {
     this.#context = context;
     this.#tasks = tasks;
-  }
-
-  /** Nodes that are draining. */
-  get active(): number {
-    return this.#draining.size;
   }
 
   restore(snapshot: StateSnapshot): void {
@@ -115,16 +111,10 @@ export class Drainer {
  */
 export function applyDrainStep(tx: Tx, nodeIds: readonly string[], stamp: Stamp): DrainPlan {
   const plan = planDrains(tx, nodeIds, stamp.nowMs);
-  const jobs = new Map(
-    plan.migrate.map((alloc) => [
-      `${alloc.Namespace}\u0000${alloc.JobID}`,
-      tx.job(alloc.Namespace, alloc.JobID) ?? alloc.Job,
-    ]),
-  );
   updateAllocDesiredTransition(tx, {
     transitions: new Map(plan.migrate.map(({ ID }) => [ID, { ...migrate, Surge: plan.surge.has(ID) }])),
-    evals: [...jobs.values()].flatMap((job) =>
-      job ? [jobEvaluation(job, { triggeredBy: 'node-drain' }, stamp)] : [],
+    evals: currentJobsOf(tx, plan.migrate).map((job) =>
+      jobEvaluation(job, { triggeredBy: 'node-drain' }, stamp),
     ),
     nowNs: stamp.nowNs,
   });

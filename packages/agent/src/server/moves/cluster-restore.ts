@@ -171,10 +171,9 @@ async function restoreVolumes(run: Run): Promise<void> {
   const restorable = missingVolumes(context.store.snapshot()).filter(
     ({ mode, row }) => mode === 'off' || row.Backups.length > 0,
   );
+  const beganMs = Date.parse(run.stored().Created);
   const ageOf = (time: string): string =>
-    formatDuration(
-      Math.max(0, Math.round((Date.parse(run.stored().Created) - Date.parse(time)) / 1000)) * second,
-    );
+    formatDuration(Math.max(0, Math.round((beganMs - Date.parse(time)) / 1000)) * second);
   await run.log(
     ...restorable.flatMap(({ row }) =>
       row.Backups.slice(0, 1).map(({ Time }) => `The backup of ${labelOf(row)} was made ${ageOf(Time)} ago`),
@@ -189,10 +188,9 @@ async function restoreVolumes(run: Run): Promise<void> {
       const source = sourceOf(tx, row);
       if (!needsRestore(tx, source))
         throw new AppError('conflict', 'it was restored or deleted in the meantime');
-      if (
-        source.isLost &&
-        volumeSources(tx).some((other) => other.isLost && belongToDifferentGroups(tx, other, source))
-      )
+      const conflicts = (other: Source): boolean =>
+        other.isLost && belongToDifferentGroups(tx, other, source);
+      if (source.isLost && volumeSources(tx).some(conflicts))
         throw new AppError(
           'conflict',
           `several jobs had their own volume of this name. Constrain each to a node, and run "serai volume restore -namespace=${row.Namespace} -node=<name> ${row.ID.slice(0, 8)}" for job ${lastUserOf(source)?.JobID}`,

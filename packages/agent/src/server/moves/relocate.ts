@@ -2,10 +2,11 @@
 // The operations that restore and move volumes. The new contents are staged on the destination while the tasks run, so
 // any failure before the switch leaves the volume as it was.
 
-import { backupOperationText, nodeConditions, type Operation, serverAttribute } from '@serai/api';
+import { backupOperationText, type Node, nodeConditions, type Operation, serverAttribute } from '@serai/api';
 import { AppError, backoffMs, must } from '#base';
 import { deferredDump, volumeState, withoutReplicaIndex } from '#model';
 import {
+  type BackupSourceRow,
   cancelOperation,
   type OperationRow,
   relocationsOf,
@@ -113,6 +114,12 @@ function scheduleLoadRetry(tx: Tx, failed: OperationRow<RelocationArgs>, nowMs: 
   }
 }
 
+/** Describes a restore, or without a backup a move, for `serai backup list`. */
+function listingOf(rows: readonly BackupSourceRow[], Backup: string, node: Node) {
+  const Kind = Backup === '' ? 'move' : 'restore';
+  return { ...coverageOf(rows), Kind, Backup, NodeID: node.ID, NodeName: node.Name };
+}
+
 interface RelocationRequest {
   readonly context: BackupContext;
   readonly sources: readonly Source[];
@@ -154,13 +161,7 @@ export function startRelocation(
 
   // This stores the rows of volumes that have none yet.
   for (const row of rows) updateBackupSource(tx, row, {});
-  const Listing = {
-    ...coverageOf(rows),
-    Kind: isMove ? 'move' : 'restore',
-    Backup: backup,
-    NodeID: node.ID,
-    NodeName: node.Name,
-  };
+  const Listing = listingOf(rows, backup, node);
   // In the restore of a cluster or the rebuilding of a member, a service may need volumes whose turn comes later.
   const AwaitsServices = isMove || (cloneOf === '' && by !== null && 'acl' in by);
   const request = {
@@ -190,7 +191,7 @@ export function startDeferredLoad(tx: Tx, id: string, stamp: Stamp): void {
   const { row, nodeId } = source;
   const Backup = must(deferredDump(row), 'deferred dump');
   const node = must(tx.node(nodeId), 'node');
-  const Listing = { ...coverageOf([row]), Kind: 'restore', Backup, NodeID: node.ID, NodeName: node.Name };
+  const Listing = listingOf([row], Backup, node);
   const args = { Listing, IsAnyNode: false, CloneOf: '', IsDeferred: true };
   const request = {
     kind: volumeRestore,
@@ -227,11 +228,12 @@ async function stage(run: RelocationRun): Promise<void> {
 }
 
 /** Plans and stores the transfer of each volume to a node, or with '' to the best one. */
-async function plan({ context, args, id, save }: RelocationRun, nodeId: string): Promise<void> {
+async function plan(run: RelocationRun, nodeId: string): Promise<void> {
+  const { args, id, save } = run;
   await save((tx, stamp) => {
     const sources = (args.Listing.VolumeIDs ?? []).map((each) => sourceOf(tx, volumeRow(tx, each)));
-    for (const source of sources) revalidate(tx, source, { context, args });
-    const node = tx.node(nodeId) ?? chooseDestination(tx, destinationRequest({ context, args }, tx, nodeId));
+    for (const source of sources) revalidate(tx, source, run);
+    const node = tx.node(nodeId) ?? chooseDestination(tx, destinationRequest(run, tx, nodeId));
     const Node = { NodeID: node.ID, NodeName: node.Name };
     updateOperation(tx, id, { Description: backupOperationText({ ...args.Listing, ...Node }) });
     return {
@@ -243,11 +245,7 @@ async function plan({ context, args, id, save }: RelocationRun, nodeId: string):
 }
 
 /** Repeats the request's checks, since a project may have changed the volume while the operation was queued. */
-function revalidate(
-  tx: Tx,
-  source: Source,
-  { context, args }: Pick<RelocationRun, 'context' | 'args'>,
-): void {
+function revalidate(tx: Tx, source: Source, { context, args }: RelocationRun): void {
   const { Kind, Backup, VolumeIDs } = args.Listing;
   if (Kind === 'restore') {
     if (!source.volume) requireRecreatable(tx, source, context.options.region);

@@ -45,7 +45,6 @@ export function operationEndpoints(context: OperationContext): readonly Endpoint
     const row = state.get('operations', id);
     return row && isVisible(guard, row) ? row : undefined;
   };
-  const view = (state: StateReader, row: OperationRow): Operation => liveView(context, state, row);
   const findWritable = (state: StateReader, guard: AccessGuard, id: string): OperationRow => {
     const row = find(state, guard, id);
     if (!row) throw new AppError('not-found', 'operation not found');
@@ -68,7 +67,7 @@ export function operationEndpoints(context: OperationContext): readonly Endpoint
               !args.Project || Locks.includes(projectLock({ Namespace, ID: args.Project })),
           )
           .sort((a, b) => Date.parse(b.Created) - Date.parse(a.Created) || b.Sequence - a.Sequence)
-          .map((row) => ({ ...view(state, row), Log: null }));
+          .map((row) => ({ ...liveView(context, state, row), Log: null }));
         return { index: state.tableIndexes.operations ?? 0, value: { Operations } };
       }),
     ),
@@ -78,7 +77,7 @@ export function operationEndpoints(context: OperationContext): readonly Endpoint
         const row = find(state, rpc.guard, args.OperationID);
         return {
           index: row?.ModifyIndex ?? state.index,
-          value: { Operation: row ? view(state, row) : null },
+          value: { Operation: row ? liveView(context, state, row) : null },
         };
       });
       if (reply.Operation?.Status === 'failed') await noteReader(context, args.OperationID, rpc.guard.caller);
@@ -88,7 +87,7 @@ export function operationEndpoints(context: OperationContext): readonly Endpoint
       const { index, result } = await context.writes.write('resolve operation', (tx) => {
         const row = findWritable(tx, guard, OperationID);
         resolve(tx, row);
-        return view(tx, tx.get('operations', row.ID) ?? row);
+        return liveView(context, tx, tx.get('operations', row.ID) ?? row);
       });
       return { Operation: result, Index: index };
     }),
@@ -96,7 +95,7 @@ export function operationEndpoints(context: OperationContext): readonly Endpoint
       const { index, result } = await context.writes.write('cancel operation', (tx) => {
         const row = findWritable(tx, guard, OperationID);
         if (!IfQueued || row.Status === 'queued') cancel(context, tx, row, callerName(guard.caller));
-        return view(tx, tx.get('operations', row.ID) ?? row);
+        return liveView(context, tx, tx.get('operations', row.ID) ?? row);
       });
       return { Operation: result, Index: index };
     }),

@@ -7,7 +7,8 @@ import type { OperationRow, StateSnapshot, Tx, WatchSet } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import type { Stamp } from '../core/stamp.ts';
 
-type StepProgress = Pick<OperationProgress, 'Step'> & Partial<OperationProgress>;
+/** What a step is doing, with its bytes and files if it counts them. */
+export type StepProgress = Pick<OperationProgress, 'Step'> & Partial<OperationProgress>;
 
 /** An operation as one of its steps sees it. Its functions throw once `signal` is aborted. */
 export interface OperationRun<Context, Args, Data> {

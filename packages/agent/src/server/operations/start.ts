@@ -52,12 +52,10 @@ function starterOf({
 /** Stores a new operation. The leader begins it once no other blocks it. */
 export function startOperation<Context, Args, Data>(
   tx: Tx,
-  {
-    kind,
-    ...request
-  }: OperationRequest<NoInfer<Args>> & { readonly kind: OperationKind<Context, Args, Data> },
+  request: OperationRequest<NoInfer<Args>> & { readonly kind: OperationKind<Context, Args, Data> },
   { uuid, nowIso }: Stamp,
 ): Operation {
+  const { kind } = request;
   const FinishWith = kind.lockoutCommand?.(request.args);
   const row = queueOperation(tx, {
     ID: uuid(),

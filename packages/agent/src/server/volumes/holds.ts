@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Holds a volume while it is moved or restored: stops its allocations and keeps new ones off it. State operations.
 
-import type { Allocation } from '@serai/api';
+import type { Allocation, Job } from '@serai/api';
 import { AppError } from '#base';
 import {
   hasIncompleteFiles,
@@ -15,6 +15,7 @@ import {
 import {
   type BackupSourceRow,
   endDumpWait,
+  jobKey,
   type StateReader,
   stopAllocs,
   type Tx,
@@ -75,24 +76,15 @@ export function holdVolumes(
   const unreachable = users.filter((alloc) => isUnreachable(tx, alloc.NodeID));
   stopUnreachableAllocs(tx, unreachable, 'its volume is restored on another node', stamp);
 
-  const jobs = new Map(
-    users.map((alloc) => [alloc.JobID, tx.job(alloc.Namespace, alloc.JobID) ?? alloc.Job]),
-  );
+  const migrationOf = ({ Job: job }: Allocation) => ({
+    Migrate: true,
+    Reschedule: null,
+    NoShutdownDelay: null,
+    ForceReschedule: job?.Type === 'batch' ? true : null,
+  });
   updateAllocDesiredTransition(tx, {
-    transitions: new Map(
-      reachable.map(({ ID, Job: job }) => [
-        ID,
-        {
-          Migrate: true,
-          Reschedule: null,
-          NoShutdownDelay: null,
-          ForceReschedule: job?.Type === 'batch' ? true : null,
-        },
-      ]),
-    ),
-    evals: [...jobs.values()].flatMap((job) =>
-      job ? [jobEvaluation(job, { triggeredBy: 'alloc-stop' }, stamp)] : [],
-    ),
+    transitions: new Map(reachable.map((alloc) => [alloc.ID, migrationOf(alloc)])),
+    evals: currentJobsOf(tx, users).map((job) => jobEvaluation(job, { triggeredBy: 'alloc-stop' }, stamp)),
     nowNs: stamp.nowNs,
   });
 }
@@ -137,4 +129,12 @@ export function rescheduleUsers(tx: Tx, rows: readonly BackupSourceRow[], stamp:
   const jobs = new Set(rows.flatMap((row) => groupsUsing(tx, row)).map(({ job }) => job));
   const evals = [...jobs].map((job) => jobEvaluation(job, { triggeredBy: 'node-update' }, stamp));
   upsertEvals(tx, evals);
+}
+
+/** Returns each job of some allocations once: its current version, or an allocation's if the job was purged. */
+export function currentJobsOf(state: StateReader, allocs: readonly Allocation[]): Job[] {
+  const onePerJob = new Map(allocs.map((alloc) => [jobKey(alloc.Namespace, alloc.JobID), alloc]));
+  return [...onePerJob.values()].flatMap(
+    (alloc) => state.job(alloc.Namespace, alloc.JobID) ?? alloc.Job ?? [],
+  );
 }

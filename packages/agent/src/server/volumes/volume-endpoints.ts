@@ -54,6 +54,7 @@ function listEndpoint(context: VolumeContext): Endpoint {
         .filter((row) => args.NodePool === '' || row.NodePool === args.NodePool)
         .filter((row) => row.PluginID.startsWith(args.PluginID))
         .map((row): HostVolumeStub => withHostVolumeState(snapshot, row));
+
       const page = paginate<HostVolumeStub>(inOrder(rows), {
         perPage: args.PerPage,
         nextToken: args.NextToken,
@@ -78,6 +79,7 @@ function claimEndpoints(context: VolumeContext): readonly Endpoint[] {
         const rows = [...snapshot.list('volumeClaims')]
           .filter((row) => visible(row) && fits(args.JobID, row.JobID))
           .filter((row) => fits(args.TaskGroup, row.TaskGroupName) && fits(args.VolumeName, row.VolumeName));
+
         const page = paginate<TaskGroupHostVolumeClaim>(inOrder(rows), {
           perPage: args.PerPage,
           nextToken: args.NextToken,
@@ -90,6 +92,7 @@ function claimEndpoints(context: VolumeContext): readonly Endpoint[] {
         return { index: snapshot.tableIndex('volumeClaims'), value };
       }),
     ),
+
     endpoint(TaskGroupHostVolumeClaim_Delete, async ({ ClaimID }, rpc) => {
       // Authorize against the claim's namespace, not the request's.
       const claim = rpc.guard.ifVisible(context.store.snapshot().get('volumeClaims', ClaimID));

@@ -4,6 +4,7 @@
 
 import { type HostVolume, hostVolumeStates } from '@serai/api';
 import type { TaskSet } from '#base';
+import { backoffMs } from '#base';
 import { isBeingDeleted } from '#model';
 import { putHostVolume, type RowChange, type StateSnapshot } from '#state';
 import type { VolumeContext } from './context.ts';
@@ -11,7 +12,7 @@ import { resumeDeletion } from './volume-deletion.ts';
 import { createOnNode } from './volume-writes.ts';
 
 /** First and longest delay before a node is asked again, in milliseconds. */
-const retryMs = { first: 1_000, longest: 60_000 };
+const retryBackoff = { minMs: 1_000, maxMs: 60_000 };
 
 /** A background service on the leader that completes the host volumes that are stored as `pending` or as being deleted. */
 export class VolumeFinisher {
@@ -44,11 +45,7 @@ export class VolumeFinisher {
   async #retryUntilFinished(first: HostVolume, signal: AbortSignal): Promise<void> {
     const { store, clock, log } = this.#context;
     let volume: HostVolume | undefined = first;
-    for (
-      let delayMs = retryMs.first;
-      volume && isUnfinished(volume);
-      delayMs = Math.min(2 * delayMs, retryMs.longest)
-    ) {
+    for (let retries = 0; volume && isUnfinished(volume); retries++) {
       try {
         if (isBeingDeleted(volume)) await resumeDeletion(this.#context, volume, signal);
         else await this.#create(volume, signal);
@@ -61,7 +58,7 @@ export class VolumeFinisher {
         });
       }
       if (!isUnfinished(store.snapshot().hostVolume(first.ID))) return;
-      await clock.sleep(delayMs, signal);
+      await clock.sleep(backoffMs(retryBackoff, retries), signal);
       volume = store.snapshot().hostVolume(first.ID);
     }
   }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Moves and restores meet the operations of a project, drains and requested backups.
+// Moves and restores that conflict with the operations of a project, drains and requested backups.
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';

@@ -1,14 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The `volume create` and `volume register` commands.
 
-import {
-  type ApiClient,
-  ApiError,
-  type HostVolume,
-  type HostVolumeStub,
-  hostVolumeStates,
-  routes,
-} from '@serai/api';
+import { type ApiClient, ApiError, type HostVolumeStub, hostVolumeStates, routes } from '@serai/api';
 import { systemRandom, UsageError } from '#base';
 import { isCsiVolumeFile, parseCsiVolume, parseVolume } from '#jobspec';
 import type { ApiFlag } from '../../api-flags.ts';
@@ -76,7 +69,7 @@ async function putVolume(
 
   const input = { params: { id: ID }, options: { namespace: Namespace } };
   for await (const { value } of client.follow(routes.volumes.getHost, input)) {
-    if (!isSettled(value)) continue;
+    if (value.State === hostVolumeStates.pending) continue;
     context.ui.output(
       `==> Volume ${shortId(ID, flags.bool('verbose'))} is ${value.State} on node ${value.NodeID}`,
     );
@@ -107,10 +100,6 @@ async function confirmDuplicate(
     `This creates an empty one with the same name on another node; use -id=${shortId(existing.ID)} to update it instead.`;
   ui.warn(warning);
   return !ask || /^y(es)?$/i.test((await ask('Create another volume? [y/N] ', warning)).trim());
-}
-
-function isSettled({ State }: HostVolume): boolean {
-  return State !== hostVolumeStates.pending;
 }
 
 /** The `serai volume create` command. */

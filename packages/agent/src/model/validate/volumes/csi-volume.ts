@@ -16,14 +16,9 @@ export function validateCsiVolume(
   { made }: { readonly made: boolean },
 ): readonly string[] {
   const errors = new ErrorList();
-  const {
-    ID,
-    PluginID,
-    ExternalID,
-    RequestedCapacityMin: min,
-    RequestedCapacityMax: max,
-    RequestedCapabilities: capabilities,
-  } = volume;
+  const { ID, PluginID, ExternalID } = volume;
+  const { RequestedCapacityMin: min, RequestedCapacityMax: max } = volume;
+  const capabilities = volume.RequestedCapabilities ?? [];
   errors.addIf(ID === '', 'missing volume ID: jobs name it as the source of their volume');
   errors.addIf(ID.length > maxCsiIdLength, `volume ID is longer than ${maxCsiIdLength} characters`);
   errors.addIf(/[\0\n]/.test(ID), 'volume ID must be a single line');
@@ -36,8 +31,8 @@ export function validateCsiVolume(
     made && ExternalID !== '',
     'a volume that is created has no external ID yet: register it instead',
   );
-  errors.addIf((capabilities ?? []).length === 0, 'must include at least one capability block');
-  for (const { AccessMode, AttachmentMode } of capabilities ?? []) {
+  errors.addIf(capabilities.length === 0, 'must include at least one capability block');
+  for (const { AccessMode, AttachmentMode } of capabilities) {
     errors.addIf(
       !csiAccessModes.includes(AccessMode),
       `unknown access mode ${quote(AccessMode)}; must be one of ${csiAccessModes.join(', ')}`,

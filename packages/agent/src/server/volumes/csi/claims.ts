@@ -170,6 +170,7 @@ export async function releaseClaim(
   const node = store.snapshot().node(claim.NodeID);
   if (claim.State === 'published' && !of.isUnmounted && node && node.Status !== 'down')
     await unmountAt(context, node, of);
+
   if (claim.ExternalNodeID !== '') {
     if (claim.State === 'published')
       await writes.write('CSI volume unmounted', (tx) => putCsiClaim(tx, { ...claim, State: 'unmounted' }));

@@ -33,6 +33,7 @@ export async function callCsiController<M extends RpcMethod>(
       'conflict',
       "a trial restore calls no CSI controller, which would detach the original cluster's volumes",
     );
+
   const nodes = context.store
     .snapshot()
     .byIndex('nodes', 'csi', 'yes')
@@ -41,6 +42,7 @@ export async function callCsiController<M extends RpcMethod>(
     'unavailable',
     `CSI plugin ${JSON.stringify(of.pluginId)} has no healthy controller: see "serai plugin status ${of.pluginId}"`,
   );
+
   const first = context.random.int(Math.max(1, nodes.length));
   for (const node of [...nodes.slice(first), ...nodes.slice(0, first)].slice(0, maxControllers)) {
     const args = make(from.request, {
@@ -49,14 +51,9 @@ export async function callCsiController<M extends RpcMethod>(
       PluginID: of.pluginId,
       Region: context.options.region,
     } as object) as object;
+    const call = { nodeId: node.ID, from, to, args, rpc: { signal: of.signal } };
     try {
-      return (await callNode(context, {
-        nodeId: node.ID,
-        from,
-        to,
-        args,
-        rpc: { signal: of.signal },
-      })) as Reply<M>;
+      return (await callNode(context, call)) as Reply<M>;
     } catch (error) {
       failure = AppError.from(error);
       // An error from the plugin is final. After any other, the next controller may be reachable.

@@ -8,16 +8,8 @@ import {
   CSIVolListStub,
   type CSIVolume,
   CSIVolume_Claim,
-  CSIVolume_Create,
-  CSIVolume_CreateSnapshot,
-  CSIVolume_Delete,
-  CSIVolume_DeleteSnapshot,
-  CSIVolume_Deregister,
   CSIVolume_Get,
   CSIVolume_List,
-  CSIVolume_ListExternal,
-  CSIVolume_ListSnapshots,
-  CSIVolume_Register,
   CSIVolume_Unpublish,
   make,
 } from '@serai/api';
@@ -28,21 +20,16 @@ import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { namespaceOf, query } from '../../core/query.ts';
 import type { VolumeContext } from '../context.ts';
 import { claimVolume, unpublishVolume } from './claims.ts';
-import { createSnapshots, deleteSnapshots, listExternal, listSnapshots } from './snapshots.ts';
+import { providerEndpoints } from './snapshots.ts';
 import { csiPluginView, csiVolumeStub, csiVolumeView } from './views.ts';
-import { createVolumes, deleteVolumes, deregisterVolumes, registerVolumes } from './volume-writes.ts';
+import { removalEndpoints, upsertEndpoints } from './volume-writes.ts';
 
 /** Returns the `CSIVolume.*` and `CSIPlugin.*` endpoints. */
 export function csiEndpoints(context: VolumeContext): readonly Endpoint[] {
   return [
-    endpoint(CSIVolume_Register, (args, rpc) => registerVolumes(context, args, rpc)),
-    endpoint(CSIVolume_Create, (args, rpc) => createVolumes(context, args, rpc)),
-    endpoint(CSIVolume_Deregister, (args) => deregisterVolumes(context, args)),
-    endpoint(CSIVolume_Delete, (args, rpc) => deleteVolumes(context, args, rpc)),
-    endpoint(CSIVolume_ListExternal, (args, rpc) => listExternal(context, args, rpc)),
-    endpoint(CSIVolume_CreateSnapshot, (args, rpc) => createSnapshots(context, args, rpc)),
-    endpoint(CSIVolume_DeleteSnapshot, (args, rpc) => deleteSnapshots(context, args, rpc)),
-    endpoint(CSIVolume_ListSnapshots, (args, rpc) => listSnapshots(context, args, rpc)),
+    ...upsertEndpoints(context),
+    ...removalEndpoints(context),
+    ...providerEndpoints(context),
     endpoint(CSIVolume_Claim, (args, rpc) => claimVolume(context, args, rpc)),
     endpoint(CSIVolume_Unpublish, (args, rpc) => unpublishVolume(context, args, rpc)),
     getEndpoint(context),
@@ -82,6 +69,7 @@ function listEndpoint(context: VolumeContext): Endpoint {
           return args.NodeID === '' || claims.some(({ NodeID }) => NodeID.startsWith(args.NodeID));
         })
         .map((row) => csiVolumeStub(snapshot, row, plugins.get(row.Volume.PluginID)));
+
       const page = paginate<CSIVolListStub>(rows, {
         perPage: args.PerPage,
         nextToken: args.NextToken,
@@ -116,6 +104,7 @@ function pluginEndpoints(context: VolumeContext): readonly Endpoint[] {
               ModifyIndex: plugin.ModifyIndex,
             }),
           );
+
         const page = paginate<CSIPluginListStub>(plugins, {
           perPage: args.PerPage,
           nextToken: args.NextToken,
@@ -128,6 +117,7 @@ function pluginEndpoints(context: VolumeContext): readonly Endpoint[] {
         return { index: snapshot.tableIndex('nodes', 'jobs'), value };
       }),
     ),
+
     endpoint(CSIPlugin_Get, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {
         watch.table('nodes', 'jobs');

@@ -20,12 +20,8 @@ interface Expansion {
 /** Expands a CSI volume in the storage if needed. Returns its capacity and the size that nodes must expand to. @throws AppError */
 export async function expandCsiVolume(
   context: VolumeContext,
-  {
-    row,
-    wanted,
-    secrets,
-    signal,
-  }: Expansion & { readonly wanted: Pick<CSIVolume, 'RequestedCapacityMin' | 'RequestedCapacityMax'> },
+  wanted: CSIVolume,
+  { row, secrets, signal }: Expansion,
 ): Promise<{ readonly capacity: number; readonly nodeBytes: number }> {
   const { Capacity: capacity, PluginID: pluginId, ExternalID } = row.Volume;
   const { RequestedCapacityMin: leastBefore, RequestedCapacityMax: mostBefore } = row.Volume;

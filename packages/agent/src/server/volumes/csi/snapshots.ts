@@ -3,14 +3,15 @@
 
 import {
   type CSISnapshot,
-  type CSIVolume_CreateSnapshot,
-  type CSIVolume_DeleteSnapshot,
-  type CSIVolume_ListExternal,
-  type CSIVolume_ListSnapshots,
+  CSIVolume_CreateSnapshot,
+  CSIVolume_DeleteSnapshot,
+  CSIVolume_ListExternal,
+  CSIVolume_ListSnapshots,
   csiCalls,
 } from '@serai/api';
 import { AppError } from '#base';
-import type { Args, Reply, ServerCall } from '../../core/endpoint.ts';
+import type { Args } from '../../core/endpoint.ts';
+import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { namespaceOf, queryMetaAt } from '../../core/query.ts';
 import type { VolumeContext } from '../context.ts';
 import { callCsiController } from './controllers.ts';
@@ -19,81 +20,68 @@ import { csiVolumeSecrets } from './volume-writes.ts';
 /** Maximum number of CSI snapshots in one request. Larger requests are rejected. */
 const maxSnapshots = 100;
 
-/** Handles `CSIVolume.ListExternal`: lists the volumes that the storage provider has. */
-export async function listExternal(
-  context: VolumeContext,
-  args: Args<typeof CSIVolume_ListExternal>,
-  { signal }: ServerCall,
-): Promise<Reply<typeof CSIVolume_ListExternal>> {
-  const { Entries, NextToken } = await callCsiController(context, csiCalls.list, {
-    pluginId: pluginOf(args),
-    signal,
-    args: { MaxEntries: args.PerPage, StartingToken: args.NextToken },
-  });
-  return { ...queryMetaAt(context.store.index), Volumes: Entries ?? [], NextToken };
-}
-
-/** Handles `CSIVolume.ListSnapshots`. */
-export async function listSnapshots(
-  context: VolumeContext,
-  args: Args<typeof CSIVolume_ListSnapshots>,
-  { signal }: ServerCall,
-): Promise<Reply<typeof CSIVolume_ListSnapshots>> {
-  const pluginId = pluginOf(args);
-  const { Entries, NextToken } = await callCsiController(context, csiCalls.listSnapshots, {
-    pluginId,
-    signal,
-    args: { MaxEntries: args.PerPage, StartingToken: args.NextToken, Secrets: args.Secrets },
-  });
-  const Snapshots = (Entries ?? []).map((snapshot) => ({ ...snapshot, PluginID: pluginId, Secrets: null }));
-  return { ...queryMetaAt(context.store.index), Snapshots, NextToken };
-}
-
-/** Handles `CSIVolume.CreateSnapshot`. */
-export async function createSnapshots(
-  context: VolumeContext,
-  args: Args<typeof CSIVolume_CreateSnapshot>,
-  { signal }: ServerCall,
-): Promise<Reply<typeof CSIVolume_CreateSnapshot>> {
-  const state = context.store.snapshot();
-  const made: CSISnapshot[] = [];
-  for (const wanted of snapshotsOf(args)) {
-    const row = state.csiVolume(namespaceOf(args), wanted.SourceVolumeID);
-    if (!row) throw new AppError('not-found', `volume not found: ${wanted.SourceVolumeID}`);
-    const { PluginID, ExternalID } = row.Volume;
-    if (wanted.PluginID !== '' && wanted.PluginID !== PluginID)
-      throw new AppError('invalid', `volume ${row.ID} belongs to plugin ${PluginID}, not ${wanted.PluginID}`);
-    const response = await callCsiController(context, csiCalls.createSnapshot, {
-      pluginId: PluginID,
+/** Returns the endpoints that list a storage provider's volumes, and manage its snapshots. */
+export const providerEndpoints = (context: VolumeContext): readonly Endpoint[] => [
+  // Lists the volumes that the storage provider has.
+  endpoint(CSIVolume_ListExternal, async (args, { signal }) => {
+    const { Entries, NextToken } = await callCsiController(context, csiCalls.list, {
+      pluginId: pluginOf(args),
       signal,
-      args: {
-        ExternalSourceVolumeID: ExternalID,
-        Name: wanted.Name,
-        Secrets: { ...csiVolumeSecrets(context, row), ...wanted.Secrets },
-        Parameters: wanted.Parameters,
-      },
+      args: { MaxEntries: args.PerPage, StartingToken: args.NextToken },
     });
-    made.push({ ...wanted, ...response, PluginID, Secrets: null });
-  }
-  return { ...queryMetaAt(context.store.index), Snapshots: made };
-}
+    return { ...queryMetaAt(context.store.index), Volumes: Entries ?? [], NextToken };
+  }),
 
-/** Handles `CSIVolume.DeleteSnapshot`. */
-export async function deleteSnapshots(
-  context: VolumeContext,
-  args: Args<typeof CSIVolume_DeleteSnapshot>,
-  { signal }: ServerCall,
-): Promise<Reply<typeof CSIVolume_DeleteSnapshot>> {
-  for (const { ID, Secrets, ...of } of snapshotsOf(args)) {
-    if (ID === '') throw new AppError('invalid', 'missing snapshot ID: "volume snapshot list" shows it');
-    await callCsiController(context, csiCalls.deleteSnapshot, {
-      pluginId: pluginOf(of),
+  endpoint(CSIVolume_ListSnapshots, async (args, { signal }) => {
+    const pluginId = pluginOf(args);
+    const { Entries, NextToken } = await callCsiController(context, csiCalls.listSnapshots, {
+      pluginId,
       signal,
-      args: { ID, Secrets },
+      args: { MaxEntries: args.PerPage, StartingToken: args.NextToken, Secrets: args.Secrets },
     });
-  }
-  return { Index: context.store.index };
-}
+    const Snapshots = (Entries ?? []).map((snapshot) => ({ ...snapshot, PluginID: pluginId, Secrets: null }));
+    return { ...queryMetaAt(context.store.index), Snapshots, NextToken };
+  }),
+
+  endpoint(CSIVolume_CreateSnapshot, async (args, { signal }) => {
+    const state = context.store.snapshot();
+    const made: CSISnapshot[] = [];
+    for (const wanted of snapshotsOf(args)) {
+      const row = state.csiVolume(namespaceOf(args), wanted.SourceVolumeID);
+      if (!row) throw new AppError('not-found', `volume not found: ${wanted.SourceVolumeID}`);
+      const { PluginID, ExternalID } = row.Volume;
+      if (wanted.PluginID !== '' && wanted.PluginID !== PluginID)
+        throw new AppError(
+          'invalid',
+          `volume ${row.ID} belongs to plugin ${PluginID}, not ${wanted.PluginID}`,
+        );
+      const response = await callCsiController(context, csiCalls.createSnapshot, {
+        pluginId: PluginID,
+        signal,
+        args: {
+          ExternalSourceVolumeID: ExternalID,
+          Name: wanted.Name,
+          Secrets: { ...csiVolumeSecrets(context, row), ...wanted.Secrets },
+          Parameters: wanted.Parameters,
+        },
+      });
+      made.push({ ...wanted, ...response, PluginID, Secrets: null });
+    }
+    return { ...queryMetaAt(context.store.index), Snapshots: made };
+  }),
+
+  endpoint(CSIVolume_DeleteSnapshot, async (args, { signal }) => {
+    for (const { ID, Secrets, ...of } of snapshotsOf(args)) {
+      if (ID === '') throw new AppError('invalid', 'missing snapshot ID: "volume snapshot list" shows it');
+      await callCsiController(context, csiCalls.deleteSnapshot, {
+        pluginId: pluginOf(of),
+        signal,
+        args: { ID, Secrets },
+      });
+    }
+    return { Index: context.store.index };
+  }),
+];
 
 function pluginOf({ PluginID }: { readonly PluginID: string }): string {
   if (PluginID === '') throw new AppError('invalid', 'missing plugin ID: "serai plugin status" lists them');

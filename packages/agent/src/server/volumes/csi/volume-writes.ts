@@ -4,8 +4,8 @@
 import {
   type CSIVolume,
   CSIVolume_Create,
-  type CSIVolume_Delete,
-  type CSIVolume_Deregister,
+  CSIVolume_Delete,
+  CSIVolume_Deregister,
   CSIVolume_Register,
   CSIVolume as CSIVolumeSchema,
   csiCalls,
@@ -18,7 +18,8 @@ import { AppError } from '#base';
 import { type CsiVolumeRow, formatErrors, validateCsiVolume } from '#model';
 import { deleteCsiVolume, putCsiVolume } from '#state';
 import { csiPlugins } from '#volumes';
-import type { Args, Reply, ServerCall } from '../../core/endpoint.ts';
+import type { Args, ServerCall } from '../../core/endpoint.ts';
+import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { namespaceOf, queryMetaAt } from '../../core/query.ts';
 import { csiSecretsPurpose } from '../../keyring/sealed-fields.ts';
 import type { VolumeContext } from '../context.ts';
@@ -37,45 +38,44 @@ export function csiVolumeSecrets(context: VolumeContext, row: CsiVolumeRow): Sec
   return decode(map(str), JSON.parse(context.keyring.open(row.SealedSecrets, csiSecretsPurpose(row)))) ?? {};
 }
 
-/** Handles `CSIVolume.Register`: adds or updates volumes that already exist in the storage. */
-export async function registerVolumes(
-  context: VolumeContext,
-  args: Args<typeof CSIVolume_Register>,
-  rpc: ServerCall,
-): Promise<Reply<typeof CSIVolume_Register>> {
-  let index = 0;
-  for (const given of validatedVolumes(context, { args, rpc, made: false })) {
-    await validateAtPlugin(context, given, rpc);
-    const before = context.store.snapshot().csiVolume(given.Namespace, given.ID);
-    // No plugin reports where an existing volume is, so the required topology stands for that.
-    const known = [given.Topologies, given.RequestedTopologies?.Required, before?.Volume.Topologies];
-    const volume = { ...given, Topologies: known.find((topologies) => topologies?.length) ?? null };
-    index = (await (before ? updateVolume(context, { before, volume, rpc }) : storeVolume(context, volume)))
-      .index;
-  }
-  return { Index: index };
-}
+/** Returns the endpoints that register and create CSI volumes. */
+export const upsertEndpoints = (context: VolumeContext): readonly Endpoint[] => [
+  // Adds or updates volumes that already exist in the storage.
+  endpoint(CSIVolume_Register, async (args, rpc) => {
+    let index = 0;
+    for (const given of validatedVolumes(context, args, { rpc, made: false })) {
+      await validateAtPlugin(context, given, rpc);
+      const before = context.store.snapshot().csiVolume(given.Namespace, given.ID);
+      // No plugin reports where an existing volume is, so the required topology stands for that.
+      const known = [given.Topologies, given.RequestedTopologies?.Required, before?.Volume.Topologies];
+      const volume = { ...given, Topologies: known.find((topologies) => topologies?.length) ?? null };
+      index = (await (before ? updateVolume(context, { before, volume, rpc }) : storeVolume(context, volume)))
+        .index;
+    }
+    return { Index: index };
+  }),
 
-/** Handles `CSIVolume.Create`: creates volumes in the storage and registers them, or updates existing ones. */
-export async function createVolumes(
-  context: VolumeContext,
-  args: Args<typeof CSIVolume_Create>,
-  rpc: ServerCall,
-): Promise<Reply<typeof CSIVolume_Create>> {
-  const made: CSIVolume[] = [];
-  let index = 0;
-  for (const volume of validatedVolumes(context, { args, rpc, made: true })) {
-    const before = context.store.snapshot().csiVolume(volume.Namespace, volume.ID);
-    const stored = before
-      ? await updateVolume(context, { before, volume: { ...volume, ...immutableFields(before.Volume) }, rpc })
-      : await createInStorage(context, volume, rpc);
-    index = stored.index;
-    const state = context.store.snapshot();
-    const plugin = csiPlugins(state, volume.PluginID).get(volume.PluginID);
-    made.push(csiVolumeView(state, stored.row, { plugin, visible: () => [] }));
-  }
-  return { ...queryMetaAt(index), Volumes: made };
-}
+  // Creates volumes in the storage and registers them, or updates existing ones.
+  endpoint(CSIVolume_Create, async (args, rpc) => {
+    const made: CSIVolume[] = [];
+    let index = 0;
+    for (const volume of validatedVolumes(context, args, { rpc, made: true })) {
+      const before = context.store.snapshot().csiVolume(volume.Namespace, volume.ID);
+      const stored = before
+        ? await updateVolume(context, {
+            before,
+            volume: { ...volume, ...immutableFields(before.Volume) },
+            rpc,
+          })
+        : await createInStorage(context, volume, rpc);
+      index = stored.index;
+      const state = context.store.snapshot();
+      const plugin = csiPlugins(state, volume.PluginID).get(volume.PluginID);
+      made.push(csiVolumeView(state, stored.row, { plugin, visible: () => [] }));
+    }
+    return { ...queryMetaAt(index), Volumes: made };
+  }),
+];
 
 interface Stored {
   readonly row: CsiVolumeRow;
@@ -149,7 +149,7 @@ async function updateVolume(
   const hasCapacity = volume.RequestedCapacityMin + volume.RequestedCapacityMax > 0;
   const wanted = hasCapacity ? volume : { ...volume, RequestedCapacityMin, RequestedCapacityMax };
   const secrets = { ...csiVolumeSecrets(context, before), ...volume.Secrets };
-  const { capacity, nodeBytes } = await expandCsiVolume(context, { row: before, wanted, secrets, signal });
+  const { capacity, nodeBytes } = await expandCsiVolume(context, wanted, { row: before, secrets, signal });
   const stored = await storeVolume(context, { ...wanted, Capacity: capacity || volume.Capacity }, nodeBytes);
   await expandOnNodes(context, { row: stored.row, secrets, signal });
   return stored;
@@ -158,15 +158,8 @@ async function updateVolume(
 /** Authorizes and validates all volumes of a request before any is changed. @throws AppError */
 function validatedVolumes(
   context: VolumeContext,
-  {
-    args,
-    rpc,
-    made,
-  }: {
-    readonly args: Args<typeof CSIVolume_Register>;
-    readonly rpc: ServerCall;
-    readonly made: boolean;
-  },
+  args: Args<typeof CSIVolume_Register>,
+  { rpc, made }: { readonly rpc: ServerCall; readonly made: boolean },
 ): readonly CSIVolume[] {
   const state = context.store.snapshot();
   const given = args.Volumes ?? [];
@@ -255,54 +248,50 @@ async function storeVolume(context: VolumeContext, volume: CSIVolume, nodeBytes 
   return { row, index };
 }
 
-/** Handles `CSIVolume.Deregister`: removes volumes from the state, but not from the storage. */
-export async function deregisterVolumes(
-  context: VolumeContext,
-  args: Args<typeof CSIVolume_Deregister>,
-): Promise<Reply<typeof CSIVolume_Deregister>> {
-  const ids = idsOf(args);
-  const namespace = namespaceOf(args);
-  const { index } = await context.writes.write('deregister CSI volume', (tx) => {
-    for (const id of ids) deleteCsiVolume(tx, { namespace, id, force: args.Force });
-  });
-  return { Index: index };
-}
-
-/** Handles `CSIVolume.Delete`: deletes unused volumes from the storage and the state. */
-export async function deleteVolumes(
-  context: VolumeContext,
-  args: Args<typeof CSIVolume_Delete>,
-  rpc: ServerCall,
-): Promise<Reply<typeof CSIVolume_Delete>> {
-  const namespace = namespaceOf(args);
-  let index = 0;
-  for (const id of idsOf(args)) {
-    const state = context.store.snapshot();
-    const row = state.csiVolume(namespace, id);
-    if (!row) throw new AppError('not-found', `volume not found: ${id}`);
-    const [claim] = state.csiClaims(namespace, id);
-    if (claim)
-      throw new AppError(
-        'conflict',
-        `volume in use: ${id} by allocation ${claim.AllocID}: stop its job first`,
-        { status: 500 },
-      );
-
-    await callCsiController(context, csiCalls.delete, {
-      pluginId: row.Volume.PluginID,
-      signal: rpc.signal,
-      args: {
-        ExternalVolumeID: row.Volume.ExternalID,
-        Secrets: { ...csiVolumeSecrets(context, row), ...args.Secrets },
-      },
+/** Returns the endpoints that deregister and delete CSI volumes. */
+export const removalEndpoints = (context: VolumeContext): readonly Endpoint[] => [
+  // Removes volumes from the state, but not from the storage.
+  endpoint(CSIVolume_Deregister, async (args) => {
+    const ids = idsOf(args);
+    const namespace = namespaceOf(args);
+    const { index } = await context.writes.write('deregister CSI volume', (tx) => {
+      for (const id of ids) deleteCsiVolume(tx, { namespace, id, force: args.Force });
     });
-    const written = await context.writes.write('deregister CSI volume', (tx) =>
-      deleteCsiVolume(tx, { namespace, id, force: true }),
-    );
-    index = written.index;
-  }
-  return { Index: index };
-}
+    return { Index: index };
+  }),
+
+  // Deletes unused volumes from the storage and the state.
+  endpoint(CSIVolume_Delete, async (args, rpc) => {
+    const namespace = namespaceOf(args);
+    let index = 0;
+    for (const id of idsOf(args)) {
+      const state = context.store.snapshot();
+      const row = state.csiVolume(namespace, id);
+      if (!row) throw new AppError('not-found', `volume not found: ${id}`);
+      const [claim] = state.csiClaims(namespace, id);
+      if (claim)
+        throw new AppError(
+          'conflict',
+          `volume in use: ${id} by allocation ${claim.AllocID}: stop its job first`,
+          { status: 500 },
+        );
+
+      await callCsiController(context, csiCalls.delete, {
+        pluginId: row.Volume.PluginID,
+        signal: rpc.signal,
+        args: {
+          ExternalVolumeID: row.Volume.ExternalID,
+          Secrets: { ...csiVolumeSecrets(context, row), ...args.Secrets },
+        },
+      });
+      const written = await context.writes.write('deregister CSI volume', (tx) =>
+        deleteCsiVolume(tx, { namespace, id, force: true }),
+      );
+      index = written.index;
+    }
+    return { Index: index };
+  }),
+];
 
 function idsOf({ VolumeIDs }: { readonly VolumeIDs: readonly string[] | null }): readonly string[] {
   const ids = VolumeIDs ?? [];

@@ -213,7 +213,7 @@ test('a failing route that 0.5.0 has announced is not repeated for its service',
   const { Service: _, ...item } = alert.item;
   const stored = [{ ...item, Key: shopKey, Command: 'serai ingress status' }];
   assert.deepEqual(
-    messages(200, () => [alert], [], 200, stored),
+    messages(200, () => [{ ...alert, isStaged: true }], [], 200, stored),
     [],
   );
 });

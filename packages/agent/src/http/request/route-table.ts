@@ -103,7 +103,12 @@ function paramsOf(
   value: string,
 ): Readonly<Record<string, string>> | undefined {
   if (value === '') return undefined;
-  if (second === undefined) return { [name]: value };
+  if (second === undefined) {
+    // V8 takes a slow path for a computed key in a literal.
+    const params: Record<string, string> = {};
+    params[name] = value;
+    return params;
+  }
   const at = value.lastIndexOf(second.after);
   const last = value.slice(at + second.after.length);
   return at > 0 && last !== '' && !last.includes('/')

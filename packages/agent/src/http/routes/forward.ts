@@ -11,7 +11,7 @@ export async function forwardCall(route: Route & Forwarding, call: Call): Promis
   const { params, query, body } = call;
   const common = route.by.effect === 'read' ? call.read() : call.write();
   const own = route.args?.({ params, query, body, namespace: call.named().namespace });
-  const reply = (await call.services.rpc.call(route.by, { ...common, ...own }, call)) as QueryMeta;
+  const reply = (await call.services.rpc.call(route.by, Object.assign(common, own), call)) as QueryMeta;
   if (route.response.kind === 'empty') return empty(metaOf(route, reply));
   const result = route.result ? route.result(reply) : reply;
   if (result instanceof Lookup) return found(result.value, reply, result.missing);

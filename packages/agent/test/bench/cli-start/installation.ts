@@ -6,6 +6,7 @@ import { globSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
+import { normalPriorityCgroup } from '../../../src/supervisor/system/cpu-priority.ts';
 import { sendHttpLoad } from '../peer/load.ts';
 
 /** The time that one command or request takes, in milliseconds. */
@@ -58,6 +59,9 @@ export class Installation {
     const ports = ['http', 'rpc', 'serf'].map((name, at) => `-${name}-port=${this.#port + at}`);
     execFileSync(this.#program, ['up', `-data-dir=${data}`, '-bind=127.0.0.1', ...ports], this.#options);
     execFileSync(this.#program, ['job', 'run', '-'], { ...this.#options, input: job });
+    // 0.4.0 has no CPU priority. With it, an agent competes differently with the load generator, which hides its own cost.
+    const normal = normalPriorityCgroup(`/proc/${this.#pid}`);
+    if (normal) writeFileSync(join(normal, 'cgroup.procs'), String(this.#pid));
   }
 
   /** Runs a command. Bash times it, because Node does not report the CPU time of a child process. */
@@ -85,11 +89,14 @@ export class Installation {
 
   /** The first field of schedstat is a thread's time on a CPU, in nanoseconds. */
   #agentCpuMs(): number {
-    const pid = Number.parseInt(this.#read('data/serai.pid'), 10);
-    return globSync(`/proc/${pid}/task/*/schedstat`).reduce(
+    return globSync(`/proc/${this.#pid}/task/*/schedstat`).reduce(
       (sum, path) => sum + Number.parseInt(readFileSync(path, 'latin1'), 10) / 1e6,
       0,
     );
+  }
+
+  get #pid(): number {
+    return Number.parseInt(this.#read('data/serai.pid'), 10);
   }
 
   #read(file: string): string {

@@ -24,7 +24,7 @@ export interface VolumeLifecycle {
 
 /** A volume's state. Its hold, files and dump change independently. */
 interface VolumeState {
-  /** The move or restore that keeps allocations off the volume, or ''. The hold lasts until the files are usable. */
+  /** The move or restore that keeps allocations off the volume, or ''. Only a rollback frees unusable files. */
   readonly heldBy: string;
   /**
    * - `incomplete`: a restore or move has replaced only some of them.
@@ -35,7 +35,7 @@ interface VolumeState {
    * Unless it is `none`, a restore has emptied the volume for a database dump that is not loaded yet.
    * - `unloaded`: the restore is loading it, or has failed to.
    * - `deferred`: no job was running, so the servers load it when the job next starts.
-   * - `deferral-ended`: that load has begun, has failed or was given up. The servers don't start another.
+   * - `deferral-ended`: that load has begun, has failed or was given up, or its backup is gone. No load is due.
    */
   readonly dump: 'none' | 'unloaded' | 'deferred' | 'deferral-ended';
   /** The backup that the last restore deferred, and when that ended, in Unix milliseconds, or 0. It outlasts the load. */

@@ -119,7 +119,7 @@ function adoptTarget(tx: Tx, recovery: Recovery, stamp: Stamp): void {
   });
 }
 
-/** Deletes the lost cluster's operations, with their holds on volumes and their backup errors. */
+/** Deletes the lost cluster's operations, with their holds on usable volumes and their backup errors. */
 function dropOperations(tx: Tx): void {
   for (const { ID } of [...tx.list('backupOperations')]) tx.delete('backupOperations', ID);
   for (const { ID } of [...tx.list('operations')]) tx.delete('operations', ID);

@@ -75,15 +75,17 @@ export class MoveScheduler {
       .filter((ms) => ms > clock.nowMs());
 
     for (const { ID } of rows) {
-      await abandonOverwrittenDump(this.#context, ID);
-      await writeIf(
-        this.#context,
-        (state, nowMs) => isLoadDue(state, ID, nowMs),
-        (tx, stamp) => startDeferredLoad(tx, ID, stamp),
-      ).catch((error: unknown) => {
+      try {
+        await abandonOverwrittenDump(this.#context, ID);
+        await writeIf(
+          this.#context,
+          (state, nowMs) => isLoadDue(state, ID, nowMs),
+          (tx, stamp) => startDeferredLoad(tx, ID, stamp),
+        );
+      } catch (error) {
         // One namespace's full queue must not stop the backups of all. The end of a restore brings the next tick.
         if (AppError.from(error).code !== 'limit') throw error;
-      });
+      }
     }
     return Math.min(...retries);
   }

@@ -108,7 +108,7 @@ export function recordMemberStop(tx: Tx, source: Source): void {
   });
 }
 
-/** Throws if no healthy replica runs the job's newest version, which a restore would start. @throws AppError */
+/** Throws if some replicas are healthy, but none of them runs the job's newest version, which a restore would start. */
 export function requireProvenVersion(state: StateReader, row: BackupSourceRow): void {
   const job = state.job(row.Namespace, row.ReplicaOf?.JobID ?? '');
   const versions = membersOf(state, row).flatMap(

@@ -41,13 +41,16 @@ export class Recursors {
   #targets: readonly Target[];
   readonly #clock: Pick<Clock, 'after'>;
   readonly #random: Random;
+  readonly #maxQueries: number;
   #asking = 0;
 
   /** @throws AppError `invalid` that names an invalid address */
   constructor(
     options: RecursorOptions,
     dependencies: { readonly clock: Pick<Clock, 'after'>; readonly random: Random },
+    maxQueries = maxRecursorQueries,
   ) {
+    this.#maxQueries = maxQueries;
     this.#options = options;
     this.#targets = options.addresses.map(targetOf);
     this.#clock = dependencies.clock;
@@ -66,7 +69,7 @@ export class Recursors {
 
   /** Forwards a query packet and returns the response packet, or undefined if no recursor resolves it. */
   async forward(packet: Buffer, transport: 'udp' | 'tcp'): Promise<Buffer | undefined> {
-    if (this.#asking >= maxRecursorQueries) return undefined;
+    if (this.#asking >= this.#maxQueries) return undefined;
     this.#asking += 1;
     try {
       for (const target of this.#order()) {

@@ -8,8 +8,9 @@ import { AppError, type Logger } from '#base';
 import { serveConnection } from '../tcp-connection.ts';
 import type { DnsProxyConfig, DnsProxyReply, DnsProxyTask } from './protocol.ts';
 import { ProxyQueries, type ProxyQueryDependencies } from './proxy-queries.ts';
+import { hasSlot } from './shared-limits.ts';
 
-/** Maximum number of open DNS connections over TCP from the tasks of one namespace on a node. Further ones are closed. */
+/** Maximum number of open DNS connections over TCP from the tasks of one namespace on a node, besides a reserve. Further ones are closed. */
 export const maxTaskDnsConnections = 64;
 /** Maximum number of DNS queries from one unknown address that wait for a starting container's address. Further ones are dropped. */
 const maxEarlyQueries = 16;
@@ -128,7 +129,8 @@ export class DnsProxy {
   #onConnection(listener: Listener, socket: Socket): void {
     const task = listener.owner ?? listener.bySource.get(socket.remoteAddress);
     const open = [...this.#connections.values()].filter(({ namespace }) => namespace === task?.namespace);
-    if (!task || open.length >= maxTaskDnsConnections) {
+    const own = open.filter(({ id }) => id === task?.id);
+    if (!task || !hasSlot(maxTaskDnsConnections, { task: own.length, namespace: open.length })) {
       socket.destroy();
       return;
     }

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
 import { test } from 'node:test';
 import { seededRandom } from '#base';
 import { VirtualClock } from '#testing';
+import { maxRecursorQueries } from '../recursors.ts';
 import { decodeMessage } from '../wire/decode.ts';
 import { encodeQuery } from '../wire/encode.ts';
 import { recordType, responseCode } from '../wire/message.ts';
@@ -13,12 +16,14 @@ const taskOf = (id: string, namespace: string): DnsProxyTask => ({ id, namespace
 const red = taskOf('a', 'red');
 const otherRed = taskOf('b', 'red');
 const blue = taskOf('c', 'blue');
+/** The limiter allows a burst of ten seconds. */
+const burst = maxTaskQueryRate * 10;
 
 /**
  * Sets up a proxy with a fake agent that responds with `agent.code`. A `stalled` agent never responds, and one that is
  * `down` accepts no queries.
  */
-function setUp(maxStaleMs = 60_000) {
+function setUp(addresses: readonly string[] = []) {
   const clock = new VirtualClock();
   const agent = { code: responseCode.noError as number, state: 'up', queries: 0 };
   const askAgent = ({ serial, packet }: DnsProxyQuery): boolean => {
@@ -30,9 +35,9 @@ function setUp(maxStaleMs = 60_000) {
       queueMicrotask(() => queries.receive({ serial, packet: response.toString('base64') }));
     return true;
   };
-  const hostResolvers = () => ({ addresses: [], timeoutMs: 1, strategy: 'sequential' as const });
+  const hostResolvers = () => ({ addresses, timeoutMs: 1, strategy: 'sequential' as const });
   const queries = new ProxyQueries({ clock, random: seededRandom(1), askAgent, hostResolvers });
-  queries.configure({ tasks: [red, otherRed, blue], domains: ['consul'], maxStaleMs });
+  queries.configure({ tasks: [red, otherRed, blue], domains: ['consul'], maxStaleMs: 60_000 });
   const codeFor = async (task: DnsProxyTask, name = 'db.service.consul'): Promise<number | undefined> => {
     const query = encodeQuery(7, { name: name.split('.'), type: recordType.a, class: 1 });
     const response = await queries.respond(task, query, 'udp');
@@ -74,12 +79,46 @@ test('an outage does not bring back a response that was denied since', async () 
 test("one namespace's queries use up neither the rate nor the agent of another", async () => {
   const { agent, codeFor } = setUp();
   agent.state = 'stalled';
-  // The limiter allows a burst of ten seconds.
-  for (let i = 0; i < maxTaskQueryRate * 10; i++) void codeFor(red);
-  assert.equal(agent.queries, maxTaskQueriesAtAgent);
+  for (let i = 0; i < 2 * burst; i++) void codeFor(taskOf(`red${i % 100}`, 'red'));
+  assert.equal(agent.queries, 2 * maxTaskQueriesAtAgent);
   agent.state = 'up';
   assert.equal(await codeFor(otherRed), undefined);
   assert.equal(await codeFor(blue), responseCode.noError);
+});
+
+test("a task in a loop gets all of its namespace's rate, and its neighbor is still answered", async () => {
+  const { codeFor } = setUp();
+  const hosts = ['db:172.26.64.2'];
+  let answered = 0;
+  while (answered < 2 * burst && (await codeFor({ ...red, hosts }, 'db')) !== undefined) answered += 1;
+  assert.equal(await codeFor({ ...otherRed, hosts }, 'db'), responseCode.noError);
+  assert.equal(answered, burst + burst / 10);
+});
+
+test("a task's queries that wait for the agent leave room for its neighbor's", async () => {
+  const { agent, codeFor } = setUp();
+  agent.state = 'stalled';
+  for (let i = 0; i < 3 * maxTaskQueriesAtAgent; i++) void codeFor(red);
+  assert.equal(agent.queries, maxTaskQueriesAtAgent);
+  agent.state = 'up';
+  assert.equal(await codeFor(otherRed), responseCode.noError);
+});
+
+test("a task's queries that wait for the host's resolver leave room for its neighbor's", async () => {
+  await using resolver = createSocket('udp4').bind(0, '127.0.0.1');
+  await once(resolver, 'listening');
+  const { clock, codeFor } = setUp([`127.0.0.1:${resolver.address().port}`]);
+  for (let i = 0; i < maxRecursorQueries; i++) {
+    void codeFor(red, 'slow.test');
+    await once(resolver, 'message');
+  }
+  resolver.on('message', (packet, { port, address }) =>
+    resolver.send(packet.fill(0x80, 2, 3), port, address),
+  );
+  const codes = [await codeFor(red, 'a.test'), await codeFor(otherRed, 'a.test')];
+  await clock.advance(1);
+  codes.push(await codeFor(red, 'a.test'));
+  assert.deepEqual(codes, [responseCode.serverFailure, responseCode.noError, responseCode.noError]);
 });
 
 test('other names and malformed packets never reach the agent', async () => {

@@ -2,19 +2,23 @@
 // Resolves the DNS queries of tasks: catalog names through the agent, and other names through the host's resolvers. Each
 // namespace has its own limits and cache, so that one tenant's queries can't crowd out another's.
 
-import { AppError, type Clock, type Random, RateLimiter } from '#base';
+import { AppError, type Clock, type Random } from '#base';
 import { CacheRefresher, isOutage } from '#rpc';
 import { lookupOf } from '../lookup.ts';
-import { type RecursorOptions, Recursors } from '../recursors.ts';
+import { maxRecursorQueries, type RecursorOptions, Recursors } from '../recursors.ts';
 import { decodeMessage, headerBytes } from '../wire/decode.ts';
 import { encodeReply } from '../wire/encode.ts';
 import { type DnsMessage, type DnsReply, type Question, recordType, responseCode } from '../wire/message.ts';
 import { clusterNameKey } from './cluster-names.ts';
 import type { DnsProxyConfig, DnsProxyQuery, DnsProxyReply, DnsProxyTask } from './protocol.ts';
+import { SharedRate, SharedSlots, withReserve } from './shared-limits.ts';
 
-/** Maximum number of DNS queries per second from the tasks of one namespace on a node. Further ones are dropped. */
+/**
+ * Maximum number of DNS queries per second that the tasks of one namespace share on a node. Beyond it, each task may use
+ * a tenth of an equal reserve. Further ones are dropped.
+ */
 export const maxTaskQueryRate = 2_000;
-/** Maximum number of one namespace's DNS queries on a node that wait for the agent. Further ones get a cached response or fail. */
+/** Maximum number of one namespace's DNS queries on a node that wait for the agent, besides a reserve. Further ones get a cached response or fail. */
 export const maxTaskQueriesAtAgent = 128;
 /** Maximum size in bytes of the DNS responses that a node keeps for one namespace's tasks. The oldest are evicted first. */
 const maxKeptResponseBytes = 2 * 1024 * 1024;
@@ -47,10 +51,12 @@ interface KeptResponse {
 }
 
 interface Tenant {
+  readonly rate: SharedRate;
+  readonly atAgent: SharedSlots;
+  readonly atRecursors: SharedSlots;
   readonly recursors: Recursors;
   readonly kept: Map<string, KeptResponse>;
   keptBytes: number;
-  atAgent: number;
   resolversReadMs: number;
 }
 
@@ -64,7 +70,6 @@ const away = (): AppError => new AppError('unavailable', 'the agent or the serve
  */
 export class ProxyQueries {
   readonly #deps: ProxyQueryDependencies;
-  readonly #limiter: RateLimiter;
   readonly #refresher: CacheRefresher;
   readonly #tenants = new Map<string, Tenant>();
   readonly #waiting = new Map<number, (packet: string) => void>();
@@ -74,7 +79,6 @@ export class ProxyQueries {
 
   constructor(dependencies: ProxyQueryDependencies) {
     this.#deps = dependencies;
-    this.#limiter = new RateLimiter(maxTaskQueryRate, dependencies);
     this.#refresher = new CacheRefresher(keptRefreshTimeoutMs, dependencies.clock);
   }
 
@@ -92,7 +96,8 @@ export class ProxyQueries {
 
   /** Returns the response to a task's query, or undefined if none is to be sent. */
   async respond(task: DnsProxyTask, packet: Buffer, transport: 'udp' | 'tcp'): Promise<Buffer | undefined> {
-    if (this.#limiter.take(task.namespace, 1) > 0) return undefined;
+    const tenant = this.#tenant(task.namespace);
+    if (!tenant.rate.admit(task.id)) return undefined;
     const request = parseQuery(packet);
     const question = request?.questions[0];
     if (!request || !question) return undefined;
@@ -106,8 +111,10 @@ export class ProxyQueries {
         : undefined);
     if (own) return encodeReply(request, own, { recursionAvailable: true, truncated: false, compress: true });
     if (isForeign && task.hasOwnServers) return serverFailure(packet);
-    const tenant = this.#tenant(task.namespace);
-    if (isForeign) return (await tenant.recursors.forward(packet, transport)) ?? serverFailure(packet);
+    if (isForeign) {
+      const forward = (): Promise<Buffer | undefined> => tenant.recursors.forward(packet, transport);
+      return (await tenant.atRecursors.run(task.id, forward)) ?? serverFailure(packet);
+    }
     const key = JSON.stringify([task.id, transport, question, request.extension?.udpSize]);
     const response = await this.#fromCatalog(tenant, key, { task: task.id, transport, packet });
     if (!response) return serverFailure(packet);
@@ -143,11 +150,13 @@ export class ProxyQueries {
     const { clock, hostResolvers } = this.#deps;
     const nowMs = clock.monotonicMs();
     const tenant = this.#tenants.get(namespace) ?? {
-      recursors: new Recursors(hostResolvers(), this.#deps),
+      rate: new SharedRate(maxTaskQueryRate, clock),
+      atAgent: new SharedSlots(maxTaskQueriesAtAgent),
+      atRecursors: new SharedSlots(maxRecursorQueries),
+      recursors: new Recursors(hostResolvers(), this.#deps, withReserve(maxRecursorQueries)),
       resolversReadMs: nowMs,
       kept: new Map(),
       keptBytes: 0,
-      atAgent: 0,
     };
     this.#tenants.set(namespace, tenant);
     if (nowMs - tenant.resolversReadMs > hostResolversMs) {
@@ -162,7 +171,8 @@ export class ProxyQueries {
     const known = tenant.kept.get(key);
     let fresh: Buffer | undefined;
     const update = async (): Promise<void> => {
-      fresh = await this.#askAgent(tenant, query);
+      fresh = await tenant.atAgent.run(query.task, () => this.#askAgent(query));
+      if (!fresh) throw away();
       this.#keep(tenant, key, fresh);
     };
     if (known && clock.monotonicMs() - known.atMs < this.#config.maxStaleMs) {
@@ -194,16 +204,13 @@ export class ProxyQueries {
   }
 
   /** @throws AppError `unavailable` unless the agent has an answer */
-  async #askAgent(tenant: Tenant, query: Query): Promise<Buffer> {
+  async #askAgent(query: Query): Promise<Buffer> {
     const serial = ++this.#serial;
-    if (tenant.atAgent >= maxTaskQueriesAtAgent) throw away();
     if (!this.#deps.askAgent({ ...query, serial, packet: query.packet.toString('base64') })) throw away();
     const { promise, resolve } = Promise.withResolvers<string>();
     const timer = this.#deps.clock.after(agentTimeoutMs, () => resolve(''), { unref: true });
     this.#waiting.set(serial, resolve);
-    tenant.atAgent += 1;
     const response = Buffer.from(await promise, 'base64');
-    tenant.atAgent -= 1;
     this.#waiting.delete(serial);
     timer.cancel();
     if (response.length < headerBytes || (response.readUInt8(3) & 0xf) === responseCode.serverFailure)

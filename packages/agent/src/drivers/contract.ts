@@ -422,6 +422,8 @@ export interface TaskDriver {
   imageHealthcheck?(taskId: string): Promise<ImageHealthcheck>;
   /** Returns the verdict of a task's daemon, if that runs the image's health check itself. */
   daemonVerdict?(taskId: string): Promise<HealthcheckVerdict | undefined>;
+  /** Returns the path in a task's container of the program that repeats a health check, if it has that. */
+  checkRepeater?(taskId: string): Promise<string | undefined>;
   /** Returns a running task's address in the driver's network, or a string that says why it has none. */
   network?(taskId: string): Promise<DriverNetwork | string>;
   /**

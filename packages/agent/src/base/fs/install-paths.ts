@@ -83,3 +83,7 @@ function kindOf(root: string): string {
 /** Returns the path of the program that gives a container its secret variables. Only x64 and arm64 have one. */
 export const launcherBinary = (): string =>
   join(installPaths.native, 'prebuilt', `serai-launch-${process.arch}`);
+
+/** Returns the path of the program that repeats a health check inside a container. Only x64 and arm64 have one. */
+export const repeaterBinary = (): string =>
+  join(installPaths.native, 'prebuilt', `serai-repeat-${process.arch}`);

@@ -194,6 +194,11 @@ export class TaskProcess {
     return await driver.imageHealthcheck?.(id);
   }
 
+  async checkRepeater(): Promise<string | undefined> {
+    const { driver, id } = this.#running();
+    return await driver.checkRepeater?.(id);
+  }
+
   async daemonVerdict(): Promise<HealthcheckVerdict | undefined> {
     const { driver, id } = this.#running();
     return await driver.daemonVerdict?.(id);

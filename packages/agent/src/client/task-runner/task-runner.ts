@@ -299,6 +299,10 @@ export class TaskRunner {
     return await this.#process.imageHealthcheck();
   }
 
+  async checkRepeater(): Promise<string | undefined> {
+    return await this.#process.checkRepeater();
+  }
+
   async daemonVerdict(): Promise<HealthcheckVerdict | undefined> {
     return await this.#process.daemonVerdict();
   }

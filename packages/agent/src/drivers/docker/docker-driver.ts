@@ -30,6 +30,7 @@ import { containerCapabilities } from './config/capabilities.ts';
 import { checkDockerPermissions, pluginWithoutHostAccess } from './config/permissions.ts';
 import { type DockerPluginConfig, parsePluginConfig } from './config/plugin-config.ts';
 import { startAttached } from './container/attached-start.ts';
+import { repeaterPath, withCheckRepeater } from './container/check-repeater.ts';
 import { ContainerWatcher } from './container/container-watch.ts';
 import { Containers } from './container/containers.ts';
 import { containerFootprint } from './container/disk-footprint.ts';
@@ -314,6 +315,11 @@ export class DockerDriver implements TaskDriver {
     return daemonVerdictOf((await this.#containers.inspect(this.#get(taskId).containerId)).State);
   }
 
+  async checkRepeater(taskId: string): Promise<string | undefined> {
+    const { Mounts } = await this.#containers.inspect(this.#get(taskId).containerId);
+    return Mounts?.find(({ Destination }) => Destination === repeaterPath)?.Destination;
+  }
+
   async network(taskId: string): Promise<DriverNetwork | string> {
     const { containerId, reach } = this.#get(taskId);
     return containerNetworkOf(await this.#containers.inspect(containerId), reach);
@@ -360,9 +366,10 @@ export class DockerDriver implements TaskDriver {
 
   async #launch(task: TaskStart, image: UsedImage, context: StartContext): Promise<DockerTask> {
     const config = task.config as DockerTaskConfig;
-    const shown = usesLauncher(task)
+    const launched = usesLauncher(task)
       ? await withLauncher(task, (await this.#images.store.settings(image.id)) ?? {})
       : task;
+    const shown = (await this.#engine.info()).isPodman ? launched : await withCheckRepeater(launched);
     const containerId = await this.#containers.create(shown, image, (text) => context.report(text));
     const running = this.#running(task, { containerId, tty: config.tty, image, reach: addressingOf(config) });
     await (task.isAttached

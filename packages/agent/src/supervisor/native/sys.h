@@ -47,7 +47,7 @@ static long call(long n, long a, long b, long c, long d, long e) {
 enum {
   NR_read = 0, NR_write = 1, NR_close = 3, NR_mmap = 9, NR_munmap = 11, NR_rt_sigaction = 13,
   NR_rt_sigprocmask = 14, NR_ioctl = 16, NR_pwrite64 = 18, NR_getpid = 39, NR_socket = 41, NR_socketpair = 53, NR_setns = 308, NR_connect = 42, NR_bind = 49, NR_listen = 50, NR_clone = 56, NR_execve = 59, NR_wait4 = 61,
-  NR_kill = 62, NR_shutdown = 48, NR_fcntl = 72, NR_ftruncate = 77, NR_chdir = 80, NR_fchown = 93, NR_umask = 95, NR_setsid = 112,
+  NR_kill = 62, NR_shutdown = 48, NR_fcntl = 72, NR_ftruncate = 77, NR_getcwd = 79, NR_chdir = 80, NR_fchown = 93, NR_umask = 95, NR_setsid = 112,
   NR_capset = 126, NR_setgroups = 116, NR_setresuid = 117, NR_setresgid = 119, NR_prctl = 157, NR_getdents64 = 217,
   NR_exit_group = 231, NR_openat = 257, NR_mknodat = 259, NR_unlinkat = 263, NR_renameat = 264, NR_ppoll = 271,
   NR_accept4 = 288, NR_signalfd4 = 289, NR_seccomp = 317, NR_dup3 = 292, NR_pipe2 = 293, NR_statx = 332, NR_close_range = 436,
@@ -80,7 +80,7 @@ __asm__(".globl _start\n_start:\n endbr64\n xor %ebp,%ebp\n mov %rsp,%rdi\n and 
 #define O_DIRECTORY 040000
 #define O_NOFOLLOW 0100000
 enum {
-  NR_dup3 = 24, NR_fcntl = 25, NR_ioctl = 29, NR_mknodat = 33, NR_unlinkat = 35, NR_renameat = 38, NR_ftruncate = 46,
+  NR_getcwd = 17, NR_dup3 = 24, NR_fcntl = 25, NR_ioctl = 29, NR_mknodat = 33, NR_unlinkat = 35, NR_renameat = 38, NR_ftruncate = 46,
   NR_chdir = 49, NR_fchown = 55, NR_openat = 56, NR_close = 57, NR_pipe2 = 59, NR_getdents64 = 61, NR_read = 63,
   NR_capset = 91, NR_write = 64, NR_pwrite64 = 68, NR_ppoll = 73, NR_signalfd4 = 74, NR_exit_group = 94, NR_kill = 129,
   NR_rt_sigaction = 134, NR_rt_sigprocmask = 135, NR_setresuid = 147, NR_setresgid = 149, NR_setsid = 157, NR_shutdown = 210,

@@ -27,6 +27,7 @@ import { type Config, DockerFixture, never, openDriver, testImage } from './dock
 import { checkForeignPlatform, checkSkippedLayer } from './incomplete-images.ts';
 import { checkPartialLoads } from './partial-load.ts';
 import { registryUser, startRegistry } from './registry.ts';
+import { checkRepeatedCommands } from './repeated-checks.ts';
 
 const daemon = await DockerDaemon.start();
 after(() => daemon.stop());
@@ -381,9 +382,20 @@ test('tasks join an existing network namespace, even after its holder container 
   const expected = `pod\nnet:[${statSync(path).ino}]\n`;
   const options = { network_mode: '' };
   assert.equal((await docker.run(script, options, { network, taskName: 'one' })).output, expected);
+  await docker.begin({ ...options, command: 'sleep', args: ['600'] }, { network, taskName: 'stays' });
+  const stays = daemon.docker('inspect', '-f', '{{.State.Pid}}', `stays-${allocId}`);
+  const parentOf = (pid: string) => /^PPid:.*/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[0];
+  const shims = new Set([holder, stays].map(parentOf));
+  const hasAnnotations = Number.parseInt(daemon.docker('version', '-f', '{{.Server.Version}}'), 10) >= 24;
+  assert.equal(shims.size, hasAnnotations ? 1 : 2);
   daemon.docker('rm', '-f', network.holder ?? '');
+  assert.equal(daemon.docker('exec', `stays-${allocId}`, 'echo', 'running'), 'running');
   assert.equal((await docker.run(script, options, { network, taskName: 'two' })).output, expected);
 });
+
+test('a repeated health check runs as if the daemon had started it', anyStore, (t) =>
+  checkRepeatedCommands(new DockerFixture(t, daemon)),
+);
 
 test("an image is loaded from an archive in the task's directory", async (t) => {
   const docker = new DockerFixture(t, daemon);

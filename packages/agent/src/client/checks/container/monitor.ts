@@ -13,6 +13,7 @@ import {
 } from '#checks';
 import type { ExecSession, HealthcheckVerdict, ImageHealthcheck } from '#drivers';
 import { scriptResult } from '../script-session.ts';
+import { CheckRepeater, type CheckRun, repeaterLifetimeMs } from './repeater.ts';
 import { type HealthcheckSettings, healthcheckRules } from './settings.ts';
 
 /** Interval in milliseconds at which a monitor looks whether its container can be probed again. */
@@ -27,6 +28,7 @@ export interface CheckedContainer {
     readonly interpolates: boolean;
   }): Promise<ExecSession>;
   imageHealthcheck(): Promise<ImageHealthcheck | undefined>;
+  checkRepeater(): Promise<string | undefined>;
   daemonVerdict(): Promise<HealthcheckVerdict | undefined>;
   setHealthcheck(state: ServiceCheckState | undefined): void;
   redact(text: string): string;
@@ -40,6 +42,12 @@ interface MonitorOptions {
   readonly stored: ServiceCheckState | undefined;
   /** Whether the container has been monitored since it started. */
   readonly seesStart?: boolean;
+}
+
+/** A check's command, and the repeater that may run it instead of the engine. */
+interface ProbeCommand {
+  readonly command: readonly string[];
+  readonly repeater: CheckRepeater | undefined;
 }
 
 /** The clock, concurrency limit and callbacks with which the containers of an allocation are probed. */
@@ -107,7 +115,8 @@ export class ContainerMonitor {
       this.allowedMs = rules.startPeriodMs + rules.retries * rules.intervalMs;
       const isTuned = Object.values(this.settings.timing).some(Boolean) || this.settings.allowanceMs > 0;
       if (!isOwn && !isTuned) await this.#followDaemon(rules, either);
-      await this.#probeForever(command, rules, either);
+      const repeater = new CheckRepeater(() => this.#startRepeater(command), this.#deps.clock);
+      await this.#probeForever({ command, repeater }, rules, either).finally(() => repeater.close());
     } catch (error) {
       if (!either.aborted) throw error;
     }
@@ -136,7 +145,7 @@ export class ContainerMonitor {
   }
 
   async #probeForever(
-    command: readonly string[],
+    { command, repeater }: ProbeCommand,
     rules: DockerHealthRules,
     signal: AbortSignal,
   ): Promise<void> {
@@ -151,7 +160,10 @@ export class ContainerMonitor {
       // An early probe that hangs must not delay the regular one.
       const leftMs = beganMs < health.dueMs ? Math.ceil(health.dueMs - beganMs) : Infinity;
       const timeoutMs = Math.min(rules.timeoutMs, leftMs);
-      const result = await slots().run(signal, () => this.#probe(command, timeoutMs, signal));
+      const isSteady = health.passed === 'regular' && health.failures === 0;
+      const repeats = isSteady && rules.intervalMs < repeaterLifetimeMs;
+      const probe = { command, repeater: repeats ? repeater : undefined };
+      const result = await slots().run(signal, () => this.#probe(probe, timeoutMs, signal));
       if (!result) await clock.sleep(unavailablePollMs, signal);
       if (!result || signal.aborted || isAway()) continue;
       const { passes, output } = result;
@@ -165,19 +177,20 @@ export class ContainerMonitor {
 
   /**
    * Runs the command once. There is no output after a timeout, which excludes the time that the daemon takes to start it.
-   * There is no result while the daemon is down, since the container may serve without it.
+   * There is no result while the daemon is down, since the container may serve without it, nor if the repeater fails.
    */
   async #probe(
-    command: readonly string[],
+    { command, repeater }: ProbeCommand,
     timeoutMs: number,
     signal: AbortSignal,
   ): Promise<{ readonly passes: boolean; readonly output: string | undefined } | undefined> {
     const late = new AbortController();
     try {
-      const session = await this.#container.exec({ command, interpolates: this.settings.command.length > 0 });
+      const run = (await repeater?.next()) ?? (await this.#startOnce(command));
       const timer = this.#deps.clock.after(timeoutMs, () => late.abort());
-      const result = scriptResult(session, AbortSignal.any([signal, late.signal]));
-      const { exitCode, output } = await result.finally(() => timer.cancel());
+      const result = await run(AbortSignal.any([signal, late.signal])).finally(() => timer.cancel());
+      if (!result) return undefined;
+      const { exitCode, output } = result;
       return { passes: exitCode === 0, output: output || `Health check exited with code ${exitCode}` };
     } catch (error) {
       const isDaemonUp = await this.#container.daemonVerdict().then(
@@ -187,6 +200,20 @@ export class ContainerMonitor {
       if (!isDaemonUp) return undefined;
       return { passes: false, output: late.signal.aborted ? undefined : AppError.from(error).message };
     }
+  }
+
+  async #startOnce(command: readonly string[]): Promise<CheckRun> {
+    const session = await this.#exec(command);
+    return (signal) => scriptResult(session, signal);
+  }
+
+  async #startRepeater(command: readonly string[]): Promise<ExecSession | undefined> {
+    const path = await this.#container.checkRepeater();
+    return path === undefined ? undefined : await this.#exec([path, ...command]);
+  }
+
+  async #exec(command: readonly string[]): Promise<ExecSession> {
+    return await this.#container.exec({ command, interpolates: this.settings.command.length > 0 });
   }
 
   #take(status: ContainerMonitor['status'], rawOutput: string): void {

@@ -73,6 +73,7 @@ export class Containers {
       config: { ...config, security_opt },
       isPodman,
       cgroupParent: await this.cgroupParent(),
+      holderId: isPodman ? undefined : await this.#holderId(task),
       mounts: { ...mounts, binds },
     };
     const body = containerCreateRequest({ ...input, image: image.id });
@@ -96,6 +97,12 @@ export class Containers {
       throw error;
     }
     return id;
+  }
+
+  /** Returns the ID of a task's pause container. If that is gone, the task's start reports it. */
+  async #holderId({ network }: TaskStart): Promise<string | undefined> {
+    if (!network?.holder) return undefined;
+    return (await this.inspect(network.holder).catch(() => undefined))?.Id;
   }
 
   /**

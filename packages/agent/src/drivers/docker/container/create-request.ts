@@ -17,6 +17,11 @@ import type { LaunchConfig } from './secret-env.ts';
 const megabyte = 1024 * 1024;
 /** The daemon's log buffers output until the agent has copied it. It loses part of a burst that spans two rotations. */
 const defaultLogging = { Type: 'json-file', Config: { 'max-size': '20m', 'max-file': '2' } };
+/**
+ * Has containerd run a container under the shim process of another, as it does in a Kubernetes pod. A shim is most of a
+ * pause container's cost. Docker passes annotations on since version 24, and ignores them before.
+ */
+const shimGroupAnnotation = 'io.containerd.runc.v2.group';
 
 /**
  * Everything from which the request to create a task's Docker container is built: the task, its image and mounts, and
@@ -33,6 +38,8 @@ export interface CreateInput {
   readonly coreMhz: number;
   /** The cgroup of all tasks, in the notation of the daemon's cgroup driver. Undefined for the daemon's default. */
   readonly cgroupParent?: string | undefined;
+  /** The ID of the pause container that holds the group's network. */
+  readonly holderId?: string | undefined;
 }
 
 /**
@@ -78,6 +85,7 @@ function hostConfig({
   mounts,
   isPodman,
   cgroupParent,
+  holderId,
 }: CreateInput): Readonly<Record<string, unknown>> {
   const optional = {
     Init: config.init || undefined,
@@ -93,6 +101,8 @@ function hostConfig({
   };
   return {
     ...optional,
+    // Another runtime may need a shim of its own.
+    ...(holderId && !optional.Runtime && { Annotations: { [shimGroupAnnotation]: holderId } }),
     ...engineMounts(mounts, { isPodman }),
     // Also when it is 0, so that the container does not inherit the engine's protection from the OOM killer.
     OomScoreAdj: config.oom_score_adj,

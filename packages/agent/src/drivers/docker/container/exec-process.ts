@@ -6,10 +6,12 @@ import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { bool, float, ptr, type Static, str, struct } from '@serai/api';
 import { AppError, type Clock, poll } from '#base';
+import { descendantsOf } from '#supervisor';
 import type { ExecSession, ExitResult, TaskExec, TerminalSize } from '../../contract.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { hasErrorCode } from '../engine/engine-error.ts';
 import { ContainerInspect } from '../engine/objects.ts';
+import { repeaterPath } from './check-repeater.ts';
 import { killCommand } from './kill-command.ts';
 import { ProcessStreams } from './process-streams.ts';
 
@@ -61,7 +63,10 @@ export async function openExec(
     what,
     body: { Detach: false, Tty: tty },
   });
-  const session = new ExecProcess({ id: Id, containerId, socket, tty }, deps);
+  const isRepeater = request.command.includes(repeaterPath);
+  // A repeater in a paused container can't exit, and the agent must not wait for that.
+  if (isRepeater) socket.unref();
+  const session = new ExecProcess({ id: Id, containerId, socket, tty, isRepeater }, deps);
   session.take(head);
   if (request.terminal) await session.size(request.terminal);
   return session;
@@ -72,6 +77,8 @@ interface ExecOf {
   readonly containerId: string;
   readonly socket: Socket;
   readonly tty: boolean;
+  /** Whether it is a check repeater, whose child is a command with a session of its own. */
+  readonly isRepeater: boolean;
 }
 
 class ExecProcess extends ProcessStreams implements ExecSession {
@@ -79,6 +86,7 @@ class ExecProcess extends ProcessStreams implements ExecSession {
   readonly #deps: ExecDependencies;
   readonly #ended: Promise<ExitResult>;
   #killed = false;
+  #hasExited = false;
   /** Whether it still ran when it was killed. A script may then exit with 0, having lost only its child. */
   #isCutShort = false;
 
@@ -116,7 +124,7 @@ class ExecProcess extends ProcessStreams implements ExecSession {
   }
 
   kill(): void {
-    if (this.#killed) return;
+    if (this.#killed || this.#hasExited) return;
     this.#killed = true;
     void this.#kill().catch(() => this.#of.socket.destroy());
   }
@@ -133,7 +141,8 @@ class ExecProcess extends ProcessStreams implements ExecSession {
     if (isOurs) {
       const { State } = await this.#inspectContainer();
       this.#isCutShort = true;
-      await killCommand({ pid: Pid, initPid: State.Pid }, this.#deps.clock);
+      const check = this.#of.isRepeater ? descendantsOf(Pid, 1) : [];
+      for (const pid of [...check, Pid]) await killCommand({ pid, initPid: State.Pid }, this.#deps.clock);
     } else this.#of.socket.destroy();
   }
 
@@ -149,6 +158,7 @@ class ExecProcess extends ProcessStreams implements ExecSession {
 
   async #end(): Promise<ExitResult> {
     const exitCode = await this.#exitCode();
+    this.#hasExited = exitCode !== undefined;
     this.#of.socket.destroy();
     // The daemon does not report signals, so this exit code is taken to mean SIGKILL.
     const code = this.#isCutShort ? killedCode : (exitCode ?? killedCode);

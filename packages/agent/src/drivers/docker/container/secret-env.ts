@@ -3,13 +3,13 @@
 // the task's secrets tmpfs, and the program built from `supervisor/native/launch.c` adds them inside the container.
 
 import { existsSync } from 'node:fs';
-import { chmod, copyFile, rm } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { launcherBinary, SafeDir } from '#base';
 import { type DockerTaskConfig, parseDockerTaskConfig } from '#model';
 import type { TaskExec, TaskSetup, TaskStart } from '../../contract.ts';
 import type { ImageInspect } from '../engine/objects.ts';
 import { imageHealthcheckOf } from './image-healthcheck.ts';
+import { programMount } from './program-mount.ts';
 
 /** Paths in the container. */
 const launcher = '/.serai/launch';
@@ -53,11 +53,6 @@ export async function withLauncher(task: TaskStart, image: ImageConfig): Promise
     // Only the engine knows the ID of the image's user.
     { mode: 0o444 },
   );
-  // The engine may not see the installation, such as when the agent runs in a container.
-  const copy = join(paths.stateDir, 'launch');
-  await rm(copy, { force: true });
-  await copyFile(launcherBinary(), copy);
-  await chmod(copy, 0o555);
   const { mount } = parseDockerTaskConfig({
     image: config.image,
     mount: [{ type: 'bind', source: environmentSource, target: environmentFile, readonly: true }],
@@ -65,10 +60,7 @@ export async function withLauncher(task: TaskStart, image: ImageConfig): Promise
   return {
     ...task,
     env: publicEnv(task),
-    mounts: [
-      ...task.mounts,
-      { source: copy, target: launcher, readOnly: true, propagation: 'private', isGenerated: true },
-    ],
+    mounts: [...task.mounts, await programMount(launcherBinary(), launcher, paths)],
     config: {
       ...config,
       entrypoint: [launcher],

@@ -35,6 +35,7 @@ export const ContainerInspect = struct('ContainerInspect', {
   /** `UpperDir` is the writable layer of the overlay storage drivers. */
   GraphDriver: opt(ptr(struct('GraphDriver', { Data: opt(ptr(struct('Data', { UpperDir: opt(str) }))) }))),
   LogPath: opt(str),
+  Mounts: opt(list(struct('MountPoint', { Destination: str }))),
   Config: struct('Config', { Labels: map(str), StopSignal: opt(str), Tty: bool }),
   NetworkSettings: opt(ptr(Network)),
 });

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Measures the pauses of backups and moves beside Serai 0.4.0, for 2 GB and for 200,000 files; SCALE=0.1 takes a tenth.
+// Measures the pauses of backups and moves beside Serai 0.4.0, for 2 GB and for 200,000 files, and what those backups
+// read. SCALE=0.1 takes a tenth.
 // SIZES_GB=1,10 instead compares a first backup with restic alone, and measures the agent's peak memory, which takes 45 GB
 // of disk. Needs root, restic, and a temporary directory on ext4, XFS or Btrfs.
 
@@ -14,6 +15,7 @@ import { meshNetwork } from '../e2e/machines/stage/mesh.ts';
 import type { Newcomer } from '../e2e/machines/stage/newcomer.ts';
 import { restic } from '../e2e/stage/backup-targets.ts';
 import { runProgram } from '../e2e/stage/program.ts';
+import { bytesReadBy } from '../integration/backup/node.ts';
 import { oldProgram } from '../released/old-program.ts';
 import { type Figure, recordFigure } from './figures.ts';
 
@@ -42,9 +44,10 @@ const jobOf = (name: string, path: string): string => `job "${name}" {
 `;
 
 function report(figure: Figure): void {
-  const { what, value, unit, atMost = Number.POSITIVE_INFINITY } = figure;
+  const { what, value, unit, peer, peerName, atMost = Number.POSITIVE_INFINITY } = figure;
+  const beside = peer === undefined ? '' : ` (${peerName}: ${peer.toFixed(2)})`;
   console.log(
-    `${what}: ${value.toFixed(2)} ${unit}${value > atMost ? `, which misses the target of ${atMost}` : ''}`,
+    `${what}: ${value.toFixed(2)} ${unit}${beside}${value > atMost ? `, which misses the target of ${atMost}` : ''}`,
   );
   recordFigure(figure);
 }
@@ -56,18 +59,20 @@ async function serai(on: Newcomer, line: string, program?: string): Promise<stri
   return stdout;
 }
 
-/** Runs a command that starts an operation. Returns how long it and its pause took, and the agent's peak memory. */
+/** Runs a command that starts an operation. Returns how long it and its pause took, and the agent's peak memory and reads. */
 async function measure(on: Newcomer, line: string, program?: string) {
   const pid = Number.parseInt(readFileSync(join(on.data, 'serai.pid'), 'utf8'), 10);
   const agent = join(`/proc/${on.machine.pid}`, 'root', 'proc', String(pid));
   // Resets the peak.
   writeFileSync(`${agent}/clear_refs`, '5');
+  const readBefore = bytesReadBy(agent);
   const startMs = performance.now();
   await serai(on, line, program);
   const seconds = (performance.now() - startMs) / 1000;
   const { Operations } = JSON.parse(await serai(on, 'backup list -json', program)) as BackupOverview;
   const agentMb = Number(/^VmHWM:\s+(\d+)/m.exec(readFileSync(`${agent}/status`, 'utf8'))?.[1]) * 0.001024;
-  return { seconds, pause: (Operations?.[0]?.Pause ?? 0) / 1e9, agentMb };
+  const readMb = (bytesReadBy(agent) - readBefore) / 1e6;
+  return { seconds, pause: (Operations?.[0]?.Pause ?? 0) / 1e9, agentMb, readMb };
 }
 
 /** Returns the seconds that restic takes for the calls of a volume's first backup. */
@@ -127,13 +132,19 @@ const shapes = {
   [`${200_000 * scale} files`]: `for d in $(seq ${200 * scale}); do mkdir $d; head -c 1000K /dev/urandom | split -d -a 3 -b 1K - $d/; done`,
 };
 
-/** Returns the pauses in seconds, by their descriptions. */
+/** Returns the pauses in seconds, by their descriptions. For this version, it also reports the bytes read. */
 async function pausesOf(t: TestContext, program?: string): Promise<Map<string, number>> {
   const { first, volumes } = await startCluster(t, Object.values(shapes), program);
   const pauseOf = async (line: string): Promise<number> => (await measure(first, line, program)).pause;
   const pauses = new Map<string, number>();
   for (const [at, shape] of Object.keys(shapes).entries()) {
-    const unchanged = await pauseOf(`backup run data${at}`);
+    const { pause: unchanged, readMb } = await measure(first, `backup run data${at}`, program);
+    if (!program) {
+      const next = await measure(first, `backup run data${at}`);
+      const reads = { topic: 'reads', unit: 'MB' };
+      report({ ...reads, what: `Read by the first backup of ${shape}`, value: readMb });
+      report({ ...reads, what: `Read by the next backup of ${shape}, unchanged`, value: next.readMb });
+    }
     pauses.set(`Pause of a backup of ${shape}, unchanged`, unchanged);
     const writer = setInterval(() => writeFileSync(join(volumes[at] ?? '', 'now'), 'now'), 500).unref();
     // 0.4.0 reads every file in either case.
@@ -154,8 +165,8 @@ test('pauses beside 0.4.0', { skip: sizesGb.length > 0 }, async (t) => {
   });
   for (const [what, value] of await pausesOf(t)) {
     const old = before.get(what) ?? assert.fail('0.4.0 has no result');
-    report({ what: `${what} (0.4.0)`, value: old, unit: 's' });
-    report({ what, value, unit: 's', ...(!what.endsWith('in use') && { atMost: old / 5 }) });
+    const atMost = what.endsWith('in use') ? undefined : old / 5;
+    report({ topic: 'pauses', what, value, unit: 's', peer: old, peerName: 'Serai 0.4.0', atMost });
   }
 });
 

@@ -2,7 +2,8 @@
 // The results that benchmarks contribute to docs/performance.md.
 
 import { execFileSync } from 'node:child_process';
-import { appendFileSync } from 'node:fs';
+import { appendFileSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
 
 /** One row of a table in docs/performance.md. */
 export interface Figure {
@@ -35,4 +36,10 @@ export function recordFigure(figure: Figure): void {
 export function programVersion(program: string, argument: string): string {
   const output = execFileSync(program, [argument], { encoding: 'utf8' });
   return /\d+(\.\d+)+/.exec(output)?.[0] ?? '(unknown version)';
+}
+
+/** Returns the name and version of conda-forge's Docker Compose, which itself reports its version as "dev". */
+export function dockerComposeName(program: string): string {
+  const packages = readdirSync(join(program, '../../conda-meta')).join();
+  return `Docker Compose ${/docker-compose-([\d.]+)/.exec(packages)?.[1]}`;
 }

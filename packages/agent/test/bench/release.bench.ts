@@ -7,7 +7,7 @@
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { appendFileSync, globSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, globSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,7 +15,7 @@ import { ComposeMachine } from '../e2e/stage/compose-machine.ts';
 import { peerProgram } from '../e2e/stage/peers.ts';
 import { Running } from '../e2e/stage/program.ts';
 import { isInDockerBox } from '../integration/docker/docker-box.ts';
-import { recordFigure } from './figures.ts';
+import { dockerComposeName, recordFigure } from './figures.ts';
 
 const rounds = Number(process.env['RELEASE_ROUNDS'] ?? 3);
 const ratioAtMost = 1.5;
@@ -170,9 +170,7 @@ async function compare(machine: ComposeMachine, program: string, megabytes: numb
     ofPeer.push(await release(machine, theirs, round));
     ofSerai.push(await release(machine, ours, round));
   }
-  // conda-forge's build reports its version as "dev".
-  const packages = readdirSync(join(program, '../../conda-meta')).join();
-  const peerName = `Docker Compose ${/docker-compose-([\d.]+)/.exec(packages)?.[1]}`;
+  const peerName = dockerComposeName(program);
   printMedians(`${peerName}, ${megabytes} MB`, ofPeer);
   printMedians(`Serai, ${megabytes} MB`, ofSerai);
   for (const event of [answers, returns]) {

@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { test } from 'node:test';
+import { cyclesOf } from './cycles.ts';
 import { parseImports, root, stripComments } from './sources.ts';
 
 const uiRoot = join(root, 'packages/ui/src');
@@ -64,6 +65,10 @@ test('layers import only from lower layers', () => {
     product.filter(({ path }) => layerOf(path) < 0).map(({ path }) => path),
     [],
   );
+});
+
+test('the files form no import cycle', () => {
+  assert.deepEqual(cyclesOf(new Map(product.map(({ path, imports }) => [path, new Set(imports)]))), []);
 });
 
 test('page areas do not import each other', () => {

@@ -23,7 +23,7 @@ export { commandWords } from './read/values.ts';
 export { changedMountWarnings, remotePathWarnings } from './release/changed-mounts.ts';
 export { composeConfig } from './release/config.ts';
 export { composeJobOf, groupOfService } from './release/converted-job.ts';
-export { checkServersKnow, findComposeDefaults } from './release/defaults.ts';
+export { checkServersSupport, findComposeDefaults } from './release/defaults.ts';
 export { composeDown } from './release/down.ts';
 export type { UpRequest } from './release/existing-project.ts';
 export { hostSettingNotes } from './release/host-settings.ts';
@@ -34,7 +34,7 @@ export { selectServices, writesSharedData } from './release/selection.ts';
 export {
   type ComposeSession,
   checkComposeOwner,
-  checkServersRelease,
+  checkServersSupportProjects,
   findComposeJob,
   requireComposeJob,
 } from './release/session.ts';

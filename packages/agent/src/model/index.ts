@@ -136,11 +136,11 @@ export {
   hasReleaseStep,
   hasRunOnce,
   imageConfigOf,
-  isHeldGroup,
   isOfSameRun,
   isPinnable,
   isRecreated,
   isSinceStart,
+  isSkippedGroup,
   mayFinish,
   pinnedReference,
   releasesAttribute,
@@ -149,7 +149,7 @@ export {
 } from './release/release.ts';
 export * from './release/volume-seed.ts';
 export {
-  contestedVolume,
+  conflictingVolume,
   multiWriterMode,
   singleWriterMode,
   volumeWriterErrors,

@@ -4,7 +4,7 @@
 
 import type { Allocation } from '@serai/api';
 import { AppError, type Logger, Notifier } from '#base';
-import { contestedVolume, isClientTerminal, isServerTerminal, sharesVolumesWith, writerOf } from '#model';
+import { conflictingVolume, isClientTerminal, isServerTerminal, sharesVolumesWith, writerOf } from '#model';
 import type { LocalAllocs } from '../alloc-runner/alloc-hook.ts';
 import { AllocRunner } from '../alloc-runner/alloc-runner.ts';
 import type { AllocRunnerDependencies, AllocRunnerOptions } from '../alloc-runner/alloc-runner-options.ts';
@@ -241,7 +241,7 @@ export class Allocs implements LocalAllocs {
     return this.runners()
       .filter(({ isOver, alloc: other }) => !isOver && other.CreateIndex < alloc.CreateIndex)
       .filter(({ alloc: other }) => !sharesVolumesWith(alloc, other))
-      .filter(({ alloc: other }) => contestedVolume(writer, writerOf(other)) !== undefined)
+      .filter(({ alloc: other }) => conflictingVolume(writer, writerOf(other)) !== undefined)
       .map(({ id }) => id);
   }
 

@@ -298,7 +298,7 @@ export class AllocServices {
   }
 
   /** Whether a check is new, and its service still relies on its previous checks. */
-  #isOnTrial(id: string): boolean {
+  #isUnprovenCheck(id: string): boolean {
     const isIn = (service: PlannedService | undefined) => service?.checks.some((check) => check.id === id);
     return this.#registered.some((each) => isIn(each.successor) && !isIn(each));
   }
@@ -421,7 +421,7 @@ export class AllocServices {
             isRecovering,
             isFrozen,
             taskStartedMs: startedMs,
-            restart: (task, reason) => void (this.#isOnTrial(id) || restart(task, reason)),
+            restart: (task, reason) => void (this.#isUnprovenCheck(id) || restart(task, reason)),
             onResult: () => this.#onCheckResult(),
             ...this.#askConsul(check, service),
           });

@@ -3,7 +3,7 @@
 
 import { posix } from 'node:path';
 import { AppError } from '#base';
-import { isSystemPath, isTimeZonePath, mountModeKey, olderFilesDirectory } from '#model';
+import { isSystemPath, isTimeZonePath, legacyFilesDirectory, mountModeKey } from '#model';
 import type { LocalFile } from '../read/file-access.ts';
 import { type ComposeMount, normalizedTarget } from '../read/values.ts';
 import { hasStaticPorts } from './host-constraint.ts';
@@ -78,8 +78,8 @@ export const earlierSourceOf = (
 ): string => earlier?.get(serviceName)?.binds.get(normalizedTarget(target)) ?? '';
 
 /** Whether a mount stays as Serai 0.4.0 uploaded it, since any change would restart its service. */
-export const isOlderCopy = (target: string, context: ServiceContext): boolean =>
-  earlierSourceOf(target, context).startsWith(`${olderFilesDirectory}/`) &&
+export const isLegacyCopy = (target: string, context: ServiceContext): boolean =>
+  earlierSourceOf(target, context).startsWith(`${legacyFilesDirectory}/`) &&
   !context.isRecreated?.(context.serviceName);
 
 /** Whether the command runs on a node that mounts the project's data as Docker Compose does. */
@@ -109,7 +109,7 @@ export function bindSourceOf(mount: ComposeMount, context: ServiceContext): Bind
   if (isOfNode && !wasCopied) return { kind: 'path', path: source };
   const found = context.localFile(source);
   const isDeclared = mount.holds && context.writers.has(dataKeyOf(mount, context));
-  if (found && !isDeclared && isOlderCopy(target, context) && !hasPathVolume('path', mount, context))
+  if (found && !isDeclared && isLegacyCopy(target, context) && !hasPathVolume('path', mount, context))
     return { kind: 'older' };
   const volume = existingVolume(mount, context);
   if (volume) return volume;
@@ -196,7 +196,7 @@ function newSource(mount: ComposeMount, context: ServiceContext): BindSource {
   const { remark, services, serviceName } = context;
   const found = context.localFile(source);
   const isVolume = context.createsVolumes && context.writers.has(dataKeyOf(mount, context));
-  const hadFiles = [filesDirectory, olderFilesDirectory].includes(
+  const hadFiles = [filesDirectory, legacyFilesDirectory].includes(
     posix.dirname(earlierSourceOf(target, context)),
   );
   if (!found && (mount.mustExist || (!isVolume && (hadFiles || !readOnly))))

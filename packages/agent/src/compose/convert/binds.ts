@@ -2,7 +2,7 @@
 // Converts a Compose service's bind mounts. Pure.
 
 import { AppError } from '#base';
-import { isSystemPath, isTimeZonePath, olderFilesDirectory } from '#model';
+import { isSystemPath, isTimeZonePath, legacyFilesDirectory } from '#model';
 import type { ComposeMount } from '../read/values.ts';
 import { bindSourceOf, filesDirectory, filesSeedOf, isOwnerChosen, recordSource } from './bind-sources.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
@@ -15,7 +15,7 @@ export const bindOptions = /^(z|Z|r?(shared|slave|private))$/;
 /** Mounts a copy of a file or directory, which each instance has for itself. */
 export function addCopy({ source, target, readOnly }: ComposeMount, isOlder: boolean, mounts: Mounts): void {
   const { absolute, remark, defaults } = mounts.context;
-  const directory = isOlder ? olderFilesDirectory : filesDirectory;
+  const directory = isOlder ? legacyFilesDirectory : filesDirectory;
   const path = mountTaskFile(directory, { target, readOnly: readOnly || isOlder }, mounts);
   const upload = { source: absolute(source), target: path.slice(directory.length + 1) };
   mounts.uploads.set(directory, [...(mounts.uploads.get(directory) ?? []), upload]);

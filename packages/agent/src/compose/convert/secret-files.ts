@@ -13,7 +13,7 @@ import {
   scalarString,
   type YamlMapping,
 } from '../read/values.ts';
-import { earlierSourceOf, isDataOnThisNode, isOlderCopy, isOwnerChosen } from './bind-sources.ts';
+import { earlierSourceOf, isDataOnThisNode, isLegacyCopy, isOwnerChosen } from './bind-sources.ts';
 import { addBind, addCopy } from './binds.ts';
 import { isNormalized } from './hcl.ts';
 import { isObviousSecret, obviousSecrets } from './secrets.ts';
@@ -55,7 +55,7 @@ function addFile(source: string, target: string, mounts: Mounts): void {
   const mount: ComposeMount = { type: 'bind', source, target, readOnly: true, options: [] };
   const { context } = mounts;
   if (!context.pushed || isDataOnThisNode(context)) addBind(mount, mounts);
-  else addCopy(mount, isOlderCopy(target, context), mounts);
+  else addCopy(mount, isLegacyCopy(target, context), mounts);
 }
 
 /** Adds an item whose value the user must supply, and returns its key. */
@@ -141,7 +141,7 @@ function addBinarySecret(
     found.bytes !== undefined &&
     found.bytes.length <= (context.binarySecretBytes ?? Infinity) &&
     !context.withoutVariable;
-  const isOlder = isOlderCopy(target.path, context) && !context.changedUploads?.has(context.serviceName);
+  const isOlder = isLegacyCopy(target.path, context) && !context.changedLegacyFiles?.has(context.serviceName);
   if (fits && !isOlder && context.pushed && !staysOnNode(target.path, context)) {
     const key = context.secrets.add('secrets', name, { value: found.bytes.toString('base64') });
     mountItem(

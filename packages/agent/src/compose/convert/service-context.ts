@@ -123,7 +123,7 @@ export interface StackOptions {
   /** Whether a service is replaced on request, so that it need not keep the mounts that Serai 0.4.0 gave it. */
   readonly isRecreated?: (service: string) => boolean;
   /** The services whose files have changed since Serai 0.4.0 uploaded them. */
-  readonly changedUploads?: ReadonlySet<string> | undefined;
+  readonly changedLegacyFiles?: ReadonlySet<string> | undefined;
   /** The size up to which the job's variable has space for a secret that is not text. */
   readonly binarySecretBytes?: number;
   /** The services for whose second instance no node has capacity. */

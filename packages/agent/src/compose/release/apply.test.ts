@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { ApiError, routes } from '@serai/api';
 import { applyRelease, checkAdmission } from './apply.ts';
 import { readableNodes } from './nodes.ts';
-import { checkServersRelease } from './session.ts';
+import { checkServersSupportProjects } from './session.ts';
 
 const plan = {
   job: { ID: 'shop' },
@@ -37,7 +37,9 @@ test('nodes are not requested with a token that may not read them', async () => 
 
 test('a release asks for an upgrade of an earlier agent or leader, but passes other errors on', async () => {
   const check = (status: number, text: string): Promise<void> =>
-    checkServersRelease({ client: { value: () => Promise.reject(new ApiError(status, text)) } } as never);
+    checkServersSupportProjects({
+      client: { value: () => Promise.reject(new ApiError(status, text)) },
+    } as never);
   await assert.rejects(check(404, 'not found'), /upgrade the servers first/);
   await assert.rejects(check(500, "rpc: can't find service Operation.List"), /upgrade the servers first/);
   await assert.rejects(check(403, 'Permission denied'), /Permission denied/);

@@ -31,27 +31,28 @@ export type ReleaseOutcome =
 /** Applies the plan of a release. */
 export async function applyRelease(
   session: ComposeSession,
-  seen: Inspection,
+  inspection: Inspection,
   plan: ReleasePlan,
 ): Promise<ReleaseOutcome> {
-  const { job: previous, local } = seen;
+  const { job: previous, local } = inspection;
   const { ID: id } = plan.job;
   // Serai 0.3.0 made a batch job of services that all run once, and a job can't change its type.
   if (previous?.Type === 'batch') {
     await stopComposeJob(session, id);
     await session.client.value(routes.jobs.deregister, { params: { id }, query: { purge: true } });
   }
-  const unplaced = withoutKnownShortages(await dryRun(session, seen, plan), seen, plan);
+  const unplaced = withoutKnownShortages(await dryRun(session, inspection, plan), inspection, plan);
   const isStopping = previous && Object.keys(unplaced).length > 0 && (await hasStoppingAllocs(session, id));
   // The release waits for a move, a restore or its volume's old writer, and the servers plan again then.
   const isTemporary = (reason: string): boolean =>
     isVolumeHeld(reason) || (isStopping === true && reason.endsWith(volumeWriterReason));
   const waits = ({ ConstraintFiltered }: AllocMetric): boolean =>
-    !seen.isMigration && Object.keys(ConstraintFiltered ?? {}).some(isTemporary);
+    !inspection.isMigration && Object.keys(ConstraintFiltered ?? {}).some(isTemporary);
   if (!Object.values(unplaced).every(waits)) return { unplaced };
-  if (seen.isMigration && local) return { operation: await migrate(session, { seen, plan, local }) };
+  if (inspection.isMigration && local)
+    return { operation: await migrate(session, { inspection, plan, local }) };
   if (local && plan.stack.usesLocalData) await keepStopped(session, local);
-  return { operation: await submit(session, seen, plan) };
+  return { operation: await submit(session, inspection, plan) };
 }
 
 /** Drops the groups that a release keeps, or that lack instances already. The servers know whether it must place them. */
@@ -179,10 +180,10 @@ async function keepStopped({ note, warn }: ComposeSession, local: LocalComposePr
 async function migrate(
   session: ComposeSession,
   {
-    seen,
+    inspection,
     plan,
     local,
-  }: { readonly seen: Inspection; readonly plan: ReleasePlan; readonly local: LocalComposeProject },
+  }: { readonly inspection: Inspection; readonly plan: ReleasePlan; readonly local: LocalComposeProject },
 ): Promise<Operation> {
   const running = local.containers.filter(({ isRunning }) => isRunning);
   session.step(
@@ -194,7 +195,7 @@ async function migrate(
     await local.change('stop', running);
     await keepStopped(session, local);
     session.signal.throwIfAborted();
-    operation = await submit(session, seen, plan);
+    operation = await submit(session, inspection, plan);
     operation = await session.follow(operation, session.signal).catch((error: unknown) => {
       // It is canceled below, so it does not go on.
       throw session.signal.aborted ? new AppError('unavailable', 'the migration was interrupted') : error;

@@ -44,7 +44,7 @@ export async function findComposeDefaults(
 }
 
 /** Throws if the servers would ignore a key or flag that came with Serai 0.6.0. */
-export function checkServersKnow(name: string, { hasOlderServers }: CommandDefaults): void {
+export function checkServersSupport(name: string, { hasOlderServers }: CommandDefaults): void {
   if (hasOlderServers)
     throw new AppError('unsupported', `"${name}" needs servers with Serai 0.6.0: upgrade them first`);
 }

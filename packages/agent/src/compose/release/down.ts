@@ -18,8 +18,13 @@ import { canonicalSource } from './container-checks.ts';
 import { composeJobOf } from './converted-job.ts';
 import { dockerVolumesOf } from './data-mounts.ts';
 import { otherJobContainers } from './other-jobs.ts';
-import { containersToRestart, rivalOfContainers } from './restart-containers.ts';
-import { type ComposeSession, checkComposeOwner, checkServersRelease, findComposeJob } from './session.ts';
+import { conflictingContainer, containersToRestart } from './restart-containers.ts';
+import {
+  type ComposeSession,
+  checkComposeOwner,
+  checkServersSupportProjects,
+  findComposeJob,
+} from './session.ts';
 import { checkNoTaskRuns, stopComposeJob } from './stop.ts';
 import { listHostVolumes, purgedHostVolumes } from './volumes.ts';
 
@@ -51,7 +56,7 @@ export async function composeDown(session: ComposeSession, request: DownRequest)
   const job = await findComposeJob(session, id);
   if (!request.isNamed) checkComposeOwner(job, project);
   if (local) await checkRollback(session, { id, job, local });
-  await checkServersRelease(session);
+  await checkServersSupportProjects(session);
   const { volumes, kept } = purge ? await confirmPurge(session, request, job) : { volumes: [], kept: [] };
   const KeptVolumes = kept.map(({ Name }) => Name);
   const Volumes = request.volumes && !purge && (await confirmVolumes(session, request, job));
@@ -171,7 +176,7 @@ async function startContainers(
 
 /** Throws if Compose's containers would start beside a job that is not stopped here, such as one in another namespace. */
 async function checkRollback(
-  api: ComposeSession,
+  session: ComposeSession,
   {
     id,
     job,
@@ -182,13 +187,13 @@ async function checkRollback(
   if (sharing.length > 0)
     throw new AppError(
       'conflict',
-      `job "${id}" does not run in namespace "${api.namespace}", but its volumes are in use by ${sharing.join(', ')}: check -namespace`,
+      `job "${id}" does not run in namespace "${session.namespace}", but its volumes are in use by ${sharing.join(', ')}: check -namespace`,
     );
-  const others = await otherJobContainers(api, local, job);
-  const rival = rivalOfContainers(local.containers, others, canonicalSource);
-  if (rival)
+  const others = await otherJobContainers(session, local, job);
+  const conflict = conflictingContainer(local.containers, others, canonicalSource);
+  if (conflict)
     throw new AppError(
       'conflict',
-      `allocation ${rival.project.slice(0, 8)} of another job or namespace is running ${rival.service} on the same data (${rival.source}), so nothing was changed: check -namespace. If both can safely write there, run "serai compose down" and "docker compose start"`,
+      `allocation ${conflict.project.slice(0, 8)} of another job or namespace is running ${conflict.service} on the same data (${conflict.source}), so nothing was changed: check -namespace. If both can safely write there, run "serai compose down" and "docker compose start"`,
     );
 }

@@ -36,9 +36,9 @@ async function choose(
   } = {},
 ): Promise<string> {
   const node = { isThisMachine: onNode !== '', pin: { id: onNode } };
-  const seen = { job, node, request: { pull }, allocs: [{ TaskGroup: 'app', NodeID: 'own' }] };
+  const inspection = { job, node, request: { pull }, allocs: [{ TaskGroup: 'app', NodeID: 'own' }] };
   const sources = await chooseImageSources(
-    seen as never,
+    inspection as never,
     { job: jobOf('app:1'), stack: { pullPolicies: new Map() } },
     {
       find: async (name) => (name === 'app:1' ? images[0] : images.find(({ id }) => id === name)),

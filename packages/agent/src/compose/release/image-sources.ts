@@ -42,7 +42,9 @@ type ImageSource =
 /** By service. The others are built, keep their pins, or are resolved by a node. */
 export type ImageSources = ReadonlyMap<string, ImageSource>;
 
-type Seen = Pick<Inspection, 'job' | 'node' | 'allocs'> & { readonly request: { readonly pull: boolean } };
+type ImageInspection = Pick<Inspection, 'job' | 'node' | 'allocs'> & {
+  readonly request: { readonly pull: boolean };
+};
 
 /** Whether `compose pull` has run for a service since its last release. */
 export const isPullRequested = (record: Inspection['record'], service: string): boolean =>
@@ -69,14 +71,15 @@ export const isStoredPrivate = (tag: string, job: Job | undefined): boolean =>
 
 /** Chooses the sources of a release's images. Services with the same `image` get the same one. */
 export async function chooseImageSources(
-  seen: Seen,
+  inspection: ImageInspection,
   { job, stack }: { readonly job: Job; readonly stack: Pick<ConvertedStack, 'pullPolicies'> },
   local: LocalImages,
 ): Promise<ImageSources> {
   const sources = new Map<string, ImageSource>();
   const tasks = tasksOf(job).filter(({ Name }) => stack.pullPolicies.get(Name) !== 'always');
   for (const [tag, users] of Map.groupBy(tasks, ({ Config }) => String(Config?.['image']))) {
-    const source = isPushedImage(tag) || tag.includes('@') ? undefined : await sourceOf(tag, seen, local);
+    const source =
+      isPushedImage(tag) || tag.includes('@') ? undefined : await sourceOf(tag, inspection, local);
     if (source) for (const { Name } of users) sources.set(Name, source);
   }
   for (const [tag, users] of Map.groupBy(tasksOf(job), ({ Config }) => String(Config?.['image']))) {
@@ -84,10 +87,10 @@ export async function chooseImageSources(
     if (isPushedImage(tag) || names.some((name) => sources.get(name)?.kind === 'push')) continue;
     const source = privateSource(
       tag,
-      seen,
+      inspection,
       names.map((name) => stack.pullPolicies.get(name)),
     );
-    if (source && (source.kind === 'stored' || (await isPulledHere(source, seen, local))))
+    if (source && (source.kind === 'stored' || (await isPulledHere(source, inspection, local))))
       for (const name of names)
         if (source.kind === 'private' || !sources.has(name)) sources.set(name, source);
   }
@@ -97,7 +100,7 @@ export async function chooseImageSources(
 /** Without the login, a required pull of a private image fails here instead of keeping the old one. */
 async function isPulledHere(
   { tag, isRequired }: PrivateSource,
-  { job }: Seen,
+  { job }: ImageInspection,
   local: LocalImages,
 ): Promise<boolean> {
   if ((await local.needsOwnLogin(tag)) ?? isStoredPrivate(tag, job)) return true;
@@ -107,7 +110,7 @@ async function isPulledHere(
 /** Returns the source of an image if it should be private. It is pulled whenever a node would pull a public one. */
 function privateSource(
   tag: string,
-  { job, request }: Seen,
+  { job, request }: ImageInspection,
   policies: readonly (string | undefined)[],
 ): Extract<ImageSource, { kind: 'private' | 'stored' }> | undefined {
   const { stored, resolved } = earlierUses(tag, job);
@@ -143,12 +146,16 @@ function earlierUses(tag: string, job: Job | undefined) {
   return { stored, resolved: all.filter(({ name, pin }) => name === tag && pin !== '') };
 }
 
-async function sourceOf(tag: string, seen: Seen, local: LocalImages): Promise<ImageSource | undefined> {
-  const { job, node, request } = seen;
+async function sourceOf(
+  tag: string,
+  inspection: ImageInspection,
+  local: LocalImages,
+): Promise<ImageSource | undefined> {
+  const { job, node, request } = inspection;
   const { stored, resolved } = earlierUses(tag, job);
-  if (stored[0]) return await storedSource({ kind: 'stored', tag, id: stored[0].id }, seen, local);
+  if (stored[0]) return await storedSource({ kind: 'stored', tag, id: stored[0].id }, inspection, local);
   for (const { group, pin } of resolved) {
-    const source = await pinnedSource({ tag, group: group.Name, pin }, seen, local);
+    const source = await pinnedSource({ tag, group: group.Name, pin }, inspection, local);
     if (source) return source;
   }
   if (resolved.length > 0) return undefined;
@@ -164,14 +171,14 @@ async function sourceOf(tag: string, seen: Seen, local: LocalImages): Promise<Im
 /** With `-pull`, only a registry's denial keeps a tag from the nodes. Its outage must fail the release. */
 const leavesToRegistry = async (
   tag: string,
-  { pull }: Seen['request'],
+  { pull }: ImageInspection['request'],
   local: LocalImages,
 ): Promise<boolean> => Boolean(pull) && (await local.isInRegistry(tag)) !== false;
 
 /** Only another local-only image, or `-pull`, replaces an image that the servers store. */
 async function storedSource(
   stored: { readonly kind: 'stored'; readonly tag: string; readonly id: string },
-  { request, job }: Seen,
+  { request, job }: ImageInspection,
   local: LocalImages,
 ): Promise<ImageSource | undefined> {
   const { tag } = stored;
@@ -193,7 +200,7 @@ async function storedSource(
 /** A tag that a node has resolved keeps its pin, unless this is the service's node and the tag has moved here. */
 async function pinnedSource(
   { tag, group, pin }: { readonly tag: string; readonly group: string; readonly pin: string | undefined },
-  { node, allocs, request }: Seen,
+  { node, allocs, request }: ImageInspection,
   local: LocalImages,
 ): Promise<ImageSource | undefined> {
   const hosts = allocs.filter(({ TaskGroup }) => TaskGroup === group).map(({ NodeID }) => NodeID);

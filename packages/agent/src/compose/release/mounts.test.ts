@@ -24,7 +24,7 @@ const files = {
   variable: () => undefined,
 };
 
-function plan(web: object, seen: object = {}, others: object = {}): ReleasePlan {
+function plan(web: object, inspection: object = {}, others: object = {}): ReleasePlan {
   const text = JSON.stringify({
     name: 'shop',
     services: { web: { image: 'a:1', restart: 'always', ...web }, ...others },
@@ -46,7 +46,7 @@ function plan(web: object, seen: object = {}, others: object = {}): ReleasePlan 
     node: {},
     volumes: 'host',
     oversubscribes: true,
-    ...seen,
+    ...inspection,
   } as never);
 }
 
@@ -73,7 +73,10 @@ test('a binary secret goes into the variable, and a warning says when it does no
   );
   const older = mounting('local/files/run_secrets_small:/run/secrets/small:ro');
   assert.match(notes(plan({ secrets: ['small'] }, older)), /without encryption, since Serai 0\.4\.0/);
-  assert.equal(plan({ secrets: ['small'] }, { ...older, changedUploads: new Set(['web']) }).items.size, 1);
+  assert.equal(
+    plan({ secrets: ['small'] }, { ...older, changedLegacyFiles: new Set(['web']) }).items.size,
+    1,
+  );
 });
 
 test('the readers of a writable directory share its volume, and a writable configuration does not stop its service first', () => {
@@ -215,13 +218,16 @@ const requesting = (more: object) => ({ request: { profiles: [], hostname: '', .
 test('a copy of a project gets its own named volume, unless it asks to share the data', () => {
   const web = { volumes: ['media:/media'] };
   const source = 'a/shared.media';
-  const seen = { namespaceVolumes: [source], otherWriters: [{ project: 'live', service: 'web', source }] };
-  const copy = plan(web, seen, { proxy: { image: 'b:1', volumes: ['media:/media:ro'] } });
+  const inspection = {
+    namespaceVolumes: [source],
+    otherWriters: [{ project: 'live', service: 'web', source }],
+  };
+  const copy = plan(web, inspection, { proxy: { image: 'b:1', volumes: ['media:/media:ro'] } });
   assert.deepEqual(copy.stack.hostVolumes, ['a/shop--name.media']);
   assert.match(notes(copy), /starts empty .* the project live /);
-  const { job, stack, hcl } = plan(web, { ...seen, ...requesting({ sharesData: true }) });
+  const { job, stack, hcl } = plan(web, { ...inspection, ...requesting({ sharesData: true }) });
   assert.deepEqual(stack.hostVolumes, [source]);
-  assert.equal(plan(web, { ...seen, job }).hcl, hcl);
+  assert.equal(plan(web, { ...inspection, job }).hcl, hcl);
 });
 
 test("an empty directory of the service's user passes on only its owner", () => {
@@ -245,8 +251,8 @@ test('writable files have one writer until their service is scaled', () => {
 test('writable files that can have no volume are a copy, with a warning', () => {
   const web = { image: 'a:1', volumes: ['./data:/data'] };
   const source = { files, text: JSON.stringify({ name: 'pr--12', services: { web } }) };
-  for (const seen of [{ source }, requesting({ withoutSeeds: true })])
-    assert.match(notes(plan(web, seen)), /is lost with its instance/);
+  for (const inspection of [{ source }, requesting({ withoutSeeds: true })])
+    assert.match(notes(plan(web, inspection)), /is lost with its instance/);
 });
 
 test('a warning says that a volume starts empty without its subpath', () => {
@@ -327,9 +333,9 @@ test('a wrong, contradictory or misplaced declaration is reported', () => {
 });
 
 test('a volume that started empty gets late files only while it is declared as files', () => {
-  const withoutDirectory = (web: object, seen: object = {}): ReleasePlan => {
+  const withoutDirectory = (web: object, inspection: object = {}): ReleasePlan => {
     const text = JSON.stringify({ name: 'shop', services: { web: { restart: 'always', ...web } } });
-    return plan({}, { ...seen, source: { text, files: { ...files, localFile: () => undefined } } });
+    return plan({}, { ...inspection, source: { text, files: { ...files, localFile: () => undefined } } });
   };
   const first = withoutDirectory(declaring(undefined));
   assert.match(notes(plan(declaring(undefined), after(first))), /not uploaded.*x-serai-mount: files/);

@@ -11,12 +11,17 @@ import { localImages } from './local-images.ts';
 import { findTargetNode } from './nodes.ts';
 import { type PushSession, pushProject } from './push.ts';
 import { selectServices } from './selection.ts';
-import { type ComposeSession, checkComposeOwner, checkServersRelease, findComposeJob } from './session.ts';
+import {
+  type ComposeSession,
+  checkComposeOwner,
+  checkServersSupportProjects,
+  findComposeJob,
+} from './session.ts';
 
 /** Converts the files as a release would. Without `named` services, those of the selected profiles count. */
 async function inspect(session: ComposeSession, source: ComposeProject, named: readonly string[]) {
   selectServices(source, named);
-  await checkServersRelease(session);
+  await checkServersSupportProjects(session);
   const { project, job: id } = composeNames(source);
   const job = await findComposeJob(session, id);
   checkComposeOwner(job, project);

@@ -12,7 +12,7 @@ const files = {
   variable: () => undefined,
 };
 
-function plan(services: object, seen: object = {}): ReleasePlan {
+function plan(services: object, inspection: object = {}): ReleasePlan {
   const text = JSON.stringify({ name: 'shop', services, volumes: { data: null } });
   return planRelease({
     source: { text, files, variables: { PW: 'hunter2' } },
@@ -23,7 +23,7 @@ function plan(services: object, seen: object = {}): ReleasePlan {
     node: {},
     volumes: 'host',
     oversubscribes: true,
-    ...seen,
+    ...inspection,
   } as never);
 }
 

@@ -52,40 +52,46 @@ export interface ReleasePlan extends ComposeJob {
 }
 
 /** What the conversion of a release's files depends on, apart from the pushed content. */
-type ConversionInput = Inspection & Pick<ComposeProject, 'changedUploads' | 'stopsFirst'>;
+type ConversionInput = Inspection & Pick<ComposeProject, 'changedLegacyFiles' | 'stopsFirst'>;
 /** A release's job, with all else that its conversion has found. */
 type ConvertedRelease = ComposeJob & Pick<ReleasePlan, 'stack'>;
 
 /** Converts a release's files to its job. Before anything is `pushed`, the result says what to push. */
 export function convertRelease(
-  seen: ConversionInput,
+  inspection: ConversionInput,
   pushed: PushedContent = { images: new Map(), files: new Map() },
 ): ConvertedRelease {
-  const { changedUploads, stopsFirst } = seen;
+  const { changedLegacyFiles, stopsFirst } = inspection;
   // A migration that fails returns to Docker Compose, not to an earlier release.
-  const reverts = !seen.isMigration;
-  const stack = convertWithinVariable({ ...optionsOf(seen), pushed, changedUploads, stopsFirst, reverts });
-  return { ...composeJobOf(stack, '.', seen.namespace), stack };
+  const reverts = !inspection.isMigration;
+  const stack = convertWithinVariable({
+    ...optionsOf(inspection),
+    pushed,
+    changedLegacyFiles,
+    stopsFirst,
+    reverts,
+  });
+  return { ...composeJobOf(stack, '.', inspection.namespace), stack };
 }
 
 /** Decides what a release stores and pulls, and what it warns about. @throws AppError `invalid` */
 export function planRelease(
-  seen: ConversionInput & { readonly imageSources?: ImageSources },
-  converted: ConvertedRelease = convertRelease(seen),
+  inspection: ConversionInput & { readonly imageSources?: ImageSources },
+  converted: ConvertedRelease = convertRelease(inspection),
 ): ReleasePlan {
-  const { job: previous } = seen;
+  const { job: previous } = inspection;
   const { job, stack } = converted;
-  const withoutVariable = seen.isVariableDenied ? checkWithoutVariable(stack, seen) : [];
-  const items = variableItems(stack, seen);
+  const withoutVariable = inspection.isVariableDenied ? checkWithoutVariable(stack, inspection) : [];
+  const items = variableItems(stack, inspection);
   if (stack.unpinned.length > 0)
     throw new AppError(
       'invalid',
-      `${stack.unpinned.join(', ')} must stay on one node, for its Docker volumes or host paths: name that node with -hostname${pathAdvice(tasksOf(job), seen.namespace)}`,
+      `${stack.unpinned.join(', ')} must stay on one node, for its Docker volumes or host paths: name that node with -hostname${pathAdvice(tasksOf(job), inspection.namespace)}`,
     );
 
-  const { pulled, optionallyPulled, held } = planPulls(seen, { job, stack });
+  const { pulled, optionallyPulled, notUpgraded } = planPulls(inspection, { job, stack });
   const tasks = tasksOf(job);
-  const migrated = seen.isMigration ? (seen.local?.containers ?? []) : [];
+  const migrated = inspection.isMigration ? (inspection.local?.containers ?? []) : [];
   const findings = [
     ...withoutVariable,
     ...findingsOf('risk', [
@@ -95,7 +101,7 @@ export function planRelease(
     ]),
     ...findingsOf(
       'risk',
-      seen.hostVolumes
+      inspection.hostVolumes
         ? []
         : [
             "this token may not list host volumes, so the data in an image's VOLUME is deleted with its container",
@@ -103,8 +109,8 @@ export function planRelease(
     ),
     ...findingsOf('difference', [
       ...removedServiceNotes(previous?.Stop ? [] : tasksOf(previous), tasks),
-      ...newBuildKeyNotes(seen, stack),
-      ...held.map(
+      ...newBuildKeyNotes(inspection, stack),
+      ...notUpgraded.map(
         (task) =>
           `${task.Name}: has data, so it keeps the ${task.Config?.['image']} that it runs: upgrade it with -pull`,
       ),
@@ -162,10 +168,10 @@ function convertWithinVariable(project: ComposeProject): ConvertedStack {
 function planPulls(
   { job: previous, request, imageSources, record, allocs }: Parameters<typeof planRelease>[0],
   { job, stack }: Pick<ReleasePlan, 'job' | 'stack'>,
-): Pick<ReleasePlan, 'pulled' | 'optionallyPulled'> & { readonly held: readonly Task[] } {
+): Pick<ReleasePlan, 'pulled' | 'optionallyPulled'> & { readonly notUpgraded: readonly Task[] } {
   const asked = new Set<string>();
   const latest = new Set<string>();
-  const held: Task[] = [];
+  const notUpgraded: Task[] = [];
   // After a failed first release, the pin of a service that was never healthy may be what has to be fixed.
   const hasOnlyFailed = record?.Releases?.every(({ Status }) => ['failed', 'canceled'].includes(Status));
   const hasNeverWorked = (group: string): boolean =>
@@ -182,19 +188,19 @@ function planPulls(
       const isRequested = request.pull || isPullRequested(record, task.Name);
       if (isRequested || policy === 'always' || source === 'pull') asked.add(group);
       else if (!before || policy === 'never') continue;
-      else if (isLatestTag(image) && hasData(before)) held.push(task);
+      else if (isLatestTag(image) && hasData(before)) notUpgraded.push(task);
       else if (isLatestTag(image) || (hasNeverWorked(group) && !hasData(before))) latest.add(group);
     }
-  return { pulled: [...asked.union(latest)], optionallyPulled: [...latest.difference(asked)], held };
+  return { pulled: [...asked.union(latest)], optionallyPulled: [...latest.difference(asked)], notUpgraded };
 }
 
 /** Returns the options of the conversion. Those that the request does not set are kept from the existing job. */
-function optionsOf(seen: Inspection): ComposeProject {
-  const { source, request, job, node, local, volumes, isMigration } = seen;
+function optionsOf(inspection: Inspection): ComposeProject {
+  const { source, request, job, node, local, volumes, isMigration } = inspection;
   const meta = job?.Meta ?? {};
-  const running = earlierServices(seen);
+  const running = earlierServices(inspection);
   const isChosen = request.hostname !== '' || isMigration;
-  const earlier = withRecordedPlaces(running, seen, isChosen);
+  const earlier = withRecordedPlaces(running, inspection, isChosen);
   const keptHost = meta['compose_port_host'];
   const kept =
     [...running.values()].find((each) => each.node)?.node ?? (keptHost ? { hostname: keptHost } : undefined);
@@ -208,37 +214,40 @@ function optionsOf(seen: Inspection): ComposeProject {
   return {
     ...source,
     profiles: request.profiles,
-    namespace: seen.namespace,
+    namespace: inspection.namespace,
     volumes,
     earlier,
-    earlierPathSources: seen.record?.PathSources,
-    oversubscribes: seen.oversubscribes,
+    earlierPathSources: inspection.record?.PathSources,
+    oversubscribes: inspection.oversubscribes,
     allowEgress: request.allowEgress,
     sharesData: request.sharesData,
     ingress: request.ingress ?? meta['compose_ingress'] !== 'false',
     // A project that runs from its `image` so far keeps doing so.
     prefersBuild: request.build ?? (job ? meta['compose_build'] === 'true' : !isMigration),
-    restartsByDefault: seen.record?.RestartsByDefault || restartsAllServices(job),
+    restartsByDefault: inspection.record?.RestartsByDefault || restartsAllServices(job),
     node: isChosen ? node.pin : (kept ?? node.pin),
     // Clients keep finding the ports of a migrated stack on this machine, also after later updates.
     portHost: isChosen ? node.pin?.hostname : keptHost,
     hostPaths: !mountsPaths ? 'none' : isMigration ? 'all' : 'data',
-    createsVolumes: seen.hostVolumes !== undefined,
-    existingVolumes: new Set(seen.hostVolumes?.map(({ Name }) => Name)).difference(strays),
+    createsVolumes: inspection.hostVolumes !== undefined,
+    existingVolumes: new Set(inspection.hostVolumes?.map(({ Name }) => Name)).difference(strays),
     isRecreated: (name) => request.recreated?.length === 0 || Boolean(request.recreated?.includes(name)),
-    defaults: seen.defaults,
-    usedVolumes: [...projectMounts(job).map(({ Source }) => Source), ...(seen.record?.SharedVolumes ?? [])],
-    otherWriters: seen.otherWriters,
+    defaults: inspection.defaults,
+    usedVolumes: [
+      ...projectMounts(job).map(({ Source }) => Source),
+      ...(inspection.record?.SharedVolumes ?? []),
+    ],
+    otherWriters: inspection.otherWriters,
     withoutSeeds: request.withoutSeeds,
-    namespaceVolumes: seen.namespaceVolumes,
-    withoutVariable: seen.isVariableDenied,
-    stored: new Map(Object.entries(seen.variable?.Items ?? {})),
+    namespaceVolumes: inspection.namespaceVolumes,
+    withoutVariable: inspection.isVariableDenied,
+    stored: new Map(Object.entries(inspection.variable?.Items ?? {})),
     anonymousVolumes:
       volumes === 'docker'
         ? [
             ...dockerVolumesOf(tasksOf(job)).filter(({ name }) => isAnonymousVolume(name)),
             ...(local?.containers ?? []).flatMap(({ anonymousVolumes }) => anonymousVolumes),
-            ...recordedAnonymousVolumes(seen),
+            ...recordedAnonymousVolumes(inspection),
           ]
         : [],
   };

@@ -57,20 +57,20 @@ export async function previewRelease(
   source: ComposeProject,
   request: UpRequest,
 ): Promise<{ readonly lines: readonly string[]; readonly unplaced: Readonly<Record<string, AllocMetric>> }> {
-  const { seen, draft: first } = await draftRelease(session, source, request);
-  const { pushed, changed, conditions } = await comparePushed(first.stack, seen);
-  const draft = planSelected(seen, convertRelease(seen, pushed));
-  const running = seen.job?.Stop ? undefined : seen.job;
+  const { inspection, draft: first } = await draftRelease(session, source, request);
+  const { pushed, changed, conditions } = await comparePushed(first.stack, inspection);
+  const draft = planSelected(inspection, convertRelease(inspection, pushed));
+  const running = inspection.job?.Stop ? undefined : inspection.job;
   const groups = releasedPart(draft).TaskGroups ?? [];
   // The servers can plan only what they have the content of.
   const services = groups.flatMap(({ Name, Tasks }) =>
     Tasks?.some((task) => changed.has(task.Name)) ? [] : Name,
   );
-  const { spec } = narrowedPlan(draft, seen, { services, keeps: 'none' });
+  const { spec } = narrowedPlan(draft, inspection, { services, keeps: 'none' });
   const input = { params: { id: draft.job.ID }, body: { Job: spec, Diff: false } };
   const planned = services.length > 0 ? await session.client.value(routes.jobs.plan, input) : undefined;
   const edited = itemUses(draft.job).filter(
-    ({ name }) => draft.items.has(name) && draft.items.get(name) !== seen.variable?.Items?.[name],
+    ({ name }) => draft.items.has(name) && draft.items.get(name) !== inspection.variable?.Items?.[name],
   );
   const recreated = recreatedGroups(draft.job, request, session.namespace);
   const isReplaced = ({ Name, Tasks }: TaskGroup): boolean =>
@@ -111,6 +111,6 @@ export async function previewRelease(
         ? [`Down while being replaced, since the old instance stops first: ${down.join(', ')}`]
         : []),
     ],
-    unplaced: isChange ? withoutKnownShortages(unplaced, seen, draft) : unplaced,
+    unplaced: isChange ? withoutKnownShortages(unplaced, inspection, draft) : unplaced,
   };
 }

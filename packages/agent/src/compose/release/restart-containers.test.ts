@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { containersToRestart, rivalOfContainers } from './restart-containers.ts';
+import { conflictingContainer, containersToRestart } from './restart-containers.ts';
 
 test('a rollback does not start run-once services, or services that the job lacks', () => {
   const [db, app, seed, restore] = ['db', 'app', 'seed', 'restore'].map((service) => ({ service }));
@@ -44,7 +44,7 @@ test('a rollback finds a job that runs a service on the same path or anonymous v
     anonymousVolumes: anonymous.map((name) => ({ service, name, target: '/more' })),
   });
   const shared = (own: ReturnType<typeof container>, other = own): string | undefined =>
-    rivalOfContainers([own], [other], (source) => source)?.source;
+    conflictingContainer([own], [other], (source) => source)?.source;
   assert.equal(shared(container('db', '/srv/db')), '/srv/db');
   assert.equal(shared(container('db', '/a', ['ab12']), container('db', '/b', ['ab12'])), 'ab12');
   assert.equal(shared(container('db', '/etc/localtime')), undefined);

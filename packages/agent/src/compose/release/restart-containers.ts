@@ -8,7 +8,7 @@ import type { ComposeContainer } from '../docker/docker-containers.ts';
 type Writer = Pick<ComposeContainer, 'project' | 'service' | 'writableMounts' | 'anonymousVolumes'>;
 
 /** Finds one of the `running` containers that writes to the same data as a container of Compose for the same service. */
-export function rivalOfContainers(
+export function conflictingContainer(
   containers: readonly Writer[],
   running: readonly Writer[],
   canonical: (source: string) => string,
@@ -17,10 +17,10 @@ export function rivalOfContainers(
     [...writableMounts.map(({ source }) => source), ...anonymousVolumes.map(({ name }) => name)]
       .filter((source) => !isSystemPath(source))
       .map(canonical);
-  for (const rival of running) {
-    const { project, service } = rival;
+  for (const other of running) {
+    const { project, service } = other;
     const own = containers.filter((each) => each.service === service).flatMap(dataOf);
-    const source = dataOf(rival).find((each) => own.includes(each));
+    const source = dataOf(other).find((each) => own.includes(each));
     if (source !== undefined) return { project, service, source };
   }
   return undefined;

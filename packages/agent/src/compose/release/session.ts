@@ -67,7 +67,7 @@ export async function requireComposeJob(session: ComposeSession, id: string): Pr
 }
 
 /** Throws if the agent or the leader is from before the servers carried out releases. */
-export async function checkServersRelease({ client }: ComposeSession): Promise<void> {
+export async function checkServersSupportProjects({ client }: ComposeSession): Promise<void> {
   // Only the leader answers this, and no ID has this prefix.
   await client.value(routes.operation.list, { options: { prefix: '-' } }).catch((error: unknown) => {
     if (!(error instanceof ApiError) || !(error.status === 404 || hasApiReason(error, 'unknown-method')))

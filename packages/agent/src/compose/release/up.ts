@@ -17,7 +17,7 @@ import { applyRelease, checkAdmission, type ReleaseOutcome } from './apply.ts';
 import { findingsForIngress } from './certificates.ts';
 import { saveBuildArgs, withSavedBuildArgs } from './checkout.ts';
 import { checkJobType, checkProjectData } from './data-checks.ts';
-import { checkServersKnow } from './defaults.ts';
+import { checkServersSupport } from './defaults.ts';
 import { checkSameProject, type UpRequest } from './existing-project.ts';
 import { checkDockerFirewall, hostSettingNotes } from './host-settings.ts';
 import { chooseImageSources, type ImageSources, isPullRequested } from './image-sources.ts';
@@ -30,7 +30,7 @@ import { checkImagePlatforms, type PushSession, pushProject } from './push.ts';
 import { narrowedPlan, releasedPart } from './selection.ts';
 import type { ComposeSession } from './session.ts';
 import { uploadedSecretNotes } from './uploaded-secrets.ts';
-import { changedOlderUploads } from './uploads.ts';
+import { changedLegacyUploads } from './uploads.ts';
 import { checkWritableLayers } from './writable-layer.ts';
 
 /** A session for `compose up`. */
@@ -40,8 +40,8 @@ export interface UpSession extends PushSession {
 }
 
 /** Plans a release of the services that its request selects. */
-export const planSelected: typeof planRelease = (seen, converted) =>
-  narrowedPlan(planRelease(seen, converted), seen, seen.request.selection);
+export const planSelected: typeof planRelease = (inspection, converted) =>
+  narrowedPlan(planRelease(inspection, converted), inspection, inspection.request.selection);
 
 /** After `compose pull`, a service's image is chosen as with `-pull`. */
 async function imageSourcesOf(
@@ -58,8 +58,8 @@ async function imageSourcesOf(
   );
   const sources = [];
   for (const [pull, TaskGroups] of byPull) {
-    const seen = { ...found, request: { ...found.request, pull } };
-    sources.push(...(await chooseImageSources(seen, { ...plan, job: { ...job, TaskGroups } }, local)));
+    const inspection = { ...found, request: { ...found.request, pull } };
+    sources.push(...(await chooseImageSources(inspection, { ...plan, job: { ...job, TaskGroups } }, local)));
   }
   return new Map(sources);
 }
@@ -70,26 +70,33 @@ export async function draftRelease(session: UpSession, source: ComposeProject, r
   const converted = convertRelease(found);
   const first = planSelected(found, converted);
   const imageSources = await imageSourcesOf(session, found, first);
-  const seen = { ...found, imageSources, changedUploads: await changedOlderUploads(first.stack) };
-  if (request.migrate && !seen.isMigration)
+  const inspection = { ...found, imageSources, changedLegacyFiles: await changedLegacyUploads(first.stack) };
+  if (request.migrate && !inspection.isMigration)
     session.note('the project is already migrated, so this is an update');
-  const draft = planSelected(seen, seen.changedUploads.size > 0 ? convertRelease(seen) : converted);
-  const findings = [...(await checkRelease(session, seen, draft)), ...draft.findings];
+  const draft = planSelected(
+    inspection,
+    inspection.changedLegacyFiles.size > 0 ? convertRelease(inspection) : converted,
+  );
+  const findings = [...(await checkRelease(session, inspection, draft)), ...draft.findings];
   session.report(rankedFindings(await findingsForIngress(session, findings)));
-  if (scheduledGroups(draft.job).length > 0) checkServersKnow('x-serai-schedule', seen.defaults);
-  if (draft.job.TaskGroups?.some(hasSeedMode)) checkServersKnow(mountModeKey, seen.defaults);
-  await checkAdmission(session, seen, draft);
-  return { seen, draft };
+  if (scheduledGroups(draft.job).length > 0) checkServersSupport('x-serai-schedule', inspection.defaults);
+  if (draft.job.TaskGroups?.some(hasSeedMode)) checkServersSupport(mountModeKey, inspection.defaults);
+  await checkAdmission(session, inspection, draft);
+  return { inspection, draft };
 }
 
 /** Like `draftRelease`, and then builds and pushes what the plan needs. */
 export async function prepareRelease(session: UpSession, source: ComposeProject, request: UpRequest) {
-  const { seen, draft } = await draftRelease(session, source, request);
+  const { inspection, draft } = await draftRelease(session, source, request);
   if (request.build) await saveBuildArgs(session, source, draft.stack.builds, {});
   const builds = await withSavedBuildArgs(session, source, draft.stack.builds);
-  const pushed = await pushProject(session, { ...draft.stack, builds }, seen);
+  const pushed = await pushProject(session, { ...draft.stack, builds }, inspection);
   const hasPushed = pushed.images.size + pushed.files.size > 0;
-  return { seen, pushed, plan: hasPushed ? planSelected(seen, convertRelease(seen, pushed)) : draft };
+  return {
+    inspection,
+    pushed,
+    plan: hasPushed ? planSelected(inspection, convertRelease(inspection, pushed)) : draft,
+  };
 }
 
 /** Runs or updates a Compose project. */
@@ -102,8 +109,8 @@ export async function composeUp(
   readonly outcome: ReleaseOutcome;
   readonly defaults: ComposeDefaults;
 }> {
-  const { seen, pushed, plan } = await prepareRelease(session, source, request);
-  const outcome = await applyRelease(session, seen, plan);
+  const { inspection, pushed, plan } = await prepareRelease(session, source, request);
+  const outcome = await applyRelease(session, inspection, plan);
   const unplaced = Object.entries('unplaced' in outcome ? outcome.unplaced : {});
   if (
     !request.withoutSeeds &&
@@ -118,34 +125,40 @@ export async function composeUp(
     Surge && NodesExhausted > 0 ? name : [],
   );
   const smaller =
-    stopsFirst.length > 0 ? planSelected(seen, convertRelease({ ...seen, stopsFirst }, pushed)) : plan;
-  if (smaller.hcl === plan.hcl) return { plan, outcome, defaults: seen.defaults };
+    stopsFirst.length > 0
+      ? planSelected(inspection, convertRelease({ ...inspection, stopsFirst }, pushed))
+      : plan;
+  if (smaller.hcl === plan.hcl) return { plan, outcome, defaults: inspection.defaults };
   session.note(
     `${stopsFirst.join(', ')}: stops before it is replaced, since no node has capacity for a second instance`,
   );
-  return { plan: smaller, outcome: await applyRelease(session, seen, smaller), defaults: seen.defaults };
+  return {
+    plan: smaller,
+    outcome: await applyRelease(session, inspection, smaller),
+    defaults: inspection.defaults,
+  };
 }
 
 /** Compares a plan with what Docker and other jobs do with the project's data. Throws if any could be lost. */
 async function checkRelease(
   session: ComposeSession,
-  seen: Inspection,
+  inspection: Inspection,
   { stack, job }: ReleasePlan,
 ): Promise<Finding[]> {
-  const { local, request, isMigration, project } = seen;
-  checkSameProject(request, seen.job, job);
-  if (seen.job?.Type !== 'batch') checkJobType(seen.job, job);
+  const { local, request, isMigration, project } = inspection;
+  checkSameProject(request, inspection.job, job);
+  if (inspection.job?.Type !== 'batch') checkJobType(inspection.job, job);
   await checkImagePlatforms(session, stack);
   const groups = job.TaskGroups ?? [];
   const settings = local && (await readLocalDockerSettings(session.env));
   // A running job has published its ports already, and must remain updatable.
-  if (!seen.job || seen.job.Stop)
+  if (!inspection.job || inspection.job.Stop)
     await checkDockerFirewall(groups, settings?.firewall, () => haveAllowLists(session).catch(() => false));
   const migrated = isMigration ? (local?.containers ?? []) : [];
   const risks = [
-    ...filesOmittedByMigration(migrated, 1 + (seen.source.overrides?.length ?? 0)),
-    ...(await checkProjectData(session, { request, isMigration, project, stack, job, existing: seen })),
-    ...(seen.job ? await uploadedSecretNotes(session, job) : []),
+    ...filesOmittedByMigration(migrated, 1 + (inspection.source.overrides?.length ?? 0)),
+    ...(await checkProjectData(session, { request, isMigration, project, stack, job, existing: inspection })),
+    ...(inspection.job ? await uploadedSecretNotes(session, job) : []),
     ...(await checkWritableLayers(
       migrated,
       tasksOf(job),

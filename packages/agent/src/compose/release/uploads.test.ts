@@ -32,18 +32,26 @@ async function released(t: TestContext) {
   for (const name of ['nginx.conf', 'site/logo', 'pg/17/PG_VERSION', 'pg/17/table']) edit(name);
   const source = { text, files: projectFiles(cwd, {}) };
   const request = { profiles: [], hostname: '' };
-  const seen = { source, request, namespace: 'a', allocs: [], hostVolumes: [], node: {}, volumes: 'host' };
+  const inspection = {
+    source,
+    request,
+    namespace: 'a',
+    allocs: [],
+    hostVolumes: [],
+    node: {},
+    volumes: 'host',
+  };
   const files = new Map<string, string>();
   const result = { image: { ID: `sha256:${'1'.repeat(64)}` } } as never;
-  for (const [service, own] of planRelease(seen as never).stack.uploads)
+  for (const [service, own] of planRelease(inspection as never).stack.uploads)
     for (const each of own)
       files.set(
         `${service}/${each.destination}`,
         uploadReference(`shop/${service}:files`, await listUpload(each), result),
       );
-  const { job } = convertRelease(seen as never, { images: new Map(), files });
+  const { job } = convertRelease(inspection as never, { images: new Map(), files });
   const changed = async (recreated?: string[]): Promise<string> => {
-    const { stack } = planRelease({ ...seen, job, request: { ...request, recreated } } as never);
+    const { stack } = planRelease({ ...inspection, job, request: { ...request, recreated } } as never);
     return [...(await comparePushed(stack, { job, imageSources: new Map() })).changed].join();
   };
   return { cwd, job, edit, changed, warnings: () => changedMountWarnings(job, [], async () => source) };

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { AppError, localPlatform } from '#base';
 import { filesId, listFiles, type PackedEntry, type PushResult } from '#images';
 import {
+  legacyFilesDirectory,
   mountModeKey,
-  olderFilesDirectory,
   parsePushedReference,
   pushedReference,
   shortDigest,
@@ -122,12 +122,12 @@ export const uploadReference = (name: string, { suffix }: ListedUpload, { image 
   pushedReference(name + suffix, image.ID);
 
 /** Returns the services whose files have changed since Serai 0.4.0 uploaded them. */
-export async function changedOlderUploads({
+export async function changedLegacyUploads({
   uploads,
 }: Pick<ConvertedStack, 'uploads'>): Promise<Set<string>> {
   const changed = new Set<string>();
   for (const [service, own] of uploads)
-    for (const upload of own.filter(({ destination }) => destination === olderFilesDirectory))
+    for (const upload of own.filter(({ destination }) => destination === legacyFilesDirectory))
       if (!(await listUpload(upload)).kept) changed.add(service);
   return changed;
 }

@@ -127,7 +127,7 @@ export const hostVolumePrefixes = (
 export const sharedVolumePrefix = 'shared.';
 
 /** The directory of a task into which Serai 0.4.0 unpacked all files of the project, to mount them read-only. */
-export const olderFilesDirectory = 'local/files';
+export const legacyFilesDirectory = 'local/files';
 
 /** Returns a host volume's name without the index of its replica. */
 export const withoutReplicaIndex = (name: string): string => name.replace(/\[\d+\]$/, '');

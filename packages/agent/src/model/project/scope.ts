@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// Decides which services a new version of a Compose project deploys. The others are held: they keep their instances, and
+// Decides which services a new version of a Compose project deploys. The others are skipped: they keep their instances, and
 // their health neither delays nor fails the deployment. Pure.
 
 import type { GroupRelease, Job } from '@serai/api';
 import { findTaskGroup, isTerminal } from '../alloc.ts';
 import { jobSpecChanged } from '../job-changed.ts';
-import { groupRelease, isHeldGroup, runsOnce, withDependencies } from '../release/release.ts';
-import { type GroupStanding, groupStandings, type ProjectBefore } from './standing.ts';
+import { groupRelease, isSkippedGroup, runsOnce, withDependencies } from '../release/release.ts';
+import { type GroupState, groupStates, type ProjectBefore } from './group-state.ts';
 
 /**
  * What a version deploys besides the groups that it changes.
@@ -19,7 +19,7 @@ export type ScopeRequest =
   | { readonly kind: 'release'; readonly kept: readonly string[] }
   | { readonly kind: 'change' | 'rollback' };
 
-type Standings = ReadonlyMap<string, GroupStanding>;
+type GroupStates = ReadonlyMap<string, GroupState>;
 
 const keptBy = (request: ScopeRequest): readonly string[] => (request.kind === 'release' ? request.kept : []);
 
@@ -27,39 +27,39 @@ const isNamedBy = (request: ScopeRequest, name: string): boolean =>
   request.kind === 'release' && !request.kept.includes(name);
 
 /** Returns the groups that a version deploys for their own sake. */
-function dueGroups(job: Job, standings: Standings, before: ProjectBefore, request: ScopeRequest): string[] {
+function dueGroups(job: Job, states: GroupStates, before: ProjectBefore, request: ScopeRequest): string[] {
   const { current, deployment, stable } = before;
-  const isAmong = (name: string, ...wanted: GroupStanding[]): boolean =>
-    wanted.some((each) => each === standings.get(name));
+  const isInState = (name: string, ...wanted: GroupState[]): boolean =>
+    wanted.some((each) => each === states.get(name));
   const followsChange = (name: string): boolean =>
     withDependencies(job, [name])
       .values()
-      .some((each) => isAmong(each, 'changed', 'resumed'));
+      .some((each) => isInState(each, 'changed', 'resumed'));
   // Without a stable version, a failure undoes nothing.
   const risksUndo = (name: string): boolean =>
     stable !== undefined &&
     withDependencies(job, [name])
       .values()
-      .some((each) => isAmong(each, 'failed', 'short') && !followsChange(each));
+      .some((each) => isInState(each, 'failed', 'degraded') && !followsChange(each));
 
-  const changesService = standings.keys().some((name) => isAmong(name, 'changed', 'scaled'));
+  const changesService = states.keys().some((name) => isInState(name, 'changed', 'scaled'));
   const changesNothing = !changesService && !jobSpecChanged(current, job);
   // The new version cancels a deployment that is still open, such as one that waits for capacity, and takes its work over.
   const takesOver = request.kind === 'rollback' || ['running', 'paused'].includes(deployment?.Status ?? '');
 
-  return [...standings.keys()].filter((name) => {
+  return [...states.keys()].filter((name) => {
     const isNamed = isNamedBy(request, name);
-    if (isAmong(name, 'changed', 'scaled')) return true;
+    if (isInState(name, 'changed', 'scaled')) return true;
     // It may have been stopped because it was broken, so beside a change it starts outside the deployment.
-    if (isAmong(name, 'resumed')) return !(isNamed && changesService);
-    if (isAmong(name, 'settled')) return false;
+    if (isInState(name, 'resumed')) return !(isNamed && changesService);
+    if (isInState(name, 'settled')) return false;
     if (isNamed && changesNothing) return true;
-    if (isAmong(name, 'short')) return false;
+    if (isInState(name, 'degraded')) return false;
     if (request.kind === 'rollback' && runsOnce(findTaskGroup(job, name))) return false;
-    if (takesOver && !isHeldGroup(current, name)) return true;
-    if (isAmong(name, 'outdated')) return isNamed;
+    if (takesOver && !isSkippedGroup(current, name)) return true;
+    if (isInState(name, 'outdated')) return isNamed;
 
-    const hasYetToRun = isAmong(name, 'unstarted') || runsOnce(findTaskGroup(job, name));
+    const hasYetToRun = isInState(name, 'unstarted') || runsOnce(findTaskGroup(job, name));
     return hasYetToRun && (isNamed || (request.kind === 'change' && followsChange(name))) && !risksUndo(name);
   });
 }
@@ -72,53 +72,53 @@ function awaitedGroups(job: Job, names: readonly string[], live: ReadonlySet<str
     .map(({ Name }) => Name);
 }
 
-/** Returns the next version of a running project with the groups that it does not deploy marked as held. */
-export function withHeldGroups(job: Job, before: ProjectBefore, request: ScopeRequest): Job {
+/** Returns the next version of a running project with the groups that it does not deploy marked as skipped. */
+export function withSkippedGroups(job: Job, before: ProjectBefore, request: ScopeRequest): Job {
   if (!job.Release) return job;
-  const standings = groupStandings(job, before);
-  const due = dueGroups(job, standings, before, request);
+  const states = groupStates(job, before);
+  const due = dueGroups(job, states, before, request);
 
   const live = new Set(before.allocs.filter((alloc) => !isTerminal(alloc)).map(({ TaskGroup }) => TaskGroup));
   const waits = (name: string): boolean =>
-    standings.get(name) !== 'scaled' &&
+    states.get(name) !== 'scaled' &&
     Boolean(findTaskGroup(job, name)?.Count) &&
     (request.kind === 'release' || (request.kind === 'change' && !live.has(name)));
   // Only a deployment can start resumed groups in their order.
-  const resumed = [...standings.keys()].filter((name) => standings.get(name) === 'resumed');
+  const resumed = [...states.keys()].filter((name) => states.get(name) === 'resumed');
   const ordered = awaitedGroups(job, resumed, live).filter((name) => resumed.includes(name));
   const awaited = [...awaitedGroups(job, due.filter(waits), live), ...ordered];
   const deployed = new Set([...due, ...awaited.filter((name) => !keptBy(request).includes(name))]);
 
   // Only a release that names a service without its dependencies starts it before its migration.
-  const isSkipped = (name: string): boolean =>
-    runsOnce(findTaskGroup(job, name)) && standings.get(name) !== 'settled' && !deployed.has(name);
+  const isSkippedMigration = (name: string): boolean =>
+    runsOnce(findTaskGroup(job, name)) && states.get(name) !== 'settled' && !deployed.has(name);
   const mustWait = (name: string): boolean =>
     !live.has(name) &&
     !(deployed.has(name) && isNamedBy(request, name)) &&
-    withDependencies(job, [name]).values().some(isSkipped);
+    withDependencies(job, [name]).values().some(isSkippedMigration);
 
-  const marked = [...standings].map(([name, standing]): [string, GroupRelease] => {
-    const { HeldVersion: _held, IsUnfinished: _unfinished, ...own } = groupRelease(job, name) ?? {};
-    const isFinished = ['settled', 'short', 'resumed'].includes(standing) && !mustWait(name);
+  const marked = [...states].map(([name, state]): [string, GroupRelease] => {
+    const { HeldVersion: _version, IsUnfinished: _unfinished, ...own } = groupRelease(job, name) ?? {};
+    const isFinished = ['settled', 'degraded', 'resumed'].includes(state) && !mustWait(name);
     if (
       (deployed.has(name) && !mustWait(name)) ||
-      (standing === 'settled' && runsOnce(findTaskGroup(job, name)))
+      (state === 'settled' && runsOnce(findTaskGroup(job, name)))
     )
       return [name, own];
-    const { Pull: _pull, ...held } = own;
+    const { Pull: _pull, ...skipped } = own;
     return [
       name,
-      { ...held, HeldVersion: before.current.Version + 1, ...(!isFinished && { IsUnfinished: true }) },
+      { ...skipped, HeldVersion: before.current.Version + 1, ...(!isFinished && { IsUnfinished: true }) },
     ];
   });
   return { ...job, Release: { ...job.Release, Groups: Object.fromEntries(marked) } };
 }
 
-/** Returns the groups that `withHeldGroups` has held, also before the job has its version number. */
-export const heldGroups = (job: Job): string[] =>
+/** Returns the groups that `withSkippedGroups` has marked, also before the job has its version number. */
+export const skippedGroups = (job: Job): string[] =>
   Object.entries(job.Release?.Groups ?? {}).flatMap(([name, { HeldVersion }]) => (HeldVersion ? name : []));
 
-/** Whether a version may hold a service that has failed, so that its success says nothing about a failed release. */
-export const mayHoldFailure = ({ Release }: Job): boolean =>
+/** Whether a version may have skipped a service that has failed, so that its success says nothing about a failed release. */
+export const maySkipFailedGroup = ({ Release }: Job): boolean =>
   Release?.OnlyStops === true ||
   Object.values(Release?.Groups ?? {}).some(({ IsUnfinished }) => IsUnfinished);

@@ -107,7 +107,7 @@ export const isRecreated = ({ Job: ran, TaskGroup: name }: Allocation, job: Job)
   (ran?.Version ?? 0) < (groupRelease(job, name)?.RecreateVersion ?? 0);
 
 /** Whether a job version only changes other groups, so that this one's allocations keep their earlier version. */
-export const isHeldGroup = (job: Job, name: string): boolean =>
+export const isSkippedGroup = (job: Job, name: string): boolean =>
   job.Release?.OnlyStops
     ? Boolean(findTaskGroup(job, name)?.Count)
     : groupRelease(job, name)?.HeldVersion === job.Version;

@@ -33,7 +33,7 @@ export const writerOf = ({ Job, TaskGroup: group, Name }: Allocation): Writer =>
 });
 
 /** Returns a volume that two allocations on one node would both write to, although one of them is its single writer. */
-export function contestedVolume(a: Writer, b: Writer): string | undefined {
+export function conflictingVolume(a: Writer, b: Writer): string | undefined {
   const nameFor = ({ name, perAlloc }: WrittenVolume, writer: Writer): string =>
     perAlloc ? `${name}[${allocIndex(writer.name)}]` : name;
   for (const mine of a.group ? writtenVolumes(a.group) : [])

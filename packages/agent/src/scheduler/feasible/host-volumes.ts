@@ -13,7 +13,7 @@ import {
 import {
   allocIndex,
   beingDeletedReason,
-  contestedVolume,
+  conflictingVolume,
   csiRequests,
   findTaskGroup,
   handoverAttribute,
@@ -114,7 +114,7 @@ export function hostVolumeError(
     }
   }
   for (const other of writesDockerVolume(user.group) ? others : []) {
-    const name = isClientTerminal(other) ? undefined : contestedVolume(user, writerOf(other));
+    const name = isClientTerminal(other) ? undefined : conflictingVolume(user, writerOf(other));
     if (name !== undefined) return `volume ${name} ${volumeWriterReason}`;
   }
   return undefined;

@@ -4,7 +4,7 @@
 
 import type { Allocation, TaskGroup } from '@serai/api';
 import {
-  contestedVolume,
+  conflictingVolume,
   groupSurge,
   isClientTerminal,
   neededDuringDrain,
@@ -233,7 +233,7 @@ function awaitsSharing(group: TaskGroup, outdated: readonly Allocation[]): boole
   const shared = Object.values(group.Volumes ?? {}).filter(({ Create, PerAlloc }) => Create && !PerAlloc);
   if (shared.length === 0 || !hasUpdateStrategy(group)) return false;
   return outdated.some((alloc) => {
-    const contested = contestedVolume({ group, name: alloc.Name }, writerOf(alloc));
+    const contested = conflictingVolume({ group, name: alloc.Name }, writerOf(alloc));
     return shared.some(({ Source }) => Source === contested);
   });
 }

@@ -3,7 +3,7 @@
 // asks for. A function of its input; no node is chosen here.
 
 import type { Allocation } from '@serai/api';
-import { findTaskGroup, isHeldGroup, runsOnce } from '#model';
+import { findTaskGroup, isSkippedGroup, runsOnce } from '#model';
 import { ReconcileCollector, type ReconcileInput } from './collector.ts';
 import { DeploymentProgress } from './deployment-progress.ts';
 import { reconcileGroup } from './group.ts';
@@ -25,7 +25,7 @@ export function reconcile(input: ReconcileInput): ReconcileResult {
   const { job } = input;
   if (job.Release?.OnlyStops) {
     for (const [name, allocs] of groups)
-      if (isHeldGroup(job, name)) holdGroup(name, { input, job, allocs, collected });
+      if (isSkippedGroup(job, name)) holdGroup(name, { input, job, allocs, collected });
       else collected.stopGroup(name, allocs);
     return collected.result();
   }
@@ -35,14 +35,14 @@ export function reconcile(input: ReconcileInput): ReconcileResult {
   for (const [name, allocs] of groups) {
     const group = findTaskGroup(job, name);
     // A rollback to a version that holds a migration ends the newer version's run.
-    if (runsOnce(group) && isHeldGroup(job, name)) collected.stopGroup(name, allocs);
-    else if (group && isHeldGroup(job, name))
+    if (runsOnce(group) && isSkippedGroup(job, name)) collected.stopGroup(name, allocs);
+    else if (group && isSkippedGroup(job, name))
       holdGroup(name, { input, job, allocs, collected }, () => gates.mayStart(group));
     else if (group) {
       const outcome = reconcileInOrder({ input, job, group, allocs, collected }, gates);
       if (typeof outcome === 'string') waiting[name] = outcome;
       complete &&= outcome === true;
-    } else if (gates.holdsRemoved(name, allocs, complete)) {
+    } else if (gates.keepsRemovedGroup(name, allocs, complete)) {
       // Removed groups come last, so `complete` covers all of the job's own.
       holdGroup(name, { input, job, allocs, collected });
     } else collected.stopGroup(name, allocs);

@@ -10,10 +10,10 @@ import {
   groupsToPull,
   hasFinished,
   hasRunOnce,
-  isHeldGroup,
   isOfSameRun,
   isRecreated,
   isSinceStart,
+  isSkippedGroup,
   isTerminal,
   runsOnce,
   tasksUpdated,
@@ -71,7 +71,7 @@ export class ReleaseGates {
    * Whether a group that the job no longer has must keep running, because the old version of the others may need it. It
    * stops when they are all done, or at the turn of one that needs its port or volume.
    */
-  holdsRemoved(name: string, allocs: readonly Allocation[], areOthersDone: boolean): boolean {
+  keepsRemovedGroup(name: string, allocs: readonly Allocation[], areOthersDone: boolean): boolean {
     const { progress, job } = this.#of;
     const old = findTaskGroup(allocs.find((alloc) => !isTerminal(alloc))?.Job, name);
     if (this.#isOpen || !old) return false;
@@ -127,7 +127,7 @@ export class ReleaseGates {
 
   #waitFor(group: TaskGroup, { Condition }: GroupDependency): string | undefined {
     const { job } = this.#of;
-    if (isHeldGroup(job, group.Name)) return undefined;
+    if (isSkippedGroup(job, group.Name)) return undefined;
     const allocs = this.#allocsOf(group);
     const waiting = `waiting for group ${JSON.stringify(group.Name)} to`;
     if (runsOnce(group)) {

@@ -6,8 +6,8 @@ import { AppError, shellQuote } from '#base';
 import {
   deferredDump,
   findTaskGroup,
-  isHeldGroup,
   isReservedForDump,
+  isSkippedGroup,
   isTerminal,
   isUseOf,
   lacksDump,
@@ -37,7 +37,7 @@ export function restoreAgainCommand(row: BackupSourceRow): string {
 /** Returns an error message if a job's deferred dump failed to load after `sinceIndex`, and was rolled back. */
 export function undoneLoad(state: StateReader, job: Job, sinceIndex: number): string | undefined {
   const row = (job.TaskGroups ?? [])
-    .filter(({ Name }) => !isHeldGroup(job, Name))
+    .filter(({ Name }) => !isSkippedGroup(job, Name))
     .flatMap((group) => volumeUses(job, group, '[0]'))
     .flatMap((use) => dumpedVolumes(state, job.Namespace, use))
     .find(({ UndoneLoad }) => UndoneLoad && UndoneLoad.Index > sinceIndex);
@@ -53,7 +53,7 @@ const awaitedVolumes = (state: StateReader, job: Job): BackupSourceRow[] =>
     .allocsByJob(job.Namespace, job.ID)
     .filter(
       (alloc) =>
-        alloc.DesiredTransition.AwaitsDump && !isTerminal(alloc) && !isHeldGroup(job, alloc.TaskGroup),
+        alloc.DesiredTransition.AwaitsDump && !isTerminal(alloc) && !isSkippedGroup(job, alloc.TaskGroup),
     )
     .flatMap(({ TaskGroup, Name, NodeID }) => {
       const group = findTaskGroup(job, TaskGroup);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { Job } from '@serai/api';
-import { mayHoldFailure } from '#model';
+import { maySkipFailedGroup } from '#model';
 import type { StateReader } from '#state';
 
 /**
@@ -12,7 +12,7 @@ export function versionsInUse(state: StateReader, job: Job): readonly Job[] {
   if (job.Stop) return [];
   const versions = new Map([[job.Version, job]]);
   const status = state.latestDeployment(job.Namespace, job.ID)?.Status;
-  if ((status !== undefined && status !== 'successful') || mayHoldFailure(job))
+  if ((status !== undefined && status !== 'successful') || maySkipFailedGroup(job))
     for (const { Job: ofAlloc, DesiredStatus } of state.allocOutlinesByJob(job.Namespace, job.ID))
       if (ofAlloc && DesiredStatus === 'run' && !versions.has(ofAlloc.Version))
         versions.set(ofAlloc.Version, ofAlloc);

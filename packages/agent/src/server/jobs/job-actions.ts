@@ -18,7 +18,12 @@ import { jobEvaluation } from '../evals/evaluations.ts';
 import type { JobContext } from './context.ts';
 import { requireJobPermissions, submitterOf, tokenIdOf } from './job-permissions.ts';
 import { forceReschedule, jobNeedsEvaluation, jobRegisterResponse } from './job-writes.ts';
-import { inheritedSubmission, keptValueNotes, saveLiveSecrets, withLiveSecrets } from './project-edits.ts';
+import {
+  inheritedSubmission,
+  keptValueNotes,
+  saveClusterValues,
+  withClusterValues,
+} from './project-edits.ts';
 import { ProjectValues } from './project-values.ts';
 
 /** Returns the RPC endpoints that evaluate a job, revert it and mark a version as stable. */
@@ -80,7 +85,7 @@ async function revert(
     const earlier = revertTarget(tx, args);
     const values = isProjectJob(earlier) && new ProjectValues(context, tx, earlier);
     // An old version must not bring back server-issued Vault tokens, which would bypass the permission check.
-    const target = withVaultLogins(context, values ? withLiveSecrets(tx, earlier, values) : earlier);
+    const target = withVaultLogins(context, values ? withClusterValues(tx, earlier, values) : earlier);
     checkMigrationSurvives(tx, tx.job(namespace, args.JobID), target);
     admitDerivedJob(context, tx, { job: target, submitter, vaultLookups });
     const evals = jobNeedsEvaluation(target)
@@ -99,7 +104,7 @@ async function revert(
       evals,
       trackedVersions: context.options.jobTrackedVersions,
     });
-    if (values) saveLiveSecrets(tx, target, values);
+    if (values) saveClusterValues(tx, target, values);
     return { job, evalId: evals[0]?.ID ?? '', warnings };
   });
   return jobRegisterResponse({ ...result, index });

@@ -7,10 +7,10 @@ import {
   annotateDiff,
   diffInSlices,
   formatWarnings,
-  heldGroups,
   isProjectJob,
   jobSpecChanged,
   mustStopBetween,
+  skippedGroups,
 } from '#model';
 import { acceptPlan, type EvalOutcome, overlayState, processEval, type StateView } from '#scheduler';
 import type { StateSnapshot } from '#state';
@@ -108,7 +108,7 @@ function plannedVersion(existing: Job | undefined, job: Job, index: number): Job
   return {
     ...own,
     // An unchanged project keeps the services that it holds out of the plan.
-    ...(!changed && existing.Release && heldGroups(existing).length > 0 && { Release: existing.Release }),
+    ...(!changed && existing.Release && skippedGroups(existing).length > 0 && { Release: existing.Release }),
     Version: existing ? existing.Version + (changed ? 1 : 0) : 0,
     CreateIndex: existing?.CreateIndex ?? index,
     ModifyIndex: index,

@@ -17,13 +17,13 @@ import {
   formatWarnings,
   groupRelease,
   groupsToPull,
-  heldGroups,
   isComposeJob,
-  isHeldGroup,
   isParameterized,
   isPeriodic,
   isProjectJob,
+  isSkippedGroup,
   jobSpecChanged,
+  skippedGroups,
   withPullFallbacks,
   withSelection,
 } from '#model';
@@ -196,12 +196,12 @@ export function nextVersion(state: StateReader, of: JobRegistration): Job {
   return of.kept ? withScope(state, job, { kind: 'release', kept: of.kept }) : job;
 }
 
-/** Whether the current version holds a group that a release of the same job has to deploy, such as a missing one. */
-function holdsDueGroup(state: StateReader, existing: Job, kept: readonly string[]): boolean {
-  const held = (existing.TaskGroups ?? []).filter(({ Name }) => isHeldGroup(existing, Name));
-  if (held.length === 0) return false;
-  const stillHeld = heldGroups(withScope(state, existing, { kind: 'release', kept }));
-  return held.some(({ Name }) => !stillHeld.includes(Name));
+/** Whether the current version skips a group that a release of the same job has to deploy, such as a missing one. */
+function skipsDueGroup(state: StateReader, existing: Job, kept: readonly string[]): boolean {
+  const skipped = (existing.TaskGroups ?? []).filter(({ Name }) => isSkippedGroup(existing, Name));
+  if (skipped.length === 0) return false;
+  const stillSkipped = skippedGroups(withScope(state, existing, { kind: 'release', kept }));
+  return skipped.some(({ Name }) => !stillSkipped.includes(Name));
 }
 
 /** State operation that stores a job, unless its specification is unchanged, and creates an evaluation. */
@@ -219,7 +219,7 @@ export function registerJob(
   const evalId = evals[0]?.ID ?? '';
   const indexMatches = of.enforceIndex === undefined || of.enforceIndex === existing?.JobModifyIndex;
   const isPulled = groupsToPull(job).some(({ Name }) => of.pulled.includes(Name));
-  const isForced = isPulled || recreated.length > 0 || (existing && holdsDueGroup(tx, existing, kept));
+  const isForced = isPulled || recreated.length > 0 || (existing && skipsDueGroup(tx, existing, kept));
   const isUnchanged = existing !== undefined && indexMatches && !isForced && !jobSpecChanged(existing, job);
   // A pull or a migration may have failed for a reason outside the job.
   const retries = of.retryFailed || Boolean(existing?.Release && hasFailedDeployment(tx, existing));

@@ -19,7 +19,7 @@ import {
   clusterKeys,
   currentRelease,
   findProject,
-  isGoodRelease,
+  isSuccessfulRelease,
   type ProjectRow,
   type StateReader,
   type Tx,
@@ -106,7 +106,7 @@ export function inheritedSubmission(state: StateReader, job: Job): JobSubmission
 }
 
 /** Makes an earlier version of a project's job read the values that were set in the cluster. */
-export function withLiveSecrets(state: StateReader, job: Job, values: ProjectValues): Job {
+export function withClusterValues(state: StateReader, job: Job, values: ProjectValues): Job {
   const project = findProject(state, job.Namespace, job.ID);
   const set = clusterKeys(project);
   const edits = nameEdits(project, values);
@@ -115,7 +115,7 @@ export function withLiveSecrets(state: StateReader, job: Job, values: ProjectVal
   );
 }
 
-/** Says which values of its own a result of `withLiveSecrets` does not get, and which replaced ones it does. */
+/** Says which values of its own a result of `withClusterValues` does not get, and which replaced ones it does. */
 export function keptValueNotes(state: StateReader, job: Job, values: ProjectValues): string[] {
   const project = findProject(state, job.Namespace, job.ID);
   const edits = nameEdits(project, values);
@@ -131,10 +131,10 @@ export function keptValueNotes(state: StateReader, job: Job, values: ProjectValu
 }
 
 const releaseOf = (project: ProjectRow | undefined, { Version }: Job) =>
-  project?.Releases.find((each) => isGoodRelease(each) && each.JobVersion === Version);
+  project?.Releases.find((each) => isSuccessfulRelease(each) && each.JobVersion === Version);
 
-/** Stores the new items of a result of `withLiveSecrets`, once that is the project's job. */
-export function saveLiveSecrets(tx: Tx, job: Job, values: ProjectValues): void {
+/** Stores the new items of a result of `withClusterValues`, once that is the project's job. */
+export function saveClusterValues(tx: Tx, job: Job, values: ProjectValues): void {
   if (values.nameEdits.length === 0 && secretTags(job).length === 0) return;
 
   updateProject(tx, job, (project) => {

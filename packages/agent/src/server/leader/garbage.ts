@@ -9,13 +9,13 @@ import {
   groupsToPull,
   hasFinished,
   isClientTerminal,
-  isHeldGroup,
   isOfSameRun,
   isParameterized,
   isProjectJob,
   isProven,
   isServerTerminal,
   isSinceStart,
+  isSkippedGroup,
   isTerminal,
   isTerminalEval,
   mayFinish,
@@ -314,7 +314,7 @@ function isPartOfRelease(state: StateReader, outline: AllocOutline, job: Job): b
   const reason = alloc.DesiredDescription;
   const isDisplaced =
     reason === stopReason.lost || reason === stopReason.migrating || alloc.DesiredStatus === 'evict';
-  return isDisplaced && (!job.Stable || isHeldGroup(job, alloc.TaskGroup));
+  return isDisplaced && (!job.Stable || isSkippedGroup(job, alloc.TaskGroup));
 }
 
 /** Whether an open deployment counts an ended allocation until it is replaced. */
@@ -346,7 +346,7 @@ function isDiskAwaited(state: StateReader, alloc: AllocOutline, job: Job): boole
 function isOpenFailure(state: StateReader, alloc: AllocOutline, job: Job): boolean {
   if (alloc.ClientStatus !== 'failed' || alloc.NextAllocation !== '') return false;
   return (
-    (alloc.Job?.Version === job.Version || isHeldGroup(job, alloc.TaskGroup)) &&
+    (alloc.Job?.Version === job.Version || isSkippedGroup(job, alloc.TaskGroup)) &&
     (job.Type === 'service' || state.node(alloc.NodeID) !== undefined)
   );
 }

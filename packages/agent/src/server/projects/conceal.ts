@@ -22,7 +22,7 @@ const exposureWarning = (what: string, why: string): string =>
   `all who may read jobs can see ${what}, because ${why}`;
 
 /** Returns why a project's variable can't get more items for this caller, if it can't. */
-function storageObstacle(
+function storageProblem(
   context: ProjectContext,
   guard: AccessGuard,
   job: Job,
@@ -52,7 +52,7 @@ function storageObstacle(
 }
 
 /** Names a server up to 0.5.0. Those run no schedules, and don't fill in a route's items, which would deny all logins. */
-export function versionObstacle({ servers }: ProjectContext): string | undefined {
+export function olderServerProblem({ servers }: ProjectContext): string | undefined {
   const older = servers.olderServer('this region');
   return older && `the server ${older.name} runs Serai ${older.version}: upgrade it, and release again`;
 }
@@ -75,7 +75,7 @@ export function withConcealedRoutes(
 
   const all = new Map([...given.items, ...items]);
   const why =
-    versionObstacle(context) ?? storageObstacle(context, guard, job, items) ?? environmentSizeError(all);
+    olderServerProblem(context) ?? storageProblem(context, guard, job, items) ?? environmentSizeError(all);
   if (why)
     return { ...given, warnings: [exposureWarning("the routes' password hashes and request headers", why)] };
   return { job, source, items: all, warnings: [] };
@@ -89,7 +89,7 @@ export function concealedRunEnv(
 ): { readonly items: Items; readonly warnings: readonly string[] } {
   const settable = runItems(env);
   const items = new Map(settable.map(({ item, value }) => [item, value]));
-  const why = items.size > 0 && storageObstacle(context, guard, parent, items);
+  const why = items.size > 0 && storageProblem(context, guard, parent, items);
   if (why) return { items: new Map(), warnings: [exposureWarning("this run's variables", why)] };
 
   const others = new Set(Object.keys(env ?? {})).difference(new Set(settable.map(({ name }) => name)));

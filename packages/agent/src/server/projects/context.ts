@@ -9,7 +9,7 @@ import type { IngressContext } from '../ingress/context.ts';
 import type { JobContext } from '../jobs/context.ts';
 import type { Heartbeats } from '../nodes/heartbeats.ts';
 import type { OperationContext } from '../operations/context.ts';
-import { usedVolumes } from './volume-turns.ts';
+import { usedVolumes } from './volume-conflicts.ts';
 
 /** The server's services that Compose projects use. */
 export interface ProjectContext extends JobContext, IngressContext, OperationContext, PullContext {

@@ -40,7 +40,7 @@ import { callNode } from '../cluster/to-node.ts';
 import type { Reply } from '../core/endpoint.ts';
 import type { OperationKind, OperationRun } from '../operations/kind.ts';
 import type { ProjectContext, ProjectName } from './context.ts';
-import { awaitStopped, checkNotOvertaken, projectStopTimeoutMs, untilJob } from './job-steps.ts';
+import { awaitStopped, checkNotChangedByLegacyLeader, projectStopTimeoutMs, untilJob } from './job-steps.ts';
 import { awaitMigration } from './migrations.ts';
 import { otherUser } from './shared-volumes.ts';
 
@@ -93,7 +93,7 @@ function stoppedJob(state: StateReader, name: ProjectName): Job | undefined {
 }
 
 async function stop(run: Run): Promise<void> {
-  checkNotOvertaken(run.context.store.snapshot(), run);
+  checkNotChangedByLegacyLeader(run.context.store.snapshot(), run);
   if (jobIfAny(run.context.store.snapshot(), run.args))
     await run.call(Job_Deregister, { JobID: run.args.ID });
   await awaitStopped(run);
@@ -103,7 +103,7 @@ async function stop(run: Run): Promise<void> {
 async function deleteVolumes(run: Run): Promise<void> {
   const { context, args, log } = run;
   const state = context.store.snapshot();
-  checkNotOvertaken(state, run);
+  checkNotChangedByLegacyLeader(state, run);
   const project = findProject(state, args.Namespace, args.ID);
   const job = state.job(args.Namespace, args.ID);
   if (!project) return;
@@ -201,7 +201,7 @@ async function purge(run: Run): Promise<void> {
   const path = projectVariablePath(ID);
   // Without the job, nothing shows that the variable belongs to a Compose project.
   if (!stoppedJob(state, args)) return;
-  checkNotOvertaken(state, run);
+  checkNotChangedByLegacyLeader(state, run);
   if (findVariable(state, { namespace, path })) {
     const { Result } = await call(Variables_Apply, {
       Op: 'delete',

@@ -41,7 +41,7 @@ import { releaseDraftPurpose } from '../keyring/sealed-fields.ts';
 import { startOperation } from '../operations/start.ts';
 import { requestFailures } from '../overview/status/requests.ts';
 import { unreachableNodes } from '../overview/status/unreachable.ts';
-import { versionObstacle, withConcealedRoutes } from './conceal.ts';
+import { olderServerProblem, withConcealedRoutes } from './conceal.ts';
 import { onProject, type ProjectContext, type ProjectName } from './context.ts';
 import { controlActions, controlKind } from './control.ts';
 import { admitConvertedFiles } from './converted-files.ts';
@@ -53,7 +53,7 @@ import { lastSettledRelease, rollbackKind } from './rollback.ts';
 import { projectJob } from './rollout.ts';
 import { runService } from './run.ts';
 import { scaleKind } from './scale.ts';
-import { projectStub, projectView, type Surroundings } from './view.ts';
+import { projectStub, projectView, type StatusInputs } from './view.ts';
 
 /** Maximum size in bytes of the commit, profiles and variable names that a release records. More is rejected. */
 const maxReleaseNoteBytes = 16 * 1024;
@@ -77,7 +77,7 @@ const defaultsEndpoint = ({ store }: ProjectContext): Endpoint =>
     ComposeDefaults: store.snapshot().schedulerConfig().ComposeDefaults ?? '',
   }));
 
-const surroundings = (context: ProjectContext, state: StateSnapshot): Surroundings => ({
+const statusInputs = (context: ProjectContext, state: StateSnapshot): StatusInputs => ({
   routes: ingressRoutes(state),
   nowMs: context.clock.nowMs(),
   unreachable: unreachableNodes(context, state),
@@ -92,12 +92,12 @@ export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
     endpoint(Project_List, (_, { guard }) => {
       const state = store.snapshot();
       const isListed = guard.listFilter();
-      const around = surroundings(context, state);
+      const inputs = statusInputs(context, state);
       const jobs = [...state.jobs()].filter((job) => isProjectJob(job) && isListed(job));
       const projects = jobs.flatMap(({ Namespace, ID }) => findProject(state, Namespace, ID) ?? []);
       return {
         ...queryMetaAt(state.index),
-        Projects: projects.map((each) => projectStub(state, each, around)),
+        Projects: projects.map((each) => projectStub(state, each, inputs)),
       };
     }),
     endpoint(Project_Get, async (args, { guard }) => {
@@ -108,7 +108,7 @@ export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
       const values = new ProjectValues(context, state, project);
       return {
         ...queryMetaAt(state.index),
-        Project: projectView(state, project, { ...surroundings(context, state), values, guard }),
+        Project: projectView(state, project, { ...statusInputs(context, state), values, guard }),
       };
     }),
     endpoint(Project_Release, (args, { guard }) => release(context, args, guard)),
@@ -168,7 +168,7 @@ async function release(
 ): Started {
   const { Options } = request;
   const admitted = await admitConvertedFiles(context, request, guard);
-  const obstacle = scheduledGroups(admitted).length > 0 && versionObstacle(context);
+  const obstacle = scheduledGroups(admitted).length > 0 && olderServerProblem(context);
   if (obstacle)
     throw new AppError('invalid', `"x-serai-schedule" needs Serai 0.6.0 on all servers, but ${obstacle}`);
 

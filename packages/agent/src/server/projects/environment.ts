@@ -31,9 +31,9 @@ import type { Stamp } from '../core/stamp.ts';
 import type { JobContext } from '../jobs/context.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { callerName, operationView, startOperation } from '../operations/start.ts';
-import { withoutAliases } from './aliases.ts';
 import { onProject, type ProjectName } from './context.ts';
 import { storeVersion } from './job-steps.ts';
+import { withoutAliases } from './legacy-values.ts';
 import { type Change, isPaused, projectJob, type RolloutKind, rolloutKind } from './rollout.ts';
 import type { Rollout } from './rollout-data.ts';
 
@@ -60,7 +60,7 @@ export const environmentKind: RolloutKind<EnvironmentArgs> = {
 };
 
 /** Whether edits can be rolled out to a job now. A new version would run a finished batch job again. */
-export const takesEdits = (state: StateReader, job: Job): boolean =>
+export const canRollOutEdits = (state: StateReader, job: Job): boolean =>
   !job.Stop && !(job.Type.endsWith('batch') && job.Status === 'dead') && !isPaused(state, job);
 
 /** Returns the unfinished rollout of an edit of one of these items, if there is one. */
@@ -96,7 +96,7 @@ export function startEdits(
 function plan(state: StateReader, run: Rollout<EnvironmentArgs>): Change | undefined {
   const { Namespace, ID, Edits } = run.args;
   const current = state.job(Namespace, ID);
-  if (!current || !takesEdits(state, current)) return undefined;
+  if (!current || !canRollOutEdits(state, current)) return undefined;
   const open = new Map(pendingEdits(findProject(state, Namespace, ID), current));
   const due = new Map(Edits.filter(([name, key]) => open.get(name) === key));
   if (due.size === 0) return undefined;

@@ -21,7 +21,7 @@ import { type Stamp, stampFor } from '../core/stamp.ts';
 import { rollbackTarget } from '../deployments/deployment-steps.ts';
 import { startOperation } from '../operations/start.ts';
 import { onProject } from './context.ts';
-import { startEdits, takesEdits } from './environment.ts';
+import { canRollOutEdits, startEdits } from './environment.ts';
 import { rollbackKind } from './rollback.ts';
 
 type Start = (tx: Tx, stamp: Stamp) => void;
@@ -36,7 +36,7 @@ function followUpOf(state: StateReader, project: ProjectRow, nowMs: number): Sta
   const job = state.job(Namespace, ID);
   if (
     job?.Version !== project.JobVersion ||
-    !takesEdits(state, job) ||
+    !canRollOutEdits(state, job) ||
     openOperations(state, projectLock(job)).length > 0
   )
     return undefined;

@@ -51,7 +51,10 @@ export function untilJob<T>(
 }
 
 /** Whether a leader of Serai 0.4.0, under which operations rest, has changed or purged the job since this one was started. */
-export function isOvertaken(state: StateReader, { args: { Namespace, ID }, stored }: Run): boolean {
+export function wasChangedByLegacyLeader(
+  state: StateReader,
+  { args: { Namespace, ID }, stored }: Run,
+): boolean {
   const project = findProject(state, Namespace, ID);
   return project
     ? (project.UnrecordedIndex ?? 0) > stored().CreateIndex
@@ -59,8 +62,8 @@ export function isOvertaken(state: StateReader, { args: { Namespace, ID }, store
 }
 
 /** @throws AppError `conflict` if going on would overwrite newer work */
-export function checkNotOvertaken(state: StateReader, run: Run): void {
-  if (isOvertaken(state, run))
+export function checkNotChangedByLegacyLeader(state: StateReader, run: Run): void {
+  if (wasChangedByLegacyLeader(state, run))
     throw new AppError(
       'conflict',
       'its job was changed while a server of an earlier release was the leader: run the command again if it is still wanted',

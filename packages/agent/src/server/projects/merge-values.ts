@@ -10,7 +10,7 @@ import {
   type FileValues,
   findProject,
   findVariable,
-  isGoodRelease,
+  isSuccessfulRelease,
   jobOfRelease,
   type ProjectRow,
   type StateReader,
@@ -137,7 +137,7 @@ function returnNotes(
   [name, key]: readonly [string, string],
 ): string[] {
   if (!project) return [];
-  const good = project.Releases.filter(isGoodRelease);
+  const good = project.Releases.filter(isSuccessfulRelease);
   const last = good.findLastIndex((each) => bindingsOf(jobOfRelease(state, project, each)).get(name) === key);
   const next = last < 0 ? undefined : good[last + 1];
   return next && next.Kind !== 'rollback'

@@ -9,8 +9,8 @@ import {
   groupsToPull,
   hasFinished,
   isClientTerminal,
-  isHeldGroup,
   isServerTerminal,
+  isSkippedGroup,
   keepsCrashing,
   runsOnce,
   unseededEventType,
@@ -29,7 +29,7 @@ import { withFailureCause } from '../deployments/failure-cause.ts';
 import { ingressNodeDenial } from '../ingress/nodes.ts';
 import { hasRunningTask, mayStillRun } from '../nodes/lost-allocs.ts';
 import { failingCheckLines } from './failing-check.ts';
-import { awaitsVolume } from './volume-turns.ts';
+import { awaitsVolume } from './volume-conflicts.ts';
 
 /** A `blocked` rollout goes on when a node has capacity, when its dump is loaded, or when its earlier data has returned. */
 export type RolloutStatus =
@@ -75,8 +75,8 @@ export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): Rol
     return { kind: 'running' };
   const allocs = state
     .allocsByJob(job.Namespace, job.ID)
-    .filter(({ TaskGroup }) => !isHeldGroup(job, TaskGroup));
-  const waiting = placementFailures(state, job).filter(([name]) => !isHeldGroup(job, name));
+    .filter(({ TaskGroup }) => !isSkippedGroup(job, TaskGroup));
+  const waiting = placementFailures(state, job).filter(([name]) => !isSkippedGroup(job, name));
   const unplaced = waiting.flatMap(([name, { WaitingFor }]) =>
     WaitingFor || awaitsVolume(state, job, name) ? [] : name,
   );
@@ -144,7 +144,7 @@ function* stepsOf(
   const started = allocs.filter(
     (each) => each.CreateIndex > job.JobModifyIndex && each.Job?.Version === job.Version,
   );
-  if (started.length === 0 || isHeldGroup(job, group.Name)) return;
+  if (started.length === 0 || isSkippedGroup(job, group.Name)) return;
   const stopsFirst =
     !group.Update?.Surge && started.some(({ PreviousAllocation }) => PreviousAllocation !== '');
   if (runsOnce(group)) yield 'running';

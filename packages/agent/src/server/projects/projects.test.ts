@@ -159,7 +159,7 @@ test('values beyond the limit cost the oldest rollbacks, not the release', async
   await assert.rejects(project.patch({ web__KEY: 'x'.repeat(70_000) }), /limited to 64 KiB/);
 });
 
-test('a release that must stop the project first goes back by itself', async (t) => {
+test('a release that must stop the project first rolls back by itself', async (t) => {
   const { project } = await start(t);
   await project.ends(project.submit(mockProjectJob('one', { isOldLayout: true })));
   assert.match(await project.release('bad'), /stops first.*previous release is serving.*must stop before/s);
@@ -177,7 +177,7 @@ test('a release does not undo a setting that was made after its conversion', asy
   );
 });
 
-test('a scaling that no node has capacity for says so, and does not hold the project', async (t) => {
+test('a scaling that no node has capacity for says so, and does not block the project', async (t) => {
   const { project, scale, down } = await start(t);
   await project.ends(
     project.submit(mockProjectJob('one', { web: { Constraints: [{ Operand: 'distinct_hosts' }] } })),

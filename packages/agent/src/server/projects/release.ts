@@ -7,7 +7,6 @@ import {
   bindingsOf,
   findTaskGroup,
   hasSharedGroups,
-  heldGroups,
   interpolatedName,
   isInterpolatedKey,
   isProjectJob,
@@ -15,6 +14,7 @@ import {
   projectMounts,
   restartsAllServices,
   runsOnce,
+  skippedGroups,
   tasksOf,
   unversionedKey,
   variablesComment,
@@ -25,7 +25,7 @@ import {
 import {
   currentRelease,
   findProject,
-  isGoodRelease,
+  isSuccessfulRelease,
   type ProjectRow,
   pathSourcesOf,
   type StateReader,
@@ -44,10 +44,10 @@ import { keptGroupsOf, withKeptGroups, withoutGroups } from './kept-groups.ts';
 import { withKeptImages } from './kept-images.ts';
 import { mergeValues } from './merge-values.ts';
 import { isStopping, placementFailures } from './progress.ts';
-import { awaitOthers, type Change, type RolloutKind, rolloutKind } from './rollout.ts';
+import { awaitRunningDeployment, type Change, type RolloutKind, rolloutKind } from './rollout.ts';
 import type { Rollout } from './rollout-data.ts';
 import { checkSharedWriters, sharedWriteWarnings } from './shared-volumes.ts';
-import { awaitsVolume } from './volume-turns.ts';
+import { awaitsVolume } from './volume-conflicts.ts';
 
 /** The operation behind `compose up`. Its job and values wait in a row of their own, so that its record has no secret. */
 export const releaseKind: RolloutKind<ProjectName> = {
@@ -89,7 +89,7 @@ async function check(run: Rollout<ProjectName>): Promise<void> {
       run,
       untilJob(run, (now) => !hasStopping(now)),
     );
-    await awaitOthers(run);
+    await awaitRunningDeployment(run);
     unplaced = await unplacedServices(run);
   }
   if (unplaced.length === 0) return;
@@ -103,18 +103,18 @@ async function unplacedServices(run: Rollout<ProjectName>): Promise<string[]> {
   const index = state.job(run.args.Namespace, run.args.ID)?.JobModifyIndex ?? 0;
   if ((state.get('releaseDrafts', run.id)?.Options.JobModifyIndex ?? index) !== index)
     throw new AppError('conflict', 'the project has changed since the plan: plan it again');
-  const { job, held, warnings } = plan(state, run);
+  const { job, skipped, warnings } = plan(state, run);
   await run.warn(...warnings, ...sharedWriteWarnings(state, job));
   const { FailedTGAllocs } = await run.call(Job_Plan, { Job: job });
   return Object.keys(FailedTGAllocs ?? {}).filter(
-    (name) => !held.includes(name) && !awaitsVolume(run.context.store.snapshot(), job, name),
+    (name) => !skipped.includes(name) && !awaitsVolume(run.context.store.snapshot(), job, name),
   );
 }
 
 function plan(
   state: StateReader,
   { id, context }: Rollout<ProjectName>,
-): Change & { readonly held: readonly string[]; readonly warnings: readonly string[] } {
+): Change & { readonly skipped: readonly string[]; readonly warnings: readonly string[] } {
   const draft = state.get('releaseDrafts', id);
   if (!draft) throw new AppError('conflict', 'a snapshot was restored after it was submitted');
   const { Job: given, Options, Sealed } = draft;
@@ -183,7 +183,7 @@ function plan(
         { ...now, Edits, ...(restartsAllServices(current) && { RestartsByDefault: true }) },
         isNew ? { Inputs, Commit: Options.Commit ?? '' } : { Inputs },
       );
-      return release && isGoodRelease(release)
+      return release && isSuccessfulRelease(release)
         ? withSettledValues(next, stored, { Kind: 'release', Files, Inputs })
         : withCurrentRelease(next, { Files });
     });
@@ -191,7 +191,7 @@ function plan(
     if (files.size > 0) values.save(tx);
     return stored;
   };
-  return { job, notes, warnings, store, kept, held: heldGroups(nextVersion(state, registration)) };
+  return { job, notes, warnings, store, kept, skipped: skippedGroups(nextVersion(state, registration)) };
 }
 
 /** A service that no node can run skips an optional pull, which would make the release wait for it. */

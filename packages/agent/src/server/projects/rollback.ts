@@ -22,14 +22,14 @@ import {
   type CallerReference,
   currentRelease,
   findProject,
-  isGoodRelease,
+  isSuccessfulRelease,
   type ReleaseRow,
   type StateReader,
   updateProject,
 } from '#state';
 import { admitDerivedJob, withVaultLogins } from '../admission/admission.ts';
 import { requireJobPermissions, submitterOf } from '../jobs/job-permissions.ts';
-import { keptValueNotes, saveLiveSecrets, withLiveSecrets } from '../jobs/project-edits.ts';
+import { keptValueNotes, saveClusterValues, withClusterValues } from '../jobs/project-edits.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import type { ProjectName } from './context.ts';
 import { storeVersion } from './job-steps.ts';
@@ -67,7 +67,7 @@ export function lastSettledRelease(state: StateReader, { Namespace, ID }: Projec
   const settled = project?.Releases.findLast((release) => {
     const operation = state.get('operations', release.OperationID);
     const isUndone = release.Number !== project.Current && !(operation && isOperationOpen(operation));
-    return isGoodRelease(release) || isUndone;
+    return isSuccessfulRelease(release) || isUndone;
   });
   return settled?.Number ?? 0;
 }
@@ -80,11 +80,11 @@ interface KeptRelease {
 }
 
 function keptReleases(state: StateReader, current: Job, values: ProjectValues): KeptRelease[] {
-  const good = findProject(state, current.Namespace, current.ID)?.Releases.filter(isGoodRelease) ?? [];
-  const live = withLiveSecrets(state, current, values);
+  const good = findProject(state, current.Namespace, current.ID)?.Releases.filter(isSuccessfulRelease) ?? [];
+  const live = withClusterValues(state, current, values);
   return good.flatMap((release) => {
     const stored = state.jobVersion(current.Namespace, current.ID, release.JobVersion);
-    const job = stored && withLiveSecrets(state, stored, values);
+    const job = stored && withClusterValues(state, stored, values);
     return job && values.hasAllOf(job) ? { release, job, isCurrent: isSameRelease(live, job) } : [];
   });
 }
@@ -163,7 +163,7 @@ function plan(state: StateReader, run: Rollout<RollbackArgs>): Change {
     ],
     store: (tx, stamp) => {
       const stored = storeVersion(tx, run, { job, stamp, kind: 'rollback' });
-      saveLiveSecrets(tx, target.job, values);
+      saveClusterValues(tx, target.job, values);
       return stored;
     },
   };

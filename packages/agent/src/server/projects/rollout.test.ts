@@ -68,7 +68,7 @@ test('a failed migration lets a parallel one end', async (t) => {
   assert.equal(await project.running(), 'one:a');
 });
 
-test('the servers go back from a directly registered job that must stop first', async (t) => {
+test('the servers roll back from a directly registered job that must stop first', async (t) => {
   const { cluster, project } = await start(t);
   await project.ends(project.submit(oldLayout));
   await cluster.run(mockProjectJob('bad'));
@@ -88,7 +88,7 @@ test('a release can be canceled while its stop hangs', async (t) => {
   assert.equal(cluster.job(JobID).Stop, false);
 });
 
-test('a release that finds no node after it has stopped the project goes back', async (t) => {
+test('a release that finds no node after it has stopped the project rolls back', async (t) => {
   const { cluster, project } = await start(t);
   await project.ends(project.submit(oldLayout));
   const node = cluster.nodeOf(must(cluster.live(JobID)[0], 'allocation'));
@@ -290,7 +290,7 @@ for (const Release of [2, 0])
     assert.equal(await project.running(), 'one:a');
   });
 
-test('a rollback behind a canceled rollback still goes back', async (t) => {
+test('a rollback behind a canceled rollback still rolls back', async (t) => {
   const { cluster, project } = await start(t);
   for (const code of ['one', 'two']) await project.release(code);
   for (const node of cluster.nodes) t.mock.method(node, 'outcome', () => ({ status: 'running' }));

@@ -20,10 +20,11 @@ import { checkRegistrationAllowed } from '../admission/requests.ts';
 import type { Stamp } from '../core/stamp.ts';
 import type { OperationKind } from '../operations/kind.ts';
 import type { ProjectContext, ProjectName } from './context.ts';
+import { downGroups } from './group-problems.ts';
 import {
   awaitOldInstances,
   awaitStopped,
-  checkNotOvertaken,
+  checkNotChangedByLegacyLeader,
   followVersion,
   markStable,
   projectStopTimeoutMs,
@@ -31,10 +32,9 @@ import {
   untilJob,
 } from './job-steps.ts';
 import { awaitMigration } from './migrations.ts';
-import { reportOtherServices } from './other-services.ts';
 import { rolloutStatus, staleIngressWarnings } from './progress.ts';
 import { hasStoppedFirst, type Rollout, type RolloutData } from './rollout-data.ts';
-import { downGroups } from './troubles.ts';
+import { reportSkippedServices } from './skipped-services.ts';
 import { undoRollout } from './undo.ts';
 import { withheldFileWarnings } from './withheld-files.ts';
 
@@ -74,7 +74,7 @@ export function rolloutKind<Args extends ProjectName>(spec: RolloutSpec<Args>): 
     steps: {
       check: {
         description: 'Check the project',
-        run: (run) => awaitOthers(run).then(() => spec.check?.(run)),
+        run: (run) => awaitRunningDeployment(run).then(() => spec.check?.(run)),
       },
       stop: {
         description: 'Stop what must stop first',
@@ -119,7 +119,7 @@ const isUndoing = (state: StateReader, job: Job): boolean =>
   currentRelease(findProject(state, job.Namespace, job.ID))?.Status === 'successful';
 
 /** A job that was registered directly has a deployment, but no operation to queue behind. */
-export async function awaitOthers(run: Rollout<ProjectName>): Promise<void> {
+export async function awaitRunningDeployment(run: Rollout<ProjectName>): Promise<void> {
   const { Namespace, ID } = run.args;
   const isIdle = (state: StateReader): boolean => {
     const job = state.job(Namespace, ID);
@@ -154,7 +154,7 @@ async function stopFirst<Args extends ProjectName>(
   if (run.stored().Data.From === undefined)
     await run.save((tx, stamp) => {
       checkRegistrationAllowed(tx);
-      checkNotOvertaken(tx, run);
+      checkNotChangedByLegacyLeader(tx, run);
       const current = tx.job(run.args.Namespace, run.args.ID);
       const next = plan(tx, run)?.job;
       const From = current?.Version ?? -1;
@@ -175,7 +175,7 @@ async function store<Args extends ProjectName>(
   if (!Data.Target)
     await run.save((tx, stamp) => {
       const current = tx.job(run.args.Namespace, run.args.ID);
-      checkNotOvertaken(tx, run);
+      checkNotChangedByLegacyLeader(tx, run);
       const change = plan(tx, run);
       if (!change) return undefined;
       if ((current?.Version ?? -1) !== (Data.Written ?? Data.From))
@@ -232,5 +232,5 @@ async function deploy(run: Rollout<ProjectName>): Promise<void> {
       `${status.reason}. The change takes effect ${takesEffect[status.awaits]}`,
     );
   if ('reason' in status) throw new AppError('unavailable', status.reason);
-  await reportOtherServices(run, Target);
+  await reportSkippedServices(run, Target);
 }

@@ -9,7 +9,7 @@ import { isOwnCommand } from './own-command.ts';
 type Run = Static<typeof ServiceRun>;
 
 /** Returns whose single-writer volumes a run may write to: those of `all` services, or only of the `others`. */
-export function sharedVolumesOf(job: Job, run: Run, isRunning: boolean): 'all' | 'others' {
+export function writableVolumeScope(job: Job, run: Run, isRunning: boolean): 'all' | 'others' {
   if (!run.VolumeAccess) return (isOwnCommand(job, run) ?? isRunning) ? 'others' : 'all';
   if (!['ro', 'rw'].includes(run.VolumeAccess))
     throw new AppError('invalid', 'VolumeAccess must be "ro" or "rw"');

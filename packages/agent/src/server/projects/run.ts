@@ -46,7 +46,7 @@ import { admitConvertedFiles } from './converted-files.ts';
 import { mergeValues } from './merge-values.ts';
 import { isOwnCommand } from './own-command.ts';
 import { projectJob } from './rollout.ts';
-import { sharedVolumesOf, volumeAccessAdvice, withVolumeAccess } from './run-volumes.ts';
+import { volumeAccessAdvice, withVolumeAccess, writableVolumeScope } from './run-volumes.ts';
 
 type Request = Args<typeof Project_Run>;
 
@@ -70,7 +70,7 @@ export async function runService(
     .allocsByJob(Namespace, ID)
     .some((alloc) => alloc.TaskGroup === Run.Service && !isTerminal(alloc));
   const mode = modeOf(state, parent, {
-    SharesVolumes: sharedVolumesOf(parent, Run, isRunning),
+    SharesVolumes: writableVolumeScope(parent, Run, isRunning),
     IsAttached: Run.Attach && guard.has('alloc-exec'),
   });
   const IsAttached = mode?.IsAttached === true;
@@ -125,7 +125,7 @@ export async function runService(
 }
 
 /** Returns the job that runs a service without instances once, as its release defines it. */
-export function plainRun(
+export function scheduledRunJob(
   state: StateReader,
   parent: Job,
   { id, service }: Record<'id' | 'service', string>,

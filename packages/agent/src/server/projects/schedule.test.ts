@@ -204,7 +204,7 @@ test('a schedule follows its time zone, and needs a valid one and upgraded serve
   await assert.rejects(project.submit(jobOf('two')), /the server b runs Serai 0\.5\.0/);
 });
 
-test("another service's hung migration holds up no schedule", async (t) => {
+test("another service's hung migration blocks no schedule", async (t) => {
   const { project, runs, pass } = await start(t);
   project.holdsMigrations = true;
   await project.submit(jobOf('one'), 'a', { RecreatedGroups: ['migrate'] });

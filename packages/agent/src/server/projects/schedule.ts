@@ -21,8 +21,8 @@ import {
 import {
   currentRelease,
   findProject,
-  isGoodRelease,
   isRunLive,
+  isSuccessfulRelease,
   jobOfRelease,
   type NextRun,
   nextRuns,
@@ -39,8 +39,8 @@ import { jobEvaluation } from '../evals/evaluations.ts';
 import { oneOffId } from '../jobs/launch/child-job.ts';
 import type { ServiceSchedules } from '../jobs/launch/periodic.ts';
 import { isReady } from '../overview/status/failing-checks.ts';
-import { plainRun } from './run.ts';
-import { awaitsVolume } from './volume-turns.ts';
+import { scheduledRunJob } from './run.ts';
+import { awaitsVolume } from './volume-conflicts.ts';
 
 /** Interval at which a run that is due but has to wait is tried again, in milliseconds. */
 const recheckMs = 5_000;
@@ -90,7 +90,7 @@ function launch(tx: Tx, job: Job, due: NextRun, { stamp, trackedVersions }: Writ
   let run: Job;
   try {
     // It is not submitted again, so it keeps the confinement with which its release was admitted.
-    run = plainRun(tx, job, { id: oneOffId(job, stamp, 'scheduled'), service: due.Service });
+    run = scheduledRunJob(tx, job, { id: oneOffId(job, stamp, 'scheduled'), service: due.Service });
     requireNoDeferredDump(tx, run);
   } catch (error) {
     return { ...due, Waiting: AppError.from(error).message };
@@ -108,7 +108,7 @@ function obstacleOf(state: StateReader, job: Job, service: string): string | und
   // A release that does not change the service has no effect on it, and a first release has no other version to offer.
   const project = findProject(state, job.Namespace, job.ID);
   const status = currentRelease(project)?.Status;
-  const good = project && jobOfRelease(state, project, project.Releases.findLast(isGoodRelease));
+  const good = project && jobOfRelease(state, project, project.Releases.findLast(isSuccessfulRelease));
   const isProven = good !== undefined && !tasksUpdated(good, job, service);
   if (!isProven && status === 'running') return 'a release is in progress';
   const { Pull, IsUnfinished } = groupRelease(job, service) ?? {};

@@ -67,7 +67,7 @@ const faults: Record<string, (scene: Scene) => Promise<unknown>> = {
 };
 
 for (const [name, breakMail] of Object.entries(faults))
-  test(`each change of one service holds while another ${name}`, async (t) => {
+  test(`each change of one service takes effect while another ${name}`, async (t) => {
     const scene = await start(t);
     const { cluster, project, release } = scene;
     await release(jobOf('one'));
@@ -86,7 +86,7 @@ for (const [name, breakMail] of Object.entries(faults))
     assert.equal(await project.running(), 'two:b,two:b');
   });
 
-test('a service without any allocation returns with a node, although a release has held it', async (t) => {
+test('a service without any allocation returns with a node, although a release has skipped it', async (t) => {
   const scene = await start(t);
   await scene.release(jobOf('one'));
   scene.mailNode.goSilent();

@@ -15,7 +15,13 @@ import {
 import { rerunErrors } from '../admission/rerun.ts';
 import type { Stamp } from '../core/stamp.ts';
 import type { ProjectName } from './context.ts';
-import { awaitStopped, followVersion, isOvertaken, markStable, storeVersion } from './job-steps.ts';
+import {
+  awaitStopped,
+  followVersion,
+  markStable,
+  storeVersion,
+  wasChangedByLegacyLeader,
+} from './job-steps.ts';
 import { awaitCanceledMigrations, awaitMigrationDeadline, interruptMigrations } from './migrations.ts';
 import type { Rollout, RolloutData } from './rollout-data.ts';
 import { decideUndo, type UndoDecision } from './undo-decision.ts';
@@ -44,7 +50,7 @@ export async function undoRollout(run: Run): Promise<void> {
   const { Data, IsCanceled } = run.stored();
   const state = run.context.store.snapshot();
   const decision = decisionFor(state, run);
-  if (decision === 'untouched' || decision === 'keep-change' || isOvertaken(state, run)) return;
+  if (decision === 'untouched' || decision === 'keep-change' || wasChangedByLegacyLeader(state, run)) return;
 
   if (!Data.Back) {
     if (!IsCanceled && decision !== 'superseded') {

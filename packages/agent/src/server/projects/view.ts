@@ -60,14 +60,18 @@ import { projectJob } from './rollout.ts';
 import { otherUser } from './shared-volumes.ts';
 
 /** What a project's status depends on besides the state. */
-export interface Surroundings extends Observations {
+export interface StatusInputs extends Observations {
   readonly routes: readonly IngressRoute[];
 }
 
 /** Returns a project's entry in a list. */
-export function projectStub(state: StateReader, project: ProjectRow, around: Surroundings): ProjectStub {
+export function projectStub(
+  state: StateReader,
+  project: ProjectRow,
+  statusInputs: StatusInputs,
+): ProjectStub {
   const job = projectJob(state, project);
-  const Services = serviceReports(jobView(state, job)).map((report) => serviceView(report, around));
+  const Services = serviceReports(jobView(state, job)).map((report) => serviceView(report, statusInputs));
   const deployment = deploymentOfVersion(state, job);
   const isStopped =
     job.Stop ||
@@ -80,7 +84,7 @@ export function projectStub(state: StateReader, project: ProjectRow, around: Sur
     Namespace: job.Namespace,
     ID: job.ID,
     Status: isStopped ? 'stopped' : deployment && !isTerminalDeployment(deployment) ? 'releasing' : health,
-    URLs: routeUrls(around.routes, job),
+    URLs: routeUrls(statusInputs.routes, job),
     Services,
     Release: project.Current,
   };
@@ -142,21 +146,21 @@ function scheduleView(state: StateReader, job: Job, group: TaskGroup): ServiceSc
   return { ...schedule, LastRun: { JobID: newest.ID, Time: newest.SubmitTime, Status: status, ...place } };
 }
 
-interface Reading extends Surroundings {
+interface ViewInputs extends StatusInputs {
   readonly values: ProjectValues;
   readonly guard: AccessGuard;
 }
 
 /** Returns all that a caller may know about a project. */
-export function projectView(state: StateReader, project: ProjectRow, reading: Reading): Project {
+export function projectView(state: StateReader, project: ProjectRow, viewInputs: ViewInputs): Project {
   const job = projectJob(state, project);
   const inputs = currentRelease(project)?.Inputs;
-  const volumes = reading.guard.has('host-volume-read', job.Namespace)
+  const volumes = viewInputs.guard.has('host-volume-read', job.Namespace)
     ? state.hostVolumesOf(job.Namespace)
     : [];
-  const targets = rollbackTargets(state, job, reading.values).map(({ release }) => release.Number);
+  const targets = rollbackTargets(state, job, viewInputs.values).map(({ release }) => release.Number);
   return {
-    ...projectStub(state, project, reading),
+    ...projectStub(state, project, viewInputs),
     Releases: project.Releases.toReversed().map(
       ({ Inputs: _inputs, Files: _files, ...release }): ProjectRelease => ({
         ...release,
@@ -183,7 +187,7 @@ export function projectView(state: StateReader, project: ProjectRow, reading: Re
     RestartsByDefault: project.RestartsByDefault === true,
     IsAdopted: !composeDefaults(state.schedulerConfig().ComposeDefaults, project).detachWaits,
     VariablePath: projectVariablePath(job.ID),
-    ...environmentOf(job, project, reading),
+    ...environmentOf(job, project, viewInputs),
     Profiles: inputs?.Profiles ?? null,
     Variables: inputs?.Variables ?? [],
     PathSources: inputs?.PathSources ?? {},
@@ -196,7 +200,7 @@ export function projectView(state: StateReader, project: ProjectRow, reading: Re
 function environmentOf(
   job: Job,
   project: ProjectRow,
-  { values, guard }: Reading,
+  { values, guard }: ViewInputs,
 ): Pick<Project, 'Environment' | 'EnvNames'> {
   const uses = Map.groupBy(itemUses(job), ({ name }) => name);
   const pending = new Map(project.Edits);

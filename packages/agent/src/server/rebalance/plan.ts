@@ -4,7 +4,14 @@
 
 import type { Allocation, Job, Node, TaskGroup } from '@serai/api';
 import { type SlicedWork, seededRandom } from '#base';
-import { isHeldGroup, isTerminal, mountsFromNode, reportedHealth, ServingCount, servingLevel } from '#model';
+import {
+  isSkippedGroup,
+  isTerminal,
+  mountsFromNode,
+  reportedHealth,
+  ServingCount,
+  servingLevel,
+} from '#model';
 import { hostRequests, jobTargetsNode, planEvenSpread, type SpreadMove, type UnevenGroup } from '#scheduler';
 import { isTerminalDeployment, type StateReader } from '#state';
 import { acceptsAllocs } from '../nodes/node-evaluations.ts';
@@ -167,6 +174,6 @@ function whyUpdating(state: StateReader, { job, live }: GroupView): string | und
   const deployment = state.latestDeployment(job.Namespace, job.ID);
   const isUnfinished =
     (deployment !== undefined && !isTerminalDeployment(deployment)) ||
-    live.some(({ Job, TaskGroup }) => Job?.Version !== job.Version && !isHeldGroup(job, TaskGroup));
+    live.some(({ Job, TaskGroup }) => Job?.Version !== job.Version && !isSkippedGroup(job, TaskGroup));
   return isUnfinished ? 'its latest update is not complete' : undefined;
 }

@@ -5,8 +5,8 @@ import { make, Variable, VariableMetadata } from '@serai/api';
 import type { StateReader, VariableRow } from '#state';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { variablePurpose } from '../keyring/sealed-fields.ts';
-import { aliasItems } from '../projects/aliases.ts';
 import { projectOfVariable } from '../projects/environment.ts';
+import { aliasItems } from '../projects/legacy-values.ts';
 import type { VariableContext } from './context.ts';
 
 /** Returns a variable's metadata without the lock ID, which only the lock's owner may know. */

@@ -83,7 +83,7 @@ export const serviceAdvice: readonly Advice[] = [
     },
   },
   {
-    file: 'server/projects/other-services.ts',
+    file: 'server/projects/skipped-services.ts',
     says: 'and was not changed. See',
     provoke: async (app) => {
       await app.write({ web: {}, side: checked }).compose('up');

@@ -4,7 +4,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Allocation, Job, Node, TaskGroup, TaskGroupSummary } from '@serai/api';
-import { isHeldGroup, summaryCounter, tasksUpdated } from '#model';
+import { isSkippedGroup, summaryCounter, tasksUpdated } from '#model';
 import type { ServerContext } from '#server';
 import type { StateSnapshot } from '#state';
 import type { Machine } from '../machine.ts';
@@ -119,7 +119,9 @@ function* serviceCount(state: StateSnapshot, job: Job, group: TaskGroup): Genera
   const what = `${job.ID} v${job.Version} group ${group.Name}`;
   if (live.length > group.Count) yield `${what}: ${live.length} run, count is ${group.Count}`;
   const old = live.filter(({ Job }) =>
-    Job && isHeldGroup(job, group.Name) ? tasksUpdated(job, Job, group.Name) : Job?.Version !== job.Version,
+    Job && isSkippedGroup(job, group.Name)
+      ? tasksUpdated(job, Job, group.Name)
+      : Job?.Version !== job.Version,
   );
   // Without free capacity, an update is blocked.
   const waits = state.evalsByJob(job.Namespace, job.ID).some((evaluation) => evaluation.Status === 'blocked');

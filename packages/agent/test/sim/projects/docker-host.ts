@@ -8,7 +8,7 @@ import {
   allocVolumeUses,
   bindingsOf,
   computeNodeClass,
-  contestedVolume,
+  conflictingVolume,
   pinnedReference,
   releasesAttribute,
   writerOf,
@@ -96,7 +96,7 @@ export class DockerHost implements ContainerRuntime {
     await agent.untilConfirmed(signal);
     const isEarlierWriter = (other: api.Allocation): boolean =>
       other.CreateIndex < alloc.CreateIndex &&
-      contestedVolume(writerOf(alloc), writerOf(other)) !== undefined;
+      conflictingVolume(writerOf(alloc), writerOf(other)) !== undefined;
     while (agent.allocs.values().some((each) => !each.isOver && isEarlierWriter(each.alloc)))
       await clock.sleep(1_000, signal);
     const secret = await this.#fromServers(agent, alloc, signal);

@@ -3,7 +3,7 @@
 
 import { routes } from '@serai/api';
 import { AppError, UsageError } from '#base';
-import { checkServersRelease, findComposeJob, groupOfService } from '#compose';
+import { checkServersSupportProjects, findComposeJob, groupOfService } from '#compose';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { awaitProject } from './follow.ts';
@@ -64,7 +64,7 @@ const controlCommand = (verb: keyof typeof results, help: string) =>
       const { job: id } = await selectedComposeNames(context, flags);
       const api = connect(context, flags);
       const session = composeSession(api, context);
-      await checkServersRelease(session);
+      await checkServersSupportProjects(session);
       const job = await findComposeJob(session, id);
       if (job && verb !== 'stop') await warnAboutChangedMounts(context, flags, { job, services });
       // A deploy script may begin with a stop, also the first time.

@@ -2,7 +2,7 @@
 
 import { type Project, routes } from '@serai/api';
 import { AppError, UsageError } from '#base';
-import { checkServersRelease, parseEnvFile } from '#compose';
+import { checkServersSupportProjects, parseEnvFile } from '#compose';
 import { maxProjectEnvironmentBytes } from '#model';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { formatList } from '../../output/ui.ts';
@@ -12,7 +12,7 @@ import { composeGlobalFlags, selectedComposeJob } from './project.ts';
 type Selected = Awaited<ReturnType<typeof selectedComposeJob>>;
 
 async function readProject({ api, session, job }: Selected): Promise<Project> {
-  await checkServersRelease(session);
+  await checkServersSupportProjects(session);
   const project = await api.client.value(routes.project.get, { params: { id: job.ID } });
   if (!project.EnvNames?.length && project.Environment?.length)
     throw new AppError(

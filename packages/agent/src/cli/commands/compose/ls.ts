@@ -2,7 +2,7 @@
 
 import { type ProjectStub, routes } from '@serai/api';
 import { UsageError } from '#base';
-import { checkServersRelease } from '#compose';
+import { checkServersSupportProjects } from '#compose';
 import { defineCommand } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import { formatList } from '../../output/ui.ts';
@@ -24,7 +24,7 @@ export const command = defineCommand({
     if (!['table', 'json'].includes(flags.text('format')))
       throw new UsageError('-format takes table or json');
     const api = connect(context, flags);
-    await checkServersRelease(composeSession(api, context));
+    await checkServersSupportProjects(composeSession(api, context));
     const all = (await api.client.value(routes.project.list, {})) ?? [];
     const rows = all.filter(({ Status }) => flags.bool('all') || Status !== 'stopped').map(rowOf);
     if (flags.bool('quiet')) for (const { Name } of rows) context.ui.output(Name);

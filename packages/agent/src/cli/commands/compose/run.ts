@@ -2,7 +2,12 @@
 
 import { routes, type ServiceRun, type Static } from '@serai/api';
 import { AppError, UsageError } from '#base';
-import { checkServersKnow, checkServersRelease, commandWords, findComposeDefaults } from '#compose';
+import {
+  checkServersSupport,
+  checkServersSupportProjects,
+  commandWords,
+  findComposeDefaults,
+} from '#compose';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { attachToRun, NoSessionError } from '../../exec/attach.ts';
@@ -74,7 +79,7 @@ Exits with the command's exit code, or with 125 if it could not be run or follow
     const wanted = requestOf(context, flags, { service, words, isTty: terminal.isTty });
     const isUpgraded = await runsServices(context, api, flags);
     if (wanted.VolumeAccess)
-      checkServersKnow('-volume-access', await findComposeDefaults(composeSession(api, context), id));
+      checkServersSupport('-volume-access', await findComposeDefaults(composeSession(api, context), id));
     const { files, pulls = false } = isUpgraded
       ? await prepareRun(withOutputOnStderr(context), flags, { api, id, service })
       : {};
@@ -152,7 +157,7 @@ async function runsServices(
   flags: FlagsOf<typeof command>,
 ): Promise<boolean> {
   try {
-    await checkServersRelease(composeSession(api, context));
+    await checkServersSupportProjects(composeSession(api, context));
     return true;
   } catch (error) {
     const needsThem = (['workdir', 'pull', 'build', 'volume', 'volume-access'] as const).some((name) =>

@@ -4,7 +4,7 @@ import { routes } from '@serai/api';
 import { UsageError } from '#base';
 import {
   type ComposeProject,
-  checkServersRelease,
+  checkServersSupportProjects,
   groupOfService,
   selectServices,
   writesSharedData,
@@ -62,7 +62,7 @@ export const command = defineCommand({
     const counts = countsOf(args, 'this command');
     const { api, session, job } = await selectedComposeJob(context, flags);
     for (const [service] of counts) groupOfService(job, service);
-    await checkServersRelease(session);
+    await checkServersSupportProjects(session);
     const { ID: id } = job;
     const body = { Counts: Object.fromEntries(counts) };
     const operation = await api.client.value(routes.project.scale, { params: { id }, body });

@@ -175,13 +175,13 @@ test('a release shows a failing check, and may fail early only if the service la
 
   node.outcome = () => healthyOutcome;
   await cluster.advance(1_000);
-  const seen = [];
+  const results = [];
   for (const [index, InTime] of [true, null, false, null].entries()) {
     node.outcome = () => ({ ...healthyOutcome, check: { Status: 'passing', InTime } });
     assert.match(await compose('up', `2.${index}`), /^0 /);
-    seen.push(failsEarly());
+    results.push(failsEarly());
   }
-  assert.deepEqual(seen, [false, true, true, false]);
+  assert.deepEqual(results, [false, true, true, false]);
 });
 
 test('a release of one service may select other defaults', async (t) => {

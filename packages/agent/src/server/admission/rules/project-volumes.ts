@@ -7,8 +7,8 @@ import {
   hasSharedGroups,
   isComposeJob,
   isProjectJob,
+  legacyFilesDirectory,
   mountsOf,
-  olderFilesDirectory,
   sharedVolumePrefix,
   tasksOf,
 } from '#model';
@@ -36,18 +36,18 @@ function lostVolumeErrors(current: Job, next: Job): string[] {
     ];
     const isRenamed = to
       ? olderNames.includes(to.Source)
-      : Source.includes('--files.') && isOlderCopy(next, Service, Target);
+      : Source.includes('--files.') && isLegacyCopy(next, Service, Target);
     return Kind === 'host' && services.has(Service) && (isOlder || isRenamed)
       ? `${Service} has its data for ${Target} in the volume ${Source}, and would start ${to ? `on ${to.Source} instead` : 'without it'}: release the project with the current Serai CLI`
       : [];
   });
 }
 
-const isOlderCopy = (job: Job, service: string, path: string): boolean =>
+const isLegacyCopy = (job: Job, service: string, path: string): boolean =>
   tasksOf(job)
     .filter(({ Name }) => Name === service)
     .flatMap(mountsOf)
     .some(
       ({ source, target }) =>
-        posix.resolve('/', target) === path && source.startsWith(`${olderFilesDirectory}/`),
+        posix.resolve('/', target) === path && source.startsWith(`${legacyFilesDirectory}/`),
     );

@@ -3,7 +3,7 @@
 
 import type { Job } from '@serai/api';
 import { findTaskGroup, isProjectJob, isSameRelease, jobSpecChanged, tasksUpdated } from '#model';
-import { currentRelease, findProject, isGoodRelease, jobOfRelease } from '#state';
+import { currentRelease, findProject, isSuccessfulRelease, jobOfRelease } from '#state';
 import type { JobView } from '../status/service.ts';
 import { composeCommand, jobCommand } from './job-words.ts';
 
@@ -30,8 +30,8 @@ function earlierReleases({ state, job }: JobView): RollbackTarget[] {
   const project = findProject(state, job.Namespace, job.ID);
   const current = currentRelease(project);
   // A rollback keeps edited values, and another one would return to the release that was left.
-  if (!project || !current || (current.Kind !== 'release' && isGoodRelease(current))) return [];
-  return project.Releases.filter((release) => isGoodRelease(release) && release.Number < current.Number)
+  if (!project || !current || (current.Kind !== 'release' && isSuccessfulRelease(current))) return [];
+  return project.Releases.filter((release) => isSuccessfulRelease(release) && release.Number < current.Number)
     .toReversed()
     .flatMap((release) => {
       const stored = jobOfRelease(state, project, release);

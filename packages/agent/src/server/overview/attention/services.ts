@@ -106,7 +106,7 @@ function crashIssue(service: Service, problem: CrashProblem): Issue {
     history.join(', ') || (status === 'crashing' ? 'no other instance is running' : 'it was restarted');
 
   // A deployment has its own outcome, and a version that has been healthy is not why a task can't be started.
-  const mayHelp = isLoop && !problem.isOnTrial && !(failure.isStartFailure && job.Stable);
+  const mayHelp = isLoop && !problem.isNotYetHealthy && !(failure.isStartFailure && job.Stable);
   const advice = adviceFor(job, failure);
   return {
     ...issueOf(service, problem),

@@ -21,7 +21,7 @@ import { offersFor } from '../../network/name-backends.ts';
 import { candidateOf } from '../../services/backends.ts';
 import { failingNodeChecks } from '../../services/service-instances.ts';
 import { servedUntilMs, shouldServe, wantedSinceMs } from '../status/absence.ts';
-import { isOnTrial } from '../status/crashes.ts';
+import { isNotYetHealthy } from '../status/crashes.ts';
 import { type JobView, jobView } from '../status/service.ts';
 import { routesText } from './closed-routes.ts';
 import { type Issue, onlyService } from './issue.ts';
@@ -46,7 +46,7 @@ function readyUntilMs(state: StateReader, alloc: Allocation): number {
   const rows = state.servicesByAlloc(alloc.ID).flatMap(({ ID }) => state.get('serviceChecks', ID) ?? []);
   const checkedMs = Math.max(0, ...rows.map(({ ServedUntilMs = 0 }) => ServedUntilMs));
   // The attempts of a failing release must not make its outage look new.
-  if (isOnTrial(alloc)) return checkedMs;
+  if (isNotYetHealthy(alloc)) return checkedMs;
   if (rows.length === 0 || isTerminal(alloc))
     return alloc.ClientStatus === 'running' ? alloc.ModifyTime / 1e6 : servedUntilMs(alloc);
   const events = Object.values(alloc.TaskStates ?? {}).flatMap(({ Events }) => Events ?? []);

@@ -2,7 +2,7 @@
 // Decides when a service counts as crashing, and when that ends. Pure.
 
 import { type Allocation, crashRestarts, isRequestedRestart, type Job, type TaskState } from '@serai/api';
-import { isHeldGroup, isPlacedForVersion, steadyRunMs, tasksUpdated } from '#model';
+import { isPlacedForVersion, isSkippedGroup, steadyRunMs, tasksUpdated } from '#model';
 import { stopReason } from '#scheduler';
 import { isAbandoned } from './absence.ts';
 import { lastFailure, loopCrashes, type TaskFailure } from './failures.ts';
@@ -39,7 +39,7 @@ function calmMs({ runMs, recentRunsMs }: TaskFailure, isLoop: boolean): number {
 }
 
 /** Whether an allocation was placed by a deployment that has not found it healthy. */
-export const isOnTrial = (alloc: Allocation): boolean =>
+export const isNotYetHealthy = (alloc: Allocation): boolean =>
   alloc.DeploymentID !== '' && isPlacedForVersion(alloc) && !alloc.DeploymentStatus?.Healthy;
 
 /** Returns when a crash loop began. Only a fast one outlasts the task's events. */
@@ -75,7 +75,7 @@ export function restartedCrashes(alloc: Allocation, only?: string): Crash[] {
 function isSuperseded({ state, job, group }: Service, { Job: ran }: Allocation): boolean {
   if (!ran || ran.Version >= job.Version) return false;
   const ends = (each: Job): boolean =>
-    each.Stable && each.Version > ran.Version && !isHeldGroup(each, group.Name);
+    each.Stable && each.Version > ran.Version && !isSkippedGroup(each, group.Name);
   return (
     ends(job) || tasksUpdated(job, ran, group.Name) || state.jobVersions(job.Namespace, job.ID).some(ends)
   );
@@ -93,7 +93,8 @@ function replacedCrash(service: Service, alloc: Allocation, next: Allocation | u
   const { job, group, live, task } = service;
   const failure = lastFailure(alloc);
   if (!failure || (task ?? failure.task) !== failure.task || isSuperseded(service, alloc)) return [];
-  if (next?.ClientStatus === 'complete' || (isOnTrial(alloc) && next?.DeploymentStatus?.Healthy)) return [];
+  if (next?.ClientStatus === 'complete' || (isNotYetHealthy(alloc) && next?.DeploymentStatus?.Healthy))
+    return [];
 
   const state = alloc.TaskStates?.[failure.task];
   const earlier = (state ? crashRestarts(state) : 0) + (alloc.RescheduleTracker?.Events?.length ?? 0);
@@ -187,8 +188,8 @@ function problemOf(
       restarts: restarted.reduce((sum, { restarts }) => sum + restarts, 0),
       replaced: crashes.length - restarted.length,
       isLoop: crashes.some(({ isLoop }) => isLoop),
-      isRelapse: restarted.some(({ isLoop, alloc }) => isLoop && !isOnTrial(alloc)),
-      isOnTrial: crashes.every(({ alloc }) => isOnTrial(alloc)),
+      isRelapse: restarted.some(({ isLoop, alloc }) => isLoop && !isNotYetHealthy(alloc)),
+      isNotYetHealthy: crashes.every(({ alloc }) => isNotYetHealthy(alloc)),
     },
   ];
 }

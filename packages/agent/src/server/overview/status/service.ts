@@ -83,7 +83,7 @@ export interface CrashProblem extends Problem {
   /** Whether an instance that has been healthy is restarted again and again. */
   readonly isRelapse: boolean;
   /** Whether only instances that their deployment has not found healthy are affected. */
-  readonly isOnTrial: boolean;
+  readonly isNotYetHealthy: boolean;
 }
 
 /** Instances have a problem that one of them shows. */

@@ -10,7 +10,7 @@ import { endSessionsOfJob } from '../consul/session.ts';
 import { upsertDeployment } from '../deployment-row.ts';
 import { upsertEvals } from '../evaluation.ts';
 import { withHealthRules } from '../project/health-rules.ts';
-import { recordProjectVersion, withProjectPast } from '../project/project.ts';
+import { recordProjectVersion, withProjectHistory } from '../project/project.ts';
 import { deleteVolumeClaims } from '../volumes/host-volume.ts';
 import { computeJobStatus, countChild } from './job-status.ts';
 import { ensureSummary } from './job-summary.ts';
@@ -42,7 +42,7 @@ export function upsertJob(tx: Tx, input: UpsertJob): Job {
   // One version of a job per index: JobModifyIndex is what check-and-set compares.
   if (existing?.JobModifyIndex === tx.index) tx.defer();
   checkIndex(existing, input.enforceIndex);
-  const job = withHealthRules(tx, withProjectPast(tx, numbered(tx, existing, input), existing), existing);
+  const job = withHealthRules(tx, withProjectHistory(tx, numbered(tx, existing, input), existing), existing);
   const stored = { ...job, Status: computeJobStatus(tx, job) };
   tx.put('jobs', stored);
   if (!existing || !input.keepVersion) tx.put('jobVersions', jobVersionOf(stored));

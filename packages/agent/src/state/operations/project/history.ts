@@ -7,7 +7,7 @@ import {
   bindingsOf,
   isProjectJob,
   isSameRelease,
-  mayHoldFailure,
+  maySkipFailedGroup,
   releaseChanges,
   unversionedKey,
   variablesComment,
@@ -30,7 +30,7 @@ import {
 export const maxProjectReleases = 10;
 
 /** Whether a release has succeeded. */
-export const isGoodRelease = ({ Status }: ReleaseRow): boolean => Status === 'successful';
+export const isSuccessfulRelease = ({ Status }: ReleaseRow): boolean => Status === 'successful';
 
 /** Returns the release that a project's job has. */
 export const currentRelease = (project: ProjectRow | undefined): ReleaseRow | undefined =>
@@ -60,7 +60,7 @@ export const withCurrentRelease = (project: ProjectRow, change: Partial<ReleaseR
 
 /** Rewrites a deployment's status to name the release that it goes back to, instead of the job version. */
 export function withReleaseNumber(project: ProjectRow | undefined, status: string): string {
-  const good = project?.Releases.findLast(isGoodRelease);
+  const good = project?.Releases.findLast(isSuccessfulRelease);
   return good
     ? status.replace(/(?<=rolling back to )(stable )?job version \d+/, `release ${good.Number}`)
     : status;
@@ -103,7 +103,7 @@ export function findProject(state: StateReader, Namespace: string, ID: string): 
       ...withVersion(state, withOverwrittenValues(project, previous, version), version),
       JobVersion: version.Version,
       ...(version.JobModifyIndex < state.index && { UnrecordedIndex: version.JobModifyIndex }),
-      Services: withServicesOf(project.Services, previous, release && isGoodRelease(release)),
+      Services: withServicesOf(project.Services, previous, release && isSuccessfulRelease(release)),
       Unread: unreadAfter(project, { previous, job: version, ofFiles: namesInFiles(state, project) }),
       Keys: [...new Set([...project.Keys, ...bindingsOf(version).values()])],
     });
@@ -122,12 +122,12 @@ function withVersion(state: StateReader, project: ProjectRow, job: Job): Project
     return withCurrentRelease(project, { Status: 'canceled' });
   if (isRunning && matches(current)) return withCurrentRelease(project, { JobVersion: job.Version });
   const ended = isRunning ? withCurrentRelease(project, { Status: 'superseded' }) : project;
-  const good = project.Releases.filter(isGoodRelease);
+  const good = project.Releases.filter(isSuccessfulRelease);
   const same = good.findLast(matches);
   // A scaling, a start after a stop, or the way back from a failure.
   if (same && same === good.at(-1)) return { ...ended, Current: same.Number };
   if (job.Stop || job.Release?.OnlyStops) return project;
-  if (current && mayHoldFailure(job) && matches(current)) return project;
+  if (current && maySkipFailedGroup(job) && matches(current)) return project;
   const restores = (release: ReleaseRow): boolean => {
     const other = jobOfRelease(state, project, release);
     return other !== undefined && isSameRelease(withKeys(other, clusterKeys(project)), job);
@@ -193,7 +193,7 @@ function withOutcome(state: StateReader, project: ProjectRow): ProjectRow {
     });
   }
   const settled = withSettledValues(project, job, release);
-  const previous = project.Releases.findLast(isGoodRelease);
+  const previous = project.Releases.findLast(isSuccessfulRelease);
   const before = jobOfRelease(state, project, previous);
   // A pull that found the same image must not push a real release out of the history.
   if (previous && before && isSameRelease(before, job)) {
@@ -204,7 +204,7 @@ function withOutcome(state: StateReader, project: ProjectRow): ProjectRow {
 }
 
 function trimmed(project: ProjectRow): ProjectRow {
-  const kinds = [...Map.groupBy(project.Releases, isGoodRelease).values()];
+  const kinds = [...Map.groupBy(project.Releases, isSuccessfulRelease).values()];
   const kept = kinds
     .flatMap((releases) => releases.slice(-maxProjectReleases))
     .map(({ Files, ...release }) =>

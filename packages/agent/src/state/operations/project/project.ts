@@ -16,7 +16,7 @@ import { jobKey } from '../../tables/keys.ts';
 import type { ItemKeys, ProjectRow } from '../../tables/project-rows.ts';
 import type { Tx } from '../../tx.ts';
 import { findVariable } from '../secrets/variable.ts';
-import { findProject, isGoodRelease } from './history.ts';
+import { findProject, isSuccessfulRelease } from './history.ts';
 import { withEarlierPins } from './services.ts';
 
 type JobName = Pick<Job, 'Namespace' | 'ID'>;
@@ -49,7 +49,9 @@ export function touchProjectVariable(tx: Tx, { Namespace: namespace, ID }: JobNa
 /** Returns the job versions that a project's releases need. */
 export function releasedVersions(state: StateReader, job: Job): number[] {
   const project = isProjectJob(job) ? findProject(state, job.Namespace, job.ID) : undefined;
-  const needed = project?.Releases.filter((each) => isGoodRelease(each) || each.Number === project.Current);
+  const needed = project?.Releases.filter(
+    (each) => isSuccessfulRelease(each) || each.Number === project.Current,
+  );
   return needed?.map(({ JobVersion }) => JobVersion) ?? [];
 }
 
@@ -66,7 +68,7 @@ export function pendingEdits(project: ProjectRow | undefined, job: Job): ItemKey
 }
 
 /** Adds to a project's next job version what the scheduler and the nodes must know about its past. */
-export function withProjectPast(state: StateReader, job: Job, previous: Job | undefined): Job {
+export function withProjectHistory(state: StateReader, job: Job, previous: Job | undefined): Job {
   if (!job.Release) return job;
   const project = findProject(state, job.Namespace, job.ID);
   if (!project) return job;

@@ -3,12 +3,12 @@
 
 import type { Job, TaskGroup } from '@serai/api';
 import {
-  heldGroups,
   isProjectJob,
-  mayHoldFailure,
+  maySkipFailedGroup,
   runsOnce,
   type ScopeRequest,
-  withHeldGroups,
+  skippedGroups,
+  withSkippedGroups,
 } from '#model';
 import type { StateReader } from '../../reader.ts';
 import { currentRelease, deploymentOfVersion, findProject } from './history.ts';
@@ -27,13 +27,13 @@ export function withScope(
     deployment: deploymentOfVersion(state, current),
     allocs: state.allocsByJob(job.Namespace, job.ID),
   };
-  return withHeldGroups({ ...job, CreateIndex: current.CreateIndex }, before, request);
+  return withSkippedGroups({ ...job, CreateIndex: current.CreateIndex }, before, request);
 }
 
 /** Like `withScope`, for a change without an operation. Only a deployment can make that stable, so it must have one. */
 export function withDirectScope(state: StateReader, job: Job, kind: 'change' | 'rollback'): Job {
   const scoped = withScope(state, job, { kind });
-  const held = heldGroups(scoped);
+  const held = skippedGroups(scoped);
   const isDeployed = (group: TaskGroup): boolean =>
     group.Count > 0 && !runsOnce(group) && !held.includes(group.Name);
   return scoped.TaskGroups?.some(isDeployed) ? scoped : job;
@@ -41,7 +41,7 @@ export function withDirectScope(state: StateReader, job: Job, kind: 'change' | '
 
 /** Whether a version's success makes it stable. Stopping, starting or scaling other services repairs no failed release. */
 export function mayBecomeStable(state: StateReader, job: Job): boolean {
-  if (!mayHoldFailure(job)) return true;
+  if (!maySkipFailedGroup(job)) return true;
   const status = currentRelease(findProject(state, job.Namespace, job.ID))?.Status;
   return status === 'successful' || status === 'running';
 }

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { make, second, TaskEvent, TaskState } from '@serai/api';
-import { isInCrashLoop } from './troubles.ts';
+import { isInCrashLoop } from './group-problems.ts';
 
 /** The times are those of starts and crashes in turn, in seconds. */
 const taskWith = (...times: number[]): TaskState =>

@@ -43,7 +43,7 @@ async function hang(t: TestContext) {
   return { ...scene, started, OperationID, migration };
 }
 
-test('a command behind a hung migration names the way out, which works while the release is being undone', async (t) => {
+test('a command behind a hung migration says how to interrupt it, which works while the release is being undone', async (t) => {
   const { cluster, project, issues, started, OperationID, migration } = await hang(t);
   await cluster.call(Deployment_Fail, { DeploymentID: migration.DeploymentID });
   const fix = project.submit(mockProjectJob('two'));

@@ -34,10 +34,10 @@ export interface ProjectBefore {
  * unstarted   an earlier release has not got as far as starting it
  * failed      it has never worked in this form
  * unproven    it works, but only in releases that have not succeeded
- * short       it has succeeded, but lacks an instance now, or has one that did not become healthy
+ * degraded    it has succeeded, but lacks an instance now, or has one that did not become healthy
  * settled     none of these
  */
-export type GroupStanding =
+export type GroupState =
   | 'changed'
   | 'resumed'
   | 'scaled'
@@ -45,7 +45,7 @@ export type GroupStanding =
   | 'unstarted'
   | 'failed'
   | 'unproven'
-  | 'short'
+  | 'degraded'
   | 'settled';
 
 /** Whether a group's instances are the same in two job versions. Its count and its dependencies may differ. */
@@ -63,7 +63,7 @@ function isSameGroup(a: Job, b: Job | null | undefined, name: string): boolean {
   return (a.ConfinedAs ?? 0) === (b.ConfinedAs ?? 0) || usesClusterNetwork(findTaskGroup(a, name));
 }
 
-function migrationStanding(job: Job, group: TaskGroup, { current, allocs }: ProjectBefore): GroupStanding {
+function migrationGroupState(job: Job, group: TaskGroup, { current, allocs }: ProjectBefore): GroupState {
   if (hasRunOnce(job, group, allocs)) return 'settled';
   const { RunID, Pull, IsUnfinished } = groupRelease(job, group.Name) ?? {};
   if (IsUnfinished) return 'failed';
@@ -83,7 +83,7 @@ function isChanged(job: Job, name: string, { current, stable }: ProjectBefore): 
   return !isSameGroup(job, current, name);
 }
 
-function serviceStanding(job: Job, { Name: name, Count }: TaskGroup, before: ProjectBefore): GroupStanding {
+function serviceGroupState(job: Job, { Name: name, Count }: TaskGroup, before: ProjectBefore): GroupState {
   const { current, stable, deployment, allocs } = before;
   const countBefore = findTaskGroup(current, name)?.Count;
   if (isChanged(job, name, before)) return 'changed';
@@ -105,19 +105,19 @@ function serviceStanding(job: Job, { Name: name, Count }: TaskGroup, before: Pro
 
   const wasLeftOut = groupRelease(current, name)?.IsUnfinished === true;
   const wasStarted = allocs.some((alloc) => isSinceStart(alloc, job) && isSameGroup(job, alloc.Job, name));
-  if (wasStarted) return hasSucceeded && !wasLeftOut ? 'short' : 'failed';
+  if (wasStarted) return hasSucceeded && !wasLeftOut ? 'degraded' : 'failed';
   return hasSucceeded && !wasLeftOut && !Object.hasOwn(deployment?.Waiting ?? {}, name)
-    ? 'short'
+    ? 'degraded'
     : 'unstarted';
 }
 
-/** Returns the standing of each of a job's groups, by name. */
-export function groupStandings(job: Job, before: ProjectBefore): Map<string, GroupStanding> {
+/** Returns the state of each of a job's groups, by name. */
+export function groupStates(job: Job, before: ProjectBefore): Map<string, GroupState> {
   const allocs = Map.groupBy(before.allocs, (alloc) => alloc.TaskGroup);
   return new Map(
     (job.TaskGroups ?? []).map((group) => {
-      const standingOf = runsOnce(group) ? migrationStanding : serviceStanding;
-      return [group.Name, standingOf(job, group, { ...before, allocs: allocs.get(group.Name) ?? [] })];
+      const stateOf = runsOnce(group) ? migrationGroupState : serviceGroupState;
+      return [group.Name, stateOf(job, group, { ...before, allocs: allocs.get(group.Name) ?? [] })];
     }),
   );
 }

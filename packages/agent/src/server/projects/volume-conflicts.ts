@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The volumes on which a project's operations take turns with moves and restores. Names also cover deleted volumes. Pure.
+// The volumes on which a project's operations conflict with moves and restores. Names also cover deleted volumes. Pure.
 
 import type { Job } from '@serai/api';
 import { findTaskGroup, projectLock, volumeUses, withoutReplicaIndex } from '#model';

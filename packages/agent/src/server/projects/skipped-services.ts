@@ -3,19 +3,19 @@
 
 import type { Job } from '@serai/api';
 import { AppError, shellQuote } from '#base';
-import { isHeldGroup, projectLock, withDependencies } from '#model';
+import { isSkippedGroup, projectLock, withDependencies } from '#model';
 import { openOperations, upsertEvals } from '#state';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import { forceReschedule } from '../jobs/job-writes.ts';
 import type { ProjectName } from './context.ts';
+import { type GroupProblem, groupProblems } from './group-problems.ts';
 import { untilJob } from './job-steps.ts';
 import type { Rollout, RolloutData } from './rollout-data.ts';
-import { type Trouble, troublesOf } from './troubles.ts';
 
 /** Milliseconds for which a release waits for another service to start or recover. Then that counts as unhealthy. */
-const otherStartTimeoutMs = 300_000;
+const skippedStartTimeoutMs = 300_000;
 /** Milliseconds between two looks at such a service. */
-const lookEveryMs = 250;
+const pollIntervalMs = 250;
 
 const descriptions = {
   unhealthy: 'is unhealthy',
@@ -28,10 +28,10 @@ const descriptions = {
 type Run = Rollout<ProjectName>;
 
 /** Returns the troubles of the groups that a rollout has not judged. */
-function otherTroubles(run: Run, job: Job): [string, Trouble][] {
+function skippedGroupProblems(run: Run, job: Job): [string, GroupProblem][] {
   const isUnchanged = run.stored().Data.Written === undefined;
-  return [...troublesOf(run.context.store.snapshot(), job, run.context.clock.nowMs())].filter(
-    ([name]) => isUnchanged || isHeldGroup(job, name),
+  return [...groupProblems(run.context.store.snapshot(), job, run.context.clock.nowMs())].filter(
+    ([name]) => isUnchanged || isSkippedGroup(job, name),
   );
 }
 
@@ -57,12 +57,12 @@ async function awaitNamedServices(
   const dependenciesOf = (name: string): string[] => [...withDependencies(job, [name])].slice(1);
   const restarted = new Set<string>();
 
-  for (let waitedMs = 0; waitedMs < otherStartTimeoutMs; waitedMs += lookEveryMs) {
-    const troubles = new Map(otherTroubles(run, job).filter(([name]) => !kept.includes(name)));
-    const missing = [...troubles.keys()].filter(
-      (name) => troubles.get(name) === 'missing' && !restarted.has(name),
+  for (let waitedMs = 0; waitedMs < skippedStartTimeoutMs; waitedMs += pollIntervalMs) {
+    const problems = new Map(skippedGroupProblems(run, job).filter(([name]) => !kept.includes(name)));
+    const missing = [...problems.keys()].filter(
+      (name) => problems.get(name) === 'missing' && !restarted.has(name),
     );
-    const due = missing.filter((name) => !dependenciesOf(name).some((each) => troubles.has(each)));
+    const due = missing.filter((name) => !dependenciesOf(name).some((each) => problems.has(each)));
     for (const name of due) restarted.add(name);
     if (due.length > 0) {
       await restart(run, job, due);
@@ -71,35 +71,35 @@ async function awaitNamedServices(
 
     // A service needs a moment if the release has interrupted it, or has brought its dependency back.
     const mayRecover = (name: string): boolean =>
-      !down.includes(name) || dependenciesOf(name).some((each) => down.includes(each) && !troubles.has(each));
-    const awaited = [...troubles].filter(
-      ([name, trouble]) => trouble === 'starting' || (trouble === 'unhealthy' && mayRecover(name)),
+      !down.includes(name) || dependenciesOf(name).some((each) => down.includes(each) && !problems.has(each));
+    const awaited = [...problems].filter(
+      ([name, problem]) => problem === 'starting' || (problem === 'unhealthy' && mayRecover(name)),
     );
-    const holdsUpNext = openOperations(store.snapshot(), projectLock(job)).length > 1;
-    if (awaited.length === 0 || holdsUpNext) return;
+    const blocksNextOperation = openOperations(store.snapshot(), projectLock(job)).length > 1;
+    if (awaited.length === 0 || blocksNextOperation) return;
 
     await run.log(...awaited.map(([name]) => `${name}: waiting until it is healthy`));
-    await run.waitFor('the other services', clock.sleep(lookEveryMs, run.signal));
+    await run.waitFor('the other services', clock.sleep(pollIntervalMs, run.signal));
   }
 }
 
 /** Warns about each service in trouble. @throws AppError `unavailable` if a release that changed something names one */
-export async function reportOtherServices(run: Run, target: RolloutData['Target']): Promise<void> {
+export async function reportSkippedServices(run: Run, target: RolloutData['Target']): Promise<void> {
   const job = run.context.store.snapshot().job(run.args.Namespace, run.args.ID);
   if (job?.Type !== 'service' || job.Stop) return;
   const { kept } = target;
   if (kept) await awaitNamedServices(run, job, target);
 
-  const found = otherTroubles(run, job);
-  for (const [name, trouble] of found)
+  const found = skippedGroupProblems(run, job);
+  for (const [name, problem] of found)
     await run.warn(
-      `${name}: ${descriptions[trouble]}, and was not changed. See "serai compose ps -all ${shellQuote(name)}"`,
+      `${name}: ${descriptions[problem]}, and was not changed. See "serai compose ps -all ${shellQuote(name)}"`,
     );
 
   const failed = found.filter(([name]) => kept && !kept.includes(name));
   if (failed.length === 0) return;
   await run.save(() => ({ Cause: 'others-unhealthy' }));
-  const reasons = failed.map(([name, trouble]) => `${name} ${descriptions[trouble]}`);
+  const reasons = failed.map(([name, problem]) => `${name} ${descriptions[problem]}`);
   if (run.stored().Data.Written !== undefined)
     throw new AppError('unavailable', `the change is in effect, but ${reasons.join(', and ')}`);
 }

@@ -20,7 +20,7 @@ import type { StateReader } from '#state';
 const shortRunMs = 60_000;
 
 /** Why a service does not work as its job says. */
-export type Trouble = 'missing' | 'unhealthy' | 'starting' | 'outdated' | 'incomplete';
+export type GroupProblem = 'missing' | 'unhealthy' | 'starting' | 'outdated' | 'incomplete';
 
 /** Returns for how many milliseconds a task has run since its last start. */
 const uptimeMs = ({ Events }: TaskState, nowMs: number): number =>
@@ -37,12 +37,12 @@ export function isInCrashLoop(task: TaskState, nowMs: number): boolean {
   return Math.max(lastMs, earlierMs) < shortRunMs && uptimeMs(task, nowMs) < 2 * lastMs;
 }
 
-function troubleOfInstance(
+function instanceProblem(
   state: StateReader,
   alloc: Allocation,
   { Update }: TaskGroup,
   nowMs: number,
-): Trouble | undefined {
+): GroupProblem | undefined {
   const tasks = Object.values(alloc.TaskStates ?? {});
   const availability = availabilityOf(state, alloc, Update);
   if (isFailing(availability) || tasks.some((task) => isInCrashLoop(task, nowMs))) return 'unhealthy';
@@ -53,34 +53,34 @@ function troubleOfInstance(
 }
 
 /** Returns what is wrong with a job's services, by group. */
-export function troublesOf(state: StateReader, job: Job, nowMs: number): Map<string, Trouble> {
+export function groupProblems(state: StateReader, job: Job, nowMs: number): Map<string, GroupProblem> {
   const all = state.allocsByJob(job.Namespace, job.ID).filter((alloc) => !isServerTerminal(alloc));
   const byGroup = Map.groupBy(all, (alloc) => alloc.TaskGroup);
 
-  const troubleOf = (group: TaskGroup): Trouble | undefined => {
+  const problemOf = (group: TaskGroup): GroupProblem | undefined => {
     const allocs = byGroup.get(group.Name) ?? [];
     if (runsOnce(group)) return hasRunOnce(job, group, allocs) ? undefined : 'incomplete';
 
     const live = allocs.filter((alloc) => !isTerminal(alloc) && alloc.ClientStatus !== 'unknown');
     const spare = live.length + allocs.filter(hasFinished).length - group.Count;
-    const troubles = live.flatMap((alloc) => troubleOfInstance(state, alloc, group, nowMs) ?? []);
+    const problems = live.flatMap((alloc) => instanceProblem(state, alloc, group, nowMs) ?? []);
 
     if (spare < 0) return 'missing';
-    if (troubles.filter((each) => each === 'unhealthy').length > spare) return 'unhealthy';
-    if (troubles.length > spare) return 'starting';
+    if (problems.filter((each) => each === 'unhealthy').length > spare) return 'unhealthy';
+    if (problems.length > spare) return 'starting';
     return live.some(({ Job }) => Job && tasksUpdated(job, Job, group.Name)) ? 'outdated' : undefined;
   };
 
   return new Map(
     (job.TaskGroups ?? []).flatMap((group) => {
-      const trouble = troubleOf(group);
-      return trouble ? [[group.Name, trouble] as const] : [];
+      const problem = problemOf(group);
+      return problem ? [[group.Name, problem] as const] : [];
     }),
   );
 }
 
 /** Returns the groups of a job that are stopped or in trouble. */
 export const downGroups = (state: StateReader, job: Job, nowMs: number): string[] => [
-  ...troublesOf(state, job, nowMs).keys(),
+  ...groupProblems(state, job, nowMs).keys(),
   ...(job.TaskGroups ?? []).filter(({ Count }) => Count === 0).map(({ Name }) => Name),
 ];

@@ -10,7 +10,6 @@ import {
   type ServiceCheckState,
   second,
   type Task,
-  type TaskGroup,
   type TaskState,
 } from '@serai/api';
 import { records } from './drivers/request-values.ts';
@@ -35,10 +34,6 @@ export const isComposeJob = (job: Job | null | undefined): boolean =>
 export const hasDockerHealth = (job: Job | null | undefined, task: Task): boolean =>
   task.Driver === 'docker' && (Boolean(task.Healthcheck) || isComposeJob(job));
 
-/** Whether a task may never pass its image's `HEALTHCHECK`: it has no `healthcheck`, and the defaults of Serai 0.4.0. */
-export const mayFailImageCheck = (job: Job | null | undefined, task: Task): boolean =>
-  !task.Healthcheck && job?.Type === 'service' && Boolean(job.Release) && !job.Release?.ChecksImages;
-
 /** Whether a check can stand for a container's health check: a script without any setting that only Nomad's rules have. */
 export const isPlainScriptCheck = (check: ServiceCheck): boolean =>
   check.Type === 'script' &&
@@ -47,18 +42,6 @@ export const isPlainScriptCheck = (check: ServiceCheck): boolean =>
   !check.SuccessBeforePassing &&
   !check.FailuresBeforeCritical &&
   !check.OnUpdate.startsWith('ignore');
-
-/**
- * Returns an upper bound of `start_period + retries * interval` for a Compose task without a `healthcheck` block. Releases
- * up to 0.4.0 kept only that sum, as a part of the healthy deadline.
- */
-export function impliedCheckAllowanceNs(job: Job, { Update, Run }: TaskGroup, task: Task): number {
-  if (task.Healthcheck || !Update || Run === 'once') return 0;
-  const waitNs = Update.MinHealthyTime === composeHealthyNs ? 0 : Update.MinHealthyTime;
-  const stopNs = task.KillTimeout === composeStopNs ? 0 : task.KillTimeout;
-  const otherNs = job.Meta?.['compose_layout'] === undefined ? 0 : waitNs + stopNs;
-  return Math.max(0, Update.HealthyDeadline - composeStartNs - otherNs);
-}
 
 /** Whether an allocation was placed for the job version that it runs, rather than updated to it in place. */
 export const isPlacedForVersion = ({ CreateIndex, Job }: Allocation): boolean =>

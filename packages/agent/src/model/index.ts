@@ -77,6 +77,7 @@ export * from './job-input.ts';
 export * from './job-size.ts';
 export * from './job-status.ts';
 export * from './json-keys.ts';
+export * from './legacy-healthcheck.ts';
 export * from './legacy-volumes.ts';
 export * from './log-search.ts';
 export * from './memory-limit.ts';
@@ -101,6 +102,7 @@ export * from './plan.ts';
 export * from './project/bindings.ts';
 export * from './project/changes.ts';
 export * from './project/interpolated.ts';
+export * from './project/legacy.ts';
 export * from './project/mounts.ts';
 export * from './project/project.ts';
 export {

@@ -6,6 +6,7 @@ import { backupModes, backupRecipes } from '#model';
 import { commandWords, isYamlMapping, mappingOf, scalarString, type YamlMapping } from '../read/values.ts';
 import type { ServiceEnvironment } from './environment.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
+import { dumpsFirst } from './legacy.ts';
 import type { ServiceContext } from './service-context.ts';
 import { declaredMounts, volumeLabelOf } from './volumes.ts';
 
@@ -43,8 +44,7 @@ export function backupBlock(context: ServiceContext, environment: ServiceEnviron
     ];
     return [{ label: volumeLabelOf(volume, context), body, isDump: isDump(policy) }];
   });
-  // A node of 0.4.0 finds a dump only in the outer block.
-  const [first, ...others] = policies.toSorted((a, b) => Number(b.isDump) - Number(a.isDump));
+  const [first, ...others] = dumpsFirst(policies);
   if (!first) return [];
   const nested = others.map(({ label, body }) => block('for_volume', [label], body));
   return [block('backup', [], [...attribute('volume', first.label), ...first.body, ...nested])];

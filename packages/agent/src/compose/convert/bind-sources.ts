@@ -7,7 +7,8 @@ import { isSystemPath, isTimeZonePath, legacyFilesDirectory, mountModeKey } from
 import type { LocalFile } from '../read/file-access.ts';
 import { type ComposeMount, normalizedTarget } from '../read/values.ts';
 import { hasStaticPorts } from './host-constraint.ts';
-import type { ServiceContext } from './service-context.ts';
+import { isLegacyCopy, matchesUnrecordedSource } from './legacy.ts';
+import { earlierSourceOf, type ServiceContext } from './service-context.ts';
 import { seedsDirectory } from './task-mounts.ts';
 import { dataKeyOf, declaredMounts, hasPathVolume, pathLabel } from './volumes.ts';
 
@@ -16,12 +17,12 @@ const maxImportedFileBytes = 16 * 1024;
 
 /**
  * A `path` of the node, a `volume` that starts empty, one that is `seeded` with the project's files, one that started
- * empty and gets them `late`, a `copy` that is pushed, an `older` copy that is always read-only, an `empty` directory, or
+ * empty and gets them `late`, a `copy` that is pushed, a `legacy` copy that is always read-only, an `empty` directory, or
  * an `item` of the job's variable.
  */
 type BindSource =
   | { readonly kind: 'path'; readonly path: string }
-  | { readonly kind: 'volume' | 'seeded' | 'late' | 'copy' | 'older' | 'empty' | 'item' };
+  | { readonly kind: 'volume' | 'seeded' | 'late' | 'copy' | 'legacy' | 'empty' | 'item' };
 
 /** The directory of a task into which the project's files are unpacked. */
 export const filesDirectory = 'local/project';
@@ -58,9 +59,7 @@ function isSamePath(earlier: string, source: string, context: ServiceContext): b
   // Only the node can tell another directory from a Compose file that has moved.
   if (recorded) return recorded.map(withoutDots).includes(withoutDots(normalized(source)));
 
-  // Serai 0.5.0 and earlier recorded no sources.
-  const tail = withoutDots(normalized(source)).replace(/^~\/?/, '');
-  return slashed(earlier).endsWith(tail === '' ? '/' : `/${tail}/`);
+  return matchesUnrecordedSource(slashed(earlier), withoutDots(normalized(source)));
 }
 
 /** A job file that is run by hand can't upload anything. */
@@ -70,17 +69,6 @@ function sourceForJobFile({ source, readOnly }: ComposeMount, context: ServiceCo
     text !== undefined && Buffer.byteLength(text) <= maxImportedFileBytes && !isWritten(source, context);
   return isItem ? { kind: 'item' } : { kind: 'path', path: context.absolute(source) };
 }
-
-/** Returns what a service has mounted at a path so far: a path of the node, or a relative one for a copy. */
-export const earlierSourceOf = (
-  target: string,
-  { earlier, serviceName }: Pick<ServiceContext, 'earlier' | 'serviceName'>,
-): string => earlier?.get(serviceName)?.binds.get(normalizedTarget(target)) ?? '';
-
-/** Whether a mount stays as Serai 0.4.0 uploaded it, since any change would restart its service. */
-export const isLegacyCopy = (target: string, context: ServiceContext): boolean =>
-  earlierSourceOf(target, context).startsWith(`${legacyFilesDirectory}/`) &&
-  !context.isRecreated?.(context.serviceName);
 
 /** Whether the command runs on a node that mounts the project's data as Docker Compose does. */
 export const isDataOnThisNode = ({ hostPaths = 'none' }: ServiceContext): boolean => hostPaths !== 'none';
@@ -110,7 +98,7 @@ export function bindSourceOf(mount: ComposeMount, context: ServiceContext): Bind
   const found = context.localFile(source);
   const isDeclared = mount.holds && context.writers.has(dataKeyOf(mount, context));
   if (found && !isDeclared && isLegacyCopy(target, context) && !hasPathVolume('path', mount, context))
-    return { kind: 'older' };
+    return { kind: 'legacy' };
   const volume = existingVolume(mount, context);
   if (volume) return volume;
   if (isOfNode && !found) return { kind: 'path', path: source };
@@ -222,7 +210,7 @@ function newSource(mount: ComposeMount, context: ServiceContext): BindSource {
   // Each replica then needs a node of its own, and a volume is on one.
   if (services.some((each) => each.name === serviceName && each.count > 1 && hasStaticPorts(each)))
     return { kind: 'copy' };
-  if (context.defaults?.seedsPaths === false && !mount.holds) return { kind: 'older' };
+  if (context.defaults?.seedsPaths === false && !mount.holds) return { kind: 'legacy' };
   if (!readOnly && !mount.holds)
     remark(
       `${source} is writable, so it becomes a volume on one node, filled from this machine. If the service only reads it, add ":ro"`,

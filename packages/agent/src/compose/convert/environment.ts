@@ -6,6 +6,7 @@ import { minSearchedLength } from '#model';
 import { uniqueItems } from '../read/merge.ts';
 import { keyValuePairs, mappingOf, scalarString, type YamlMapping } from '../read/values.ts';
 import { attribute, type HclNode, isNormalized } from './hcl.ts';
+import { legacyArgumentSecrets } from './legacy.ts';
 import { isObviousSecret, obviousSecrets, searchedPieces } from './secrets.ts';
 import type { ComposeService, ServiceContext } from './service-context.ts';
 
@@ -32,8 +33,7 @@ export class ServiceEnvironment {
     this.#context = context;
     const { secrets, serviceName, withoutVariable } = context;
     this.#concealedBefore = new Set(secrets.storedValues(serviceName, concealedPrefix));
-    // Serai 0.3.0 stored a secret that is part of an argument as COMPOSE_<its name>.
-    const parts = new Set(secrets.storedValues(serviceName, 'COMPOSE_')).difference(this.#concealedBefore);
+    const parts = legacyArgumentSecrets(context).difference(this.#concealedBefore);
     this.#searched = withoutVariable
       ? obviousSecrets([...variables, ...Object.entries(context.variables ?? {})])
       : [...variables.values(), ...parts].filter(({ length }) => length >= minSearchedLength);

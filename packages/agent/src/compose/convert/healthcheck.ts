@@ -6,11 +6,9 @@ import { parseDuration } from '@serai/api';
 import { mappingOf, scalarString } from '../read/values.ts';
 import type { ServiceEnvironment } from './environment.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
+import { maxCheckIntervalMinutes } from './legacy.ts';
 import { healthTestOf } from './restart.ts';
 import type { ComposeService, ServiceContext } from './service-context.ts';
-
-/** Nodes up to 0.4.0 use the script check's interval, and must run it again before the healthy deadline. */
-const maxCheckIntervalMinutes = 1;
 
 /** Returns a health check's interval or timeout. Docker reads 0 as its default, and a check needs at least a second. */
 function checkDuration(value: unknown): string {

@@ -13,11 +13,12 @@ import {
   scalarString,
   type YamlMapping,
 } from '../read/values.ts';
-import { earlierSourceOf, isDataOnThisNode, isLegacyCopy, isOwnerChosen } from './bind-sources.ts';
+import { isDataOnThisNode, isOwnerChosen } from './bind-sources.ts';
 import { addBind, addCopy } from './binds.ts';
 import { isNormalized } from './hcl.ts';
+import { isLegacyCopy, legacySecretReason } from './legacy.ts';
 import { isObviousSecret, obviousSecrets } from './secrets.ts';
-import type { ServiceContext } from './service-context.ts';
+import { earlierSourceOf, type ServiceContext } from './service-context.ts';
 import { type FileTarget, type Mounts, mountItem, mountText, permissionsOf } from './task-mounts.ts';
 
 /**
@@ -141,8 +142,9 @@ function addBinarySecret(
     found.bytes !== undefined &&
     found.bytes.length <= (context.binarySecretBytes ?? Infinity) &&
     !context.withoutVariable;
-  const isOlder = isLegacyCopy(target.path, context) && !context.changedLegacyFiles?.has(context.serviceName);
-  if (fits && !isOlder && context.pushed && !staysOnNode(target.path, context)) {
+  const isLegacy =
+    isLegacyCopy(target.path, context) && !context.changedLegacyFiles?.has(context.serviceName);
+  if (fits && !isLegacy && context.pushed && !staysOnNode(target.path, context)) {
     const key = context.secrets.add('secrets', name, { value: found.bytes.toString('base64') });
     mountItem(
       `${key}.Value | base64Decode`,
@@ -159,7 +161,7 @@ function addBinarySecret(
   const lack = context.withoutVariable
     ? "the token can't use the job's variable"
     : "it is a directory, or too large for the job's variable";
-  const why = fits ? 'Serai 0.4.0 uploaded it: rotate it, and the new one is encrypted' : lack;
+  const why = fits ? legacySecretReason : lack;
   context.remark(`the secret ${name} is stored without encryption, since ${why}`, 'risk');
 }
 

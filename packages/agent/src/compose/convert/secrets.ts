@@ -34,7 +34,7 @@ const keyOf = (name: string): string =>
     .replace(/^(?=\d|[A-Z][a-z]|$)/, '_')
     .replace(/__v\d+$/, '$&_');
 
-/** Whether a value must not go into the job even if the token has no other place for it. Serai 0.3.0 rejected these too. */
+/** Whether a value must not go into the job even if the token has no other place for it. */
 export const isObviousSecret = (name: string, value: string): boolean =>
   /PRIVATE KEY|:\/\/[^\s/:@]{0,200}:[^\s/@$][^\s/@]{0,200}@|password ?[:=] ?[^\s$"']/i.test(value) ||
   isComposeSecret(name, value);

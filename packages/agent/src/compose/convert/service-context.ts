@@ -6,7 +6,7 @@ import type { BuildDefinition, PushedPath } from '#images';
 import type { ComposeDefaults, SeedMode, SharedWriter } from '#model';
 import type { ComposeFile } from '../read/document.ts';
 import type { ComposeFileAccess } from '../read/file-access.ts';
-import type { PortMapping, YamlMapping } from '../read/values.ts';
+import { normalizedTarget, type PortMapping, type YamlMapping } from '../read/values.ts';
 import type { Finding } from './findings.ts';
 import type { ComposeSecrets } from './secrets.ts';
 
@@ -120,9 +120,9 @@ export interface StackOptions {
   readonly earlier?: ReadonlyMap<string, EarlierService>;
   /** The `pathSources` of earlier releases. */
   readonly earlierPathSources?: Readonly<Record<string, readonly string[] | null>> | null | undefined;
-  /** Whether a service is replaced on request, so that it need not keep the mounts that Serai 0.4.0 gave it. */
+  /** Whether a service is replaced on request, so that it need not keep its legacy mounts (`legacy.ts`). */
   readonly isRecreated?: (service: string) => boolean;
-  /** The services whose files have changed since Serai 0.4.0 uploaded them. */
+  /** The services whose files in `legacyFilesDirectory` have changed. */
   readonly changedLegacyFiles?: ReadonlySet<string> | undefined;
   /** The size up to which the job's variable has space for a secret that is not text. */
   readonly binarySecretBytes?: number;
@@ -134,7 +134,7 @@ export interface StackOptions {
   readonly oversubscribes?: boolean;
   /** Whether the servers roll a failed release back. Default: true. */
   readonly reverts?: boolean;
-  /** Whether a service without `restart` is restarted after a crash, as in Serai 0.3.0. The job records it. */
+  /** Whether a service without `restart` is restarted after a crash. The job records it. */
   readonly restartsByDefault?: boolean;
   /** Whether the file is read as Swarm reads it. The job records it for later updates. */
   readonly swarm?: boolean;
@@ -267,3 +267,9 @@ export interface ServiceContext extends ProjectContext, ComposeFileAccess {
   /** Adds a note for the user. Default kind: `difference`. */
   readonly remark: (text: string, kind?: Finding['kind']) => void;
 }
+
+/** Returns what a service has mounted at a path so far: a path of the node, or a relative one for a copy. */
+export const earlierSourceOf = (
+  target: string,
+  { earlier, serviceName }: Pick<ServiceContext, 'earlier' | 'serviceName'>,
+): string => earlier?.get(serviceName)?.binds.get(normalizedTarget(target)) ?? '';

@@ -21,6 +21,7 @@ import { ServiceEnvironment } from './environment.ts';
 import { mountedFiles } from './files.ts';
 import { attribute, block, type HclNode, type HclValue } from './hcl.ts';
 import { checkOf, healthcheckBlock } from './healthcheck.ts';
+import { legacyReservationMb } from './legacy.ts';
 import { extraHostsOf } from './network.ts';
 import { healthTestOf, restartBlock } from './restart.ts';
 import type { ComposeService, ProcessSettings, ServiceContext } from './service-context.ts';
@@ -297,10 +298,8 @@ function devicesOf(value: unknown): HclNode[] {
   });
 }
 
-function resourcesOf(
-  service: YamlMapping,
-  { oversubscribes, limited, serviceName, earlier }: ServiceContext,
-): HclNode[] {
+function resourcesOf(service: YamlMapping, context: ServiceContext): HclNode[] {
+  const { oversubscribes, limited, serviceName } = context;
   const deployed = mappingOf(mappingOf(service['deploy'])['resources']);
   const reservations = mappingOf(deployed['reservations']);
   const cpus = numberOf(reservations['cpus']);
@@ -316,9 +315,8 @@ function resourcesOf(
     if (limit === 0) limited.add(serviceName);
     return [...cpu, ...attribute('memory', limit || Math.max(fallbackMemoryMb, reserved))];
   }
-  // A limit reserves nothing. Serai 0.4.0 reserved it, and a change would restart the service.
-  const before = earlier?.get(serviceName)?.task?.Resources;
-  const kept = before?.MemoryMB === limit && !before.MemoryMaxMB ? limit : 0;
+  // A limit reserves nothing in a new service.
+  const kept = legacyReservationMb(limit, context);
   const memory = Math.min(reserved || kept || reservedMemoryMb, limit || Infinity);
   const most = limit === memory ? undefined : limit || noMemoryLimit;
   return [...cpu, ...attribute('memory', memory), ...attribute('memory_max', most)];

@@ -2,6 +2,7 @@
 // A volume with a `name` is the same for all projects of a namespace, as it is for all projects of a Docker daemon. Pure.
 
 import { externalLabelPrefix, hostVolumePrefixes, mountSources, sharedVolumePrefix } from '#model';
+import { unsharedVolumeRemark } from './legacy.ts';
 import type { ServiceContext } from './service-context.ts';
 
 const exists = (name: string, { namespace, namespaceVolumes }: ServiceContext): boolean =>
@@ -48,11 +49,7 @@ export function sharedVolumeOf(
   const isExternal = label.startsWith(externalLabelPrefix);
   const isUsed = context.usedVolumes?.includes(`${namespace}/${sharedVolumePrefix}${name}`);
   if (context.defaults?.sharesNames === false && !isUsed && !isExternal && !context.sharesData) {
-    if (exists(name, context))
-      remark(
-        `the volume ${name} starts empty and is this project's own, as in Serai 0.4.0. For the data of the shared one, create this project with -share-data`,
-        'risk',
-      );
+    if (exists(name, context)) remark(unsharedVolumeRemark(name), 'risk');
     return undefined;
   }
 

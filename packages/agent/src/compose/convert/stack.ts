@@ -289,7 +289,7 @@ function jobMetaOf(context: ProjectContext): Record<string, string> {
   return {
     compose_project: context.project,
     compose_volumes: context.volumes,
-    // Serai 0.3.0 had no such key, and packed services into shared groups.
+    // `hasSharedGroups` tests for this key.
     compose_layout: 'group-per-service',
     ...(context.ingress === false && { compose_ingress: 'false' }),
     ...(context.prefersBuild && { compose_build: 'true' }),

@@ -29,6 +29,7 @@ import {
   type YamlMapping,
 } from '../read/values.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
+import { legacyHostVolume } from './legacy.ts';
 import type { ComposeService, GroupVolume, ServiceContext } from './service-context.ts';
 import { externalLabelOf, isBorrowed, sharedVolumeOf } from './shared-volumes.ts';
 
@@ -127,17 +128,14 @@ function mountHostVolume(
   { label, shared, seed, mayOverlap, ...volume }: VolumeUse,
   context: ServiceContext,
 ): HclNode {
-  const { job, namespace, data, existingVolumes } = context;
+  const { job, namespace, data } = context;
   // Its volumes could be mistaken for those of another project.
   if (job.includes('--'))
     throw new AppError('invalid', `a project with host volumes cannot have "--" in its name: rename ${job}`);
   if (options.includes('nocopy')) context.remark(`the option "nocopy" of ${target} is left out`);
   const source = shared ?? `${job}--${label}`;
-  const [, older] = hostVolumePrefixes(namespace, job);
-  // Serai 0.3.0 registered its volumes for several writers only.
-  const place = existingVolumes?.has(older + label)
-    ? { name: older + label, source: older + label, accessMode: multiWriterMode, isCreated: false }
-    : { name: `${namespace}/${source}`, source, isCreated: true };
+  const created = { name: `${namespace}/${source}`, source, isCreated: true };
+  const place = legacyHostVolume(label, context) ?? created;
   const isRead = readOnly && (data.volumes.get(label)?.readOnly ?? true);
   data.volumes.set(label, { ...volume, ...place, readOnly: isRead });
   const mayBeData = !readOnly && !volume.perAlloc && holds !== 'files';

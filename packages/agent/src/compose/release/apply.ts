@@ -16,6 +16,7 @@ import { releaseOptionsOf } from '../convert/stack.ts';
 import type { LocalComposeProject } from '../docker/local-docker.ts';
 import { dockerVolumesOf } from './data-mounts.ts';
 import type { Inspection } from './inspect.ts';
+import { purgeLegacyBatchJob } from './legacy.ts';
 import type { planRelease, ReleasePlan } from './plan.ts';
 import { checkSameDaemon } from './same-daemon.ts';
 import { recreatedGroups } from './selection.ts';
@@ -36,11 +37,7 @@ export async function applyRelease(
 ): Promise<ReleaseOutcome> {
   const { job: previous, local } = inspection;
   const { ID: id } = plan.job;
-  // Serai 0.3.0 made a batch job of services that all run once, and a job can't change its type.
-  if (previous?.Type === 'batch') {
-    await stopComposeJob(session, id);
-    await session.client.value(routes.jobs.deregister, { params: { id }, query: { purge: true } });
-  }
+  await purgeLegacyBatchJob(session, previous);
   const unplaced = withoutKnownShortages(await dryRun(session, inspection, plan), inspection, plan);
   const isStopping = previous && Object.keys(unplaced).length > 0 && (await hasStoppingAllocs(session, id));
   // The release waits for a move, a restore or its volume's old writer, and the servers plan again then.

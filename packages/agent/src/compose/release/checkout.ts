@@ -31,7 +31,7 @@ const argsFile = (
 ): string | undefined =>
   configDirectory && join(configDirectory, 'build-args', hashOf(address, namespace, name, context));
 
-/** Names the file with the `build.args` that the saved arguments have overridden. Serai 0.5.0 wrote none. */
+/** Names the file with the `build.args` that the saved arguments have overridden. A missing one is written on first use. */
 const overriddenFile = (path: string): string => `${path}.overridden`;
 
 const readArgs = async (path: string): Promise<ComposeBuild['args'] | null> =>

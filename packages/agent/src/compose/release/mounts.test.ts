@@ -6,8 +6,8 @@ import { must } from '#base';
 import { composeDefaults, scalingProblem, tasksOf, withCounts } from '#model';
 import { shownFindings } from '../convert/findings.ts';
 import { isDownWhileReplaced } from './downtime.ts';
+import { uploadedSecretNotes } from './legacy-uploads.ts';
 import { planRelease, type ReleasePlan } from './plan.ts';
-import { uploadedSecretNotes } from './uploaded-secrets.ts';
 import { withOwner } from './uploads.ts';
 
 const local: Readonly<Record<string, object>> = {

@@ -8,7 +8,6 @@ import {
   allowPathsSetting,
   environmentSizeError,
   findTaskGroup,
-  hasSharedGroups,
   isAnonymousVolume,
   isPushedImage,
   mountsOf,
@@ -28,6 +27,7 @@ import { type ComposeJob, composeJobOf } from './converted-job.ts';
 import { dockerVolumesOf, forgottenVolumeNotes } from './data-mounts.ts';
 import { hasData, type ImageSources, isLatestTag, isPullRequested } from './image-sources.ts';
 import type { Inspection } from './inspect.ts';
+import { isLegacyReadOnlyBind, newBuildKeyNotes, strayVolumeNames } from './legacy.ts';
 import {
   privilegesLostByMigration,
   removedServiceNotes,
@@ -143,16 +143,6 @@ function pathAdvice(tasks: readonly Task[], namespace: string): string {
   return `\nThe node must allow the paths, with ${allowPathsSetting(entries)} in the config of plugin "docker"${risk}`;
 }
 
-/** A release without profiles was registered directly, as by Serai 0.4.0, which ignored most keys of `build`. */
-function newBuildKeyNotes({ job, record }: Inspection, { builds }: ConvertedStack): string[] {
-  return (record?.Profiles ? [] : tasksOf(job)).flatMap(({ Name }) => {
-    const keys = Object.keys(builds.get(Name)?.definition?.flags ?? {}).map((key) => `"build.${key}"`);
-    return keys.length > 0
-      ? `${Name}: is now built with ${keys.join(', ')}, which Serai 0.4.0 ignored, and restarts if that changes its image`
-      : [];
-  });
-}
-
 /** Converts a project. Its largest binary secrets are uploaded, with a warning, until the rest fits into its variable. */
 function convertWithinVariable(project: ComposeProject): ConvertedStack {
   for (let binarySecretBytes = 64 * 1024; ; binarySecretBytes >>= 1) {
@@ -207,10 +197,7 @@ function optionsOf(inspection: Inspection): ComposeProject {
   const mountsPaths = isMigration
     ? node.allowsPaths !== false
     : node.isThisMachine && node.allowsPaths === true;
-  // The CLI of 0.3.0 creates empty volumes under its own names before the servers reject its job.
-  const strays = new Set(
-    projectMounts(job).flatMap(({ Source }) => (Source.includes('/') ? Source.replace('/', '--') : [])),
-  );
+
   return {
     ...source,
     profiles: request.profiles,
@@ -230,7 +217,9 @@ function optionsOf(inspection: Inspection): ComposeProject {
     portHost: isChosen ? node.pin?.hostname : keptHost,
     hostPaths: !mountsPaths ? 'none' : isMigration ? 'all' : 'data',
     createsVolumes: inspection.hostVolumes !== undefined,
-    existingVolumes: new Set(inspection.hostVolumes?.map(({ Name }) => Name)).difference(strays),
+    existingVolumes: new Set(inspection.hostVolumes?.map(({ Name }) => Name)).difference(
+      strayVolumeNames(job),
+    ),
     isRecreated: (name) => request.recreated?.length === 0 || Boolean(request.recreated?.includes(name)),
     defaults: inspection.defaults,
     usedVolumes: [
@@ -294,19 +283,11 @@ export function earlierServices({
       .filter(({ TaskGroup: name }) => name === group.Name)
       .sort((a, b) => b.CreateIndex - a.CreateIndex)[0];
     const id = pinnedNodeOf(group);
-    // Serai 0.3.0 mounted a laptop's read-only files from the node, which does not have them.
-    const keepsReadOnly = !hasSharedGroups(job) || target.isThisMachine;
+
     return (group.Tasks ?? []).map((task): [string, EarlierService] => {
-      const readOnly = [task.Config?.['volumes'] ?? []]
-        .flat()
-        .map(String)
-        .filter((bind) => /^\/.*[:,]ro(,|$)/.test(bind));
       const binds = mountsOf(task)
         .filter(({ source }) => source.includes('/'))
-        .filter(
-          ({ source, target: path }) =>
-            keepsReadOnly || !readOnly.some((bind) => bind.startsWith(`${source}:${path}:`)),
-        )
+        .filter((mount) => target.isThisMachine || !isLegacyReadOnlyBind(job, task, mount))
         .map(({ source, target: path }) => [posix.resolve('/', path), source] as const);
       const node = hostname === undefined ? undefined : { hostname, id: id ?? latest?.NodeID };
       return [task.Name, { node, task, binds: new Map(binds) }];

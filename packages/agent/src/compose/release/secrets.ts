@@ -2,17 +2,12 @@
 // Checks the environment and secrets of a release before anything is built. Pure.
 
 import { AppError } from '#base';
-import {
-  environmentSizeError,
-  hasSharedGroups,
-  lostVariablesError,
-  missingSecretError,
-  tasksOf,
-} from '#model';
+import { environmentSizeError, lostVariablesError, missingSecretError } from '#model';
 import { type Finding, findingsOf } from '../convert/findings.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
 import { variablePlaces } from '../read/interpolate.ts';
 import type { Inspection } from './inspect.ts';
+import { hasLegacySecrets } from './legacy.ts';
 
 /** Returns the values that the project's files have. @throws AppError `invalid` if one is missing, or they are too large */
 export function variableItems(
@@ -40,19 +35,14 @@ export function variableItems(
 
 /**
  * Checks a release by a token without access to the job's variable, and returns its notes.
- * @throws AppError `denied` if it needs the variable, or would move the secrets that Serai 0.3.0 stored there into the job
+ * @throws AppError `denied` if it needs the variable, or would move secrets from there into the job
  */
 export function checkWithoutVariable(
   { job: id, secretItems, environments }: ConvertedStack,
   { job }: Pick<Inspection, 'job'>,
 ): Finding[] {
   const access = `"read" and "write" on the variable nomad/jobs/${id}`;
-  const hadSecrets =
-    hasSharedGroups(job) &&
-    tasksOf(job).some(({ Templates }) =>
-      Templates?.some(({ EmbeddedTmpl }) => /nomadVar/.test(EmbeddedTmpl)),
-    );
-  if (secretItems.size > 0 || hadSecrets)
+  if (secretItems.size > 0 || hasLegacySecrets(job))
     throw new AppError(
       'denied',
       `the token needs ${access}, for ${[...secretItems.keys()].join(', ') || "the project's secrets"}`,

@@ -22,6 +22,7 @@ import { checkSameProject, type UpRequest } from './existing-project.ts';
 import { checkDockerFirewall, hostSettingNotes } from './host-settings.ts';
 import { chooseImageSources, type ImageSources, isPullRequested } from './image-sources.ts';
 import { type Inspection, inspectProject } from './inspect.ts';
+import { changedLegacyUploads, uploadedSecretNotes } from './legacy-uploads.ts';
 import { localImages } from './local-images.ts';
 import { filesOmittedByMigration } from './migration-changes.ts';
 import { readableNodes } from './nodes.ts';
@@ -29,8 +30,6 @@ import { convertRelease, planRelease, type ReleasePlan } from './plan.ts';
 import { checkImagePlatforms, type PushSession, pushProject } from './push.ts';
 import { narrowedPlan, releasedPart } from './selection.ts';
 import type { ComposeSession } from './session.ts';
-import { uploadedSecretNotes } from './uploaded-secrets.ts';
-import { changedLegacyUploads } from './uploads.ts';
 import { checkWritableLayers } from './writable-layer.ts';
 
 /** A session for `compose up`. */

@@ -5,15 +5,9 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError, localPlatform } from '#base';
 import { filesId, listFiles, type PackedEntry, type PushResult } from '#images';
-import {
-  legacyFilesDirectory,
-  mountModeKey,
-  parsePushedReference,
-  pushedReference,
-  shortDigest,
-} from '#model';
+import { mountModeKey, parsePushedReference, pushedReference, shortDigest } from '#model';
 import type { Upload } from '../convert/service-context.ts';
-import type { ConvertedStack } from '../convert/stack.ts';
+import { isUploadWithoutOwners } from './legacy.ts';
 
 /** Gives an entry its owner and mode. Outside Linux, Docker lets every container use it, so the service's user gets it. */
 export function withOwner(
@@ -102,10 +96,10 @@ export async function listUpload(
       .map((entry) => withOwner(entry, upload));
     const suffix = `-${shortDigest(await filesId(entries.map(comparable)))}`;
     const before = parsePushedReference(earlier ?? '');
-    // Serai 0.4.0 pushed no owners.
-    const isSame = before?.name.endsWith(':files')
-      ? before.id === (await filesId(plain))
-      : before?.name.endsWith(suffix);
+    const isSame =
+      before && isUploadWithoutOwners(before.name)
+        ? before.id === (await filesId(plain))
+        : before?.name.endsWith(suffix);
     return { entries, suffix, kept: isSame ? earlier : undefined };
   } catch (cause) {
     if (!isSeed) throw cause;
@@ -120,14 +114,3 @@ export async function listUpload(
 /** Returns how a job refers to files that were pushed under a name. */
 export const uploadReference = (name: string, { suffix }: ListedUpload, { image }: PushResult): string =>
   pushedReference(name + suffix, image.ID);
-
-/** Returns the services whose files have changed since Serai 0.4.0 uploaded them. */
-export async function changedLegacyUploads({
-  uploads,
-}: Pick<ConvertedStack, 'uploads'>): Promise<Set<string>> {
-  const changed = new Set<string>();
-  for (const [service, own] of uploads)
-    for (const upload of own.filter(({ destination }) => destination === legacyFilesDirectory))
-      if (!(await listUpload(upload)).kept) changed.add(service);
-  return changed;
-}

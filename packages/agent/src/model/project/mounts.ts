@@ -6,16 +6,20 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Constraint, Job, ProjectVolume, Task } from '@serai/api';
 import { isSystemPath } from '../drivers/system-paths.ts';
 import { singleWriterMode } from '../release/volume-writers.ts';
+import { hostVolumePrefixes, legacyVolumeName } from './legacy.ts';
 
 /** The key of a pinned group's metadata with the host name that its node had when it was chosen. */
 export const pinnedHostKey = 'compose_host';
+
+/** A Docker volume or host path, and its path in the container. */
+export type Mount = { readonly source: string; readonly target: string };
 
 /** Returns the Docker volumes and host paths that a task converted from a Compose service mounts. */
 export const mountSources = (task: Pick<Task, 'Config'>): string[] =>
   mountsOf(task).map(({ source }) => source);
 
 /** Returns the same volumes and paths, each with its path in the container. */
-export const mountsOf = (task: Pick<Task, 'Config'>): { source: string; target: string }[] =>
+export const mountsOf = (task: Pick<Task, 'Config'>): Mount[] =>
   configuredMounts(task).filter(({ source }) => source !== '');
 
 /** Returns all paths in a task's container at which something is mounted. */
@@ -26,11 +30,8 @@ export const mountTargets = (task: Pick<Task, 'Config' | 'VolumeMounts'>): strin
   ].map((path) => posix.resolve('/', path));
 
 /** The source of a tmpfs or a new anonymous volume is empty. */
-function configuredMounts({ Config }: Pick<Task, 'Config'>): { source: string; target: string }[] {
-  const mounts = (Config?.['mount'] ?? []) as readonly {
-    readonly source?: string;
-    readonly target?: string;
-  }[];
+function configuredMounts({ Config }: Pick<Task, 'Config'>): Mount[] {
+  const mounts = (Config?.['mount'] ?? []) as readonly Partial<Mount>[];
   const binds = ((Config?.['volumes'] ?? []) as readonly string[]).map((bind) => bind.split(':'));
   return [
     ...mounts.map(({ source = '', target = '' }) => ({ source, target })),
@@ -117,17 +118,8 @@ export function dataChangingGroup(
   )?.source;
 }
 
-/** Returns how the names of a project's host volumes begin: those that its job creates, and those of Serai 0.3.0. */
-export const hostVolumePrefixes = (
-  namespace: string,
-  job: string,
-): readonly [created: string, older: string] => [`${namespace}/${job}--`, `${namespace}--${job}--`];
-
 /** Starts the name of a volume that the projects of a namespace share, because their files give it a `name`. */
 export const sharedVolumePrefix = 'shared.';
-
-/** The directory of a task into which Serai 0.4.0 unpacked all files of the project, to mount them read-only. */
-export const legacyFilesDirectory = 'local/files';
 
 /** Returns a host volume's name without the index of its replica. */
 export const withoutReplicaIndex = (name: string): string => name.replace(/\[\d+\]$/, '');
@@ -172,8 +164,7 @@ export function isPurgedIfUnwritten(name: string, versions: readonly Job[]): boo
 export const selectedVolumes = (inFiles: readonly string[], job: Job | undefined): string[] =>
   [...inFiles.filter((name) => !isDirectoryVolume(name)), ...anonymousHostVolumes(job)].flatMap((name) => [
     name,
-    // Serai 0.3.0 had "--" after the namespace.
-    name.replace('/', '--'),
+    legacyVolumeName(name),
     name.replace(/^([^/]*)\/.*?--name\./, `$1/${sharedVolumePrefix}`),
   ]);
 

@@ -7,6 +7,7 @@ import { isComposeJob } from '../healthcheck.ts';
 import { runsOnce } from '../release/release.ts';
 import { noMemoryLimit } from '../resources.ts';
 import { isScheduledGroup } from '../service-schedule.ts';
+import { hasSharedGroups, sharedGroupsProblem } from './legacy.ts';
 import { dataChangingGroup } from './mounts.ts';
 import { withSharedFiles } from './shared-data.ts';
 import { withStop } from './stops.ts';
@@ -21,14 +22,6 @@ export const projectLock = ({ Namespace, ID }: Pick<Job, 'Namespace' | 'ID'>): s
 /** Returns the tasks of all of a job's groups. */
 export const tasksOf = (job: Job | undefined): readonly Task[] =>
   (job?.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []);
-
-/** Whether a job is from Serai 0.3.0, which packed services into shared groups. */
-export const hasSharedGroups = (job: Job | undefined): boolean =>
-  job !== undefined && job.Meta?.['compose_layout'] === undefined;
-
-/** Whether a job is from Serai 0.3.0, and restarts the services that have no `restart`. */
-export const restartsAllServices = (job: Job | undefined): boolean =>
-  hasSharedGroups(job) && job?.Type === 'service';
 
 /** Whether an old and a new task could write to the same data, or could not reach each other, between two jobs. */
 export const mustStopBetween = (previous: Job, next: Job): boolean =>
@@ -48,8 +41,7 @@ export const hasFixedAddress = ({ Count, Networks }: TaskGroup): boolean =>
 export function scalingProblem(job: Job, service: string, count: number): string | undefined {
   const group = job.TaskGroups?.find(({ Tasks }) => Tasks?.some(({ Name }) => Name === service));
   if (!group) return `there is no service ${JSON.stringify(service)}`;
-  if (hasSharedGroups(job))
-    return 'the project is from Serai 0.3.0: convert it with "serai compose up" first';
+  if (hasSharedGroups(job)) return sharedGroupsProblem;
   if (group.Name !== service) return `${service} shares the network of ${group.Name}: scale that service`;
   if (isScheduledGroup(group))
     return `${service} runs on a schedule: pause that with "serai compose stop ${service}"`;
@@ -69,9 +61,6 @@ export const withCounts = (job: Job, countOf: (group: TaskGroup) => number | und
     return isScheduledGroup(group) ? started : withSharedFiles({ ...started, Count });
   }),
 });
-
-/** Starts the comment in a job's source in which the CLI of Serai 0.4.0 keeps the names of the variables with a value. */
-export const variablesComment = '# Compose variables with a value: ';
 
 /** Returns why a release must not empty variables that have a value, or undefined. `places` says where to set them. */
 export function lostVariablesError(

@@ -4,15 +4,10 @@
 
 import { hash } from 'node:crypto';
 import type { Job } from '@serai/api';
+import { impossibleHash } from './legacy.ts';
 
 /** Number of characters that an item's name keeps of its service, middleware and option. A user name has up to 128. */
 const keptNameLength = 30;
-
-/**
- * Makes a reference a valid user whose password nobody has. A server of 0.5.0 thus denies all logins. It would drop a
- * route with an invalid tag, and a shorter path would then serve those requests without a login.
- */
-const impossibleHash = `:{SHA}${'A'.repeat(27)}=`;
 
 /** Whether a middleware's option is secret. Its dotted key ends with `<middleware>.<kind>.<option>`. */
 export const isSecretMiddlewareOption = (key: string): boolean =>

@@ -69,8 +69,8 @@ export function withSharedFiles(group: TaskGroup): TaskGroup {
   return { ...group, Volumes: Object.fromEntries(volumes) };
 }
 
-/** Describes the services that `next` takes off a seeded or shared volume, neither of which Serai 0.4.0 knows. */
-export function movesOffNewerVolumes(current: Job, next: Job): string[] {
+/** Returns a message for each mount that is on a seeded or shared volume in `current`, but not in `next`. */
+export function leftVolumeWarnings(current: Job, next: Job): string[] {
   const services = (next.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []).map(({ Name }) => Name);
   const seeded = (current.TaskGroups ?? []).flatMap(seededSources);
   return changedMounts(current, next).flatMap(({ from: { Service, Target, Kind, Source }, to }) =>

@@ -9,7 +9,7 @@ import {
   groupRelease,
   isComposeJob,
   isProjectJob,
-  movesOffNewerVolumes,
+  leftVolumeWarnings,
   projectLock,
   projectVariablePath,
   runningMigration,
@@ -128,7 +128,7 @@ function cancelCommand(state: StateReader, job: Job): string | undefined {
 export function checkKeepsVolumes(state: StateReader, next: Job): void {
   const current = state.job(next.Namespace, next.ID);
   const moves =
-    current && isProjectJob(current) && isComposeJob(next) ? movesOffNewerVolumes(current, next) : [];
+    current && isProjectJob(current) && isComposeJob(next) ? leftVolumeWarnings(current, next) : [];
   if (moves.length > 0)
     throw new AppError('conflict', `${moves.join('; ')}: release the project with the current Serai CLI`);
 }

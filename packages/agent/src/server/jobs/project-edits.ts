@@ -5,7 +5,6 @@ import type { Job, JobSubmission } from '@serai/api';
 import {
   bindingsOf,
   concealRoutes,
-  hasCopy,
   isPositionalItem,
   plainSecretTags,
   refilled,
@@ -26,6 +25,7 @@ import {
   updateProject,
   withCurrentRelease,
 } from '#state';
+import { leftoverWarnings } from './legacy-values.ts';
 import type { ProjectValues } from './project-values.ts';
 
 /** A value that was set by its name. */
@@ -76,16 +76,6 @@ export function editedKey(
     return edit?.value ?? (!wasSet || edit?.ofFiles.includes(text) ? text : edit?.ofFiles[0]);
   });
   return next.value === given.value ? key : values.add(item, next.value, next.spans);
-}
-
-/** Names the items of Serai 0.5.0's CLI that contain a replaced value in an unknown place. */
-export function leftoverWarnings(keys: Iterable<string>, values: ProjectValues, edits: NameEdits): string[] {
-  const untraced = [...keys].filter((key) => !values.spans.has(key));
-  return [...edits].flatMap(([name, { old, value = old }]) =>
-    untraced
-      .filter((key) => hasCopy(values.filled(key).value, old) && !values.filled(key).value.includes(value))
-      .map((key) => `${unversionedKey(key)} has the old value of ${name}: set it too if that is a copy`),
-  );
 }
 
 /** Moves the route secrets that an earlier version has in its tags to items, if the project keeps its present ones there. */

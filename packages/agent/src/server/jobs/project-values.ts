@@ -30,6 +30,7 @@ import {
 import { storageCheck } from '../admission/storage-quota.ts';
 import { variablePurpose } from '../keyring/sealed-fields.ts';
 import type { JobContext } from './context.ts';
+import { validSpans } from './legacy-values.ts';
 
 /** Maximum size in bytes of the values that a Compose project keeps. Beyond it, its oldest releases can't be rolled back to. */
 const maxProjectValueBytes = 768 * 1024;
@@ -43,7 +44,7 @@ export class ProjectValues {
   /** The values by their stored keys. */
   readonly stored: Map<string, string>;
   /** The names that have filled each stored key. A literal has none, and a value of unknown origin has no entry. */
-  readonly spans: Map<string, readonly ValueSpan[]> = new Map();
+  readonly spans: Map<string, readonly ValueSpan[]>;
   readonly nameEdits: readonly NameEditRow[];
   /** See `ProjectRow.Refilled`. */
   readonly refilled: Set<string>;
@@ -61,11 +62,9 @@ export class ProjectValues {
     this.#job = job;
     this.#text = row ? context.keyring.open(row.Sealed, variablePurpose(row)) : '{}';
     this.stored = new Map(Object.entries<string>(JSON.parse(this.#text)));
-    // A leader of Serai 0.5.0 may have used the key again.
-    for (const [key, length, spans] of project?.Spans ?? [])
-      if (this.stored.get(key)?.length === length) this.spans.set(key, spans);
+    this.spans = validSpans(project, this.stored);
 
-    // Such a leader also drops the values of names. The items that have them then stay as a whole.
+    // Edits of names apply only if all their values are stored. Otherwise, each edited item is overridden as a whole.
     const named = project?.NameEdits?.flatMap(keysOfEdit) ?? [];
     const intact = named.every((key) => this.stored.has(key)) ? project : undefined;
     this.nameEdits = intact?.NameEdits ?? [];

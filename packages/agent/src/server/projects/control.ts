@@ -10,6 +10,7 @@ import {
   isTerminal,
   projectMounts,
   runsOnce,
+  sharedGroupsProblem,
   withDependencies,
   withRelease,
   withSelection,
@@ -96,11 +97,7 @@ function affectedGroups(state: StateReader, job: Job, args: ControlArgs): TaskGr
 function groupNameOf(job: Job, service: string, { Action, Services }: ControlArgs): string {
   const group = job.TaskGroups?.find(({ Tasks }) => Tasks?.some(({ Name }) => Name === service));
   if (!group) throw new AppError('invalid', `there is no service ${JSON.stringify(service)}`);
-  if (hasSharedGroups(job))
-    throw new AppError(
-      'invalid',
-      'the project is from Serai 0.3.0: convert it with "serai compose up" first',
-    );
+  if (hasSharedGroups(job)) throw new AppError('invalid', sharedGroupsProblem);
   if (Action === 'start' || Services.includes(group.Name)) return group.Name;
   throw new AppError('invalid', `${service} shares the network of ${group.Name}: ${Action} that service`);
 }

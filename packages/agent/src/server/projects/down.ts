@@ -40,7 +40,8 @@ import { callNode } from '../cluster/to-node.ts';
 import type { Reply } from '../core/endpoint.ts';
 import type { OperationKind, OperationRun } from '../operations/kind.ts';
 import type { ProjectContext, ProjectName } from './context.ts';
-import { awaitStopped, checkNotChangedByLegacyLeader, projectStopTimeoutMs, untilJob } from './job-steps.ts';
+import { awaitStopped, projectStopTimeoutMs, untilJob } from './job-steps.ts';
+import { checkNotChangedByLegacyLeader } from './legacy.ts';
 import { awaitMigration } from './migrations.ts';
 import { otherUser } from './shared-volumes.ts';
 
@@ -79,22 +80,22 @@ export const downKind: OperationKind<ProjectContext, DownArgs> = {
   },
 };
 
-/** Serai 0.4.0 collected a stopped project's job, so volumes may be left without one. */
-function jobIfAny(state: StateReader, { Namespace, ID }: ProjectName): Job | undefined {
+/** Returns a project's job, or undefined if it has none. Throws if the job of that name is not a Compose project. */
+function findProjectJob(state: StateReader, { Namespace, ID }: ProjectName): Job | undefined {
   const job = state.job(Namespace, ID);
   if (job && !isProjectJob(job)) throw new AppError('conflict', `job "${ID}" is not a Compose project`);
   return job;
 }
 
 function stoppedJob(state: StateReader, name: ProjectName): Job | undefined {
-  const job = jobIfAny(state, name);
+  const job = findProjectJob(state, name);
   if (job?.Stop === false) throw new AppError('conflict', 'another command has started the project again');
   return job;
 }
 
 async function stop(run: Run): Promise<void> {
   checkNotChangedByLegacyLeader(run.context.store.snapshot(), run);
-  if (jobIfAny(run.context.store.snapshot(), run.args))
+  if (findProjectJob(run.context.store.snapshot(), run.args))
     await run.call(Job_Deregister, { JobID: run.args.ID });
   await awaitStopped(run);
   stoppedJob(run.context.store.snapshot(), run.args);

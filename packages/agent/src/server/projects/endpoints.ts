@@ -20,15 +20,7 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { admittedSpans, interpolatedItems, isProjectJob, projectVariablePath, scheduledGroups } from '#model';
-import {
-  findProject,
-  findVariable,
-  jobKey,
-  knownServices,
-  type StateSnapshot,
-  type Tx,
-  updateProject,
-} from '#state';
+import { findProject, findVariable, knownServices, type StateSnapshot, type Tx, updateProject } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { namespaceOf, queryMetaAt } from '../core/query.ts';
@@ -47,6 +39,7 @@ import { controlActions, controlKind } from './control.ts';
 import { admitConvertedFiles } from './converted-files.ts';
 import { downKind } from './down.ts';
 import { editNames } from './env-edit.ts';
+import { deleteOrphanedRecord } from './legacy.ts';
 import { pullImages } from './pull.ts';
 import { releaseKind } from './release.ts';
 import { lastSettledRelease, rollbackKind } from './rollback.ts';
@@ -153,9 +146,7 @@ async function start(
 ): Started {
   const stamp = stampFor(context);
   const { index, result } = await context.writes.write('start project operation', (tx) => {
-    // A leader of Serai 0.4.0 leaves the record of a job that it purges.
-    const key = jobKey(Namespace, ID);
-    if (tx.get('projects', key) && !findProject(tx, Namespace, ID)) tx.delete('projects', key);
+    deleteOrphanedRecord(tx, { Namespace, ID });
     return write(tx, stamp());
   });
   return { Operation: result, Index: index };

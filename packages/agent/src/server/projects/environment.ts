@@ -33,7 +33,7 @@ import { ProjectValues } from '../jobs/project-values.ts';
 import { callerName, operationView, startOperation } from '../operations/start.ts';
 import { onProject, type ProjectName } from './context.ts';
 import { storeVersion } from './job-steps.ts';
-import { withoutAliases } from './legacy-values.ts';
+import { withoutAliases } from './legacy.ts';
 import { type Change, isPaused, projectJob, type RolloutKind, rolloutKind } from './rollout.ts';
 import type { Rollout } from './rollout-data.ts';
 
@@ -164,7 +164,8 @@ export function editEnvironment(
   const ofFiles = new Map([...bound, ...(project.FileKeys ?? [])]);
   for (const [name, value] of [...items].filter((item) => before.get(item[0]) !== item[1])) {
     const awaited = bound.get(name);
-    if (hasHandwrittenReader(job) || hasSharedGroups(job)) overwrite(values, ofFiles, [name, value]);
+    if (hasHandwrittenReader(job) || hasSharedGroups(job))
+      storeUnderPlainName(values, ofFiles, [name, value]);
     // The job was registered before its variable was written.
     if (awaited && !values.stored.has(awaited)) values.stored.set(awaited, value);
     else if (!values.owns(name)) values.stored.set(name, value);
@@ -195,11 +196,8 @@ export function editEnvironment(
   return Edits.length > 0 ? startEdits(tx, { Namespace, ID, Edits, By: callerName(caller) }, stamp) : null;
 }
 
-/**
- * Stores an item under its name, and moves the files' value from there to another key. A handwritten template reads it
- * there. So does a project of Serai 0.3.0, whose CLI writes the item and then starts a deployment of its own.
- */
-function overwrite(
+/** Stores a value under its unversioned name, for jobs that can read no other key. The files' value moves to a new key. */
+function storeUnderPlainName(
   values: ProjectValues,
   ofFiles: Map<string, string>,
   [name, value]: readonly [string, string],

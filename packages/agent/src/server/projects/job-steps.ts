@@ -2,10 +2,8 @@
 // What the operations on a project do with its job: store a version, and wait for its effect.
 
 import type { Allocation, Job } from '@serai/api';
-import { AppError } from '#base';
 import { findTaskGroup, handsOver, isServerTerminal, isStoppedGroup, runningMigration } from '#model';
 import {
-  findProject,
   jobKey,
   type StateReader,
   scheduledAllocs,
@@ -48,26 +46,6 @@ export function untilJob<T>(
     for (const { ID } of scheduledAllocs(state, args)) watch.row('allocs', ID);
     return look(state);
   });
-}
-
-/** Whether a leader of Serai 0.4.0, under which operations rest, has changed or purged the job since this one was started. */
-export function wasChangedByLegacyLeader(
-  state: StateReader,
-  { args: { Namespace, ID }, stored }: Run,
-): boolean {
-  const project = findProject(state, Namespace, ID);
-  return project
-    ? (project.UnrecordedIndex ?? 0) > stored().CreateIndex
-    : state.get('projects', jobKey(Namespace, ID)) !== undefined;
-}
-
-/** @throws AppError `conflict` if going on would overwrite newer work */
-export function checkNotChangedByLegacyLeader(state: StateReader, run: Run): void {
-  if (wasChangedByLegacyLeader(state, run))
-    throw new AppError(
-      'conflict',
-      'its job was changed while a server of an earlier release was the leader: run the command again if it is still wanted',
-    );
 }
 
 /** Stores a job that is derived from one of its stored versions, whose source it keeps. */

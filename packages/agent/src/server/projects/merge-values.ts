@@ -3,21 +3,22 @@
 
 import type { Job, ReleaseOptions } from '@serai/api';
 import { AppError } from '#base';
-import { bindingsOf, missingSecretError, projectVariablePath, refilled, unversionedKey } from '#model';
+import { bindingsOf, missingSecretError, refilled, unversionedKey } from '#model';
 import {
   clusterKeys,
   currentRelease,
   type FileValues,
   findProject,
-  findVariable,
   isSuccessfulRelease,
   jobOfRelease,
   type ProjectRow,
   type StateReader,
 } from '#state';
 import { keptEditWarning } from '../admission/project-jobs.ts';
-import { editedKey, leftoverWarnings, type NameEdit, nameEdits } from '../jobs/project-edits.ts';
+import { leftoverWarnings } from '../jobs/legacy-values.ts';
+import { editedKey, type NameEdit, nameEdits } from '../jobs/project-edits.ts';
 import type { ProjectValues } from '../jobs/project-values.ts';
+import { mayHaveUnrecordedEdits, unrecordedEditNote } from './legacy.ts';
 
 /** Returns the key that a release reads for each name, and adds the files' values to `values`. */
 export function mergeValues(
@@ -75,7 +76,7 @@ export function mergeValues(
     else if (live === undefined || live === key || values.refilled.has(live)) continue;
     else if (live !== base && (set.has(name) || external.has(name) || !values.owns(name)))
       notes.push(replacedNote(name));
-    else if (!set.has(name) && mayHaveEarlierEdits(state, project)) notes.push(unknownOriginNote(name));
+    else if (!set.has(name) && mayHaveUnrecordedEdits(state, project)) notes.push(unrecordedEditNote(name));
     else notes.push(...returnNotes(state, project, [name, key]));
   }
 
@@ -114,21 +115,6 @@ function lastingEdits(
   }
   return { edits, notes };
 }
-
-/** Serai 0.4.0 overwrote the files' value with an edit. Its releases wrote the variable first, so a later write may be one. */
-function mayHaveEarlierEdits(state: StateReader, project: ProjectRow | undefined): boolean {
-  const hasKnownFiles = project?.Releases.some(({ Inputs }) => Inputs.Profiles !== null);
-  if (!project?.IsAdopted || hasKnownFiles) return false;
-  const last = project.Releases.findLast(({ Kind, OperationID }) => Kind === 'release' && OperationID === '');
-  const variable = findVariable(state, {
-    namespace: project.Namespace,
-    path: projectVariablePath(project.ID),
-  });
-  return (variable?.ModifyIndex ?? 0) > (jobOfRelease(state, project, last)?.JobModifyIndex ?? 0);
-}
-
-const unknownOriginNote = (name: string): string =>
-  `${name} may have been edited in the cluster before the upgrade: the files' value replaces it, and "serai compose rollback" brings it back`;
 
 /** Outdated files look like any other change, except that the project has had their value before. */
 function returnNotes(

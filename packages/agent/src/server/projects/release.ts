@@ -147,7 +147,7 @@ function plan(
   const External = [...bindingsOf(job).keys()].filter((name) =>
     keys.has(name) ? !files.has(name) : earlier?.External?.includes(name),
   );
-  // The CLI of Serai 0.5.0 traces nothing, but its unchanged items keep their spans.
+  // Unchanged items keep their spans, so a request that lists no fixed names keeps those too.
   const Fixed = Options.FixedVariables ?? earlier?.Fixed;
   const Inputs = {
     Profiles: Options.Profiles ?? [],

@@ -10,7 +10,7 @@ import {
   isSameRelease,
   isScheduledGroup,
   isStoppedGroup,
-  movesOffNewerVolumes,
+  leftVolumeWarnings,
   runsOnce,
   tasksOf,
   withCounts,
@@ -158,7 +158,7 @@ function plan(state: StateReader, run: Rollout<RollbackArgs>): Change {
     notes: [
       ...(target.isCurrent ? [] : undoneNotes(state, args)),
       `Rolling back to release ${target.release.Number}`,
-      ...movesOffNewerVolumes(current, job),
+      ...leftVolumeWarnings(current, job),
       ...keptValueNotes(state, target.job, values),
     ],
     store: (tx, stamp) => {

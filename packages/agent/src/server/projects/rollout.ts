@@ -24,13 +24,13 @@ import { downGroups } from './group-problems.ts';
 import {
   awaitOldInstances,
   awaitStopped,
-  checkNotChangedByLegacyLeader,
   followVersion,
   markStable,
   projectStopTimeoutMs,
   storeVersion,
   untilJob,
 } from './job-steps.ts';
+import { checkNotChangedByLegacyLeader } from './legacy.ts';
 import { awaitMigration } from './migrations.ts';
 import { rolloutStatus, staleIngressWarnings } from './progress.ts';
 import { hasStoppedFirst, type Rollout, type RolloutData } from './rollout-data.ts';

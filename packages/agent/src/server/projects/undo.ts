@@ -15,13 +15,8 @@ import {
 import { rerunErrors } from '../admission/rerun.ts';
 import type { Stamp } from '../core/stamp.ts';
 import type { ProjectName } from './context.ts';
-import {
-  awaitStopped,
-  followVersion,
-  markStable,
-  storeVersion,
-  wasChangedByLegacyLeader,
-} from './job-steps.ts';
+import { awaitStopped, followVersion, markStable, storeVersion } from './job-steps.ts';
+import { wasChangedByLegacyLeader } from './legacy.ts';
 import { awaitCanceledMigrations, awaitMigrationDeadline, interruptMigrations } from './migrations.ts';
 import type { Rollout, RolloutData } from './rollout-data.ts';
 import { decideUndo, type UndoDecision } from './undo-decision.ts';

@@ -6,7 +6,7 @@ import type { StateReader, VariableRow } from '#state';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { variablePurpose } from '../keyring/sealed-fields.ts';
 import { projectOfVariable } from '../projects/environment.ts';
-import { aliasItems } from '../projects/legacy-values.ts';
+import { aliasItems } from '../projects/legacy.ts';
 import type { VariableContext } from './context.ts';
 
 /** Returns a variable's metadata without the lock ID, which only the lock's owner may know. */

@@ -5,6 +5,7 @@ import type { Allocation, Job } from '@serai/api';
 import { composeDefaults, composeDefaultsKey, containerChecksOf, groupRelease, isProjectJob } from '#model';
 import type { StateReader } from '../../reader.ts';
 import { findProject } from './history.ts';
+import { inferredStartsInTime, legacyKeepsDeadline } from './legacy.ts';
 
 /** Whether a group's newest instance that passed its checks did so in time. Without one, the last verdict stands. */
 function startsInTime(group: string, allocs: readonly Allocation[], previous: Job | undefined): boolean {
@@ -14,11 +15,7 @@ function startsInTime(group: string, allocs: readonly Allocation[], previous: Jo
     .find((checks) => checks.every(({ InTime }) => typeof InTime === 'boolean'));
   if (passed) return passed.every(({ InTime }) => InTime);
 
-  // Serai 0.5.0 recorded no verdict, but let no late instance of its own projects become healthy.
-  const wasHealthy = checked.some(({ DeploymentStatus }) => DeploymentStatus?.Healthy);
-  return (
-    groupRelease(previous, group)?.StartsInTime ?? (wasHealthy && previous?.Release?.ChecksImages === true)
-  );
+  return groupRelease(previous, group)?.StartsInTime ?? inferredStartsInTime(checked, previous);
 }
 
 /** Records whether a project's services must pass their images' checks, and which may fail before their deadline. */
@@ -36,8 +33,7 @@ export function withHealthRules(state: StateReader, job: Job, previous: Job | un
   for (const { Name } of job.TaskGroups ?? [])
     Groups[Name] = { ...Groups[Name], StartsInTime: !previous?.Stop && startsInTime(Name, allocs, previous) };
 
-  // Nodes of Serai 0.5.0 have one rule for the whole job.
-  const KeepsDeadline = !checksImages || !Object.values(Groups).some(({ StartsInTime }) => StartsInTime);
+  const KeepsDeadline = legacyKeepsDeadline(Object.values(Groups), checksImages);
   const { ChecksImages: _images, KeepsDeadline: _deadline, ...rest } = job.Release;
   const rules = { ...(checksImages && { ChecksImages: true }), ...(KeepsDeadline && { KeepsDeadline }) };
   return { ...job, Release: { ...rest, ...rules, Groups } };

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Derives the record of a Compose project from its job's versions. Every way of changing the job is therefore recorded
-// alike, and so are the versions that a server of Serai 0.4.0 has written.
+// alike.
 
 import type { Deployment, Job } from '@serai/api';
 import {
@@ -9,22 +9,14 @@ import {
   isSameRelease,
   maySkipFailedGroup,
   releaseChanges,
-  unversionedKey,
-  variablesComment,
   withKeys,
 } from '#model';
 import type { StateReader } from '../../reader.ts';
 import { jobKey } from '../../tables/keys.ts';
 import type { ProjectRow, ReleaseInputs, ReleaseRow } from '../../tables/project-rows.ts';
+import { legacyAliases, variablesInSource, withOverwrittenValues } from './legacy.ts';
 import { withServicesOf } from './services.ts';
-import {
-  assumedFileValues,
-  clusterKeys,
-  editedIn,
-  unreadAfter,
-  withOverwrittenValues,
-  withSettledValues,
-} from './values.ts';
+import { assumedFileValues, clusterKeys, editedIn, unreadAfter, withSettledValues } from './values.ts';
 
 /** Maximum number of successful releases that a Compose project keeps, and of others that it lists. Older ones are dropped. */
 export const maxProjectReleases = 10;
@@ -66,13 +58,6 @@ export function withReleaseNumber(project: ProjectRow | undefined, status: strin
     : status;
 }
 
-/** A project is adopted at the latest with its next job version, so the last one of Serai 0.4.0 is among the newest two. */
-function versionedKeys(state: StateReader, { Namespace, ID }: Job): string[] {
-  const newest = state.jobVersions(Namespace, ID).slice(0, 2);
-  const keys = new Set(newest.flatMap((job) => [...bindingsOf(job).values()]));
-  return [...keys].filter((key) => key !== unversionedKey(key));
-}
-
 /** Returns the up-to-date record of a project, or undefined if there is no such Compose job. */
 export function findProject(state: StateReader, Namespace: string, ID: string): ProjectRow | undefined {
   const job = state.job(Namespace, ID);
@@ -87,7 +72,7 @@ export function findProject(state: StateReader, Namespace: string, ID: string): 
           JobCreateIndex: job.CreateIndex,
           JobVersion: -1,
           IsAdopted: true,
-          Aliases: versionedKeys(state, job),
+          Aliases: legacyAliases(state, job),
           Releases: [],
           Current: 0,
           Edits: [],
@@ -159,14 +144,12 @@ function withVersion(state: StateReader, project: ProjectRow, job: Job): Project
 /** Returns what can be known about the files of a job that was registered directly. */
 function inputsOf(state: StateReader, project: ProjectRow, job: Job): ReleaseInputs {
   const current = currentRelease(project);
-  const [first = ''] = state.jobSubmission(job.Namespace, job.ID, job.Version)?.Source.split('\n', 1) ?? [];
+
   return {
     Profiles: null,
     ...(current?.Inputs.Fixed && { Fixed: current.Inputs.Fixed }),
     ...(current?.Inputs.PathSources && { PathSources: current.Inputs.PathSources }),
-    Variables: first.startsWith(variablesComment)
-      ? first.slice(variablesComment.length).split(' ')
-      : (current?.Inputs.Variables ?? []),
+    Variables: variablesInSource(state, job) ?? current?.Inputs.Variables ?? [],
   };
 }
 

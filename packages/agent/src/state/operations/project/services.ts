@@ -17,6 +17,7 @@ import {
   writableSources,
 } from '#model';
 import type { ProjectRow, ReleaseInputs, ServiceRow } from '../../tables/project-rows.ts';
+import { mayBeLaptopPath } from './legacy.ts';
 
 /** Number of services that a project remembers. Those that were left out first are forgotten. */
 const keptServices = 200;
@@ -91,9 +92,7 @@ function serviceRow(
   old: ServiceRow | undefined,
   { job, group, task }: { readonly job: Job; readonly group: TaskGroup; readonly task: Task },
 ): ServiceRow {
-  // Serai 0.3.0 mounted a laptop's read-only files from the node, which does not have them.
-  const isPath = (source: string): boolean =>
-    source.startsWith('/') && (!hasSharedGroups(job) || writableSources(task).includes(source));
+  const isPath = (source: string): boolean => source.startsWith('/') && !mayBeLaptopPath(job, task, source);
   const [created, older] = hostVolumePrefixes(job.Namespace, job.ID);
   const prefixes = [created, `${job.Namespace}/${sharedVolumePrefix}`];
   const volumes = Object.values(group.Volumes ?? {}).flatMap(({ Create, FromImage, Source }) =>

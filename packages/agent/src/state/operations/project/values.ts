@@ -3,7 +3,7 @@
 // until it is set again, or a release with a changed value in the files succeeds. Only its own failure undoes it. Pure.
 
 import type { Job } from '@serai/api';
-import { bindingsOf, hasSharedGroups, itemUses, tasksOf } from '#model';
+import { bindingsOf, itemUses } from '#model';
 import type { FileValues, ItemKeys, NameEditRow, ProjectRow, ReleaseRow } from '../../tables/project-rows.ts';
 
 /** Returns the stored key of each value that was set in the cluster, whether or not a service reads it now. */
@@ -70,21 +70,6 @@ export function assumedFileValues(project: ProjectRow, previous: Job | undefined
       set.get(name) !== key && (!known.has(name) || (!job.Release?.IsRollback && before.get(name) !== key)),
   );
   return { Keys, Replaced: [] };
-}
-
-/** The CLI of Serai 0.3.0 writes its files' values like an edit, and then raises `compose_secrets` of their tasks. */
-export function withOverwrittenValues(project: ProjectRow, previous: Job | undefined, job: Job): ProjectRow {
-  if (!previous || !hasSharedGroups(previous) || !hasSharedGroups(job) || job.Release?.IsRollback)
-    return project;
-  const revision = (of: Job, service: string): number =>
-    Number(tasksOf(of).find(({ Name }) => Name === service)?.Meta?.['compose_secrets'] ?? 0);
-  const uses = itemUses(job).filter(({ service }) => revision(job, service) > revision(previous, service));
-  const keys = new Map(uses.map(({ name, key }) => [name, key]));
-  return {
-    ...project,
-    Kept: (project.Kept ?? []).filter(([name]) => !keys.has(name)),
-    FileKeys: [...new Map([...(project.FileKeys ?? []), ...keys])],
-  };
 }
 
 /** An item that no service reads any longer may exist nowhere else, unless it is an environment variable of the files. */

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: MPL-2.0
+// Recognizes the jobs, volumes and files of Compose projects that Serai 0.3.0 to 0.5.0 created. Pure.
+
+import type { Job } from '@serai/api';
+/** Why a command can't address a single service of a job with shared groups. */
+export const sharedGroupsProblem =
+  'the project is from Serai 0.3.0: convert it with "serai compose up" first';
+
+/** Returns the name that Serai 0.3.0 gave a host volume, with "--" instead of "/" after the namespace. */
+export const legacyVolumeName = (name: string): string => name.replace('/', '--');
+
+/** Whether a job is from Serai 0.3.0, which packed services into shared groups. */
+export const hasSharedGroups = (job: Job | undefined): boolean =>
+  job !== undefined && job.Meta?.['compose_layout'] === undefined;
+
+/** Whether a job is from Serai 0.3.0, and restarts the services that have no `restart`. */
+export const restartsAllServices = (job: Job | undefined): boolean =>
+  hasSharedGroups(job) && job?.Type === 'service';
+
+/** Starts the comment in a job's source in which the CLI of Serai 0.4.0 keeps the names of the variables with a value. */
+export const variablesComment = '# Compose variables with a value: ';
+
+/** Returns how the names of a project's host volumes begin: those that its job creates, and those of Serai 0.3.0. */
+export const hostVolumePrefixes = (
+  namespace: string,
+  job: string,
+): readonly [created: string, older: string] => [`${namespace}/${job}--`, `${namespace}--${job}--`];
+
+/** The directory of a task into which Serai 0.4.0 unpacked all files of the project, to mount them read-only. */
+export const legacyFilesDirectory = 'local/files';
+
+/**
+ * Makes a reference in `basicauth.users` a valid user whose password nobody has, so that a server of 0.5.0 denies all
+ * logins. It would drop a route with an invalid tag, and a shorter path would then serve those requests without a
+ * login.
+ */
+export const impossibleHash = `:{SHA}${'A'.repeat(27)}=`;

@@ -74,6 +74,7 @@ export * from './ingress-warning.ts';
 export * from './job-changed.ts';
 export * from './job-footprint.ts';
 export * from './job-input.ts';
+export * from './job-parts.ts';
 export * from './job-size.ts';
 export * from './job-status.ts';
 export * from './json-keys.ts';

@@ -26,7 +26,7 @@ export function withRelease(submitted: Job, current: Job | undefined, pulled: re
   const { Release: _, ...job } = submitted;
   if (!job.TaskGroups?.some(hasReleaseStep)) return job;
   const pinned = withImageVolumes(
-    withGroups(job, current, (group) => keptPins(group, current, pulled.includes(group.Name))),
+    withGroupReleases(job, current, (group) => keptPins(group, current, pulled.includes(group.Name))),
   );
   return withRuns(pinned, current);
 }
@@ -34,7 +34,7 @@ export function withRelease(submitted: Job, current: Job | undefined, pulled: re
 /** Gives each group with `run = "once"` the run that it has in `current`, or a new one if the job's changes need that. */
 function withRuns(pinned: Job, current: Job | undefined): Job {
   const changed = current && !current.Stop ? changedWithDependencies(pinned, current) : undefined;
-  return withGroups(pinned, current, (group) => {
+  return withGroupReleases(pinned, current, (group) => {
     const own = groupRelease(pinned, group.Name) ?? {};
     if (!runsOnce(group)) return own;
     const { RunID, HasRun } = groupRelease(current, group.Name) ?? {};
@@ -51,10 +51,10 @@ function withRuns(pinned: Job, current: Job | undefined): Job {
  */
 export function withRevertedRelease(target: Job, current: Job): Job {
   if (!target.Release) return target;
-  const reverted = withGroups(target, current, (group) => {
+  const reverted = withGroupReleases(target, current, (group) => {
     const { Images, RunID, HasRun, IsUnfinished } = groupRelease(target, group.Name) ?? {};
     const hasRun = (!current.Stop || isComposeJob(target)) && (target.Stable || HasRun === true);
-    // A stable version may have held a migration that had failed.
+    // A stable version may have skipped a migration that had failed.
     const run =
       hasRun && RunID ? { RunID, ...(IsUnfinished ? { IsUnfinished } : { HasRun: true }) } : newRun(current);
     return {
@@ -70,7 +70,7 @@ export function withRevertedRelease(target: Job, current: Job): Job {
     : reverted;
 }
 
-/** Whether an instance of `current` may have changed the files of one that kept running. Only a start restores them. */
+/** Whether a rollback must restart a group to restore its volumes' files, which an overlapping newer instance has replaced. */
 function mustSeedAgain(group: TaskGroup, current: Job): boolean {
   const newer = findTaskGroup(current, group.Name);
   const overlaps = Boolean(newer?.Update?.Surge || newer?.Update?.Handover);
@@ -82,16 +82,10 @@ function mustSeedAgain(group: TaskGroup, current: Job): boolean {
 export function withSelection(
   job: Job,
   current: Job | undefined,
-  {
-    recreated = [],
-    kept = [],
-  }: {
-    readonly recreated?: readonly string[];
-    readonly kept?: readonly string[];
-  },
+  { recreated = [], kept = [] }: { recreated?: readonly string[]; kept?: readonly string[] },
 ): Job {
   if (!job.Release || !current || current.Stop) return job;
-  return withGroups(job, current, (group) => {
+  return withGroupReleases(job, current, (group) => {
     const own = groupRelease(job, group.Name) ?? {};
     if (recreated.includes(group.Name)) {
       const { HasRun: _, ...rest } = own;
@@ -133,15 +127,17 @@ export function withPulledImages(
     : pinned;
 }
 
-function withGroups(job: Job, current: Job | undefined, of: (group: TaskGroup) => GroupRelease): Job {
+/** Returns the version after `current` with a new `Release`, in which `of` gives the record of each group. */
+function withGroupReleases(job: Job, current: Job | undefined, of: (group: TaskGroup) => GroupRelease): Job {
   const StartVersion = current?.Stop ? current.Version + 1 : (current?.Release?.StartVersion ?? 0);
   const Groups = Object.fromEntries((job.TaskGroups ?? []).map((group) => [group.Name, of(group)]));
   return { ...job, Release: { StartVersion, Groups } };
 }
 
-/** The ID is one more than the number of the version that first needs the run, so it is never 0. */
+/** Returns a new run of a run-once group. Its ID is the next job version plus one, so it is never 0. */
 const newRun = (current: Job | undefined): GroupRelease => ({ RunID: current ? current.Version + 2 : 1 });
 
+/** Returns a group's image pins for the next version, and its need to pull. A changed or re-pulled image loses its pin. */
 function keptPins(group: TaskGroup, current: Job | undefined, isPulled: boolean): GroupRelease {
   const tasks = group.Update?.PinImages ? (group.Tasks ?? []).filter(isPinnable) : [];
   if (tasks.length === 0) return {};
@@ -159,7 +155,7 @@ function keptPins(group: TaskGroup, current: Job | undefined, isPulled: boolean)
   return { Images, ...(needsPull(group, Images, before) && { Pull: isPulled ? 'always' : 'missing' }) };
 }
 
-/** A group without instances gets its pins when it is scaled up. */
+/** Whether a group that will run has an image that is unpinned, has another pin than `before`, or was still being pulled. */
 function needsPull(group: TaskGroup, images: GroupRelease['Images'], before?: GroupRelease): boolean {
   const runs = group.Count > 0 || (isScheduledGroup(group) && !group.StoppedCount);
   return Object.entries(runs ? (images ?? {}) : {}).some(

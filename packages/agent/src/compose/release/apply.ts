@@ -14,11 +14,11 @@ import { AppError, counted } from '#base';
 import { findTaskGroup, isVolumeHeld, noIngressNodeWarning, tasksOf, volumeWriterReason } from '#model';
 import { releaseOptionsOf } from '../convert/stack.ts';
 import type { LocalComposeProject } from '../docker/local-docker.ts';
+import { checkSameDaemon } from './container-checks.ts';
 import { dockerVolumesOf } from './data-mounts.ts';
 import type { Inspection } from './inspect.ts';
 import { purgeLegacyBatchJob } from './legacy.ts';
 import type { planRelease, ReleasePlan } from './plan.ts';
-import { checkSameDaemon } from './same-daemon.ts';
 import { recreatedGroups } from './selection.ts';
 import type { ComposeSession } from './session.ts';
 import { checkNoTaskRuns, stopComposeJob } from './stop.ts';
@@ -29,7 +29,10 @@ export type ReleaseOutcome =
   | { readonly operation: Operation }
   | { readonly unplaced: Readonly<Record<string, AllocMetric>> };
 
-/** Applies the plan of a release. */
+/**
+ * Submits a planned release, or migrates from Docker Compose with it. Returns the unplaced groups instead if a dry run
+ * has any.
+ */
 export async function applyRelease(
   session: ComposeSession,
   inspection: Inspection,
@@ -38,6 +41,7 @@ export async function applyRelease(
   const { job: previous, local } = inspection;
   const { ID: id } = plan.job;
   await purgeLegacyBatchJob(session, previous);
+
   const unplaced = withoutKnownShortages(await dryRun(session, inspection, plan), inspection, plan);
   const isStopping = previous && Object.keys(unplaced).length > 0 && (await hasStoppingAllocs(session, id));
   // The release waits for a move, a restore or its volume's old writer, and the servers plan again then.
@@ -46,13 +50,16 @@ export async function applyRelease(
   const waits = ({ ConstraintFiltered }: AllocMetric): boolean =>
     !inspection.isMigration && Object.keys(ConstraintFiltered ?? {}).some(isTemporary);
   if (!Object.values(unplaced).every(waits)) return { unplaced };
-  if (inspection.isMigration && local)
-    return { operation: await migrate(session, { inspection, plan, local }) };
+
+  if (inspection.isMigration && local) return { operation: await migrate(session, inspection, plan, local) };
   if (local && plan.stack.usesLocalData) await keepStopped(session, local);
-  return { operation: await submit(session, inspection, plan) };
+  return { operation: await submitRelease(session, inspection, plan) };
 }
 
-/** Drops the groups that a release keeps, or that lack instances already. The servers know whether it must place them. */
+/**
+ * Filters placement failures: drops the groups that a release leaves alone or that lack instances already. The servers
+ * judge those.
+ */
 export function withoutKnownShortages(
   unplaced: Readonly<Record<string, AllocMetric>>,
   { job, record }: Pick<Inspection, 'job' | 'record'>,
@@ -95,7 +102,7 @@ export async function checkAdmission(
   throw new AppError('invalid', ['the cluster rejects the project:', ...errors].join('\n  * '));
 }
 
-/** Says what the nodes must allow, if an error is that they don't. */
+/** Prints the node settings that a project needs, if an error says that the nodes deny it a privilege. */
 function explainDenial({ warn }: ComposeSession, { job, requirements }: ReleasePlan, error: unknown): void {
   if (!hasApiReason(error, 'privilege-denied')) return;
   if (requirements !== '') warn(requirements);
@@ -103,7 +110,7 @@ function explainDenial({ warn }: ComposeSession, { job, requirements }: ReleaseP
     warn('With -volumes=host, named volumes need no node setting, but start empty.');
 }
 
-/** Returns the groups that can't be placed. */
+/** Has the servers plan a release's job, prints their warnings, and returns the groups that can't be placed. */
 async function dryRun(
   session: ComposeSession,
   { request }: Inspection,
@@ -122,6 +129,7 @@ async function dryRun(
       `the containers keep running, because their sites would be unreachable: ${noIngressNodeWarning}. To keep Traefik instead, pass -ingress=false`,
     );
   if (planned?.Warnings) session.warn(`Job Warnings:\n${planned.Warnings}\n`);
+
   const unplaced = planned?.FailedTGAllocs ?? {};
   const lacking = Object.values(unplaced).flatMap(({ DimensionExhausted }) =>
     Object.keys(DimensionExhausted ?? {}),
@@ -133,7 +141,7 @@ async function dryRun(
   return unplaced;
 }
 
-function submit(
+function submitRelease(
   { client, namespace }: ComposeSession,
   { request, record, imageSources, job: previous }: Parameters<typeof planRelease>[0],
   { spec, job, hcl, stack, items, pulled, optionallyPulled, kept = [] }: ReleasePlan,
@@ -176,23 +184,22 @@ async function keepStopped({ note, warn }: ComposeSession, local: LocalComposePr
 /** Replaces the containers of Docker Compose with the job, and restores them if it does not become healthy. */
 async function migrate(
   session: ComposeSession,
-  {
-    inspection,
-    plan,
-    local,
-  }: { readonly inspection: Inspection; readonly plan: ReleasePlan; readonly local: LocalComposeProject },
+  inspection: Inspection,
+  plan: ReleasePlan,
+  local: LocalComposeProject,
 ): Promise<Operation> {
   const running = local.containers.filter(({ isRunning }) => isRunning);
   session.step(
     `Stopping ${counted(running.length, 'container')} of Docker Compose. To go back: serai compose down -rollback`,
   );
+
   let isMigrated = false;
   let operation: Operation | undefined;
   try {
     await local.change('stop', running);
     await keepStopped(session, local);
     session.signal.throwIfAborted();
-    operation = await submit(session, inspection, plan);
+    operation = await submitRelease(session, inspection, plan);
     operation = await session.follow(operation, session.signal).catch((error: unknown) => {
       // It is canceled below, so it does not go on.
       throw session.signal.aborted ? new AppError('unavailable', 'the migration was interrupted') : error;
@@ -204,30 +211,23 @@ async function migrate(
     return operation;
   } finally {
     // The user's interrupt must not cancel the wait for the tasks.
-    if (!isMigrated)
-      await undoMigration(
-        { ...session, signal: new AbortController().signal },
-        { id: plan.job.ID, local, operation },
-      );
+    const { signal } = new AbortController();
+    if (!isMigrated) await rollBackToDockerCompose({ ...session, signal }, plan.job.ID, local, operation);
   }
 }
 
-async function undoMigration(
+async function rollBackToDockerCompose(
   session: ComposeSession,
-  {
-    id,
-    local,
-    operation,
-  }: { readonly id: string; readonly local: LocalComposeProject; readonly operation: Operation | undefined },
+  id: string,
+  local: LocalComposeProject,
+  operation: Operation | undefined,
 ): Promise<void> {
+  const { client, signal } = session;
   try {
     if (operation && isOperationOpen(operation))
       await unlessStatus(
         [409],
-        session.client.value(routes.operation.cancel, {
-          params: { id: operation.ID },
-          signal: session.signal,
-        }),
+        client.value(routes.operation.cancel, { params: { id: operation.ID }, signal }),
       );
     await stopComposeJob(session, id);
     await checkNoTaskRuns(session, local, id);
@@ -237,6 +237,7 @@ async function undoMigration(
     );
     throw error;
   }
+
   const running = local.containers.filter(({ isRunning }) => isRunning);
   await local.change('start', running);
   session.warn(

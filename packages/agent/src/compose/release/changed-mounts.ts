@@ -17,13 +17,8 @@ export async function changedMountWarnings(
     .filter(({ Name, Artifacts }) => Artifacts?.length && (services.length === 0 || services.includes(Name)))
     .map(({ Name }) => Name);
   if (named.length === 0) return [];
-  const earlier = earlierServices({
-    job,
-    allocs: [],
-    request: { hostname: '' },
-    node: { isThisMachine: false },
-    isMigration: false,
-  });
+
+  const earlier = earlierServices(job);
   const { uploads } = convertCompose({
     ...(await read()),
     earlier,
@@ -37,6 +32,7 @@ export async function changedMountWarnings(
     binarySecretBytes: 64 * 1024,
     pushed: { images: new Map(), files: new Map() },
   });
+
   const warnings = [];
   for (const service of named)
     for (const upload of uploads.get(service) ?? []) {

@@ -24,7 +24,7 @@ export const checkoutOf = ({ files }: ComposeProject): string =>
 type Builds = ReadonlyMap<string, ComposeBuild>;
 type Session = Pick<PushSession, 'configDirectory' | 'address' | 'namespace' | 'note'>;
 
-/** The arguments may be secret, so they stay on this machine. */
+/** Returns the local file with a build's saved `-build-arg` values. They may be secret, so they stay on this machine. */
 const argsFile = (
   { configDirectory, address, namespace }: Session,
   { name, context }: ComposeBuild,
@@ -45,7 +45,7 @@ function writtenArgs(source: ComposeProject, { name }: ComposeBuild): ComposeBui
   return stringMap(mappingOf(mappingOf(section)['build'])['args']);
 }
 
-/** Replaces the arguments that later builds get. Docker Compose would keep the image, but a release builds again. */
+/** Saves `-build-arg` values on this machine, or deletes them if there are none, since a release builds the images again. */
 export async function saveBuildArgs(
   session: Session,
   source: ComposeProject,

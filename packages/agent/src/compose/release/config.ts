@@ -18,12 +18,14 @@ export function composeConfig(source: ComposeProject, chosen: readonly string[])
       convertCompose({ ...source, named, volumes: 'host', pushed: { images: new Map(), files: new Map() } }),
       '.',
     );
+
   const services = Object.entries(file.services).filter(([key]) => named.length === 0 || named.includes(key));
   const { networks, volumes, secrets, configs } = file;
   const sections = Object.entries({ networks, volumes, secrets, configs }).filter(
     ([, each]) => Object.keys(each).length > 0,
   );
   const document = { name, services: Object.fromEntries(services), ...Object.fromEntries(sections) };
+
   // The text is a Compose file again, in which a single dollar sign would start a variable.
   const escaped = (_: unknown, value: unknown): unknown =>
     typeof value === 'string' ? value.replaceAll('$', () => '$$') : value;

@@ -7,11 +7,12 @@ import { formatHcl, localFiles, parseJob } from '#jobspec';
 import {
   allowPathsSetting,
   canonicalizeJob,
+  findServiceGroup,
   opensHost,
   privilegeRequests,
   rootCapabilities,
   safeLogDrivers,
-  tasksOf,
+  serviceNames,
   timeZoneAttribute,
   validateJob,
 } from '#model';
@@ -41,12 +42,8 @@ export function composeJobOf(stack: ConvertedStack, directory: string, namespace
   if (errors.length > 0)
     throw new AppError('invalid', `the converted job is not valid:\n${errors.join('\n')}`);
   const needs = nodeRequirements(job, stack.hostNetworks, namespace).map((line) => `\n  ${line}`);
-  return {
-    hcl,
-    spec,
-    job,
-    requirements: needs.length > 0 ? `The node's configuration must allow:${needs.join('')}` : '',
-  };
+  const requirements = needs.length > 0 ? `The node's configuration must allow:${needs.join('')}` : '';
+  return { hcl, spec, job, requirements };
 }
 
 const defaultCapabilities = [...rootCapabilities, 'net_bind_service'];
@@ -59,7 +56,8 @@ const strictNode = {
   'driver.docker.log_drivers': safeLogDrivers.join(),
 };
 
-function riskOf(setting: string, pathEntries: readonly string[]): string {
+/** Returns a sentence to append to a suggested node setting if it, or the paths that it allows, gives jobs root access. */
+export function securityRiskOf(setting: string, pathEntries: readonly string[]): string {
   if (/^(allow_privileged|volumes \{ enabled) /.test(setting))
     return '. That gives every job root access to the node';
   return opensHost(pathEntries)
@@ -76,6 +74,7 @@ function nodeRequirements(job: Job, hostNetworks: ReadonlyMap<string, string>, n
         .map((request) => ({ ...request, task: task.Name })),
     ),
   );
+
   // The setting replaces the default list, so it is given in full.
   const capabilityOf = (setting: string): string | undefined =>
     /^allow_caps = \[\.\.\., "(\w+)"\]$/.exec(setting)?.[1]?.toLowerCase();
@@ -87,18 +86,17 @@ function nodeRequirements(job: Job, hostNetworks: ReadonlyMap<string, string>, n
   const needsAll = needs.find(({ setting }) => setting === 'volumes { enabled = true }')?.setting;
   const allowPaths =
     needsAll ?? allowPathsSetting([...new Set(needs.flatMap(({ pathEntry }) => pathEntry ?? []))]);
+
   const lines = Map.groupBy(needs, ({ setting, isAgentSetting, driver, pathEntry }) => {
     const whole = pathEntry ? allowPaths : capabilityOf(setting) ? allowCaps : setting;
     return isAgentSetting ? setting : `${whole} in the config of plugin "${driver}"`;
   });
   return [
-    ...[...lines].map(
-      ([line, users]) =>
-        `${line}, for ${[...new Set(users.map(({ task }) => task))].join(', ')}${riskOf(
-          line,
-          users.flatMap(({ pathEntry }) => pathEntry ?? []),
-        )}`,
-    ),
+    ...[...lines].map(([line, users]) => {
+      const tasks = [...new Set(users.map(({ task }) => task))];
+      const paths = users.flatMap(({ pathEntry }) => pathEntry ?? []);
+      return `${line}, for ${tasks.join(', ')}${securityRiskOf(line, paths)}`;
+    }),
     ...[...hostNetworks].map(
       ([name, cidr]) =>
         `host_network "${name}" { cidr = "${cidr}" } in the client block, for ports on that address only`,
@@ -108,11 +106,7 @@ function nodeRequirements(job: Job, hostNetworks: ReadonlyMap<string, string>, n
 
 /** Returns the group that runs a service. @throws UsageError if the project has no such service */
 export function groupOfService(job: Job, service: string): TaskGroup {
-  const group = job.TaskGroups?.find(({ Tasks }) => Tasks?.some(({ Name }) => Name === service));
+  const group = findServiceGroup(job, service);
   if (group) return group;
-  throw new UsageError(
-    `there is no service "${service}": the project has ${tasksOf(job)
-      .map(({ Name }) => Name)
-      .join(', ')}`,
-  );
+  throw new UsageError(`there is no service "${service}": the project has ${serviceNames(job).join(', ')}`);
 }

@@ -20,20 +20,27 @@ function checkBeside(project: string): Promise<string[]> {
     jobContainers: none,
   };
   const mount = [{ type: 'volume', source: 'shop_data', target: '/data' }];
-  return checkProjectData({ client: { value: none } } as never, {
-    request: { hostname: '', isNamed: true, sharesData: false },
-    isMigration: false,
-    project: 'shop',
-    stack: {
-      usesLocalData: true,
+  return checkProjectData(
+    { client: { value: none } } as never,
+    {
+      request: { hostname: '', isNamed: true, sharesData: false },
+      isMigration: false,
+      project: 'shop',
+      job: undefined,
       hostVolumes: [],
-      requiredVolumes: [],
-
-      brokenRoutes: [],
+      local,
     } as never,
-    job: { ID: 'shop', TaskGroups: [{ Tasks: [{ Name: 'db', Config: { mount } }] }] } as never,
-    existing: { job: undefined, hostVolumes: [], local: local as never },
-  });
+    {
+      stack: {
+        usesLocalData: true,
+        hostVolumes: [],
+        requiredVolumes: [],
+
+        brokenRoutes: [],
+      } as never,
+      job: { ID: 'shop', TaskGroups: [{ Tasks: [{ Name: 'db', Config: { mount } }] }] } as never,
+    },
+  );
 }
 
 test('-project-name allows sharing data with another project, but not with a one-off container of its own', async () => {

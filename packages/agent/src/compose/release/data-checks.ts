@@ -15,35 +15,31 @@ import {
   replicasOnAnonymousVolume,
   similarVolume,
 } from './data-mounts.ts';
-import type { ExistingProject, UpRequest } from './existing-project.ts';
+import type { Inspection } from './inspect.ts';
 import { sameServiceOnSameData } from './migration-changes.ts';
 import { otherJobContainers, otherJobOnData } from './other-jobs.ts';
+import type { ReleasePlan } from './plan.ts';
 import type { ComposeSession } from './session.ts';
 
 /** Throws if running a Compose project's job would leave data behind, or share it with a service that is running. Returns notes. */
 export async function checkProjectData(
-  api: ComposeSession,
-  of: {
-    readonly request: Pick<UpRequest, 'hostname' | 'isNamed' | 'sharesData'>;
-    readonly isMigration: boolean;
-    readonly project: string;
-    readonly stack: ConvertedStack;
-    readonly job: Job;
-    readonly existing: ExistingProject;
-  },
+  session: ComposeSession,
+  existing: Inspection,
+  { stack, job }: Pick<ReleasePlan, 'stack' | 'job'>,
 ): Promise<string[]> {
-  const { request, isMigration, project, stack, job, existing } = of;
+  const { request, isMigration } = existing;
   if (stack.usesLocalData) await checkSwarmStacks(job, existing);
-  checkReplacedVolumes(job, existing, isMigration);
-  checkExisting(stack, { isMigration, existing });
+  checkReplacedVolumes(job, existing);
+  checkVolumesAvailable(stack, existing);
   checkSimilarVolumes(job, existing);
-  if (request.hostname === '') checkDataHost(job, existing, isMigration);
-  const notes =
-    isMigration && existing.local ? await checkMigration({ stack, job, local: existing.local }) : [];
-  if (stack.usesLocalData) await checkOneOffContainers(job, existing, project);
+  if (request.hostname === '') checkDataHost(job, existing);
+
+  const notes = isMigration && existing.local ? await checkMigration(stack, job, existing.local) : [];
+  if (stack.usesLocalData) await checkOneOffContainers(job, existing);
   if (stack.usesLocalData && !request.isNamed) await checkOtherProjects(job, existing);
-  if (stack.usesLocalData && !request.sharesData) await checkOtherJobs(api, job, existing);
+  if (stack.usesLocalData && !request.sharesData) await checkOtherJobs(session, job, existing);
   if (!request.sharesData) checkReplicas(job);
+
   const isUnchecked = stack.usesLocalData && !existing.local && !existing.job;
   return isUnchecked
     ? [
@@ -77,11 +73,7 @@ function purgeAdvice(job: Job, unwanted?: string): string {
 }
 
 /** Throws if the previous job and a Compose container have different anonymous volumes, so either could be the current one. */
-function checkReplacedVolumes(
-  job: Job,
-  { job: previous, local }: ExistingProject,
-  isMigration: boolean,
-): void {
+function checkReplacedVolumes(job: Job, { job: previous, local, isMigration }: Inspection): void {
   // An update of a running job keeps the data that it is using.
   if (!previous || !(previous.Stop || isMigration)) return;
   const replaced = replacedAnonymousVolume(
@@ -99,7 +91,7 @@ function checkReplacedVolumes(
 }
 
 /** Throws if a service would start on a new volume, although its data is probably in one with a similar name. */
-function checkSimilarVolumes(job: Job, { local }: ExistingProject): void {
+function checkSimilarVolumes(job: Job, { local }: Inspection): void {
   const similar = local && similarVolume(tasksOf(job), local.allVolumes);
   if (similar)
     throw new AppError(
@@ -119,11 +111,7 @@ function checkReplicas(job: Job): void {
 }
 
 /** Throws if the job would start on volumes that are missing or in use. */
-function checkExisting(
-  stack: ConvertedStack,
-  { isMigration, existing }: { readonly isMigration: boolean; readonly existing: ExistingProject },
-): void {
-  const { local, hostVolumes } = existing;
+function checkVolumesAvailable(stack: ConvertedStack, { isMigration, local, hostVolumes }: Inspection): void {
   if (stack.hostVolumes.length > 0 && !hostVolumes)
     throw new AppError(
       'denied',
@@ -149,7 +137,7 @@ function checkExisting(
 }
 
 /** Throws if a container of `docker compose run`, which a migration does not stop, runs a service on the job's data. */
-async function checkOneOffContainers(job: Job, { local }: ExistingProject, project: string): Promise<void> {
+async function checkOneOffContainers(job: Job, { local, project }: Inspection): Promise<void> {
   const oneOffs = ((await local?.otherProjects()) ?? []).filter((each) => each.project === project);
   const found = sameServiceOnSameData(oneOffs, tasksOf(job), canonicalSource);
   if (found)
@@ -160,7 +148,7 @@ async function checkOneOffContainers(job: Job, { local }: ExistingProject, proje
 }
 
 /** Throws if Docker Compose runs the stack under another project name, on data that the job would use too. */
-async function checkOtherProjects(job: Job, { local }: ExistingProject): Promise<void> {
+async function checkOtherProjects(job: Job, { local }: Inspection): Promise<void> {
   const found = sameServiceOnSameData((await local?.otherProjects()) ?? [], tasksOf(job), canonicalSource);
   if (found)
     throw new AppError(
@@ -171,15 +159,15 @@ async function checkOtherProjects(job: Job, { local }: ExistingProject): Promise
 
 /** Throws if another job, such as the same project in another namespace, runs one of the services on the same data. */
 async function checkOtherJobs(
-  api: ComposeSession,
+  session: ComposeSession,
   job: Job,
-  { job: previous, local }: ExistingProject,
+  { job: previous, local }: Inspection,
 ): Promise<void> {
-  const others = await otherJobContainers(api, local, previous);
+  const others = await otherJobContainers(session, local, previous);
   // Docker shows the jobs that the token can't read, and the cluster shows the tasks that have no container right now.
   const running = sameServiceOnSameData(others, tasksOf(job), canonicalSource);
   const found =
-    (await otherJobOnData(api, job)) ??
+    (await otherJobOnData(session, job)) ??
     (running && {
       ...running,
       owner: `allocation ${running.project.slice(0, 8)} of another job or namespace`,
@@ -192,7 +180,7 @@ async function checkOtherJobs(
 }
 
 /** Throws if Docker Swarm runs one of the job's services on the same data. */
-async function checkSwarmStacks(job: Job, { local }: ExistingProject): Promise<void> {
+async function checkSwarmStacks(job: Job, { local }: Inspection): Promise<void> {
   const found = sameServiceOnSameData((await local?.swarmStacks()) ?? [], tasksOf(job), canonicalSource);
   if (found)
     throw new AppError(
@@ -202,7 +190,7 @@ async function checkSwarmStacks(job: Job, { local }: ExistingProject): Promise<v
 }
 
 /** Throws if the job would run a service on another node than the one with its data, where Docker creates empty volumes. */
-function checkDataHost(job: Job, { job: previous, local }: ExistingProject, isMigration: boolean): void {
+function checkDataHost(job: Job, { job: previous, local, isMigration }: Inspection): void {
   const before = isMigration ? [] : dataHosts(previous?.TaskGroups ?? []);
   const here = new Set([
     ...(local?.ownVolumes ?? []),
@@ -211,11 +199,10 @@ function checkDataHost(job: Job, { job: previous, local }: ExistingProject, isMi
       ...anonymousVolumes.map(({ name }) => name),
     ]),
   ]);
-  const moved = movedFromData(dataHosts(job.TaskGroups ?? []), {
-    before,
-    hostOf: (source) => (here.has(canonicalSource(source)) ? hostname() : undefined),
-  });
+  const hostOf = (source: string) => (here.has(canonicalSource(source)) ? hostname() : undefined);
+  const moved = movedFromData(dataHosts(job.TaskGroups ?? []), before, hostOf);
   if (!moved) return;
+
   const { service, source, host, dataHost } = moved;
   const keep =
     host === hostname()

@@ -34,7 +34,7 @@ test('the data of a group that is constrained to a host is what its tasks can wr
 test('a service must stay on the host of the previous job, or else on the host that has its volume', () => {
   const on = (host: string) => [{ service: 'db', source: 'shop_data', host }];
   const dataHost = (host: string, before: string | undefined, found: string | undefined) =>
-    movedFromData(on(host), { before: before ? on(before) : [], hostOf: () => found })?.dataHost;
+    movedFromData(on(host), before ? on(before) : [], () => found)?.dataHost;
   assert.equal(dataHost('m1', 'm2', undefined), 'm2');
   assert.equal(dataHost('m2', undefined, 'm1'), 'm1');
   assert.equal(dataHost('m2', 'm2', 'm1'), undefined);

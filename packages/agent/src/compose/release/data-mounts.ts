@@ -45,10 +45,8 @@ interface DataMount {
  */
 export function movedFromData(
   mounts: readonly DataMount[],
-  {
-    before,
-    hostOf,
-  }: { readonly before: readonly DataMount[]; readonly hostOf: (source: string) => string | undefined },
+  before: readonly DataMount[],
+  hostOf: (source: string) => string | undefined,
 ): (DataMount & { readonly dataHost: string }) | undefined {
   for (const mount of mounts) {
     const earlier = before.filter(({ source }) => source === mount.source).map(({ host }) => host);
@@ -61,10 +59,9 @@ export function movedFromData(
 /** Lists the Docker volumes and host paths that the tasks of groups write to, if the group is constrained to one host. */
 export function dataHosts(groups: readonly PlacedGroup[]): DataMount[] {
   return groups.flatMap((group) => {
-    const { Tasks } = group;
     const host = pinnedHostOf(group);
     if (host === undefined) return [];
-    return (Tasks ?? []).flatMap((task) =>
+    return (group.Tasks ?? []).flatMap((task) =>
       writableSources(task).map((source) => ({ service: task.Name, source, host })),
     );
   });
@@ -84,14 +81,12 @@ export function forgottenVolumeNotes(
   next: readonly Pick<Task, 'Config'>[],
 ): string[] {
   const kept = new Set(next.flatMap(mountSources));
-  return previous.flatMap((task) =>
-    mountSources(task)
-      .filter((source) => isAnonymousVolume(source) && !kept.has(source))
-      .map(
-        (source) =>
-          `${task.Name}: the job no longer mounts the anonymous volume ${source}. Its data stays in Docker: to use it again, declare it as an external volume`,
-      ),
-  );
+  return dockerVolumesOf(previous)
+    .filter(({ name }) => isAnonymousVolume(name) && !kept.has(name))
+    .map(
+      ({ service, name }) =>
+        `${service}: the job no longer mounts the anonymous volume ${name}. Its data stays in Docker: to use it again, declare it as an external volume`,
+    );
 }
 
 /**
@@ -102,15 +97,12 @@ export function replacedAnonymousVolume(
   tasks: readonly Pick<Task, 'Name' | 'Config'>[],
   containerVolumes: readonly AnonymousVolume[],
 ): (AnonymousVolume & { readonly replacement: string }) | undefined {
-  for (const task of tasks) {
-    for (const { source, target } of mountsOf(task)) {
-      const names = containerVolumes
-        .filter((each) => each.service === task.Name && each.target === target)
-        .map(({ name }) => name);
-      const [replacement] = names;
-      if (replacement !== undefined && isAnonymousVolume(source) && !names.includes(source))
-        return { service: task.Name, name: source, target, replacement };
-    }
+  for (const volume of dockerVolumesOf(tasks).filter(({ name }) => isAnonymousVolume(name))) {
+    const names = containerVolumes
+      .filter(({ service, target }) => service === volume.service && target === volume.target)
+      .map(({ name }) => name);
+    const [replacement] = names;
+    if (replacement !== undefined && !names.includes(volume.name)) return { ...volume, replacement };
   }
   return undefined;
 }

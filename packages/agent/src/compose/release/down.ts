@@ -55,18 +55,21 @@ export async function composeDown(session: ComposeSession, request: DownRequest)
     );
   const job = await findComposeJob(session, id);
   if (!request.isNamed) checkComposeOwner(job, project);
-  if (local) await checkRollback(session, { id, job, local });
+  if (local) await checkRollback(session, id, job, local);
   await checkServersSupportProjects(session);
+
   const { volumes, kept } = purge ? await confirmPurge(session, request, job) : { volumes: [], kept: [] };
   const KeptVolumes = kept.map(({ Name }) => Name);
   const Volumes = request.volumes && !purge && (await confirmVolumes(session, request, job));
+
   // The containers to start are chosen by the job's allocations, so a purge then comes last.
   if (job || purge) await stopComposeJob(session, id, { Purge: purge && !local, Volumes, KeptVolumes });
   if (job && local) await checkNoTaskRuns(session, local, id);
   session.step(
     job ? `Job "${id}" is stopped` : `There is no job "${id}" in namespace "${session.namespace}"`,
   );
-  if (local) await startContainers(session, request, { job, local });
+  if (local) await restartDockerComposeContainers(session, request, { job, local });
+
   if (!purge) return;
   if (local) await stopComposeJob(session, id, { Purge: true, KeptVolumes });
   const left = kept.length > 0 ? await listHostVolumes(session) : [];
@@ -79,6 +82,7 @@ export async function composeDown(session: ComposeSession, request: DownRequest)
     await session.client.value(routes.volumes.deleteHost, { params: { id: ID } });
     session.step(`Deleted host volume ${Name}`);
   }
+
   const path = projectVariablePath(id);
   if (job) session.step(`Deleted job "${id}" and variable ${path}`);
   else
@@ -87,7 +91,7 @@ export async function composeDown(session: ComposeSession, request: DownRequest)
     );
 }
 
-/** Guards `-volumes`, and returns whether the project has any host volumes. */
+/** Asks the user to confirm what `-volumes` deletes, and returns whether the project has any host volumes. */
 async function confirmVolumes(
   session: ComposeSession,
   { id, confirm }: DownRequest,
@@ -111,6 +115,7 @@ async function confirmVolumes(
   return own.length > 0;
 }
 
+/** Asks the user to confirm `-purge`, and returns the host volumes that it deletes and those that it keeps. */
 async function confirmPurge(
   session: ComposeSession,
   request: DownRequest,
@@ -119,7 +124,7 @@ async function confirmPurge(
   const { id, confirm } = request;
   const own = await purgedHostVolumes(session, id);
   if (!own) session.warn('This token may not list host volumes, so none is deleted.');
-  const stack = own?.length && !request.volumes ? await stackOf(session, request) : undefined;
+  const stack = own?.length && !request.volumes ? await convertFilesIfAny(session, request) : undefined;
   const selected = stack && selectedVolumes(stack.hostVolumes, job);
   const volumes = (own ?? []).filter(({ Name }) => !selected || isPurgedVolume(Name, selected));
   const kept = (own ?? []).filter((each) => !volumes.includes(each));
@@ -137,7 +142,7 @@ async function confirmPurge(
   return { volumes, kept };
 }
 
-async function stackOf(
+async function convertFilesIfAny(
   { namespace }: ComposeSession,
   { read }: DownRequest,
 ): Promise<ConvertedStack | undefined> {
@@ -145,18 +150,19 @@ async function stackOf(
   return source && convertCompose({ ...source, ingress: false, namespace, volumes: 'host' });
 }
 
-async function startContainers(
+async function restartDockerComposeContainers(
   session: ComposeSession,
   request: DownRequest,
   { job, local }: { readonly job: Job | undefined; readonly local: LocalComposeProject },
 ): Promise<void> {
-  const stack = job ? undefined : await stackOf(session, request);
+  const stack = job ? undefined : await convertFilesIfAny(session, request);
   const stopped = job ?? (stack && composeJobOf(stack, session.cwd).job);
   if (!stopped)
     throw new AppError(
       'not-found',
       'the project has neither a job nor a Compose file: run "docker compose start" instead',
     );
+
   const finishing = (stopped.TaskGroups ?? []).flatMap(({ Run, Tasks }) => (Run ? (Tasks ?? []) : []));
   const services = {
     tasks: tasksOf(stopped),
@@ -167,6 +173,7 @@ async function startContainers(
   const { start, skip } = containersToRestart(local.containers, services, allocs ?? []);
   await local.change('start', start);
   session.step('Started the containers of Docker Compose');
+
   const left = new Set(skip.filter(({ isRunning }) => !isRunning).map(({ service }) => service));
   if (left.size > 0)
     session.note(
@@ -177,11 +184,9 @@ async function startContainers(
 /** Throws if Compose's containers would start beside a job that is not stopped here, such as one in another namespace. */
 async function checkRollback(
   session: ComposeSession,
-  {
-    id,
-    job,
-    local,
-  }: { readonly id: string; readonly job: Job | undefined; readonly local: LocalComposeProject },
+  id: string,
+  job: Job | undefined,
+  local: LocalComposeProject,
 ): Promise<void> {
   const sharing = !job || job.Stop ? await local.otherUsersOfVolumes() : [];
   if (sharing.length > 0)

@@ -4,7 +4,7 @@
 import { hostname } from 'node:os';
 import type { HostVolumeStub, Job } from '@serai/api';
 import { AppError, UsageError } from '#base';
-import { tasksOf } from '#model';
+import { serviceNames, tasksOf } from '#model';
 import type { LocalComposeProject } from '../docker/local-docker.ts';
 import { dataHosts } from './data-mounts.ts';
 
@@ -70,14 +70,11 @@ export function checkSameProject(
   next: Job,
 ): void {
   if (!previous || previous.Stop) return;
-  const hosts = new Set(
-    [
-      previous.Meta?.['compose_port_host'],
-      ...dataHosts(previous.TaskGroups ?? []).map(({ host }) => host),
-    ].filter(Boolean),
-  );
+  const withData = dataHosts(previous.TaskGroups ?? []).map(({ host }) => host);
+  const hosts = new Set([previous.Meta?.['compose_port_host'], ...withData].filter(Boolean));
   if (hosts.size === 0 || hosts.has(hostname())) return;
-  const services = new Set(tasksOf(previous).map(({ Name }) => Name));
+
+  const services = new Set(serviceNames(previous));
   const isUpdate = request.hostname !== '' || tasksOf(next).some(({ Name }) => services.has(Name));
   if (isUpdate && !request.migrate) return;
   throw new AppError(
@@ -93,28 +90,27 @@ export function checkSameProject(
 export async function volumeMode(
   request: Pick<UpRequest, 'volumes' | 'migrate' | 'hostname'>,
   { job, hostVolumes, local }: ExistingProject,
-  {
-    namespace,
-    allowsPaths,
-    dockerVolumesIn,
-  }: {
+  target: {
     readonly namespace: string;
     readonly allowsPaths?: boolean | undefined;
     readonly dockerVolumesIn: (mode: 'docker' | 'host') => readonly string[];
   },
 ): Promise<'docker' | 'host'> {
+  const { namespace, allowsPaths, dockerVolumesIn } = target;
   const given = request.volumes;
   if (given === 'host' && request.migrate)
     throw new UsageError('-migrate keeps the Docker volumes, so it cannot be combined with -volumes=host');
   if (given === 'docker' || given === 'host') return given;
   if (given !== '') throw new UsageError('-volumes takes docker or host');
   if (request.migrate) return 'docker';
+
   const recorded = job?.Meta?.['compose_volumes'];
   if (recorded !== undefined) return recorded === 'host' ? 'host' : 'docker';
   if (hostVolumes?.length) return 'host';
   // Nothing here shows whether another machine has Docker volumes of the project.
   if (!local)
     return namespace === 'default' && request.hostname !== '' && allowsPaths !== false ? 'docker' : 'host';
+
   // Volumes that a job created have no Compose label, and a purged job takes its recorded mode with it.
   const inUse = (await local.jobContainers()).flatMap(({ writableMounts }) =>
     writableMounts.map(({ source }) => source),

@@ -7,11 +7,11 @@ import type { LocalDockerSettings } from '../docker/local-settings.ts';
 
 type Group = Pick<TaskGroup, 'Networks' | 'Tasks'>;
 
-const bridgesOf = (groups: readonly Group[]) =>
+const clusterNetworksOf = (groups: readonly Group[]) =>
   groups.flatMap(({ Networks }) => Networks ?? []).filter(({ Mode }) => Mode === 'cluster');
 
 const portsOf = (groups: readonly Group[]) =>
-  bridgesOf(groups).flatMap(({ ReservedPorts, DynamicPorts }) => [
+  clusterNetworksOf(groups).flatMap(({ ReservedPorts, DynamicPorts }) => [
     ...(ReservedPorts ?? []),
     ...(DynamicPorts ?? []),
   ]);
@@ -79,7 +79,7 @@ export function hostSettingNotes(
   const fields = { dns: 'Servers', dns_search: 'Searches', dns_opt: 'Options' } as const;
   for (const [key, field] of Object.entries(fields)) {
     const values = settings.dns[key] ?? [];
-    if (values.length > 0 && bridgesOf(groups).some(({ DNS }) => !DNS?.[field]?.length))
+    if (values.length > 0 && clusterNetworksOf(groups).some(({ DNS }) => !DNS?.[field]?.length))
       notes.push(
         `the DNS settings of Docker's daemon.json do not apply: set "${key}: [${values.join(', ')}]" in the services`,
       );

@@ -82,14 +82,12 @@ export async function chooseImageSources(
       isPushedImage(tag) || tag.includes('@') ? undefined : await sourceOf(tag, inspection, local);
     if (source) for (const { Name } of users) sources.set(Name, source);
   }
+
   for (const [tag, users] of Map.groupBy(tasksOf(job), ({ Config }) => String(Config?.['image']))) {
     const names = users.map(({ Name }) => Name);
     if (isPushedImage(tag) || names.some((name) => sources.get(name)?.kind === 'push')) continue;
-    const source = privateSource(
-      tag,
-      inspection,
-      names.map((name) => stack.pullPolicies.get(name)),
-    );
+    const policies = names.map((name) => stack.pullPolicies.get(name));
+    const source = privateSource(tag, inspection, policies);
     if (source && (source.kind === 'stored' || (await isPulledHere(source, inspection, local))))
       for (const name of names)
         if (source.kind === 'private' || !sources.has(name)) sources.set(name, source);
@@ -97,7 +95,7 @@ export async function chooseImageSources(
   return sources;
 }
 
-/** Without the login, a required pull of a private image fails here instead of keeping the old one. */
+/** Whether this machine must pull an image with its login. A required pull of a private image is tried even without one. */
 async function isPulledHere(
   { tag, isRequired }: PrivateSource,
   { job }: ImageInspection,
@@ -107,7 +105,7 @@ async function isPulledHere(
   return isRequired && isStoredPrivate(tag, job) && !(await local.isInRegistry(tag));
 }
 
-/** Returns the source of an image if it should be private. It is pulled whenever a node would pull a public one. */
+/** Decides for an image that may need a login whether to pull it again or keep the stored one. Undefined if nodes pull it. */
 function privateSource(
   tag: string,
   { job, request }: ImageInspection,
@@ -146,6 +144,7 @@ function earlierUses(tag: string, job: Job | undefined) {
   return { stored, resolved: all.filter(({ name, pin }) => name === tag && pin !== '') };
 }
 
+/** Decides whether a tag is pushed from this machine, kept as stored or pulled again. Undefined leaves it to the nodes. */
 async function sourceOf(
   tag: string,
   inspection: ImageInspection,
@@ -159,6 +158,7 @@ async function sourceOf(
     if (source) return source;
   }
   if (resolved.length > 0) return undefined;
+
   const image = await local.find(tag);
   if (!image || !(await local.fitsNodes(image)) || !(await local.isLocalOnly(image))) return undefined;
   // A node would run its own copy of the tag without asking the registry.
@@ -168,21 +168,21 @@ async function sourceOf(
     : { kind: 'push', tag, image };
 }
 
-/** With `-pull`, only a registry's denial keeps a tag from the nodes. Its outage must fail the release. */
-const leavesToRegistry = async (
+/** Whether `-pull` has the nodes pull a tag. That includes a registry that is down, whose outage must fail the release. */
+const isPulledFromRegistry = async (
   tag: string,
   { pull }: ImageInspection['request'],
   local: LocalImages,
 ): Promise<boolean> => Boolean(pull) && (await local.isInRegistry(tag)) !== false;
 
-/** Only another local-only image, or `-pull`, replaces an image that the servers store. */
+/** Chooses the source of an image that the servers store. It stays, unless a local-only image or `-pull` replaces it. */
 async function storedSource(
   stored: { readonly kind: 'stored'; readonly tag: string; readonly id: string },
   { request, job }: ImageInspection,
   local: LocalImages,
 ): Promise<ImageSource | undefined> {
   const { tag } = stored;
-  if (await leavesToRegistry(tag, request, local)) return undefined;
+  if (await isPulledFromRegistry(tag, request, local)) return undefined;
   const image = await local.find(tag);
   if (!image)
     return {
@@ -197,7 +197,10 @@ async function storedSource(
   return { ...stored, why: `this machine's is for ${image.platform}, which no node runs` };
 }
 
-/** A tag that a node has resolved keeps its pin, unless this is the service's node and the tag has moved here. */
+/**
+ * Returns a new source for a pinned tag if this is the service's node and the tag has other content here. Else the pin
+ * stays.
+ */
 async function pinnedSource(
   { tag, group, pin }: { readonly tag: string; readonly group: string; readonly pin: string | undefined },
   { node, allocs, request }: ImageInspection,
@@ -208,9 +211,10 @@ async function pinnedSource(
   if (!pin || !node.isThisMachine || runsElsewhere) return undefined;
   const image = await local.find(tag);
   if (!image || image.id === pin || image.digests.includes(pin)) return undefined;
+
   // In Docker's containerd store, an image that lost its tag is found only by its ID, or is gone.
   const pinned = (await local.find(pin)) ?? (await local.find(pin.replace(/^.*@/, '')));
   if (pinned && isSameContent(pinned, image)) return undefined;
   if (!(await local.isLocalOnly(image))) return { kind: 'pull' };
-  return (await leavesToRegistry(tag, request, local)) ? undefined : { kind: 'push', tag, image };
+  return (await isPulledFromRegistry(tag, request, local)) ? undefined : { kind: 'push', tag, image };
 }

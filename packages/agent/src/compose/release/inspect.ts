@@ -8,7 +8,9 @@ import {
   isProjectVolume,
   noOversubscriptionWarning,
   oversubscriptionProbe,
+  projectVariablePath,
   type SharedWriter,
+  serviceNames,
   tasksOf,
 } from '#model';
 import { type ComposeProject, composeNames, convertCompose } from '../convert/convert.ts';
@@ -34,25 +36,9 @@ export interface Inspection extends ExistingProject {
   readonly request: UpRequest;
   readonly project: string;
   readonly namespace: string;
-  readonly record:
-    | (Pick<
-        Project,
-        | 'Profiles'
-        | 'Variables'
-        | 'Basis'
-        | 'Places'
-        | 'PathSources'
-        | 'RestartsByDefault'
-        | 'NewImages'
-        | 'SharedVolumes'
-      > &
-        Partial<Pick<Project, 'Services' | 'Releases'>>)
-    | undefined;
+  readonly record: Project | undefined;
   readonly defaults: CommandDefaults;
-  readonly allocs: readonly Pick<
-    AllocListStub,
-    'TaskGroup' | 'NodeID' | 'CreateIndex' | 'DeploymentStatus'
-  >[];
+  readonly allocs: readonly AllocListStub[];
   /** With the values that the files had, by which the conversion recognizes the passwords among them. */
   readonly variable: Pick<Variable, 'Items'> | undefined;
   /** Whether the token may not read that variable. */
@@ -67,7 +53,7 @@ export interface Inspection extends ExistingProject {
   readonly oversubscribes: boolean;
 }
 
-/** Inspects a project for `compose up`. */
+/** Reads everything that planning a release needs from the cluster and from this machine's Docker. It changes nothing. */
 export async function inspectProject(
   session: ComposeSession,
   given: ComposeProject,
@@ -79,6 +65,7 @@ export async function inspectProject(
   const names = composeNames(given);
   const { project, job: id } = names;
   await checkServersSupportProjects(session);
+
   // Read before the job, so that the servers notice any change in between.
   const record = await unlessStatus([404], client.value(routes.project.get, { params: { id } }));
   const job = await findComposeJob(session, id);
@@ -93,31 +80,21 @@ export async function inspectProject(
     local:
       node.isThisMachine || request.migrate ? await LocalComposeProject.find(project, session) : undefined,
   };
-  const earlierProfiles = record?.Profiles ?? { services: tasksOf(job).map(({ Name }) => Name) };
+
+  const earlierProfiles = record?.Profiles ?? { services: serviceNames(job) };
   const named = request.selection?.services ?? [];
-  const source = withSwarmVariables({ ...given, names, earlierProfiles, named }, session, {
-    request,
-    existing,
-  });
+  const source = withSwarmVariables({ ...given, names, earlierProfiles, named }, session, request, existing);
   const dockerVolumesIn = (volumes: 'docker' | 'host'): string[] => {
-    const stack = convertCompose({
-      ...source,
-      profiles: request.profiles,
-      namespace,
-      volumes,
-      isSurvey: true,
-    });
+    const { profiles } = request;
+    const stack = convertCompose({ ...source, profiles, namespace, volumes, isSurvey: true });
     return dockerVolumesOf(tasksOf(composeJobOf(stack, session.cwd).job)).map(({ name }) => name);
   };
-  const ofJob = { params: { id } };
-  const reading = unlessStatus(
-    [404],
-    client.value(routes.variables.get, { params: { path: `nomad/jobs/${id}` }, query: { unedited: true } }),
-  );
-  const stored = await unlessStatus(
-    [403],
-    reading.then((variable) => ({ variable })),
-  );
+
+  const path = projectVariablePath(id);
+  const reading = client.value(routes.variables.get, { params: { path }, query: { unedited: true } });
+  const found = unlessStatus([404], reading).then((variable) => ({ variable }));
+  const stored = await unlessStatus([403], found);
+
   return {
     ...existing,
     source,
@@ -129,7 +106,7 @@ export async function inspectProject(
     defaults: await findComposeDefaults(session, id),
     namespaceVolumes: allVolumes?.map(({ Name }) => Name),
     otherWriters: await otherSharedWriters(session, id, allVolumes),
-    allocs: (job && (await client.value(routes.jobs.allocations, ofJob))) ?? [],
+    allocs: (job && (await client.value(routes.jobs.allocations, { params: { id } }))) ?? [],
     variable: stored?.variable,
     isVariableDenied: stored === undefined,
     isMigration: request.migrate && !isMigrated(existing),

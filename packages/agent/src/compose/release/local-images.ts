@@ -19,24 +19,24 @@ import type { ComposeSession } from './session.ts';
 
 /** Milliseconds that `compose up` waits for the local engine or a registry to respond. Then it goes on without. */
 const imageLookupTimeoutMs = 15_000;
-/** The same, for a question that makes the engine export or pull the whole image. */
+/** Milliseconds that `compose up` waits for the local engine to export or pull an image. Then it goes on without. */
 const imageExportTimeoutMs = 600_000;
 
 /** Returns a function that asks the engine or a registry, and gives undefined if that fails or takes too long. */
-function attemptsOf(session: ComposeSession) {
+function bestEffortCaller(session: ComposeSession) {
   const { env, signal, clock } = session;
   return async <T>(
     what: string,
     ask: (options: EngineOptions) => Promise<T>,
     timeoutMs = imageLookupTimeoutMs,
   ): Promise<T | undefined> => {
-    const late = new AbortController();
-    const timer = clock.after(timeoutMs, () => late.abort());
+    const timeout = new AbortController();
+    const timer = clock.after(timeoutMs, () => timeout.abort());
     try {
-      return await ask({ env, signal: AbortSignal.any([signal, late.signal]) });
+      return await ask({ env, signal: AbortSignal.any([signal, timeout.signal]) });
     } catch {
       signal.throwIfAborted();
-      if (late.signal.aborted) session.warn(`Ignoring ${what}, which does not respond.`);
+      if (timeout.signal.aborted) session.warn(`Ignoring ${what}, which does not respond.`);
       return undefined;
     } finally {
       timer.cancel();
@@ -45,12 +45,12 @@ function attemptsOf(session: ComposeSession) {
 }
 
 /** Whether an image must be pulled on this machine, or undefined if that is unknown. */
-async function askForLogin(
+async function needsLocalPull(
   session: ComposeSession,
   engine: ImageEngine,
   tag: string,
 ): Promise<boolean | undefined> {
-  const attempt = attemptsOf(session);
+  const attempt = bestEffortCaller(session);
   const what = `the registry of ${tag}`;
   const answer = await attempt(what, (options) =>
     needsOwnLogin(engine, tag, options).catch((error: unknown) => {
@@ -69,7 +69,7 @@ async function askForLogin(
 
 /** Returns the images of this machine. One without a running engine has none. */
 export function localImages(session: ComposeSession): LocalImages {
-  const attempt = attemptsOf(session);
+  const attempt = bestEffortCaller(session);
   const own = "this machine's container engine";
   let running: Promise<ImageEngine | undefined> | undefined;
   const engineOf = (): Promise<ImageEngine | undefined> => {
@@ -97,7 +97,7 @@ export function localImages(session: ComposeSession): LocalImages {
     needsOwnLogin: async (tag) => {
       const engine = await engineOf();
       if (!engine) return false;
-      return await askForLogin(session, engine, tag);
+      return await needsLocalPull(session, engine, tag);
     },
     fitsNodes: async ({ platform }) => (await nodePlatforms(session)).includes(platform),
   };

@@ -5,9 +5,9 @@ import { test } from 'node:test';
 import { must } from '#base';
 import { composeDefaults, scalingProblem, tasksOf, withCounts } from '#model';
 import { shownFindings } from '../convert/findings.ts';
-import { isDownWhileReplaced } from './downtime.ts';
 import { uploadedSecretNotes } from './legacy-uploads.ts';
 import { planRelease, type ReleasePlan } from './plan.ts';
+import { isDownWhileReplaced } from './preview.ts';
 import { withOwner } from './uploads.ts';
 
 const local: Readonly<Record<string, object>> = {

@@ -18,14 +18,15 @@ import {
   findComposeJob,
 } from './session.ts';
 
-/** Converts the files as a release would. Without `named` services, those of the selected profiles count. */
-async function inspect(session: ComposeSession, source: ComposeProject, named: readonly string[]) {
+/** Converts the files for `compose build` or `pull`. Returns the selected services, and `mark` to record their new images. */
+async function loadProject(session: ComposeSession, source: ComposeProject, named: readonly string[]) {
   selectServices(source, named);
   await checkServersSupportProjects(session);
   const { project, job: id } = composeNames(source);
   const job = await findComposeJob(session, id);
   checkComposeOwner(job, project);
   const record = job && (await session.client.value(routes.project.get, { params: { id } }));
+
   const convert = (prefersBuild: boolean) =>
     convertCompose({
       ...source,
@@ -42,6 +43,7 @@ async function inspect(session: ComposeSession, source: ComposeProject, named: r
   const services = [...stack.pullPolicies.keys()].filter(
     (name) => named.length === 0 || named.includes(name),
   );
+
   const mark = async (
     Source: string,
     Services: readonly string[],
@@ -60,18 +62,15 @@ async function inspect(session: ComposeSession, source: ComposeProject, named: r
 export async function composeBuild(
   session: PushSession,
   source: ComposeProject,
-  {
-    named,
-    args,
-    ...options
-  }: {
+  request: {
     readonly named: readonly string[];
     readonly args: Readonly<Record<string, string>>;
     readonly pull: boolean;
     readonly noCache: boolean;
   },
 ): Promise<string[]> {
-  const { job, stack, services, mark, convert } = await inspect(session, source, named);
+  const { named, args, ...options } = request;
+  const { job, stack, services, mark, convert } = await loadProject(session, source, named);
   const wanted = [...convert(true).builds].filter(([name]) => services.includes(name));
   for (const [name] of wanted.filter(([each]) => !stack.builds.has(each)))
     session.warn(`${name} keeps running its "image", and not this build, until "serai compose up -build"`);
@@ -108,11 +107,12 @@ export async function composePull(
   source: ComposeProject,
   named: readonly string[],
 ): Promise<string[]> {
-  const { job, stack, services, mark } = await inspect(session, source, named);
+  const { job, stack, services, mark } = await loadProject(session, source, named);
   const pulled = services.filter(
     (name) => !stack.builds.has(name) && stack.pullPolicies.get(name) !== 'never',
   );
   if (pulled.length === 0) return [];
+
   const converted = composeJobOf(stack, '.', session.namespace).job;
   const node = await findTargetNode(session, '');
   const sources = await chooseImageSources(
@@ -125,6 +125,7 @@ export async function composePull(
     { ...stack, builds: new Map(), uploads: new Map() },
     { job, node, imageSources: sources },
   );
+
   const byNodes = pulled.filter((name) => !images.has(name));
   if (byNodes.length > 0) session.step(`Pulling the images of ${byNodes.join(', ')}`);
   await mark('pull', pulled, byNodes.length > 0 ? imagesJob(converted, byNodes) : undefined);

@@ -6,7 +6,7 @@ import { type Node, type NodeListStub, routes, unlessStatus } from '@serai/api';
 import type { NodePin } from '../convert/service-context.ts';
 import type { ComposeSession } from './session.ts';
 
-/** Maximum number of nodes that `compose up -hostname` looks at. Beyond them, it constrains the job by host name. */
+/** Maximum number of nodes that `compose up -hostname` reads. Beyond them, it constrains the job by host name. */
 const maxSearchedNodes = 200;
 
 /** Where a project's Docker volumes and host paths would be. */
@@ -29,12 +29,16 @@ export async function readableNodes({
   return stubs === null ? [] : stubs;
 }
 
-/** A laptop may have a node's host name, so the node must have one of this machine's addresses too. */
+/**
+ * Returns the `named` node, or else this machine's, or else the only one. A laptop may have a node's host name, so a
+ * node counts as this machine only if it also has one of its addresses.
+ */
 export async function findTargetNode(session: ComposeSession, named: string): Promise<TargetNode> {
   const { client, address } = session;
   const own = new Set(
     Object.values(networkInterfaces()).flatMap((list) => list?.map((each) => each.address) ?? []),
   );
+
   const stubs = await readableNodes(session);
   if (stubs === undefined) {
     const host = URL.parse(address)?.hostname.replace(/[[\]]/g, '') ?? '';
@@ -42,6 +46,7 @@ export async function findTargetNode(session: ComposeSession, named: string): Pr
     const name = named || (isThisMachine ? hostname() : '');
     return { pin: name === '' ? undefined : { hostname: name }, isThisMachine, allowsPaths: undefined };
   }
+
   const hostOf = (node: Node): string => node.Attributes?.['unique.hostname'] ?? node.Name;
   const isHere = (node: Node): boolean =>
     hostOf(node) === hostname() && own.has(node.Attributes?.['unique.network.ip-address'] ?? '');
@@ -50,6 +55,7 @@ export async function findTargetNode(session: ComposeSession, named: string): Pr
   const candidates = live
     .filter(({ Name, Address }) => named !== '' || live.length === 1 || Name === wanted || own.has(Address))
     .toSorted((a, b) => Number(b.Name === wanted) - Number(a.Name === wanted));
+
   for (const { ID: id } of candidates.slice(0, maxSearchedNodes)) {
     const node = await client.value(routes.nodes.get, { params: { id } });
     if (named === '' ? !isHere(node) && live.length > 1 : hostOf(node) !== named && node.Name !== named)

@@ -2,7 +2,7 @@
 // The second step of `compose up`: decides what a release registers, stores and pulls. Pure.
 
 import { posix } from 'node:path';
-import type { Task } from '@serai/api';
+import type { Job, Task } from '@serai/api';
 import { AppError } from '#base';
 import {
   allowPathsSetting,
@@ -11,7 +11,6 @@ import {
   isAnonymousVolume,
   isPushedImage,
   mountsOf,
-  opensHost,
   pinnedHostOf,
   pinnedNodeOf,
   privilegeRequests,
@@ -23,7 +22,7 @@ import { type ComposeProject, convertCompose } from '../convert/convert.ts';
 import { type Finding, findingsOf, rankedFindings } from '../convert/findings.ts';
 import type { EarlierService, PushedContent } from '../convert/service-context.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
-import { type ComposeJob, composeJobOf } from './converted-job.ts';
+import { type ComposeJob, composeJobOf, securityRiskOf } from './converted-job.ts';
 import { dockerVolumesOf, forgottenVolumeNotes } from './data-mounts.ts';
 import { hasData, type ImageSources, isLatestTag, isPullRequested } from './image-sources.ts';
 import type { Inspection } from './inspect.ts';
@@ -74,6 +73,11 @@ export function convertRelease(
   return { ...composeJobOf(stack, '.', inspection.namespace), stack };
 }
 
+const noVolumeAccessNote =
+  "this token may not list host volumes, so the data in an image's VOLUME is deleted with its container";
+const dockerExecNote =
+  '"docker exec" will not have the environment of the services: change scripts to "serai compose exec"';
+
 /** Decides what a release stores and pulls, and what it warns about. @throws AppError `invalid` */
 export function planRelease(
   inspection: ConversionInput & { readonly imageSources?: ImageSources },
@@ -98,15 +102,8 @@ export function planRelease(
       ...forgottenVolumeNotes(tasksOf(previous), tasks),
       ...abandonedVolumeNotes(previous, tasks),
       ...scaledDownByMigration(migrated, job.TaskGroups ?? []),
+      ...(inspection.hostVolumes ? [] : [noVolumeAccessNote]),
     ]),
-    ...findingsOf(
-      'risk',
-      inspection.hostVolumes
-        ? []
-        : [
-            "this token may not list host volumes, so the data in an image's VOLUME is deleted with its container",
-          ],
-    ),
     ...findingsOf('difference', [
       ...removedServiceNotes(previous?.Stop ? [] : tasksOf(previous), tasks),
       ...newBuildKeyNotes(inspection, stack),
@@ -115,11 +112,7 @@ export function planRelease(
           `${task.Name}: has data, so it keeps the ${task.Config?.['image']} that it runs: upgrade it with -pull`,
       ),
       ...(migrated.length > 0 ? privilegesLostByMigration(tasks) : []),
-      ...(migrated.length > 0 && items.size > 0
-        ? [
-            '"docker exec" will not have the environment of the services: change scripts to "serai compose exec"',
-          ]
-        : []),
+      ...(migrated.length > 0 && items.size > 0 ? [dockerExecNote] : []),
     ]),
     ...stack.findings,
   ];
@@ -137,10 +130,8 @@ function pathAdvice(tasks: readonly Task[], namespace: string): string {
   const requests = tasks.flatMap((task) => privilegeRequests(task, {}, namespace));
   const entries = [...new Set(requests.flatMap(({ pathEntry }) => pathEntry ?? []))];
   if (entries.length === 0) return '';
-  const risk = opensHost(entries)
-    ? '. That gives the jobs of this namespace root access to the node, or to secrets on it'
-    : '';
-  return `\nThe node must allow the paths, with ${allowPathsSetting(entries)} in the config of plugin "docker"${risk}`;
+  const setting = allowPathsSetting(entries);
+  return `\nThe node must allow the paths, with ${setting} in the config of plugin "docker"${securityRiskOf(setting, entries)}`;
 }
 
 /** Converts a project. Its largest binary secrets are uploaded, with a warning, until the rest fits into its variable. */
@@ -154,7 +145,7 @@ function convertWithinVariable(project: ComposeProject): ConvertedStack {
   }
 }
 
-/** Decides which tags are pulled again. The `held` tasks keep a `latest` image. */
+/** Decides which tags are pulled again. The `notUpgraded` tasks keep their `latest` image because they have data. */
 function planPulls(
   { job: previous, request, imageSources, record, allocs }: Parameters<typeof planRelease>[0],
   { job, stack }: Pick<ReleasePlan, 'job' | 'stack'>,
@@ -186,11 +177,11 @@ function planPulls(
 
 /** Returns the options of the conversion. Those that the request does not set are kept from the existing job. */
 function optionsOf(inspection: Inspection): ComposeProject {
-  const { source, request, job, node, local, volumes, isMigration } = inspection;
+  const { source, request, job, node, volumes, isMigration } = inspection;
   const meta = job?.Meta ?? {};
-  const running = earlierServices(inspection);
-  const isChosen = request.hostname !== '' || isMigration;
-  const earlier = withRecordedPlaces(running, inspection, isChosen);
+  const isNodeChosen = request.hostname !== '' || isMigration;
+  const running = earlierServices(job, inspection.allocs, { isNodeChosen, isOnNode: node.isThisMachine });
+  const earlier = withRecordedPlaces(running, inspection, isNodeChosen);
   const keptHost = meta['compose_port_host'];
   const kept =
     [...running.values()].find((each) => each.node)?.node ?? (keptHost ? { hostname: keptHost } : undefined);
@@ -212,9 +203,9 @@ function optionsOf(inspection: Inspection): ComposeProject {
     // A project that runs from its `image` so far keeps doing so.
     prefersBuild: request.build ?? (job ? meta['compose_build'] === 'true' : !isMigration),
     restartsByDefault: inspection.record?.RestartsByDefault || restartsAllServices(job),
-    node: isChosen ? node.pin : (kept ?? node.pin),
+    node: isNodeChosen ? node.pin : (kept ?? node.pin),
     // Clients keep finding the ports of a migrated stack on this machine, also after later updates.
-    portHost: isChosen ? node.pin?.hostname : keptHost,
+    portHost: isNodeChosen ? node.pin?.hostname : keptHost,
     hostPaths: !mountsPaths ? 'none' : isMigration ? 'all' : 'data',
     createsVolumes: inspection.hostVolumes !== undefined,
     existingVolumes: new Set(inspection.hostVolumes?.map(({ Name }) => Name)).difference(
@@ -231,23 +222,20 @@ function optionsOf(inspection: Inspection): ComposeProject {
     namespaceVolumes: inspection.namespaceVolumes,
     withoutVariable: inspection.isVariableDenied,
     stored: new Map(Object.entries(inspection.variable?.Items ?? {})),
-    anonymousVolumes:
-      volumes === 'docker'
-        ? [
-            ...dockerVolumesOf(tasksOf(job)).filter(({ name }) => isAnonymousVolume(name)),
-            ...(local?.containers ?? []).flatMap(({ anonymousVolumes }) => anonymousVolumes),
-            ...recordedAnonymousVolumes(inspection),
-          ]
-        : [],
+    anonymousVolumes: volumes === 'docker' ? knownAnonymousVolumes(inspection) : [],
   };
 }
 
-const recordedAnonymousVolumes = ({ record }: Inspection): NonNullable<ComposeProject['anonymousVolumes']> =>
-  (record?.Places ?? []).flatMap(({ Service: service, AnonymousVolumes }) =>
+/** Lists the anonymous Docker volumes of a project's job, of its Compose containers, and of its earlier releases. */
+const knownAnonymousVolumes = ({ job, local, record }: Inspection) => [
+  ...dockerVolumesOf(tasksOf(job)).filter(({ name }) => isAnonymousVolume(name)),
+  ...(local?.containers ?? []).flatMap(({ anonymousVolumes }) => anonymousVolumes),
+  ...(record?.Places ?? []).flatMap(({ Service: service, AnonymousVolumes }) =>
     Object.entries(AnonymousVolumes ?? {}).map(([target, name]) => ({ service, name, target })),
-  );
+  ),
+];
 
-/** Adds the services and mounts that the job has left out since. */
+/** Adds to the running services the nodes and bind mounts that the project remembers from earlier releases. */
 function withRecordedPlaces(
   running: ReadonlyMap<string, EarlierService>,
   { record }: Inspection,
@@ -267,18 +255,13 @@ function withRecordedPlaces(
 }
 
 /** Returns the task, node and bind mounts that each service has in a job. */
-export function earlierServices({
-  job,
-  allocs,
-  request,
-  node: target,
-  isMigration,
-}: Pick<Inspection, 'job' | 'allocs' | 'isMigration'> & {
-  readonly request: { readonly hostname: string };
-  readonly node: { readonly isThisMachine: boolean };
-}): Map<string, EarlierService> {
+export function earlierServices(
+  job: Job | undefined,
+  allocs: Inspection['allocs'] = [],
+  { isNodeChosen = false, isOnNode = false } = {},
+): Map<string, EarlierService> {
   const entries = (job?.TaskGroups ?? []).flatMap((group) => {
-    const hostname = request.hostname !== '' || isMigration ? undefined : pinnedHostOf(group);
+    const hostname = isNodeChosen ? undefined : pinnedHostOf(group);
     const latest = allocs
       .filter(({ TaskGroup: name }) => name === group.Name)
       .sort((a, b) => b.CreateIndex - a.CreateIndex)[0];
@@ -287,7 +270,7 @@ export function earlierServices({
     return (group.Tasks ?? []).map((task): [string, EarlierService] => {
       const binds = mountsOf(task)
         .filter(({ source }) => source.includes('/'))
-        .filter((mount) => target.isThisMachine || !isLegacyReadOnlyBind(job, task, mount))
+        .filter((mount) => isOnNode || !isLegacyReadOnlyBind(job, task, mount))
         .map(({ source, target: path }) => [posix.resolve('/', path), source] as const);
       const node = hostname === undefined ? undefined : { hostname, id: id ?? latest?.NodeID };
       return [task.Name, { node, task, binds: new Map(binds) }];

@@ -3,18 +3,20 @@
 
 import { type AllocMetric, type Job, routes, type TaskGroup } from '@serai/api';
 import {
+  findServiceTask,
   findTaskGroup,
+  handsOver,
   isScheduledGroup,
   isStoppedGroup,
   itemUses,
   pushedImageOf,
   runsOnce,
-  tasksOf,
+  updateSurge,
 } from '#model';
 import type { ComposeProject } from '../convert/convert.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
 import { withoutKnownShortages } from './apply.ts';
-import { isDownWhileReplaced } from './downtime.ts';
+
 import type { UpRequest } from './existing-project.ts';
 import { type ImageSources, standsFor } from './image-sources.ts';
 import { convertRelease } from './plan.ts';
@@ -22,7 +24,10 @@ import { narrowedPlan, recreatedGroups, releasedPart } from './selection.ts';
 import { draftRelease, planSelected, type UpSession } from './up.ts';
 import { listUpload } from './uploads.ts';
 
-/** Returns the pushed content that services may keep, those that get `changed` content, and what an image depends on. */
+/**
+ * Predicts a release's pushes without building. Returns the stored images and files that services would keep, the
+ * services whose content has `changed`, and the `conditions` under which another service's image would change.
+ */
 export async function comparePushed(
   { builds, uploads }: Pick<ConvertedStack, 'builds' | 'uploads'>,
   { job, imageSources }: { readonly job: Job | undefined; readonly imageSources: ImageSources },
@@ -36,10 +41,11 @@ export async function comparePushed(
       if (kept) pushed.files.set(`${service}/${upload.destination}`, kept);
       else changed.add(service);
     }
+
   for (const service of [...builds.keys(), ...imageSources.keys()]) {
     const source = imageSources.get(service);
     if (source?.kind === 'pull') continue;
-    const task = tasksOf(job).find(({ Name }) => Name === service);
+    const task = findServiceTask(job, service);
     const image = task && pushedImageOf(task);
     if (image && (!source || standsFor(image, source.tag))) pushed.images.set(service, image);
     else changed.add(service);
@@ -62,6 +68,7 @@ export async function previewRelease(
   const draft = planSelected(inspection, convertRelease(inspection, pushed));
   const running = inspection.job?.Stop ? undefined : inspection.job;
   const groups = releasedPart(draft).TaskGroups ?? [];
+
   // The servers can plan only what they have the content of.
   const services = groups.flatMap(({ Name, Tasks }) =>
     Tasks?.some((task) => changed.has(task.Name)) ? [] : Name,
@@ -69,6 +76,7 @@ export async function previewRelease(
   const { spec } = narrowedPlan(draft, inspection, { services, keeps: 'none' });
   const input = { params: { id: draft.job.ID }, body: { Job: spec, Diff: false } };
   const planned = services.length > 0 ? await session.client.value(routes.jobs.plan, input) : undefined;
+
   const edited = itemUses(draft.job).filter(
     ({ name }) => draft.items.has(name) && draft.items.get(name) !== inspection.variable?.Items?.[name],
   );
@@ -78,7 +86,8 @@ export async function previewRelease(
     !services.includes(Name) ||
     recreated.includes(Name) ||
     edited.some(({ service }) => Tasks?.some((task) => task.Name === service));
-  const outcomeOf = (group: (typeof groups)[number]): string => {
+
+  const outcomeOf = (group: TaskGroup): string => {
     const { Name, Tasks } = group;
     const before = findTaskGroup(running, Name);
     const { Place } = planned?.Annotations?.DesiredTGUpdates?.[Name] ?? {};
@@ -93,6 +102,7 @@ export async function previewRelease(
     if (draft.pulled.includes(Name)) return `${replaced} if there is a newer image`;
     return Place ? 'would start its missing replicas' : 'would keep its containers';
   };
+
   const down = groups.flatMap((group) => {
     const before = findTaskGroup(running, group.Name);
     return before && outcomeOf(group).startsWith(replaced) && isDownWhileReplaced(before, group)
@@ -113,4 +123,13 @@ export async function previewRelease(
     ],
     unplaced: isChange ? withoutKnownShortages(unplaced, inspection, draft) : unplaced,
   };
+}
+
+/** Whether a service's only instance stops before its replacement starts. */
+export function isDownWhileReplaced(before: TaskGroup, next: TaskGroup): boolean {
+  if (before.Count !== 1) return false;
+
+  // Only the running group has the volumes of its image.
+  const group = { ...next, Volumes: before.Volumes };
+  return updateSurge(group) === 0 && !handsOver(group);
 }

@@ -15,12 +15,12 @@ import {
   pushLocalImage,
 } from '#images';
 import {
+  findServiceTask,
   parsePushedReference,
   pushedImageName,
   pushedImageOf,
   pushedNameOf,
   pushedReference,
-  tasksOf,
 } from '#model';
 import type { ComposeBuild, PushedContent } from '../convert/service-context.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
@@ -95,6 +95,7 @@ class TemporaryImages {
   }
 }
 
+/** Builds or pulls the images that come from this machine, pushes them and the mounted files, and returns their references. */
 async function buildAndPush(
   session: PushSession,
   stack: ConvertedStack,
@@ -104,8 +105,9 @@ async function buildAndPush(
   const { job, builds, imagePlatforms } = stack;
   const platforms = builds.size > 0 ? await nodePlatforms(session) : [];
   for (const [service, build] of builds) checkPlatform(service, build, platforms);
+
   const storedId = (service: string): string | undefined => {
-    const task = tasksOf(previous).find(({ Name }) => Name === service);
+    const task = findServiceTask(previous, service);
     return task && parsePushedReference(pushedImageOf(task) ?? '')?.id;
   };
   const localIds = new Map<string, string>();
@@ -114,6 +116,7 @@ async function buildAndPush(
     const options = { client, name, prefer: storedId(service) ?? name, signal, env };
     return session.pushing(name, (onProgress) => pushLocalImage(image, { ...options, onProgress }));
   };
+
   await using results = new TemporaryImages();
   const built = new Map<string, BuiltImage>();
   const images = new Map<string, string>();
@@ -121,10 +124,13 @@ async function buildAndPush(
     const key = JSON.stringify({ ...build, name: '' });
     const image =
       built.get(key) ??
-      results.use(await buildFor(session, service, { ...build, platform: build.platform ?? platforms[0] }));
+      results.use(
+        await buildServiceImage(session, service, { ...build, platform: build.platform ?? platforms[0] }),
+      );
     built.set(key, image);
     images.set(service, (await push(service, build.name, image)).reference);
   }
+
   for (const [service, source] of imageSources ?? []) {
     if (source.kind === 'pull') continue;
     const name = pushedNameOf(job, service, 'image');
@@ -138,6 +144,7 @@ async function buildAndPush(
       if (id) images.set(service, pushedReference(`${name}:${storedTagOf(source.tag, true)}`, id));
       continue;
     }
+
     if (source.kind === 'push')
       session.step(`${service}: using this machine's ${source.tag}, which is not from a registry`);
     else session.note(`${service}: keeps the ${source.tag} that the servers store: ${source.why}`);
@@ -154,10 +161,11 @@ async function buildAndPush(
       images.set(service, source.image.id);
     }
   }
-  return { images, files: await pushUploads(session, stack, localIds) };
+
+  return { images, files: await pushChangedFiles(session, stack, localIds) };
 }
 
-async function pushUploads(
+async function pushChangedFiles(
   session: PushSession,
   stack: ConvertedStack,
   localIds: ReadonlyMap<string, string>,
@@ -176,10 +184,8 @@ async function pushUploads(
         session.pushing(name, (onProgress) =>
           pushEntries(owned ?? listed.entries, { client, name, signal, onProgress }),
         );
-      files.set(
-        `${service}/${upload.destination}`,
-        listed.kept && !owned ? listed.kept : uploadReference(name, listed, await push()),
-      );
+      const reference = listed.kept && !owned ? listed.kept : uploadReference(name, listed, await push());
+      files.set(`${service}/${upload.destination}`, reference);
     }
   return files;
 }
@@ -238,7 +244,11 @@ export async function checkImagePlatforms(
   for (const [service, platform] of imagePlatforms) checkPlatform(service, { platform }, ofNodes);
 }
 
-async function buildFor(session: PushSession, service: string, build: ComposeBuild): Promise<BuiltImage> {
+async function buildServiceImage(
+  session: PushSession,
+  service: string,
+  build: ComposeBuild,
+): Promise<BuiltImage> {
   const { env, signal } = session;
   const { platform } = build;
   if (platform === undefined)
@@ -251,14 +261,7 @@ async function buildFor(session: PushSession, service: string, build: ComposeBui
   const tag = `serai-build/${build.name}`;
   // Rollbacks and stopped services get their images from the servers.
   const superseded = 'serai-superseded';
-  return await buildImage(
-    { ...build, platform, tag },
-    {
-      env,
-      signal,
-      superseded,
-      onOutput: session.buildOutput,
-      warn: (text) => session.warn(`${service}: ${text}`),
-    },
-  );
+  const warn = (text: string): void => session.warn(`${service}: ${text}`);
+  const options = { env, signal, superseded, onOutput: session.buildOutput, warn };
+  return await buildImage({ ...build, platform, tag }, options);
 }

@@ -33,21 +33,19 @@ export function conflictingContainer(
  */
 export function containersToRestart<Container extends { readonly service: string }>(
   containers: readonly Container[],
-  {
-    tasks,
-    isBatch,
-    mayFinish = [],
-  }: {
+  job: {
     readonly mayFinish?: readonly string[];
     readonly tasks: readonly Pick<Task, 'Name' | 'Lifecycle'>[];
     readonly isBatch: boolean;
   },
   allocs: readonly Pick<AllocListStub, 'CreateIndex' | 'TaskStates'>[],
 ): { readonly start: Container[]; readonly skip: Container[] } {
+  const { tasks, isBatch, mayFinish = [] } = job;
   const byAge = allocs.toSorted((a, b) => a.CreateIndex - b.CreateIndex);
   const latest = new Map(byAge.flatMap(({ TaskStates }) => Object.entries(TaskStates ?? {})));
   const wasStopped = (name: string): boolean =>
     latest.get(name)?.Events?.some(({ Type }) => Type === 'Killed') === true;
+
   const services = new Set(
     tasks
       .filter(({ Name, Lifecycle }) => {

@@ -2,7 +2,7 @@
 // Decides whether `compose run` takes a service from the current release or from the files, and what it starts first. Pure.
 
 import type { Job, Project, TaskGroup } from '@serai/api';
-import { isStoppedGroup, tasksOf, withDependencies, withStop } from '#model';
+import { findServiceGroup, findServiceTask, isStoppedGroup, withDependencies, withStop } from '#model';
 import { type ComposeProject, resolveCompose } from '../convert/convert.ts';
 import { scalarString } from '../read/values.ts';
 import { checkoutOf } from './checkout.ts';
@@ -19,7 +19,7 @@ interface RunBasis {
 
 /** Returns why a run has to come from the files, or undefined if it comes from the release. */
 export function whyRunFromFiles({ service, job, record, source }: RunBasis): string | undefined {
-  const task = tasksOf(job).find(({ Name }) => Name === service);
+  const task = findServiceTask(job, service);
   if (!source) return undefined;
   if (!task || record?.Release === 0) return 'it is in no release';
   const own = record?.NewImages?.find(
@@ -30,16 +30,23 @@ export function whyRunFromFiles({ service, job, record, source }: RunBasis): str
 
 /** Returns the image that the files name for a service, if its release has another. */
 export function unreleasedImage({ service, job, record, source }: RunBasis): string | undefined {
-  const task = tasksOf(job).find(({ Name }) => Name === service);
+  const task = findServiceTask(job, service);
   if (!source || !task) return undefined;
-  const tag = chosenImage(source, service, record?.Variables ?? []);
+  const tag = imageInFiles(source, service, record?.Variables ?? []);
   const released = String(task.Config?.['image']);
   if (tag === undefined || tag === released || standsFor(released, tag)) return undefined;
   return tag;
 }
 
-/** Returns the `image` of a service, unless this machine lacks variables, and so is not the one that releases. */
-function chosenImage(source: ComposeProject, service: string, needed: readonly string[]): string | undefined {
+/**
+ * Returns a service's `image` in the files. Undefined if it is built, or if this machine lacks variables that a release
+ * has.
+ */
+function imageInFiles(
+  source: ComposeProject,
+  service: string,
+  needed: readonly string[],
+): string | undefined {
   try {
     const { file, missing } = resolveCompose({ ...source, named: [service] });
     const { image, build } = file.services[service] ?? {};
@@ -56,17 +63,14 @@ function chosenImage(source: ComposeProject, service: string, needed: readonly s
 /** Returns the services that a run depends on: all, those that are stopped, and those that only a release can start. */
 export function runDependencies({ service, job, source }: RunBasis, isFromFiles: boolean) {
   const groupOf = (name: string): TaskGroup | undefined => {
-    const group = job?.TaskGroups?.find(({ Tasks }) => Tasks?.some(({ Name }) => Name === name));
+    const group = findServiceGroup(job, name);
     if (!group || !job?.Stop) return group;
     // A run before the first release leaves a group that was never released.
     return [withStop(group, true)].find(isStoppedGroup);
   };
+  const inRelease = job ? [...withDependencies(job, [service])] : [];
   const names =
-    source && isFromFiles
-      ? selectServices(source, [service], { withDependencies: true })
-      : job
-        ? [...withDependencies(job, [service])]
-        : [];
+    source && isFromFiles ? selectServices(source, [service], { withDependencies: true }) : inRelease;
   const all = names.filter((name) => name !== service);
   return {
     all,

@@ -3,7 +3,16 @@
 
 import type { Job, TaskGroup } from '@serai/api';
 import { AppError, UsageError } from '#base';
-import { bindingsOf, composeDefaultsKey, findTaskGroup, isStoppedGroup, tasksOf, withStop } from '#model';
+import {
+  bindingsOf,
+  composeDefaultsKey,
+  findTaskGroup,
+  isStoppedGroup,
+  serviceNames,
+  tasksOf,
+  withoutGroups,
+  withStop,
+} from '#model';
 import { type ComposeProject, resolveCompose } from '../convert/convert.ts';
 import { networkOwnerOf } from '../convert/network.ts';
 import { dependenciesOf } from '../convert/restart.ts';
@@ -63,12 +72,9 @@ export function recreatedGroups(job: Job, { recreated }: UpRequest, namespace: s
 }
 
 /** Returns a plan's job without the groups that it keeps. */
-export const releasedPart = ({ job, kept = [] }: ReleasePlan): Job => ({
-  ...job,
-  TaskGroups: (job.TaskGroups ?? []).filter(({ Name }) => !kept.includes(Name)),
-});
+export const releasedPart = ({ job, kept = [] }: ReleasePlan): Job => withoutGroups(job, kept);
 
-/** Every task has the job's metadata, so a change of it would replace the kept services too. */
+/** Returns the job metadata for a release of some services. Throws if it changes, which would replace the others too. */
 function keptMeta(previous: Job, next: Job): Job['Meta'] {
   const changed = Object.keys({ ...previous.Meta, ...next.Meta }).find(
     (key) =>
@@ -100,6 +106,7 @@ export function narrowedPlan(
     .filter((group) => !previous?.Stop || isStoppedGroup(withStop(group, true)))
     .filter(({ Name }) => !findTaskGroup(own, Name) && (!declared || Object.hasOwn(declared, Name)))
     .map((group) => (previous?.Stop ? withStop(group, true) : group));
+
   const names = [...own.TaskGroups, ...kept].map(({ Name }) => Name);
   const merged = <T extends { readonly Name?: string | null | undefined }>(
     groups: readonly T[] | null | undefined,
@@ -112,7 +119,8 @@ export function narrowedPlan(
     });
   };
   const Meta = previous && kept.length > 0 ? keptMeta(previous, plan.job) : plan.job.Meta;
-  const services = new Set(tasksOf(own).map(({ Name }) => Name));
+
+  const services = new Set(serviceNames(own));
   const others = [...tasksOf(plan.job), ...kept].filter(({ Name }) => !services.has(Name));
   const only = <T>(
     all: ReadonlyMap<string, T>,

@@ -20,7 +20,7 @@ test('a Swarm stack keeps the values that Swarm gave its variables', async (t) =
     const request = { swarm: given.swarm, envFiles: [], profiles: [] };
     const source = { text, variables, files: projectFiles(cwd, variables) };
     const converted = convertCompose(
-      withSwarmVariables(source, { cwd, env }, { request, existing } as never),
+      withSwarmVariables(source, { cwd, env }, request as never, existing as never),
     );
     return {
       job: composeJobOf(converted, cwd).job,

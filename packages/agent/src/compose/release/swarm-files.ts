@@ -15,13 +15,8 @@ import type { ComposeSession } from './session.ts';
 export function withSwarmVariables(
   source: ComposeProject,
   { cwd, env }: Pick<ComposeSession, 'cwd' | 'env'>,
-  {
-    request,
-    existing,
-  }: {
-    readonly request: Pick<UpRequest, 'envFiles' | 'swarm' | 'profiles'>;
-    readonly existing: ExistingProject;
-  },
+  request: Pick<UpRequest, 'envFiles' | 'swarm' | 'profiles'>,
+  existing: ExistingProject,
 ): ComposeProject {
   const { project, job } = composeNames(source);
   const asSwarm = (): ComposeProject => {
@@ -32,8 +27,10 @@ export function withSwarmVariables(
     const envFile = (path: string) => files.envFile(path, true);
     return { ...source, name: job, variables, envPaths: envFiles, files: { ...files, envFile } };
   };
+
   if (request.swarm ?? existing.job?.Meta?.['compose_swarm'] === 'true') return { ...asSwarm(), swarm: true };
   if (request.swarm !== undefined || existing.job || !existing.local?.hasSwarmVolumes) return source;
+
   const outcome = (each: ComposeProject): unknown => {
     try {
       const { hcl, secrets } = convertCompose({

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `compose up`: inspects a project, plans its release, checks that no data is at stake, builds, and applies the plan.
 
-import { allowListAttribute, routes } from '@serai/api';
+import { allowListAttribute, routes, unlessStatus } from '@serai/api';
 import {
   type ComposeDefaults,
   hasSeedMode,
@@ -12,9 +12,10 @@ import {
 } from '#model';
 import type { ComposeProject } from '../convert/convert.ts';
 import { type Finding, findingsOf, rankedFindings } from '../convert/findings.ts';
+import { localCertificatesNote } from '../convert/traefik.ts';
 import { readLocalDockerSettings } from '../docker/local-settings.ts';
 import { applyRelease, checkAdmission, type ReleaseOutcome } from './apply.ts';
-import { findingsForIngress } from './certificates.ts';
+
 import { saveBuildArgs, withSavedBuildArgs } from './checkout.ts';
 import { checkJobType, checkProjectData } from './data-checks.ts';
 import { checkServersSupport } from './defaults.ts';
@@ -42,7 +43,7 @@ export interface UpSession extends PushSession {
 export const planSelected: typeof planRelease = (inspection, converted) =>
   narrowedPlan(planRelease(inspection, converted), inspection, inspection.request.selection);
 
-/** After `compose pull`, a service's image is chosen as with `-pull`. */
+/** Chooses where each released service's image comes from. A service after `compose pull` is treated as with `-pull`. */
 async function imageSourcesOf(
   session: ComposeSession,
   found: Inspection,
@@ -76,6 +77,7 @@ export async function draftRelease(session: UpSession, source: ComposeProject, r
     inspection,
     inspection.changedLegacyFiles.size > 0 ? convertRelease(inspection) : converted,
   );
+
   const findings = [...(await checkRelease(session, inspection, draft)), ...draft.findings];
   session.report(rankedFindings(await findingsForIngress(session, findings)));
   if (scheduledGroups(draft.job).length > 0) checkServersSupport('x-serai-schedule', inspection.defaults);
@@ -84,7 +86,7 @@ export async function draftRelease(session: UpSession, source: ComposeProject, r
   return { inspection, draft };
 }
 
-/** Like `draftRelease`, and then builds and pushes what the plan needs. */
+/** Plans and checks a release, builds and pushes its images and files, and returns the plan that refers to them. */
 export async function prepareRelease(session: UpSession, source: ComposeProject, request: UpRequest) {
   const { inspection, draft } = await draftRelease(session, source, request);
   if (request.build) await saveBuildArgs(session, source, draft.stack.builds, {});
@@ -98,7 +100,10 @@ export async function prepareRelease(session: UpSession, source: ComposeProject,
   };
 }
 
-/** Runs or updates a Compose project. */
+/**
+ * Builds and submits a release. If it can't be placed, tries again without seeded volumes, or with old instances
+ * stopped first.
+ */
 export async function composeUp(
   session: UpSession,
   source: ComposeProject,
@@ -110,6 +115,7 @@ export async function composeUp(
 }> {
   const { inspection, pushed, plan } = await prepareRelease(session, source, request);
   const outcome = await applyRelease(session, inspection, plan);
+
   const unplaced = Object.entries('unplaced' in outcome ? outcome.unplaced : {});
   if (
     !request.withoutSeeds &&
@@ -120,20 +126,21 @@ export async function composeUp(
     );
     return await composeUp(session, source, { ...request, withoutSeeds: true });
   }
+
   const stopsFirst = unplaced.flatMap(([name, { Surge, NodesExhausted }]) =>
     Surge && NodesExhausted > 0 ? name : [],
   );
-  const smaller =
+  const stopFirstPlan =
     stopsFirst.length > 0
       ? planSelected(inspection, convertRelease({ ...inspection, stopsFirst }, pushed))
       : plan;
-  if (smaller.hcl === plan.hcl) return { plan, outcome, defaults: inspection.defaults };
+  if (stopFirstPlan.hcl === plan.hcl) return { plan, outcome, defaults: inspection.defaults };
   session.note(
     `${stopsFirst.join(', ')}: stops before it is replaced, since no node has capacity for a second instance`,
   );
   return {
-    plan: smaller,
-    outcome: await applyRelease(session, inspection, smaller),
+    plan: stopFirstPlan,
+    outcome: await applyRelease(session, inspection, stopFirstPlan),
     defaults: inspection.defaults,
   };
 }
@@ -144,25 +151,23 @@ async function checkRelease(
   inspection: Inspection,
   { stack, job }: ReleasePlan,
 ): Promise<Finding[]> {
-  const { local, request, isMigration, project } = inspection;
+  const { local, request, isMigration } = inspection;
   checkSameProject(request, inspection.job, job);
   if (inspection.job?.Type !== 'batch') checkJobType(inspection.job, job);
   await checkImagePlatforms(session, stack);
+
   const groups = job.TaskGroups ?? [];
   const settings = local && (await readLocalDockerSettings(session.env));
   // A running job has published its ports already, and must remain updatable.
   if (!inspection.job || inspection.job.Stop)
     await checkDockerFirewall(groups, settings?.firewall, () => haveAllowLists(session).catch(() => false));
+
   const migrated = isMigration ? (local?.containers ?? []) : [];
   const risks = [
     ...filesOmittedByMigration(migrated, 1 + (inspection.source.overrides?.length ?? 0)),
-    ...(await checkProjectData(session, { request, isMigration, project, stack, job, existing: inspection })),
+    ...(await checkProjectData(session, inspection, { stack, job })),
     ...(inspection.job ? await uploadedSecretNotes(session, job) : []),
-    ...(await checkWritableLayers(
-      migrated,
-      tasksOf(job),
-      async (each) => (await local?.writtenPaths(each)) ?? [],
-    )),
+    ...(local ? await checkWritableLayers(migrated, tasksOf(job), (each) => local.writtenPaths(each)) : []),
   ];
   const notes = settings ? hostSettingNotes(groups, settings, stack.environments) : [];
   return [...findingsOf('risk', risks), ...findingsOf('difference', notes)];
@@ -186,4 +191,15 @@ export async function composeAddresses({ client }: ComposeSession, id: string): 
     ({ Name, Addresses }) => Addresses?.map((each) => `${each} (${Name})`) ?? [],
   );
   return [...(URLs ?? []), ...(ports ?? [])];
+}
+
+/** Drops the note about local certificates from a release's findings if the ingress is known to use an ACME CA. */
+export async function findingsForIngress(
+  { client }: ComposeSession,
+  findings: readonly Finding[],
+): Promise<readonly Finding[]> {
+  const others = findings.filter(({ text }) => text !== localCertificatesNote);
+  if (others.length === findings.length) return findings;
+  const settings = await unlessStatus([403, 404], client.value(routes.ingress.settings, {}));
+  return settings?.ACMEDirectory ? others : findings;
 }

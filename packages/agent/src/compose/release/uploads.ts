@@ -48,26 +48,18 @@ async function isDatabase(path: string): Promise<boolean> {
   return only?.isDirectory() === true && !other && (await isDatabase(join(path, only.name)));
 }
 
-/** Data is uploaded once. Without a declaration, only a database server's directory counts as data. */
-const isSpentSeed = async ({
-  isSeed,
-  holds,
-  earlier,
-  isRecreated,
-  paths: [path],
-}: Upload): Promise<boolean> =>
-  isSeed &&
-  !isRecreated &&
-  earlier !== undefined &&
-  path !== undefined &&
-  (holds ? holds === 'data' : await isDatabase(path.source));
+/** Whether an upload is data that has already filled its volume. Unless declared, only a database's directory is data. */
+async function isUploadedData({ isSeed, holds, earlier, isRecreated, paths }: Upload): Promise<boolean> {
+  if (!isSeed || isRecreated || earlier === undefined || !paths[0]) return false;
+  return holds ? holds === 'data' : await isDatabase(paths[0].source);
+}
 
 /** Maximum size in bytes of an upload that `compose exec` and `restart` compare with the release. A larger one gets no warning. */
 const maxComparedUploadBytes = 16 * 1024 * 1024;
 
 /** Returns the path that was edited last, if an upload differs from what its service has. */
 export async function lastEditOf(upload: Upload): Promise<string | undefined> {
-  if (!upload.earlier || (await isSpentSeed(upload))) return undefined;
+  if (!upload.earlier || (await isUploadedData(upload))) return undefined;
   const entries = await listFiles(upload.paths, () => {});
   const bytes = entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   if (bytes > maxComparedUploadBytes || (await listUpload(upload)).kept) return undefined;
@@ -75,19 +67,23 @@ export async function lastEditOf(upload: Upload): Promise<string | undefined> {
   return (files.sort((a, b) => (b.editedMs ?? 0) - (a.editedMs ?? 0))[0] ?? upload.paths[0])?.source;
 }
 
-/** Reads the files of an upload. @throws AppError `invalid` if they can't be pushed */
+/**
+ * Lists the files of an upload, and returns its earlier reference as `kept` if they are unchanged. @throws AppError
+ * `invalid`
+ */
 export async function listUpload(
   upload: Upload,
   warn: (text: string) => void = () => {},
 ): Promise<ListedUpload> {
   const { paths, earlier, isSeed } = upload;
-  if (await isSpentSeed(upload)) {
+  if (await isUploadedData(upload)) {
     if (!upload.holds)
       warn(
         `${paths[0]?.source} is a database, so it is not uploaded again: its volume has its own data. To say so, add "${mountModeKey}: data" to its mount`,
       );
     return { entries: [], suffix: '', kept: earlier };
   }
+
   try {
     // A service that has run on this machine leaves sockets and links behind.
     const plain = await listFiles(paths, isSeed ? (problem) => warn(`Not uploaded: ${problem}`) : undefined);

@@ -2,7 +2,7 @@
 // The host volumes of a Compose project.
 
 import { type HostVolumeStub, type Job, routes, type Task, unlessStatus } from '@serai/api';
-import { isProjectVolume, isPurgedVolume } from '#model';
+import { isProjectVolume, isPurgedVolume, volumeMountsOf } from '#model';
 import type { ComposeSession } from './session.ts';
 
 /** Describes the volumes that belong to a service by its name, such as an image's `VOLUME`, if the next job lacks it. Pure. */
@@ -10,18 +10,13 @@ export function abandonedVolumeNotes(
   previous: Job | undefined,
   next: readonly Pick<Task, 'Name'>[],
 ): string[] {
-  return (previous?.TaskGroups ?? []).flatMap(({ Tasks, Volumes }) =>
-    (Tasks ?? [])
-      .filter(({ Name }) => !next.some((task) => task.Name === Name))
-      .flatMap(({ Name, VolumeMounts }) =>
-        (VolumeMounts ?? []).flatMap(({ Volume, Destination }) => {
-          const volume = Volumes?.[Volume];
-          return volume?.PerAlloc
-            ? `${Name}: its data in ${Destination} stays behind in the volume ${volume.Source}[0]. A renamed service starts without it: to use it again, give the service its old name`
-            : [];
-        }),
-      ),
-  );
+  return (previous?.TaskGroups ?? [])
+    .flatMap(volumeMountsOf)
+    .flatMap(({ service, volume, Destination }) =>
+      volume?.PerAlloc && !next.some(({ Name }) => Name === service)
+        ? `${service}: its data in ${Destination} stays behind in the volume ${volume.Source}[0]. A renamed service starts without it: to use it again, give the service its old name`
+        : [],
+    );
 }
 
 /** Returns the host volumes of the namespace, or undefined if the token may not list them. */
@@ -32,24 +27,15 @@ export async function listHostVolumes({
   return all === undefined ? undefined : ((all ?? []) as readonly HostVolumeStub[]);
 }
 
-/** Returns the host volumes of a Compose project, or undefined if the token may not list volumes. */
-async function composeHostVolumes(
-  session: ComposeSession,
-  { id, job }: { readonly id: string; readonly job: Job | undefined },
-): Promise<HostVolumeStub[] | undefined> {
-  const all = await listHostVolumes(session);
-  return all?.filter(({ Name }) => isProjectVolume(Name, { Namespace: session.namespace, ID: id }, job));
-}
-
 /** Returns the host volumes that a purge may delete, or undefined if the token may not list volumes. */
 export async function purgedHostVolumes(
   session: ComposeSession,
   id: string,
 ): Promise<HostVolumeStub[] | undefined> {
   const project = await unlessStatus([404], session.client.value(routes.project.get, { params: { id } }));
-  if (project)
-    return (await listHostVolumes(session))?.filter(({ Name }) =>
-      isPurgedVolume(Name, project.OwnVolumes ?? []),
-    );
-  return await composeHostVolumes(session, { id, job: undefined });
+  const all = await listHostVolumes(session);
+  if (project) return all?.filter(({ Name }) => isPurgedVolume(Name, project.OwnVolumes ?? []));
+  return all?.filter(({ Name }) =>
+    isProjectVolume(Name, { Namespace: session.namespace, ID: id }, undefined),
+  );
 }

@@ -40,6 +40,7 @@ export async function checkWritableLayers<
       notes.push(`${service}: ${text}`);
       return [];
     });
+
     const files = dataFiles(written, mountTargets(task));
     const database = container.isRunning ? files.find((path) => databaseFile.test(path)) : undefined;
     if (database !== undefined)
@@ -69,7 +70,7 @@ export async function adviceAfterMigration(
   );
 }
 
-/** Docker also lists mount points, and every directory above a change. */
+/** Returns the paths from `docker diff` that may hold data: no parent directories, mount points or temporary files. */
 function dataFiles(paths: readonly string[], mounted: readonly string[]): string[] {
   const parents = new Set(paths.map((path) => path.slice(0, path.lastIndexOf('/'))));
   return paths.filter((path) => !parents.has(path) && !mounted.includes(path) && !disposable.test(path));

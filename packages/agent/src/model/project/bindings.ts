@@ -3,8 +3,8 @@
 // `web__TOKEN` gets a key of its own, such as `web__TOKEN__v2`, so that a job version always has the same values. Pure.
 
 import type { Job, Task, Template } from '@serai/api';
+import { mapTasks, tasksOf } from '../job-parts.ts';
 import { maxVariableBytes } from '../validate/variable.ts';
-import { tasksOf } from './project.ts';
 import { routeItemKey, secretTags, withRouteItems } from './route-items.ts';
 
 /** Maximum size in bytes of the environments and secrets of all services of a Compose project together. */
@@ -21,7 +21,8 @@ export const runItemPrefix = 'Serai_run_';
 
 const itemPattern = /(?<=\{\{ \.)\w+/g;
 
-const readsProject = (job: Job, { EmbeddedTmpl: text }: Template): boolean =>
+/** Whether a template reads the project's variable in the converter's form: one `with nomadVar` block around everything. */
+const isGeneratedTemplate = (job: Job, { EmbeddedTmpl: text }: Template): boolean =>
   text.trimStart().startsWith(`{{ with nomadVar "${projectVariablePath(job.ParentID || job.ID)}" }}`) &&
   text.match(/\{\{-? *(with|range)\b/g)?.length === 1;
 
@@ -31,7 +32,7 @@ export const hasHandwrittenReader = (job: Job): boolean =>
     Templates?.some(
       (each) =>
         each.EmbeddedTmpl.includes(`"${projectVariablePath(job.ID)}"`) &&
-        (!readsProject(job, each) || /\{\{(-\s*)?\.\w/.test(each.EmbeddedTmpl)),
+        (!isGeneratedTemplate(job, each) || /\{\{(-\s*)?\.\w/.test(each.EmbeddedTmpl)),
     ),
   );
 
@@ -47,19 +48,19 @@ interface ItemUse {
 }
 
 /** Lists the items that a job's services and their ingress routes read. */
-export const itemUses = (job: Job): ItemUse[] => [...templateUses(job), ...routeUses(job)];
+export const itemUses = (job: Job): ItemUse[] => [...itemsReadByTemplates(job), ...itemsReadByRoutes(job)];
 
-function routeUses(job: Job): ItemUse[] {
+function itemsReadByRoutes(job: Job): ItemUse[] {
   return secretTags(job).flatMap(({ group, option, value }) => {
     const key = routeItemKey(value);
     return key ? { service: group, name: unversionedKey(key), key, variable: option } : [];
   });
 }
 
-function templateUses(job: Job): ItemUse[] {
+function itemsReadByTemplates(job: Job): ItemUse[] {
   return tasksOf(job).flatMap(({ Name: service, Templates }) =>
     (Templates ?? [])
-      .filter((template) => readsProject(job, template))
+      .filter((template) => isGeneratedTemplate(job, template))
       .flatMap(({ EmbeddedTmpl, Envvars }) =>
         EmbeddedTmpl.split('\n').flatMap((line) => {
           const variable = Envvars ? line.split('=', 1)[0]?.trim() : undefined;
@@ -79,24 +80,20 @@ function templateUses(job: Job): ItemUse[] {
 export const bindingsOf = (job: Job | undefined): Map<string, string> =>
   new Map(job && itemUses(job).map(({ name, key }) => [name, key]));
 
-/** Returns a job that reads other keys. Those for which `keyFor` returns undefined stay. */
+/** Returns a job whose templates and routes read `keyFor(key)` instead of each variable key, unless that is undefined. */
 export function withBindings(job: Job, keyFor: (key: string) => string | undefined): Job {
   const bound = (template: Template): Template =>
-    readsProject(job, template)
+    isGeneratedTemplate(job, template)
       ? { ...template, EmbeddedTmpl: template.EmbeddedTmpl.replace(itemPattern, (key) => keyFor(key) ?? key) }
       : template;
   const boundTask = (task: Task): Task => ({ ...task, Templates: task.Templates?.map(bound) ?? null });
-  const TaskGroups = job.TaskGroups?.map((group) => ({
-    ...group,
-    Tasks: group.Tasks?.map(boundTask) ?? null,
-  }));
-  return withRouteItems({ ...job, TaskGroups: TaskGroups ?? null }, ({ value }) => {
+  return withRouteItems(mapTasks(job, boundTask), ({ value }) => {
     const key = routeItemKey(value);
     return key && keyFor(key);
   });
 }
 
-/** Returns a job that reads these keys for their names. */
+/** Returns a job that reads each item of its variable from the stored key that `keys` has for the item's name. */
 export const withKeys = (job: Job, keys: ReadonlyMap<string, string>): Job =>
   withBindings(job, (key) => keys.get(unversionedKey(key)));
 

@@ -47,7 +47,7 @@ interface Service {
   readonly values: ReadonlyMap<string, string>;
 }
 
-function servicesOf(job: Job | undefined): Map<string, Service> {
+function comparableServices(job: Job | undefined): Map<string, Service> {
   const uses = Map.groupBy(job ? itemUses(job) : [], ({ service }) => service);
   const services = new Map<string, Service>();
   for (const group of job?.TaskGroups ?? [])
@@ -61,8 +61,8 @@ function servicesOf(job: Job | undefined): Map<string, Service> {
 
 /** Describes what a release changes, with one line for each service and without any value of the environment. */
 export function releaseChanges(previous: Job | undefined, next: Job): string[] {
-  const before = servicesOf(previous);
-  const after = servicesOf(next);
+  const before = comparableServices(previous);
+  const after = comparableServices(next);
   const moved = previous ? changedMounts(previous, next) : [];
   const lines = [...new Set([...after.keys(), ...before.keys()])].flatMap((name) => {
     const a = before.get(name);
@@ -71,7 +71,7 @@ export function releaseChanges(previous: Job | undefined, next: Job): string[] {
     const data = moved.flatMap(({ from, to }) =>
       to?.Service === name ? `${to.Target} is on ${to.Source} instead of ${from.Source}` : [],
     );
-    const parts = [...data, ...serviceChanges(a, b)];
+    const parts = [...data, ...describeServiceChanges(a, b)];
     return parts.length > 0 ? `${name}: ${parts.join(', ')}`.slice(0, keptChangeLength).toWellFormed() : [];
   });
   return lines.length > keptChanges
@@ -79,7 +79,7 @@ export function releaseChanges(previous: Job | undefined, next: Job): string[] {
     : lines;
 }
 
-function* serviceChanges(a: Service, b: Service): Generator<string> {
+function* describeServiceChanges(a: Service, b: Service): Generator<string> {
   const differs = (part: (service: Service) => unknown): boolean => !equalObjects(part(a), part(b));
   if (differs(({ task }) => task.Config?.['image']))
     yield pushedImageOf(b.task) ? 'new image' : `image ${b.task.Config?.['image']}`;
@@ -91,10 +91,10 @@ function* serviceChanges(a: Service, b: Service): Generator<string> {
       yield `${name} ${!a.values.has(name) ? 'added' : b.values.has(name) ? 'changed' : 'removed'}`;
   if (differs(({ task }) => task.Healthcheck ?? null))
     yield `health check timing ${!a.task.Healthcheck ? 'added' : b.task.Healthcheck ? 'changed' : 'removed'}`;
-  if (differs(otherSettings)) yield 'settings changed';
+  if (differs(settingsWithoutOwnMessage)) yield 'settings changed';
 }
 
-function otherSettings({ group, task }: Service): unknown {
+function settingsWithoutOwnMessage({ group, task }: Service): unknown {
   const Config = { ...task.Config, image: '', command: '', args: null };
   return [
     { ...group, Count: 0, StoppedCount: 0, Tasks: null, Scaling: null, Constraints: null },

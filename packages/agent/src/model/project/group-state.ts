@@ -63,6 +63,7 @@ function isSameGroup(a: Job, b: Job | null | undefined, name: string): boolean {
   return (a.ConfinedAs ?? 0) === (b.ConfinedAs ?? 0) || usesClusterNetwork(findTaskGroup(a, name));
 }
 
+/** Classifies a run-once group for the next job version: has its run completed, is a new one due, or has it failed? */
 function migrationGroupState(job: Job, group: TaskGroup, { current, allocs }: ProjectBefore): GroupState {
   if (hasRunOnce(job, group, allocs)) return 'settled';
   const { RunID, Pull, IsUnfinished } = groupRelease(job, group.Name) ?? {};
@@ -75,7 +76,7 @@ function migrationGroupState(job: Job, group: TaskGroup, { current, allocs }: Pr
   return allocs.some((alloc) => isOfSameRun(alloc, job)) ? 'failed' : 'unstarted';
 }
 
-function isChanged(job: Job, name: string, { current, stable }: ProjectBefore): boolean {
+function isChangedByVersion(job: Job, name: string, { current, stable }: ProjectBefore): boolean {
   const { Pull, RecreateVersion = 0 } = groupRelease(job, name) ?? {};
   if (Pull === 'always' || RecreateVersion > current.Version) return true;
   // The current version had only begun to pull the group's tag again, so the stable image still runs.
@@ -83,10 +84,14 @@ function isChanged(job: Job, name: string, { current, stable }: ProjectBefore): 
   return !isSameGroup(job, current, name);
 }
 
+/**
+ * Classifies a long-running group by comparing the next job version with the current one, the stable one and its
+ * allocations.
+ */
 function serviceGroupState(job: Job, { Name: name, Count }: TaskGroup, before: ProjectBefore): GroupState {
   const { current, stable, deployment, allocs } = before;
   const countBefore = findTaskGroup(current, name)?.Count;
-  if (isChanged(job, name, before)) return 'changed';
+  if (isChangedByVersion(job, name, before)) return 'changed';
   const isUnpinned = Object.values(groupRelease(job, name)?.Images ?? {}).some(
     ({ Reference }) => Reference === '',
   );

@@ -5,6 +5,7 @@ import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Constraint, Job, ProjectVolume, Task } from '@serai/api';
 import { isSystemPath } from '../drivers/system-paths.ts';
+import { volumeBlocksOf, volumeMountsOf } from '../job-parts.ts';
 import { singleWriterMode } from '../release/volume-writers.ts';
 import { hostVolumePrefixes, legacyVolumeName } from './legacy.ts';
 
@@ -18,7 +19,7 @@ export type Mount = { readonly source: string; readonly target: string };
 export const mountSources = (task: Pick<Task, 'Config'>): string[] =>
   mountsOf(task).map(({ source }) => source);
 
-/** Returns the same volumes and paths, each with its path in the container. */
+/** Returns the Docker volumes and host paths that a task mounts, each with its path in the container. */
 export const mountsOf = (task: Pick<Task, 'Config'>): Mount[] =>
   configuredMounts(task).filter(({ source }) => source !== '');
 
@@ -29,7 +30,7 @@ export const mountTargets = (task: Pick<Task, 'Config' | 'VolumeMounts'>): strin
     ...(task.VolumeMounts ?? []).map(({ Destination }) => Destination),
   ].map((path) => posix.resolve('/', path));
 
-/** The source of a tmpfs or a new anonymous volume is empty. */
+/** Returns the `mount` and `volumes` entries of a task's config. A tmpfs or a new anonymous volume has the source ''. */
 function configuredMounts({ Config }: Pick<Task, 'Config'>): Mount[] {
   const mounts = (Config?.['mount'] ?? []) as readonly Partial<Mount>[];
   const binds = ((Config?.['volumes'] ?? []) as readonly string[]).map((bind) => bind.split(':'));
@@ -126,9 +127,7 @@ export const withoutReplicaIndex = (name: string): string => name.replace(/\[\d+
 
 /** Returns the names of the volumes that stand for a job's anonymous volumes. */
 const anonymousHostVolumes = (job: Job | undefined): string[] =>
-  (job?.TaskGroups ?? [])
-    .flatMap(({ Volumes }) => Object.values(Volumes ?? {}))
-    .flatMap(({ PerAlloc, Source }) => (PerAlloc ? Source : []));
+  volumeBlocksOf(job).flatMap(([, { PerAlloc, Source }]) => (PerAlloc ? Source : []));
 
 /** Whether a host volume may hold a project's data, by its name. */
 export const isProjectVolume = (
@@ -146,23 +145,21 @@ export const isAnonymousVolume = (name: string): boolean => /^[0-9a-f]{64}$/.tes
 export const isPurgedVolume = (name: string, own: readonly string[]): boolean =>
   own.includes(withoutReplicaIndex(name));
 
-const isDirectoryVolume = (name: string): boolean => /--(path|files)\.[\w-]*-[0-9a-f]{8}$/.test(name);
+const isBindMountVolume = (name: string): boolean => /--(path|files)\.[\w-]*-[0-9a-f]{8}$/.test(name);
 
 /** Whether a purge deletes a directory's volume that no task has written to: not if a version of its job declares data. */
 export function isPurgedIfUnwritten(name: string, versions: readonly Job[]): boolean {
-  const mounts = versions
-    .flatMap(({ TaskGroups }) => TaskGroups ?? [])
-    .flatMap(({ Tasks, Volumes }) =>
-      (Tasks ?? [])
-        .flatMap((task) => task.VolumeMounts ?? [])
-        .filter(({ Volume }) => Volumes?.[Volume]?.Source === name),
-    );
-  return isDirectoryVolume(name) && mounts.every(({ SeedMode }) => SeedMode !== 'data');
+  const mounts = versions.flatMap(({ TaskGroups }) => TaskGroups ?? []).flatMap(volumeMountsOf);
+  const isData = mounts.some(({ volume, SeedMode }) => volume?.Source === name && SeedMode === 'data');
+  return isBindMountVolume(name) && !isData;
 }
 
-/** Returns the volumes that `compose down -purge` deletes, given those of the selected services under the project's name. */
+/**
+ * Returns the names that `compose down -purge` deletes: the job's anonymous volumes, and those `inFiles` that replace
+ * no bind mount. Each is listed in its current, legacy and shared form.
+ */
 export const selectedVolumes = (inFiles: readonly string[], job: Job | undefined): string[] =>
-  [...inFiles.filter((name) => !isDirectoryVolume(name)), ...anonymousHostVolumes(job)].flatMap((name) => [
+  [...inFiles.filter((name) => !isBindMountVolume(name)), ...anonymousHostVolumes(job)].flatMap((name) => [
     name,
     legacyVolumeName(name),
     name.replace(/^([^/]*)\/.*?--name\./, `$1/${sharedVolumePrefix}`),
@@ -170,12 +167,10 @@ export const selectedVolumes = (inFiles: readonly string[], job: Job | undefined
 
 /** Returns why `compose down -volumes` keeps one of a project's own host volumes, if it does. */
 export function whyVolumeOutlastsDown(name: string, job: Job | undefined): string | undefined {
-  if (isDirectoryVolume(name)) return 'stands for a directory of the project';
-  const labels = (job?.TaskGroups ?? [])
-    .flatMap(({ Volumes }) => Object.entries(Volumes ?? {}))
-    .flatMap(([label, { Source }]) => (Source === withoutReplicaIndex(name) ? label : []));
-  if (labels.length === 0) return 'the current release does not mount';
-  return labels.some((label) => label.startsWith('external.')) ? 'is external' : undefined;
+  if (isBindMountVolume(name)) return 'stands for a directory of the project';
+  const blocks = volumeBlocksOf(job).filter(([, { Source }]) => Source === withoutReplicaIndex(name));
+  if (blocks.length === 0) return 'the current release does not mount';
+  return blocks.some(([label]) => label.startsWith('external.')) ? 'is external' : undefined;
 }
 
 type DataMount = Omit<ProjectVolume, 'VolumeIDs'>;

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Rules for the job of a Compose project. Pure.
 
-import type { Allocation, Input, Job, JobSpec, Task, TaskGroup, TaskState } from '@serai/api';
+import type { Allocation, Input, Job, JobSpec, TaskGroup, TaskState } from '@serai/api';
 import { findTaskGroup, isTerminal } from '../alloc.ts';
 import { isComposeJob } from '../healthcheck.ts';
+import { findServiceGroup, mapGroups, tasksOf } from '../job-parts.ts';
 import { runsOnce } from '../release/release.ts';
 import { noMemoryLimit } from '../resources.ts';
 import { isScheduledGroup } from '../service-schedule.ts';
@@ -15,15 +16,14 @@ import { withStop } from './stops.ts';
 /** Whether a job is that of a Compose project, and not one of its one-off runs. */
 export const isProjectJob = (job: Job | undefined): boolean => isComposeJob(job) && job?.ParentID === '';
 
-/** Returns the lock on which the operations of a project take turns. */
+/** Returns the lock that makes the operations of a project run one at a time. */
 export const projectLock = ({ Namespace, ID }: Pick<Job, 'Namespace' | 'ID'>): string =>
   `project/${Namespace}/${ID}`;
 
-/** Returns the tasks of all of a job's groups. */
-export const tasksOf = (job: Job | undefined): readonly Task[] =>
-  (job?.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []);
-
-/** Whether an old and a new task could write to the same data, or could not reach each other, between two jobs. */
+/**
+ * Whether a project must stop before an update, because old and new tasks could write the same data or not reach each
+ * other.
+ */
 export const mustStopBetween = (previous: Job, next: Job): boolean =>
   (hasSharedGroups(previous) !== hasSharedGroups(next) && tasksOf(previous).length > 1) ||
   dataChangingGroup(previous.TaskGroups ?? [], next.TaskGroups ?? []) !== undefined;
@@ -39,7 +39,7 @@ export const hasFixedAddress = ({ Count, Networks }: TaskGroup): boolean =>
 
 /** Returns why a service can't have this many replicas, or undefined if it can. */
 export function scalingProblem(job: Job, service: string, count: number): string | undefined {
-  const group = job.TaskGroups?.find(({ Tasks }) => Tasks?.some(({ Name }) => Name === service));
+  const group = findServiceGroup(job, service);
   if (!group) return `there is no service ${JSON.stringify(service)}`;
   if (hasSharedGroups(job)) return sharedGroupsProblem;
   if (group.Name !== service) return `${service} shares the network of ${group.Name}: scale that service`;
@@ -52,15 +52,13 @@ export function scalingProblem(job: Job, service: string, count: number): string
 }
 
 /** Returns a job with the counts that `countOf` gives its groups. Those are no longer stopped. */
-export const withCounts = (job: Job, countOf: (group: TaskGroup) => number | undefined): Job => ({
-  ...job,
-  TaskGroups: (job.TaskGroups ?? []).map((group) => {
+export const withCounts = (job: Job, countOf: (group: TaskGroup) => number | undefined): Job =>
+  mapGroups(job, (group) => {
     const Count = countOf(group);
     if (Count === undefined) return group;
     const started = withStop(group, false);
     return isScheduledGroup(group) ? started : withSharedFiles({ ...started, Count });
-  }),
-});
+  });
 
 /** Returns why a release must not empty variables that have a value, or undefined. `places` says where to set them. */
 export function lostVariablesError(
@@ -78,7 +76,7 @@ export function lostVariablesError(
   return `${subject} in the current release: set ${them} ${places}. To make ${them} empty on purpose, set ${emptied}`;
 }
 
-const pathPart = (text: string): string =>
+const imageNameSlug = (text: string): string =>
   text
     .toLowerCase()
     .replace(/[^a-z0-9]+/g, '-')
@@ -86,7 +84,7 @@ const pathPart = (text: string): string =>
 
 /** Returns the name under which a service's image or files are pushed. */
 export const pushedNameOf = (job: string, service: string, content: 'image' | 'files'): string =>
-  `${pathPart(job)}/${pathPart(service)}${content === 'files' ? ':files' : ''}`;
+  `${imageNameSlug(job)}/${imageNameSlug(service)}${content === 'files' ? ':files' : ''}`;
 
 /** Returns the exit code of a task that has ended by itself with an error, or else undefined. */
 export function errorExitCode({ State, Events }: Pick<TaskState, 'State' | 'Events'>): number | undefined {

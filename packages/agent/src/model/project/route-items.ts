@@ -4,6 +4,7 @@
 
 import { hash } from 'node:crypto';
 import type { Job } from '@serai/api';
+import { mapGroups } from '../job-parts.ts';
 import { impossibleHash } from './legacy.ts';
 
 /** Number of characters that an item's name keeps of its service, middleware and option. A user name has up to 128. */
@@ -25,7 +26,7 @@ interface SecretTag {
   readonly value: string;
 }
 
-function secretTagOf(group: string, tag: string): SecretTag | undefined {
+function parseSecretTag(group: string, tag: string): SecretTag | undefined {
   const [, option = '', value = ''] = /^ingress\.middleware\.([^=]+)=(.+)$/.exec(tag) ?? [];
   return isSecretMiddlewareOption(option) ? { group, option, value } : undefined;
 }
@@ -33,35 +34,34 @@ function secretTagOf(group: string, tag: string): SecretTag | undefined {
 /** Lists the tags of a job that set secret options, to a value or to a reference. */
 export const secretTags = (job: Job): SecretTag[] =>
   (job.TaskGroups ?? []).flatMap(({ Name, Services }) =>
-    (Services ?? []).flatMap(({ Tags }) => Tags ?? []).flatMap((tag) => secretTagOf(Name, tag) ?? []),
+    (Services ?? []).flatMap(({ Tags }) => Tags ?? []).flatMap((tag) => parseSecretTag(Name, tag) ?? []),
   );
 
 /** Lists those of a job's secret tags that show their values. */
 export const plainSecretTags = (job: Job): SecretTag[] =>
   secretTags(job).filter(({ value }) => !routeItemKey(value));
 
-const referenceTo = (key: string, option: string): string =>
+const tagValueForItem = (key: string, option: string): string =>
   `@${key}${option.endsWith('.basicauth.users') ? impossibleHash : ''}`;
 
 /** Returns a job whose secret options refer to items. Those for which `keyFor` returns undefined stay. */
 export function withRouteItems(job: Job, keyFor: (tag: SecretTag) => string | undefined): Job {
   const referring = (group: string, tag: string): string => {
-    const secret = secretTagOf(group, tag);
+    const secret = parseSecretTag(group, tag);
     const key = secret && keyFor(secret);
-    return key ? `ingress.middleware.${secret.option}=${referenceTo(key, secret.option)}` : tag;
+    return key ? `ingress.middleware.${secret.option}=${tagValueForItem(key, secret.option)}` : tag;
   };
 
-  const TaskGroups = job.TaskGroups?.map((group) => {
+  return mapGroups(job, (group) => {
     const Services = group.Services?.map((service) => ({
       ...service,
       Tags: service.Tags?.map((tag) => referring(group.Name, tag)) ?? null,
     }));
     return { ...group, Services: Services ?? null };
   });
-  return { ...job, TaskGroups: TaskGroups ?? null };
 }
 
-/** The hash tells apart names such as `a-b` and `a_b`, even if they are released separately. */
+/** Returns the name of the variable item for a secret tag. Its hash tells apart names such as `a-b` and `a_b`. */
 function itemNameOf({ group, option }: SecretTag): string {
   const path = option.split('.');
   const words = [group, path[0], path.at(-1)].map((word) =>
@@ -90,7 +90,7 @@ export function concealRoutes(
 
     const written = JSON.stringify(`.${option}=${value}`).slice(1).replaceAll('%{', '%%{');
     source = source.includes(written)
-      ? source.replace(written, () => `.${option}=${referenceTo(name, option)}"`)
+      ? source.replace(written, () => `.${option}=${tagValueForItem(name, option)}"`)
       : '';
     return name;
   });

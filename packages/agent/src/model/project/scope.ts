@@ -21,26 +21,35 @@ export type ScopeRequest =
 
 type GroupStates = ReadonlyMap<string, GroupState>;
 
-const keptBy = (request: ScopeRequest): readonly string[] => (request.kind === 'release' ? request.kept : []);
+const groupsLeftAlone = (request: ScopeRequest): readonly string[] =>
+  request.kind === 'release' ? request.kept : [];
 
-const isNamedBy = (request: ScopeRequest, name: string): boolean =>
+const isSelectedByRelease = (request: ScopeRequest, name: string): boolean =>
   request.kind === 'release' && !request.kept.includes(name);
 
-/** Returns the groups that a version deploys for their own sake. */
-function dueGroups(job: Job, states: GroupStates, before: ProjectBefore, request: ScopeRequest): string[] {
+/**
+ * Returns the groups that a new job version must deploy, not counting their dependencies: those that it changes, and
+ * those that earlier versions left unfinished, as far as the request covers them.
+ */
+function groupsToDeploy(
+  job: Job,
+  states: GroupStates,
+  before: ProjectBefore,
+  request: ScopeRequest,
+): string[] {
   const { current, deployment, stable } = before;
   const isInState = (name: string, ...wanted: GroupState[]): boolean =>
     wanted.some((each) => each === states.get(name));
-  const followsChange = (name: string): boolean =>
+  const dependsOnChange = (name: string): boolean =>
     withDependencies(job, [name])
       .values()
       .some((each) => isInState(each, 'changed', 'resumed'));
   // Without a stable version, a failure undoes nothing.
-  const risksUndo = (name: string): boolean =>
+  const risksRollback = (name: string): boolean =>
     stable !== undefined &&
     withDependencies(job, [name])
       .values()
-      .some((each) => isInState(each, 'failed', 'degraded') && !followsChange(each));
+      .some((each) => isInState(each, 'failed', 'degraded') && !dependsOnChange(each));
 
   const changesService = states.keys().some((name) => isInState(name, 'changed', 'scaled'));
   const changesNothing = !changesService && !jobSpecChanged(current, job);
@@ -48,7 +57,7 @@ function dueGroups(job: Job, states: GroupStates, before: ProjectBefore, request
   const takesOver = request.kind === 'rollback' || ['running', 'paused'].includes(deployment?.Status ?? '');
 
   return [...states.keys()].filter((name) => {
-    const isNamed = isNamedBy(request, name);
+    const isNamed = isSelectedByRelease(request, name);
     if (isInState(name, 'changed', 'scaled')) return true;
     // It may have been stopped because it was broken, so beside a change it starts outside the deployment.
     if (isInState(name, 'resumed')) return !(isNamed && changesService);
@@ -60,11 +69,13 @@ function dueGroups(job: Job, states: GroupStates, before: ProjectBefore, request
     if (isInState(name, 'outdated')) return isNamed;
 
     const hasYetToRun = isInState(name, 'unstarted') || runsOnce(findTaskGroup(job, name));
-    return hasYetToRun && (isNamed || (request.kind === 'change' && followsChange(name))) && !risksUndo(name);
+    return (
+      hasYetToRun && (isNamed || (request.kind === 'change' && dependsOnChange(name))) && !risksRollback(name)
+    );
   });
 }
 
-/** Returns the groups that these must wait for. One that only has to start, and has started, is not among them. */
+/** Returns the direct and indirect dependencies of groups, except those that only have to start and are `live`. */
 function awaitedGroups(job: Job, names: readonly string[], live: ReadonlySet<string>): string[] {
   return [...withDependencies(job, names)]
     .flatMap((name) => findTaskGroup(job, name)?.DependsOn ?? [])
@@ -76,7 +87,7 @@ function awaitedGroups(job: Job, names: readonly string[], live: ReadonlySet<str
 export function withSkippedGroups(job: Job, before: ProjectBefore, request: ScopeRequest): Job {
   if (!job.Release) return job;
   const states = groupStates(job, before);
-  const due = dueGroups(job, states, before, request);
+  const due = groupsToDeploy(job, states, before, request);
 
   const live = new Set(before.allocs.filter((alloc) => !isTerminal(alloc)).map(({ TaskGroup }) => TaskGroup));
   const waits = (name: string): boolean =>
@@ -87,29 +98,25 @@ export function withSkippedGroups(job: Job, before: ProjectBefore, request: Scop
   const resumed = [...states.keys()].filter((name) => states.get(name) === 'resumed');
   const ordered = awaitedGroups(job, resumed, live).filter((name) => resumed.includes(name));
   const awaited = [...awaitedGroups(job, due.filter(waits), live), ...ordered];
-  const deployed = new Set([...due, ...awaited.filter((name) => !keptBy(request).includes(name))]);
+  const deployed = new Set([...due, ...awaited.filter((name) => !groupsLeftAlone(request).includes(name))]);
 
   // Only a release that names a service without its dependencies starts it before its migration.
   const isSkippedMigration = (name: string): boolean =>
     runsOnce(findTaskGroup(job, name)) && states.get(name) !== 'settled' && !deployed.has(name);
   const mustWait = (name: string): boolean =>
     !live.has(name) &&
-    !(deployed.has(name) && isNamedBy(request, name)) &&
+    !(deployed.has(name) && isSelectedByRelease(request, name)) &&
     withDependencies(job, [name]).values().some(isSkippedMigration);
 
   const marked = [...states].map(([name, state]): [string, GroupRelease] => {
     const { HeldVersion: _version, IsUnfinished: _unfinished, ...own } = groupRelease(job, name) ?? {};
     const isFinished = ['settled', 'degraded', 'resumed'].includes(state) && !mustWait(name);
-    if (
-      (deployed.has(name) && !mustWait(name)) ||
-      (state === 'settled' && runsOnce(findTaskGroup(job, name)))
-    )
-      return [name, own];
+    const isCompletedMigration = state === 'settled' && runsOnce(findTaskGroup(job, name));
+    if ((deployed.has(name) && !mustWait(name)) || isCompletedMigration) return [name, own];
+
     const { Pull: _pull, ...skipped } = own;
-    return [
-      name,
-      { ...skipped, HeldVersion: before.current.Version + 1, ...(!isFinished && { IsUnfinished: true }) },
-    ];
+    const HeldVersion = before.current.Version + 1;
+    return [name, { ...skipped, HeldVersion, ...(!isFinished && { IsUnfinished: true }) }];
   });
   return { ...job, Release: { ...job.Release, Groups: Object.fromEntries(marked) } };
 }

@@ -2,6 +2,7 @@
 // The volumes of a Compose project that several instances or projects may write to. Pure.
 
 import type { Job, TaskGroup } from '@serai/api';
+import { serviceNames, volumeBlocksOf, volumeMountsOf } from '../job-parts.ts';
 import { multiWriterMode } from '../release/volume-writers.ts';
 import { changedMounts, sharedVolumePrefix } from './mounts.ts';
 
@@ -12,20 +13,16 @@ export const externalLabelPrefix = 'external.';
 export const isSharedVolume = (name: string): boolean => name.includes(`/${sharedVolumePrefix}`);
 
 /** Returns the volumes of a group that were filled with the project's files. */
-const seededSources = ({ Tasks, Volumes }: TaskGroup): string[] =>
-  (Tasks ?? [])
-    .flatMap(({ VolumeMounts }) => VolumeMounts ?? [])
-    .flatMap(({ Volume, Seed }) =>
-      Seed && Volume.startsWith('files.') ? (Volumes?.[Volume]?.Source ?? []) : [],
-    );
+const seededSources = (group: TaskGroup): string[] =>
+  volumeMountsOf(group).flatMap(({ Volume: label, Seed, volume }) =>
+    Seed && label.startsWith('files.') ? (volume?.Source ?? []) : [],
+  );
 
 /** Returns the shared volumes that a job uses, but does not own. */
-export const externalVolumes = ({ TaskGroups }: Job): string[] =>
-  (TaskGroups ?? [])
-    .flatMap(({ Volumes }) => Object.entries(Volumes ?? {}))
-    .flatMap(([label, { Source }]) =>
-      label.startsWith(externalLabelPrefix) && isSharedVolume(Source) ? Source : [],
-    );
+export const externalVolumes = (job: Job): string[] =>
+  volumeBlocksOf(job).flatMap(([label, { Source }]) =>
+    label.startsWith(externalLabelPrefix) && isSharedVolume(Source) ? Source : [],
+  );
 
 /** A service that writes to a shared volume. */
 export interface SharedWriter {
@@ -36,22 +33,16 @@ export interface SharedWriter {
 
 /** Lists the services of a project that write to shared volumes. */
 export const sharedWriters = ({ ID, TaskGroups }: Job): SharedWriter[] =>
-  (TaskGroups ?? []).flatMap(({ Tasks, Volumes }) =>
-    (Tasks ?? []).flatMap(({ Name, VolumeMounts }) =>
-      (VolumeMounts ?? []).flatMap(({ Volume, ReadOnly }) => {
-        const source = Volumes?.[Volume]?.Source ?? '';
-        return !ReadOnly && isSharedVolume(source) ? { project: ID, service: Name, source } : [];
-      }),
-    ),
-  );
+  (TaskGroups ?? []).flatMap(volumeMountsOf).flatMap(({ service, volume, ReadOnly }) => {
+    const source = volume?.Source ?? '';
+    return !ReadOnly && isSharedVolume(source) ? { project: ID, service, source } : [];
+  });
 
 /** Returns the shared volumes that a running project writes to only because of their `name`. */
 export function implicitlySharedVolumes(job: Job): string[] {
   if (job.Stop) return [];
-  const writers = sharedWriters({
-    ...job,
-    TaskGroups: (job.TaskGroups ?? []).filter(({ Count }) => Count > 0),
-  });
+  const TaskGroups = (job.TaskGroups ?? []).filter(({ Count }) => Count > 0);
+  const writers = sharedWriters({ ...job, TaskGroups });
   return [...new Set(writers.map(({ source }) => source)).difference(new Set(externalVolumes(job)))];
 }
 
@@ -71,7 +62,7 @@ export function withSharedFiles(group: TaskGroup): TaskGroup {
 
 /** Returns a message for each mount that is on a seeded or shared volume in `current`, but not in `next`. */
 export function leftVolumeWarnings(current: Job, next: Job): string[] {
-  const services = (next.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []).map(({ Name }) => Name);
+  const services = serviceNames(next);
   const seeded = (current.TaskGroups ?? []).flatMap(seededSources);
   return changedMounts(current, next).flatMap(({ from: { Service, Target, Kind, Source }, to }) =>
     Kind === 'host' && services.includes(Service) && (seeded.includes(Source) || isSharedVolume(Source))

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The parts of a project's items that names in .env have filled. Pure.
+// Spans: the character ranges in a project's values that were interpolated from names in `.env`. Pure.
 
 import type { ReleaseOptions, ValueSpan } from '@serai/api';
 
@@ -20,24 +20,27 @@ export interface FilledValue {
 /** Shorter values are not searched for in other text, where they would match by chance. */
 export const minSearchedLength = 4;
 
-/** Whether a text may have been made from a value. */
+/** Whether a text contains a value that is distinctive enough not to be there by chance. */
 export const hasCopy = (text: string, value: string): boolean =>
   value.length >= minSearchedLength && !/^(true|false)$/i.test(value) && text.includes(value);
 
-/** Whether the converter has named an item, so that it may stand for another argument in another release. */
+/** Whether an item has a generated name, which may stand for another command argument in another release. */
 export const isPositionalItem = (name: string): boolean => /__COMPOSE_(SECRET|DOLLAR)/.test(name);
 
-/** Returns a value that one name fills. */
+/** Returns a value with a single span, which says that all of it came from one `.env` name. */
 export const wholeValue = (Name: string, value: string): FilledValue => ({
   value,
   spans: [{ Name, Start: 0, End: value.length }],
 });
 
-/** Returns the text of each name in a value. */
+/** Returns the text that each `.env` name has contributed to a value. */
 export const spanTexts = ({ value, spans }: FilledValue): Map<string, string> =>
   new Map(spans.map(({ Name, Start, End }) => [Name, value.slice(Start, End)]));
 
-/** Gives the names in a value other texts. Those for which `textFor` returns undefined stay. */
+/**
+ * Interpolates a value again: replaces the text of each `.env` name, unless `textFor` returns undefined, and moves the
+ * spans.
+ */
 export function refilled(
   given: FilledValue,
   textFor: (name: string, old: string) => string | undefined,
@@ -54,7 +57,10 @@ export function refilled(
   return { value: value + given.value.slice(at), spans };
 }
 
-/** Returns a release's valid spans by the keys of its items. The names of all others count as fixed. */
+/**
+ * Validates the spans that a release submits, which say where `.env` names were interpolated into its items. The names
+ * in invalid or excess spans become fixed, so that only a release can change them.
+ */
 export function admittedSpans(
   { Spans, FixedVariables, KeepsOtherGroups }: ReleaseOptions,
   items: ReadonlyMap<string, string>,

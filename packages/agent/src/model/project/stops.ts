@@ -2,6 +2,7 @@
 // The stopped services of a Compose project. Its job is the only record of them. Pure.
 
 import type { Job, TaskGroup } from '@serai/api';
+import { mapGroups } from '../job-parts.ts';
 import { isScheduledGroup } from '../service-schedule.ts';
 
 /** Whether a group is a Compose service that was stopped. */
@@ -16,10 +17,8 @@ export function withStop({ StoppedCount = 0, ...group }: TaskGroup, isStopped: b
 }
 
 /** Returns a job in which exactly the groups that match are stopped. */
-export const withStops = (job: Job, isStopped: (group: TaskGroup) => boolean): Job => ({
-  ...job,
-  TaskGroups: (job.TaskGroups ?? []).map((group) => withStop(group, isStopped(group))),
-});
+export const withStops = (job: Job, isStopped: (group: TaskGroup) => boolean): Job =>
+  mapGroups(job, (group) => withStop(group, isStopped(group)));
 
 /** Returns a job with all of its services started. */
 export const withoutStops = (job: Job): Job => withStops(job, () => false);

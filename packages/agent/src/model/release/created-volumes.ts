@@ -6,6 +6,7 @@ import { posix } from 'node:path';
 import { type Job, make, type Task, type TaskGroup, VolumeMount, VolumeRequest } from '@serai/api';
 import { hash32 } from '#base';
 import { records, strings } from '../drivers/request-values.ts';
+import { mapGroups } from '../job-parts.ts';
 import { groupRelease } from './release.ts';
 import { singleWriterMode } from './volume-writers.ts';
 
@@ -93,11 +94,4 @@ function mountTargetsOf({ VolumeMounts, Config }: Task): Set<string> {
     ...[Config?.['volumes'] ?? []].flat().map((entry) => String(entry).split(':')[1] ?? ''),
   ];
   return new Set(targets.map((target) => posix.resolve('/', target)));
-}
-
-/** Applies `change` to each group of a job. Returns the same object if none changes. */
-function mapGroups(job: Job, change: (group: TaskGroup) => TaskGroup): Job {
-  const groups = job.TaskGroups ?? [];
-  const changed = groups.map(change);
-  return changed.every((group, i) => group === groups[i]) ? job : { ...job, TaskGroups: changed };
 }

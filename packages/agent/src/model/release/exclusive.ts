@@ -5,12 +5,12 @@ import { type TaskGroup, writtenVolumes } from '@serai/api';
 
 /** Whether two groups have a static port in common, or a volume that is not declared safe for several users. */
 export function excludeEachOther(one: TaskGroup, other: TaskGroup): boolean {
-  const mine = claimsOf(one);
-  const theirs = claimsOf(other);
+  const mine = claimedPortsAndVolumes(one);
+  const theirs = claimedPortsAndVolumes(other);
   return mine.some((a) => theirs.some((b) => a.key === b.key && !(a.isShared && b.isShared)));
 }
 
-function claimsOf(group: TaskGroup): { readonly key: string; readonly isShared: boolean }[] {
+function claimedPortsAndVolumes(group: TaskGroup): { readonly key: string; readonly isShared: boolean }[] {
   const ofTasks = (group.Tasks ?? []).flatMap(({ Resources }) => Resources?.Networks ?? []);
   const ports = [...(group.Networks ?? []), ...ofTasks].flatMap(({ ReservedPorts }) => ReservedPorts ?? []);
   const csi = Object.values(group.Volumes ?? {}).filter(({ Type }) => Type === 'csi');

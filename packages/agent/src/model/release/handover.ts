@@ -29,7 +29,7 @@ export function handsOver(group: TaskGroup | undefined): boolean {
   return handsOverVolumes(group) || !hasImageVolume(group);
 }
 
-/** Names alone are ambiguous, since both a job's ID and a group's name may contain dots. */
+/** Whether two allocations are the same replica of the same job. The name alone is ambiguous, since IDs may contain dots. */
 const isSameInstance = (a: Instance, b: Instance): boolean =>
   a.Name === b.Name && a.Job?.ID === b.Job?.ID && a.Job?.Namespace === b.Job?.Namespace;
 
@@ -45,7 +45,7 @@ export function takesOverFrom(next: Instance, old: Instance, node: Node | undefi
 
 /** Whether `next` may write to the single-writer volumes that `other` has on a node. */
 export function sharesVolumesWith(next: Instance, other: Instance): boolean {
-  if (isRunBeside(next, other) || isRunBeside(other, next)) return true;
+  if (isOneOffSharingWith(next, other) || isOneOffSharingWith(other, next)) return true;
   return (
     (isSameInstance(next, other) && handsOverVolumes(groupOf(next))) || isSharedInOneVersion(next, other)
   );
@@ -79,7 +79,8 @@ function isSharedInOneVersion(next: Instance, other: Instance): boolean {
   );
 }
 
-function isRunBeside({ Job: run, TaskGroup: service }: Instance, other: Instance): boolean {
+/** Whether an allocation is a one-off run that may share the volumes of another allocation of its project. */
+function isOneOffSharingWith({ Job: run, TaskGroup: service }: Instance, other: Instance): boolean {
   if (!run?.OneOffMode || run.Namespace !== other.Job?.Namespace) return false;
   const isOfProject = run.ParentID === (other.Job.ParentID || other.Job.ID);
   return isOfProject && (run.OneOffMode.SharesVolumes === 'all' || service !== other.TaskGroup);

@@ -106,7 +106,7 @@ export function withDependencies(job: Job, groups: Iterable<string>): Set<string
 export const isRecreated = ({ Job: ran, TaskGroup: name }: Allocation, job: Job): boolean =>
   (ran?.Version ?? 0) < (groupRelease(job, name)?.RecreateVersion ?? 0);
 
-/** Whether a job version only changes other groups, so that this one's allocations keep their earlier version. */
+/** Whether a job version's deployment leaves a group out, so that its allocations keep their earlier version. */
 export const isSkippedGroup = (job: Job, name: string): boolean =>
   job.Release?.OnlyStops
     ? Boolean(findTaskGroup(job, name)?.Count)

@@ -13,6 +13,7 @@ import {
   writtenVolumes,
 } from '@serai/api';
 import { allocIndex, findTaskGroup } from '../alloc.ts';
+import { tasksOf } from '../job-parts.ts';
 import { runsOnce } from './release.ts';
 
 /** The access mode of a volume to which only one allocation writes at a time. */
@@ -46,7 +47,7 @@ export function conflictingVolume(a: Writer, b: Writer): string | undefined {
 }
 
 /** Returns why several allocations of a group run at once, or undefined if they don't. */
-function whyMany(group: TaskGroup, { perAlloc }: WrittenVolume): string | undefined {
+function concurrencyReason(group: TaskGroup, { perAlloc }: WrittenVolume): string | undefined {
   if (group.Count > 1 && !perAlloc) return `count = ${group.Count}`;
   return group.Update?.Canary && !runsOnce(group) ? 'a canary' : undefined;
 }
@@ -58,7 +59,7 @@ function whyMany(group: TaskGroup, { perAlloc }: WrittenVolume): string | undefi
 export function volumeWriterErrors(job: Job): string[] {
   const errors: string[] = [];
   const first = new Map<string, { readonly group: TaskGroup; readonly mode: string }>();
-  for (const mount of (job.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []).flatMap(dockerMountsOf)) {
+  for (const mount of tasksOf(job).flatMap(dockerMountsOf)) {
     const isKnown = isNamedVolume(mount) && !mountAccessMode(mount).includes('${');
     if (mountAccessMode(mount) !== '' && !isKnown)
       errors.push('access_mode needs a mount of type "volume" with a source, and neither may have variables');
@@ -70,7 +71,7 @@ export function volumeWriterErrors(job: Job): string[] {
       const { kind, name, mode, perNode } = volume;
       if (kind === 'host' && perNode) continue;
       const has = `volume ${JSON.stringify(name)} allows one writer, but`;
-      const many = mode === singleWriterMode ? whyMany(group, volume) : undefined;
+      const many = mode === singleWriterMode ? concurrencyReason(group, volume) : undefined;
       if (many)
         errors.push(`${has} group ${JSON.stringify(group.Name)} has ${many}: run one instance, ${fix}`);
 
@@ -88,7 +89,7 @@ export function volumeWriterErrors(job: Job): string[] {
 /** Warns about each volume without an access mode that several allocations of a service job's group may write to. */
 export function volumeWriterWarnings(job: Job, group: TaskGroup): string[] {
   return unguardedVolumes(job, group).flatMap((volume) => {
-    const many = whyMany(group, volume);
+    const many = concurrencyReason(group, volume);
     if (!many) return [];
     return `group ${JSON.stringify(group.Name)} has ${many}, so several allocations may write to volume ${JSON.stringify(volume.name)} at once, which corrupts a database. Set its access_mode to "${singleWriterMode}" to prevent that, or to "${multiWriterMode}" if it is safe`;
   });

@@ -48,28 +48,28 @@ export class ReleaseGates {
     this.#pulled = new Set(groupsToPull(job).map(({ Name }) => Name));
     const images = [...this.#pulled].map((name) => JSON.stringify(name));
     this.#pulling =
-      images.length > 0 ? `waiting for the images of ${listed(images)} to be pulled` : undefined;
+      images.length > 0 ? `waiting for the images of ${truncatedList(images)} to be pulled` : undefined;
   }
 
   /** Returns why a group must stay at the version that it runs, or undefined if it is reconciled as usual. */
   waitOf(group: TaskGroup): string | undefined {
     if (this.#isOpen) return undefined;
     const { progress, job } = this.#of;
-    if (progress.failed) return this.#hasUnfinishedPart(group) ? undefined : 'the deployment has failed';
+    if (progress.failed) return this.#isPartlyDeployed(group) ? undefined : 'the deployment has failed';
     if (this.#pulling !== undefined) return this.#keepsTasks(group) ? 'keeping its tasks' : this.#pulling;
     const allocs = this.#allocsOf(group);
     if (progress.stateOf(group.Name) || allocs.some((alloc) => isOfVersion(alloc, job))) return undefined;
     return group.DependsOn?.length && this.#startsTasks(group) ? this.#firstUnmet(group) : undefined;
   }
 
-  /** Whether a held group without instances may start: the images are pinned, and its dependencies are met. */
+  /** Whether a skipped group without instances may start: the images are pinned, and its dependencies are met. */
   mayStart(group: TaskGroup): boolean {
     return this.#isOpen || (this.#pulling === undefined && this.#firstUnmet(group) === undefined);
   }
 
   /**
    * Whether a group that the job no longer has must keep running, because the old version of the others may need it. It
-   * stops when they are all done, or at the turn of one that needs its port or volume.
+   * stops when they are all done, or when one that needs its port or volume may start.
    */
   keepsRemovedGroup(name: string, allocs: readonly Allocation[], areOthersDone: boolean): boolean {
     const { progress, job } = this.#of;
@@ -81,8 +81,8 @@ export class ReleaseGates {
     return !areOthersDone && !job.TaskGroups?.some(takesOver);
   }
 
-  /** A failed deployment replaces nothing, so only the groups that it left halfway stay under it. */
-  #hasUnfinishedPart(group: TaskGroup): boolean {
+  /** Whether the deployment has begun a long-running group, but not all instances became healthy or were promoted. */
+  #isPartlyDeployed(group: TaskGroup): boolean {
     const state = this.#of.progress.stateOf(group.Name);
     if (!state || runsOnce(group)) return false;
     // Those that have crashed since then must still be rescheduled.
@@ -106,18 +106,18 @@ export class ReleaseGates {
     const { input, job } = this.#of;
     const allocs = this.#allocsOf(group);
     if (runsOnce(group)) return !hasRunOnce(job, group, allocs);
-    const standing = allocs.filter((alloc) => !isTerminal(alloc) || hasFinished(alloc));
-    if (standing.length === 0) return group.Count > 0;
-    return standing.some((alloc) => input.updateVerdict(alloc, job, group).kind === 'destructive');
+    const existing = allocs.filter((alloc) => !isTerminal(alloc) || hasFinished(alloc));
+    if (existing.length === 0) return group.Count > 0;
+    return existing.some((alloc) => input.updateVerdict(alloc, job, group).kind === 'destructive');
   }
 
-  /** Looks at indirect dependencies too, because a group in between may be unchanged, and so not wait itself. */
+  /** Describes a group's first unmet dependency. Indirect ones count, because an unchanged group in between does not wait. */
   #firstUnmet(group: TaskGroup): string | undefined {
     if (this.#unmet.has(group.Name)) return this.#unmet.get(group.Name);
     this.#unmet.set(group.Name, undefined);
     for (const dependency of group.DependsOn ?? []) {
       const other = findTaskGroup(this.#of.job, dependency.Name);
-      const message = other && (this.#firstUnmet(other) ?? this.#waitFor(other, dependency));
+      const message = other && (this.#firstUnmet(other) ?? this.#describeIfUnmet(other, dependency));
       if (message === undefined) continue;
       this.#unmet.set(group.Name, message);
       return message;
@@ -125,7 +125,7 @@ export class ReleaseGates {
     return undefined;
   }
 
-  #waitFor(group: TaskGroup, { Condition }: GroupDependency): string | undefined {
+  #describeIfUnmet(group: TaskGroup, { Condition }: GroupDependency): string | undefined {
     const { job } = this.#of;
     if (isSkippedGroup(job, group.Name)) return undefined;
     const allocs = this.#allocsOf(group);
@@ -137,6 +137,7 @@ export class ReleaseGates {
         ? undefined
         : `${waiting} start`;
     }
+
     const hasTasks = (alloc: Allocation): boolean =>
       alloc.Job !== null &&
       isSinceStart(alloc, job) &&
@@ -169,5 +170,5 @@ export const isOfVersion = ({ Job: ran }: Allocation, job: Job): boolean =>
 /** Number of groups that the message about pulled images names. */
 const namedGroups = 5;
 
-const listed = (names: readonly string[]): string =>
+const truncatedList = (names: readonly string[]): string =>
   [...names.slice(0, namedGroups), ...(names.length > namedGroups ? ['…'] : [])].join(', ');

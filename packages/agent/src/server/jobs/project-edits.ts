@@ -40,7 +40,7 @@ export interface NameEdit {
 
 type NameEdits = ReadonlyMap<string, NameEdit>;
 
-/** Returns the latest edit of each name. */
+/** Returns the latest value that was set in the cluster for each `.env` name, with the files' values that it overrides. */
 export function nameEdits(project: ProjectRow | undefined, values: ProjectValues): NameEdits {
   const texts = values.textsIn(new Map(project?.FileKeys).values());
   return new Map(
@@ -51,7 +51,11 @@ export function nameEdits(project: ProjectRow | undefined, values: ProjectValues
   );
 }
 
-/** Returns the key to read instead of an item's own. `override` is what the cluster has for the item as a whole. */
+/**
+ * Returns the stored key of an item's value after the edits that were made in the cluster. That is `override` if the
+ * whole item was set there. Otherwise, the edited `.env` names are interpolated again, and the result is added to
+ * `values`.
+ */
 export function editedKey(
   key: string,
   override: string | undefined,
@@ -105,14 +109,15 @@ export function withClusterValues(state: StateReader, job: Job, values: ProjectV
   );
 }
 
-/** Says which values of its own a result of `withClusterValues` does not get, and which replaced ones it does. */
+/** Returns notes for a rollback to `job`: which values stay as they were set in the cluster, and which old ones return. */
 export function keptValueNotes(state: StateReader, job: Job, values: ProjectValues): string[] {
   const project = findProject(state, job.Namespace, job.ID);
   const edits = nameEdits(project, values);
   const stored = state.jobVersion(job.Namespace, job.ID, job.Version);
   const own = bindingsOf(stored && withRoutesInItems(state, stored, values));
   const kept = [...bindingsOf(job)].filter(([name, key]) => own.get(name) !== key);
-  const fixed = releaseOf(project, job)?.Inputs.Fixed?.filter((name) => edits.get(name)?.value) ?? [];
+  const fixed =
+    successfulReleaseOf(project, job)?.Inputs.Fixed?.filter((name) => edits.get(name)?.value) ?? [];
   return [
     ...kept.map(([name]) => `${name} keeps the value that was set in the cluster`),
     ...fixed.map((name) => `${name} has its earlier value where only a release can change it`),
@@ -120,16 +125,16 @@ export function keptValueNotes(state: StateReader, job: Job, values: ProjectValu
   ];
 }
 
-const releaseOf = (project: ProjectRow | undefined, { Version }: Job) =>
+const successfulReleaseOf = (project: ProjectRow | undefined, { Version }: Job) =>
   project?.Releases.find((each) => isSuccessfulRelease(each) && each.JobVersion === Version);
 
-/** Stores the new items of a result of `withClusterValues`, once that is the project's job. */
+/** After a rollback has stored `job`, saves the items that applying the cluster's edits has added, and labels its release. */
 export function saveClusterValues(tx: Tx, job: Job, values: ProjectValues): void {
   if (values.nameEdits.length === 0 && secretTags(job).length === 0) return;
 
   updateProject(tx, job, (project) => {
     // The history can't read values, so it has not recognized the release.
-    const source = releaseOf(project, job);
+    const source = successfulReleaseOf(project, job);
     const Replaced = project.Edits.filter(([, key]) => values.refilled.has(key));
     if (currentRelease(project)?.Status !== 'running') return project;
     return withCurrentRelease(project, {

@@ -99,7 +99,7 @@ export class ProjectValues {
     return view;
   }
 
-  /** Returns a stored value with the names in it. */
+  /** Returns a stored value with its spans, which say where `.env` names were interpolated. */
   filled(key = ''): FilledValue {
     return { value: this.stored.get(key) ?? '', spans: this.spans.get(key) ?? [] };
   }
@@ -132,14 +132,16 @@ export class ProjectValues {
       .every((key) => this.stored.has(key));
   }
 
-  /** Stores the values that the project needs after its other changes in `tx`. */
+  /** Writes the variable with the values in use, and those of earlier versions that fit. Call it last in `tx`. */
   save(tx: Tx): void {
     const project = findProject(tx, this.#job.Namespace, this.#job.ID);
     if (!project) return;
+
     const isStored = (key: string): boolean => this.stored.has(key);
     const NameEdits = project.NameEdits?.filter((edit) => keysOfEdit(edit).every(isStored)) ?? [];
     const { needed, earlier } = keysInUse(tx, { ...project, NameEdits });
     const optional = earlier.union(new Set(interpolatedKeysIn(this.stored, needed.union(earlier))));
+
     // A job that reads a key without a value must not cost its name the values that it has.
     const lacking = new Set([...needed.difference(this.stored)].map(unversionedKey));
     const kept = new Map(
@@ -147,6 +149,7 @@ export class ProjectValues {
         ([key]) => needed.has(key) || !this.owns(key) || lacking.has(unversionedKey(key)),
       ),
     );
+
     let bytes = Buffer.byteLength(JSON.stringify([...kept]));
     if (bytes > maxProjectValueBytes)
       throw new AppError(
@@ -159,6 +162,7 @@ export class ProjectValues {
       bytes += Buffer.byteLength(JSON.stringify([key, value]));
       if (bytes <= maxProjectValueBytes) kept.set(key, value);
     }
+
     const FileKeys = (project.FileKeys ?? []).filter(([, key]) => kept.has(key));
     const Spans = [...kept].flatMap(([key, { length }]) => {
       const spans = this.spans.get(key);
@@ -167,7 +171,7 @@ export class ProjectValues {
     const Refilled = [...this.refilled.intersection(kept)];
     const Keys = [...needed.union(optional)];
     tx.put('projects', { ...project, FileKeys, Spans, NameEdits, Refilled, Keys });
-    this.#write(
+    this.#writeVariable(
       tx,
       [...this.stored].filter(([key]) => kept.has(key)),
     );
@@ -180,10 +184,10 @@ export class ProjectValues {
     const last = [...this.stored]
       .filter(([key]) => !isInternal(key))
       .map(([key, value]) => [this.owns(key) ? unversionedKey(key) : key, value] as const);
-    this.#write(tx, [...last, ...this.view()]);
+    this.#writeVariable(tx, [...last, ...this.view()]);
   }
 
-  #write(tx: Tx, items: readonly (readonly [string, string])[]): void {
+  #writeVariable(tx: Tx, items: readonly (readonly [string, string])[]): void {
     const text = JSON.stringify(Object.fromEntries(items));
     if (text === this.#text) return;
     const { keyring, clock, options } = this.#context;
@@ -194,6 +198,7 @@ export class ProjectValues {
     storageCheck(tx, { namespace, region: options.region, kind: 'variables' })(
       sealed.length - (before?.Sealed.length ?? 0),
     );
+
     const nowNs = clock.nowNs();
     if (before) tx.put('variables', { ...before, Sealed: sealed, ModifyIndex: tx.index, ModifyTime: nowNs });
     else setVariable(tx, { namespace, path }, { sealed, lockId: '', nowNs });
@@ -214,6 +219,7 @@ function keysInUse(
     ...state.allocsByJob(Namespace, ID).flatMap((alloc) => (isTerminal(alloc) ? [] : alloc.Job)),
     ...state.jobsByParent(Namespace, ID).filter(({ Status }) => Status !== 'dead'),
   ]);
+
   const set = clusterKeys(project);
   const ofNames = project.NameEdits?.flatMap(keysOfEdit) ?? [];
   const refillable = bindingsOf(ofNames.length > 0 ? versions[0] : undefined);

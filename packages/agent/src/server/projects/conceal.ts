@@ -38,11 +38,8 @@ function storageProblem(
   if (lacking) return `the token lacks "${lacking}" on the variable ${variable.path}`;
   if (hasHandwrittenReader(job)) return `a handwritten template reads the variable ${variable.path}`;
 
-  const check = storageCheck(state, {
-    namespace: job.Namespace,
-    region: context.options.region,
-    kind: 'variables',
-  });
+  const { region } = context.options;
+  const check = storageCheck(state, { namespace: job.Namespace, region, kind: 'variables' });
   try {
     check(Buffer.byteLength(JSON.stringify([...items])));
   } catch (error) {

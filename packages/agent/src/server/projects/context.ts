@@ -20,7 +20,7 @@ export interface ProjectContext extends JobContext, IngressContext, OperationCon
 /** Identifies a project and its job. */
 export type ProjectName = Pick<Job, 'Namespace' | 'ID'>;
 
-/** Returns what an operation on a project is started with. `what` is a noun, such as `release`. */
+/** Returns the request fields that all operations on a project share. `what` is a noun, such as `release`. */
 export const onProject = (state: StateReader, { Namespace, ID }: ProjectName, what: string, next?: Job) => ({
   namespace: Namespace,
   description: `${what} of project ${ID}`,

@@ -2,8 +2,9 @@
 // Stops, starts or restarts services of a project, in one job version.
 
 import { type Job, Project_Control, type TaskGroup } from '@serai/api';
-import { AppError, must } from '#base';
+import { AppError } from '#base';
 import {
+  findServiceGroup,
   hasSharedGroups,
   isScheduledGroup,
   isStoppedGroup,
@@ -17,10 +18,8 @@ import {
   withStops,
 } from '#model';
 import type { StateReader } from '#state';
-import { admitDerivedJob } from '../admission/admission.ts';
-import { submitterOf } from '../jobs/job-permissions.ts';
 import type { ProjectName } from './context.ts';
-import { storeVersion } from './job-steps.ts';
+import { admitAsStarter, storeVersion } from './job-steps.ts';
 import { type Change, checkNotPaused, projectJob, rolloutKind } from './rollout.ts';
 import type { Rollout } from './rollout-data.ts';
 
@@ -34,14 +33,11 @@ interface ControlArgs extends ProjectName {
 }
 
 /** The operation behind `compose stop`, `start` and `restart`. */
-export const controlKind = rolloutKind({
-  name: 'project-control',
-  needs: Project_Control.access.capability,
-  plan,
-});
+export const controlKind = rolloutKind('project-control', Project_Control.access.capability, planControl);
 
-function plan(state: StateReader, run: Rollout<ControlArgs>): Change | undefined {
-  const { context, args } = run;
+/** Returns the job version that stops, starts or restarts the requested services, or undefined if none is affected. */
+function planControl(state: StateReader, run: Rollout<ControlArgs>): Change | undefined {
+  const { args } = run;
   const { Origin: _, ...current } = projectJob(state, args);
   const stops = args.Action === 'stop';
   // A run's dependencies start from the stored job, also after "down". Only a release checks who has used its
@@ -52,7 +48,8 @@ function plan(state: StateReader, run: Rollout<ControlArgs>): Change | undefined
     args.Services.length > 0 &&
     projectMounts(current).every(({ Kind }) => Kind === 'host');
   const base = resumes ? withStops({ ...current, Stop: false }, () => true) : current;
-  const groups = affectedGroups(state, base, args);
+
+  const groups = groupsAffectedByAction(state, base, args);
   if (base.Stop && !stops) throw new AppError('conflict', 'it is down: start it with "serai compose up"');
   if (base.Stop || groups.length === 0) return undefined;
   if (!current.Release && args.Action === 'restart')
@@ -61,12 +58,13 @@ function plan(state: StateReader, run: Rollout<ControlArgs>): Change | undefined
       `restart its services with "serai job restart -on-error=fail -namespace=${args.Namespace} ${args.ID}"`,
     );
   checkNotPaused(state, current);
+
   const changed = withStops(base, (group) => (groups.includes(group) ? stops : isStoppedGroup(group)));
   const recreated = stops ? [] : groups.filter((group) => runsAgain(group, args)).map(({ Name }) => Name);
   const job = withSelection(withRelease(changed, current), current, { recreated });
-  const caller = context.authorizer.byReference(must(run.stored().Starter, 'starter'));
+
   // What the cluster no longer admits can still be stopped.
-  if (!stops) admitDerivedJob(context, state, { job, submitter: submitterOf({ caller }) });
+  if (!stops) admitAsStarter(state, run, job);
   return {
     job,
     notes: stops ? groups.filter((group) => !runsOnce(group)).map(({ Name }) => `${Name}: stopping`) : [],
@@ -74,13 +72,13 @@ function plan(state: StateReader, run: Rollout<ControlArgs>): Change | undefined
   };
 }
 
-/** A migration that has succeeded runs again only if it is named. */
+/** Whether a start or restart applies to a group. A migration runs again only if it is named. */
 const runsAgain = (group: TaskGroup, { Services }: ControlArgs): boolean =>
   !runsOnce(group) || Services.includes(group.Name);
 
-function affectedGroups(state: StateReader, job: Job, args: ControlArgs): TaskGroup[] {
+function groupsAffectedByAction(state: StateReader, job: Job, args: ControlArgs): TaskGroup[] {
   const { Action, Services } = args;
-  const named = Services.map((service) => groupNameOf(job, service, args));
+  const named = Services.map((service) => controllableGroupName(job, service, args));
   const selected = Action === 'start' ? withDependencies(job, named) : new Set(named);
   const live = state.allocsByJob(job.Namespace, job.ID).filter((alloc) => !isTerminal(alloc));
   return (job.TaskGroups ?? []).filter((group) => {
@@ -94,8 +92,8 @@ function affectedGroups(state: StateReader, job: Job, args: ControlArgs): TaskGr
   });
 }
 
-function groupNameOf(job: Job, service: string, { Action, Services }: ControlArgs): string {
-  const group = job.TaskGroups?.find(({ Tasks }) => Tasks?.some(({ Name }) => Name === service));
+function controllableGroupName(job: Job, service: string, { Action, Services }: ControlArgs): string {
+  const group = findServiceGroup(job, service);
   if (!group) throw new AppError('invalid', `there is no service ${JSON.stringify(service)}`);
   if (hasSharedGroups(job)) throw new AppError('invalid', sharedGroupsProblem);
   if (Action === 'start' || Services.includes(group.Name)) return group.Name;

@@ -32,11 +32,13 @@ export async function admitConvertedFiles(
   const { Job: given } = request;
   if (!given || !isProjectJob(given))
     throw new AppError('invalid', 'a release needs a job that was converted from a Compose file');
+
   const namespace = namespaceOf(request);
   const items = new Map(Object.entries(request.Items ?? {}));
   requireJobPermissions(guard, { job: given, override: false });
   for (const capability of items.size > 0 ? (['read', 'write'] as const) : [])
     guard.demand({ on: 'variable', namespace, path: projectVariablePath(given.ID), capability });
+
   const submitter = submitterOf(guard);
   const { job } = await admitSpecification(context, given, { namespace, submitter });
   const unread = [...new Set(items.keys()).difference(bindingsOf(job))];
@@ -44,4 +46,13 @@ export async function admitConvertedFiles(
     environmentSizeError(items) ?? (unread.length > 0 && `the job does not read the item ${unread[0]}`);
   if (problem) throw new AppError('invalid', problem);
   return { ...withBindings(job, unversionedKey), NomadTokenID: tokenIdOf(submitter) };
+}
+
+/** @throws AppError `conflict` if an existing job is not that of the Compose project that `given` was converted from */
+export function checkJobBelongsToProject(current: Job, given: Job): void {
+  if (!isProjectJob(current) || current.Meta?.['compose_project'] !== given.Meta?.['compose_project'])
+    throw new AppError(
+      'conflict',
+      `job "${current.ID}" does not belong to this Compose project: choose another name`,
+    );
 }

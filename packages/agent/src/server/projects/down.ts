@@ -21,7 +21,7 @@ import {
   isPurgedVolume,
   projectVariablePath,
   pushedNameOf,
-  tasksOf,
+  serviceNames,
   whyVolumeOutlastsDown,
 } from '#model';
 import { hasReason } from '#rpc';
@@ -46,7 +46,7 @@ import { awaitMigration } from './migrations.ts';
 import { otherUser } from './shared-volumes.ts';
 
 /** A node gets a minute, which covers a retry, to report that a deleted volume is gone. After that, the operation warns and goes on. */
-const withdrawalWait = { everyMs: 250, retries: 240 };
+const unlistingWait = { everyMs: 250, retries: 240 };
 /** A node that is ready gets two minutes to connect again, as it must after a server has stopped. Then the operation fails. */
 const reconnectWait = { everyMs: 3_000, retries: 40 };
 /** Milliseconds that a node has to compare a volume with its seed. After that, the volume is kept. */
@@ -73,10 +73,10 @@ export const downKind: OperationKind<ProjectContext, DownArgs> = {
       description: 'Stop the services',
       isIrreversible: true,
       stallMs: projectStopTimeoutMs,
-      run: stop,
+      run: stopProject,
     },
     volumes: { description: 'Delete the volumes', run: deleteVolumes },
-    purge: { description: 'Delete the project', run: purge },
+    purge: { description: 'Delete the project', run: purgeProject },
   },
 };
 
@@ -87,20 +87,21 @@ function findProjectJob(state: StateReader, { Namespace, ID }: ProjectName): Job
   return job;
 }
 
-function stoppedJob(state: StateReader, name: ProjectName): Job | undefined {
+function requireJobStoppedIfAny(state: StateReader, name: ProjectName): Job | undefined {
   const job = findProjectJob(state, name);
   if (job?.Stop === false) throw new AppError('conflict', 'another command has started the project again');
   return job;
 }
 
-async function stop(run: Run): Promise<void> {
+async function stopProject(run: Run): Promise<void> {
   checkNotChangedByLegacyLeader(run.context.store.snapshot(), run);
   if (findProjectJob(run.context.store.snapshot(), run.args))
     await run.call(Job_Deregister, { JobID: run.args.ID });
   await awaitStopped(run);
-  stoppedJob(run.context.store.snapshot(), run.args);
+  requireJobStoppedIfAny(run.context.store.snapshot(), run.args);
 }
 
+/** Deletes a project's own host volumes, except those that the request keeps or another job uses, and logs each decision. */
 async function deleteVolumes(run: Run): Promise<void> {
   const { context, args, log } = run;
   const state = context.store.snapshot();
@@ -108,9 +109,11 @@ async function deleteVolumes(run: Run): Promise<void> {
   const project = findProject(state, args.Namespace, args.ID);
   const job = state.job(args.Namespace, args.ID);
   if (!project) return;
+
   const own = ownVolumes(project, job);
   const versions = state.jobVersions(args.Namespace, args.ID);
-  for (const { ID, Name, NodeID } of state.hostVolumesOf(args.Namespace)) {
+  for (const volume of state.hostVolumesOf(args.Namespace)) {
+    const { ID, Name } = volume;
     const isKept = args.KeptVolumes?.includes(Name);
     if (isKept && !(args.DeleteUnwritten && isPurgedIfUnwritten(Name, versions))) continue;
     if (!isPurgedVolume(Name, own)) {
@@ -118,44 +121,39 @@ async function deleteVolumes(run: Run): Promise<void> {
         await log(`Kept host volume ${Name}, which the project is not known to have created`);
       continue;
     }
+
     const user = otherUser(context.store.snapshot(), args, Name);
     const why = user ? `the job ${user.ID} uses too` : args.OnlyVolumes && whyVolumeOutlastsDown(Name, job);
-    if (why) {
-      await log(`Kept host volume ${Name}, which ${why}`);
-      continue;
+    if (why) await log(`Kept host volume ${Name}, which ${why}`);
+    else if (isKept) await deleteIfUnwritten(run, volume);
+    else {
+      // The load of a dump ends once it notices the stop.
+      await untilJob(run, (now) => !activeRelocation(now, ID));
+      await deleteVolumeWithRetries(run, volume);
+      await log(`Deleted host volume ${Name}`);
     }
-    if (isKept) {
-      await deleteIfUnwritten(run, { ID, Name, NodeID });
-      continue;
-    }
-    // The load of a dump ends once it notices the stop.
-    await untilJob(run, (now) => !activeRelocation(now, ID));
-    await deleteVolume(run, { ID, NodeID });
-    await log(`Deleted host volume ${Name}`);
   }
-  await awaitWithdrawal(run, (name) => isPurgedVolume(name, own));
+
+  await awaitVolumesUnlisted(run, (name) => isPurgedVolume(name, own));
 }
 
 /** Deletes a directory's volume if its node confirms that no task has written to it. A failure only keeps the volume. */
-async function deleteIfUnwritten(
-  run: Run,
-  { ID, Name, NodeID }: Pick<HostVolume, 'ID' | 'Name' | 'NodeID'>,
-): Promise<void> {
+async function deleteIfUnwritten(run: Run, { ID, Name, NodeID }: HostVolume): Promise<void> {
   const { context } = run;
   if (activeRelocation(context.store.snapshot(), ID)) return;
 
   const method = ClientHostVolume_CheckSeed;
   const args = make(method.request, { NodeID, ID, Region: context.options.region });
-  const late = new AbortController();
+  const timeout = new AbortController();
   const timer = context.clock.after(seedCheckTimeoutMs, () =>
-    late.abort(new AppError('timeout', 'its node did not respond')),
+    timeout.abort(new AppError('timeout', 'its node did not respond')),
   );
-  const rpc = { signal: AbortSignal.any([run.signal, late.signal]) };
+  const rpc = { signal: AbortSignal.any([run.signal, timeout.signal]) };
   try {
     const reply = await callNode(context, { nodeId: NodeID, from: method, to: method, args, rpc });
     if (!(reply as Reply<typeof method>).IsUnwritten) return;
 
-    await deleteVolume(run, { ID, NodeID });
+    await deleteVolumeWithRetries(run, { ID, NodeID });
     await run.log(`Deleted host volume ${Name}, which held only uploaded files`);
   } catch (error) {
     run.signal.throwIfAborted();
@@ -165,22 +163,25 @@ async function deleteIfUnwritten(
   }
 }
 
-/** While a node offers a deleted volume, a release can't create one of that name. An earlier leader may have deleted it. */
-async function awaitWithdrawal(run: Run, isOwn: (name: string) => boolean): Promise<void> {
+/** Waits until no ready node still lists one of the project's deleted volumes, which would block creating it again. */
+async function awaitVolumesUnlisted(run: Run, isOwn: (name: string) => boolean): Promise<void> {
   const { store, clock } = run.context;
   const offered = (state = store.snapshot()): string[] =>
     [...state.nodes()]
       .filter(({ Status }) => Status === 'ready')
       .flatMap(({ HostVolumes }) => Object.entries(HostVolumes ?? {}))
       .flatMap(([name, { ID }]) => (ID && !state.hostVolume(ID) && isOwn(name) ? name : []));
-  await poll({ clock, signal: run.signal }, withdrawalWait, async () => offered().length === 0);
+  await poll({ clock, signal: run.signal }, unlistingWait, async () => offered().length === 0);
   for (const name of offered())
     await run.warn(
       `The node of host volume ${name} has not reported its deletion yet. Until it does, the volume can't be created again`,
     );
 }
 
-async function deleteVolume(run: Run, { ID, NodeID }: Pick<HostVolume, 'ID' | 'NodeID'>): Promise<void> {
+async function deleteVolumeWithRetries(
+  run: Run,
+  { ID, NodeID }: Pick<HostVolume, 'ID' | 'NodeID'>,
+): Promise<void> {
   const { store, clock } = run.context;
   // The leader also finishes an interrupted deletion by itself.
   const isGone = (): boolean => !store.snapshot().hostVolume(ID);
@@ -188,21 +189,22 @@ async function deleteVolume(run: Run, { ID, NodeID }: Pick<HostVolume, 'ID' | 'N
     (hasReason(error, 'no-path-to-node') || AppError.from(error).code === 'unavailable') &&
     store.snapshot().node(NodeID)?.Status === 'ready';
   await retry({ clock, signal: run.signal }, { ...reconnectWait, when: mayReconnect }, async () => {
-    stoppedJob(store.snapshot(), run.args);
+    requireJobStoppedIfAny(store.snapshot(), run.args);
     await run.call(HostVolume_Delete, { VolumeID: ID }).catch((error: unknown) => {
       if (!isGone()) throw error;
     });
   });
 }
 
-async function purge(run: Run): Promise<void> {
+async function purgeProject(run: Run): Promise<void> {
   const { context, args, call, save } = run;
   const { Namespace: namespace, ID } = args;
   const state = context.store.snapshot();
   const path = projectVariablePath(ID);
   // Without the job, nothing shows that the variable belongs to a Compose project.
-  if (!stoppedJob(state, args)) return;
+  if (!requireJobStoppedIfAny(state, args)) return;
   checkNotChangedByLegacyLeader(state, run);
+
   if (findVariable(state, { namespace, path })) {
     const { Result } = await call(Variables_Apply, {
       Op: 'delete',
@@ -210,26 +212,21 @@ async function purge(run: Run): Promise<void> {
     });
     if (Result !== 'ok') throw new AppError('conflict', `the variable ${path} is locked`);
   }
+
   await save((tx, { nowNs }) => {
-    if (!stoppedJob(tx, args)) return undefined;
-    const services = [
-      ...tasksOf(tx.job(namespace, ID)).map(({ Name }) => Name),
-      ...(findProject(tx, namespace, ID)?.Services ?? []).map(({ Service }) => Service),
-    ];
+    if (!requireJobStoppedIfAny(tx, args)) return undefined;
+    const remembered = (findProject(tx, namespace, ID)?.Services ?? []).map(({ Service }) => Service);
+    const services = [...serviceNames(tx.job(namespace, ID)), ...remembered];
     for (const child of tx.jobsByParent(namespace, ID))
       if (isOneOffJob(child) && child.Status === 'dead') deleteJob(tx, { namespace, jobId: child.ID });
     deleteJob(tx, { namespace, jobId: ID });
-    releaseImages(tx, args, { services, nowNs });
+    deletePushedImages(tx, args, services, nowNs);
     return undefined;
   });
 }
 
 /** Deletes the images and files that `compose up` has pushed, unless they have another name or user. */
-function releaseImages(
-  tx: Tx,
-  { Namespace, ID }: ProjectName,
-  { services, nowNs }: { readonly services: readonly string[]; readonly nowNs: number },
-): void {
+function deletePushedImages(tx: Tx, { Namespace, ID }: ProjectName, services: string[], nowNs: number): void {
   const own = new Set(
     services.flatMap((name) => [pushedNameOf(ID, name, 'image'), pushedNameOf(ID, name, 'files')]),
   );

@@ -43,7 +43,7 @@ import { deleteOrphanedRecord } from './legacy.ts';
 import { pullImages } from './pull.ts';
 import { releaseKind } from './release.ts';
 import { lastSettledRelease, rollbackKind } from './rollback.ts';
-import { projectJob } from './rollout.ts';
+import { projectJob, type RolloutKind } from './rollout.ts';
 import { runService } from './run.ts';
 import { scaleKind } from './scale.ts';
 import { projectStub, projectView, type StatusInputs } from './view.ts';
@@ -64,12 +64,6 @@ const nameOf = (args: { readonly Namespace: string; readonly JobID: string }): P
   ID: args.JobID,
 });
 
-const defaultsEndpoint = ({ store }: ProjectContext): Endpoint =>
-  endpoint(Project_Defaults, () => ({
-    ...queryMetaAt(store.index),
-    ComposeDefaults: store.snapshot().schedulerConfig().ComposeDefaults ?? '',
-  }));
-
 const statusInputs = (context: ProjectContext, state: StateSnapshot): StatusInputs => ({
   routes: ingressRoutes(state),
   nowMs: context.clock.nowMs(),
@@ -81,7 +75,10 @@ const statusInputs = (context: ProjectContext, state: StateSnapshot): StatusInpu
 export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
   const { store, keyring } = context;
   return [
-    defaultsEndpoint(context),
+    endpoint(Project_Defaults, () => ({
+      ...queryMetaAt(store.index),
+      ComposeDefaults: store.snapshot().schedulerConfig().ComposeDefaults ?? '',
+    })),
     endpoint(Project_List, (_, { guard }) => {
       const state = store.snapshot();
       const isListed = guard.listFilter();
@@ -104,42 +101,35 @@ export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
         Project: projectView(state, project, { ...statusInputs(context, state), values, guard }),
       };
     }),
-    endpoint(Project_Release, (args, { guard }) => release(context, args, guard)),
+    endpoint(Project_Release, (args, { guard }) => startRelease(context, args, guard)),
     endpoint(Project_Rollback, (request, { guard }) => {
       const LastSettled = lastSettledRelease(store.snapshot(), nameOf(request));
       const args = { ...nameOf(request), Release: request.Release, LastSettled };
-      return start(context, args, (tx, stamp) =>
-        startOperation(
-          tx,
-          { ...onProject(tx, projectJob(tx, args), 'rollback'), kind: rollbackKind, args, by: guard.caller },
-          stamp,
-        ),
-      );
+      return startRollout(context, 'rollback', { kind: rollbackKind, args, by: guard.caller });
     }),
     endpoint(Project_Scale, (request, { guard }) => {
       const args = { ...nameOf(request), Counts: Object.entries(request.Counts ?? {}) };
       if (args.Counts.length === 0 || args.Counts.some(([, count]) => count < 0))
         throw new AppError('invalid', 'Counts must name a service, with a count of 0 or more');
-      return start(context, args, (tx, stamp) =>
-        startOperation(
-          tx,
-          { ...onProject(tx, projectJob(tx, args), 'scaling'), kind: scaleKind, args, by: guard.caller },
-          stamp,
-        ),
-      );
+      return startRollout(context, 'scaling', { kind: scaleKind, args, by: guard.caller });
     }),
     endpoint(Project_Env, (args, { guard }) => editNames(context, args, guard)),
-    endpoint(Project_Control, (args, { guard }) => control(context, args, guard)),
+    endpoint(Project_Control, (request, { guard }) => {
+      const Action = controlActions.find((each) => each === request.Action);
+      if (!Action) throw new AppError('invalid', `Action must be one of ${controlActions.join(', ')}`);
+      const args = { ...nameOf(request), Action, Services: request.Services ?? [] };
+      return startRollout(context, Action, { kind: controlKind, args, by: guard.caller });
+    }),
     endpoint(Project_MarkImages, async (args, call) => {
       if (args.Job) await pullImages(context, args, call);
       return await markImages(context, args);
     }),
     endpoint(Project_Run, (args, { guard }) => runService(context, args, guard)),
-    endpoint(Project_Down, (args, { guard }) => down(context, args, guard)),
+    endpoint(Project_Down, (args, { guard }) => startDown(context, args, guard)),
   ];
 }
 
-async function start(
+async function commitOperation(
   context: ProjectContext,
   { Namespace, ID }: ProjectName,
   write: (tx: Tx, stamp: Stamp) => Operation,
@@ -152,7 +142,19 @@ async function start(
   return { Operation: result, Index: index };
 }
 
-async function release(
+/** Queues an operation that changes an existing project. `what` is a noun for its description, such as `rollback`. */
+function startRollout<A extends ProjectName>(
+  context: ProjectContext,
+  what: string,
+  request: { readonly kind: RolloutKind<A>; readonly args: NoInfer<A>; readonly by: AccessGuard['caller'] },
+): Started {
+  return commitOperation(context, request.args, (tx, stamp) =>
+    startOperation(tx, { ...onProject(tx, projectJob(tx, request.args), what), ...request }, stamp),
+  );
+}
+
+/** Admits a release and queues its operation. Its job and encrypted values wait in a draft row until that runs. */
+async function startRelease(
   context: ProjectContext,
   request: Args<typeof Project_Release>,
   guard: AccessGuard,
@@ -163,10 +165,8 @@ async function release(
   if (obstacle)
     throw new AppError('invalid', `"x-serai-schedule" needs Serai 0.6.0 on all servers, but ${obstacle}`);
 
-  if (
-    Buffer.byteLength(JSON.stringify([Options.Commit, Options.Profiles, Options.Variables])) >
-    maxReleaseNoteBytes
-  )
+  const recorded = JSON.stringify([Options.Commit, Options.Profiles, Options.Variables]);
+  if (Buffer.byteLength(recorded) > maxReleaseNoteBytes)
     throw new AppError(
       'invalid',
       `its commit, profiles and variable names exceed ${maxReleaseNoteBytes} bytes`,
@@ -183,12 +183,9 @@ async function release(
   const values = Object.fromEntries([...items, ...parts]);
 
   const args = { Namespace: Job.Namespace, ID: Job.ID };
-  return await start(context, args, (tx, stamp) => {
-    const operation = startOperation(
-      tx,
-      { ...onProject(tx, args, 'release', Job), kind: releaseKind, args, by: guard.caller },
-      stamp,
-    );
+  return await commitOperation(context, args, (tx, stamp) => {
+    const common = onProject(tx, args, 'release', Job);
+    const operation = startOperation(tx, { ...common, kind: releaseKind, args, by: guard.caller }, stamp);
     const Sealed = context.keyring.seal(JSON.stringify(values), releaseDraftPurpose);
     tx.put('releaseDrafts', {
       OperationID: operation.ID,
@@ -203,23 +200,7 @@ async function release(
   });
 }
 
-function control(
-  context: ProjectContext,
-  request: Args<typeof Project_Control>,
-  guard: AccessGuard,
-): Started {
-  const Action = controlActions.find((each) => each === request.Action);
-  if (!Action) throw new AppError('invalid', `Action must be one of ${controlActions.join(', ')}`);
-  const args = { ...nameOf(request), Action, Services: request.Services ?? [] };
-  return start(context, args, (tx, stamp) =>
-    startOperation(
-      tx,
-      { ...onProject(tx, projectJob(tx, args), Action), kind: controlKind, args, by: guard.caller },
-      stamp,
-    ),
-  );
-}
-
+/** Records that `compose pull` or `compose build` has run for services, so that their next release or run uses the result. */
 async function markImages(
   context: ProjectContext,
   request: Args<typeof Project_MarkImages>,
@@ -228,6 +209,7 @@ async function markImages(
   if (!/^\w{0,64}$/.test(Checkout))
     throw new AppError('invalid', 'Checkout must be up to 64 letters and digits');
   if (Source !== 'pull' && Source !== 'build') throw new AppError('invalid', 'Source must be pull or build');
+
   const { index } = await context.writes.write('mark project images', (tx) => {
     // A pull may come before the first release.
     if (request.Job && !tx.job(namespaceOf(request), request.JobID)) return;
@@ -245,12 +227,13 @@ async function markImages(
   return { Index: index };
 }
 
-function down(context: ProjectContext, request: Args<typeof Project_Down>, guard: AccessGuard): Started {
+function startDown(context: ProjectContext, request: Args<typeof Project_Down>, guard: AccessGuard): Started {
   const args = nameOf(request);
   const variable = { namespace: args.Namespace, path: projectVariablePath(args.ID) };
   const state = context.store.snapshot();
   if (!state.namespace(args.Namespace) || args.ID.length > maxProjectNameLength)
     throw new AppError('not-found', 'project not found');
+
   const kept = new Set(request.KeptVolumes);
   const KeptVolumes = state.hostVolumesOf(args.Namespace).flatMap(({ Name }) => (kept.has(Name) ? Name : []));
   const steps = ['check', 'stop'];
@@ -263,18 +246,11 @@ function down(context: ProjectContext, request: Args<typeof Project_Down>, guard
     guard.require('host-volume-read');
     steps.push('volumes');
   }
+
   const what = request.Purge ? 'purge' : 'shutdown';
-  return start(context, args, (tx, stamp) =>
-    startOperation(
-      tx,
-      {
-        ...onProject(tx, args, what),
-        kind: downKind,
-        args: { ...args, OnlyVolumes: !request.Purge, KeptVolumes, DeleteUnwritten: request.DeleteUnwritten },
-        steps,
-        by: guard.caller,
-      },
-      stamp,
-    ),
+  const options = { OnlyVolumes: !request.Purge, KeptVolumes, DeleteUnwritten: request.DeleteUnwritten };
+  const operation = { kind: downKind, args: { ...args, ...options }, steps, by: guard.caller };
+  return commitOperation(context, args, (tx, stamp) =>
+    startOperation(tx, { ...onProject(tx, args, what), ...operation }, stamp),
   );
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Project.Env: turns a change of names into an edit of all items that have them.
+// Project.Env: sets `.env` names by editing all items of the project's variable that use them.
 
 import type { Job, Project_Env } from '@serai/api';
 import { AppError, must } from '#base';
@@ -40,7 +40,7 @@ const keptEditsPerName = 2;
 /** The new value of each name, or null for that of the files. */
 type Changes = ReadonlyMap<string, string | null>;
 
-/** Stores the new values, and starts their rollout. */
+/** Sets or unsets `.env` names in every item of a project's variable that uses them, and starts the rollout. */
 export async function editNames(
   context: ProjectContext,
   request: Args<typeof Project_Env>,
@@ -66,7 +66,7 @@ export async function editNames(
     const values = new ProjectValues(context, tx, project);
     const items = namedItems(job, project, values);
     const bound = bindingsOf(job);
-    checkNames(changes, items, { job, fixed: currentRelease(project)?.Inputs.Fixed ?? [] });
+    checkNamesAreEditable(changes, items, { job, fixed: currentRelease(project)?.Inputs.Fixed ?? [] });
 
     const written = values.view();
     const touched = items.filter(({ live }) => live.spans.some(({ Name }) => changes.has(Name)));
@@ -101,7 +101,10 @@ export async function editNames(
   return { Operation: result, Index: index };
 }
 
-/** Returns the project's edits with the new ones. They are stored as interpolated values, which nodes redact. */
+/**
+ * Returns a project's edit records with one more for each changed `.env` name. Earlier edits that were rolled out stay,
+ * in case this one fails. The values are stored as interpolated ones, which nodes redact.
+ */
 function recordedEdits(
   changes: Changes,
   touched: readonly NamedItem[],
@@ -123,8 +126,8 @@ function recordedEdits(
   return [...values.nameEdits.filter(({ Name }) => !changes.has(Name)), ...added];
 }
 
-/** @throws AppError `invalid` unless each change reaches all uses of its name, and nothing else */
-function checkNames(
+/** @throws AppError `invalid` if a changed `.env` name is unknown, or its old value would remain somewhere in the project */
+function checkNamesAreEditable(
   changes: Changes,
   items: readonly NamedItem[],
   { job, fixed }: { readonly job: Job; readonly fixed: readonly string[] },

@@ -18,7 +18,10 @@ export interface NamedItem {
   readonly isBinary: boolean;
 }
 
-/** Returns the items that users see, each with at least one name. */
+/**
+ * Returns the visible items of a project's variable with the names by which `compose env` changes them: the `.env`
+ * names that a release has recorded, or else the item's environment variable, or its key if that is ambiguous.
+ */
 export function namedItems(job: Job, project: ProjectRow, values: ProjectValues): NamedItem[] {
   const uses = new Map(itemUses(job).map((use) => [use.name, use]));
   const fileKeys = new Map(project.FileKeys);
@@ -59,24 +62,20 @@ export function namedItems(job: Job, project: ProjectRow, values: ProjectValues)
   });
 }
 
-/** Lists each use of a name, with its text there and the one of the files that it overrides. */
+/** Lists each use of a `.env` name in the items, with its current `text`, and the files' `old` one if it was edited. */
 export const nameUses = (items: readonly NamedItem[]) =>
   items.flatMap((item) =>
     [...spanTexts(item.live)].map(([name, text]) => ({ ...item, name, text, old: item.ofFiles.get(name) })),
   );
 
-/** Returns one row for each name in the items that a caller may see, and for each that the job itself depends on. */
+/**
+ * Returns the rows of `compose env list`: the names in the `visible` items, and the `fixed` ones that only a release
+ * changes.
+ */
 export function envNamesView(
   items: readonly NamedItem[],
-  {
-    visible,
-    fixed,
-    mayRead,
-  }: {
-    readonly visible: readonly ProjectItem[];
-    readonly fixed: readonly string[];
-    readonly mayRead: boolean;
-  },
+  visible: readonly ProjectItem[],
+  { fixed, mayRead }: { readonly fixed: readonly string[]; readonly mayRead: boolean },
 ): ProjectEnvName[] {
   const texts = Map.groupBy(nameUses(items), ({ name }) => name);
   const spans = new Map(items.map(({ key, live }) => [key, live.spans]));

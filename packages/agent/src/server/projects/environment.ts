@@ -8,6 +8,7 @@ import {
   environmentSizeError,
   hasHandwrittenReader,
   hasSharedGroups,
+  projectLock,
   projectVariablePath,
   unversionedKey,
   withKeys,
@@ -41,9 +42,9 @@ interface EnvironmentArgs extends ProjectName {
   readonly Edits: ItemKeys;
 }
 
-/** The servers start it, since whoever may write the variable may change what its tasks read. */
+/** The operation that rolls out edited values. The servers start it, since writing the variable is permission enough. */
 export const environmentKind: RolloutKind<EnvironmentArgs> = {
-  ...rolloutKind({ name: 'project-environment', needs: 'submit-job', plan }),
+  ...rolloutKind('project-environment', 'submit-job', planEdits),
   onEnd: (tx, { Args, Data, IsCanceled }) => {
     // The variable must not show values that were rolled back. Those that were never tried are followed up.
     if (!IsCanceled && Data.Outcome !== 'failed') return;
@@ -66,40 +67,32 @@ export const canRollOutEdits = (state: StateReader, job: Job): boolean =>
 /** Returns the unfinished rollout of an edit of one of these items, if there is one. */
 export function openEditOf(
   state: StateReader,
-  { Namespace, ID }: ProjectName,
+  project: ProjectName,
   names: readonly string[],
 ): Operation | null {
-  const open = openOperations(state).filter(({ Kind, Args }) => {
-    if (Kind !== environmentKind.name) return false;
-    const args = Args as EnvironmentArgs;
-    return (
-      args.Namespace === Namespace && args.ID === ID && args.Edits.some(([name]) => names.includes(name))
-    );
-  });
+  const open = openOperations(state, projectLock(project)).filter(
+    ({ Kind, Args }) =>
+      Kind === environmentKind.name && (Args as EnvironmentArgs).Edits.some(([name]) => names.includes(name)),
+  );
   const newest = open.toSorted((a, b) => a.CreateIndex - b.CreateIndex).at(-1);
   return newest ? operationView(state, newest) : null;
 }
 
 /** Queues the rollout of edited items. */
-export function startEdits(
-  tx: Tx,
-  { By, ...args }: EnvironmentArgs & { readonly By: string },
-  stamp: Stamp,
-): Operation {
-  return startOperation(
-    tx,
-    { ...onProject(tx, args, 'environment change'), kind: environmentKind, args, by: null, causedBy: By },
-    stamp,
-  );
+export function startEdits(tx: Tx, args: EnvironmentArgs, causedBy: string, stamp: Stamp): Operation {
+  const common = onProject(tx, args, 'environment change');
+  return startOperation(tx, { ...common, kind: environmentKind, args, by: null, causedBy }, stamp);
 }
 
-function plan(state: StateReader, run: Rollout<EnvironmentArgs>): Change | undefined {
+/** Returns the job version that reads the operation's edited values, or undefined if none can or needs to be rolled out. */
+function planEdits(state: StateReader, run: Rollout<EnvironmentArgs>): Change | undefined {
   const { Namespace, ID, Edits } = run.args;
   const current = state.job(Namespace, ID);
   if (!current || !canRollOutEdits(state, current)) return undefined;
   const open = new Map(pendingEdits(findProject(state, Namespace, ID), current));
   const due = new Map(Edits.filter(([name, key]) => open.get(name) === key));
   if (due.size === 0) return undefined;
+
   // The code is the same, so its migrations don't run again.
   const job = withKeys(withRelease(current, current), due);
   const before = currentRelease(findProject(state, Namespace, ID));
@@ -108,11 +101,8 @@ function plan(state: StateReader, run: Rollout<EnvironmentArgs>): Change | undef
     updateProject(tx, stored, (project) => {
       const release = currentRelease(project);
       if (!before || release?.JobVersion !== stored.Version) return project;
-      return withCurrentRelease(project, {
-        Kind: 'environment',
-        Commit: before.Commit,
-        Inputs: before.Inputs,
-      });
+      const { Commit, Inputs } = before;
+      return withCurrentRelease(project, { Kind: 'environment', Commit, Inputs });
     });
     return stored;
   };
@@ -128,7 +118,20 @@ export function projectOfVariable(
   return Path.startsWith(prefix) ? findProject(state, Namespace, Path.slice(prefix.length)) : undefined;
 }
 
-/** Replaces the items that users see in a project's variable. An item that a service reads stays if it is left out. */
+interface EnvironmentEdit {
+  readonly project: ProjectRow;
+  readonly variable: Pick<Variable, 'Items'>;
+  readonly caller: Principal;
+  readonly stamp: Stamp;
+  readonly values?: ProjectValues;
+  /** The items in which only the values of names have changed. */
+  readonly refilled?: ReadonlySet<string>;
+}
+
+/**
+ * Replaces the items that users see in a project's variable, and returns the operation that rolls them out, if one is
+ * needed. A changed value gets a new key. An item that a service reads stays if it is left out.
+ */
 export function editEnvironment(
   context: Pick<JobContext, 'keyring' | 'options' | 'clock'>,
   tx: Tx,
@@ -139,15 +142,7 @@ export function editEnvironment(
     stamp,
     values = new ProjectValues(context, tx, project),
     refilled,
-  }: {
-    readonly project: ProjectRow;
-    readonly variable: Pick<Variable, 'Items'>;
-    readonly caller: Principal;
-    readonly stamp: Stamp;
-    readonly values?: ProjectValues;
-    /** The items in which only the values of names have changed. */
-    readonly refilled?: ReadonlySet<string>;
-  },
+  }: EnvironmentEdit,
 ): Operation | null {
   const { Namespace, ID } = project;
   const job = projectJob(tx, project);
@@ -158,6 +153,7 @@ export function editEnvironment(
   const items = new Map([...[...before].filter(([name]) => bound.has(name)), ...resolved.items]);
   const tooLarge = environmentSizeError(items);
   if (tooLarge) throw new AppError('invalid', tooLarge);
+
   for (const name of before.keys()) if (!values.owns(name) && !items.has(name)) values.stored.delete(name);
   const changed = new Map<string, string>();
   // Until a release has succeeded, only the job says what the files have.
@@ -176,13 +172,13 @@ export function editEnvironment(
     else values.refilled.delete(key);
 
   const stays = ([name]: ItemKeys[number]): boolean => before.has(name) && items.has(name);
-  const isOpen = ([name, key]: ItemKeys[number]): boolean => !changed.has(name) || bound.get(name) !== key;
+  const isPending = ([name, key]: ItemKeys[number]): boolean => !changed.has(name) || bound.get(name) !== key;
   const known = new Map(project.FileKeys);
   tx.put('projects', {
     ...project,
-    Edits: [...new Map([...project.Edits.filter(stays), ...changed])].filter(isOpen),
+    Edits: [...new Map([...project.Edits.filter(stays), ...changed])].filter(isPending),
     Kept: [
-      ...new Map([...(project.Kept ?? []).filter(stays), ...[...changed].filter((edit) => !isOpen(edit))]),
+      ...new Map([...(project.Kept ?? []).filter(stays), ...[...changed].filter((edit) => !isPending(edit))]),
     ],
     OutdatedAliases: [...resolved.outdated].flatMap(([alias, value]) => {
       const name = unversionedKey(alias);
@@ -192,8 +188,9 @@ export function editEnvironment(
     FileKeys: [...ofFiles].filter(([name]) => known.has(name) || changed.has(name)),
   });
   values.save(tx);
-  const Edits = [...changed].filter((edit) => bound.has(edit[0]) && isOpen(edit));
-  return Edits.length > 0 ? startEdits(tx, { Namespace, ID, Edits, By: callerName(caller) }, stamp) : null;
+
+  const Edits = [...changed].filter((edit) => bound.has(edit[0]) && isPending(edit));
+  return Edits.length > 0 ? startEdits(tx, { Namespace, ID, Edits }, callerName(caller), stamp) : null;
 }
 
 /** Stores a value under its unversioned name, for jobs that can read no other key. The files' value moves to a new key. */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Starts the operations that a project needs although no command has asked for them: the rollout of an edit that its
-// job does not have, and the way back from a failed job that was registered directly and must stop first.
+// job does not have, and the rollback of a failed job that was registered directly and must stop first.
 
 import type { TaskSet } from '#base';
 import { projectLock } from '#model';
@@ -26,47 +26,44 @@ import { rollbackKind } from './rollback.ts';
 
 type Start = (tx: Tx, stamp: Stamp) => void;
 
-/** Each job version is followed up once, so an operation that fails is not repeated. */
+/**
+ * Returns a function that starts the rollback or rollout of edits that an idle project needs, at most once per job
+ * version.
+ */
 function followUpOf(state: StateReader, project: ProjectRow, nowMs: number): Start | undefined {
   const { Namespace, ID } = project;
   const release = currentRelease(project);
-  const hasFailedAlone = release?.Status === 'failed' && release.OperationID === '';
-  if (project.FollowedUp === project.JobVersion || (project.Edits.length === 0 && !hasFailedAlone))
+  const failedWithoutOperation = release?.Status === 'failed' && release.OperationID === '';
+  if (project.FollowedUp === project.JobVersion || (project.Edits.length === 0 && !failedWithoutOperation))
     return undefined;
+
   const job = state.job(Namespace, ID);
-  if (
-    job?.Version !== project.JobVersion ||
-    !canRollOutEdits(state, job) ||
-    openOperations(state, projectLock(job)).length > 0
-  )
-    return undefined;
+  if (job?.Version !== project.JobVersion || !canRollOutEdits(state, job)) return undefined;
+  if (openOperations(state, projectLock(job)).length > 0) return undefined;
   const deployment = deploymentOfVersion(state, job);
   if (deployment && !isTerminalDeployment(deployment)) return undefined;
-  if (hasFailedAlone && deployment && rollbackTarget(state, { job, deployment, nowMs }).mustStop) {
+
+  if (failedWithoutOperation && deployment && rollbackTarget(state, { job, deployment, nowMs }).mustStop) {
     const args = { Namespace, ID, Release: 0 };
     return (tx, stamp) =>
       startOperation(tx, { ...onProject(tx, job, 'rollback'), kind: rollbackKind, args, by: null }, stamp);
   }
+
   const Edits = pendingEdits(project, job);
-  return Edits.length > 0
-    ? (tx, stamp) => startEdits(tx, { Namespace, ID, Edits, By: '' }, stamp)
-    : undefined;
+  return Edits.length > 0 ? (tx, stamp) => startEdits(tx, { Namespace, ID, Edits }, '', stamp) : undefined;
 }
 
-/** Runs on the leader at the start of its term, and with the `changes` of each commit. */
+/** Starts the rollbacks and rollouts of edits that projects need. The leader calls it once elected, and after each commit. */
 export function followUpProjects(context: CoreContext, tasks: TaskSet, changes?: readonly RowChange[]): void {
-  if (
-    changes?.every(({ table }) => table !== 'projects' && table !== 'operations' && table !== 'deployments')
-  )
-    return;
+  if (changes?.every(({ table }) => !['projects', 'operations', 'deployments'].includes(table))) return;
   const state = context.store.snapshot();
   const nowMs = context.clock.nowMs();
-  for (const seen of state.list('projects')) {
-    if (!followUpOf(state, seen, nowMs)) continue;
+  for (const listed of state.list('projects')) {
+    if (!followUpOf(state, listed, nowMs)) continue;
     tasks.run('project follow-up', async () => {
       const stamp = stampFor(context);
       await context.writes.write('follow up project', (tx) => {
-        const project = findProject(tx, seen.Namespace, seen.ID);
+        const project = findProject(tx, listed.Namespace, listed.ID);
         const start = project && followUpOf(tx, project, nowMs);
         if (!project || !start) return;
         tx.put('projects', { ...project, FollowedUp: project.JobVersion });

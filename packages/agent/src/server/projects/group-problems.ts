@@ -12,12 +12,10 @@ import {
   isTerminal,
   reportedHealth,
   runsOnce,
+  steadyRunMs,
   tasksUpdated,
 } from '#model';
 import type { StateReader } from '#state';
-
-/** A task that has crashed twice in a row within this many milliseconds of its start is in a crash loop. */
-const shortRunMs = 60_000;
 
 /** Why a service does not work as its job says. */
 export type GroupProblem = 'missing' | 'unhealthy' | 'starting' | 'outdated' | 'incomplete';
@@ -26,7 +24,7 @@ export type GroupProblem = 'missing' | 'unhealthy' | 'starting' | 'outdated' | '
 const uptimeMs = ({ Events }: TaskState, nowMs: number): number =>
   nowMs - (Events?.findLast(({ Type }) => Type === 'Started')?.Time ?? 0) / millisecond;
 
-/** Whether a task is only between two crashes. It has recovered once it has run twice as long as the last time. */
+/** Whether a task's last two runs crashed early, and its current one has not yet lasted twice as long as the last. */
 export function isInCrashLoop(task: TaskState, nowMs: number): boolean {
   const events = (task.Events ?? []).filter(({ Type }) => Type === 'Started' || Type === 'Terminated');
   const runsMs = events.flatMap(({ Type, ExitCode, Time }, at) => {
@@ -34,7 +32,7 @@ export function isInCrashLoop(task: TaskState, nowMs: number): boolean {
     return ExitCode === 0 ? Infinity : (Time - (events[at - 1]?.Time ?? 0)) / millisecond;
   });
   const [lastMs = Infinity, earlierMs = Infinity] = runsMs.toReversed();
-  return Math.max(lastMs, earlierMs) < shortRunMs && uptimeMs(task, nowMs) < 2 * lastMs;
+  return Math.max(lastMs, earlierMs) < steadyRunMs && uptimeMs(task, nowMs) < 2 * lastMs;
 }
 
 function instanceProblem(
@@ -79,7 +77,7 @@ export function groupProblems(state: StateReader, job: Job, nowMs: number): Map<
   );
 }
 
-/** Returns the groups of a job that are stopped or in trouble. */
+/** Returns the groups of a job that are stopped or have a problem. */
 export const downGroups = (state: StateReader, job: Job, nowMs: number): string[] => [
   ...groupProblems(state, job, nowMs).keys(),
   ...(job.TaskGroups ?? []).filter(({ Count }) => Count === 0).map(({ Name }) => Name),

@@ -2,6 +2,7 @@
 // What the operations on a project do with its job: store a version, and wait for its effect.
 
 import type { Allocation, Job } from '@serai/api';
+import { must } from '#base';
 import { findTaskGroup, handsOver, isServerTerminal, isStoppedGroup, runningMigration } from '#model';
 import {
   jobKey,
@@ -13,10 +14,12 @@ import {
   upsertJob,
   withScope,
 } from '#state';
+import { admitDerivedJob } from '../admission/admission.ts';
 import { interruptedDumpLines } from '../backup/dump-preemption.ts';
 import { dumpRetryLines } from '../backup/dump-waits.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
+import { submitterOf } from '../jobs/job-permissions.ts';
 import { jobNeedsEvaluation } from '../jobs/job-writes.ts';
 import { inheritedSubmission } from '../jobs/project-edits.ts';
 import { restartGraceMs } from '../nodes/heartbeats.ts';
@@ -30,10 +33,13 @@ const blockedForMs = 3_000;
 /** An operation on a project, whatever it saves. */
 export type Run = Omit<OperationRun<ProjectContext, ProjectName, unknown>, 'save'>;
 
-/** Resolves with the first result of `look`, which runs whenever something changes about the project's job or an operation. */
+/**
+ * Resolves with the first result of `check`, which runs whenever the project's job, its allocations or an operation
+ * changes.
+ */
 export function untilJob<T>(
   { until, args }: Run,
-  look: (state: StateReader) => T | false | undefined,
+  check: (state: StateReader) => T | false | undefined,
 ): Promise<T> {
   const key = jobKey(args.Namespace, args.ID);
   return until((state, watch) => {
@@ -44,7 +50,7 @@ export function untilJob<T>(
       .index('evals', 'job', key)
       .index('deployments', 'job', key);
     for (const { ID } of scheduledAllocs(state, args)) watch.row('allocs', ID);
-    return look(state);
+    return check(state);
   });
 }
 
@@ -71,6 +77,12 @@ export function storeVersion(
   });
 }
 
+/** Runs the admission rules on a changed job, as if the operation's starter had submitted it. Throws if one rejects it. */
+export function admitAsStarter(state: StateReader, { context, stored }: Run, job: Job): void {
+  const caller = context.authorizer.byReference(must(stored().Starter, 'starter'));
+  admitDerivedJob(context, state, { job, submitter: submitterOf({ caller }) });
+}
+
 /** Records whether a version of a project's job has succeeded. */
 export function markStable(tx: Tx, job: Job, isStable: boolean): void {
   setStable(tx, { namespace: job.Namespace, jobId: job.ID, version: job.Version }, isStable);
@@ -88,24 +100,27 @@ export async function awaitStopped(run: Run): Promise<void> {
   await run.warn(...(await stopped));
 }
 
-/** Returns a check for the exit of allocations. It remembers them, since a lost one may be collected while others stop. */
+/**
+ * Returns a check that gives false while an awaited allocation is active, and then the warnings about lost ones. It
+ * remembers the allocations, since a lost one may be collected while others stop.
+ */
 function exitWatch(
   isAwaited: (alloc: Allocation) => boolean = () => true,
 ): (state: StateReader, allocs: readonly Allocation[]) => string[] | false {
-  const seen = new Map<string, Allocation>();
+  const known = new Map<string, Allocation>();
   return (state, allocs) => {
-    for (const alloc of allocs) seen.set(alloc.ID, alloc);
-    return !allocs.filter(isAwaited).some(isActive) && lostTaskWarnings(state, [...seen.values()]);
+    for (const alloc of allocs) known.set(alloc.ID, alloc);
+    return !allocs.filter(isAwaited).some(isActive) && lostTaskWarnings(state, [...known.values()]);
   };
 }
 
 /** Returns the result of a wait for old instances, or undefined if they take too long. */
 export async function awaitExit<T>(run: Run, exited: Promise<T>): Promise<T | undefined> {
-  const late = Promise.withResolvers<undefined>();
-  const timer = run.context.clock.after(projectStopTimeoutMs, () => late.resolve(undefined));
+  const timeout = Promise.withResolvers<undefined>();
+  const timer = run.context.clock.after(projectStopTimeoutMs, () => timeout.resolve(undefined));
   return await run.waitFor(
     'the old instances to exit',
-    Promise.race([exited, late.promise]).finally(() => timer.cancel()),
+    Promise.race([exited, timeout.promise]).finally(() => timer.cancel()),
   );
 }
 
@@ -128,64 +143,54 @@ export async function awaitOldInstances(run: Run, sinceIndex: number): Promise<b
     );
     return runs.every(isServerTerminal) && warningsAtExit(state, [...old, ...runs]);
   });
+
   const warnings = await awaitExit(run, exited);
-  await run.warn(
-    ...(warnings ?? [
-      'Old instances are still running: see "serai compose ps -all", and check Docker on their nodes.',
-    ]),
-  );
+  const timedOut =
+    'Old instances are still running: see "serai compose ps -all", and check Docker on their nodes.';
+  await run.warn(...(warnings ?? [timedOut]));
   return warnings !== undefined;
 }
 
 /** Logs the steps of a job version's services until it has a result. The deployment's deadlines limit the wait. */
 export async function followVersion(
   run: Run,
-  {
-    version,
-    sinceIndex = 0,
-    suffix = '',
-  }: { readonly version: number; readonly sinceIndex?: number; readonly suffix?: string },
+  { version, sinceIndex = 0 }: { readonly version: number; readonly sinceIndex?: number },
+  suffix = '',
 ): Promise<RolloutStatus> {
+  const { Namespace, ID } = run.args;
+  const { store, clock } = run.context;
   const logged = new Set<string>();
-  const look = (
-    state: StateReader,
-  ): { readonly status: RolloutStatus; readonly lines: readonly string[] } => {
-    const job = state.jobVersion(run.args.Namespace, run.args.ID, version);
+  const readProgress = (state: StateReader): { status: RolloutStatus; lines: string[] } => {
+    const job = state.jobVersion(Namespace, ID, version);
     if (!job) return { status: { kind: 'superseded', reason: 'its job was purged' }, lines: [] };
     if (run.stored().IsUndoCanceled)
       return { status: { kind: 'superseded', reason: 'it was canceled' }, lines: [] };
     const steps = job.JobModifyIndex < sinceIndex ? [] : rolloutLines(state, job);
-    const lines = [
-      ...new Set([...steps, ...dumpRetryLines(state, job), ...interruptedDumpLines(state, job)]).difference(
-        logged,
-      ),
-    ];
-    return { status: rolloutStatus(state, job, sinceIndex), lines };
+    const lines = new Set([...steps, ...dumpRetryLines(state, job), ...interruptedDumpLines(state, job)]);
+    return { status: rolloutStatus(state, job, sinceIndex), lines: [...lines.difference(logged)] };
   };
+
   for (;;) {
-    const news = untilJob(run, (state) => {
-      const seen = look(state);
-      return (seen.status.kind !== 'running' || seen.lines.length > 0) && seen;
+    const update = untilJob(run, (state) => {
+      const progress = readProgress(state);
+      return (progress.status.kind !== 'running' || progress.lines.length > 0) && progress;
     });
-    const migration = runningMigration(
-      run.context.store.snapshot().allocsByJob(run.args.Namespace, run.args.ID),
-    );
-    const { status, lines } = await run.waitFor(
-      migration ? `the migration "${migration}"` : 'the services',
-      news,
-    );
+    const migration = runningMigration(store.snapshot().allocsByJob(Namespace, ID));
+    const awaited = migration ? `the migration "${migration}"` : 'the services';
+    const { status, lines } = await run.waitFor(awaited, update);
     for (const line of lines) logged.add(line);
     await run.log(...lines.map((line) => line + suffix));
     if (status.kind === 'running') continue;
     if (status.kind !== 'blocked') return status;
-    const isBlocked = (): boolean => look(run.context.store.snapshot()).status.kind === 'blocked';
+
+    const isBlocked = (): boolean => readProgress(store.snapshot()).status.kind === 'blocked';
     if (status.awaits === 'node') await awaitExpectedNodes(run, isBlocked);
-    await run.context.clock.sleep(blockedForMs, run.signal);
+    await clock.sleep(blockedForMs, run.signal);
     if (isBlocked()) return status;
   }
 }
 
-/** The scheduler skips a node that is reconnecting. This gives it the time of an agent's restart, while `isNeeded`. */
+/** Waits for reconnecting nodes, which the scheduler skips, while `isNeeded` and for at most an agent's restart time. */
 async function awaitExpectedNodes(run: Run, isNeeded: () => boolean): Promise<void> {
   const { heartbeats, clock } = run.context;
   for (let ms = 0; ms < restartGraceMs && heartbeats.expectsNode && isNeeded(); ms += blockedForMs)

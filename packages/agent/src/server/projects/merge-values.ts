@@ -7,7 +7,6 @@ import { bindingsOf, missingSecretError, refilled, unversionedKey } from '#model
 import {
   clusterKeys,
   currentRelease,
-  type FileValues,
   findProject,
   isSuccessfulRelease,
   jobOfRelease,
@@ -20,53 +19,49 @@ import { editedKey, type NameEdit, nameEdits } from '../jobs/project-edits.ts';
 import type { ProjectValues } from '../jobs/project-values.ts';
 import { mayHaveUnrecordedEdits, unrecordedEditNote } from './legacy.ts';
 
-/** Returns the key that a release reads for each name, and adds the files' values to `values`. */
-export function mergeValues(
-  state: StateReader,
-  job: Job,
-  {
-    files,
-    values,
-    options = {},
-  }: {
-    readonly files: ReadonlyMap<string, string>;
-    readonly values: ProjectValues;
-    readonly options?: ReleaseOptions;
-  },
-): {
-  readonly keys: ReadonlyMap<string, string>;
-  readonly Files: FileValues;
-  readonly notes: string[];
-  readonly warnings: string[];
-} {
+/** The values that a project's files have, those that the cluster stores, and how the files' were interpolated. */
+export interface ValueSources {
+  readonly files: ReadonlyMap<string, string>;
+  readonly values: ProjectValues;
+  readonly options: ReleaseOptions;
+}
+
+/**
+ * Returns the stored key that a release reads for each item, with notes for the user, and adds the files' values to
+ * `values`. A value that was set in the cluster wins until the files' own value changes.
+ */
+export function mergeValues(state: StateReader, job: Job, { files, values, options }: ValueSources) {
   const project = findProject(state, job.Namespace, job.ID);
-  const set = clusterKeys(project);
+  const setInCluster = clusterKeys(project);
   const before = new Map(project?.FileKeys);
   const external = new Set(currentRelease(project)?.Inputs.External);
   const names = [...bindingsOf(job).keys()];
   const visible = new Map(names.map((name) => [name, values.keyOf(name)]));
   const hasVariable = values.stored.size > 0;
-  const all = nameEdits(project, values);
+  const allEdits = nameEdits(project, values);
 
   const spans = new Map(Object.entries(options.Spans ?? {}));
   const given = [...files].filter(([name]) => visible.has(name));
   const ofFiles = new Map(given.map(([name, value]) => [name, values.add(name, value, spans.get(name))]));
-  const { edits, notes } = lastingEdits(all, values.textsIn(ofFiles.values()), options);
+  const { edits, notes } = lastingEdits(allEdits, values.textsIn(ofFiles.values()), options);
 
   const keys = new Map<string, string>();
   const warnings: string[] = [];
   for (const name of names) {
-    const live = set.get(name) ?? visible.get(name);
+    const live = setInCluster.get(name) ?? visible.get(name);
     const key = ofFiles.get(name) ?? live;
     if (key === undefined) throw new AppError('invalid', missingSecretError(name, job, hasVariable));
 
     const base = before.get(name) ?? '';
-    const override = values.stored.get(base) === files.get(name) ? set.get(name) : undefined;
+    const override = values.stored.get(base) === files.get(name) ? setInCluster.get(name) : undefined;
     const own = values.filled(key);
     const edited = own.spans.flatMap(({ Name }) => (edits.has(Name) ? Name : []));
     // An unchanged item that has lost its name keeps its value as a whole.
     const isDetached = override && override !== key && edited.length === 0;
-    if (isDetached && refilled(values.filled(override), (each) => all.get(each)?.old).value === own.value) {
+    if (
+      isDetached &&
+      refilled(values.filled(override), (each) => allEdits.get(each)?.old).value === own.value
+    ) {
       values.refilled.delete(override);
       values.spans.delete(override);
     }
@@ -74,10 +69,11 @@ export function mergeValues(
 
     if (keys.get(name) !== key) warnings.push(keptEditWarning(job, name, edited));
     else if (live === undefined || live === key || values.refilled.has(live)) continue;
-    else if (live !== base && (set.has(name) || external.has(name) || !values.owns(name)))
+    else if (live !== base && (setInCluster.has(name) || external.has(name) || !values.owns(name)))
       notes.push(replacedNote(name));
-    else if (!set.has(name) && mayHaveUnrecordedEdits(state, project)) notes.push(unrecordedEditNote(name));
-    else notes.push(...returnNotes(state, project, [name, key]));
+    else if (!setInCluster.has(name) && mayHaveUnrecordedEdits(state, project))
+      notes.push(unrecordedEditNote(name));
+    else notes.push(...outdatedFileNotes(state, project, [name, key]));
   }
 
   const Replaced = (project?.Edits ?? []).filter(([name, key]) => (keys.get(name) ?? key) !== key);
@@ -85,7 +81,7 @@ export function mergeValues(
   return {
     keys,
     Files: { Keys: [...ofFiles], Replaced, ReplacedNames },
-    notes: [...notes, ...unusedNotes(values, keys)],
+    notes: [...notes, ...unreadItemNotes(values, keys)],
     warnings: [...new Set(warnings), ...leftoverWarnings(keys.values(), values, edits)],
   };
 }
@@ -93,15 +89,18 @@ export function mergeValues(
 const replacedNote = (name: string): string =>
   `${name} was changed both in the cluster and in the files: the files' value replaces the other`;
 
-/** Returns the edits of the names for which the files' `texts` have no new value. */
+/**
+ * Returns the cluster's edits of `.env` names that survive a release, and a note for each that a new value in the files
+ * replaces.
+ */
 function lastingEdits(
-  all: ReadonlyMap<string, NameEdit>,
+  allEdits: ReadonlyMap<string, NameEdit>,
   texts: ReadonlyMap<string, readonly string[]>,
   { FixedVariables }: ReleaseOptions,
 ) {
   const edits = new Map<string, NameEdit>();
   const notes: string[] = [];
-  for (const [name, edit] of all) {
+  for (const [name, edit] of allEdits) {
     if (edit.value === undefined) continue;
     const others = texts.get(name)?.filter((text) => text !== edit.value) ?? [];
     const isOutdated = others.some((text) => edit.ofFiles.includes(text));
@@ -116,16 +115,18 @@ function lastingEdits(
   return { edits, notes };
 }
 
-/** Outdated files look like any other change, except that the project has had their value before. */
-function returnNotes(
+/** Returns a note if a release brings back a value that an earlier one replaced, which suggests outdated files. */
+function outdatedFileNotes(
   state: StateReader,
   project: ProjectRow | undefined,
   [name, key]: readonly [string, string],
 ): string[] {
   if (!project) return [];
-  const good = project.Releases.filter(isSuccessfulRelease);
-  const last = good.findLastIndex((each) => bindingsOf(jobOfRelease(state, project, each)).get(name) === key);
-  const next = last < 0 ? undefined : good[last + 1];
+  const successful = project.Releases.filter(isSuccessfulRelease);
+  const last = successful.findLastIndex(
+    (each) => bindingsOf(jobOfRelease(state, project, each)).get(name) === key,
+  );
+  const next = last < 0 ? undefined : successful[last + 1];
   return next && next.Kind !== 'rollback'
     ? [
         `${name} returns to a value that release ${next.Number}${next.By && ` by ${next.By}`} replaced: check that your files are up to date`,
@@ -133,7 +134,7 @@ function returnNotes(
     : [];
 }
 
-function unusedNotes(values: ProjectValues, read: ReadonlyMap<string, string>): string[] {
+function unreadItemNotes(values: ProjectValues, read: ReadonlyMap<string, string>): string[] {
   const unused = [...values.view().keys()].filter(
     (name) => name.includes('__') && !values.owns(name) && !read.has(unversionedKey(name)),
   );

@@ -12,19 +12,19 @@ import { isActive } from './progress.ts';
 
 type WritingRun = Run & Pick<OperationRun<ProjectContext, ProjectName, never>, 'save'>;
 
-const migrationsOf = (state: StateReader, { Namespace, ID }: ProjectName): Allocation[] =>
+const runningMigrations = (state: StateReader, { Namespace, ID }: ProjectName): Allocation[] =>
   state
     .allocsByJob(Namespace, ID)
     .filter((alloc) => !isTerminal(alloc) && runsOnce(findTaskGroup(alloc.Job, alloc.TaskGroup)));
 
-const isOverdue = ({ DeploymentStatus }: Allocation): boolean => DeploymentStatus?.Healthy === false;
+const hasMissedDeadline = ({ DeploymentStatus }: Allocation): boolean => DeploymentStatus?.Healthy === false;
 
 /** Waits until the running migrations have ended or missed their deadline, or the operation's undo is canceled. */
 export async function awaitMigrationDeadline(run: Run): Promise<void> {
   const awaited = (state: StateReader): Allocation | undefined =>
     run.stored().IsUndoCanceled
       ? undefined
-      : migrationsOf(state, run.args).find((alloc) => !isOverdue(alloc));
+      : runningMigrations(state, run.args).find((alloc) => !hasMissedDeadline(alloc));
   const migration = awaited(run.context.store.snapshot());
   if (!migration) return;
 
@@ -35,15 +35,13 @@ export async function awaitMigrationDeadline(run: Run): Promise<void> {
       : `serai alloc stop -detach ${scope} ${migration.ID.slice(0, 8)}`;
   const what = `the migration "${migration.TaskGroup}"`;
   await run.log(`Waiting for ${what} to end. To interrupt it, run "${command}"`);
-  await run.waitFor(
-    what,
-    untilJob(run, (state) => !awaited(state)),
-  );
+  const ended = untilJob(run, (state) => !awaited(state));
+  await run.waitFor(what, ended);
 }
 
 /** Has the scheduler stop the running migrations, without repeating them. */
 export async function interruptMigrations(run: WritingRun): Promise<void> {
-  const running = migrationsOf(run.context.store.snapshot(), run.args);
+  const running = runningMigrations(run.context.store.snapshot(), run.args);
   if (running.length === 0) return;
   await run.warn(
     ...running.map(
@@ -61,13 +59,14 @@ export async function interruptMigrations(run: WritingRun): Promise<void> {
       nowNs: stamp.nowNs,
     });
   });
-  await untilJob(run, (state) => migrationsOf(state, run.args).length === 0);
+  await untilJob(run, (state) => runningMigrations(state, run.args).length === 0);
 }
 
-/** Waits for a migration that no operation is in charge of, such as that of an earlier CLI's release. */
+/** Waits for a migration that no operation is in charge of, and interrupts it if it misses its deadline. */
 export async function awaitMigration(run: WritingRun): Promise<void> {
   await awaitMigrationDeadline(run);
-  if (migrationsOf(run.context.store.snapshot(), run.args).every(isOverdue)) await interruptMigrations(run);
+  if (runningMigrations(run.context.store.snapshot(), run.args).every(hasMissedDeadline))
+    await interruptMigrations(run);
 }
 
 /** Waits until the migrations of a canceled job version have exited, which they may do long after the signal. */

@@ -3,7 +3,7 @@
 
 import { posix } from 'node:path';
 import type { Job } from '@serai/api';
-import { groupRelease } from '#model';
+import { findServiceGroup, findServiceTask, groupRelease } from '#model';
 
 type Words = readonly string[];
 
@@ -14,19 +14,13 @@ const startsWith = (words: Words, start: Words): boolean => start.every((word, a
 function normalized([path = '', ...args]: Words): Words {
   const program = posix.basename(path);
   if (!/^(ba|da|a)?sh$/.test(program) || args[0] !== '-c') return [program, ...args];
-  const [last = '', ...rest] = (
-    args[1]
-      ?.trim()
-      .split(/;|&&|\n/)
-      .at(-1) ?? ''
-  )
-    .trim()
-    .replace(/^exec\s+/, '')
-    .split(/\s+/);
+  const commands = (args[1] ?? '').trim().split(/;|&&|\n/);
+  const lastCommand = (commands.at(-1) ?? '').trim();
+  const [last = '', ...rest] = lastCommand.replace(/^exec\s+/, '').split(/\s+/);
   return [posix.basename(last), ...rest];
 }
 
-/** Returns a command from the Python module or Java archive on that it runs, if it names one. */
+/** Returns the words after `python -m` or `-jar`, beginning with the module or archive, or undefined if there is neither. */
 function fromModule(words: Words): Words | undefined {
   const at = words.indexOf(words[0]?.startsWith('python') ? '-m' : '-jar');
   return at < 0 ? undefined : [posix.basename(words[at + 1] ?? ''), ...words.slice(at + 2)];
@@ -42,13 +36,15 @@ export function isOwnCommand(
 ): boolean | undefined {
   const words = [...(run.Entrypoint ?? []), ...(run.Command ?? [])].filter(Boolean);
   if (!hasProgram(words)) return true;
-  const group = job.TaskGroups?.find(({ Tasks }) => Tasks?.some(({ Name }) => Name === run.Service));
-  const { command, args, entrypoint } = group?.Tasks?.find(({ Name }) => Name === run.Service)?.Config ?? {};
+
+  const group = findServiceGroup(job, run.Service);
+  const { command, args, entrypoint } = findServiceTask(job, run.Service)?.Config ?? {};
   const ofImage = groupRelease(job, group?.Name ?? '')?.Images?.[run.Service]?.Command;
   const found = [[command, args], [entrypoint, command, args], [ofImage]]
     .map((parts) => parts.flat().filter(Boolean).map(String))
     .find(hasProgram);
   if (!found) return undefined;
+
   let own = normalized(found);
   let given = normalized(words);
   // The script is the program, whatever interprets it.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Reads from the state how far a version of a project's job has been rolled out.
 
-import type { Allocation, AllocMetric, Deployment, Job, TaskGroup } from '@serai/api';
+import type { Allocation, AllocMetric, Deployment, Job, TaskGroup, TaskState } from '@serai/api';
 import { allRoutesOfJob } from '#ingress';
 import {
   errorExitCode,
@@ -28,7 +28,7 @@ import { dumpFailure, undoneLoad } from '../backup/dump-waits.ts';
 import { withFailureCause } from '../deployments/failure-cause.ts';
 import { ingressNodeDenial } from '../ingress/nodes.ts';
 import { hasRunningTask, mayStillRun } from '../nodes/lost-allocs.ts';
-import { failingCheckLines } from './failing-check.ts';
+
 import { awaitsVolume } from './volume-conflicts.ts';
 
 /** A `blocked` rollout goes on when a node has capacity, when its dump is loaded, or when its earlier data has returned. */
@@ -64,6 +64,7 @@ export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): Rol
     };
   if (job.Stop || (deployment?.Status === 'successful' && deployment.ModifyIndex > sinceIndex))
     return { kind: 'done' };
+
   const current = state.job(job.Namespace, job.ID);
   if (current?.JobModifyIndex !== job.JobModifyIndex)
     return {
@@ -73,6 +74,7 @@ export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): Rol
   const evals = state.evalsByJob(job.Namespace, job.ID);
   if (evals.some(({ Status, TriggeredBy }) => Status === 'pending' && startingTriggers.includes(TriggeredBy)))
     return { kind: 'running' };
+
   const allocs = state
     .allocsByJob(job.Namespace, job.ID)
     .filter(({ TaskGroup }) => !isSkippedGroup(job, TaskGroup));
@@ -80,25 +82,21 @@ export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): Rol
   const unplaced = waiting.flatMap(([name, { WaitingFor }]) =>
     WaitingFor || awaitsVolume(state, job, name) ? [] : name,
   );
+  const names = [...new Set(unplaced)].join(', ');
   if (unplaced.length > 0 && !allocs.some(isStopping))
-    return {
-      kind: 'blocked',
-      awaits: 'node',
-      reason: `no node can run ${[...new Set(unplaced)].join(', ')} now`,
-    };
+    return { kind: 'blocked', awaits: 'node', reason: `no node can run ${names} now` };
+
   if (waiting.length > 0 || (deployment && !isTerminalDeployment(deployment))) {
     // No deadline runs for a task that awaits its dump.
     const reason = dumpFailure(state, job, sinceIndex);
     return reason === undefined ? { kind: 'running' } : { kind: 'blocked', awaits: 'dump', reason };
   }
-  return statusOfAllocs(
-    allocs.filter(
-      (each) => each.Job?.Version === job.Version && !isServerTerminal(each) && !each.NextAllocation,
-    ),
-  );
+
+  const ofVersion = allocs.filter((each) => each.Job?.Version === job.Version);
+  return statusOfAllocs(ofVersion.filter((each) => !isServerTerminal(each) && !each.NextAllocation));
 }
 
-/** Not every change has a deployment. */
+/** Derives a rollout's status from its allocations, for a change that has no deployment. */
 function statusOfAllocs(allocs: readonly Allocation[]): RolloutStatus {
   const failed = allocs.find(
     ({ ClientStatus, TaskStates }) =>
@@ -117,27 +115,21 @@ export function rolloutLines(state: StateReader, job: Job): string[] {
   return [
     ...groupsToPull(job).map(({ Name }) => `${Name}: pulling its image`),
     ...(job.TaskGroups ?? []).flatMap((group) =>
-      [...stepsOf(group, { job, deployment, allocs: allocs.get(group.Name) ?? [] })].map(
+      [...progressMessages(group, job, deployment, allocs.get(group.Name) ?? [])].map(
         (step) => `${group.Name}: ${step}`,
       ),
     ),
   ];
 }
 
-const writesToVolume = ({ Count, Volumes }: TaskGroup): boolean =>
+const isSoleVolumeWriter = ({ Count, Volumes }: TaskGroup): boolean =>
   Count === 1 && Object.values(Volumes ?? {}).some(({ ReadOnly }) => !ReadOnly);
 
-function* stepsOf(
+function* progressMessages(
   group: TaskGroup,
-  {
-    job,
-    deployment,
-    allocs,
-  }: {
-    readonly job: Job;
-    readonly deployment: Deployment | undefined;
-    readonly allocs: readonly Allocation[];
-  },
+  job: Job,
+  deployment: Deployment | undefined,
+  allocs: readonly Allocation[],
 ): Generator<string> {
   for (const error of Object.values(groupRelease(job, group.Name)?.PullErrors ?? {}))
     yield `keeps its current image. ${error}`;
@@ -145,18 +137,21 @@ function* stepsOf(
     (each) => each.CreateIndex > job.JobModifyIndex && each.Job?.Version === job.Version,
   );
   if (started.length === 0 || isSkippedGroup(job, group.Name)) return;
+
   const stopsFirst =
     !group.Update?.Surge && started.some(({ PreviousAllocation }) => PreviousAllocation !== '');
   if (runsOnce(group)) yield 'running';
   else yield stopsFirst ? 'restarting, with the old instance stopped first' : 'starting';
-  if (stopsFirst && !runsOnce(group) && !group.Update?.Handover && writesToVolume(group))
+  if (stopsFirst && !runsOnce(group) && !group.Update?.Handover && isSoleVolumeWriter(group))
     yield 'is down meanwhile, since it writes to a volume. If two instances can share that (a database cannot), set "deploy.update_config.order: start-first"';
+
   for (const [name, task] of started.flatMap(({ TaskStates }) => Object.entries(TaskStates ?? {}))) {
     for (const { Type, Message } of task.Events ?? []) if (Type === unseededEventType) yield Message;
     yield* failingCheckLines(group, name, task);
     const code = errorExitCode(task);
     if (code !== undefined) yield `exited with code ${code}: see "serai compose logs ${name}"`;
   }
+
   const counts = deployment?.TaskGroups?.[group.Name];
   if (started.every(hasFinished)) yield 'completed';
   else if (counts && !runsOnce(group) && counts.HealthyAllocs >= counts.DesiredTotal) yield 'healthy';
@@ -188,4 +183,15 @@ export function staleIngressWarnings(state: StateReader, job: Job, sinceIndex: n
       ({ Name }) =>
         `Ingress node ${Name} is down. If it still receives requests, it sends them to the old instances until its agent reconnects.`,
     );
+}
+
+/** Returns a line with the output of a task's check, if its container is unhealthy. */
+function failingCheckLines({ Tasks }: TaskGroup, name: string, { Healthcheck }: TaskState): string[] {
+  if (Healthcheck?.Status !== 'critical' || Healthcheck.Pending) return [];
+
+  const hasOwn = Tasks?.find(({ Name }) => Name === name)?.Services?.some(({ Checks }) => Checks?.length);
+  const check = hasOwn
+    ? 'its health check'
+    : `its image's HEALTHCHECK ("healthcheck: { disable: true }" turns it off)`;
+  return [`has not passed ${check}: "${Healthcheck.Output.replace(/[\p{Cc}\s]+/gu, ' ')}"`];
 }

@@ -21,23 +21,17 @@ export async function pullImages(
 ): Promise<void> {
   if (Job?.ID !== JobID) throw new AppError('invalid', 'Job ID does not match');
   const given = await admitConvertedFiles(context, { Namespace, Job, Items: null }, guard);
-  const job = withRelease(
-    given,
-    undefined,
-    given.TaskGroups?.map(({ Name }) => Name),
-  );
-  const over = new AbortController();
-  const timer = context.clock.after(projectPullTimeoutMs, () => over.abort());
+  const groups = given.TaskGroups?.map(({ Name }) => Name);
+  const job = withRelease(given, undefined, groups);
+  const abort = new AbortController();
+  const timer = context.clock.after(projectPullTimeoutMs, () => abort.abort());
   try {
-    await new ImagePulls(context, job, AbortSignal.any([signal, over.signal])).run();
+    await new ImagePulls(context, job, AbortSignal.any([signal, abort.signal])).run();
   } catch (cause) {
-    throw new AppError(
-      'invalid',
-      over.signal.aborted ? 'Failed to pull the images in time' : AppError.from(cause).message,
-      { cause },
-    );
+    const message = abort.signal.aborted ? 'Failed to pull the images in time' : AppError.from(cause).message;
+    throw new AppError('invalid', message, { cause });
   } finally {
     timer.cancel();
-    over.abort();
+    abort.abort();
   }
 }

@@ -1,25 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
-// A release: merges what the Compose files say with what has happened to the project, when the release has its turn.
+// A release: merges what the Compose files say with what has happened to the project, once the release leaves the queue.
 
 import { type Job, Job_Plan, JobSubmission, make, Project_Release, type ReleaseOptions } from '@serai/api';
 import { AppError } from '#base';
 import {
   bindingsOf,
-  findTaskGroup,
-  hasSharedGroups,
   interpolatedName,
   isInterpolatedKey,
-  isProjectJob,
   lostVariablesError,
   projectMounts,
   restartsAllServices,
-  runsOnce,
+  serviceNames,
   skippedGroups,
-  tasksOf,
   unversionedKey,
   variablesComment,
-  withCounts,
   withKeys,
+  withoutGroups,
   withoutStops,
 } from '#model';
 import {
@@ -28,6 +24,7 @@ import {
   isSuccessfulRelease,
   type ProjectRow,
   pathSourcesOf,
+  type ReleaseDraftRow,
   type StateReader,
   type Tx,
   updateProject,
@@ -39,9 +36,9 @@ import { nextVersion, registerJob } from '../jobs/job-writes.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { releaseDraftPurpose } from '../keyring/sealed-fields.ts';
 import type { ProjectName } from './context.ts';
+import { checkJobBelongsToProject } from './converted-files.ts';
 import { awaitExit, untilJob } from './job-steps.ts';
-import { keptGroupsOf, withKeptGroups, withoutGroups } from './kept-groups.ts';
-import { withKeptImages } from './kept-images.ts';
+import { keptGroupsOf, withKeptCounts, withKeptGroups, withKeptImages } from './kept-groups.ts';
 import { mergeValues } from './merge-values.ts';
 import { isStopping, placementFailures } from './progress.ts';
 import { awaitRunningDeployment, type Change, type RolloutKind, rolloutKind } from './rollout.ts';
@@ -51,7 +48,7 @@ import { awaitsVolume } from './volume-conflicts.ts';
 
 /** The operation behind `compose up`. Its job and values wait in a row of their own, so that its record has no secret. */
 export const releaseKind: RolloutKind<ProjectName> = {
-  ...rolloutKind({ name: 'project-release', needs: Project_Release.access.capability, plan, check }),
+  ...rolloutKind('project-release', Project_Release.access.capability, planRelease, checkPlacement),
   onEnd: (tx, { ID, Data, CreateIndex }) => {
     const draft = tx.get('releaseDrafts', ID);
     // Also after a failure, or a bad image would fail every later release.
@@ -61,12 +58,8 @@ export const releaseKind: RolloutKind<ProjectName> = {
 };
 
 /** Forgets the pulls and builds that came before a release, except those of the services that it has left alone. */
-function forgetNewImages(
-  tx: Tx,
-  draft: { readonly Job: Job; readonly Options: ReleaseOptions },
-  index: number,
-): void {
-  const released = tasksOf(withoutGroups(draft.Job, draft.Options.KeptGroups ?? [])).map(({ Name }) => Name);
+function forgetNewImages(tx: Tx, draft: ReleaseDraftRow, index: number): void {
+  const released = serviceNames(withoutGroups(draft.Job, draft.Options.KeptGroups ?? []));
   updateProject(tx, draft.Job, (project) => {
     const NewImages = project.NewImages?.filter(
       ({ Service, Index }) => Index > index || !released.includes(Service),
@@ -75,35 +68,35 @@ function forgetNewImages(
   });
 }
 
-/** The cluster and the starter's permissions may have changed while the release was queued. */
-async function check(run: Rollout<ProjectName>): Promise<void> {
+/** Fails a release before it changes anything if no node can run one of its services, even after old instances have exited. */
+async function checkPlacement(run: Rollout<ProjectName>): Promise<void> {
   const state = run.context.store.snapshot();
   const hasStopping = (now: StateReader): boolean =>
     now
       .allocsByJob(run.args.Namespace, run.args.ID)
       .some((alloc) => isStopping(alloc) && alloc.ClientStatus !== 'unknown');
   await run.warn(...(state.get('releaseDrafts', run.id)?.Warnings ?? []));
+
   let unplaced = await unplacedServices(run);
   if (unplaced.length > 0 && (hasStopping(state) || hasStopping(run.context.store.snapshot()))) {
-    await awaitExit(
-      run,
-      untilJob(run, (now) => !hasStopping(now)),
-    );
+    const exited = untilJob(run, (now) => !hasStopping(now));
+    await awaitExit(run, exited);
     await awaitRunningDeployment(run);
     unplaced = await unplacedServices(run);
   }
+
   if (unplaced.length === 0) return;
   await run.save(() => ({ Cause: 'unplaced' }));
   throw new AppError('unavailable', `no node can run ${unplaced.join(', ')}, so nothing was changed`);
 }
 
-/** @throws AppError `conflict` if the release was planned against another version of the job */
+/** Dry-runs a release, and returns the groups that no node can run. Throws if it was planned against another job version. */
 async function unplacedServices(run: Rollout<ProjectName>): Promise<string[]> {
   const state = run.context.store.snapshot();
   const index = state.job(run.args.Namespace, run.args.ID)?.JobModifyIndex ?? 0;
   if ((state.get('releaseDrafts', run.id)?.Options.JobModifyIndex ?? index) !== index)
     throw new AppError('conflict', 'the project has changed since the plan: plan it again');
-  const { job, skipped, warnings } = plan(state, run);
+  const { job, skipped, warnings } = planRelease(state, run);
   await run.warn(...warnings, ...sharedWriteWarnings(state, job));
   const { FailedTGAllocs } = await run.call(Job_Plan, { Job: job });
   return Object.keys(FailedTGAllocs ?? {}).filter(
@@ -111,7 +104,11 @@ async function unplacedServices(run: Rollout<ProjectName>): Promise<string[]> {
   );
 }
 
-function plan(
+/**
+ * Merges a release's draft with the project's current values, images, counts and unselected groups. Returns the
+ * resulting job, and a function that registers it and records the release.
+ */
+function planRelease(
   state: StateReader,
   { id, context }: Rollout<ProjectName>,
 ): Change & { readonly skipped: readonly string[]; readonly warnings: readonly string[] } {
@@ -121,28 +118,25 @@ function plan(
   const current = state.job(given.Namespace, given.ID);
   const project = findProject(state, given.Namespace, given.ID);
   checkSharedWriters(state, given);
-  if (current) checkAgainst(current, { project, given, Options });
+  if (current) checkDraftIsCurrent(current, project, draft);
+
   const values = new ProjectValues(context, state, given);
   const files = new Map(
     Object.entries<string>(JSON.parse(context.keyring.open(Sealed, releaseDraftPurpose))),
   );
   const kept = keptGroupsOf(given, current, Options);
-  const { keys, Files, notes, warnings } = mergeValues(state, withoutGroups(given, kept), {
-    files,
-    values,
-    options: Options,
-  });
+  const released = withoutGroups(given, kept);
+  const { keys, Files, notes, warnings } = mergeValues(state, released, { files, values, options: Options });
   for (const [key, value] of files) if (isInterpolatedKey(key)) values.add(interpolatedName, value);
-  const counted = withKeptCounts(withKeptImages(given, current, Options.KeptImages ?? []), {
-    current: current && withoutStops(current),
-    project,
-    Options,
-  });
+
+  const withImages = withKeptImages(given, current, Options.KeptImages ?? []);
+  const counted = withKeptCounts(withImages, current && withoutStops(current), project, Options);
   // A name has one value, so a kept service gets the new value of a secret that it shares.
   const merged = withKeys(withKeptGroups(counted, current, kept), keys);
   const job = draft.ConfinesChanges
     ? withConfinement(state, { ...merged, ConfinedAs: 0 }, { controlsNodes: () => false })
     : merged;
+
   const earlier = currentRelease(project)?.Inputs;
   const External = [...bindingsOf(job).keys()].filter((name) =>
     keys.has(name) ? !files.has(name) : earlier?.External?.includes(name),
@@ -156,6 +150,7 @@ function plan(
     External,
     ...pathSourcesOf(project, { current, job }, Options.PathSources),
   };
+
   const comment = Inputs.Variables.length > 0 ? `${variablesComment}${Inputs.Variables.join(' ')}\n` : '';
   const registration = {
     job,
@@ -173,6 +168,7 @@ function plan(
     kept,
     trackedVersions: context.options.jobTrackedVersions,
   };
+
   const store: Change['store'] = (tx, stamp) => {
     const stored = registerJob(tx, registration, stamp).job;
     updateProject(tx, stored, (now) => {
@@ -194,7 +190,7 @@ function plan(
   return { job, notes, warnings, store, kept, skipped: skippedGroups(nextVersion(state, registration)) };
 }
 
-/** A service that no node can run skips an optional pull, which would make the release wait for it. */
+/** Returns the groups whose images a release pulls. An unplaced one skips an optional pull, which would block the release. */
 function pulledGroups(
   state: StateReader,
   job: Job,
@@ -204,37 +200,13 @@ function pulledGroups(
   return (PullGroups ?? []).filter((name) => !(unplaced.has(name) && OptionalPullGroups?.includes(name)));
 }
 
-/** A service keeps a higher count that it was scaled to, unless the files set its count. */
-function withKeptCounts(
-  job: Job,
-  {
-    current,
-    project,
-    Options,
-  }: {
-    readonly current: Job | undefined;
-    readonly project: ProjectRow | undefined;
-    readonly Options: ReleaseOptions;
-  },
-): Job {
-  return withCounts(job, (group) => {
-    if (
-      Options.FixedCounts?.includes(group.Name) ||
-      group.Scaling ||
-      runsOnce(group) ||
-      hasSharedGroups(current)
-    )
-      return undefined;
-    const before =
-      findTaskGroup(current, group.Name) ?? project?.Services?.find(({ Service }) => Service === group.Name);
-    return Math.max(group.Count, before?.Count ?? 0);
-  });
-}
-
 /** The settings in a job's metadata that later conversions keep. */
 const keptSettings = ['volumes', 'ingress', 'build', 'swarm', 'port_host'];
 
-/** Returns what the conversion of a project's files takes from its job and record. */
+/**
+ * Returns the settings, profiles and data locations that a conversion inherits, by description, to detect concurrent
+ * changes.
+ */
 export function basisOf(job: Job, profiles: readonly string[] | null | undefined): Map<string, string> {
   return new Map([
     ...keptSettings.map((name) => [`the setting "${name}"`, job.Meta?.[`compose_${name}`] ?? ''] as const),
@@ -246,22 +218,17 @@ export function basisOf(job: Job, profiles: readonly string[] | null | undefined
   ]);
 }
 
-function checkAgainst(
+/** Throws if a queued release would empty a variable, or undo what another release has set since its files were converted. */
+function checkDraftIsCurrent(
   current: Job,
-  {
-    project,
-    given,
-    Options,
-  }: { readonly project: ProjectRow | undefined; readonly given: Job; readonly Options: ReleaseOptions },
+  project: ProjectRow | undefined,
+  { Job: given, Options }: ReleaseDraftRow,
 ): void {
-  if (!isProjectJob(current) || current.Meta?.['compose_project'] !== given.Meta?.['compose_project'])
-    throw new AppError(
-      'conflict',
-      `job "${current.ID}" does not belong to this Compose project: choose another name`,
-    );
+  checkJobBelongsToProject(current, given);
   const inputs = currentRelease(project)?.Inputs;
   const lost = lostVariablesError(Options.UnsetVariables ?? [], inputs?.Variables ?? [], 'in .env');
   if (lost) throw new AppError('invalid', lost);
+
   const next = basisOf(given, Options.Profiles);
   for (const [what, value] of basisOf(current, inputs?.Profiles))
     if (value !== Options.Basis?.[what] && value !== (next.get(what) ?? value))

@@ -3,7 +3,7 @@
 
 import { isOperationOpen, type Job, Project_Rollback } from '@serai/api';
 import { type Action, describeAction } from '#acl';
-import { AppError } from '#base';
+import { AppError, must } from '#base';
 import {
   findTaskGroup,
   hasSharedGroups,
@@ -19,7 +19,6 @@ import {
   withStops,
 } from '#model';
 import {
-  type CallerReference,
   currentRelease,
   findProject,
   isSuccessfulRelease,
@@ -27,12 +26,12 @@ import {
   type StateReader,
   updateProject,
 } from '#state';
-import { admitDerivedJob, withVaultLogins } from '../admission/admission.ts';
-import { requireJobPermissions, submitterOf } from '../jobs/job-permissions.ts';
+import { withVaultLogins } from '../admission/admission.ts';
+import { requireJobPermissions } from '../jobs/job-permissions.ts';
 import { keptValueNotes, saveClusterValues, withClusterValues } from '../jobs/project-edits.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import type { ProjectName } from './context.ts';
-import { storeVersion } from './job-steps.ts';
+import { admitAsStarter, storeVersion } from './job-steps.ts';
 import { type Change, checkNotPaused, projectJob, type RolloutKind, rolloutKind } from './rollout.ts';
 import type { Rollout } from './rollout-data.ts';
 import { restoredJob } from './undo.ts';
@@ -44,7 +43,7 @@ interface RollbackArgs extends ProjectName {
   readonly LastSettled?: number;
 }
 
-const rollout = rolloutKind({ name: 'project-rollback', needs: Project_Rollback.access.capability, plan });
+const rollout = rolloutKind('project-rollback', Project_Rollback.access.capability, planRollback);
 
 /** The operation behind `compose rollback`. The servers start it where `auto_revert` would have to stop the project first. */
 export const rollbackKind: RolloutKind<RollbackArgs> = {
@@ -79,22 +78,24 @@ interface KeptRelease {
   readonly isCurrent: boolean;
 }
 
-function keptReleases(state: StateReader, current: Job, values: ProjectValues): KeptRelease[] {
-  const good = findProject(state, current.Namespace, current.ID)?.Releases.filter(isSuccessfulRelease) ?? [];
+/** Returns the successful releases whose job version and values are still stored, with the cluster's edits applied. */
+function restorableReleases(state: StateReader, current: Job, values: ProjectValues): KeptRelease[] {
+  const successful =
+    findProject(state, current.Namespace, current.ID)?.Releases.filter(isSuccessfulRelease) ?? [];
   const live = withClusterValues(state, current, values);
-  return good.flatMap((release) => {
+  return successful.flatMap((release) => {
     const stored = state.jobVersion(current.Namespace, current.ID, release.JobVersion);
     const job = stored && withClusterValues(state, stored, values);
     return job && values.hasAllOf(job) ? { release, job, isCurrent: isSameRelease(live, job) } : [];
   });
 }
 
-/** Returns the releases that a project can go back to, the oldest first. */
+/** Returns the releases that a project can roll back to, the oldest first. */
 export const rollbackTargets = (state: StateReader, current: Job, values: ProjectValues): KeptRelease[] =>
-  keptReleases(state, current, values).filter(({ isCurrent }) => !isCurrent);
+  restorableReleases(state, current, values).filter(({ isCurrent }) => !isCurrent);
 
 /** If the release that the user meant to undo has been undone since, returns the one that the project is back at. */
-function returnedTo(
+function alreadyRestoredRelease(
   state: StateReader,
   { Namespace, ID, LastSettled = Infinity }: RollbackArgs,
 ): number | undefined {
@@ -105,25 +106,28 @@ function returnedTo(
   return last.Number > LastSettled ? current?.Number : undefined;
 }
 
-function targetOf(
+/** Returns the release to roll back to: the requested one, or the newest that differs and is more than an edit of values. */
+function chooseTarget(
   state: StateReader,
   args: RollbackArgs,
   current: Job,
   values: ProjectValues,
 ): KeptRelease | undefined {
-  const wanted = args.Release || returnedTo(state, args);
-  if (wanted) return keptReleases(state, current, values).find(({ release }) => release.Number === wanted);
+  const wanted = args.Release || alreadyRestoredRelease(state, args);
+  if (wanted)
+    return restorableReleases(state, current, values).find(({ release }) => release.Number === wanted);
   return rollbackTargets(state, current, values).findLast(({ release, job }, at, targets) => {
     const before = targets[at - 1];
     return !(release.Kind === 'environment' && before && isSameRelease(before.job, job));
   });
 }
 
-function plan(state: StateReader, run: Rollout<RollbackArgs>): Change {
+/** Returns the job version that runs an earlier release again, with the current counts, stopped services and edited values. */
+function planRollback(state: StateReader, run: Rollout<RollbackArgs>): Change {
   const { context, args } = run;
   const current = projectJob(state, args);
   const values = new ProjectValues(context, state, args);
-  const target = targetOf(state, args, current, values);
+  const target = chooseTarget(state, args, current, values);
   if (!target)
     throw new AppError(
       'not-found',
@@ -139,6 +143,7 @@ function plan(state: StateReader, run: Rollout<RollbackArgs>): Change {
       'invalid',
       `its Vault policies need a token: run "serai job revert -namespace=${args.Namespace} ${args.ID} ${target.job.Version}"`,
     );
+
   const started = withoutStops(current);
   const counted = withCounts(withoutStops(target.job), (group) =>
     hasSharedGroups(target.job) ||
@@ -149,14 +154,14 @@ function plan(state: StateReader, run: Rollout<RollbackArgs>): Change {
       : findTaskGroup(started, group.Name)?.Count,
   );
   const scaled = withStops(counted, ({ Name }) => isStoppedGroup(findTaskGroup(current, Name)));
-  const { Starter } = run.stored();
-  const job = Starter
-    ? admitted(state, run, { scaled, current, Starter })
-    : restoredJob(state, { before: scaled, current, nowMs: context.clock.nowMs() });
+
+  const job = run.stored().Starter
+    ? admitRollback(state, run, scaled, current)
+    : restoredJob(state, scaled, current, context.clock.nowMs());
   return {
     job,
     notes: [
-      ...(target.isCurrent ? [] : undoneNotes(state, args)),
+      ...(target.isCurrent ? [] : lastChangeNotes(state, args)),
       `Rolling back to release ${target.release.Number}`,
       ...leftVolumeWarnings(current, job),
       ...keptValueNotes(state, target.job, values),
@@ -169,8 +174,8 @@ function plan(state: StateReader, run: Rollout<RollbackArgs>): Change {
   };
 }
 
-/** Whoever rolls back after a failure may not know that the servers have done so, or after an edit that it stays. */
-function undoneNotes(state: StateReader, { Namespace, ID, Release }: RollbackArgs): string[] {
+/** Returns a note if a rollback without a number won't undo the last change, which was an edit or is already rolled back. */
+function lastChangeNotes(state: StateReader, { Namespace, ID, Release }: RollbackArgs): string[] {
   const project = findProject(state, Namespace, ID);
   const last = project?.Releases.at(-1);
   if (Release !== 0 || !project || !last) return [];
@@ -183,24 +188,16 @@ function undoneNotes(state: StateReader, { Namespace, ID, Release }: RollbackArg
   ];
 }
 
-function admitted(
-  state: StateReader,
-  { context }: Rollout<RollbackArgs>,
-  {
-    scaled,
-    current,
-    Starter,
-  }: { readonly scaled: Job; readonly current: Job; readonly Starter: CallerReference },
-): Job {
-  const caller = context.authorizer.byReference(Starter);
+function admitRollback(state: StateReader, run: Rollout<RollbackArgs>, target: Job, current: Job): Job {
+  const caller = run.context.authorizer.byReference(must(run.stored().Starter, 'starter'));
   const demand = (action: Action): void => {
     if (!caller.acl.allows(action))
       throw new AppError('denied', `that release needs ${describeAction(action)}`);
   };
   // An old release may mount volumes that the starter could not submit.
-  requireJobPermissions({ demand }, { job: scaled, override: false });
-  const submitter = submitterOf({ caller });
-  const job = withVaultLogins(context, withRevertedRelease(scaled, current));
-  admitDerivedJob(context, state, { job, submitter });
+  requireJobPermissions({ demand }, { job: target, override: false });
+
+  const job = withVaultLogins(run.context, withRevertedRelease(target, current));
+  admitAsStarter(state, run, job);
   return job;
 }

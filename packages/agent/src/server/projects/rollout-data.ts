@@ -16,7 +16,7 @@ export interface RolloutData {
     /** The version to roll out, and the index at which that began. */
     readonly version: number;
     readonly sinceIndex: number;
-    /** For a release: the groups that it does not name, and those that were stopped or in trouble before it. */
+    /** For a release: the groups that it does not name, and those that were stopped or had a problem before it. */
     readonly kept?: readonly string[];
     readonly down?: readonly string[];
   };

@@ -54,34 +54,34 @@ export interface Change {
   readonly store: (tx: Tx, stamp: Stamp) => Job;
 }
 
-interface RolloutSpec<Args> {
-  readonly name: string;
-  readonly needs: Requirement;
-  /** Derives the change from the project's state when it has its turn. Throws if it is not possible. */
-  readonly plan: (state: StateReader, run: Rollout<Args>) => Change | undefined;
-  readonly check?: (run: Rollout<Args>) => Promise<void>;
-}
+/** Derives a rollout's change from the project's current state. Throws if it is not possible. */
+type Planner<Args> = (state: StateReader, run: Rollout<Args>) => Change | undefined;
 
 /** A kind of operation that gives a project's job a new version. */
 export type RolloutKind<Args> = OperationKind<ProjectContext, Args, RolloutData>;
 
-/** Declares a kind of rollout. */
-export function rolloutKind<Args extends ProjectName>(spec: RolloutSpec<Args>): RolloutKind<Args> {
+/** Declares an operation that deploys the job version that `plan` derives, and rolls it back if it fails or is canceled. */
+export function rolloutKind<Args extends ProjectName>(
+  name: string,
+  needs: Requirement,
+  plan: Planner<Args>,
+  check?: (run: Rollout<Args>) => Promise<void>,
+): RolloutKind<Args> {
   return {
-    name: spec.name,
-    auditedAs: ({ ID }) => ({ operation: spec.name.replace('-', '.'), object: ID }),
-    permissions: () => ({ read: 'read-job', write: spec.needs }),
+    name,
+    auditedAs: ({ ID }) => ({ operation: name.replace('-', '.'), object: ID }),
+    permissions: () => ({ read: 'read-job', write: needs }),
     steps: {
       check: {
         description: 'Check the project',
-        run: (run) => awaitRunningDeployment(run).then(() => spec.check?.(run)),
+        run: (run) => awaitRunningDeployment(run).then(() => check?.(run)),
       },
       stop: {
         description: 'Stop what must stop first',
         stallMs: projectStopTimeoutMs,
-        run: (run) => stopFirst(run, spec),
+        run: (run) => stopFirst(run, plan),
       },
-      store: { description: 'Store the job', run: (run) => store(run, spec) },
+      store: { description: 'Store the job', run: (run) => storeJob(run, plan) },
       deploy: { description: 'Start the services', run: deploy },
     },
     undo: undoRollout,
@@ -114,25 +114,21 @@ export function checkNotPaused(state: StateReader, job: Job): void {
 }
 
 /** Whether a version returns to the last successful release. A fix need not wait until that is healthy. */
-const isUndoing = (state: StateReader, job: Job): boolean =>
+const isRollingBack = (state: StateReader, job: Job): boolean =>
   job.Release?.IsRollback === true &&
   currentRelease(findProject(state, job.Namespace, job.ID))?.Status === 'successful';
 
-/** A job that was registered directly has a deployment, but no operation to queue behind. */
+/** Waits for a running deployment and migration. A job that was registered directly has no operation to queue behind. */
 export async function awaitRunningDeployment(run: Rollout<ProjectName>): Promise<void> {
   const { Namespace, ID } = run.args;
   const isIdle = (state: StateReader): boolean => {
     const job = state.job(Namespace, ID);
     const deployment = job && deploymentOfVersion(state, job);
-    return (
-      !job ||
-      !deployment ||
-      isTerminalDeployment(deployment) ||
-      deployment.Status === 'paused' ||
-      isUndoing(state, job) ||
-      rolloutStatus(state, job).kind !== 'running'
-    );
+    if (!job || !deployment || isTerminalDeployment(deployment) || deployment.Status === 'paused')
+      return true;
+    return isRollingBack(state, job) || rolloutStatus(state, job).kind !== 'running';
   };
+
   const state = run.context.store.snapshot();
   if (!isIdle(state)) {
     const by = state.get('aclTokens', state.job(Namespace, ID)?.NomadTokenID ?? '')?.Name;
@@ -147,10 +143,8 @@ export async function awaitRunningDeployment(run: Rollout<ProjectName>): Promise
   await awaitMigration(run);
 }
 
-async function stopFirst<Args extends ProjectName>(
-  run: Rollout<Args>,
-  { plan }: RolloutSpec<Args>,
-): Promise<void> {
+/** Records the job version before a rollout, and stops the whole project if old and new tasks must not overlap. */
+async function stopFirst<Args extends ProjectName>(run: Rollout<Args>, plan: Planner<Args>): Promise<void> {
   if (run.stored().Data.From === undefined)
     await run.save((tx, stamp) => {
       checkRegistrationAllowed(tx);
@@ -167,10 +161,8 @@ async function stopFirst<Args extends ProjectName>(
   await awaitStopped(run);
 }
 
-async function store<Args extends ProjectName>(
-  run: Rollout<Args>,
-  { plan }: RolloutSpec<Args>,
-): Promise<void> {
+/** Stores a rollout's planned job version once, with what the deploy step and a rollback need, and logs its notes. */
+async function storeJob<Args extends ProjectName>(run: Rollout<Args>, plan: Planner<Args>): Promise<void> {
   const { Data, StartedBy } = run.stored();
   if (!Data.Target)
     await run.save((tx, stamp) => {
@@ -181,6 +173,7 @@ async function store<Args extends ProjectName>(
       if ((current?.Version ?? -1) !== (Data.Written ?? Data.From))
         throw new AppError('conflict', 'its job was changed by another command');
       checkMigrationSurvives(tx, current);
+
       const project = findProject(tx, run.args.Namespace, run.args.ID);
       const { Edits = [], Kept = [], FileKeys = [], NameEdits = [] } = project ?? {};
       const job = change.store(tx, stamp);
@@ -191,6 +184,7 @@ async function store<Args extends ProjectName>(
       };
       const Notes = change.notes ?? [];
       if (job.Version === current?.Version) return { Target, Notes: [...Notes, 'Nothing has changed'] };
+
       const release = currentRelease(findProject(tx, job.Namespace, job.ID));
       if (release?.JobVersion !== job.Version) return { Target, Notes, Written: job.Version };
       updateProject(tx, job, (project) =>
@@ -203,27 +197,31 @@ async function store<Args extends ProjectName>(
   await run.log(...(run.stored().Data.Notes ?? []));
 }
 
+/** Follows the stored job version until it has a result, and records that. Throws unless the rollout has succeeded. */
 async function deploy(run: Rollout<ProjectName>): Promise<void> {
   const { Target } = run.stored().Data;
   if (!Target) return;
   const status = await followVersion(run, Target);
-  const isLate = status.kind === 'done' && !(await awaitOldInstances(run, Target.sinceIndex));
+  const isStillRunning = status.kind === 'done' && !(await awaitOldInstances(run, Target.sinceIndex));
   const state = run.context.store.snapshot();
   const current = state.job(run.args.Namespace, run.args.ID);
+
   if (status.kind === 'done')
     await run.warn(
       ...withheldFileWarnings(state.allocsByJob(run.args.Namespace, run.args.ID), Target.sinceIndex),
     );
   if (current) await run.warn(...staleIngressWarnings(state, current, Target.sinceIndex));
+
   await run.save((tx) => {
     const job = tx.jobVersion(run.args.Namespace, run.args.ID, Target.version);
     // A change without a deployment has nothing else that marks it.
     if (status.kind === 'done' && job && !job.Stop && mayBecomeStable(tx, job)) markStable(tx, job, true);
-    if (isLate && job?.Release?.OnlyStops) return { Outcome: 'still-running' };
+    if (isStillRunning && job?.Release?.OnlyStops) return { Outcome: 'still-running' };
     const Cause = hasStoppedFirst(run.stored().Data) ? 'unplaced-undone' : 'unplaced';
     const isUnplaced = status.kind === 'blocked' && status.awaits === 'node';
     return isUnplaced ? { Outcome: status.kind, Cause } : { Outcome: status.kind };
   });
+
   if (run.stored().Data.Outcome === 'still-running')
     throw new AppError('unavailable', 'its containers have not exited. Their nodes keep trying to stop them');
   if (status.kind === 'blocked' && !hasStoppedFirst(run.stored().Data))

@@ -3,7 +3,7 @@
 
 import type { Job, ServiceRun, Static, Task } from '@serai/api';
 import { AppError } from '#base';
-import { tasksOf } from '#model';
+import { findServiceTask, mapGroups, mapTasks } from '#model';
 import { isOwnCommand } from './own-command.ts';
 
 type Run = Static<typeof ServiceRun>;
@@ -16,7 +16,7 @@ export function writableVolumeScope(job: Job, run: Run, isRunning: boolean): 'al
   return run.VolumeAccess === 'rw' ? 'all' : 'others';
 }
 
-/** Returns how to override the guess for a run that has volumes of a running instance. */
+/** Suggests `-volume-access` for a one-off run whose access to a running instance's volumes was guessed from its command. */
 export function volumeAccessAdvice(
   job: Job,
   { Service, VolumeAccess }: Run,
@@ -26,7 +26,7 @@ export function volumeAccessAdvice(
   if (mode.SharesVolumes !== 'all')
     return [`unless this command starts a second ${Service}, pass -volume-access=rw to let it write`];
 
-  const backup = tasksOf(job).find(({ Name }) => Name === Service)?.Backup;
+  const backup = findServiceTask(job, Service)?.Backup;
   const recipe = [backup, ...(backup?.ForVolumes ?? [])].find((each) => each?.Recipe)?.Recipe;
   return recipe
     ? [`a second ${recipe} server would corrupt that live database: to rule it out, pass -volume-access=ro`]
@@ -37,18 +37,15 @@ export function volumeAccessAdvice(
 export function withVolumeAccess(job: Job, { VolumeAccess }: Run): Job {
   if (VolumeAccess !== 'ro') return job;
 
-  const TaskGroups = (job.TaskGroups ?? []).map((group) => {
-    const volumes = Object.entries(group.Volumes ?? {}).map(([name, each]) => [
-      name,
-      { ...each, ReadOnly: true },
-    ]);
-    return { ...group, Volumes: Object.fromEntries(volumes), Tasks: (group.Tasks ?? []).map(asReader) };
+  return mapGroups(mapTasks(job, withReadOnlyMounts), (group) => {
+    const volumes = Object.entries(group.Volumes ?? {});
+    const readOnly = volumes.map(([name, each]) => [name, { ...each, ReadOnly: true }]);
+    return { ...group, Volumes: Object.fromEntries(readOnly) };
   });
-  return { ...job, TaskGroups };
 }
 
-/** A `backup` block is invalid without a writable volume. */
-function asReader({ Backup: _, ...task }: Task): Task {
+/** Makes a task's Docker mounts read-only, and drops its `backup` block, which is invalid without a writable volume. */
+function withReadOnlyMounts({ Backup: _, ...task }: Task): Task {
   const mount = (task.Config?.['mount'] as readonly { readonly source?: string }[] | undefined)?.map(
     (each) => (each.source ? { ...each, readonly: true } : each),
   );

@@ -1,24 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 // Project.Run: runs a Compose service once, as its release or the caller's files define it.
 
-import {
-  allocAddressKeyword,
-  type Job,
-  make,
-  Project_Run,
-  type ReleaseOptions,
-  ServiceRun,
-} from '@serai/api';
+import { allocAddressKeyword, type Job, make, Project_Run, ServiceRun } from '@serai/api';
 import { AppError } from '#base';
 import {
   admittedSpans,
   attachAttribute,
   bindingsOf,
+  findServiceTask,
   handoverAttribute,
-  isProjectJob,
   isTerminal,
   oneOffJob,
-  tasksOf,
   withCounts,
   withKeys,
   withRelease,
@@ -42,8 +34,8 @@ import { startOneOff } from '../jobs/launch/run-task.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { concealedRunEnv, withConcealedRoutes } from './conceal.ts';
 import type { ProjectContext } from './context.ts';
-import { admitConvertedFiles } from './converted-files.ts';
-import { mergeValues } from './merge-values.ts';
+import { admitConvertedFiles, checkJobBelongsToProject } from './converted-files.ts';
+import { mergeValues, type ValueSources } from './merge-values.ts';
 import { isOwnCommand } from './own-command.ts';
 import { projectJob } from './rollout.ts';
 import { volumeAccessAdvice, withVolumeAccess, writableVolumeScope } from './run-volumes.ts';
@@ -64,12 +56,13 @@ export async function runService(
   checkRegistrationAllowed(state);
   const source = given ?? projectJob(state, { Namespace, ID });
   checkNoScheduledRun(state, source, Run);
+
   const pulled = Run.Pull ? [Run.Service] : [];
   const parent = given || Run.Pull ? withRelease(source, state.job(Namespace, ID), pulled) : source;
   const isRunning = state
     .allocsByJob(Namespace, ID)
     .some((alloc) => alloc.TaskGroup === Run.Service && !isTerminal(alloc));
-  const mode = modeOf(state, parent, {
+  const mode = supportedMode(state, parent, {
     SharesVolumes: writableVolumeScope(parent, Run, isRunning),
     IsAttached: Run.Attach && guard.has('alloc-exec'),
   });
@@ -82,17 +75,13 @@ export async function runService(
     Group: '',
     Task: Run.Service,
     mode,
-    config: configOf(parent, Run, IsAttached),
+    config: driverOverrides(parent, Run, IsAttached),
     isRunning,
     envProject: env.items.size > 0 ? ID : undefined,
   });
   const advice = run.warnings.length > 0 ? volumeAccessAdvice(parent, Run, mode) : [];
-  const files = {
-    job: source,
-    source: '',
-    items: new Map(Object.entries(request.Items ?? {})),
-    warnings: [],
-  };
+  const items = new Map(Object.entries(request.Items ?? {}));
+  const files = { job: source, source: '', items, warnings: [] };
   // The run has no routes, but it stores the job of a project that does not exist yet.
   const converted = state.job(Namespace, ID) ? files : withConcealedRoutes(context, guard, files);
 
@@ -103,20 +92,11 @@ export async function runService(
       if (!given && env.items.size === 0) return store(unbound);
 
       const values = new ProjectValues(context, tx, source);
-      const job = withKeys(
-        unbound,
-        new Map([...env.items].map(([name, value]) => [name, values.add(name, value)])),
-      );
+      const envKeys = new Map([...env.items].map(([name, value]) => [name, values.add(name, value)]));
+      const job = withKeys(unbound, envKeys);
       const options = admittedSpans({ Spans: request.Spans ?? null }, converted.items);
-      if (given)
-        storeWithValues(context, tx, {
-          given: converted.job,
-          files: converted.items,
-          options,
-          values,
-          job,
-          store,
-        });
+      const sources = { files: converted.items, values, options };
+      if (given) storeRunFromFiles(context, tx, { ...sources, given: converted.job, job, store });
       else store(job);
       if (env.items.size > 0 || converted.items.size > 0) values.save(tx);
     },
@@ -131,18 +111,13 @@ export function scheduledRunJob(
   { id, service }: Record<'id' | 'service', string>,
 ): Job {
   const run = make(ServiceRun, { Service: service });
-  const mode = modeOf(state, parent, { SharesVolumes: 'others', IsAttached: false });
-  return oneOffJob(parent, id, {
-    ...run,
-    Group: '',
-    Task: service,
-    mode,
-    config: configOf(parent, run, false),
-  }).job;
+  const mode = supportedMode(state, parent, { SharesVolumes: 'others', IsAttached: false });
+  const config = driverOverrides(parent, run, false);
+  return oneOffJob(parent, id, { ...run, Group: '', Task: service, mode, config }).job;
 }
 
-/** Returns undefined while the project's nodes are from Serai 0.4.0, where a second writer would wait forever. */
-function modeOf(
+/** Limits a run's mode to what the project's nodes support. Undefined for nodes of Serai 0.4.0, which can't share volumes. */
+function supportedMode(
   state: StateReader,
   { Namespace, ID }: Job,
   wanted: NonNullable<Job['OneOffMode']>,
@@ -156,12 +131,12 @@ function modeOf(
   return { ...wanted, IsAttached: wanted.IsAttached && isSupported(attachAttribute) };
 }
 
-function configOf(
+function driverOverrides(
   parent: Job,
   { Service, WorkDir, Tty, Pull }: Request['Run'],
   isAttached: boolean,
 ): Record<string, unknown> {
-  const hosts = tasksOf(parent).find(({ Name }) => Name === Service)?.Config?.['extra_hosts'];
+  const hosts = findServiceTask(parent, Service)?.Config?.['extra_hosts'];
   return {
     // The service's name leads to its instances, and not to the run.
     ...(Array.isArray(hosts) && {
@@ -173,54 +148,47 @@ function configOf(
   };
 }
 
-interface RunOfFiles {
+interface RunOfFiles extends ValueSources {
+  /** The project's job as the files define it. */
   readonly given: Job;
-  readonly files: ReadonlyMap<string, string>;
-  readonly options: ReleaseOptions;
-  readonly values: ProjectValues;
   readonly job: Job;
   readonly store: (job: Job) => void;
 }
 
-/** The project owns the run's values, volumes and images, so that its purge deletes them. A new one is created as down. */
-function storeWithValues(
+/**
+ * Stores a one-off run that comes from the caller's files. Its values and volumes become the project's, so that a purge
+ * deletes them. A project that does not exist is created as stopped.
+ */
+function storeRunFromFiles(
   context: ProjectContext,
   tx: Tx,
   { given, files, options, values, job, store }: RunOfFiles,
 ): void {
   const current = tx.job(given.Namespace, given.ID);
-  if (
-    current &&
-    (!isProjectJob(current) || current.Meta?.['compose_project'] !== given.Meta?.['compose_project'])
-  )
-    throw new AppError(
-      'conflict',
-      `job "${current.ID}" does not belong to this Compose project: choose another name`,
-    );
+  if (current) checkJobBelongsToProject(current, given);
   // The user has stored these, and they must outlast the run.
   const supplied = [...bindingsOf(given).keys()].filter(
     (name) => !values.owns(name) && values.stored.has(name),
   );
   const { keys } = mergeValues(tx, given, { files, values, options });
+
   if (!current) {
-    const first = withServerFields(
-      withCounts(withKeys(given, keys), () => 0),
-      undefined,
-    );
+    const empty = withCounts(withKeys(given, keys), () => 0);
+    const first = withServerFields(empty, undefined);
     const trackedVersions = context.options.jobTrackedVersions;
     upsertJob(tx, { job: { ...first, Stop: true, SubmitTime: job.SubmitTime }, trackedVersions });
   }
   store(withKeys(job, keys));
+
   updateProject(tx, given, (project) => {
     const known = knownServices(project, current);
     const Services = withServicesOf(known, given).map((row) => ({
       ...(known.find(({ Service }) => Service === row.Service) ?? row),
       OwnVolumes: row.OwnVolumes,
     }));
-    const Unread = [
-      ...new Map([...(project.Unread ?? []), ...supplied.map((name) => [name, name] as const)]),
-    ];
-    return { ...project, Services, Unread };
+    const unread = new Map(project.Unread);
+    for (const name of supplied) unread.set(name, name);
+    return { ...project, Services, Unread: [...unread] };
   });
 }
 

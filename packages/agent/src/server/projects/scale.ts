@@ -6,11 +6,9 @@ import { make, Project_Scale, ScalingEvent } from '@serai/api';
 import { AppError, must } from '#base';
 import { findTaskGroup, scalingProblem, withCounts, withRelease } from '#model';
 import { addScalingEvent, type StateReader } from '#state';
-import { admitDerivedJob } from '../admission/admission.ts';
-import { submitterOf } from '../jobs/job-permissions.ts';
 import { checkCount } from '../jobs/scaling.ts';
 import type { ProjectName } from './context.ts';
-import { storeVersion } from './job-steps.ts';
+import { admitAsStarter, storeVersion } from './job-steps.ts';
 import { type Change, checkNotPaused, projectJob, rolloutKind } from './rollout.ts';
 import type { Rollout } from './rollout-data.ts';
 
@@ -19,10 +17,10 @@ interface ScaleArgs extends ProjectName {
 }
 
 /** The operation behind `compose scale`. */
-export const scaleKind = rolloutKind({ name: 'project-scale', needs: Project_Scale.access.capability, plan });
+export const scaleKind = rolloutKind('project-scale', Project_Scale.access.capability, planScaling);
 
-function plan(state: StateReader, run: Rollout<ScaleArgs>): Change {
-  const { context, args } = run;
+function planScaling(state: StateReader, run: Rollout<ScaleArgs>): Change {
+  const { args } = run;
   // No file or commit declares the new counts.
   const { Origin: _, ...current } = projectJob(state, args);
   checkNotPaused(state, current);
@@ -33,13 +31,11 @@ function plan(state: StateReader, run: Rollout<ScaleArgs>): Change {
     checkCount(state, { job: current, group, count });
     return { group, count };
   });
+
   const counts = new Map(args.Counts);
-  const job = withRelease(
-    withCounts(current, ({ Name }) => counts.get(Name)),
-    current,
-  );
-  const caller = context.authorizer.byReference(must(run.stored().Starter, 'starter'));
-  admitDerivedJob(context, state, { job, submitter: submitterOf({ caller }) });
+  const scaled = withCounts(current, ({ Name }) => counts.get(Name));
+  const job = withRelease(scaled, current);
+  admitAsStarter(state, run, job);
   return {
     job,
     notes: changes.flatMap(({ group, count }) => [

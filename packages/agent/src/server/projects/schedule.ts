@@ -50,6 +50,7 @@ type Writing = Parameters<ServiceSchedules['advance']>[2];
 /** The schedules of Compose services, for the periodic dispatcher. */
 export const serviceSchedules: ServiceSchedules = { dueMs, advance };
 
+/** Returns when a project's schedules next need `advance`: to stop a run, start one, or retry a postponed one. */
 function dueMs(state: StateReader, job: Job, nowMs: number): number | undefined {
   if (runsToStop(state, job).length > 0) return nowMs;
 
@@ -58,6 +59,7 @@ function dueMs(state: StateReader, job: Job, nowMs: number): number | undefined 
   return times.length > 0 ? Math.min(...times) : undefined;
 }
 
+/** Stops the scheduled runs of stopped services, launches those that are due, and records the next times. */
 function advance(tx: Tx, job: Job, writing: Writing): void {
   const { stamp, trackedVersions } = writing;
   for (const run of runsToStop(tx, job)) {
@@ -84,7 +86,7 @@ function launch(tx: Tx, job: Job, due: NextRun, { stamp, trackedVersions }: Writ
   const live = runsOfService(tx, job, due.Service).find((run) => isRunLive(tx, run));
   if (live && isScheduledRun(live)) return following;
 
-  const Waiting = live ? `the manual run ${live.ID} has not ended` : obstacleOf(tx, job, due.Service);
+  const Waiting = live ? `the manual run ${live.ID} has not ended` : reasonToPostpone(tx, job, due.Service);
   if (Waiting) return { ...due, Waiting };
 
   let run: Job;
@@ -104,15 +106,16 @@ function launch(tx: Tx, job: Job, due: NextRun, { stamp, trackedVersions }: Writ
 }
 
 /** Returns what in its project keeps a service from running now. */
-function obstacleOf(state: StateReader, job: Job, service: string): string | undefined {
+function reasonToPostpone(state: StateReader, job: Job, service: string): string | undefined {
   // A release that does not change the service has no effect on it, and a first release has no other version to offer.
   const project = findProject(state, job.Namespace, job.ID);
   const status = currentRelease(project)?.Status;
-  const good = project && jobOfRelease(state, project, project.Releases.findLast(isSuccessfulRelease));
-  const isProven = good !== undefined && !tasksUpdated(good, job, service);
+  const lastSuccessful =
+    project && jobOfRelease(state, project, project.Releases.findLast(isSuccessfulRelease));
+  const isProven = lastSuccessful !== undefined && !tasksUpdated(lastSuccessful, job, service);
   if (!isProven && status === 'running') return 'a release is in progress';
   const { Pull, IsUnfinished } = groupRelease(job, service) ?? {};
-  if ((!isProven && good) || Pull || IsUnfinished) return 'the current release has not succeeded';
+  if ((!isProven && lastSuccessful) || Pull || IsUnfinished) return 'the current release has not succeeded';
 
   const needed = withDependencies(job, [service]);
   const allocs = state.allocsByJob(job.Namespace, job.ID);
@@ -122,13 +125,13 @@ function obstacleOf(state: StateReader, job: Job, service: string): string | und
   if (migration) return `the migration "${migration.Name}" has not completed`;
   if (awaitsVolume(state, job, service)) return 'one of its volumes is being moved or restored';
 
-  const unmet = findTaskGroup(job, service)?.DependsOn?.find((each) => !isMet(state, job, each));
+  const unmet = findTaskGroup(job, service)?.DependsOn?.find((each) => !isDependencyMet(state, job, each));
   return (
     unmet && `its dependency ${unmet.Name} is not ${unmet.Condition === 'started' ? 'running' : 'healthy'}`
   );
 }
 
-function isMet(state: StateReader, job: Job, { Name, Condition }: GroupDependency): boolean {
+function isDependencyMet(state: StateReader, job: Job, { Name, Condition }: GroupDependency): boolean {
   if (runsOnce(findTaskGroup(job, Name))) return true;
 
   const allocs = state.allocsByJob(job.Namespace, job.ID).filter(({ TaskGroup }) => TaskGroup === Name);

@@ -11,6 +11,7 @@ import {
   projectMounts,
   sharedWriteAdvice,
   sharedWriters,
+  volumeBlocksOf,
 } from '#model';
 import { findProject, ownVolumes, type StateReader } from '#state';
 import type { ProjectName } from './context.ts';
@@ -23,10 +24,8 @@ export function otherUser(state: StateReader, name: ProjectName, volume: string)
   if (!isSharedVolume(volume)) return undefined;
   return otherJobs(state, name).find((job) => {
     const project = findProject(state, job.Namespace, job.ID);
-    const used = (job.TaskGroups ?? []).flatMap(({ Volumes }) => Object.values(Volumes ?? {}));
-    return (
-      used.some(({ Source }) => Source === volume) || (project && ownVolumes(project, job).includes(volume))
-    );
+    const isMounted = volumeBlocksOf(job).some(([, { Source }]) => Source === volume);
+    return isMounted || (project && ownVolumes(project, job).includes(volume));
   });
 }
 

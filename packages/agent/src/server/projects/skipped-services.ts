@@ -14,7 +14,7 @@ import type { Rollout, RolloutData } from './rollout-data.ts';
 
 /** Milliseconds for which a release waits for another service to start or recover. Then that counts as unhealthy. */
 const skippedStartTimeoutMs = 300_000;
-/** Milliseconds between two looks at such a service. */
+/** Milliseconds between two checks of a skipped service. */
 const pollIntervalMs = 250;
 
 const descriptions = {
@@ -27,7 +27,7 @@ const descriptions = {
 
 type Run = Rollout<ProjectName>;
 
-/** Returns the troubles of the groups that a rollout has not judged. */
+/** Returns the problems of the groups that a rollout has skipped, or of all groups if it changed nothing. */
 function skippedGroupProblems(run: Run, job: Job): [string, GroupProblem][] {
   const isUnchanged = run.stored().Data.Written === undefined;
   return [...groupProblems(run.context.store.snapshot(), job, run.context.clock.nowMs())].filter(
@@ -83,7 +83,7 @@ async function awaitNamedServices(
   }
 }
 
-/** Warns about each service in trouble. @throws AppError `unavailable` if a release that changed something names one */
+/** Warns about each skipped service that has a problem. Throws if a release that changed something has selected one. */
 export async function reportSkippedServices(run: Run, target: RolloutData['Target']): Promise<void> {
   const job = run.context.store.snapshot().job(run.args.Namespace, run.args.ID);
   if (job?.Type !== 'service' || job.Stop) return;

@@ -29,7 +29,7 @@ interface UndoFacts {
   readonly before: Job | undefined;
 }
 
-function staysInEffect(data: Partial<RolloutData>): boolean {
+function changeSurvivesFailure(data: Partial<RolloutData>): boolean {
   // A project that was stopped for the change must not stay down while it waits.
   if (data.Outcome === 'blocked') return !hasStoppedFirst(data);
   return data.Outcome === 'done' || data.Outcome === 'still-running';
@@ -38,7 +38,7 @@ function staysInEffect(data: Partial<RolloutData>): boolean {
 /** Returns what the undo of a rollout does. */
 export function decideUndo({ data, isCanceled, job, before }: UndoFacts): UndoDecision {
   if (data.Written === undefined) return 'untouched';
-  if (!isCanceled && staysInEffect(data)) return 'keep-change';
+  if (!isCanceled && changeSurvivesFailure(data)) return 'keep-change';
   if (job?.Version !== data.Written) return 'superseded';
 
   const mustStop = job.Stop || !before || before.Stop || mustStopBetween(job, before);

@@ -90,7 +90,7 @@ export function projectStub(
   };
 }
 
-function isCrashing(alloc: Allocation, task: string): boolean {
+function crashedDuringDeployment(alloc: Allocation, task: string): boolean {
   const { DeploymentID, DeploymentStatus, NextAllocation, TaskStates } = alloc;
   if (!DeploymentID || DeploymentStatus?.Healthy || NextAllocation) return false;
   return (
@@ -119,7 +119,8 @@ function serviceView(report: ServiceReport, observed: Observations): ProjectServ
     Running: running.length,
     Ready: running.filter((alloc) => isReady(state, alloc)).length,
     Completed: Math.min(group.Count, allocs.filter(hasFinished).length),
-    Crashing: allocs.filter((alloc) => !isServerTerminal(alloc) && isCrashing(alloc, Name)).length,
+    Crashing: allocs.filter((alloc) => !isServerTerminal(alloc) && crashedDuringDeployment(alloc, Name))
+      .length,
     RunsOnce: runsOnce(group),
     ...(isStoppedGroup(group) && { IsStopped: true }),
     ...(isScheduledGroup(group) && { Schedule: scheduleView(state, job, group) }),
@@ -196,7 +197,7 @@ export function projectView(state: StateReader, project: ProjectRow, viewInputs:
   };
 }
 
-/** The job shows the names that it reads. Any others need the permission to read the variable. */
+/** Lists a project's items and `.env` names without values. Items that no service reads need access to the variable. */
 function environmentOf(
   job: Job,
   project: ProjectRow,
@@ -206,12 +207,8 @@ function environmentOf(
   const pending = new Map(project.Edits);
   const kept = new Map(project.Kept);
   const ofFiles = new Map(project.FileKeys);
-  const mayRead = guard.allows({
-    on: 'variable',
-    namespace: job.Namespace,
-    path: projectVariablePath(job.ID),
-    capability: 'read',
-  });
+  const path = projectVariablePath(job.ID);
+  const mayRead = guard.allows({ on: 'variable', namespace: job.Namespace, path, capability: 'read' });
   const visible: ProjectItem[] = [...new Set([...uses.keys(), ...(mayRead ? values.view().keys() : [])])]
     .sort()
     .map((Key) => ({
@@ -225,6 +222,6 @@ function environmentOf(
   const fixed = currentRelease(project)?.Inputs.Fixed ?? [];
   return {
     Environment: visible,
-    EnvNames: envNamesView(namedItems(job, project, values), { visible, fixed, mayRead }),
+    EnvNames: envNamesView(namedItems(job, project, values), visible, { fixed, mayRead }),
   };
 }

@@ -5,7 +5,7 @@ import { resolve } from 'node:path';
 import { UsageError } from '#base';
 import { composeConfig } from '#compose';
 import { defineCommand } from '../../command.ts';
-import { composeGlobalFlags, composeProfileFlag, readComposeProject } from './project.ts';
+import { composeGlobalFlags, composeProfileFlag, readWithProfiles } from './project.ts';
 
 /** The `serai compose config` command. */
 export const command = defineCommand({
@@ -30,8 +30,7 @@ keep the form in which they are written. It does not contact the cluster: "compo
   run: async (context, flags, args) => {
     const format = flags.text('format');
     if (format !== 'yaml' && format !== 'json') throw new UsageError('-format takes yaml or json');
-    const source = await readComposeProject(context, flags, flags.list('file'));
-    const config = composeConfig({ ...source, profiles: flags.list('profile') }, args);
+    const config = composeConfig(await readWithProfiles(context, flags), args);
     for (const name of config.unset) context.ui.warn(`The variable ${name} has no value: it is empty`);
     const list = (['services', 'volumes', 'profiles', 'images'] as const).find((name) => flags.bool(name));
     const text = (list ? config.names[list] : [config[format]]).map((line) => `${line}\n`).join('');

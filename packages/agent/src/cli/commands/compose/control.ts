@@ -26,18 +26,14 @@ const results = { stop: 'Stopped', start: 'Started', restart: 'Restarted' } as c
 export async function controlServices(
   context: CommandContext,
   api: Api,
-  {
-    id,
-    verb,
-    services,
-    waitSeconds,
-  }: {
+  request: {
     readonly id: string;
     readonly verb: keyof typeof results;
     readonly services: readonly string[];
     readonly waitSeconds?: number;
   },
 ): Promise<number> {
+  const { id, verb, services, waitSeconds } = request;
   const body = { Action: verb, Services: services };
   const operation = await api.client.value(routes.project.control, { params: { id }, body });
   const code = await awaitProject(context, api, { id, operation, verb, waitSeconds });
@@ -67,14 +63,10 @@ const controlCommand = (verb: keyof typeof results, help: string) =>
       await checkServersSupportProjects(session);
       const job = await findComposeJob(session, id);
       if (job && verb !== 'stop') await warnAboutChangedMounts(context, flags, { job, services });
+      const waitSeconds = flags.int('wait-timeout');
       // A deploy script may begin with a stop, also the first time.
       if (verb !== 'stop' || job)
-        return await controlServices(context, api, {
-          id,
-          verb,
-          services,
-          waitSeconds: flags.int('wait-timeout'),
-        });
+        return await controlServices(context, api, { id, verb, services, waitSeconds });
       session.step(`There is no project "${id}" in namespace "${session.namespace}"`);
       return 0;
     },
@@ -147,6 +139,7 @@ export const kill = defineCommand({
       .replace(/^(SIG)?/, 'SIG');
     if (Signal === 'SIGKILL' || !/^SIG[A-Z]/.test(Signal))
       throw new UsageError('-signal takes a name other than KILL: to end services, use "serai compose stop"');
+
     const { api, job } = await selectedComposeJob(context, flags);
     for (const service of services) groupOfService(job, service);
     const targets = (await wantedAllocs(api, job.ID)).flatMap(({ ID: id, TaskStates }) =>
@@ -158,6 +151,7 @@ export const kill = defineCommand({
     );
     if (targets.length === 0)
       throw new AppError('not-found', 'no container is running: see "serai compose ps"');
+
     await warnAboutChangedMounts(context, flags, { job, services });
     for (const target of targets) await api.client.value(routes.client.allocSignal, target);
     return 0;

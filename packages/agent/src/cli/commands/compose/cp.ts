@@ -14,7 +14,7 @@ import { sessionTarget } from '../alloc/exec.ts';
 import { commandRequest, runningReplicas } from './instances.ts';
 import { composeGlobalFlags, selectedComposeJob } from './project.ts';
 
-function parsePlace(text: string): { readonly service: string; readonly path: string } {
+function parseServicePath(text: string): { readonly service: string; readonly path: string } {
   const [, service = '', path = text] = (!isAbsolute(text) && /^([^.:][^:]*):(.*)$/s.exec(text)) || [];
   return { service, path };
 }
@@ -30,18 +30,18 @@ type CopyAs = (
   errors: Pick<Ui, 'writeError' | 'error'>,
 ) => Parameters<typeof copyIntoContainer>[0];
 
-/** Number of characters of a container's errors that are held back until a copy's outcome is known. */
-const heldErrorLength = 16_384;
+/** Number of characters of a container's errors that are buffered until a copy's outcome is known. */
+const bufferedErrorLength = 16_384;
 
-/** In a container of another user, root may have no capabilities, and then can't write to that user's directories. */
+/** Copies into a container as root, or else as the service's user, since root may lack the capability to write there. */
 async function copyAsEitherUser({ ui, signal }: CommandContext, copyAs: CopyAs): Promise<void> {
-  let held = '';
-  const hold = (chunk: string | Uint8Array): void => {
-    held = `${held}${Buffer.from(chunk)}`.slice(-heldErrorLength);
+  let buffered = '';
+  const buffer = (chunk: string | Uint8Array): void => {
+    buffered = `${buffered}${Buffer.from(chunk)}`.slice(-bufferedErrorLength);
   };
   const asRoot = copyAs('0', {
-    writeError: async (chunk) => hold(chunk),
-    error: (line) => hold(`${line}\n`),
+    writeError: async (chunk) => buffer(chunk),
+    error: (line) => buffer(`${line}\n`),
   });
 
   try {
@@ -49,10 +49,10 @@ async function copyAsEitherUser({ ui, signal }: CommandContext, copyAs: CopyAs):
   } catch (error) {
     if (signal.aborted) throw error;
     await copyIntoContainer(copyAs('', ui));
-    held = '';
+    buffered = '';
     ui.warn("root could not write the files, so they belong to the service's user");
   } finally {
-    if (held !== '') await ui.writeError(held);
+    if (buffered !== '') await ui.writeError(buffered);
   }
 }
 
@@ -75,9 +75,10 @@ What is not copied into a volume is lost when the service restarts.`,
   usesApi: true,
   flagsAnywhere: true,
   run: async (context, flags, args) => {
-    const [from, to, extra] = args.map(parsePlace);
+    const [from, to, extra] = args.map(parseServicePath);
     if (!from?.path || !to?.path || extra || (from.service === '') === (to.service === ''))
       throw new UsageError('this command takes two paths, one of them as SERVICE:PATH');
+
     const { ui, cwd, terminal = processTerminal() } = context;
     const { api, job } = await selectedComposeJob(context, flags);
     const service = from.service || to.service;
@@ -85,6 +86,7 @@ What is not copied into a volume is lost when the service restarts.`,
     const allocs = await runningReplicas(api, { job, service, index });
     if (from.path === '-' && allocs.length > 1)
       throw new UsageError('standard input can go to only one replica: pass -index');
+
     for (const alloc of allocs) {
       const copyAs: CopyAs = (user, errors) => ({
         cwd,
@@ -109,6 +111,7 @@ What is not copied into a volume is lost when the service restarts.`,
           );
         },
       });
+
       const copy = copyAs(flags.bool('as-service') ? '' : '0', ui);
       if (from.service) await copyFromContainer(copy, to.path === '-' ? ui.write.bind(ui) : undefined);
       else if (from.path === '-') await copyIntoContainer(copy, terminal.input);

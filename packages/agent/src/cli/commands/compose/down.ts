@@ -10,7 +10,7 @@ import {
   composeProfileFlag,
   composeSession,
   hasComposeFile,
-  readComposeProject,
+  readWithProfiles,
   removeOrphansFlag,
   selectedComposeNames,
   timeoutFlags,
@@ -64,12 +64,7 @@ of directories that no service has written to, except uploads that are declared 
       rollback: flags.bool('rollback'),
       confirm: (lines) => confirmNewLoss(context, lines, flags.bool('yes')),
       read: async () =>
-        (await hasComposeFile(context, flags))
-          ? {
-              ...(await readComposeProject(context, flags, flags.list('file'))),
-              profiles: flags.list('profile'),
-            }
-          : undefined,
+        (await hasComposeFile(context, flags)) ? readWithProfiles(context, flags) : undefined,
     });
     return 0;
   },

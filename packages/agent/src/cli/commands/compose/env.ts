@@ -69,7 +69,7 @@ in single quotes.`,
   run: async (context, flags, args) => {
     const selected = await selectedComposeJob(context, flags);
     const Items = await valuesOf(context, selected, args);
-    return await change(context, selected, { Items, Unset: [] });
+    return await applyEnvChange(context, selected, { Items, Unset: [] });
   },
 });
 
@@ -86,11 +86,17 @@ for the rollout. A value that no service reads is deleted. Only the Compose file
   run: async (context, flags, args) => {
     if (args.length === 0 || args.some((arg) => arg.includes('=')))
       throw new UsageError('this command takes names');
-    return await change(context, await selectedComposeJob(context, flags), { Items: {}, Unset: args });
+    return await applyEnvChange(context, await selectedComposeJob(context, flags), {
+      Items: {},
+      Unset: args,
+    });
   },
 });
 
-/** Errors quote no argument, since it may be a secret. */
+/**
+ * Returns the values for `env set` from its arguments or standard input. Errors quote no argument, since it may be a
+ * secret.
+ */
 async function valuesOf(
   context: CommandContext,
   selected: Selected,
@@ -103,7 +109,7 @@ async function valuesOf(
     throw new UsageError(
       'this command takes NAME=value, one NAME with its value on standard input, or "-" with NAME=value lines there',
     );
-  if (name === '-') return valuesInLines(await context.readInput('-', maxProjectEnvironmentBytes));
+  if (name === '-') return parseEnvLines(await context.readInput('-', maxProjectEnvironmentBytes));
 
   const { EnvNames } = await readProject(selected);
   const value = EnvNames?.some(({ Name, IsBinary }) => Name === name && IsBinary)
@@ -114,22 +120,16 @@ async function valuesOf(
   return { [name]: value };
 }
 
-function valuesInLines(text: string): Record<string, string> {
+function parseEnvLines(text: string): Record<string, string> {
   const incomplete: string[] = [];
   let hasBareName = false;
   let values: Record<string, string> = {};
+  const onIncomplete = (name: string) => incomplete.push(name);
+  const onBareName = (): void => {
+    hasBareName = true;
+  };
   try {
-    values = parseEnvFile(
-      text,
-      'standard input',
-      {},
-      {
-        onIncomplete: (name) => incomplete.push(name),
-        onBareName: () => {
-          hasBareName = true;
-        },
-      },
-    );
+    values = parseEnvFile(text, 'standard input', {}, { onIncomplete, onBareName });
   } catch {
     // The parser's errors quote the input.
   }
@@ -143,7 +143,7 @@ function valuesInLines(text: string): Record<string, string> {
   return values;
 }
 
-async function change(
+async function applyEnvChange(
   context: CommandContext,
   selected: Selected,
   body: { readonly Items: Record<string, string>; readonly Unset: readonly string[] },

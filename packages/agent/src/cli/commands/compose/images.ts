@@ -2,14 +2,16 @@
 // `serai compose build` and `pull`.
 
 import { composeBuild, composeNames, composePull } from '#compose';
-import { defineCommand } from '../../command.ts';
+import type { ApiFlag } from '../../api-flags.ts';
+import { type CommandContext, defineCommand } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
+import type { Flags } from '../../flags.ts';
 import {
   composeEnvPairs,
   composeGlobalFlags,
   composeProfileFlag,
   ignoredSwitch,
-  readComposeProject,
+  readWithProfiles,
   withOutputOnStderr,
 } from './project.ts';
 import { upSession } from './up.ts';
@@ -19,6 +21,14 @@ const imageFlags = {
   ...composeProfileFlag,
   quiet: { kind: 'bool', alias: 'q', help: 'Print nothing to standard output.' },
 } as const;
+
+/** Reads the project's files and connects. With `-quiet`, the session prints only to stderr. */
+async function openProject(outer: CommandContext, flags: Flags<keyof typeof imageFlags | ApiFlag>) {
+  const context = flags.bool('quiet') ? withOutputOnStderr(outer) : outer;
+  const source = await readWithProfiles(context, flags);
+  const { job: id } = composeNames(source);
+  return { source, session: upSession(connect(context, flags), context, { id, verbose: false }) };
+}
 
 /** The `serai compose build` command. */
 export const build = defineCommand({
@@ -40,16 +50,8 @@ from the cache.`,
   usesApi: true,
   flagsAnywhere: true,
   finishesWithoutReader: true,
-  run: async (outer, flags, named) => {
-    const context = flags.bool('quiet') ? withOutputOnStderr(outer) : outer;
-    const source = {
-      ...(await readComposeProject(context, flags, flags.list('file'))),
-      profiles: flags.list('profile'),
-    };
-    const session = upSession(connect(context, flags), context, {
-      id: composeNames(source).job,
-      verbose: false,
-    });
+  run: async (context, flags, named) => {
+    const { source, session } = await openProject(context, flags);
     const built = await composeBuild(session, source, {
       named,
       args: Object.fromEntries(
@@ -72,16 +74,8 @@ next "compose up", and a "compose run" in this directory, use the newest images 
   flags: { ...imageFlags, 'ignore-buildable': ignoredSwitch },
   usesApi: true,
   flagsAnywhere: true,
-  run: async (outer, flags, named) => {
-    const context = flags.bool('quiet') ? withOutputOnStderr(outer) : outer;
-    const source = {
-      ...(await readComposeProject(context, flags, flags.list('file'))),
-      profiles: flags.list('profile'),
-    };
-    const session = upSession(connect(context, flags), context, {
-      id: composeNames(source).job,
-      verbose: false,
-    });
+  run: async (context, flags, named) => {
+    const { source, session } = await openProject(context, flags);
     const pulled = await composePull(session, source, named);
     if (!flags.bool('quiet'))
       session.step(

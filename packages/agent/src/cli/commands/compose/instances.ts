@@ -49,25 +49,11 @@ export async function runningReplicas(
 export function commandRequest(
   api: Api,
   { ID, Namespace: namespace }: AllocListStub,
-  {
-    task,
-    words,
-    user = '',
-    workdir = '',
-  }: {
-    readonly task: string;
-    readonly words: readonly string[];
-    readonly user?: string;
-    readonly workdir?: string;
-  },
+  command: { task: string; words: readonly string[]; user: string; workdir?: string },
 ) {
-  const query = { task, command: JSON.stringify(words) };
-  return user === '' && workdir === ''
-    ? { api, namespace, path: routes.client.allocExec.path.replace(':id', ID), query }
-    : {
-        api,
-        namespace,
-        path: routes.client.allocContainer.path.replace(':id', ID),
-        query: { ...query, user, workdir },
-      };
+  const { task, words, user, workdir = '' } = command;
+  const hasOptions = user !== '' || workdir !== '';
+  const { path } = hasOptions ? routes.client.allocContainer : routes.client.allocExec;
+  const query = { task, command: JSON.stringify(words), ...(hasOptions && { user, workdir }) };
+  return { api, namespace, path: path.replace(':id', ID), query };
 }

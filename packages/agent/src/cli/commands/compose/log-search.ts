@@ -18,7 +18,7 @@ interface LogRange {
   readonly tail: number | undefined;
 }
 
-/** Adds the forms that Docker also takes: Unix seconds, and a local date or time. */
+/** Converts Unix seconds or a local date or time, which Docker accepts, to ISO 8601. Other text stays as it is. */
 export function logTimeOf(text: string): string {
   if (/^\d+(\.\d+)?$/.test(text)) return new Date(Number(text) * 1000).toJSON() ?? text;
   if (!/^\d{4}-\d\d-\d\d(T[\d:.]+)?$/.test(text)) return text;
@@ -40,6 +40,7 @@ export async function searchServiceLogs(
   const left = new Map(containers.map((key) => [key, tail]));
   const task = services.length === 1 ? (services[0] ?? '') : '';
   const query = { task, since: logTimeOf(since), until: logTimeOf(until), limit: maxLogSearchLines };
+
   const lines: LogSearchLine[] = [];
   let cursor = '';
   let problem = '';

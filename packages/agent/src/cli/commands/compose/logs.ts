@@ -2,6 +2,7 @@
 
 import { type JobLogLine, routes } from '@serai/api';
 import { UsageError } from '#base';
+import { groupOfService } from '#compose';
 import { defineCommand } from '../../command.ts';
 import { formatJobLogLine, jobLogFlags, linesBeforeTail, printJobLogs } from '../../output/job-logs.ts';
 import { searchServiceLogs } from './log-search.ts';
@@ -55,10 +56,7 @@ last. -timestamps orders them by when they were written.`,
     if (flags.has('until') && flags.bool('follow'))
       throw new UsageError('-until cannot be combined with -follow');
     const { api, job } = await selectedComposeJob(context, flags);
-    const services = (job.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []).map(({ Name }) => Name);
-    const unknown = args.find((name) => !services.includes(name));
-    if (unknown !== undefined)
-      throw new UsageError(`there is no service "${unknown}": the project has ${services.join(', ')}`);
+    for (const service of args) groupOfService(job, service);
     const query = {
       task: args.length === 1 ? (args[0] ?? '') : '',
       bytes: tail === undefined || flags.has('bytes') ? flags.int('bytes') : bytesFor(tail),
@@ -71,12 +69,14 @@ last. -timestamps orders them by when they were written.`,
       });
       return response.textChunks();
     };
+
     const json = flags.bool('json');
     const follow = flags.bool('follow');
     const format = (line: JobLogLine): string => {
       const Text = flags.bool('timestamps') ? `${line.Time} ${line.Text}` : line.Text;
       return flags.bool('no-log-prefix') ? Text : formatJobLogLine(context.ui, { ...line, Text });
     };
+
     // Only a search knows when a line was written.
     const searches = flags.has('since') || flags.has('until') || flags.bool('timestamps');
     const past = searches ? 0 : (tail ?? Infinity);
@@ -91,6 +91,7 @@ last. -timestamps orders them by when they were written.`,
       if (problem) context.ui.warn(problem);
       return problem ? 2 : 0;
     };
+
     const print = async (id: string): Promise<number> => {
       // A followed log does not say where its past ends, so the lines are counted first.
       const skip = Number.isFinite(past) ? await linesBeforeTail(await read(id, false), past) : undefined;

@@ -92,7 +92,7 @@ export const waitTimeoutFlag = {
 /** The stop timeout of Docker Compose's commands. The servers take it from the files instead. */
 export const timeoutFlags = { timeout: { ...ignoredText, alias: 't' } } as const;
 
-/** Says what applies instead of that timeout, if it is set. */
+/** Warns that Docker Compose's `-timeout` has no effect, if it is set. */
 export function warnAboutTimeouts({ ui }: CommandContext, flags: Flags<keyof typeof timeoutFlags>): void {
   if (flags.has('timeout')) ui.warn('-timeout has no effect: each service has its "stop_grace_period"');
 }
@@ -159,6 +159,7 @@ export async function readComposeProject(
       'not-found',
       `there is no compose.yaml in ${base ?? cwd} or above it: name the file with -file`,
     );
+
   const texts = [];
   for (const name of names)
     try {
@@ -167,12 +168,22 @@ export async function readComposeProject(
     } catch (cause) {
       throw new AppError('invalid', `cannot read ${name}: ${AppError.from(cause).message}`, { cause });
     }
+
   const [first = { text: '' }, ...overrides] = texts;
   const directory = base ?? dirname(resolve(cwd, names[0] ?? '-'));
   const variables = readProjectEnv(directory, envFiles, outer);
   const files = projectFiles(directory, variables);
   const envPaths = envFiles ?? defaultEnvPaths(directory, outer);
   return { ...first, overrides, variables, envPaths, files, directoryName: basename(directory) };
+}
+
+/** Reads the Compose project that `-file` selects, with the profiles of `-profile`. */
+export async function readWithProfiles(
+  context: CommandContext,
+  flags: Flags<'env-file' | 'file' | 'profile'>,
+): Promise<ComposeProject> {
+  const source = await readComposeProject(context, flags, flags.list('file'));
+  return { ...source, profiles: flags.list('profile') };
 }
 
 /** Whether the flags, the environment or the working directory select a Compose file. */
@@ -232,21 +243,10 @@ export function withOutputOnStderr(context: CommandContext): CommandContext {
   const error = ui.error.bind(ui);
   const writeError = ui.writeError.bind(ui);
   const output = (text: string): void => void writeError(`${text}\n`).catch(() => {});
+  const warn = ui.warn.bind(ui);
   const { color, width, height } = ui;
-  return {
-    ...context,
-    ui: {
-      output,
-      error,
-      warn: ui.warn.bind(ui),
-      write: writeError,
-      writeError,
-      color,
-      width,
-      height,
-      interactive: false,
-    },
-  };
+  const streams = { output, error, warn, write: writeError, writeError };
+  return { ...context, ui: { ...streams, color, width, height, interactive: false } };
 }
 
 /** In a project's directory, warns if the files that these services, or all, mount differ from the released ones. */

@@ -78,7 +78,7 @@ interface Container {
   readonly Image: string;
 }
 
-function fieldsOf({ instance, ...names }: Container) {
+function dockerPsFields({ instance, ...names }: Container) {
   const { Allocation: ID, Service, Health, Ports, ExitCode = 0 } = instance;
   const State = dockerState(instance);
   const Publishers = Ports.map((text) => {
@@ -109,7 +109,7 @@ export async function printDockerFormat(
   flags: PsFlags,
   containers: readonly Container[],
 ): Promise<void> {
-  const rows = containers.map(fieldsOf);
+  const rows = containers.map(dockerPsFields);
   const format = flags.text('format');
   let lines: Iterable<string>;
   if (flags.bool('quiet')) lines = new Set(rows.flatMap(({ ID }) => ID || []));

@@ -106,6 +106,7 @@ function rowsOf(
     const ports = (alloc.AllocatedResources?.Shared.Ports ?? []).filter(({ Label }) =>
       labels.includes(Label),
     );
+
     const ExitCode = exitCodeOf(state);
     return {
       Service: name,

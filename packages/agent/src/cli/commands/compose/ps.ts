@@ -10,7 +10,14 @@ import {
   unlessStatus,
 } from '@serai/api';
 import { findComposeJob, groupOfService, requireComposeJob } from '#compose';
-import { allocIndex, groupRelease, inProjectTerms, isScheduledGroup, isStoppedGroup, tasksOf } from '#model';
+import {
+  allocIndex,
+  findServiceTask,
+  groupRelease,
+  inProjectTerms,
+  isScheduledGroup,
+  isStoppedGroup,
+} from '#model';
 import { defineCommand } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { dataFlags, printData } from '../../output/data.ts';
@@ -49,12 +56,14 @@ export const command = defineCommand({
     const job = await (isForScript ? findComposeJob : requireComposeJob)(composeSession(api, context), id);
     if (!job) return 0;
     for (const service of args) groupOfService(job, service);
+
     const all =
       (await api.client.value(routes.jobs.allocations, { params: { id }, query: { resources: true } })) ?? [];
     // To Docker Compose, a container that was replaced no longer exists.
     const current = currentAllocs(all).filter(({ DesiredStatus }) => !isForScript || DesiredStatus === 'run');
     const allocs = flags.bool('all') && !isForScript ? all : current;
     const found = await readInstances(api, job, allocs);
+
     const ofJob = { params: { id } };
     const deployment = await api.client.value(routes.jobs.deployment, ofJob);
     const isPlaced = unplacedServices(job, allocs).length === 0;
@@ -65,16 +74,18 @@ export const command = defineCommand({
       (each) => isWanted(each) && (args.length === 0 || args.includes(each.Service)),
     );
     instances.sort((a, b) => a.Service.localeCompare(b.Service));
+
     if (isForScript) {
       const containers = instances.map((instance) => {
         const alloc = all.find(({ ID }) => ID === instance.Allocation);
-        const task = tasksOf(job).find(({ Name }) => Name === instance.Service);
+        const task = findServiceTask(job, instance.Service);
         const Name = `${project}-${instance.Service}-${alloc ? allocIndex(alloc.Name) + 1 : 1}`;
         return { instance, Name, Project: project, Image: String(task?.Config?.['image'] ?? '') };
       });
       await printDockerFormat(context, flags, containers);
       return 0;
     }
+
     const services = await serviceStatuses(api, id);
     const value = instances.map((instance) => withStatus(instance, services));
     if (await printData(context, flags, { value })) return 0;
@@ -88,6 +99,7 @@ export const command = defineCommand({
     ]);
     const header = ['Service', 'Allocation', 'Node', 'State', 'Restarts', 'Ports'];
     context.ui.output(rows.length === 0 ? 'No services are running' : formatList([header, ...rows]));
+
     for (const { Service, Reason } of instances)
       if (Reason) context.ui.output(`${Service} is not placed: ${inProjectTerms(Reason)}`);
     for (const { Service, Schedule } of instances)
@@ -137,7 +149,7 @@ export function currentAllocs<T extends Listed>(allocs: readonly T[]): T[] {
   return allocs.filter((alloc) => alloc.ClientStatus === 'running' || isLatest(alloc));
 }
 
-/** Returns why a group has no allocation: no node suits it, its deployment has failed, or it waits for its turn. */
+/** Returns why a group has no allocation: no node suits it, its deployment has failed, or it waits for other groups. */
 export function whyUnplaced(
   group: string,
   deployment: Pick<Deployment, 'Status' | 'StatusDescription' | 'Waiting'> | null | undefined,

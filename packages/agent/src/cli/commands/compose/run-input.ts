@@ -9,7 +9,10 @@ import type { LocalTerminal } from '../../terminal.ts';
 /** Milliseconds for which a pipe must stay silent to count as unused. SSH and CI runners leave theirs open. */
 const silentPipeMs = 2_000;
 
-/** Calls `run` with a session, and if there can be none, without. Returns its exit code. */
+/**
+ * Runs a one-off command attached to this terminal, or unattached if that is impossible. Throws if piped input would be
+ * lost.
+ */
 export async function runWithInput(
   context: Pick<CommandContext, 'ui' | 'clock' | 'signal' | 'stdinIsPiped'>,
   { input, isTty }: Pick<LocalTerminal, 'input' | 'isTty'>,
@@ -23,6 +26,7 @@ export async function runWithInput(
     if (!(error instanceof NoSessionError)) throw error;
     reason = error.message;
   }
+
   const checkNoInput = (result: string): void => {
     if (stdinIsPiped && input.readableDidRead)
       throw new AppError(
@@ -40,6 +44,7 @@ export async function runWithInput(
   }
   checkNoInput('the command was not run, because it cannot get its input');
   if (isTty || (stdinIsPiped && !input.readableEnded)) ui.warn(`The command gets no input: ${reason}`);
+
   const code = await run(false);
   checkNoInput(`the command exited with code ${code}, but did not get its input`);
   return code;

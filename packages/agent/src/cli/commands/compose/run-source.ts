@@ -31,7 +31,10 @@ interface RunTarget {
 
 type RunFlags = Flags<'file' | 'env-file' | 'build' | 'pull' | 'volume' | 'no-deps'>;
 
-/** Returns the job and values that a run needs besides the project's release, and whether its image is pulled again. */
+/**
+ * Starts the dependencies of a one-off run. Returns whether its image is pulled again, and, if it must come from the
+ * files instead of the release, the job and values that were built from those.
+ */
 export async function prepareRun(context: CommandContext, flags: RunFlags, target: RunTarget) {
   const { api, id, service } = target;
   const own = upSession(api, context, { id, verbose: false });
@@ -39,6 +42,7 @@ export async function prepareRun(context: CommandContext, flags: RunFlags, targe
     ...own,
     report: (findings) => own.report(findings.filter(({ kind }) => kind === 'risk')),
   };
+
   const asked = flags.bool('build') ? '-build' : flags.has('volume') ? '-volume' : undefined;
   // With -project-name, a run needs no file, not even a readable .env.
   const source =
@@ -54,22 +58,24 @@ export async function prepareRun(context: CommandContext, flags: RunFlags, targe
   if (other)
     session.warn(`${service} runs with its released image. For ${other}, which the files name, pass -build`);
   const mounted = source && withVolumes(source, service, flags.list('volume'));
+
   const { all, stopped, missing } = runDependencies(basis, why !== undefined);
   if (!flags.bool('no-deps') && all.length > 0) {
     if (job && !job.Stable) await awaitDependencies(context, target, all);
     if (stopped.length > 0)
-      check(await controlServices(context, api, { id, verb: 'start', services: stopped }));
+      requireDependenciesStarted(
+        await controlServices(context, api, { id, verb: 'start', services: stopped }),
+      );
     if (missing.length > 0 && source) {
-      const request = {
-        ...(await upRequest(context, flags, source)),
-        selection: { services: missing, keeps: 'all' },
-      } as const;
-      check(await release(context, api, { session, source, request }));
+      const selection = { services: missing, keeps: 'all' } as const;
+      const request = { ...(await upRequest(context, flags, source)), selection };
+      requireDependenciesStarted(await release(context, api, { session, source, request }));
     }
     const started = [...stopped, ...missing].join(' ');
     if (started)
       session.note(`its dependencies stay up after the run: stop them with "serai compose stop ${started}"`);
   }
+
   if (!mounted || why === undefined) return { files: undefined, pulls: flags.bool('pull') };
   session.step(`Running ${service} from the files, because ${why}`);
   const selection = { services: [service], keeps: 'none' } as const;
@@ -92,7 +98,7 @@ export async function prepareRun(context: CommandContext, flags: RunFlags, targe
   };
 }
 
-function check(code: number): void {
+function requireDependenciesStarted(code: number): void {
   if (code !== 0)
     throw new AppError(
       'unavailable',
@@ -121,7 +127,7 @@ export async function awaitDependencies(
   );
 }
 
-/** No deadline runs while a task awaits its dump, so that wait ends with the last release or restore. */
+/** Throws if a service waits for a database dump that no running operation will load. No deadline would end that wait. */
 async function requireNoOverdueDump(api: Api, id: string, services: readonly string[]): Promise<undefined> {
   const findWaiting = async (): Promise<AllocListStub | undefined> =>
     (await wantedAllocs(api, id)).find(

@@ -76,10 +76,11 @@ Exits with the command's exit code, or with 125 if it could not be run or follow
     const { terminal = processTerminal() } = context;
     const { job: id } = await selectedComposeNames(context, flags);
     const api = connect(context, flags);
-    const wanted = requestOf(context, flags, { service, words, isTty: terminal.isTty });
+    const wanted = runRequestFromFlags(context, flags, { service, words, isTty: terminal.isTty });
     const isUpgraded = await runsServices(context, api, flags);
     if (wanted.VolumeAccess)
       checkServersSupport('-volume-access', await findComposeDefaults(composeSession(api, context), id));
+
     const { files, pulls = false } = isUpgraded
       ? await prepareRun(withOutputOnStderr(context), flags, { api, id, service })
       : {};
@@ -87,6 +88,7 @@ Exits with the command's exit code, or with 125 if it could not be run or follow
       isUpgraded && (await findComposeDefaults(composeSession(api, context), id)).readsPipe;
     const attaches = wanted.Attach && !(await leavesInput(context, { isAsked: flags.has('i'), readsPipe }));
     const Run = { ...wanted, Attach: attaches, Pull: pulls };
+
     const attach = async (allocId: string): ReturnType<typeof attachToRun> => {
       const path = routes.client.allocContainer.path.replace(':id', allocId);
       const query = { task: service, attach: 'true' };
@@ -97,6 +99,7 @@ Exits with the command's exit code, or with 125 if it could not be run or follow
         tty: Run.Tty,
       });
     };
+
     const run = async (Attach: boolean): Promise<number> => {
       if (Attach && !isUpgraded) throw new NoSessionError(sessionNeeds);
       const body = { ...files, Run: { ...Run, Attach, MustAttach: Attach } };
@@ -121,14 +124,10 @@ const sessionNeeds = 'that needs "alloc-exec", and servers and nodes newer than 
 
 type Request = Omit<Static<typeof ServiceRun>, 'MustAttach'>;
 
-function requestOf(
+function runRequestFromFlags(
   context: CommandContext,
   flags: FlagsOf<typeof command>,
-  {
-    service,
-    words,
-    isTty,
-  }: { readonly service: string; readonly words: readonly string[]; readonly isTty: boolean },
+  { service, words, isTty }: { service: string; words: readonly string[]; isTty: boolean },
 ): Omit<Request, 'Pull'> {
   const VolumeAccess = flags.text('volume-access');
   if (!['', 'rw', 'ro'].includes(VolumeAccess)) throw new UsageError('-volume-access takes rw or ro');
@@ -173,15 +172,7 @@ async function runOnEarlierServers(
   id: string,
   { Service, Command, Entrypoint, Env, User }: Request,
 ) {
-  const body = {
-    Group: '',
-    Task: Service,
-    Command,
-    Entrypoint,
-    Env,
-    User,
-    PolicyOverride: false,
-    VaultToken: '',
-  };
+  const command = { Command, Entrypoint, Env, User };
+  const body = { ...command, Group: '', Task: Service, PolicyOverride: false, VaultToken: '' };
   return { ...(await client.value(routes.jobs.runTask, { params: { id }, body })), IsAttached: false };
 }

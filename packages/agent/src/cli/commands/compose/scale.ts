@@ -14,21 +14,19 @@ import { verboseFlag } from '../../common-flags.ts';
 import { awaitProject } from './follow.ts';
 import { composeGlobalFlags, selectedComposeJob } from './project.ts';
 
-const countsOf = (args: readonly string[], taker: string): (readonly [string, number])[] =>
+const parseReplicaCounts = (args: readonly string[], usedBy: string): (readonly [string, number])[] =>
   args.map((arg) => {
     const [, service, count] = /^(.+)=(\d{1,9})$/.exec(arg) ?? [];
-    if (service === undefined) throw new UsageError(`${taker} takes arguments such as web=3`);
+    if (service === undefined) throw new UsageError(`${usedBy} takes arguments such as web=3`);
     return [service, Number(count)];
   });
 
 /** Adds the counts of `up -scale` as an override file would. */
 export function withReplicas(source: ComposeProject, args: readonly string[]): ComposeProject {
   if (args.length === 0) return source;
-  const counts = countsOf(args, '-scale');
-  selectServices(
-    source,
-    counts.map(([service]) => service),
-  );
+  const counts = parseReplicaCounts(args, '-scale');
+  const names = counts.map(([service]) => service);
+  selectServices(source, names);
   const services = Object.fromEntries(
     counts.map(([service, replicas]) => [service, { deploy: { replicas } }]),
   );
@@ -40,7 +38,7 @@ export function withReplicas(source: ComposeProject, args: readonly string[]): C
 
 /** Names the services to which `up -scale` would give a second writer of their volume. */
 export const secondWriterLines = (source: ComposeProject, args: readonly string[]): string[] =>
-  countsOf(args, '-scale')
+  parseReplicaCounts(args, '-scale')
     .filter(([service, count]) => count > 1 && writesSharedData(source, service))
     .map(
       ([service]) =>
@@ -59,7 +57,7 @@ export const command = defineCommand({
   finishesWithoutReader: true,
   run: async (context, flags, args) => {
     if (args.length === 0) throw new UsageError('this command takes arguments such as web=3');
-    const counts = countsOf(args, 'this command');
+    const counts = parseReplicaCounts(args, 'this command');
     const { api, session, job } = await selectedComposeJob(context, flags);
     for (const [service] of counts) groupOfService(job, service);
     await checkServersSupportProjects(session);

@@ -127,15 +127,17 @@ an option that no node allows.`,
     if (flags.bool('migrate') && detaches(flags))
       throw new UsageError('-migrate waits for the result, so it cannot be combined with -detach');
     return flags.bool('migrate')
-      ? await withHangupAsInterrupt(context.signal, (signal) => up({ ...context, signal }, flags, args))
-      : await up(context, flags, args);
+      ? await withHangupAsInterrupt(context.signal, (signal) =>
+          releaseOrPreview({ ...context, signal }, flags, args),
+        )
+      : await releaseOrPreview(context, flags, args);
   },
 });
 
 const detaches = (flags: Flags<'detach' | 'wait'>): boolean =>
   flags.has('wait') ? !flags.bool('wait') : flags.bool('detach');
 
-async function up(
+async function releaseOrPreview(
   context: CommandContext,
   flags: FlagsOf<typeof command>,
   named: readonly string[],
@@ -153,6 +155,7 @@ async function up(
     secondWriterLines(source, flags.list('scale')),
     flags.bool('share-data') || flags.bool('dry-run'),
   );
+
   const services =
     named.length > 0 && selectServices(source, named, { withDependencies: !flags.bool('no-deps') });
   const request: UpRequest = {
@@ -169,6 +172,7 @@ async function up(
       mayLackCapacity: detaches(flags),
       waitSeconds: flags.int('wait-timeout'),
     });
+
   const { lines, unplaced } = await previewRelease(session, source, request);
   session.step([`Dry run of "${id}": nothing was changed`, ...lines].join('\n    '));
   for (const line of unplacedLines(unplaced)) context.ui.error(line);
@@ -196,7 +200,7 @@ export async function upRequest(
     noBuild: flags.bool('no-build'),
     migrate: flags.bool('migrate'),
     pull: flags.bool('pull'),
-    commit: await commitOf(source.files?.absolute('.') ?? context.cwd, context),
+    commit: await gitCommitOf(source.files?.absolute('.') ?? context.cwd, context),
     sharesData: flags.bool('share-data'),
     allowEgress: flags.bool('open-internal-networks'),
   };
@@ -225,13 +229,13 @@ export async function release(
     ui.error(`==> Failed to release "${id}": no node can run ${groups} now. The release was not submitted`);
     for (const line of unplacedLines(outcome.unplaced, plan.spec)) ui.error(line);
     // If a node was only short of resources, its settings are fine.
-    if (
-      plan.requirements !== '' &&
-      Object.values(outcome.unplaced).some(({ NodesExhausted }) => NodesExhausted === 0)
-    )
-      ui.error(plan.requirements);
+    const mayLackSettings = Object.values(outcome.unplaced).some(
+      ({ NodesExhausted }) => NodesExhausted === 0,
+    );
+    if (plan.requirements !== '' && mayLackSettings) ui.error(plan.requirements);
     return monitorExit.placementFailure;
   }
+
   const change = { id, operation: outcome.operation, verb: 'release', mayLackCapacity, waitSeconds };
   if (returnsAtOnce?.(defaults)) return await detachFromProject(context, api, change);
   if (isOperationOpen(change.operation)) session.step(`Releasing "${id}"`);
@@ -245,16 +249,9 @@ export async function release(
 /** Milliseconds that Git has to name the project's commit. Then the release records none. */
 const gitTimeoutMs = 5_000;
 
-async function commitOf(cwd: string, { env }: CommandContext): Promise<string> {
-  const args = [
-    '-c',
-    'core.fsmonitor=false',
-    'describe',
-    '--always',
-    '--dirty',
-    '--abbrev=40',
-    '--exclude=*',
-  ];
+async function gitCommitOf(cwd: string, { env }: CommandContext): Promise<string> {
+  const describe = ['describe', '--always', '--dirty', '--abbrev=40', '--exclude=*'];
+  const args = ['-c', 'core.fsmonitor=false', ...describe];
   const result = await runProgram('git', args, { cwd, env, timeoutMs: gitTimeoutMs }).catch(() => undefined);
   return result?.exitCode === 0 ? result.stdout.trim() : '';
 }

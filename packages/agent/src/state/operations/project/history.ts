@@ -50,11 +50,11 @@ export const withCurrentRelease = (project: ProjectRow, change: Partial<ReleaseR
   Releases: project.Releases.map((each) => (each.Number === project.Current ? { ...each, ...change } : each)),
 });
 
-/** Rewrites a deployment's status to name the release that it goes back to, instead of the job version. */
+/** Rewrites a deployment's status to name the release that it rolls back to, instead of the job version. */
 export function withReleaseNumber(project: ProjectRow | undefined, status: string): string {
-  const good = project?.Releases.findLast(isSuccessfulRelease);
-  return good
-    ? status.replace(/(?<=rolling back to )(stable )?job version \d+/, `release ${good.Number}`)
+  const successful = project?.Releases.findLast(isSuccessfulRelease);
+  return successful
+    ? status.replace(/(?<=rolling back to )(stable )?job version \d+/, `release ${successful.Number}`)
     : status;
 }
 
@@ -78,6 +78,7 @@ export function findProject(state: StateReader, Namespace: string, ID: string): 
           Edits: [],
           Keys: [],
         };
+
   if (project.JobVersion === job.Version) return project;
   for (const version of state.jobVersions(Namespace, ID).toReversed()) {
     if (version.Version <= project.JobVersion) continue;
@@ -96,6 +97,10 @@ export function findProject(state: StateReader, Namespace: string, ID: string): 
   return project;
 }
 
+/**
+ * Adds a job version to a project's history. It continues or ends the running release, returns to the last successful
+ * one, or starts a new release.
+ */
 function withVersion(state: StateReader, project: ProjectRow, job: Job): ProjectRow {
   const current = currentRelease(project);
   const isRunning = current?.Status === 'running';
@@ -103,21 +108,24 @@ function withVersion(state: StateReader, project: ProjectRow, job: Job): Project
     const other = jobOfRelease(state, project, release);
     return other !== undefined && isSameRelease(other, job);
   };
+
   if ((job.Stop || job.Release?.OnlyStops) && isRunning)
     return withCurrentRelease(project, { Status: 'canceled' });
   if (isRunning && matches(current)) return withCurrentRelease(project, { JobVersion: job.Version });
+
   const ended = isRunning ? withCurrentRelease(project, { Status: 'superseded' }) : project;
-  const good = project.Releases.filter(isSuccessfulRelease);
-  const same = good.findLast(matches);
-  // A scaling, a start after a stop, or the way back from a failure.
-  if (same && same === good.at(-1)) return { ...ended, Current: same.Number };
+  const successful = project.Releases.filter(isSuccessfulRelease);
+  const same = successful.findLast(matches);
+  // A scaling, a start after a stop, or the rollback after a failure.
+  if (same && same === successful.at(-1)) return { ...ended, Current: same.Number };
   if (job.Stop || job.Release?.OnlyStops) return project;
   if (current && maySkipFailedGroup(job) && matches(current)) return project;
+
   const restores = (release: ReleaseRow): boolean => {
     const other = jobOfRelease(state, project, release);
     return other !== undefined && isSameRelease(withKeys(other, clusterKeys(project)), job);
   };
-  const restored = job.Release?.IsRollback ? good.findLast(restores) : undefined;
+  const restored = job.Release?.IsRollback ? successful.findLast(restores) : undefined;
   const release: ReleaseRow = {
     Number: (project.Releases.at(-1)?.Number ?? 0) + 1,
     Kind: restored ? 'rollback' : 'release',
@@ -126,14 +134,14 @@ function withVersion(state: StateReader, project: ProjectRow, job: Job): Project
     By: state.get('aclTokens', job.NomadTokenID)?.Name ?? '',
     Time: job.SubmitTime,
     Commit: restored?.Commit ?? job.Origin?.Commit ?? '',
-    Changes: releaseChanges(jobOfRelease(state, project, good.at(-1)), job),
+    Changes: releaseChanges(jobOfRelease(state, project, successful.at(-1)), job),
     JobVersion: job.Version,
     OperationID: '',
     Inputs: restored?.Inputs ?? inputsOf(state, project, job),
     Edited: editedIn(project, job),
-    Files: assumedFileValues(project, jobOfRelease(state, project, good.at(-1)), job),
+    Files: assumedFileValues(project, jobOfRelease(state, project, successful.at(-1)), job),
   };
-  return trimmed({
+  return withTrimmedHistory({
     ...ended,
     ...(restored && ended.NewImages && { NewImages: [] }),
     Releases: [...ended.Releases, release],
@@ -175,6 +183,7 @@ function withOutcome(state: StateReader, project: ProjectRow): ProjectRow {
       Error: withReleaseNumber(project, deployment.StatusDescription),
     });
   }
+
   const settled = withSettledValues(project, job, release);
   const previous = project.Releases.findLast(isSuccessfulRelease);
   const before = jobOfRelease(state, project, previous);
@@ -183,10 +192,12 @@ function withOutcome(state: StateReader, project: ProjectRow): ProjectRow {
     const Releases = project.Releases.filter((each) => each !== release);
     return withCurrentRelease({ ...settled, Releases, Current: previous.Number }, { Inputs: release.Inputs });
   }
-  return trimmed(withCurrentRelease(settled, { Status: 'successful', Changes: releaseChanges(before, job) }));
+  return withTrimmedHistory(
+    withCurrentRelease(settled, { Status: 'successful', Changes: releaseChanges(before, job) }),
+  );
 }
 
-function trimmed(project: ProjectRow): ProjectRow {
+function withTrimmedHistory(project: ProjectRow): ProjectRow {
   const kinds = [...Map.groupBy(project.Releases, isSuccessfulRelease).values()];
   const kept = kinds
     .flatMap((releases) => releases.slice(-maxProjectReleases))

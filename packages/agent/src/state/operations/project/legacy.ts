@@ -4,9 +4,9 @@
 import type { Allocation, GroupRelease, Job, Task } from '@serai/api';
 import {
   bindingsOf,
+  findServiceTask,
   hasSharedGroups,
   itemUses,
-  tasksOf,
   unversionedKey,
   variablesComment,
   writableSources,
@@ -49,7 +49,7 @@ export function withOverwrittenValues(project: ProjectRow, previous: Job | undef
   if (!previous || !hasSharedGroups(previous) || !hasSharedGroups(job) || job.Release?.IsRollback)
     return project;
   const revision = (of: Job, service: string): number =>
-    Number(tasksOf(of).find(({ Name }) => Name === service)?.Meta?.['compose_secrets'] ?? 0);
+    Number(findServiceTask(of, service)?.Meta?.['compose_secrets'] ?? 0);
   const uses = itemUses(job).filter(({ service }) => revision(job, service) > revision(previous, service));
   const keys = new Map(uses.map(({ name, key }) => [name, key]));
   return {

@@ -61,17 +61,18 @@ export const visibleKeys = (
   { Namespace, ID, Edits, Kept = [], Unread = [] }: ProjectRow,
 ): Map<string, string> => new Map([...Unread, ...Kept, ...bindingsOf(state.job(Namespace, ID)), ...Edits]);
 
-/** Returns the edits of the items for which a job reads another value. */
+/** Returns the edits of a project's variable that a job does not have yet: it reads those items under another key. */
 export function pendingEdits(project: ProjectRow | undefined, job: Job): ItemKeys {
   const bound = bindingsOf(job);
   return project?.Edits.filter(([name, key]) => (bound.get(name) ?? key) !== key) ?? [];
 }
 
-/** Adds to a project's next job version what the scheduler and the nodes must know about its past. */
+/** Adds what a project's next job version inherits: returning groups' image pins, fixed ports' nodes, and `OnlyStops`. */
 export function withProjectHistory(state: StateReader, job: Job, previous: Job | undefined): Job {
   if (!job.Release) return job;
   const project = findProject(state, job.Namespace, job.ID);
   if (!project) return job;
+
   const allocs = state.allocsByJob(job.Namespace, job.ID).toSorted((a, b) => b.CreateIndex - a.CreateIndex);
   const Groups: Record<string, GroupRelease> = { ...job.Release.Groups };
   for (const group of job.TaskGroups ?? []) {
@@ -79,11 +80,13 @@ export function withProjectHistory(state: StateReader, job: Job, previous: Job |
     if (own && !findTaskGroup(previous, group.Name))
       Groups[group.Name] = withEarlierPins(own, group, project.Services ?? []);
   }
+
   for (const { Name } of job.TaskGroups?.filter(hasFixedAddress) ?? []) {
     const NodeID =
       allocs.find(({ TaskGroup }) => TaskGroup === Name)?.NodeID ?? groupRelease(previous, Name)?.NodeID;
     if (NodeID) Groups[Name] = { ...Groups[Name], NodeID };
   }
+
   const { OnlyStops: was, ...release } = job.Release;
   const OnlyStops = previous?.Version === job.Version ? was : previous && onlyStops(previous, job);
   return { ...job, Release: { ...release, Groups, ...(OnlyStops && { OnlyStops }) } };

@@ -13,7 +13,7 @@ import {
 import type { StateReader } from '../../reader.ts';
 import { currentRelease, deploymentOfVersion, findProject } from './history.ts';
 
-/** Marks the groups that the version after `current` holds. One that starts a stopped project deploys them all. */
+/** Marks the groups that the version after `current` skips. One that starts a stopped project deploys them all. */
 export function withScope(
   state: StateReader,
   job: Job,
@@ -30,12 +30,12 @@ export function withScope(
   return withSkippedGroups({ ...job, CreateIndex: current.CreateIndex }, before, request);
 }
 
-/** Like `withScope`, for a change without an operation. Only a deployment can make that stable, so it must have one. */
+/** Marks the groups that a change without an operation skips, unless that leaves no deployment to make it stable. */
 export function withDirectScope(state: StateReader, job: Job, kind: 'change' | 'rollback'): Job {
   const scoped = withScope(state, job, { kind });
-  const held = skippedGroups(scoped);
+  const skipped = skippedGroups(scoped);
   const isDeployed = (group: TaskGroup): boolean =>
-    group.Count > 0 && !runsOnce(group) && !held.includes(group.Name);
+    group.Count > 0 && !runsOnce(group) && !skipped.includes(group.Name);
   return scoped.TaskGroups?.some(isDeployed) ? scoped : job;
 }
 

@@ -24,11 +24,14 @@ const keptServices = 200;
 /** Number of paths, and of volumes, that are remembered for one service. */
 const keptMounts = 32;
 
-/** Adds the services of a job version. `isGood` means that its release has succeeded. */
+/**
+ * Updates a project's remembered services from a job version. If that `hasSucceeded`, those with data remember their
+ * image.
+ */
 export function withServicesOf(
   known: readonly ServiceRow[] | undefined,
   job: Job | undefined,
-  isGood = false,
+  hasSucceeded = false,
 ): readonly ServiceRow[] {
   if (!job) return known ?? [];
   const rows = new Map(known?.map((row) => [row.Service, row]));
@@ -37,14 +40,13 @@ export function withServicesOf(
       const row = serviceRow(rows.get(task.Name), { job, group, task });
       const Pin = groupRelease(job, group.Name)?.Images?.[task.Name];
       const hasData = Boolean(task.VolumeMounts?.length) || writableSources(task).length > 0;
+      const Image = hasSucceeded &&
+        hasData &&
+        Pin?.Reference && { Name: String(task.Config?.['image']), Pin };
       rows.delete(task.Name);
-      rows.set(
-        task.Name,
-        isGood && hasData && Pin?.Reference
-          ? { ...row, Image: { Name: String(task.Config?.['image']), Pin } }
-          : row,
-      );
+      rows.set(task.Name, Image ? { ...row, Image } : row);
     }
+
   const external = externalVolumes(job);
   return [...rows.values()]
     .slice(-keptServices)
@@ -88,6 +90,7 @@ function withMounts(
   return Object.fromEntries([...left, ...mounted].slice(-keptMounts));
 }
 
+/** Returns what a project remembers about a service after a job version: its node, mounts, count and volumes. */
 function serviceRow(
   old: ServiceRow | undefined,
   { job, group, task }: { readonly job: Job; readonly group: TaskGroup; readonly task: Task },
@@ -98,6 +101,7 @@ function serviceRow(
   const volumes = Object.values(group.Volumes ?? {}).flatMap(({ Create, FromImage, Source }) =>
     FromImage || (Create ? prefixes : [older]).some((prefix) => Source.startsWith(prefix)) ? Source : [],
   );
+
   const host = pinnedHostOf(group);
   // The image's own volume only fills the place of a mount that the files have left out.
   const declared = {

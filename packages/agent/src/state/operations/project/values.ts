@@ -16,10 +16,13 @@ export function editedIn({ Edits }: ProjectRow, job: Job): string[] {
   return Edits.flatMap(([name, key]) => (bound.get(name) === key ? name : []));
 }
 
-const otherNameEdits = ({ NameEdits = [] }: ProjectRow, known: readonly NameEditRow[] = []): NameEditRow[] =>
+const nameEditsExcept = ({ NameEdits = [] }: ProjectRow, known: readonly NameEditRow[] = []): NameEditRow[] =>
   NameEdits.filter(({ Name, Key }) => !known.some((each) => each.Name === Name && each.Key === Key));
 
-/** Records the values of a job that has succeeded. */
+/**
+ * Updates a project's value records after a job has succeeded. The pending edits that it reads become `Kept`, those
+ * that its files have replaced are dropped, and the files' keys are remembered.
+ */
 export function withSettledValues(
   project: ProjectRow,
   job: Job,
@@ -36,7 +39,7 @@ export function withSettledValues(
     ...project,
     Edits: project.Edits.filter(([name, key]) => bound.get(name) !== key && replaced.get(name) !== key),
     Kept: [...new Map([...kept, ...applied])],
-    NameEdits: otherNameEdits(project, files?.ReplacedNames).map((edit) =>
+    NameEdits: nameEditsExcept(project, files?.ReplacedNames).map((edit) =>
       edit.Pending.some(([name, key]) => bound.get(name) === key) ? { ...edit, Pending: [] } : edit,
     ),
     FileKeys: [...new Map([...(project.FileKeys ?? []), ...(files?.Keys ?? [])])],
@@ -47,7 +50,7 @@ export function withSettledValues(
 export type ValueRecords = Required<Pick<ProjectRow, 'Edits' | 'Kept' | 'FileKeys'>> &
   Pick<ProjectRow, 'NameEdits'>;
 
-/** Undoes `withSettledValues` for a job that is taken back after its success. Pending edits stay. */
+/** Restores a project's value records from `before`, for a job that is rolled back after its success. Pending edits stay. */
 export function withUnsettledValues(project: ProjectRow, job: Job, before: ValueRecords): ProjectRow {
   const bound = bindingsOf(job);
   const isBound = ([name]: ItemKeys[number]): boolean => bound.has(name);
@@ -56,11 +59,11 @@ export function withUnsettledValues(project: ProjectRow, job: Job, before: Value
     Edits: [...new Map([...before.Edits.filter(isBound), ...project.Edits])],
     Kept: [...before.Kept.filter(isBound), ...(project.Kept ?? []).filter((each) => !isBound(each))],
     FileKeys: before.FileKeys,
-    NameEdits: [...(before.NameEdits ?? []), ...otherNameEdits(project, before.NameEdits)],
+    NameEdits: [...(before.NameEdits ?? []), ...nameEditsExcept(project, before.NameEdits)],
   };
 }
 
-/** The files of a job that was registered directly are unknown, so its new values count as theirs. */
+/** Guesses the files' values for a job that was registered directly: the new keys that it reads, unless they are edits. */
 export function assumedFileValues(project: ProjectRow, previous: Job | undefined, job: Job): FileValues {
   const before = bindingsOf(previous);
   const set = clusterKeys(project);
@@ -72,7 +75,10 @@ export function assumedFileValues(project: ProjectRow, previous: Job | undefined
   return { Keys, Replaced: [] };
 }
 
-/** An item that no service reads any longer may exist nowhere else, unless it is an environment variable of the files. */
+/**
+ * Returns the items that stay in the variable although the new job does not read them, since they may exist nowhere
+ * else. Environment variables that the files define are not kept.
+ */
 export function unreadAfter(
   { Unread = [] }: ProjectRow,
   of: { readonly previous: Job | undefined; readonly job: Job; readonly ofFiles: ReadonlySet<string> },

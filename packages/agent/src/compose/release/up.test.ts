@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { convertCompose } from '../convert/convert.ts';
-import { findingsForIngress } from './certificates.ts';
+import { findingsForIngress } from './up.ts';
 
 test("Traefik's certificates are mentioned only if the project has any, and the cluster has no ACME CA", async () => {
   const isNoted = async (ACMEDirectory: string, ...more: string[]): Promise<boolean> => {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { digestOf, mockJob, mockTask, mockTaskGroup } from '#testing';
-import { withKeptImages } from './kept-images.ts';
+import { withKeptImages } from './kept-groups.ts';
 
 function jobWith(code: string, tag = 'mine') {
   const Config = { image: `serai.invalid/shop/web:${tag}@${digestOf(code)}` };

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { hostname } from 'node:os';
 import { test } from 'node:test';
-import { checkSameDaemon } from './same-daemon.ts';
+import { checkSameDaemon } from './container-checks.ts';
 
 /** Checks a job with the running allocation `a1`, while the local daemon has a container of `allocation`. */
 function check(allocation: string, Config: object): Promise<void> {

@@ -77,8 +77,12 @@ async function medianOf(rounds: number, sample: (round: number) => Promise<numbe
 const megabytesOf = (usage: readonly Usage[]): number =>
   sum(usage.map(({ anonymousBytes, fileBytes }) => anonymousBytes + fileBytes)) / 1e6;
 
+/** Leaves out the programs' files, which all services share and the kernel may evict between two readings. */
+const anonymousMbOf = (usage: readonly Usage[]): number =>
+  sum(usage.map((each) => each.anonymousBytes)) / 1e6;
+
 /** Returns the usage of all processes but this one over a time, and prints it by program. */
-async function usageFor(ms: number): Promise<{ readonly megabytes: number; readonly cpuPercent: number }> {
+async function usageFor(ms: number): Promise<Record<'megabytes' | 'anonymousMb' | 'cpuPercent', number>> {
   // Zombies have no name.
   const read = () => readMachine(process.pid).filter(({ pid, name }) => pid !== process.pid && name !== '');
   const percentOf = (usage: readonly Usage[]): number =>
@@ -93,16 +97,22 @@ async function usageFor(ms: number): Promise<{ readonly megabytes: number; reado
         name,
         processes: usage.length,
         MB: megabytesOf(usage).toFixed(1),
+        'anonymous MB': anonymousMbOf(usage).toFixed(1),
         'CPU %': percentOf(usage).toFixed(2),
       }),
     ),
   );
   // A single reading might include the runtime while it starts a check.
-  const megabytes = await medianOf(7, async () => {
-    await sleep(1_000);
-    return megabytesOf(usageBetween([], read()));
-  });
-  return { megabytes, cpuPercent: percentOf(all) };
+  const memory = (count: typeof megabytesOf): Promise<number> =>
+    medianOf(5, async () => {
+      await sleep(1_000);
+      return count(usageBetween([], read()));
+    });
+  return {
+    megabytes: await memory(megabytesOf),
+    anonymousMb: await memory(anonymousMbOf),
+    cpuPercent: percentOf(all),
+  };
 }
 
 async function measure(project: Project) {
@@ -114,8 +124,8 @@ async function measure(project: Project) {
   project.write(services);
   const first = await project.compose(up);
   await sleep(settleMs);
-  const { megabytes, cpuPercent } = await usageFor(restMs);
-  const further = (megabytes - few.megabytes) / (services - fewServices);
+  const { megabytes, anonymousMb, cpuPercent } = await usageFor(restMs);
+  const further = (anonymousMb - few.anonymousMb) / (services - fewServices);
 
   const unchanged = await medianOf(5, () => project.compose(up));
   const changed = await medianOf(3, (revision) => {

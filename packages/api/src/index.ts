@@ -2,6 +2,7 @@
 // Nomad's API objects, each declared once, and a decoder that follows Go's rules. Runs in Node and in browsers, so it
 // must not depend on Node or the DOM.
 
+export * from './agent-capabilities.ts';
 export * from './client/index.ts';
 export * from './consul-names.ts';
 export * from './decode.ts';

@@ -16,10 +16,6 @@ import { parseCidr, splitHostPort } from '#base';
 export const usesClusterNetwork = (group: Pick<TaskGroup, 'Networks'> | undefined): boolean =>
   group?.Networks?.[0]?.Mode === 'cluster';
 
-/** Whether a node's release gives its tasks in other network modes their namespace's access to the cluster network. */
-export const filtersGuests = ({ Attributes }: Pick<Node, 'Attributes'>): boolean =>
-  !/^0\.[1-4]\./.test(Attributes?.['serai.version'] ?? '0.1.0');
-
 /** The ID of the condition of a node that can't tell its confined tasks from others with the same account. */
 export const sharedAccountCondition = 'cluster-accounts';
 

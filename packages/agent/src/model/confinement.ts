@@ -2,16 +2,13 @@
 // Confined jobs: those whose submitter may not act as the agent's user on a node.
 
 import { createHash } from 'node:crypto';
-import type { Job, Namespace, Node, Task } from '@serai/api';
+import type { Job, Namespace, Task } from '@serai/api';
 
 /** The user IDs of confined tasks. systemd and shadow-utils assign none of them. */
 const confinedUids = { first: 0x7000_0000, count: 0x0ffe_0000 };
 
 /** The group that every confined task is in, which is denied the directories of other tasks. */
 export const confinedGid = 60_600;
-
-/** The node attribute of a client that runs the `raw_exec` tasks of confined jobs as their namespace's account. */
-export const confinesAttribute = 'driver.raw_exec.confines';
 
 /** Returns the user ID of a namespace's confined tasks. It is the same on all nodes, and differs for a later namespace of that name. */
 export function confinedUid({ Name, CreateIndex }: Pick<Namespace, 'Name' | 'CreateIndex'>): number {
@@ -22,18 +19,6 @@ export function confinedUid({ Name, CreateIndex }: Pick<Namespace, 'Name' | 'Cre
 /** Whether a `raw_exec` task of a confined job runs as the `user` that it names, instead of its namespace's account. */
 export const keepsUser = ({ ConfinedUsers }: Job, { User }: Task): boolean =>
   ConfinedUsers?.includes(User) === true;
-
-/** Whether a node runs the `raw_exec` tasks of confined jobs as their namespace's account. */
-export const confinesTasks = ({ Attributes }: Pick<Node, 'Attributes'>): boolean =>
-  Attributes?.[confinesAttribute] === 'true';
-
-/** Whether a node runs a release of Serai that ignores a job's confinement. */
-export const predatesConfinement = ({ Attributes }: Pick<Node, 'Attributes'>): boolean =>
-  /^0\.[1-3]\./.test(Attributes?.['serai.version'] ?? '');
-
-/** Whether a node runs a release of Serai that ignores a namespace's allowed users. */
-export const predatesAllowedUsers = ({ Attributes }: Pick<Node, 'Attributes'>): boolean =>
-  /^0\.[1-4]\./.test(Attributes?.['serai.version'] ?? '');
 
 /** Whether a job has a `raw_exec` task. */
 export const usesRawExec = ({ TaskGroups }: Pick<Job, 'TaskGroups'>): boolean =>

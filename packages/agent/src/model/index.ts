@@ -21,13 +21,9 @@ export * from './compose-defaults.ts';
 export {
   confinedGid,
   confinedUid,
-  confinesAttribute,
-  confinesTasks,
   isAllowableUser,
   isDeviceCapability,
   keepsUser,
-  predatesAllowedUsers,
-  predatesConfinement,
   usesNodeAccess,
   usesRawExec,
 } from './confinement.ts';
@@ -65,7 +61,7 @@ export { podmanRequests, restrictingBindOptions } from './drivers/podman-request
 export * from './drivers/privilege-requests.ts';
 export * from './drivers/qemu-args.ts';
 export { records } from './drivers/request-values.ts';
-export { isSystemPath, isTimeZonePath, timeZoneAttribute } from './drivers/system-paths.ts';
+export { isSystemPath, isTimeZonePath } from './drivers/system-paths.ts';
 export * from './drivers/task-users.ts';
 export * from './equality.ts';
 export * from './healthcheck.ts';
@@ -85,7 +81,7 @@ export * from './memory-limit.ts';
 export * from './meta.ts';
 export * from './node-class.ts';
 export * from './node-usage.ts';
-export { attachAttribute, awaitsSessionDetail, isOneOffJob, oneOffJob, runItems } from './one-off.ts';
+export { awaitsSessionDetail, isOneOffJob, oneOffJob, runItems } from './one-off.ts';
 export {
   accessorToken,
   createIndexToken,
@@ -125,7 +121,6 @@ export * from './readiness.ts';
 export { unqualifiedVolumeName, withCreatedVolumes } from './release/created-volumes.ts';
 export { excludeEachOther } from './release/exclusive.ts';
 export {
-  handoverAttribute,
   handoverModes,
   handsOver,
   sharesVolumesWith,
@@ -146,7 +141,6 @@ export {
   isSkippedGroup,
   mayFinish,
   pinnedReference,
-  releasesAttribute,
   runsOnce,
   withDependencies,
 } from './release/release.ts';

@@ -3,11 +3,10 @@
 // The scheduler checks one node per class, and a blocked evaluation waits for classes it could use.
 
 import { createHash } from 'node:crypto';
-import type { Node } from '@serai/api';
+import { type Node, seraiVersion } from '@serai/api';
 
 /** Whether a node runs Nomad's client rather than Serai's, which sets the `serai.version` attribute. */
-export const isNomadNode = ({ Attributes }: Pick<Node, 'Attributes'>): boolean =>
-  Attributes?.['serai.version'] === undefined;
+export const isNomadNode = (node: Pick<Node, 'Attributes'>): boolean => seraiVersion(node) === undefined;
 
 /** Prefix of node attributes and meta keys that are unique to a node, and so are left out of its computed class. */
 export const uniquePrefix = 'unique.';
@@ -84,7 +83,3 @@ function devices(node: Node): unknown[] {
     ])
     .sort(byKey);
 }
-
-/** Whether a node runs Nomad's client, or Serai's before 0.4. */
-export const isLegacyNode = ({ Attributes }: Pick<Node, 'Attributes'>): boolean =>
-  /^(0\.[0-3]\.|$)/.test(Attributes?.['serai.version'] ?? '');

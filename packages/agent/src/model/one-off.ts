@@ -37,9 +37,6 @@ interface OneOffRequest {
   readonly isRunning?: boolean;
 }
 
-/** The node attribute of clients on which a session can attach to a one-off run. */
-export const attachAttribute = 'serai.attach';
-
 /** The key in the details of the task event which says that a one-off run is waiting for its session. */
 export const awaitsSessionDetail = 'awaits_session';
 

@@ -8,12 +8,6 @@ import { hasImageVolume } from './release/created-volumes.ts';
 import { handsOver, handsOverVolumes } from './release/handover.ts';
 import { runsOnce } from './release/release.ts';
 
-/**
- * Name of the node attribute with which a client advertises support for rolling restarts, in which the servers tell a
- * group's allocations to restart in turn after a template changes.
- */
-export const rollingRestartAttribute = 'serai.rolling_restart';
-
 /** Name of the node attribute that changes with each boot of its machine. */
 export const bootIdAttribute = 'unique.serai.boot_id';
 

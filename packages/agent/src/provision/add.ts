@@ -2,8 +2,8 @@
 // Takes bare hosts into a cluster, and creates the cluster if there is none. It never resets or upgrades an agent.
 
 import { isIPv4 } from 'node:net';
-import { ApiError } from '@serai/api';
-import { compareDottedVersions, retry, shellQuote, UsageError } from '#base';
+import { ApiError, predates } from '@serai/api';
+import { retry, shellQuote, UsageError } from '#base';
 import { chooseAddress, privateNetworkWarnings, probe, targetsOf } from './addresses.ts';
 import type { Cluster, Machine, Members, Session } from './dependencies.ts';
 import { runDetached } from './detached.ts';
@@ -68,7 +68,7 @@ export async function addMachines(
   const members = request.connected || seed ? await patiently(session, () => cluster.members()) : undefined;
   const { steps, warnings } = await planSteps(session, machines, request, members);
   refuseProblems(steps, ({ action, facts }) =>
-    action === 'readdress' && compareDottedVersions(facts.version, '0.6.0') < 0
+    action === 'readdress' && (facts.version === '' || predates(facts.version, 'addressChange'))
       ? ['it needs another address, which its release cannot change: first run "serai machine upgrade"']
       : [],
   );

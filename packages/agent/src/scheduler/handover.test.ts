@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { AllocDeploymentStatus, type Job, make, type Node } from '@serai/api';
+import { AllocDeploymentStatus, capabilityAttributes, type Job, make, type Node } from '@serai/api';
 import { must } from '#base';
-import { canonicalizeJob, handoverAttribute, validateJob } from '#model';
+import { canonicalizeJob, validateJob } from '#model';
 import { mockNode, mockTask, SchedulerHarness } from '#testing';
 import { evaluateNodePlan } from './node-plan.ts';
 
@@ -30,7 +30,7 @@ function nodeOf(ID: string, isUpgraded: boolean): Node {
   const networks = resources.Networks ?? [];
   return {
     ...node,
-    Attributes: { ...node.Attributes, ...(isUpgraded && { [handoverAttribute]: 'true' }) },
+    Attributes: { ...node.Attributes, ...(isUpgraded && capabilityAttributes('handover')) },
     NodeResources: {
       ...resources,
       Networks: networks.flatMap((each) => [each, { ...each, Mode: 'cluster' }]),

@@ -3,24 +3,25 @@
 // their identity while their rows are unchanged, so callers may cache by identity, except for allocations: two reads of
 // a packed allocation return equal objects, but not always the same one.
 
-import type {
-  Allocation,
-  AutopilotConfig,
-  Deployment,
-  Evaluation,
-  HostVolume,
-  Job,
-  JobSubmission,
-  JobSummary,
-  Namespace,
-  Node,
-  NodePool,
-  QuotaSpec,
-  ScalingPolicy,
-  SchedulerConfiguration,
-  ServiceCheckState,
-  ServiceRegistration,
-  TaskGroupHostVolumeClaim,
+import {
+  type Allocation,
+  type AutopilotConfig,
+  type Deployment,
+  type Evaluation,
+  type HostVolume,
+  type Job,
+  type JobSubmission,
+  type JobSummary,
+  type Namespace,
+  type Node,
+  type NodePool,
+  nodeSupports,
+  type QuotaSpec,
+  type ScalingPolicy,
+  type SchedulerConfiguration,
+  type ServiceCheckState,
+  type ServiceRegistration,
+  type TaskGroupHostVolumeClaim,
 } from '@serai/api';
 import {
   type CsiClaimRow,
@@ -28,7 +29,6 @@ import {
   containerChecksOf,
   hasCsiController,
   isAgentSilent,
-  isLegacyNode,
   noQuotaUsage,
   type QuotaUsage,
   type ReportedChecks,
@@ -262,7 +262,8 @@ export abstract class StateReader {
       services.length > 0
         ? services.map((service) => this.get('serviceChecks', service.ID)?.Checks ?? [])
         : this.checksOfAlloc(ID).map(({ check }) => [check]);
-    return { byService, isComplete: node !== undefined && !isLegacyNode(node), isStale: isAgentSilent(node) };
+    const isComplete = nodeSupports(node, 'completeCheckReports');
+    return { byService, isComplete, isStale: isAgentSilent(node) };
   }
   /** Returns an allocation's health checks with their services. Without a service, a container's goes by its task. */
   checksOfAlloc(allocId: string): readonly { readonly service: string; readonly check: ServiceCheckState }[] {

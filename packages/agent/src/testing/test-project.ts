@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import {
   Alloc_SignIdentities,
   type Allocation,
+  capabilityAttributes,
   decode,
   isOperationOpen,
   type Job,
@@ -19,7 +20,7 @@ import {
   Variables_Read,
 } from '@serai/api';
 import { must } from '#base';
-import { bindingsOf, canonicalizeJob, releasesAttribute } from '#model';
+import { bindingsOf, canonicalizeJob } from '#model';
 import { type OperationRow, openOperations } from '#state';
 import { type FakeOutcome, healthyOutcome } from './fake-node.ts';
 import { mockJob } from './mock-job.ts';
@@ -71,7 +72,7 @@ export class TestProject {
 
   async addNode(attributes: Readonly<Record<string, string>> = {}): Promise<this> {
     const node = await this.cluster.addNode({
-      Attributes: { ...mockNode().Attributes, [releasesAttribute]: 'true', ...attributes },
+      Attributes: { ...mockNode().Attributes, ...capabilityAttributes('releases'), ...attributes },
     });
     node.outcome = (alloc): FakeOutcome => {
       if (!alloc.TaskGroup.startsWith('migrate'))

@@ -4,6 +4,7 @@
 import { isIP, isIPv4 } from 'node:net';
 import { join } from 'node:path';
 import {
+  firstRelease,
   make,
   Network_Attach,
   Network_AwaitKnown,
@@ -199,7 +200,7 @@ export class NodeClusterNetwork implements ClusterLink {
           if (hasReason(error, 'unknown-method'))
             throw new AppError(
               'unsupported',
-              'the network mode "cluster" needs servers of Serai 0.4.0 or later',
+              `the network mode "cluster" needs servers of Serai ${firstRelease('clusterNetwork')} or later`,
             );
           if (signal.aborted || !isOutage(error)) throw signal.aborted ? signal.reason : error;
           await clock.sleep(backoffMs(retryBackoff, failures), signal);

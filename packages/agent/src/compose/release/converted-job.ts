@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Validates the job converted from a Compose project, and lists the node settings that it needs.
 
-import type { Input, Job, JobSpec, TaskGroup } from '@serai/api';
+import { capabilityAttributes, type Input, type Job, type JobSpec, type TaskGroup } from '@serai/api';
 import { AppError, systemRandom, UsageError } from '#base';
 import { formatHcl, localFiles, parseJob } from '#jobspec';
 import {
@@ -13,7 +13,6 @@ import {
   rootCapabilities,
   safeLogDrivers,
   serviceNames,
-  timeZoneAttribute,
   validateJob,
 } from '#model';
 import type { ConvertedStack } from '../convert/stack.ts';
@@ -52,7 +51,7 @@ const defaultCapabilities = [...rootCapabilities, 'net_bind_service'];
 const strictNode = {
   'driver.docker.allow_memory_hard_limit': 'false',
   'driver.docker.caps': defaultCapabilities.join(),
-  [timeZoneAttribute]: 'true',
+  ...capabilityAttributes('timeZoneMounts'),
   'driver.docker.log_drivers': safeLogDrivers.join(),
 };
 

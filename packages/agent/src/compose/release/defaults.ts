@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds the defaults that a Compose command has: those of its environment, its cluster or its project, in that order.
 
-import { hasApiReason, routes, unlessStatus } from '@serai/api';
+import { firstRelease, hasApiReason, routes, unlessStatus } from '@serai/api';
 import { AppError } from '#base';
 import { type ComposeDefaults, checkComposeDefaults, composeDefaults } from '#model';
 import type { ComposeSession } from './session.ts';
@@ -32,7 +32,9 @@ export async function findComposeDefaults(
     }),
   ]);
   if (own && !cluster)
-    warn(`${variable} applies to health checks only with servers of Serai 0.6.0 or later.`);
+    warn(
+      `${variable} applies to health checks only with servers of Serai ${firstRelease('composeDefaults')} or later.`,
+    );
 
   // Earlier servers would restart all services for the changed metadata.
   const recorded = cluster ? own : '';
@@ -46,5 +48,8 @@ export async function findComposeDefaults(
 /** Throws if the servers would ignore a key or flag that came with Serai 0.6.0. */
 export function checkServersSupport(name: string, { hasOlderServers }: CommandDefaults): void {
   if (hasOlderServers)
-    throw new AppError('unsupported', `"${name}" needs servers with Serai 0.6.0: upgrade them first`);
+    throw new AppError(
+      'unsupported',
+      `"${name}" needs servers with Serai ${firstRelease('composeDefaults')}: upgrade them first`,
+    );
 }

@@ -7,6 +7,7 @@ import {
   hasApiReason,
   type Job,
   type Operation,
+  releaseBefore,
   routes,
   unlessStatus,
 } from '@serai/api';
@@ -74,7 +75,7 @@ export async function checkServersSupportProjects({ client }: ComposeSession): P
       throw error;
     throw new AppError(
       'unsupported',
-      'the cluster runs Serai 0.4.0 or earlier: upgrade the servers first, or change the project with the CLI of their version',
+      `the cluster runs Serai ${releaseBefore('operations')} or earlier: upgrade the servers first, or change the project with the CLI of their version`,
     );
   });
 }

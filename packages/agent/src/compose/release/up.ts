@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `compose up`: inspects a project, plans its release, checks that no data is at stake, builds, and applies the plan.
 
-import { allowListAttribute, routes, unlessStatus } from '@serai/api';
+import { allowListAttribute, firstRelease, routes, unlessStatus } from '@serai/api';
 import {
   type ComposeDefaults,
   hasSeedMode,
@@ -122,7 +122,7 @@ export async function composeUp(
     unplaced.some(([, { ConstraintFiltered }]) => ConstraintFiltered?.[noSeedsReason])
   ) {
     session.note(
-      'nodes before Serai 0.5.0 cannot fill a volume with files, so new mounts are copies instead',
+      `nodes before Serai ${firstRelease('volumeSeeds')} cannot fill a volume with files, so new mounts are copies instead`,
     );
     return await composeUp(session, source, { ...request, withoutSeeds: true });
   }

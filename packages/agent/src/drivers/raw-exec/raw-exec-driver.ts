@@ -2,10 +2,10 @@
 // The raw_exec driver: runs a command under a supervisor, without isolation. It is opt-in, since a job can then do
 // anything that the task's user can.
 
+import { capabilityAttributes } from '@serai/api';
 import { matchesAnyGlob } from '#base';
 import {
   boolField,
-  confinesAttribute,
   parseDriverConfig,
   parseTaskConfig,
   type RawExecConfig,
@@ -59,7 +59,7 @@ export class RawExecDriver extends SupervisedDriver {
   }
 
   protected override async detect(): Promise<Readonly<Record<string, string>>> {
-    return process.getuid?.() === 0 ? { [confinesAttribute]: 'true' } : {};
+    return process.getuid?.() === 0 ? capabilityAttributes('confinedRawExec') : {};
   }
 
   override checkAllowed(task: TaskStart, options: { readonly withoutHostAccess: boolean }): void {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 import {
+  firstRelease,
   Job_GetServiceRegistrations,
   type routes,
   ServiceRegistration_GetService,
@@ -30,7 +31,7 @@ export const serviceHandlers: HandlersOf<typeof routes.services> = {
     if (call.query.passing && reply.Services?.some(({ Status }) => Status === undefined))
       throw new AppError(
         'unsupported',
-        'the servers cannot filter services by health: upgrade them to Serai 0.3.0 or later',
+        `the servers cannot filter services by health: upgrade them to Serai ${firstRelease('serviceHealth')} or later`,
       );
     return listed(reply.Services, reply);
   },

@@ -4,7 +4,7 @@
 
 import { createHash } from 'node:crypto';
 import { createGzip } from 'node:zlib';
-import { type ApiClient, ApiError, type PushedImage, routes } from '@serai/api';
+import { type ApiClient, ApiError, firstRelease, type PushedImage, routes } from '@serai/api';
 import { AppError } from '#base';
 import { pushedReference } from '#model';
 import { decoderFor, isGzip, through } from '../archive/layer-digests.ts';
@@ -80,7 +80,7 @@ export async function nodePlatforms(
     if (!(error instanceof ApiError) || ![404, 501].includes(error.status)) throw error;
     throw new AppError(
       'unsupported',
-      'the cluster cannot store images: its servers need Serai 0.4.0 or later',
+      `the cluster cannot store images: its servers need Serai ${firstRelease('pushedImages')} or later`,
     );
   }
 }

@@ -2,7 +2,7 @@
 // Privilege requests for the mounts, limits and kernel settings of a Docker task. Pure.
 
 import { posix } from 'node:path';
-import type { Task } from '@serai/api';
+import { nodeSupports, type Task } from '@serai/api';
 import {
   allowedPathEntry,
   allowedPathsAttribute,
@@ -20,7 +20,7 @@ import {
 } from './docker-safe-values.ts';
 import { isOn, isTrue, quoted, records, strings } from './request-values.ts';
 import type { SandboxRequest as Request } from './sandbox-requests.ts';
-import { isTimeZonePath, timeZoneAttribute } from './system-paths.ts';
+import { isTimeZonePath } from './system-paths.ts';
 
 type Config = Readonly<Record<string, unknown>>;
 type Attributes = Readonly<Record<string, string>>;
@@ -120,7 +120,7 @@ function hostPathRequest(use: PathUse): Request {
     isAllowed: (attributes) =>
       isOn('driver.docker.volumes.enabled')(attributes) ||
       isAllowedPath(attributes[allowedPathsAttribute]?.split(',') ?? [], use) ||
-      (isTimeZonePath(use.path) && isOn(timeZoneAttribute)(attributes)),
+      (isTimeZonePath(use.path) && nodeSupports({ Attributes: attributes }, 'timeZoneMounts')),
   };
 }
 

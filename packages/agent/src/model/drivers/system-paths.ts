@@ -7,9 +7,6 @@ const systemPath =
 /** Whether the source of a bind mount is a path that every machine has, and that holds no data of a workload. */
 export const isSystemPath = (path: string): boolean => systemPath.test(path);
 
-/** The node attribute of clients that let every container read the time zone. */
-export const timeZoneAttribute = 'driver.docker.volumes.time_zone';
-
 /** Whether a host path only describes a time zone, so that every container may mount it read-only. */
 export const isTimeZonePath = (path: string): boolean =>
   /^\/(etc\/(localtime|timezone)|usr\/share\/zoneinfo(\/[\w+-]+)*)$/.test(path);

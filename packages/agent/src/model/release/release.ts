@@ -5,9 +5,6 @@ import type { Allocation, GroupRelease, Job, Task, TaskGroup, TaskState } from '
 import { clientStatus, findTaskGroup, isServerTerminal } from '../alloc.ts';
 import { podmanArchivePath } from '../drivers/config/podman-values.ts';
 
-/** The node attribute of clients that support `run`, `pin_images`, created volumes and Docker volumes' `access_mode`. */
-export const releasesAttribute = 'serai.releases';
-
 /** Whether a group runs once per release, and must succeed for the deployment to go on. */
 export const runsOnce = (group: Pick<TaskGroup, 'Run'> | undefined): boolean => group?.Run === 'once';
 

@@ -1,13 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // What clients report about the `seed` of a `volume_mount`.
 
-import type { TaskGroup } from '@serai/api';
-
-/** The node attribute of clients that fill a volume from a `seed`. */
-export const seedsAttribute = 'serai.volume_seeds';
-
-/** The node attribute of clients that honor a `seed_mode`. */
-export const seedModesAttribute = 'serai.volume_seed_modes';
+import { firstRelease, type TaskGroup } from '@serai/api';
 
 /** The type of the task event that names the changes of a seed that a volume did not get. */
 export const unseededEventType = 'Volume not updated';
@@ -28,9 +22,8 @@ export const hasSeedMode = ({ Tasks }: TaskGroup): boolean =>
 /** The key of a Compose bind mount that declares its `SeedMode`. */
 export const mountModeKey = 'x-serai-mount';
 
-/** Why the scheduler rejects a node without `seedsAttribute`. */
-export const noSeedsReason =
-  "client can't fill a volume with files: upgrade it to Serai 0.5.0, or mount them read-only";
+/** Why the scheduler rejects a node without the capability `volumeSeeds`. */
+export const noSeedsReason = `client can't fill a volume with files: upgrade it to Serai ${firstRelease('volumeSeeds')}, or mount them read-only`;
 
 /** Returns what identifies the seeds of a group's volumes, or '' if it has none. */
 export const seedSourcesOf = (group: TaskGroup | undefined): string =>

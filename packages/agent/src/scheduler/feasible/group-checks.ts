@@ -4,27 +4,25 @@
 import {
   type Constraint,
   dockerMountsOf,
+  firstRelease,
   type Job,
   mountAccessMode,
   type Node,
+  nodeSupports,
+  predates,
+  seraiVersion,
   type TaskGroup,
   type VolumeRequest,
 } from '@serai/api';
 import { matchesAnyGlob } from '#base';
 import {
-  attachAttribute,
   deniedPrivilegeRequest,
   hasSeedMode,
   isDriverUsable,
   keepsUser,
   mayFinish,
   noSeedsReason,
-  predatesAllowedUsers,
-  predatesConfinement,
   privilegeRequests,
-  releasesAttribute,
-  seedModesAttribute,
-  seedsAttribute,
   usesNodeAccess,
 } from '#model';
 import { loopbackHostNetwork } from '../fleet/port-use.ts';
@@ -50,9 +48,7 @@ export function groupChecks(job: Job, group: TaskGroup, { isRunning = false } = 
     job: constraintChecks(job.Constraints ?? [], context),
     group: [
       driverCheck(group),
-      ...versionChecks(group),
-      ...seedChecks(group),
-      ...attachChecks(job),
+      ...capabilityChecks(job, group),
       ...(isRunning ? [] : [...privilegeChecks(job, group), ...confinementChecks(job, group)]),
       ...constraintChecks(groupConstraints(group), context),
       ...volumeChecks(group),
@@ -84,32 +80,30 @@ function driverCheck(group: TaskGroup): NodeCheck {
   };
 }
 
-/** A client before Serai 0.4.0 would restart finished tasks, ignore pins, and not wait for a volume's other writer. */
-function versionChecks(group: TaskGroup): readonly NodeCheck[] {
-  const needsSupport =
+const unsupportedReasons = {
+  releases: `missing support for run, pin_images or volumes: upgrade the node to Serai ${firstRelease('releases')} or later`,
+  volumeSeeds: noSeedsReason,
+  seedModes: `missing support for x-serai-mount or seed_mode: upgrade the node to Serai ${firstRelease('seedModes')}, or remove the key`,
+  attach: 'missing support for the input of a run: upgrade the node, or pass -interactive=false',
+};
+
+/** Returns checks that a node's agent knows the features that a group uses. It would silently ignore any others. */
+function capabilityChecks({ OneOffMode }: Job, group: TaskGroup): readonly NodeCheck[] {
+  const needed: (keyof typeof unsupportedReasons)[] = [];
+  const usesReleases =
     mayFinish(group) ||
     group.Update?.PinImages ||
     Object.values(group.Volumes ?? {}).some(({ Create }) => Create) ||
     (group.Tasks ?? []).flatMap(dockerMountsOf).some((mount) => mountAccessMode(mount) !== '');
-  if (!needsSupport) return [];
-  const reason = 'missing support for run, pin_images or volumes: upgrade the node to Serai 0.4.0 or later';
-  return [{ unique: false, refuse: (node) => (node.Attributes?.[releasesAttribute] ? undefined : reason) }];
-}
+  if (usesReleases) needed.push('releases');
+  if (group.Tasks?.some(({ VolumeMounts }) => VolumeMounts?.some(({ Seed }) => Seed)))
+    needed.push(hasSeedMode(group) ? 'seedModes' : 'volumeSeeds');
+  if (OneOffMode?.IsAttached) needed.push('attach');
 
-/** A client before Serai 0.5.0 would start the task on an empty volume, and one before 0.6.0 would ignore its mode. */
-function seedChecks(group: TaskGroup): readonly NodeCheck[] {
-  if (!group.Tasks?.some(({ VolumeMounts }) => VolumeMounts?.some(({ Seed }) => Seed))) return [];
-  const attribute = hasSeedMode(group) ? seedModesAttribute : seedsAttribute;
-  const reason = hasSeedMode(group)
-    ? 'missing support for x-serai-mount or seed_mode: upgrade the node to Serai 0.6.0, or remove the key'
-    : noSeedsReason;
-  return [{ unique: false, refuse: (node) => (node.Attributes?.[attribute] ? undefined : reason) }];
-}
-
-function attachChecks({ OneOffMode }: Job): readonly NodeCheck[] {
-  if (!OneOffMode?.IsAttached) return [];
-  const reason = 'missing support for the input of a run: upgrade the node, or pass -interactive=false';
-  return [{ unique: false, refuse: (node) => (node.Attributes?.[attachAttribute] ? undefined : reason) }];
+  return needed.map((name) => ({
+    unique: false,
+    refuse: (node) => (nodeSupports(node, name) ? undefined : unsupportedReasons[name]),
+  }));
 }
 
 /** Returns why a node can't run a group, regardless of its free resources, or undefined if it can. */
@@ -141,9 +135,9 @@ function privilegeChecks(job: Job, group: TaskGroup): readonly NodeCheck[] {
 function confinementChecks(job: Job, group: TaskGroup): readonly NodeCheck[] {
   if (!job.ConfinedAs || !usesNodeAccess({ TaskGroups: [group] })) return [];
   const hasUser = group.Tasks?.some((task) => task.Driver === 'raw_exec' && keepsUser(job, task));
-  const [isTooOld, version] = hasUser ? [predatesAllowedUsers, '0.5.0'] : [predatesConfinement, '0.4.0'];
-  const reason = `client can't confine the job: upgrade it to Serai ${version}`;
-  return [{ unique: false, refuse: (node) => (isTooOld(node) ? reason : undefined) }];
+  const needed = hasUser ? 'allowedUsers' : 'confinement';
+  const reason = `client can't confine the job: upgrade it to Serai ${firstRelease(needed)}`;
+  return [{ unique: false, refuse: (node) => (predates(seraiVersion(node), needed) ? reason : undefined) }];
 }
 
 function volumeChecks(group: TaskGroup): readonly NodeCheck[] {

@@ -6,6 +6,7 @@ import {
   type Allocation,
   type Job,
   type Node,
+  nodeSupports,
   type TaskGroup,
   type VolumeRequest,
   writtenVolumes,
@@ -16,7 +17,6 @@ import {
   conflictingVolume,
   csiRequests,
   findTaskGroup,
-  handoverAttribute,
   isBeingDeleted,
   isClientTerminal,
   isTerminal,
@@ -86,7 +86,7 @@ export function hostVolumeError(
   { node, others: all }: { readonly node: Node; readonly others: readonly Allocation[] },
 ): string | undefined {
   const self = { Job: user.job, TaskGroup: user.group.Name, Name: user.name };
-  const others = node.Attributes?.[handoverAttribute]
+  const others = nodeSupports(node, 'handover')
     ? all.filter((other) => !sharesVolumesWith(self, other))
     : all;
   for (const [name, request] of hostRequests(user.group, user.name)) {

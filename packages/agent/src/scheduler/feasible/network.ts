@@ -1,7 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // Network modes and host networks that a node offers.
 
-import { bridgeProblemAttribute, clusterNetworkProblemAttribute, type Node, type Port } from '@serai/api';
+import {
+  bridgeProblemAttribute,
+  clusterNetworkProblemAttribute,
+  firstRelease,
+  type Node,
+  type Port,
+} from '@serai/api';
 import { defaultHostNetwork } from '../fleet/port-use.ts';
 import { type TargetContext, targetReader } from './target.ts';
 
@@ -23,7 +29,7 @@ export function hasNetworkMode(node: Node, mode: string): boolean {
 export function missingNetwork(node: Node, mode: string): string | undefined {
   if (hasNetworkMode(node, mode)) return undefined;
   if (mode === 'cluster')
-    return `missing network cluster: ${node.Attributes?.[clusterNetworkProblemAttribute] ?? 'upgrade the node to Serai 0.4.0 or later'}`;
+    return `missing network cluster: ${node.Attributes?.[clusterNetworkProblemAttribute] ?? `upgrade the node to Serai ${firstRelease('clusterNetwork')} or later`}`;
   const problem = mode === 'bridge' ? node.Attributes?.[bridgeProblemAttribute] : undefined;
   if (problem !== undefined) return `missing network bridge: ${problem}`;
   return mode === 'bridge' ? 'missing network' : `missing network ${mode}`;

@@ -2,13 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  canonicalizeJob,
-  handoverAttribute,
-  releasesAttribute,
-  seedModesAttribute,
-  seedsAttribute,
-} from '#model';
+import { capabilityAttributes } from '@serai/api';
+import { canonicalizeJob } from '#model';
 import { mockNode, mockTask, SchedulerHarness } from '#testing';
 
 const { Driver, Config } = mockTask();
@@ -31,10 +26,10 @@ const group = (Name: string, volumes: readonly string[], more: object = {}): obj
 /** Returns the nodes of the groups. Bin packing prefers `busy`, where port 80 is taken, and which can't seed volumes. */
 function nodesOf(...TaskGroups: object[]): string[] {
   const harness = new SchedulerHarness();
-  const Attributes = { ...mockNode().Attributes, [releasesAttribute]: 'true' };
+  const Attributes = { ...mockNode().Attributes, ...capabilityAttributes('releases') };
   harness.putNodes(
     mockNode({ ID: 'busy', Attributes }),
-    mockNode({ ID: 'free', Attributes: { ...Attributes, [seedsAttribute]: 'true' } }),
+    mockNode({ ID: 'free', Attributes: { ...Attributes, ...capabilityAttributes('volumeSeeds') } }),
   );
   const proxy = group('proxy', [], { ...port, ...on('busy') });
   harness.evaluate(harness.putJob(canonicalizeJob({ ID: 'proxy', TaskGroups: [proxy] })));
@@ -62,14 +57,9 @@ test('a client that would ignore a seed does not get its group', () => {
 
 test('a mount that becomes files needs a client that knows modes, and starts beside its single writer', () => {
   const harness = new SchedulerHarness();
-  const putNode = (...more: string[]): void => {
-    const offered = [releasesAttribute, seedsAttribute, handoverAttribute, ...more].map((name) => [
-      name,
-      'true',
-    ]);
-    harness.putNodes(
-      mockNode({ ID: 'one', Attributes: { ...mockNode().Attributes, ...Object.fromEntries(offered) } }),
-    );
+  const putNode = (...more: 'seedModes'[]): void => {
+    const offered = capabilityAttributes('releases', 'volumeSeeds', 'handover', ...more);
+    harness.putNodes(mockNode({ ID: 'one', Attributes: { ...mockNode().Attributes, ...offered } }));
   };
   const release = (SeedMode: string, more: object): string[] => {
     const VolumeMounts = [{ Volume: 'a', Destination: '/a', Seed: 'local/a', SeedMode }];
@@ -87,6 +77,6 @@ test('a mount that becomes files needs a client that knows modes, and starts bes
     harness.setHealth(ID, true);
   }
 
-  putNode(seedModesAttribute);
+  putNode('seedModes');
   assert.deepEqual(release('files', { Update: { Surge: 1 } }), ['run', 'run']);
 });

@@ -22,7 +22,7 @@ import type { SystemPlacement } from './system-diff.ts';
 
 const firstWithHealth = parseVersion('1.11.0');
 
-/** Whether a node's client reports the health of system allocations, as Nomad 1.11 and Serai 0.3 do. */
+/** Whether a node's client reports the health of system allocations, as those compatible with Nomad 1.11 do. */
 function reportsHealth(node: Node | undefined): boolean {
   const version = parseVersion(node?.Attributes?.['nomad.version'] ?? '');
   return (

@@ -1,16 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds who can run raw_exec tasks, and thereby control a node, without a management token.
 
-import type { ContextGrant, Job } from '@serai/api';
+import { type ContextGrant, type Job, nodeSupports, predates, seraiVersion } from '@serai/api';
 import type { Acl } from '#acl';
-import {
-  allowsDriver,
-  allowsPool,
-  confinesTasks,
-  isDriverUsable,
-  predatesConfinement,
-  usesRawExec,
-} from '#model';
+import { allowsDriver, allowsPool, isDriverUsable, usesRawExec } from '#model';
 import {
   abbreviateNames,
   confineTenantsCommand,
@@ -29,7 +22,10 @@ function reachingNamespaces(state: StateReader): Reach[] {
   const nodes = [...state.nodes()].filter(
     (node) =>
       isDriverUsable('raw_exec', node) &&
-      !(ConfineTenants && (confinesTasks(node) || predatesConfinement(node))),
+      !(
+        ConfineTenants &&
+        (nodeSupports(node, 'confinedRawExec') || predates(seraiVersion(node), 'confinement'))
+      ),
   );
   if (nodes.length === 0) return [];
   const pools = [...new Set(nodes.map(({ NodePool }) => NodePool))];
@@ -53,7 +49,7 @@ function namespacesWithRemainingJobs(state: StateReader, reaching: readonly Reac
   const nodes = usable.map(({ Name }) => Name);
   if (nodes.length === 0) return [];
   const reported = new Set(reaching.map(({ namespace }) => namespace));
-  const allConfine = usable.every(confinesTasks);
+  const allConfine = usable.every((node) => nodeSupports(node, 'confinedRawExec'));
   const hasFormerUser = ({ Namespace, ConfinedUsers }: Job): boolean =>
     (ConfinedUsers ?? []).some(
       (user) => !state.namespace(Namespace)?.Capabilities?.AllowedUsers?.includes(user),

@@ -74,7 +74,7 @@ export function tokenRotationEndpoints(context: Context): readonly Endpoint[] {
 
 /** Older servers know only one secret per token. @throws AppError `conflict` */
 export function requireRotationSupport({ servers }: Context, { Global }: Pick<AclTokenRow, 'Global'>): void {
-  const older = servers.olderServer(Global ? 'any region' : 'this region');
+  const older = servers.serverWithout('tokenRotation', Global ? 'any region' : 'this region');
   if (older)
     throw new AppError(
       'conflict',
@@ -92,7 +92,7 @@ export function rotationOnRenewal(
   presented: string | undefined,
 ): (tx: Tx) => string | undefined {
   if (!known?.RotatesOnRenewal || !presented) return () => undefined;
-  const isSupported = !context.servers.olderServer('this region');
+  const isSupported = !context.servers.serverWithout('tokenRotation', 'this region');
   const inUse = secretHash(presented);
   const secret = context.random.uuid();
   const hash = secretHash(secret);

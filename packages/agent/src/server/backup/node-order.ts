@@ -6,14 +6,15 @@ import {
   BackupOrder,
   type BackupOrderResult,
   ClientBackup_Run,
+  firstRelease,
   make,
   type Node,
+  nodeSupports,
   type OperationProgress,
   OrderedVolume,
 } from '@serai/api';
 import { repositoryAt } from '#backup';
 import { AppError, Notifier, retry } from '#base';
-import { releasesAttribute } from '#model';
 import { frameError, type RpcStream } from '#rpc';
 import type { BackupSourceRow } from '#state';
 import { streamNode } from '../cluster/to-node.ts';
@@ -72,10 +73,10 @@ export function orderedVolume(row: BackupSourceRow, secrets?: TargetSecrets): Or
   return make(OrderedVolume, { ID, Kind, Namespace, Name, ...access });
 }
 
-const takesOrders = ({ Attributes }: Node): boolean => Boolean(Attributes?.[releasesAttribute]);
-
 function unreachable(node: Node, cause: unknown): AppError {
-  const what = takesOrders(node) ? 'does not respond' : 'needs Serai 0.4.0 or later';
+  const what = nodeSupports(node, 'releases')
+    ? 'does not respond'
+    : `needs Serai ${firstRelease('releases')} or later`;
   return new AppError('unavailable', `node ${node.Name} ${what}: ${AppError.from(cause).message}`, { cause });
 }
 
@@ -128,7 +129,8 @@ export class NodeOrder {
         const request = { nodeId: node.ID, from: method, to: method, args, rpc: { signal } };
         return new NodeOrder(await streamNode(context, request), node.Name, call, args);
       } catch (cause) {
-        if (!takesOrders(node) || waitedMs >= nodeSilenceTimeoutMs) throw unreachable(node, cause);
+        if (!nodeSupports(node, 'releases') || waitedMs >= nodeSilenceTimeoutMs)
+          throw unreachable(node, cause);
         onProgress?.({ Step: `waiting until node ${node.Name} responds or is marked down` });
       }
       await context.clock.sleep(reconnectMs, signal);

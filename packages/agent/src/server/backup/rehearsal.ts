@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The operation that has a volume's node restore its newest backup on the side, and records the outcome.
 
-import type { Operation } from '@serai/api';
+import { firstRelease, type Operation } from '@serai/api';
 import { backupFaultOf } from '#backup';
 import { AppError } from '#base';
 import {
@@ -131,7 +131,8 @@ async function rehearse(run: Run): Promise<void> {
       });
       throw new AppError('invalid', `${label}: ${RehearsalError}`);
     }
-    const RehearsalObstacle = code === 'unsupported' ? `${message} (rehearsals need Serai 0.6.0)` : message;
+    const RehearsalObstacle =
+      code === 'unsupported' ? `${message} (rehearsals need Serai ${firstRelease('rehearsals')})` : message;
     await record({ RehearsalObstacle });
     throw new AppError('unavailable', `${label} was not rehearsed: ${RehearsalObstacle}`);
   });

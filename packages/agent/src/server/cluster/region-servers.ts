@@ -3,7 +3,9 @@
 // certificate, and the handling server checks the token again.
 
 import {
+  type CapabilityShownBy,
   make,
+  predates,
   type QueryMeta,
   type ReplyOf,
   type RequestOf,
@@ -114,14 +116,14 @@ export class RegionServers {
     return this.#ofRegion((status) => status === 'left');
   }
 
-  /** Finds a live or failed server that runs Serai 0.5.0 or earlier. */
-  olderServer(where: 'this region' | 'any region'): Peer | undefined {
+  /** Finds a live or failed server that runs a release of Serai without a capability. */
+  serverWithout(name: CapabilityShownBy<'version'>, where: 'this region' | 'any region'): Peer | undefined {
     const elsewhere = this.#deps.peers
       .others()
       .filter(
         ({ region, status }) => where === 'any region' && region !== this.#self.region && status !== 'left',
       );
-    return [...this.members, ...elsewhere].find(({ version = '' }) => /^0\.[1-5]\./.test(version));
+    return [...this.members, ...elsewhere].find(({ version }) => predates(version, name));
   }
 
   forget(name: string): Promise<void> {

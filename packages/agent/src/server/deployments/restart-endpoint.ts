@@ -9,6 +9,7 @@ import {
   type Job,
   Job_Restart,
   make,
+  nodeSupports,
 } from '@serai/api';
 import { AppError } from '#base';
 import {
@@ -17,7 +18,6 @@ import {
   isAllocRestartQueued,
   isAllocRestartRetried,
   isTerminal,
-  rollingRestartAttribute,
   updateSurge,
 } from '#model';
 import { type StateReader, updateAllocDesiredTransition } from '#state';
@@ -112,7 +112,7 @@ function queuing(
       `allocation ${alloc.ID} is already restarting; try again when it has finished`,
       { status: 409 },
     );
-  if (!state.node(alloc.NodeID)?.Attributes?.[rollingRestartAttribute])
+  if (!nodeSupports(state.node(alloc.NodeID), 'rollingRestarts'))
     throw new AppError(
       'unsupported',
       `node ${JSON.stringify(alloc.NodeName)} must be upgraded to take part in rolling restarts`,

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import {
+  capabilityAttributes,
   DrainStrategy,
   make,
   minute,
@@ -12,7 +13,7 @@ import {
   type UpdateStrategy,
 } from '@serai/api';
 import { must } from '#base';
-import { canonicalizeJob, handoverAttribute, releasesAttribute } from '#model';
+import { canonicalizeJob } from '#model';
 import { type FakeOutcome, mockNode, mockTask, TestCluster } from '#testing';
 
 const healthy = { status: 'running', healthy: true } as const;
@@ -45,7 +46,7 @@ async function start(
   const cluster = await TestCluster.start(t);
   const resources = must(mockNode().NodeResources, 'resources');
   const Networks = (resources.Networks ?? []).flatMap((each) => [each, { ...each, Mode: 'cluster' }]);
-  const Attributes = { ...mockNode().Attributes, [handoverAttribute]: 'true', [releasesAttribute]: 'true' };
+  const Attributes = { ...mockNode().Attributes, ...capabilityAttributes('handover', 'releases') };
   const addNode = (Name: string) =>
     cluster.addNode(
       { Name, Attributes, NodeResources: { ...resources, Networks } },

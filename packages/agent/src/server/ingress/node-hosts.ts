@@ -1,7 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 // Resolves the host templates of Traefik rules for each node, and decides which of the resulting hosts a job gets.
 
-import { IngressRoute, type Job, make, type Node, type ServiceRegistration } from '@serai/api';
+import {
+  firstRelease,
+  IngressRoute,
+  type Job,
+  make,
+  type Node,
+  nodeSupports,
+  type ServiceRegistration,
+} from '@serai/api';
 import { must } from '#base';
 import {
   allRoutesOfJob,
@@ -31,10 +39,6 @@ interface TemplateUse {
   readonly Template: string;
   readonly Name: string | undefined;
 }
-
-/** Older clients don't read host templates, so they would leave the port of a guarded route open. */
-const isTooOld = ({ Attributes }: Node): boolean =>
-  /^(0\.[0-4]\.|$)/.test(Attributes?.['serai.version'] ?? '');
 
 const hostOnNode = (template: string, { Region: region }: Job, node: Node): string | undefined =>
   fillHostTemplate(template, (variable) => targetReader(variable, { region })(node));
@@ -112,7 +116,7 @@ export class NodeHosts {
   ): Generator<[DeclaredIngressRoute, DeclaredIngressRoute]> {
     const node = publication.hostTemplates && this.#state.get('nodes', service.NodeID);
     // An old client can't read the rule at all, including its literal hosts.
-    if (node && isTooOld(node)) return;
+    if (node && !nodeSupports(node, 'hostTemplates')) return;
     const owner = { Namespace: service.Namespace, JobID, Service: service.ServiceName };
     for (const route of routesOfPublication(publication, owner))
       if (!this.#state.get('ingressHosts', route.Host)?.Template) yield [route, route];
@@ -186,7 +190,8 @@ export class NodeHosts {
     { Name, Template, job, node }: TemplateUse,
     claimOf: (host: string) => HostClaim | undefined,
   ): string | undefined {
-    if (isTooOld(node)) return 'node variables in a host need Serai 0.5.0: upgrade the node';
+    if (!nodeSupports(node, 'hostTemplates'))
+      return `node variables in a host need Serai ${firstRelease('hostTemplates')}: upgrade the node`;
     if (Name === undefined) return 'each variable must be set to one DNS label';
     const settings = ingressSettingsRow(this.#state).Settings;
     const claim = claimOf(Name);

@@ -4,7 +4,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DriverInfo, isolationAttribute, make, SentinelPolicy, VolumeRequest } from '@serai/api';
 import type { Action } from '#acl';
-import { confinesAttribute } from '#model';
 import { mockAlloc, mockJob, mockNode, mockTask, mockTaskGroup, TestCluster } from '#testing';
 import { requireExecPermissions, requireUserPermissions } from './job-permissions.ts';
 
@@ -54,7 +53,7 @@ test('exec into a raw_exec task needs no alloc-node-exec only if its job is conf
   const isDemanded = (Driver: string, ConfinedAs: number, confines: string): boolean => {
     const group = mockTaskGroup({ Name: 'g', Tasks: [mockTask({ Name: 't', Driver })] });
     const alloc = mockAlloc({ TaskGroup: 'g', Job: mockJob({ TaskGroups: [group], ConfinedAs }) });
-    const node = mockNode({ Attributes: { [confinesAttribute]: confines } });
+    const node = mockNode({ Attributes: { 'driver.raw_exec.confines': confines } });
     const actions: Action[] = [];
     requireExecPermissions({ demand: (action) => actions.push(action) }, { alloc, node, taskName: 't' });
     return actions.length > 0;

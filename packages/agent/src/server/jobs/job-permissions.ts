@@ -6,12 +6,13 @@ import {
   isolationAttribute,
   type Job,
   type Node,
+  nodeSupports,
   type Task,
   type TaskGroup,
 } from '@serai/api';
 import type { Action } from '#acl';
 import { AppError, must, runToCompletion } from '#base';
-import { confinesTasks, findTaskGroup, isNomadNode, optionDenyingUser, publishedUserPolicy } from '#model';
+import { findTaskGroup, isNomadNode, optionDenyingUser, publishedUserPolicy } from '#model';
 import type { StateReader } from '#state';
 import type { Submitter } from '../admission/rule.ts';
 import { evaluateSentinelPolicies } from '../admission/sentinel-policies.ts';
@@ -98,7 +99,7 @@ export function requireExecPermissions(
   const group = alloc.Job?.TaskGroups?.find(({ Name }) => Name === alloc.TaskGroup);
   const task = group?.Tasks?.find(({ Name }) => Name === taskName);
   if (task && isIsolated(node, task.Driver)) return;
-  if (task?.Driver === 'raw_exec' && alloc.Job?.ConfinedAs && confinesTasks(node)) return;
+  if (task?.Driver === 'raw_exec' && alloc.Job?.ConfinedAs && nodeSupports(node, 'confinedRawExec')) return;
   guard.demand({ on: 'namespace', namespace: alloc.Namespace, capability: 'alloc-node-exec' });
 }
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // The leader-only services. Each commit's changed rows are passed to the interested queues, so writes need not know them.
 
-import type { Allocation, Evaluation, Node } from '@serai/api';
+import { type Allocation, type Evaluation, type Node, nodeSupports } from '@serai/api';
 import { TaskSet, type Timer } from '#base';
-import { hasQuotaUsageDropped, isClientTerminal, isLegacyNode } from '#model';
+import { hasQuotaUsageDropped, isClientTerminal } from '#model';
 import {
   type CommitListener,
   endSession,
@@ -472,6 +472,6 @@ function* liveNodes(snapshot: StateSnapshot): Generator<LiveNode> {
 
 function kindOf(state: StateSnapshot, node: Node): NodeKind {
   if (node.StatusDescription === nodeDescriptions.restarting) return 'restarting';
-  if (isLegacyNode(node)) return 'legacy';
+  if (!nodeSupports(node, 'fastFailover')) return 'legacy';
   return serverIdOf(state, node) === undefined ? 'client' : 'server';
 }

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import {
+  capabilityAttributes,
   HostVolume,
   HostVolume_Delete,
   KeptHostVolume,
@@ -24,7 +25,6 @@ import {
   zeroTime,
 } from '@serai/api';
 import { systemRandom } from '#base';
-import { releasesAttribute } from '#model';
 import {
   findCertSubject,
   isHolderRevoked,
@@ -207,12 +207,12 @@ test('a machine that was reset is removed by itself, and only then can another n
 
 test("a job doesn't create a removed machine's volume again until the operator deletes it", async (t) => {
   const cluster = await start(t);
-  const node = await cluster.addNode(current({ [releasesAttribute]: '1' }));
+  const node = await cluster.addNode(current(capabilityAttributes('releases')));
   const data = make(VolumeRequest, { Name: 'data', Type: 'host', Source: 'data', Create: true });
   await cluster.run(mockJob({ ID: 'db', TaskGroups: [mockTaskGroup({ Count: 1, Volumes: { data } })] }));
   const [volume] = cluster.state.hostVolumesOf('default');
   assert.equal(volume?.NodeID, node.id);
-  const other = await cluster.addNode(current({ [releasesAttribute]: '1' }));
+  const other = await cluster.addNode(current(capabilityAttributes('releases')));
   node.goSilent();
   await cluster.call(Node_Remove, { Machine: node.id });
   await cluster.advance(2_000, 1_000);

@@ -6,19 +6,13 @@ import {
   type Job,
   make,
   type Node,
+  nodeSupports,
   type ReplyOf,
   type Task,
   type TaskGroup,
 } from '@serai/api';
 import { AppError, must, retry } from '#base';
-import {
-  findTaskGroup,
-  imageConfigOf,
-  isPinnable,
-  pinnedImageIds,
-  pinnedReference,
-  releasesAttribute,
-} from '#model';
+import { findTaskGroup, imageConfigOf, isPinnable, pinnedImageIds, pinnedReference } from '#model';
 import { hasReason } from '#rpc';
 import { callNode } from '../cluster/to-node.ts';
 import { isUnreachable } from '../volumes/sources.ts';
@@ -56,7 +50,7 @@ export async function pullAhead(run: RelocationRun): Promise<void> {
   const state = run.context.store.snapshot();
   const { Kind, VolumeIDs } = run.args.Listing;
   const node = state.node(must(run.stored().Data.Node, 'destination').NodeID);
-  if (!node?.Attributes?.[releasesAttribute]) return;
+  if (!node || !nodeSupports(node, 'releases')) return;
 
   const versions = servicesOn(state, VolumeIDs ?? [])
     .filter(({ allocs }) => !allocs.some(({ NodeID }) => NodeID === node.ID))

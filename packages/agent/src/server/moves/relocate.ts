@@ -2,7 +2,14 @@
 // The operations that restore and move volumes. The new contents are staged on the destination while the tasks run, so
 // any failure before the switch leaves the volume as it was.
 
-import { backupOperationText, type Node, nodeConditions, type Operation, serverAttribute } from '@serai/api';
+import {
+  backupOperationText,
+  type Node,
+  nodeConditions,
+  type Operation,
+  releaseBefore,
+  serverAttribute,
+} from '@serai/api';
 import { AppError, backoffMs, must } from '#base';
 import { deferredDump, volumeState, withoutReplicaIndex } from '#model';
 import {
@@ -293,7 +300,7 @@ async function stageAhead(run: RelocationRun): Promise<void> {
   if (!HasStages && run.args.CloneOf !== '')
     throw new AppError(
       'unsupported',
-      'a node that runs Serai 0.4.0 cannot restore under another name: upgrade it',
+      `a node that runs Serai ${releaseBefore('volumeStages')} cannot restore under another name: upgrade it`,
     );
   await run.save(() => ({ HasStages }));
   if (HasStages && !run.args.IsReturn) await checkSpace(run, all);

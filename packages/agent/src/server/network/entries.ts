@@ -1,9 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 // Derives the items of a node's view of the cluster network from the cluster state. Pure.
 
-import type { Allocation, NetworkEndpoint, NetworkEntry, NetworkPeer } from '@serai/api';
+import {
+  type Allocation,
+  type NetworkEndpoint,
+  type NetworkEntry,
+  type NetworkPeer,
+  nodeSupports,
+} from '@serai/api';
 import { compileSources } from '#mesh';
-import { allocIndex, filtersGuests, findTaskGroup, isClientTerminal, usesClusterNetwork } from '#model';
+import { allocIndex, findTaskGroup, isClientTerminal, usesClusterNetwork } from '#model';
 import {
   ingressNodeAttribute,
   isAddressInUse,
@@ -143,8 +149,7 @@ export function isGuest(alloc: Allocation | undefined): boolean {
 
 /** Returns the namespaces whose addresses a node must know for its allocations in other network modes. */
 export function guestTopicsOf(state: StateReader, nodeId: string): string[] {
-  const node = state.node(nodeId);
-  if (!node || !filtersGuests(node)) return [];
+  if (!nodeSupports(state.node(nodeId), 'guestFiltering')) return [];
   const guests = state.allocsByNode(nodeId).filter(isGuest);
   return withLinkedNamespaces(state, new Set(guests.map(({ Namespace }) => Namespace)));
 }

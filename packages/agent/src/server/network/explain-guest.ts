@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds how an allocation in another network mode enters the cluster network, as its node's rules do. Pure.
 
-import { type Allocation, nodeConditions } from '@serai/api';
-import { confinesNetwork, filtersGuests, findTaskGroup, sharedAccountCondition } from '#model';
+import { type Allocation, firstRelease, nodeConditions, nodeSupports } from '@serai/api';
+import { confinesNetwork, findTaskGroup, sharedAccountCondition } from '#model';
 import type { StateReader } from '#state';
 import { isGuest, peerOf } from './entries.ts';
 
@@ -39,9 +39,10 @@ export function guestAccess(
     ];
   if (isOnHost && !confinesNetwork(state.schedulerConfig()))
     return ['everything', 'reaches every namespace, since the scheduler setting -confine-network is off'];
-  if (filtersGuests(node))
+  if (nodeSupports(node, 'guestFiltering'))
     return ['namespace', `connects through its node, as a member of namespace "${alloc.Namespace}"${caveat}`];
+  const untilUpgrade = `until ${node.Name} is upgraded to Serai ${firstRelease('guestFiltering')}`;
   return isOnHost
-    ? ['everything', `reaches every namespace until ${node.Name} is upgraded to Serai 0.5.0`]
-    : ['nothing', `does not reach the cluster network until ${node.Name} is upgraded to Serai 0.5.0`];
+    ? ['everything', `reaches every namespace ${untilUpgrade}`]
+    : ['nothing', `does not reach the cluster network ${untilUpgrade}`];
 }

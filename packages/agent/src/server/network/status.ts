@@ -3,6 +3,7 @@
 
 import {
   clusterNetworkProblemAttribute,
+  firstRelease,
   type NetworkPeer,
   type NetworkStatus,
   nodeConditions,
@@ -89,6 +90,6 @@ function nodeProblems(state: StateReader): string[] {
     if (NodeResources?.Networks?.some(({ Mode }) => Mode === 'cluster')) return [];
     const problem = Attributes?.[clusterNetworkProblemAttribute];
     if (problem === undefined && !isInUse) return [];
-    return `Node ${Name} can't join the cluster network: ${problem ?? 'upgrade it to Serai 0.4.0 or later'}`;
+    return `Node ${Name} can't join the cluster network: ${problem ?? `upgrade it to Serai ${firstRelease('clusterNetwork')} or later`}`;
   });
 }

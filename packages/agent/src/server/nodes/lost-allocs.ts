@@ -6,7 +6,7 @@
 // It is resumed in the commit that brings the node back, which voids any plan for its job that is under way. Until
 // then, the node gets no new list of allocations, so it never sees the stop.
 
-import type { Allocation, Job, Node, TaskGroup } from '@serai/api';
+import { type Allocation, type Job, type Node, nodeSupports, type TaskGroup } from '@serai/api';
 import {
   allocIndex,
   allocQuotaUsage,
@@ -55,7 +55,8 @@ export function awaitsItsNode(state: StateReader, alloc: Allocation): boolean {
   const node = state.node(alloc.NodeID);
   const group = findTaskGroup(job, alloc.TaskGroup);
   if (!node || !job || !group || !mayContinue(job, group) || !mayReturnTo(node, alloc)) return false;
-  if (keepsRevokedToken(node, group) || !isStillWanted(state, alloc, job)) return false;
+  if (group.Tasks?.some(({ Vault }) => Vault) && !nodeSupports(node, 'vaultTokenReplacement')) return false;
+  if (!isStillWanted(state, alloc, job)) return false;
   if (isReplaced(state, alloc, unreadyReplacements(state, alloc))) return false;
   if (usesClusterNetwork(group) && state.countByIndex('networkAddresses', 'alloc', alloc.ID) === 0)
     return false;
@@ -130,10 +131,6 @@ function mayContinue(job: Job, group: TaskGroup): boolean {
   if (group.Disconnect?.StopOnClientAfter || group.StopAfterClientDisconnect) return false;
   return !Object.values(group.Volumes ?? {}).some(({ Type }) => Type === 'csi');
 }
-
-/** The Vault tokens of a node that is down are revoked, and a client before 0.5 does not replace them when it resumes. */
-const keepsRevokedToken = ({ Attributes }: Node, { Tasks }: TaskGroup): boolean =>
-  /^0\.[0-4]\./.test(Attributes?.['serai.version'] ?? '') && (Tasks ?? []).some(({ Vault }) => Vault);
 
 function mayReturnTo(node: Node, alloc: Allocation): boolean {
   if (isNodeAlive(node) || isExpelled(node) || isNomadNode(node) || node.DrainStrategy) return false;

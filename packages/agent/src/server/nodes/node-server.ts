@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Links a node to the server that runs in the same agent.
 
-import { type Node, serverAttribute } from '@serai/api';
-import { isLegacyNode } from '#model';
+import { type Node, nodeSupports, serverAttribute } from '@serai/api';
 import { findCertSubject, type StateReader } from '#state';
 
 /** A client in a server's agent uses the server's certificate, so one with its own cannot claim to be a server. */
@@ -23,6 +22,9 @@ export function nodeOfServer(
   const nodes = [...state.nodes()].sort((a, b) => b.CreateIndex - a.CreateIndex);
   return (
     nodes.find((node) => serverIdOf(state, node) === server.id) ??
-    nodes.find((node) => node.Name === server.name && isLegacyNode(node) && !hasOwnCertificate(state, node))
+    nodes.find(
+      (node) =>
+        node.Name === server.name && !nodeSupports(node, 'fastFailover') && !hasOwnCertificate(state, node),
+    )
   );
 }

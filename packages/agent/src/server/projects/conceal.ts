@@ -48,9 +48,9 @@ function storageProblem(
   return environmentSizeError(items);
 }
 
-/** Names a server up to 0.5.0. Those run no schedules, and don't fill in a route's items, which would deny all logins. */
-export function olderServerProblem({ servers }: ProjectContext): string | undefined {
-  const older = servers.olderServer('this region');
+/** Returns a message that names a server without a capability that a release needs, or undefined. */
+export function olderServerProblem({ servers }: ProjectContext, name: 'schedules' | 'routeSecrets') {
+  const older = servers.serverWithout(name, 'this region');
   return older && `the server ${older.name} runs Serai ${older.version}: upgrade it, and release again`;
 }
 
@@ -72,7 +72,9 @@ export function withConcealedRoutes(
 
   const all = new Map([...given.items, ...items]);
   const why =
-    olderServerProblem(context) ?? storageProblem(context, guard, job, items) ?? environmentSizeError(all);
+    olderServerProblem(context, 'routeSecrets') ??
+    storageProblem(context, guard, job, items) ??
+    environmentSizeError(all);
   if (why)
     return { ...given, warnings: [exposureWarning("the routes' password hashes and request headers", why)] };
   return { job, source, items: all, warnings: [] };

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import {
+  capabilityAttributes,
   DrainStrategy,
   type Job,
   make,
@@ -20,7 +21,7 @@ import {
   type TaskGroup,
 } from '@serai/api';
 import { must } from '#base';
-import { attachAttribute, bindingsOf, handoverAttribute, sharesVolumesWith, tasksOf } from '#model';
+import { bindingsOf, sharesVolumesWith, tasksOf } from '#model';
 import { mockProjectJob, TestCluster, TestProject } from '#testing';
 import { projectStopTimeoutMs } from './job-steps.ts';
 
@@ -151,10 +152,7 @@ test("a run from the files has their values, and leaves the release's and the us
 });
 
 test("a run shares its service's volumes only for another command, and on upgraded nodes", async (t) => {
-  const { cluster, project, run } = await start(t, {
-    [handoverAttribute]: 'true',
-    [attachAttribute]: 'true',
-  });
+  const { cluster, project, run } = await start(t, capabilityAttributes('handover', 'attach'));
   await project.release('one');
   const live = must(cluster.live(JobID)[0], 'allocation');
   const shares = async (Command: string[], other = live) =>

@@ -3,6 +3,7 @@
 
 import {
   anyOf,
+  firstRelease,
   JobSubmission,
   make,
   type Operation,
@@ -161,9 +162,12 @@ async function startRelease(
 ): Started {
   const { Options } = request;
   const admitted = await admitConvertedFiles(context, request, guard);
-  const obstacle = scheduledGroups(admitted).length > 0 && olderServerProblem(context);
+  const obstacle = scheduledGroups(admitted).length > 0 && olderServerProblem(context, 'schedules');
   if (obstacle)
-    throw new AppError('invalid', `"x-serai-schedule" needs Serai 0.6.0 on all servers, but ${obstacle}`);
+    throw new AppError(
+      'invalid',
+      `"x-serai-schedule" needs Serai ${firstRelease('schedules')} on all servers, but ${obstacle}`,
+    );
 
   const recorded = JSON.stringify([Options.Commit, Options.Profiles, Options.Variables]);
   if (Buffer.byteLength(recorded) > maxReleaseNoteBytes)

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import {
   ClientAllocations_PullImage,
+  capabilityAttributes,
   Job_Revert,
   make,
   Node_UpdateStatus,
@@ -21,7 +22,7 @@ import {
 import { must, systemRandom } from '#base';
 import { convertCompose, projectFiles, readProjectEnv, releaseOptionsOf } from '#compose';
 import { localFiles, parseJob } from '#jobspec';
-import { bindingsOf, canonicalizeJob, releasesAttribute } from '#model';
+import { bindingsOf, canonicalizeJob } from '#model';
 import { FakeRpc, mockNode, mockNodeResources, TestCluster, TestProject } from '#testing';
 import { noPeers, type Peer } from '../cluster/peers.ts';
 
@@ -37,7 +38,7 @@ function dockerNode() {
       'serai.ingress': 'true',
       'driver.docker': '1',
       'driver.docker.volumes.enabled': 'true',
-      [releasesAttribute]: '1',
+      ...capabilityAttributes('releases'),
     },
     Drivers: { docker: must(Drivers?.['raw_exec'], 'driver') },
     NodeResources: mockNodeResources({ Networks: [network, { ...network, Mode: 'cluster' }] }),

@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // Project.Run: runs a Compose service once, as its release or the caller's files define it.
 
-import { allocAddressKeyword, type Job, make, Project_Run, ServiceRun } from '@serai/api';
+import { allocAddressKeyword, type Job, make, nodeSupports, Project_Run, ServiceRun } from '@serai/api';
 import { AppError } from '#base';
 import {
   admittedSpans,
-  attachAttribute,
   bindingsOf,
   findServiceTask,
-  handoverAttribute,
   isTerminal,
   oneOffJob,
   withCounts,
@@ -116,7 +114,7 @@ export function scheduledRunJob(
   return oneOffJob(parent, id, { ...run, Group: '', Task: service, mode, config }).job;
 }
 
-/** Limits a run's mode to what the project's nodes support. Undefined for nodes of Serai 0.4.0, which can't share volumes. */
+/** Limits a run's mode to what the project's nodes support. Undefined for nodes that can't share volumes. */
 function supportedMode(
   state: StateReader,
   { Namespace, ID }: Job,
@@ -124,11 +122,11 @@ function supportedMode(
 ): Job['OneOffMode'] {
   const ready = [...state.nodes()].filter(({ Status }) => Status === 'ready');
   const used = new Set(state.allocsByJob(Namespace, ID).map(({ NodeID }) => NodeID));
-  const isSupported = (attribute: string): boolean =>
-    ready.some(({ Attributes }) => Attributes?.[attribute]) &&
-    ready.every((node) => !used.has(node.ID) || node.Attributes?.[attribute]);
-  if (!isSupported(handoverAttribute)) return undefined;
-  return { ...wanted, IsAttached: wanted.IsAttached && isSupported(attachAttribute) };
+  const isSupported = (name: 'handover' | 'attach'): boolean =>
+    ready.some((node) => nodeSupports(node, name)) &&
+    ready.every((node) => !used.has(node.ID) || nodeSupports(node, name));
+  if (!isSupported('handover')) return undefined;
+  return { ...wanted, IsAttached: wanted.IsAttached && isSupported('attach') };
 }
 
 function driverOverrides(

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import {
+  capabilityAttributes,
   type Job,
   Job_Register,
   make,
@@ -13,12 +14,12 @@ import {
   Project_Scale,
   ServiceRun,
 } from '@serai/api';
-import { seedsAttribute, tasksOf, whyVolumeOutlastsDown, withRevertedRelease } from '#model';
+import { tasksOf, whyVolumeOutlastsDown, withRevertedRelease } from '#model';
 import { mockProjectJob, TestCluster, TestProject } from '#testing';
 
 async function start(t: TestContext) {
   const cluster = await TestCluster.start(t);
-  const project = await new TestProject(cluster).addNode({ [seedsAttribute]: 'true' });
+  const project = await new TestProject(cluster).addNode(capabilityAttributes('volumeSeeds'));
   return {
     cluster,
     project,

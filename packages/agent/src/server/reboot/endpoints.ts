@@ -79,7 +79,7 @@ function requireNoConflict({ servers }: RebootContext, state: StateReader): void
   if (findVariable(state, { namespace: 'default', path: machineUpgradeLockPath })?.Lock)
     throw new AppError('conflict', '"serai machine upgrade" is running: let it finish');
   // As the next leader, it would not continue the operation.
-  const older = servers.olderServer('this region');
+  const older = servers.serverWithout('reboots', 'this region');
   if (older)
     throw new AppError(
       'conflict',

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The status of machines, from the cluster state and from their agents.
 
-import type { AgentFacts, MachineStatus, Node } from '@serai/api';
+import { type AgentFacts, firstRelease, type MachineStatus, type Node, seraiVersion } from '@serai/api';
 import { AppError } from '#base';
 import { serverEntries } from '../cluster/server-list.ts';
 import { isRebooting, type MachineRef } from '../core/reboot-turn.ts';
@@ -58,7 +58,7 @@ export async function machineStatus(
     Roles: Object.entries(roles).flatMap(([role, has]) => (has ? [role] : [])),
     Leader: server?.leads ?? false,
     State: isRebooting(state, ID) ? 'rebooting' : usualState,
-    Version: facts?.Version ?? node?.Attributes?.['serai.version'] ?? server?.peer?.version ?? '',
+    Version: facts?.Version ?? seraiVersion(node) ?? server?.peer?.version ?? '',
     Commit: facts?.BuildCommit ?? '',
     PendingReboot: facts?.PendingReboot ?? '',
     BootID: facts?.BootID ?? '',
@@ -78,7 +78,8 @@ async function askAgent(
 ): Promise<{ readonly facts?: AgentFacts | null; readonly obstacle: string }> {
   try {
     const facts = await queryAgentAsServer(context, agentOf(machine), signal);
-    if (!facts?.BootID) return { facts, obstacle: 'its agent is older than Serai 0.6.0: upgrade it' };
+    if (!facts?.BootID)
+      return { facts, obstacle: `its agent is older than Serai ${firstRelease('reboots')}: upgrade it` };
     return { facts, obstacle: facts.RebootObstacle ?? '' };
   } catch (error) {
     return { obstacle: `its agent does not respond: ${AppError.from(error).message}` };

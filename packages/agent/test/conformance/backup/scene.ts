@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import type { TestContext } from 'node:test';
 import * as api from '@serai/api';
+import { capabilityAttributes } from '@serai/api';
 import { backupFaultOf, newRecoveryKey, type Repository, type Snapshot } from '#backup';
 import { AppError, type Clock, must, seededRandom, systemClock } from '#base';
-import { releasesAttribute } from '#model';
 import type { RpcCaller } from '#rpc';
 import { openOperations, volumeLock } from '#state';
 import {
@@ -318,7 +318,7 @@ export async function addMachine(
     'serai.version': '0.4.0',
     'driver.docker': '1',
     'driver.docker.volumes.enabled': 'true',
-    [releasesAttribute]: '1',
+    ...capabilityAttributes('releases'),
     'plugins.host_volume.mkdir.version': '1',
   };
   const machine = new Machine(await cluster.addNode({ Attributes }), cluster, restic);

@@ -110,7 +110,7 @@ test('nothing starts while a machine, a service or an upgrade is in the way', as
   await call(api.Variables_Apply, { Op: 'lock-acquire', Var });
   await assert.rejects(request(), /"serai machine upgrade" is running/);
 
-  t.mock.method(cluster.server.context.servers, 'olderServer', () => ({ name: 'old', version: '0.5.0' }));
+  t.mock.method(cluster.server.context.servers, 'serverWithout', () => ({ name: 'old', version: '0.5.0' }));
   await cluster.advance(120_000);
   await assert.rejects(request(), /old runs Serai 0.5.0/);
   assert.deepEqual([...cluster.state.list('operations')], []);

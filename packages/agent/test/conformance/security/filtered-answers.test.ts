@@ -4,10 +4,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as api from '@serai/api';
+import { capabilityAttributes } from '@serai/api';
 import type { LoggedCall } from '#audit';
 import { AppError, must } from '#base';
 import { parseIngressDefinitions } from '#ingress';
-import { attachAttribute, handoverAttribute } from '#model';
 import { frameError } from '#rpc';
 import {
   type AppliedObjectRow,
@@ -465,7 +465,7 @@ test("a project, its volumes and a run's streams each need their own permission"
       TaskGroups: [mockTaskGroup({ Tasks, Volumes })],
     });
     tx.put('hostVolumes', api.make(api.HostVolume, { Namespace: 'other', ID: other.ID, Name: 'data' }));
-    tx.put('nodes', mockNode({ Attributes: { [handoverAttribute]: 'true', [attachAttribute]: 'true' } }));
+    tx.put('nodes', mockNode({ Attributes: capabilityAttributes('handover', 'attach') }));
   });
   const submitterWith = (capability: string): Rules => [
     may('own', 'read-job', 'submit-job') + may('other', capability),

@@ -7,6 +7,7 @@ import {
   type Allocation,
   ClientAllocations_PullImage,
   ClientHostVolume_Create,
+  capabilityAttributes,
   decode,
   type Job,
   Job_Revert,
@@ -26,7 +27,7 @@ import {
 } from '@serai/api';
 import { must, seededRandom } from '#base';
 import { parseJob } from '#jobspec';
-import { canonicalizeJob, findTaskGroup, pinnedReference, releasesAttribute } from '#model';
+import { canonicalizeJob, findTaskGroup, pinnedReference } from '#model';
 import { type FakeNode, type FakeOutcome, FakeRpc, healthyOutcome, mockNode, TestCluster } from '#testing';
 
 const finished: FakeOutcome = { status: 'complete', event: 'Terminated' };
@@ -93,7 +94,7 @@ async function scene(t: TestContext) {
     const own = {
       'driver.docker': '1',
       'driver.docker.volumes.enabled': 'true',
-      [releasesAttribute]: 'true',
+      ...capabilityAttributes('releases'),
     };
     const node = await cluster.addNode({ Attributes: { ...mockNode().Attributes, ...own } });
     node.outcome = (alloc) => {

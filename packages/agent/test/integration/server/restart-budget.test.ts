@@ -6,6 +6,7 @@ import { type TestContext, test } from 'node:test';
 import {
   Alloc_Stop,
   type Allocation,
+  capabilityAttributes,
   DrainStrategy,
   type Job,
   Job_Restart,
@@ -14,7 +15,6 @@ import {
   Node_UpdateDrain,
 } from '@serai/api';
 import { must } from '#base';
-import { rollingRestartAttribute } from '#model';
 import { mockJob, mockNode, mockSystemJob, mockTask, mockTaskGroup, mockUpdate, TestCluster } from '#testing';
 
 type JobType = 'service' | 'system';
@@ -34,7 +34,7 @@ async function start(t: TestContext, type: JobType = 'service') {
   const Attributes = {
     ...mockNode().Attributes,
     'nomad.version': '1.11.3',
-    [rollingRestartAttribute]: 'true',
+    ...capabilityAttributes('rollingRestarts'),
   };
   await cluster.addNodes(2, { Attributes });
   await cluster.run(web(type, 'one', 2));

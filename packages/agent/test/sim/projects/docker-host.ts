@@ -3,6 +3,7 @@
 // the servers. It holds the truth about what runs on which data.
 
 import * as api from '@serai/api';
+import { capabilityAttributes } from '@serai/api';
 import { AppError, must } from '#base';
 import {
   allocVolumeUses,
@@ -10,7 +11,6 @@ import {
   computeNodeClass,
   conflictingVolume,
   pinnedReference,
-  releasesAttribute,
   writerOf,
 } from '#model';
 import { LocalCaller, Router } from '#rpc';
@@ -58,7 +58,7 @@ export class DockerHost implements ContainerRuntime {
         ...Attributes,
         'serai.version': '0.5.0',
         'driver.docker': '1',
-        [releasesAttribute]: '1',
+        ...capabilityAttributes('releases'),
         'plugins.host_volume.mkdir.version': '1',
       },
       Drivers: { docker: must(Drivers?.['raw_exec'], 'driver') },

@@ -6,6 +6,7 @@ import {
   type BackupSetup,
   type BackupSource,
   BackupTargetSpec,
+  releaseBefore,
   routes,
   zero,
 } from '@serai/api';
@@ -81,7 +82,8 @@ Without a target, the command changes only the schedule, the retention and -node
     const key = !Configured || flags.bool('new-key') ? newRecoveryKey(systemRandom) : undefined;
     const NodeTarget = await readNodeTarget(context, flags);
     // Older servers would ignore it, and give nodes the target's credentials.
-    if (NodeTarget && !CanDrain) throw new Error('-node-target needs servers that are newer than 0.4.0');
+    if (NodeTarget && !CanDrain)
+      throw new Error(`-node-target needs servers that are newer than ${releaseBefore('volumeDrain')}`);
     if (flags.bool('take-over'))
       await confirmNewLoss(context, takeOverLines(Target, Trial), flags.bool('yes'));
     await confirmNewLoss(context, retentionWarnings(Settings, flags), flags.bool('yes'));
@@ -92,7 +94,9 @@ Without a target, the command changes only the schedule, the retention and -node
     if (settings.NodeURL) context.ui.output(`Nodes reach the target through ${settings.NodeURL}.`);
     if (key) context.ui.output(keyText(key, settings));
     if (flags.durationMs('rehearse') > 0 && !settings.RehearsalInterval)
-      throw new Error('-rehearse had no effect: it needs servers that are newer than 0.5.0');
+      throw new Error(
+        `-rehearse had no effect: it needs servers that are newer than ${releaseBefore('rehearsals')}`,
+      );
 
     if (url === undefined || !flags.bool('first-backup')) return 0;
     const operation = await api.client.value(routes.backup.run, { body: { VolumeIDs: [] } });

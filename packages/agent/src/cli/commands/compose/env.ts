@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type Project, routes } from '@serai/api';
+import { firstRelease, type Project, routes } from '@serai/api';
 import { AppError, UsageError } from '#base';
 import { checkServersSupportProjects, parseEnvFile } from '#compose';
 import { maxProjectEnvironmentBytes } from '#model';
@@ -17,7 +17,7 @@ async function readProject({ api, session, job }: Selected): Promise<Project> {
   if (!project.EnvNames?.length && project.Environment?.length)
     throw new AppError(
       'invalid',
-      'this command needs Serai 0.6.0 on the servers: upgrade them, or use "var patch -out=none"',
+      `this command needs Serai ${firstRelease('projectDetails')} on the servers: upgrade them, or use "var patch -out=none"`,
     );
   return project;
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { routes, type ServiceRun, type Static } from '@serai/api';
+import { releaseBefore, routes, type ServiceRun, type Static } from '@serai/api';
 import { AppError, UsageError } from '#base';
 import {
   checkServersSupport,
@@ -120,7 +120,7 @@ Exits with the command's exit code, or with 125 if it could not be run or follow
   },
 });
 
-const sessionNeeds = 'that needs "alloc-exec", and servers and nodes newer than 0.4.0 that allow exec';
+const sessionNeeds = `that needs "alloc-exec", and servers and nodes newer than ${releaseBefore('attach')} that allow exec`;
 
 type Request = Omit<Static<typeof ServiceRun>, 'MustAttach'>;
 

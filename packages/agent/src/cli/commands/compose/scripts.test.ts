@@ -5,12 +5,13 @@ import { type TestContext, test } from 'node:test';
 import {
   Allocations_Signal,
   ClientAllocations_PullImage,
+  capabilityAttributes,
   make,
   Node_UpdateStatus,
   Operator_SchedulerSetConfiguration,
   Project_Get,
 } from '@serai/api';
-import { groupRelease, releasesAttribute } from '#model';
+import { groupRelease } from '#model';
 import { jobKey } from '#state';
 import { FakeRpc, FakeTerminal, healthyOutcome, mockNode, TestCluster, testHttp } from '#testing';
 import { apiFlags } from '../../api-flags.ts';
@@ -25,7 +26,11 @@ const commands = { up, pull, kill, rm, start, down, version };
 
 async function scene(t: TestContext, keys = '') {
   const cluster = await TestCluster.start(t);
-  const own = { 'driver.docker': '1', 'driver.docker.volumes.enabled': 'true', [releasesAttribute]: 'true' };
+  const own = {
+    'driver.docker': '1',
+    'driver.docker.volumes.enabled': 'true',
+    ...capabilityAttributes('releases'),
+  };
   const node = await cluster.addNode({
     Attributes: { ...mockNode().Attributes, ...own, 'unique.hostname': 'm1' },
   });

@@ -2,9 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { Job_Restart } from '@serai/api';
+import { capabilityAttributes, Job_Restart } from '@serai/api';
 import { systemClock } from '#base';
-import { rollingRestartAttribute } from '#model';
 import {
   FakeTerminal,
   healthyOutcome,
@@ -33,7 +32,7 @@ async function restartDuring(
 ): Promise<string> {
   const cluster = await TestCluster.start(t);
   const node = await cluster.addNode({
-    Attributes: { ...mockNode().Attributes, [rollingRestartAttribute]: 'true' },
+    Attributes: { ...mockNode().Attributes, ...capabilityAttributes('rollingRestarts') },
   });
   await cluster.run(web('one'));
   const old = cluster.live('web')[0]?.ID;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { ApiError, type MachineStatus, routes } from '@serai/api';
+import { ApiError, firstRelease, type MachineStatus, routes } from '@serai/api';
 import { defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
@@ -41,7 +41,6 @@ export function explainRefusal(error: unknown): never {
   if (error instanceof ApiError && [400, 409].includes(error.status))
     throw new Error(error.text.trim(), { cause: error });
   if (!(error instanceof ApiError) || ![404, 501].includes(error.status)) throw error;
-  throw new Error('This command needs Serai 0.6.0 or later on the cluster: upgrade it first', {
-    cause: error,
-  });
+  const message = `This command needs Serai ${firstRelease('machines')} or later on the cluster: upgrade it first`;
+  throw new Error(message, { cause: error });
 }

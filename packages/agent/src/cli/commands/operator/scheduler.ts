@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The `operator scheduler` commands.
 
-import { routes, type SchedulerConfiguration } from '@serai/api';
+import { firstRelease, routes, type SchedulerConfiguration } from '@serai/api';
 import { UsageError } from '#base';
 import { confinesNetwork } from '#model';
 import { defineCommand, type FlagsOf } from '../../command.ts';
@@ -46,8 +46,8 @@ const setting = (help: string): FlagSpec => ({ kind: 'text', hint: 'true|false',
 
 /** The settings that older agents drop without an error. */
 const newerSettings = [
-  { flag: 'confine-network', field: 'ConfineNetwork', since: '0.5.0' },
-  { flag: 'compose-defaults', field: 'ComposeDefaults', since: '0.6.0' },
+  { flag: 'confine-network', field: 'ConfineNetwork', since: firstRelease('guestFiltering') },
+  { flag: 'compose-defaults', field: 'ComposeDefaults', since: firstRelease('composeDefaults') },
 ] as const;
 
 /** The `serai operator scheduler set-config` command. */

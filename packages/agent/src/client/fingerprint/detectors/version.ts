@@ -1,16 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Fingerprints this client's own version, and the Nomad version that it is compatible with.
 
-import {
-  attachAttribute,
-  bootIdAttribute,
-  handoverAttribute,
-  releasesAttribute,
-  rollingRestartAttribute,
-  secretPluginAttribute,
-  seedModesAttribute,
-  seedsAttribute,
-} from '#model';
+import { capabilityAttributes } from '@serai/api';
+import { bootIdAttribute, secretPluginAttribute } from '#model';
 import { readBootId } from '#supervisor';
 import type { Fingerprinter } from '../fingerprinter.ts';
 
@@ -32,12 +24,8 @@ export const versionFingerprinter: Fingerprinter = {
       [secretPluginAttribute('vault')]: '1.0.0',
       'serai.version': options.version,
       [bootIdAttribute]: readBootId(),
-      [rollingRestartAttribute]: 'true',
-      [releasesAttribute]: 'true',
-      [seedsAttribute]: 'true',
-      [seedModesAttribute]: 'true',
-      [handoverAttribute]: 'true',
-      ...(!options.disableRemoteExec && { [attachAttribute]: 'true' }),
+      ...capabilityAttributes('rollingRestarts', 'releases', 'volumeSeeds', 'seedModes', 'handover'),
+      ...(!options.disableRemoteExec && capabilityAttributes('attach')),
     },
   }),
 };

@@ -10,6 +10,7 @@ import {
   Catalog_ServiceInstances,
   CatalogACL_Rights,
   type CatalogTask,
+  firstRelease,
   KVS_Read,
   type MeshTrust,
   make,
@@ -138,7 +139,7 @@ interface Attempt {
   readonly signal: AbortSignal;
 }
 
-const upgradeHint = 'upgrade the servers to Serai 0.3.0 or later';
+const upgradeHint = `upgrade the servers to Serai ${firstRelease('catalogIdentities')} or later`;
 const defaultTokenHint = `give this agent a token with read access (\`serai consul acl set-agent-token default <SecretID>\`), or ${upgradeHint}`;
 
 /** Watches catalog services, nodes and keys for one task's templates. */

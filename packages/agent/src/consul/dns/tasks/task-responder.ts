@@ -2,7 +2,7 @@
 // Answers one task's DNS queries for catalog names. It reads the catalog with the task's workload identity, like the task's
 // templates.
 
-import type { CatalogTask, RpcMethod } from '@serai/api';
+import { type CatalogTask, firstRelease, type RpcMethod } from '@serai/api';
 import { AppError } from '#base';
 import { type CallOptions, hasReason, type RpcCaller } from '#rpc';
 import { type RpcSourceOptions, rpcSource } from '../../catalog/rpc-source.ts';
@@ -59,7 +59,7 @@ function callerFor(task: DnsTask, rpc: RpcCaller): Pick<RpcCaller, 'call'> {
       if ((reply as { TaskScoped?: boolean }).TaskScoped || (AuthToken && !ServiceNamespace)) return reply;
       throw new AppError(
         'denied',
-        "the server's catalog does not accept workload identities: upgrade the servers to Serai 0.3.0 or later",
+        `the server's catalog does not accept workload identities: upgrade the servers to Serai ${firstRelease('catalogIdentities')} or later`,
       );
     };
     for (const refresh of [false, true]) {

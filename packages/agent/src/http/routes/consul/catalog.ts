@@ -14,6 +14,7 @@ import {
   type CatalogInstance,
   CatalogNode,
   type CatalogService,
+  firstRelease,
   int,
   list,
   make,
@@ -243,7 +244,7 @@ async function services(call: Call): Promise<Outcome> {
   if (!Instances)
     throw new AppError(
       'unavailable',
-      'the servers cannot filter services: upgrade them to Serai 0.4.0 or later',
+      `the servers cannot filter services: upgrade them to Serai ${firstRelease('catalogFilters')} or later`,
     );
   const selected = Instances.filter((each) => hasMeta(NodeMeta, each.Node) && matches(flatOf(each)));
   const tags = [...Map.groupBy(selected, ({ Service }) => Service.Service)]

@@ -6,9 +6,10 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { decode, list, ptr, str, struct } from '@serai/api';
 import { AppError, makeDirectory, writeFileAtomic } from '#base';
-import { type Protection, protectionKeys } from '#config';
+import type { Protection } from '#config';
 import type { AgentOptions } from '../options.ts';
-import { activeProtections, lostProtections, requireProtections, tlsProtections } from './protections.ts';
+import { inferProtections } from './legacy.ts';
+import { activeProtections, lostProtections, requireProtections } from './protections.ts';
 import {
   refusedWorkloadChanges,
   WorkloadSettings,
@@ -137,15 +138,4 @@ function readRecord(directory: string): StoredRecord | undefined {
       `cannot read "${path}", which records the security settings of this data: ${message}. Restore the file, or check the acl and tls blocks and delete it`,
     );
   }
-}
-
-/** Infers the protections of a directory without a record from the files that releases up to 0.2.0 left. */
-function inferProtections(directory: string): readonly string[] {
-  const has = (...path: string[]): boolean => existsSync(join(directory, ...path));
-  const hasOwnCa = has('server', 'pki', 'certificate.pem') || has('client', 'pki', 'certificate.pem');
-  // "serai up" and "serai join" always wrote a serai.hcl with tls.auto and ACLs.
-  const hasAcls = has('operator-token') || (hasOwnCa && has('serai.hcl'));
-  return protectionKeys.filter((key) =>
-    key === 'acl.enabled' ? hasAcls : hasOwnCa && tlsProtections.includes(key),
-  );
 }

@@ -2,16 +2,10 @@
 // The health of the region's servers, as this one sees it. Servers ask each other instead of writing it to the state,
 // because it matters most when nothing can be written.
 
-import {
-  make,
-  type NodeCondition,
-  nodeConditions,
-  parseDuration,
-  type ReplyOf,
-  Status_RaftStats,
-} from '@serai/api';
+import { make, type NodeCondition, parseDuration, type ReplyOf, Status_RaftStats } from '@serai/api';
 import { AppError, type Clock, type Conditions, type Logger, TaskSet } from '#base';
 import { etcdCondition } from './leadership/self-check.ts';
+import { conditionsOf } from './legacy.ts';
 import type { Peer } from './peers.ts';
 import type { RegionServers } from './region-servers.ts';
 import type { ServerCalls } from './server-calls.ts';
@@ -222,16 +216,4 @@ export class ServerReports {
       await Promise.all([...queries, clock.sleep(reportIntervalMs, signal)]);
     }
   }
-}
-
-/** Servers before 0.4.0 report only the conditions that impair them, and no fix. */
-function conditionsOf({ Conditions: attributes = null, Troubles }: Stats): readonly NodeCondition[] {
-  const conditions = nodeConditions(attributes);
-  if (conditions.length > 0) return conditions;
-  return (Troubles ?? []).map(({ Stops, Text }, at) => ({
-    kind: Stops ? 'failure' : 'pressure',
-    id: `problem-${at + 1}`,
-    what: Text,
-    fix: 'fix the problem',
-  }));
 }

@@ -39,12 +39,8 @@ import {
   withScope,
 } from '#state';
 import { admitSpecification, checkJob } from '../admission/admission.ts';
-import {
-  checkKeepsVolumes,
-  checkMayStop,
-  checkMigrationSurvives,
-  dropAddedItems,
-} from '../admission/project-jobs.ts';
+import { checkKeepsVolumes, dropAddedItems } from '../admission/legacy-project-jobs.ts';
+import { checkMayStop, checkMigrationSurvives } from '../admission/project-jobs.ts';
 import { checkEvalPriority, checkRegistrationAllowed, withServerFields } from '../admission/requests.ts';
 import type { Submitter } from '../admission/rule.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';

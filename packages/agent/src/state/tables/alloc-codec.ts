@@ -6,12 +6,12 @@ import {
   AllocatedResources,
   type Allocation,
   type AllocMetric,
-  allocStateField,
   type NodeScoreMeta,
   TaskState,
 } from '@serai/api';
 import { AppError } from '#base';
 import { JsonByteWriter } from './json-bytes.ts';
+import { withNumberedFields } from './legacy.ts';
 import { ObjectMemo } from './object-memo.ts';
 import { restoreZeroFields, stripZeroFields } from './packing.ts';
 
@@ -189,7 +189,7 @@ const unset: Allocation['DesiredTransition'] = Object.freeze({
 export function unpackAlloc(parsed: unknown): Allocation {
   if (!Array.isArray(parsed)) {
     const alloc = parsed as Allocation;
-    return alloc.AllocStates ? { ...alloc, AllocStates: numbered(alloc.AllocStates) } : alloc;
+    return alloc.AllocStates ? { ...alloc, AllocStates: withNumberedFields(alloc.AllocStates) } : alloc;
   }
   const list = parsed as Packed;
   if (list[0] !== allocFormatVersion) {
@@ -242,7 +242,7 @@ function rowOf(list: Packed): Allocation {
     ClientStatus: text(at.ClientStatus),
     ClientDescription: text(at.ClientDescription),
     TaskStates: restoreZeroFields(taskStates, object(at.TaskStates)) as Allocation['TaskStates'],
-    AllocStates: numbered(object(at.AllocStates)),
+    AllocStates: withNumberedFields(object(at.AllocStates)),
     PreviousAllocation: text(at.PreviousAllocation),
     NextAllocation: text(at.NextAllocation),
     DeploymentID: shared(at.DeploymentID),
@@ -259,12 +259,6 @@ function rowOf(list: Packed): Allocation {
     CreateTime: number(at.CreateTime),
     ModifyTime: number(at.ModifyTime),
   };
-}
-
-/** Up to 0.2.0 the name of the field was stored. */
-function numbered(states: Allocation['AllocStates']): Allocation['AllocStates'] {
-  if (!states?.some(({ Field }) => typeof Field !== 'number')) return states;
-  return states.map((state) => ({ ...state, Field: allocStateField.clientStatus }));
 }
 
 /** Six numbers, what is available, the names of the scores, a list of (node, norm, scores by name) and the rest. */

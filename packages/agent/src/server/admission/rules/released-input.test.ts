@@ -6,8 +6,8 @@ import { test } from 'node:test';
 import { decode, IngressSettings, Job, make } from '@serai/api';
 import { ingressForeignTagWarnings, ingressJobProblems } from '#ingress';
 import type { AdmissionInput, AdmissionResult } from '../rule.ts';
+import { systemRolloutRule } from './legacy-system-rollout.ts';
 import { reservedServiceRule } from './reserved-service.ts';
-import { systemRolloutRule } from './system-rollout.ts';
 
 const withService = (service: object): Job => decode(Job, { TaskGroups: [{ Services: [service] }] });
 

@@ -7,6 +7,7 @@ import type { StateReader } from '../../reader.ts';
 import type { CatalogServiceRow, ServiceNameClaim } from '../../tables/consul-rows.ts';
 import { catalogNodeKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
+import { legacyClaimants } from './legacy.ts';
 
 /**
  * The placeholder namespace ('') of a Consul catalog service that no job registered, such as one added through the
@@ -44,13 +45,9 @@ export function namespacesUsing(state: StateReader, name: string): readonly stri
   if (!row) return [];
   const known = ranks.get(row);
   if (known) return known;
-  // Rows of Serai 0.2.0 have no claims.
   const all = new Set(
     row.Claims?.map(({ Namespace }) => Namespace) ??
-      state
-        .byIndex('catalogServices', 'name', row.Name)
-        .toSorted((a, b) => a.Service.CreateIndex - b.Service.CreateIndex)
-        .flatMap((each) => serviceNamespace(state, each) ?? []),
+      legacyClaimants(state, row.Name).flatMap((each) => serviceNamespace(state, each) ?? []),
   );
   const ranked = all.delete(outsideJobs) ? [outsideJobs, ...all] : [...all];
   ranks.set(row, ranked);
@@ -64,12 +61,7 @@ export function namespacesUsing(state: StateReader, name: string): readonly stri
 export function claimServiceName(tx: Tx, row: CatalogServiceRow): void {
   const Name = row.Service.Service.toLowerCase();
   const stored = tx.get('serviceIndexes', Name)?.Claims;
-  // Rows of Serai 0.2.0 have no claims.
-  const rows = stored
-    ? [row]
-    : tx
-        .byIndex('catalogServices', 'name', Name)
-        .toSorted((a, b) => a.Service.CreateIndex - b.Service.CreateIndex);
+  const rows = stored ? [row] : legacyClaimants(tx, Name);
   const claims = new Map((stored ?? []).map((claim) => [claim.Namespace, claim]));
   for (const each of rows) {
     const Namespace = serviceNamespace(tx, each);

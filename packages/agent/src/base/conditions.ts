@@ -15,7 +15,7 @@ export interface Condition {
   /**
    * `warning`, the default: a feature doesn't work. `pressure`: the machine is running out of a resource, so other nodes
    * and servers are preferred. `failure`: the node gets no new allocations, and the server hands over leadership.
-   * `notice`: nothing fails yet. `critical`: an urgent warning. Servers before 0.6.0 ignore these two.
+   * `notice`: nothing fails yet. `critical`: an urgent warning. A server ignores kinds that it doesn't know.
    */
   readonly kind?: 'notice' | 'warning' | 'critical' | 'pressure' | 'failure';
   /** A summary that can follow "because", such as "the disk of /data is full". A node registers again when it changes. */

@@ -51,7 +51,7 @@ export function stateCopies(layout: DataDirLayout): number {
     const peers: unknown = JSON.parse(readFileSync(join(dirname(memberFile), 'peers.json'), 'utf8'));
     return Array.isArray(peers) && peers.length > 0 ? peers.length : 2;
   } catch {
-    // Releases before 0.4 don't record their peers.
+    // An older data directory has no record of its peers, so assume that it has one.
     return 2;
   }
 }

@@ -74,7 +74,7 @@ export interface ClientOptions extends TaskLogOptions {
   readonly catalog?: boolean | undefined;
   /** Set if this client serves the ingress. */
   readonly ingress?: ClientIngressOptions | undefined;
-  /** Serai's own version, e.g. "0.1.0" */
+  /** Serai's own version. */
   readonly version: string;
 
   /** Absolute path for the node's ID, its secret and the state of its tasks. It is created with mode 0700. */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The dump and restore commands that a `backup` block's `recipe` stands for. They are stored in the job for nodes up
-// to 0.5.0, while later nodes run their own version.
+// The dump and restore commands that a `backup` block's `recipe` stands for. They are stored in the job for older
+// nodes, while current ones run their own version.
 // They need only a POSIX shell and sed, and avoid `${NAME}`, which nodes would interpolate.
 //
 // On an empty volume, the official images first run a temporary server without TCP. Both recipes fail until it is gone.

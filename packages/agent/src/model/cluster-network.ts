@@ -131,6 +131,6 @@ export const publishedClusterPorts = ({
   ...(DynamicPorts ?? []).filter(({ Protocol }) => Protocol),
 ];
 
-/** Whether confined tasks on the host's network need intentions. Not by default where Serai 0.4.0 has confined tenants. */
+/** Whether confined tasks on the host's network need intentions. Not by default where only `ConfineTenants` is stored. */
 export const confinesNetwork = ({ ConfineTenants, ConfineNetwork }: SchedulerConfiguration): boolean =>
   ConfineNetwork ?? typeof ConfineTenants !== 'boolean';

@@ -115,7 +115,7 @@ export function oneOffJob(
   return { job, task: task.Name, warnings };
 }
 
-/** Whether a job is a one-off run of another. Servers of 0.4.0 don't set `OneOff`, so their runs are known by their ID. */
+/** Whether a job is a one-off run of another. Older servers don't set `OneOff`, so their runs are known by their ID. */
 export const isOneOffJob = ({
   OneOff,
   ID,

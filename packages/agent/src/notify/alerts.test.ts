@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { AttentionItem, make } from '@serai/api';
-import type { Alert, AnnouncedAlert } from './alert.ts';
+import { type AnnouncedAlert, AttentionItem, make } from '@serai/api';
+import type { Alert } from './alert.ts';
 import { AlertTracker, withOverflow } from './alerts.ts';
 
 const alert = (key: string, fields: Partial<AttentionItem> = {}, isHeld = false): Alert => ({

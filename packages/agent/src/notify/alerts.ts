@@ -2,9 +2,9 @@
 // Decides which problems a notification target is told about, and when. Pure: the time is passed in.
 
 import { isDeepStrictEqual } from 'node:util';
-import { AttentionItem, make, type NotifyTarget } from '@serai/api';
+import { type AnnouncedAlert, AttentionItem, make, type NotifyTarget } from '@serai/api';
 import type { Clock } from '#base';
-import type { Alert, AnnouncedAlert } from './alert.ts';
+import type { Alert } from './alert.ts';
 import { CommandChanges, type OngoingProblem } from './command-changes.ts';
 import { isRequestKind, keyOf, resolvable, sharedKeyOf, withCurrentKeys } from './job-alerts.ts';
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // How the alerts of one job's services relate: none is repeated under a new key, and none is resolved too early. Pure.
 
-import type { AttentionItem } from '@serai/api';
-import type { Alert, AnnouncedAlert } from './alert.ts';
+import type { AnnouncedAlert, AttentionItem } from '@serai/api';
+import type { Alert } from './alert.ts';
 
 /** Maximum number of a job's ended alerts that wait for its other services. Older ones are dropped without a message. */
 const maxWaitingResolutions = 50;
@@ -39,7 +39,7 @@ export const sharedKeyOf = ({ key, part = '' }: Alert): string => key.slice(0, k
 
 /**
  * Passes announcements on to the alerts that continue them. A service's failure changes its key when its own fault turns
- * out to be the cause, or no longer is. What a release before 0.6.0 has announced stands for all services of the job.
+ * out to be the cause, or no longer is. An announcement without a `Service` stands for all services of the job.
  */
 export function withCurrentKeys(
   stored: readonly AnnouncedAlert[],
@@ -68,7 +68,7 @@ export function withCurrentKeys(
   });
 }
 
-/** Releases before 0.6.0 advised commands for jobs where the same fix now has one for projects. That is no news. */
+/** Updates an older announcement silently. Its command may be for a job, where the same fix now has one for the project. */
 function withCurrentAdvice(told: AnnouncedAlert, alert: Alert | undefined): AnnouncedAlert {
   if (alert?.item.Object !== 'job') return told;
   const { Service, Command } = { ...alert.item, ...alert.explain?.() };

@@ -52,7 +52,7 @@ export async function storeNodeId(
   return id;
 }
 
-/** Returns undefined if the file is missing or empty. Releases up to 0.2.0 could leave it empty after a power loss. */
+/** Returns undefined if the file is missing or empty, as an older release could leave it after a power loss. */
 async function readId(path: string): Promise<string | undefined> {
   const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return '';

@@ -225,7 +225,7 @@ export const BackupOverview = struct('BackupOverview', {
   Sources: list(BackupSource),
   /** Recent operations, newest first. */
   Operations: list(BackupOperation),
-  /** Whether the servers offer `/v1/backup/drain`, which those of 0.4.0 don't. */
+  /** Whether the servers offer `/v1/backup/drain`: the capability `volumeDrain`. */
   CanDrain: opt(bool),
 });
 export interface BackupOverview extends Static<typeof BackupOverview> {}
@@ -251,7 +251,7 @@ export const VolumeRestore = struct('VolumeRestore', {
   Backup: str,
 });
 
-/** A request to restore a backup or kept copy as a new host volume. It has its own route, since 0.4.0 would ignore `As`. */
+/** A request to restore a backup or kept copy as a new host volume. It has its own route, since older servers would ignore `As`. */
 export const VolumeClone = struct('VolumeClone', { VolumeID: str, Node: str, Backup: str, As: str });
 
 /** A request for a file or directory of a volume's backup. */

@@ -78,7 +78,7 @@ export const ChangeImpact = struct('ChangeImpact', {
   InUse: list(str),
   /** The restrictions that the write lifts. */
   Weakened: list(str),
-  /** Serai 0.5.0 reported none of these, so a question about them must not stop what may be a script. */
+  /** Set if older releases reported none of these, so a question about them must not stop what may be a script. */
   IsNewWarning: opt(bool),
   /** For a person: the secrets that they could read, which only the operator can replace. */
   Exposed: opt(list(str)),

@@ -755,7 +755,7 @@ export const PinnedImage = struct('PinnedImage', {
   Reference: str,
   /** The paths that the image declares with `VOLUME`. */
   Volumes: opt(list(str)),
-  /** The first words of the image's command. Serai 0.4.0 did not record them. */
+  /** The first words of the image's command. Absent in older job versions. */
   Command: opt(list(str)),
 });
 export interface PinnedImage extends Static<typeof PinnedImage> {}
@@ -793,7 +793,7 @@ export const JobRelease = struct('JobRelease', {
   StartVersion: uint,
   /** Set if this version brings back one that was stable. */
   IsRollback: opt(bool),
-  /** Whether checks may fail until the healthy deadline. Nodes after 0.5.0 prefer a group's `StartsInTime`. */
+  /** Whether checks may fail until the healthy deadline. Nodes that know a group's `StartsInTime` prefer that. */
   KeepsDeadline: opt(bool),
   /** Set for a Compose project whose services must pass the `HEALTHCHECK` of their images. */
   ChecksImages: opt(bool),

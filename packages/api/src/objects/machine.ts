@@ -22,7 +22,7 @@ export const MachineStatus = struct('MachineStatus', {
   /** `ready`, `ineligible`, `draining`, `rebooting`, `unreachable` or `down`. */
   State: str,
   Version: str,
-  /** The commit of the running build. Agents before 0.6.0 report neither this nor the following fields. */
+  /** The commit of the running build. This and the following fields need an agent with the capability `reboots`. */
   Commit: str,
   /** `kernel`, `requested` by its package manager, or empty. */
   PendingReboot: str,

@@ -96,10 +96,10 @@ export const NetworkDelta = struct('NetworkDelta', {
   KeyGeneration: int,
   /**
    * For the node's allocations in other network modes: the topics that only they need, and whether there is an address that
-   * they may call. Servers of 0.4.0 send neither this nor those topics.
+   * they may call. Servers without the capability `guestFiltering` send neither this nor those topics.
    */
   Guests: opt(struct('NetworkGuests', { Topics: list(str), HasCallees: bool })),
-  /** Whether confined tasks on the host's network reach every address, as in Serai 0.4.0. */
+  /** Whether confined tasks on the host's network reach every address. */
   IsOpenToHosts: opt(bool),
   /** The topics that are sent whole. */
   Reset: list(str),

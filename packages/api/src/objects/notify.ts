@@ -2,6 +2,7 @@
 // Notification targets: webhooks, chat rooms and mailboxes that are told about problems in the cluster.
 
 import { bool, int, list, type Static, str, struct, time, uint } from '../schema.ts';
+import type { AttentionItem } from './attention.ts';
 
 const settings = {
   /** `webhook`, `slack`, `discord`, `ntfy` or `email`; or `ping`, for a periodic request instead of alerts. */
@@ -51,3 +52,22 @@ export interface NotifyTarget extends Static<typeof NotifyTarget> {}
 
 /** The response to creating a notification target. The secret that signs a webhook's requests is returned only once. */
 export const NotifyTargetCreated = struct('NotifyTargetCreated', { SigningSecret: str });
+
+/** A problem that a notification target was told about and that is not resolved yet. */
+export interface AnnouncedAlert
+  extends Pick<AttentionItem, 'Kind' | 'Severity' | 'Object' | 'Namespace' | 'ID' | 'Name' | 'What'> {
+  /** Its key without the `Part`, so that a leader that knows no parts recognizes it. */
+  readonly Key: string;
+  /** Tells the entries with one key apart, if several services of a job fail. */
+  readonly Part?: string;
+  /** Absent in older entries, which stand for all services of their job. */
+  readonly Service?: string;
+  /** When it was first missing, in Unix milliseconds. It is stored, so that a new leader does not start counting again. */
+  readonly AbsentSinceMs?: number;
+  /** How often it has returned and was announced again. */
+  readonly Repeats?: number;
+  /** The command of its last alert. Absent in older entries. */
+  readonly Command?: string;
+  /** How often it was announced with another command. */
+  readonly Revisions?: number;
+}

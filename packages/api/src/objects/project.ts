@@ -177,20 +177,20 @@ export const Project = struct('Project', {
   /** The namespace's shared volumes that it has mounted, other than external ones. */
   SharedVolumes: opt(list(str)),
   Places: list(ProjectPlace),
-  /** Whether services without `restart` are restarted after a crash, as they were in Serai 0.3.0. */
+  /** Whether services without `restart` are restarted after a crash, as they are in the oldest projects. */
   RestartsByDefault: bool,
-  /** Whether commands have the defaults of Serai 0.4.0: by the cluster's setting, or else because that release created it. */
+  /** Whether commands have the earlier Compose defaults: by the cluster's setting, or else because an older release created it. */
   IsAdopted: opt(bool),
   /** The variable that has the values of `Environment`. A write to it rolls the changed ones out. */
   VariablePath: str,
   Environment: list(ProjectItem),
-  /** The same by name. Servers before 0.6.0 leave it out. */
+  /** The same by name. Servers without the capability `projectDetails` leave it out. */
   EnvNames: opt(list(ProjectEnvName)),
   /** Null if they are unknown, because the job was registered directly. */
   Profiles: list(str),
   /** The interpolated variables that have a value. */
   Variables: list(str),
-  /** The relative sources of bind mounts that each path of a node stands for. Null from servers before 0.6.0. */
+  /** The relative sources of bind mounts that each path of a node stands for. Null without the capability `projectDetails`. */
   PathSources: map(list(str)),
   /** The `pull` and `build` commands since the last release of their services, and the checkouts that ran them. */
   NewImages: opt(list(struct('NewImage', { Service: str, Source: str, Checkout: str }))),

@@ -14,7 +14,7 @@ export const ACL_May = method('ACL.May', open, {
   request: struct('ACLMayRequest', { Actions: list(str), ...queryOptions }),
   reply: struct('ACLMayResponse', {
     Answers: list(ACLExplanation),
-    /** Always null. 0.2.0 listed the names of management tokens, which the caller may not read. */
+    /** Always null. It once listed the names of management tokens, which the caller may not read. */
     Grantors: list(str),
     ...queryMeta,
   }),

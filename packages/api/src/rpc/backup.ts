@@ -77,7 +77,7 @@ export const Backup_Run = method('Backup.Run', toRun, selecting);
 /** RPC that starts reading backups back from the target. */
 export const Backup_Verify = method('Backup.Verify', toRun, selecting);
 
-/** RPC that verifies backups, and rehearses their restore. Servers up to 0.5.0 would ignore a flag of `Backup.Verify`. */
+/** RPC that verifies backups, and rehearses their restore. Older servers would ignore a flag of `Backup.Verify`. */
 export const Backup_Rehearse = method('Backup.Rehearse', toRun, selecting);
 
 /** RPC that starts the restore of a volume. */
@@ -147,11 +147,11 @@ export interface OrderedVolume extends Static<typeof OrderedVolume> {}
  *
  * These actions work on the stage `StageID`: a volume's new contents, which outlive the stream and the agent. Each can be
  * repeated, and returns the `Stage` that it leaves. Each but `status` cancels a transfer that still runs for that stage.
- * Serai 0.4.0 rejects them as `unsupported`, so ask both nodes for the `status` first, and else use `send` and `receive`.
+ * They are `unsupported` without the capability `volumeStages`, so ask both nodes for the `status` first, and else use `send` and `receive`.
  *
  * - `stage`: checks `MustBeNew`, and fills the stage from `Backup`. If that is '', it takes the payloads of one `copy`,
  *   followed by the signal `end`. With the `Mode` `dump`, the backup becomes the file `dump`.
- * - `stage-kept`, since 0.6.0, with the `Backup` `kept`: the commit moves the kept copy `CopyID` back, and keeps nothing.
+ * - `stage-kept`, which older nodes lack, with the `Backup` `kept`: the commit moves the kept copy `CopyID` back, and keeps nothing.
  * - `copy`, on the source: streams the files that `Pass` selects, of the volume or of the kept copy `CopyID`.
  * - `commit`: puts a `staged` stage in place, with `Create` and `MustBeNew`, and keeps the old contents as `CopyID`. It
  *   goes on if the stream closes. A repetition returns the same result, and leaves the data alone.
@@ -239,7 +239,7 @@ export const BackupFrame = struct('BackupFrame', {
   Reason: str,
   /**
    * Sent when the step or a count has changed. In between, empty frames show that the node is alive. The node itself
-   * fails work that stalls, since only it knows how long a step may be quiet. Serai 0.4.0 repeats its last progress.
+   * fails work that stalls, since only it knows how long a step may be quiet. An older node repeats its last progress.
    */
   Progress: ptr(OperationProgress),
   Results: list(BackupOrderResult),

@@ -58,9 +58,9 @@ export const Status_RaftStats = method('Status.RaftStats', itself({ ...open, cal
     Troubles: list(HealthCondition),
     /** All its conditions, in the form of a node's attributes. */
     Conditions: opt(map(str)),
-    /** On a follower, the time since the leader last responded to its RPCs. Servers up to 0.4.0 omit it. */
+    /** On a follower, the time since the leader last responded to its RPCs. Needs the capability `linkReports`. */
     LeaderSilence: opt(str),
-    /** By server ID, whether its queries keep succeeding or keep failing. Servers up to 0.4.0 omit it. */
+    /** By server ID, whether its queries keep succeeding or keep failing. Needs the capability `linkReports`. */
     Links: opt(map(bool)),
   }),
 });

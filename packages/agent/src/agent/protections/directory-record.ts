@@ -112,7 +112,7 @@ async function writeRecord(directory: string, record: StoredRecord): Promise<voi
 
 /**
  * Whether a data directory records the security settings (ACLs, TLS) that it was used with. New directories and those
- * last used by releases up to 0.2.0 have no such record.
+ * that `legacy.ts` describes have no such record.
  */
 export function hasProtectionsRecord(dataDir: string): boolean {
   return existsSync(join(dataDir, recordFile));

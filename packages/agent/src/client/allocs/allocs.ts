@@ -90,7 +90,7 @@ export class Allocs implements LocalAllocs {
       if (previous && isServerTerminal(previous.alloc)) runner.prefetchBefore(previous);
     }
     await this.#deps.secrets?.sweep(this.#options.allocDir, (allocId) => this.isAlive(allocId));
-    // Up to 0.3.0, secrets that could not be kept in memory stayed on disk after their tasks had stopped.
+    // An older agent may have left the secrets of stopped tasks on disk.
     for (const { dir, tasks, id } of this.runners().filter(({ isOver }) => isOver))
       await dir.dropSecrets([...tasks.keys()]).catch((error: unknown) => {
         this.#deps.log.warn('secrets of a stopped allocation could not be removed', { alloc_id: id, error });

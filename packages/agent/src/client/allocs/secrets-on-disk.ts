@@ -12,7 +12,7 @@ const maxNamedAllocs = 5;
 
 /**
  * Returns the fingerprinter that finds them. An agent that may not mount has such tasks, and so may one that was
- * upgraded from 0.3.0, whose mounts failed on current distributions.
+ * upgraded from a release whose mounts failed on current distributions.
  */
 export function secretsOnDiskFingerprinter(
   runners: () => readonly Pick<AllocRunner, 'id' | 'isOver' | 'dir' | 'tasks'>[],

@@ -41,7 +41,7 @@ export async function introduce({
   try {
     for (let round = 0; unaware.size > 0; round++) {
       if (round > 0) await clock.sleep(backoffMs(askBackoff, round - 1), signal);
-      // Servers of 0.4.0 can't tell, and callers keep their own address there.
+      // Servers without the capability `networkConfirmation` can't tell, and callers keep their own address there.
       const aware = await ask([...unaware]).catch((error: unknown) =>
         hasReason(error, 'unknown-method') ? unaware : [],
       );

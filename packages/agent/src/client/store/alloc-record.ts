@@ -76,8 +76,8 @@ export interface AllocRecord {
 const magic = 'serai-alloc 1 ';
 
 /**
- * An allocation's persisted state on a client, with its sequence number among that client's writes. Releases up to
- * 0.2.0 wrote no sequence number.
+ * An allocation's persisted state on a client, with its sequence number among that client's writes. Older records
+ * have none.
  */
 export interface StoredRecord {
   readonly record: AllocRecord;
@@ -132,7 +132,7 @@ export function decodeStoredRecord(text: string): StoredRecord {
     alloc: decode(Allocation, raw['alloc']),
     tasks,
     deploymentStatus: status === null ? null : decode(AllocDeploymentStatus, status),
-    // Version 0.1.0 stored no setup, which decodes as the empty one.
+    // A missing setup decodes as the empty one.
     setup: decode(StoredAllocSetup, raw['setup']),
     ...(typeof raw['beganMs'] === 'number' ? { beganMs: raw['beganMs'] } : {}),
     ...(raw['restart'] ? { restart: decode(AllocRestart, raw['restart']) } : {}),

@@ -193,7 +193,7 @@ export class AllocStore {
     for (const { allocId, path } of found.sort((a, b) => a.number - b.number)) {
       const file = join(this.#dir, `${allocId}.json`);
       const [noted, written] = await Promise.all([readIntact(path), readIntact(file)]);
-      // A note without a sequence number is from 0.2.0, which removed notes as soon as the file had their content.
+      // A note without a sequence number is always newer: its agent removed notes as soon as the file had their content.
       const isNewer = noted && (noted.sequence === undefined || noted.sequence > (written?.sequence ?? 0));
       if (isNewer) await writeFileAtomic(file, noted.text);
       await rm(path, { force: true });

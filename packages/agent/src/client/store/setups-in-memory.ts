@@ -60,7 +60,7 @@ export class SetupsInMemory {
   }
 }
 
-/** An agent that can't read the whole setup, such as one of 0.3.0, would restart a task whose network it doesn't know. */
+/** An agent that can't read the whole setup, as after a downgrade, would restart a task whose network it doesn't know. */
 function withoutSecrets({ setup, jobEnv: env, ...started }: DriverTaskRecord): DriverTaskRecord {
   if (!setup?.network || !env) return { ...started, setup: undefined };
   return { ...started, setup: { ...emptyTaskSetup, env, user: setup.user, network: setup.network } };

@@ -12,7 +12,7 @@ const variable = 'SERAI_COMPOSE_DEFAULTS';
 export interface CommandDefaults extends ComposeDefaults {
   /** The selection that a release stores in its job, or ''. */
   readonly recorded: string;
-  /** Whether the servers are older than Serai 0.6.0. A deployer's token can't read their version. */
+  /** Whether the servers lack the capability `composeDefaults`. A deployer's token can't read their version. */
   readonly hasOlderServers: boolean;
 }
 
@@ -45,7 +45,7 @@ export async function findComposeDefaults(
   };
 }
 
-/** Throws if the servers would ignore a key or flag that came with Serai 0.6.0. */
+/** Throws if the servers would ignore a key or flag that is as new as the capability `composeDefaults`. */
 export function checkServersSupport(name: string, { hasOlderServers }: CommandDefaults): void {
   if (hasOlderServers)
     throw new AppError(

@@ -12,7 +12,7 @@ export interface StoredCheck {
   readonly definition: CheckDefinition;
   readonly status: string;
   readonly output: string;
-  /** When a TTL check's status expires, in Unix milliseconds. Files of 0.2.0 lack it. */
+  /** When a TTL check's status expires, in Unix milliseconds. Older files lack it. */
   readonly expiresAtMs?: number | undefined;
 }
 

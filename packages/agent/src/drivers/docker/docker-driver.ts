@@ -259,7 +259,7 @@ export class DockerDriver implements TaskDriver {
     }
     const running = this.#running({ ...found, id, paths }, found);
     await this.#images.store.keep(found.image, id);
-    // Serai 0.4.0 did not, and its handles don't say whether the image is pinned.
+    // An older agent may not have protected it, and its handles don't say whether the image is pinned.
     await this.#images.store.protect(found.image);
     this.#tasks.set(id, running);
     await running.attach();

@@ -57,13 +57,13 @@ export interface IngressProxyReport {
   readonly connections: number;
   /** When it last told a load balancer that it is ready, in Unix milliseconds. */
   readonly readyAtMs?: number | undefined;
-  /** Whether the other processes see its connections in their shared memory. Absent up to release 0.4.0. */
+  /** Whether the other processes see its connections in their shared memory. An older process omits it. */
   readonly sharesCounts?: true;
   /** Set if the node was recently near its capacity, or can't apply the configured one. */
   readonly capacityProblem?: { readonly what: string; readonly fix: string } | undefined;
   /** Finished requests, by namespace and status class such as `2xx`. */
   readonly requests: readonly (readonly [namespace: string, code: string, count: number])[];
-  /** Absent up to release 0.5.0. What no agent receives is dropped, since it would count for a later time. */
+  /** Needs the capability `groupUsage`. What no agent receives is dropped, since it would count for a later time. */
   readonly traffic?: readonly IngressTraffic[];
   readonly accessLog: readonly Readonly<Record<string, string | number>>[];
   /** The number of access log entries that were left out because there were too many. */

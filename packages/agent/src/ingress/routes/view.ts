@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// The routes that an ingress node receives. A proxy of 0.3.0, which may outlive an upgrade, ignores fields that it does
-// not know, and would serve a route without its login. So such routes travel in a list of their own. Pure.
+// The routes that an ingress node receives. A proxy without the capability `middlewares` may outlive an upgrade. It ignores
+// unknown fields, and would serve a route without its login. So such routes travel in a list of their own. Pure.
 
 import type { IngressBackend, IngressRoute, IngressView } from '@serai/api';
 import { isOperatorName } from './middlewares.ts';

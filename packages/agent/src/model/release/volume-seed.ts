@@ -15,7 +15,7 @@ export type SeedMode = 'files' | 'data';
 /** Whether a value is a `seed_mode`. */
 export const isSeedMode = (value: unknown): value is SeedMode => value === 'files' || value === 'data';
 
-/** Whether a group has a mount with a `seed_mode`, which agents before Serai 0.6.0 ignore. */
+/** Whether a group has a mount with a `seed_mode`, which needs the capability `seedModes`. */
 export const hasSeedMode = ({ Tasks }: TaskGroup): boolean =>
   (Tasks ?? []).some(({ VolumeMounts }) => VolumeMounts?.some(({ SeedMode }) => SeedMode));
 

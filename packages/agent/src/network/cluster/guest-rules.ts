@@ -24,7 +24,7 @@ export function planGuestRules(
   const byCgroup = new Set<string>();
   const byAccount = new Set<string>();
   const endpoints = guests.length > 0 ? view.all('Endpoint') : [];
-  // Servers of 0.4.0 don't send all that a guest may call, so it keeps the access that it had until they are upgraded.
+  // Servers without the capability `guestFiltering` don't send all that a guest may call, so it keeps its access.
   for (const { namespace: Namespace, services: Services, isConfined, sources } of view.head.Guests
     ? guests
     : []) {

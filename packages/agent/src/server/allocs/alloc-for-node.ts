@@ -26,7 +26,7 @@ export function allocForNode(
 ): Allocation {
   const shown = withoutIdentities(alloc);
   if (alloc.NodeID !== node?.ID) return shown;
-  // Serai clients need neither the scores (half of the bytes) nor the history, which had another form up to 0.2.0.
+  // Serai clients need neither the scores (half of the bytes) nor the history, which older ones expect in another form.
   if (!isNomadNode(node)) return { ...shown, Metrics: null, AllocStates: null };
   return { ...shown, ...signed(context, alloc), Job: withClusterNames(withPackedPayload(alloc.Job)) };
 }

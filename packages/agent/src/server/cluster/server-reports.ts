@@ -127,7 +127,7 @@ export class ServerReports {
       : conditions.list.find(({ id }) => id === etcdCondition)?.sinceMs;
   }
 
-  /** Whether a server of 0.4.0 or earlier responds. */
+  /** Whether a server without the capability `linkReports` responds. */
   get hasOldPeers(): boolean {
     return [...this.#answers.values()].some(({ stats }) => stats && !stats.LeaderSilence);
   }

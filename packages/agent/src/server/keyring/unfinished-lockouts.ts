@@ -71,7 +71,7 @@ function ofOperation(state: StateReader, row: OperationRow): Unfinished {
   };
 }
 
-/** Lists the unfinished lockouts of machines, people and teams, including those without an operation, as 0.4.0 left them. */
+/** Lists the unfinished lockouts of machines, people and teams, including older ones that have no operation. */
 export function unfinishedLockouts(state: StateReader, hasRelyingParties: boolean): Unfinished[] {
   const operations = operationsOf(state, '').filter(isUnfinishedLockout);
   const reported = new Set(operations.flatMap(({ Locks }) => Locks));

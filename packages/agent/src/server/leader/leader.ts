@@ -295,7 +295,7 @@ export class Leader {
     term.tasks.run('first token of the catalog', () => makeInitialToken(this.#context));
     term.csiClaims.restore(snapshot);
     term.volumes.restore(snapshot);
-    term.tasks.run('backup operations of 0.4.0', () => adoptLegacyOperations(this.#context));
+    term.tasks.run('legacy backup operations', () => adoptLegacyOperations(this.#context));
     term.operations.reconcile();
     followUpProjects(this.#context, term.tasks);
   }

@@ -70,7 +70,7 @@ export async function pullAhead(run: RelocationRun): Promise<void> {
       if (!error) continue;
 
       const problem = `Failed to pull ${image} on node ${node.Name}: ${error.message.replace(/\p{Cc}+/gu, ' ')}`;
-      // A server of 0.5.0 hands out a pushed image only once the node has the allocation.
+      // An older server hands out a pushed image only once the node has the allocation.
       if (Kind === 'move' && version.isRunning && !hasReason(error, 'image-not-granted'))
         throw new AppError('unavailable', `${problem}. Nothing was stopped`);
       await run.warn(problem);

@@ -251,7 +251,7 @@ async function undoCreation(run: RelocationRun, orders: TransferOrders): Promise
   if (volumeNodeId(state, volumeRow(state, ID)) === NodeID) return;
 
   const result = HasStages ? await orders.send('abandon').catch(() => undefined) : undefined;
-  // A Docker volume that a node of 0.4.0 refuses to replace is not this one's to retire.
+  // A Docker volume that a node without the capability `volumeStages` refuses to replace is not this one's to retire.
   const isOwn = Kind === 'host' || (Kind === 'docker' && (HasStages || Results?.[ID]));
   await run.save((tx, { nowIso }) => {
     if (result?.Stage === '') recordKeptPath(tx, orders.transfer, result.KeptPath);

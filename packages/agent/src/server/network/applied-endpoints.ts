@@ -126,7 +126,7 @@ export function appliedEndpoints(context: NetworkContext): readonly Endpoint[] {
     endpoint(Network_AwaitKnown, async (args, { signal }) => {
       const { Namespace } = ownAlloc(store.snapshot(), args);
       const { NodeIDs, errors } = await awaitNodes(context, Namespace, signal, args.NodeIDs ?? []);
-      // The nodes that follow a server of 0.4.0 could never be confirmed.
+      // The nodes that follow a server without the capability `networkConfirmation` could never be confirmed.
       for (const error of errors) if (hasReason(error, 'unknown-method')) throw error;
       return { ...queryMetaAt(store.index), NodeIDs };
     }),

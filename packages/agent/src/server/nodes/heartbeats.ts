@@ -19,7 +19,7 @@ export interface HeartbeatOptions {
 
 /** How long a node may be silent while its agent is probably restarting, in milliseconds. */
 export const restartGraceMs = 120_000;
-/** The failover TTL of Nomad's clients and of Serai's before 0.4, which are slow to reconnect, in milliseconds. */
+/** The failover TTL of clients without the capability `fastFailover`, such as Nomad's, in milliseconds. */
 const legacyFailoverMs = 300_000;
 /** How long a new leader's schedulers wait to hear from all nodes, in milliseconds. */
 const rollCallMs = 3_000;

@@ -14,7 +14,7 @@ export function serverIdOf(state: StateReader, node: Node): string | undefined {
   return id && !hasOwnCertificate(state, node) ? id : undefined;
 }
 
-/** Returns the node in a server's agent. One from before 0.4 does not name its server, and is found by its name. */
+/** Returns the node in a server's agent. One that can't name its server is found by its name. */
 export function nodeOfServer(
   state: StateReader,
   server: { readonly id: string; readonly name: string },

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // Collects what notifications report: the attention list, high security findings and bursts of denied requests.
 
-import { AttentionItem, make, Notify_CountDenied, type PostureFinding } from '@serai/api';
 import {
-  type Alert,
   type AnnouncedAlert,
-  isFailedDeploymentAlert,
-  isFailingKind,
-  isRequestKind,
-  withOverflow,
-} from '#notify';
+  AttentionItem,
+  make,
+  Notify_CountDenied,
+  type PostureFinding,
+} from '@serai/api';
+import { type Alert, isFailedDeploymentAlert, isFailingKind, isRequestKind, withOverflow } from '#notify';
 import { isJobHeldByGitSource, isTerminalDeployment, type StateSnapshot } from '#state';
 import { type Issue, isIssueActive, onlyService, toAttentionItem } from '../overview/attention/issue.ts';
 import { oneIssuePerMachine } from '../overview/attention/machines.ts';

@@ -2,8 +2,9 @@
 // Alerts that can't be queued in the state: a server without a quorum, and a leader that can't write. Any server sends
 // them from memory, to the targets in its own copy of the state.
 
+import type { AnnouncedAlert } from '@serai/api';
 import { TaskSet } from '#base';
-import { type Alert, AlertTracker, type AnnouncedAlert, isPingTarget, type Notification } from '#notify';
+import { type Alert, AlertTracker, isPingTarget, type Notification } from '#notify';
 import type { NotifyTargetRow } from '#state';
 import { etcdCondition } from '../cluster/leadership/self-check.ts';
 import { type Issue, toAttentionItem } from '../overview/attention/issue.ts';

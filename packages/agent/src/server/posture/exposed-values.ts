@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Finds the values that the jobs of Compose projects show in plain text, as releases up to 0.5.0 did.
+// Finds the values that the jobs of Compose projects show in plain text, as those from older releases do.
 
 import type { Job } from '@serai/api';
 import { isComposeJob, isOneOffJob, plainSecretTags, tasksOf } from '#model';

@@ -227,7 +227,7 @@ export const steps: Readonly<Record<string, Step>> = {
   },
 };
 
-/** Takes a step unless it is done. The machine's row keeps that, for a later operation and for a leader of 0.4.0. */
+/** Takes a step unless it is done. The machine's row keeps that, for a later operation and for a leader that runs none. */
 async function take(name: string, run: Run): Promise<void> {
   const read = (state: StateReader): Pick<StepInput, 'holder' | 'theft'> => {
     const holder = must(state.get('pkiHolders', run.args.Holder), 'stolen machine');

@@ -82,7 +82,7 @@ export class QuotaChanges {
     for (const [quota, change] of this.#changes) {
       if (Object.values(change).every((amount) => amount === 0)) continue;
       const use = addQuotaUsage(this.#tx.get('quotaUsages', quota)?.Use ?? noQuotaUsage, change);
-      // 0.2.0 counted no stopping allocation, so one that it stopped can take the sum below zero.
+      // An older sum may not include stopping allocations, so one of those can take the sum below zero.
       putUse(this.#tx, quota, use.count > 0 ? use : noQuotaUsage);
     }
   }

@@ -60,7 +60,7 @@ export interface SessionRow {
   readonly AccessorID: string;
   /** the token's secret ID, encrypted with a key that only the session's secret gives */
   readonly SealedSecret: string;
-  /** The hash of that secret, with which the session ends. Releases up to 0.5.0 did not record it. */
+  /** The hash of that secret, with which the session ends. Absent in older rows. */
   readonly TokenHash?: string;
   readonly Created: string;
   readonly Expires: string;

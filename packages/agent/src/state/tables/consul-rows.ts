@@ -40,7 +40,7 @@ export interface ServiceIndexRow {
   /** in small letters; '' : when the last instance of any service went */
   readonly Name: string;
   readonly ModifyIndex: number;
-  /** The namespaces that use the name, in order of first registration. Absent in rows of Serai 0.2.0. */
+  /** The namespaces that use the name, in order of first registration. Absent in older rows. */
   readonly Claims?: readonly ServiceNameClaim[];
 }
 

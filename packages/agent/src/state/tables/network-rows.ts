@@ -20,7 +20,7 @@ export interface NetworkMemberRow {
   /** The node's ID. */
   readonly ID: string;
   readonly PublicKey: string;
-  /** When it reported this key, in Unix milliseconds. Releases up to 0.5.0 did not record it. */
+  /** When it reported this key, in Unix milliseconds. Absent in older rows. */
   readonly KeyMs?: number;
   readonly Endpoints: readonly string[];
   /** The `host:port` from which a relay gets its packets, or ''. It differs from the others behind NAT. */

@@ -64,7 +64,7 @@ export interface ProjectRow {
   readonly JobCreateIndex: number;
   /** The newest job version that the record accounts for. */
   readonly JobVersion: number;
-  /** Whether its job is from Serai 0.4.0 or earlier. */
+  /** Whether its job is from a release without the capability `operations`. */
   readonly IsAdopted: boolean;
   /** The keys such as `web__KEY__v2` under which that release showed its values. They stay as further names. */
   readonly Aliases?: readonly string[];
@@ -92,7 +92,7 @@ export interface ProjectRow {
   readonly Spans?: readonly (readonly [key: string, length: number, spans: readonly ValueSpan[]])[];
   /** The services of the job versions before the current one, the most recent last. */
   readonly Services?: readonly ServiceRow[];
-  /** It is not in the job, where the CLI of Serai 0.4.0 would erase it. */
+  /** It is not in the job, where an older CLI would erase it. */
   readonly RestartsByDefault?: true;
   /** The services for which `compose pull` or `compose build` has run since their last release. */
   readonly NewImages?: readonly {
@@ -101,7 +101,7 @@ export interface ProjectRow {
     readonly Checkout: string;
     readonly Index: number;
   }[];
-  /** The index of the newest job version that a leader of Serai 0.4.0 has stored. */
+  /** The index of the newest job version that a leader without the capability `operations` has stored. */
   readonly UnrecordedIndex?: number;
   /** The newest job version for which the servers have started an operation by themselves. */
   readonly FollowedUp?: number;

@@ -125,7 +125,7 @@ export interface LeaderRow {
   readonly Term: number;
   /** When the leadership last moved to another server, in Unix milliseconds, oldest first. */
   readonly ChangesMs?: readonly number[];
-  /** The index since which every leader has recorded exposure. A leader of 0.4.0 drops this field. */
+  /** The index since which every leader has recorded exposure. A leader that doesn't record it drops this field. */
   readonly ExposureIndex?: number;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
@@ -256,7 +256,7 @@ export interface TableRows {
   imageBlobs: ImageBlobRow;
   backupSettings: BackupSettingsRow;
   backupSources: BackupSourceRow;
-  /** Only servers of 0.4.0 add rows. */
+  /** Only servers without the capability `operations` add rows. */
   backupOperations: BackupOperation;
   operations: OperationRow;
 }

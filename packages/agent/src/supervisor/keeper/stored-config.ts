@@ -10,7 +10,7 @@ import type { Random } from '#base';
 import { keeperFiles } from './protocol.ts';
 import { createSharedBytes, readSharedBytes } from './shared-memory.ts';
 
-/** Also starts an encrypted file. Releases up to 0.5.0 ignore such a file, since it is not JSON. */
+/** Also starts an encrypted file. Agents that can't decrypt such a file ignore it, since it is not JSON. */
 const algorithm = 'aes-256-gcm';
 const keyBytes = 32;
 const nonceBytes = 12;

@@ -39,7 +39,7 @@ export interface VaultLeaseRecord {
   readonly answer: VaultResponse;
   /** When it was received, in Unix milliseconds. */
   readonly sinceMs: number;
-  /** A digest of the task token that requested it. Empty in records of Serai 0.2.0. */
+  /** A digest of the task token that requested it. Empty in older records. */
   readonly owner: string;
 }
 

@@ -59,7 +59,7 @@ export function Services({
   );
 }
 
-/** Servers before 0.6.0 report only the counts. */
+/** Servers without the capability `projectDetails` report only the counts. */
 function Status({
   service,
   issues,

@@ -317,7 +317,7 @@ function deletionText(source: BackupSource, item: string): string {
     throw new Error(
       `-delete needs the ID of one kept copy in -item: see "serai backup list ${source.ID.slice(0, 8)}"`,
     );
-  // A server up to 0.5.0 would ignore Delete, and dismiss it.
+  // A server that doesn't know Delete would dismiss the copy instead.
   if (copy.Diverged) throw new Error('That copy has diverged: dismiss it without -delete first');
   return `The copy from ${copy.Time} on node ${copy.NodeName} is deleted now. What it has beyond the backups is lost.`;
 }

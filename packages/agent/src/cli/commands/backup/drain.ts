@@ -10,7 +10,7 @@ import { followBackup, readOverview, sourceName } from './operations.ts';
 
 const notAllCanMove = 'The drain was not started, because not all volumes can move';
 
-/** Returns the volumes that the servers must take along in a drain. Those of 0.4.0 can't, so it moves them itself. */
+/** Returns the volumes that the servers must take along in a drain. If they lack the capability `volumeDrain`, it moves them itself. */
 export async function volumesToDrain(
   context: CommandContext,
   api: Api,

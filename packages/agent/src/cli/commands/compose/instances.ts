@@ -45,7 +45,7 @@ export async function runningReplicas(
   );
 }
 
-/** Returns the request for a session that runs a command in a service. Only a user or directory needs a node newer than 0.4.0. */
+/** Returns the request for a session that runs a command in a service. Only a user or directory needs the capability `handover`. */
 export function commandRequest(
   api: Api,
   { ID, Namespace: namespace }: AllocListStub,

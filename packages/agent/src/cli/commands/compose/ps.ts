@@ -114,7 +114,7 @@ export const command = defineCommand({
   },
 });
 
-/** Returns a project's services. Servers before 0.5.0 don't know projects, and those before 0.6.0 no statuses. */
+/** Returns a project's services. Their statuses need servers with the capability `projectDetails`. */
 async function serviceStatuses({ client }: Api, id: string): Promise<readonly ProjectService[]> {
   const project = await unlessStatus([403, 404, 501], client.value(routes.project.get, { params: { id } }));
   return project?.Services ?? [];

@@ -149,7 +149,7 @@ function runRequestFromFlags(
   };
 }
 
-/** Whether the servers are newer than 0.4.0. Throws if they aren't, and would ignore part of the request. */
+/** Whether the servers have the capability `operations`. Throws if they don't, and would ignore part of the request. */
 async function runsServices(
   context: CommandContext,
   api: Api,

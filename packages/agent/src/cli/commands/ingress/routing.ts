@@ -52,7 +52,7 @@ export async function routingChangeOf(
   };
 }
 
-/** Checks that the servers know the routing settings. Those of 0.3.0 ignore them. @throws AppError `unsupported` */
+/** Checks that the servers have stored the routing settings, which needs the capability `middlewares`. @throws AppError `unsupported` */
 export function checkRoutingApplied(change: IngressSettingsChange, settings: IngressSettings): void {
   const isIgnored =
     (change.TraefikTags && !settings.TraefikTags) ||

@@ -102,7 +102,7 @@ failure, and says how to go back. After a failure or an interruption, run the sa
 });
 
 async function refuseDuringReboot(client: ApiClient): Promise<void> {
-  // Servers before 0.6.0 have no reboots, and may lack the route.
+  // Servers without the capability `operations` lack the route, and run no reboots.
   const operations = await unlessStatus(
     [404],
     client.value(routes.operation.list, { options: { namespace: '*' } }),

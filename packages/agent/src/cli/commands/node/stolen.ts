@@ -12,7 +12,7 @@ import type { Flags } from '../../flags.ts';
 import { confirmLoss, restartLines } from '../../guard.ts';
 import { followLockout, takeVaultStep } from '../../operations/lockout.ts';
 
-/** Time in milliseconds for which a leader of 0.4.0 is asked for the next step. After it, the command fails. */
+/** Time in milliseconds for which the leader is asked for the next step. After it, the command fails. */
 const stepTimeoutMs = 900_000;
 /** How a request is repeated during a leader change. */
 const outage = {
@@ -60,7 +60,7 @@ export async function revokeStolen(
   };
   const onState = ({ Steps, Position }: Operation) =>
     announce((Steps ?? []).slice(Position).map(({ Description }) => Description));
-  // One round is enough, except that a leader of 0.4.0 takes one step for each request.
+  // One round is enough, except that a leader without the capability `operations` takes one step for each request.
   await poll(context, { everyMs: 1_000, forMs: stepTimeoutMs }, async () => {
     status = await retry(context, outage, () => call(status.Holder, true));
     // Only now is the lockout stored, so that whoever sees a step may close the terminal.

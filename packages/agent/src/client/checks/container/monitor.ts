@@ -134,7 +134,7 @@ export class ContainerMonitor {
     }
   }
 
-  /** The daemon runs the image's check in containers of releases up to 0.4.0, which must not be probed twice. */
+  /** Follows the image's check where an older agent has left it to the daemon, so that no container is probed twice. */
   async #followDaemon({ intervalMs }: DockerHealthRules, signal: AbortSignal): Promise<void> {
     for (;;) {
       const verdict = await this.#container.daemonVerdict().catch(() => 'unknown' as const);

@@ -293,7 +293,7 @@ export class CatalogSource implements TemplateSource {
   }
 
   /**
-   * Checks the response of a server before 0.3.0, which ignores the task and uses only the agent's default token.
+   * Checks the response of a server without the capability `catalogIdentities`, which uses only the agent's default token.
    * @throws AppError if the lookup named a namespace, or is empty because nothing can be read without a token
    */
   async #checkFallback(

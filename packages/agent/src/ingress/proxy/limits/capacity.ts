@@ -11,7 +11,7 @@ const headBytesEach = 8 * 1024;
 const unitsPerFile = 0.45;
 /** The lowest default capacity. It leaves room for other sites beside one that has all of `assuredPerNamespace`. */
 const leastDefault = 5_120;
-/** What each namespace may open in a process in any case unless a capacity is configured, as up to release 0.4.0. */
+/** What each namespace may open in a process in any case unless a capacity is configured. Existing sites may rely on it. */
 const assuredPerNamespace = 4_096;
 /** The part of the capacity that a namespace must leave to other namespaces, and a site again to other sites. */
 const reservedPart = 1 / 16;

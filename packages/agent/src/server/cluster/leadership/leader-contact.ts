@@ -22,7 +22,7 @@ const statusWaitMs = 1_000;
 const statusTimeoutMs = 3_000;
 /** Timeout for refreshing the last contact before it is reported, in milliseconds. */
 const touchTimeoutMs = 250;
-/** How long a leader reuses its last etcd check, in milliseconds. Servers up to 0.4.0 depose one that reports a second. */
+/** How long a leader reuses its last etcd check, in milliseconds. Servers without `linkReports` depose one that reports a second. */
 const freshMs = 150;
 /** Time without contact after which a server reports that there is no leader, in milliseconds. */
 const leaderSilenceMs = 5_000;
@@ -142,7 +142,7 @@ export class LeaderContact {
     const sentMs = this.#deps.clock.monotonicMs();
     const silenceMs = this.silenceMs ?? Infinity;
     if (!this.#deps.isLeader() && this.last !== undefined) {
-      // Servers up to 0.4.0 depose a leader that they can't reach, unless a follower reports less than 500 ms.
+      // Servers without the capability `linkReports` depose an unreachable leader, unless a follower reports less than 500 ms.
       if (silenceMs >= (hasOldPeers ? reachableMs : overdueMs))
         await this.#within(touchTimeoutMs, this.#requestStatus());
       return this.silenceMs;

@@ -19,7 +19,7 @@ interface Props {
 export const isComposeFile = (source: string): boolean =>
   /^services:/m.test(source) && !/^job\s+"/m.test(source);
 
-/** Returns the host name of the only ready node if it allows Docker volumes, where a collected job of Serai 0.4.0 has its data. */
+/** Returns the host name of the only ready node if it allows Docker volumes, where an older, collected project has its data. */
 function useVolumeHostname(): string {
   const { value: nodes } = useLive(routes.nodes.list, { options: { filter: 'Status == ready', perPage: 2 } });
   const id = nodes?.length === 1 ? nodes[0]?.ID : undefined;

@@ -61,3 +61,19 @@ test('a busy server whose etcd responds slowly stays healthy, and so keeps its l
     assert.deepEqual(selfCheck.conditions, []);
   }
 });
+
+test('one probe that hangs at a dead member of etcd is no health condition', async (t) => {
+  const clock = new VirtualClock();
+  let probes = 0;
+  const engine = {
+    shared: true,
+    committedIndex: () => clock.sleep(++probes === 2 ? 60_000 : 10).then(() => 1),
+  };
+  const selfCheck = new SelfCheck({ engine, clock, log: nullLogger, conditions: new Conditions(clock) });
+  await selfCheck.start();
+  t.after(() => selfCheck.stop());
+  for (let i = 0; i < 100; i++) {
+    await clock.advance(100);
+    assert.deepEqual(selfCheck.conditions, []);
+  }
+});

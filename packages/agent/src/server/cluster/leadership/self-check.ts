@@ -8,8 +8,8 @@ import { deadline } from '#rpc';
 
 /** Interval between a server's etcd health probes, in milliseconds. */
 const probeIntervalMs = 2_000;
-/** Timeout of an etcd health probe, in milliseconds. With less, a leader that is only busy would hand over. */
-const probeTimeoutMs = 4_000;
+/** How long an etcd health probe may delay the next one, in milliseconds. */
+const probeTimeoutMs = 1_000;
 /** How long etcd may be unresponsive before the server is unhealthy, in milliseconds. An etcd election takes less. */
 export const etcdUnresponsiveMs = 6_000;
 /** The ID of the condition of a server whose etcd doesn't respond, as is the case without a quorum. */
@@ -70,9 +70,12 @@ export class SelfCheck {
     const { engine, clock } = this.#deps;
     while (!signal.aborted) {
       const limit = deadline(clock, { signal, timeoutMs: probeTimeoutMs }, 'etcd health probe');
+      // A late response counts too, or a leader that is only busy would hand over.
+      const probe = engine.committedIndex().then(() => {
+        if (!signal.aborted) this.#onAnswer();
+      });
       await limit
-        .race(engine.committedIndex())
-        .then(() => this.#onAnswer())
+        .race(probe)
         .catch(() => {})
         .finally(() => limit.done());
       await clock.sleep(probeIntervalMs, signal).catch(() => {});

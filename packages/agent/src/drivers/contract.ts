@@ -183,6 +183,8 @@ export interface TaskStart extends TaskSetup {
   readonly pinnedImage?: string;
   /** Whether the client runs the container's health check, so that its daemon must not. */
   readonly isCheckedByClient?: boolean;
+  /** Whether the task has already run in this allocation. */
+  readonly isRestart?: boolean;
   /** Whether a session gets the container's standard streams. Its input ends with that session's. */
   readonly isAttached?: boolean;
   readonly paths: TaskPaths;

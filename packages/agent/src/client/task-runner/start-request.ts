@@ -20,6 +20,7 @@ export function startRequest(context: TaskContext, setup: TaskSetup, random: Ran
     ...(pinnedImage ? { pinnedImage } : {}),
     ...(hasDockerHealth(job, task) && !mayFailImageCheck(job, task) && { isCheckedByClient: true }),
     ...(job.OneOffMode?.IsAttached && !task.Lifecycle && { isAttached: true }),
+    ...(!context.first && { isRestart: true }),
     id: startId(alloc.ID, task.Name, random),
     allocId: alloc.ID,
     taskName: task.Name,

@@ -12,6 +12,8 @@ enum { maxOutputBytes = 3 * 1024 };
 enum { maxIdleMs = 10 * 60 * 1000 };
 /* How often it looks whether a command has exited and left its output open in another process. */
 enum { exitPollMs = 100 };
+/* Like Docker, it reads such output for up to two seconds. PostgreSQL as PID 1 restarts if an orphan dies of SIGPIPE. */
+enum { orphanPolls = 20 };
 
 /* `client/checks/container/repeater.ts` reads this, also from the containers of earlier releases. */
 static struct { u32 exitCode, outputBytes; char output[maxOutputBytes]; } reply;
@@ -53,7 +55,8 @@ static int finish(long child, int output) {
   int status = 0, isOpen = 1;
   while (must(C3(wait4, child, &status, isOpen ? WNOHANG_ : 0)) == 0)
     if (isReadable(output, exitPollMs)) isOpen = readOutput(output);
-  if (isReadable(output, 0)) readOutput(output);
+  for (int polls = 0; isOpen && polls < orphanPolls; polls++)
+    if (isReadable(output, exitPollMs)) isOpen = readOutput(output);
   return status;
 }
 

@@ -388,6 +388,14 @@ test('tasks join an existing network namespace, even after its holder container 
   const shims = new Set([holder, stays].map(parentOf));
   const hasAnnotations = Number.parseInt(daemon.docker('version', '-f', '{{.Server.Version}}'), 10) >= 24;
   assert.equal(shims.size, hasAnnotations ? 1 : 2);
+  await docker.begin(
+    { ...options, command: 'sleep', args: ['600'] },
+    { network, taskName: 'again', isRestart: true },
+  );
+  assert.notEqual(
+    parentOf(daemon.docker('inspect', '-f', '{{.State.Pid}}', `again-${allocId}`)),
+    parentOf(holder),
+  );
   daemon.docker('rm', '-f', network.holder ?? '');
   assert.equal(daemon.docker('exec', `stays-${allocId}`, 'echo', 'running'), 'running');
   assert.equal((await docker.run(script, options, { network, taskName: 'two' })).output, expected);

@@ -44,6 +44,10 @@ export async function checkRepeatedCommands(docker: DockerFixture): Promise<void
   assert.deepEqual(await failing.run(never), { exitCode: 0, output: 'y\n'.repeat(1_536) });
   assert.deepEqual(await failing.run(never), await once('mkdir /dev/shm/a || exit 3'));
 
+  const orphan = await repeat('(sleep 0.5; echo late) &');
+  assert.deepEqual(await orphan.run(never), { exitCode: 0, output: 'late\n' }, 'an orphan gets no SIGPIPE');
+  orphan.repeater.close();
+
   const hanging = await repeat('if mkdir /dev/shm/b; then sleep 601 & else sleep 602 | cat; fi');
   assert.equal((await hanging.run(never))?.exitCode, 0);
   const late = new AbortController();

@@ -161,7 +161,8 @@ export class ContainerMonitor {
       const leftMs = beganMs < health.dueMs ? Math.ceil(health.dueMs - beganMs) : Infinity;
       const timeoutMs = Math.min(rules.timeoutMs, leftMs);
       const isSteady = health.passed === 'regular' && health.failures === 0;
-      const repeats = isSteady && rules.intervalMs < repeaterLifetimeMs;
+      // A stalled daemon makes the repeater time out, so its one failure must never decide.
+      const repeats = isSteady && rules.retries > 1 && rules.intervalMs < repeaterLifetimeMs;
       const probe = { command, repeater: repeats ? repeater : undefined };
       const result = await slots().run(signal, () => this.#probe(probe, timeoutMs, signal));
       if (!result) await clock.sleep(unavailablePollMs, signal);

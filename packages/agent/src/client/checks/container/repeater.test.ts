@@ -80,15 +80,21 @@ async function healthy(Retries: number, { hasRepeater = true } = {}) {
 }
 
 test('a passing check runs in one repeater, which is replaced in time and ends with the monitor', async () => {
-  const { monitor, during } = await healthy(1);
+  const { monitor, during } = await healthy(2);
   assert.match(await during(repeaterLifetimeMs), /^start( repeat){30}$/);
-  assert.deepEqual((await during(intervalMs)).split(' ').sort(), ['close', 'repeat', 'start']);
+  assert.deepEqual((await during(intervalMs)).split(' ').sort(), ['close', 'engine']);
+  assert.equal(await during(intervalMs), 'start repeat');
   monitor.stop();
   assert.equal(await during(intervalMs), 'close');
 });
 
 test('the engine runs the checks of a container without a repeater', async () => {
-  const { during } = await healthy(1, { hasRepeater: false });
+  const { during } = await healthy(2, { hasRepeater: false });
+  assert.equal(await during(2 * intervalMs), 'engine engine');
+});
+
+test('the engine runs a check of which one failure decides', async () => {
+  const { during } = await healthy(1);
   assert.equal(await during(2 * intervalMs), 'engine engine');
 });
 
@@ -101,15 +107,15 @@ test('a failure in the repeater counts once, and the engine runs the next checks
 });
 
 test('a check that hangs in the repeater is killed at its timeout', async () => {
-  const { monitor, codes, during } = await healthy(1);
+  const { monitor, codes, during } = await healthy(2);
   codes.repeater = 'hangs';
   assert.equal(await during(intervalMs), 'start repeat kill close');
-  assert.deepEqual([monitor.status, monitor.output], ['unhealthy', 'Health check exceeded timeout (1s)']);
+  assert.deepEqual([monitor.status, monitor.output], ['healthy', 'Health check exceeded timeout (1s)']);
 });
 
 test('a container stays healthy if its repeater dies, or if its check only fails there', async () => {
   for (const repeater of ['dies', 1] as const) {
-    const { monitor, codes, during } = await healthy(1);
+    const { monitor, codes, during } = await healthy(2);
     const { sinceMs } = monitor;
     codes.repeater = repeater;
     assert.match(await during(2 * intervalMs), /^start repeat (kill )?close engine engine$/);

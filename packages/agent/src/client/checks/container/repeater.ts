@@ -38,7 +38,11 @@ export class CheckRepeater {
   /** Returns the check's next run, or undefined if the engine must start it. */
   async next(): Promise<CheckRun | undefined> {
     if (this.#clock.monotonicMs() - this.#startedMs >= repeaterLifetimeMs) {
-      this.close();
+      // One run without a repeater shows a failure that its presence hides, as from a check that counts processes.
+      if (this.#session) {
+        this.close();
+        return undefined;
+      }
       this.#startedMs = this.#clock.monotonicMs();
       this.#session = await this.#start().catch(() => undefined);
       this.#session?.stderr.resume();

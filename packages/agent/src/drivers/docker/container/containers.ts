@@ -73,7 +73,8 @@ export class Containers {
       config: { ...config, security_opt },
       isPodman,
       cgroupParent: await this.cgroupParent(),
-      holderId: isPodman ? undefined : await this.#holderId(task),
+      // A shim can keep the OOM watch of a container that exits at once, so a crash loop must not reuse one.
+      holderId: isPodman || task.isRestart ? undefined : await this.#holderId(task),
       mounts: { ...mounts, binds },
     };
     const body = containerCreateRequest({ ...input, image: image.id });

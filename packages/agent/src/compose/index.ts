@@ -2,7 +2,7 @@
 // Docker Compose projects: reads their files, converts each service to a task group, and submits the job to the servers,
 // which release it. Must not know about flags or terminals.
 
-export { type ComposeProject, composeNames, convertCompose } from './convert/convert.ts';
+export { type ComposeProject, convertCompose } from './convert/convert.ts';
 export { type Finding, findingsOf, shownFindings } from './convert/findings.ts';
 export { type ComposeKeyRule, composeKeys, concealedKeys, publicKeys } from './convert/key-table.ts';
 export { convertPastedCompose } from './convert/pasted.ts';
@@ -11,6 +11,7 @@ export { type ConvertedStack, releaseOptionsOf } from './convert/stack.ts';
 export { copyFromBackup, copyFromContainer, copyIntoContainer } from './copy/copy.ts';
 export { readLocalDockerSettings } from './docker/local-settings.ts';
 export { parseEnvFile } from './read/env-file.ts';
+export { composeNames } from './read/names.ts';
 export {
   composeEnvFiles,
   defaultEnvPaths,
@@ -22,7 +23,7 @@ export {
 export { commandWords } from './read/values.ts';
 export { changedMountWarnings, remotePathWarnings } from './release/changed-mounts.ts';
 export { composeConfig } from './release/config.ts';
-export { composeJobOf, groupOfService } from './release/converted-job.ts';
+export { composeJobOf } from './release/converted-job.ts';
 export { checkServersSupport, findComposeDefaults } from './release/defaults.ts';
 export { composeDown } from './release/down.ts';
 export type { UpRequest } from './release/existing-project.ts';
@@ -36,6 +37,7 @@ export {
   checkComposeOwner,
   checkServersSupportProjects,
   findComposeJob,
+  groupOfService,
   requireComposeJob,
 } from './release/session.ts';
 export { composeAddresses, composeUp, prepareRelease, type UpSession } from './release/up.ts';

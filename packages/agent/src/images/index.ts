@@ -35,7 +35,13 @@ export {
 } from './push/engine.ts';
 export { imageUserId } from './push/image-user.ts';
 export { canPull, needsOwnLogin, pullImage } from './push/private-image.ts';
-export { nodePlatforms, type PushOptions, type PushProgress, type PushResult } from './push/push.ts';
+export {
+  commitImage,
+  nodePlatforms,
+  type PushOptions,
+  type PushProgress,
+  type PushResult,
+} from './push/push.ts';
 export { isUnreachable } from './push/registry-probe.ts';
 export { filesId, pushArchive, pushEntries, pushFiles, pushLocalImage } from './push/sources.ts';
 export { type BlobPosition, blobReadTimeoutMs, downloadBlob } from './store/blob-download.ts';

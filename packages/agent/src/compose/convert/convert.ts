@@ -4,16 +4,9 @@
 import { parseDuration } from '@serai/api';
 import { AppError } from '#base';
 import { maxStopGraceMs } from '#model';
-import {
-  type ComposeFile,
-  type ComposeInput,
-  type ComposeText,
-  composeNameIn,
-  type ProfileChoice,
-  readCompose,
-} from '../read/document.ts';
+import { type ComposeFile, type ComposeInput, type ProfileChoice, readCompose } from '../read/document.ts';
 import type { ComposeProjectFiles } from '../read/file-access.ts';
-import { composeJobName, composeProjectName } from '../read/project.ts';
+import { composeNames, type NamedFiles } from '../read/names.ts';
 import { keyValuePairs, scalarString, stringList } from '../read/values.ts';
 import { findingsOf, rankedFindings } from './findings.ts';
 import { Marks } from './marks.ts';
@@ -22,52 +15,21 @@ import type { StackOptions } from './service-context.ts';
 import { type ConvertedStack, convertStack } from './stack.ts';
 
 /** A Compose project to convert. Only `text` is required, as for a file that was pasted. */
-export interface ComposeProject extends Partial<Omit<StackOptions, 'job' | 'project' | 'files'>> {
-  readonly text: string;
-  /** Used in errors. */
-  readonly filename?: string;
-  /** Further files that are merged into it, such as compose.override.yaml. */
-  readonly overrides?: readonly ComposeText[];
+export interface ComposeProject
+  extends NamedFiles,
+    Partial<Omit<StackOptions, 'job' | 'project' | 'files' | 'variables'>> {
   /** Default: those in COMPOSE_PROFILES. */
   readonly profiles?: readonly string[];
   /** What applies if neither selects any. */
   readonly earlierProfiles?: ProfileChoice;
   /** Services that are included whatever their profiles. */
   readonly named?: readonly string[];
-  /** The job's name. Default: the project's. */
-  readonly name?: string | undefined;
-  /** The result of `composeNames`, if it is known. The files are then not parsed for it again. */
-  readonly names?: { readonly project: string; readonly job: string };
-  /** The name of the project's directory, which names the project if nothing else does. */
-  readonly directoryName?: string;
   /** The env files that `variables` were looked up in, whether or not they exist. Used in errors. */
   readonly envPaths?: readonly string[];
   /** Access to the files that the project names. Without it, a relative path is an error. */
   readonly files?: ComposeProjectFiles;
   /** Sees the project after aliases and variables are expanded, and may throw to prevent its conversion. */
   readonly check?: (file: ComposeFile) => void;
-}
-
-/**
- * Returns the name that Compose gives a project (from COMPOSE_PROJECT_NAME, the file's `name` or its directory), and the
- * name of its job. @throws AppError `invalid` if a file is not YAML
- */
-export function composeNames(source: ComposeProject): { readonly project: string; readonly job: string } {
-  if (source.names) return source.names;
-  const { text, filename = 'compose.yaml', overrides = [], variables = {} } = source;
-  const name =
-    variables['COMPOSE_PROJECT_NAME'] ||
-    composeNameIn([{ text, filename }, ...overrides], variables) ||
-    source.directoryName ||
-    source.name ||
-    'stack';
-  const project = composeProjectName(name, '', variables) || composeProjectName(source.name ?? '', '', {});
-  if (project === '')
-    throw new AppError(
-      'invalid',
-      `the project name "${name}" has no letter from a to z or digit: set "name" in ${filename}`,
-    );
-  return { project, job: composeJobName(source.name || name) };
 }
 
 /** Reads a project's files. It also returns the profiles that were chosen, and the variables without and with a value. */

@@ -5,8 +5,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { composeNames } from '../read/names.ts';
 import { composeEnvFiles, findComposeFiles, readProjectEnv } from '../read/project.ts';
-import { composeNames, convertCompose } from './convert.ts';
+import { convertCompose } from './convert.ts';
 
 test('env files are chosen and merged as Compose does', (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'serai-env-'));

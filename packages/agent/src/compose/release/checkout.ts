@@ -9,8 +9,9 @@ import { join } from 'node:path';
 import { decode, map, str } from '@serai/api';
 import { AppError, writeFileAtomic } from '#base';
 import { pushedNameOf } from '#model';
-import { type ComposeProject, composeNames, resolveCompose } from '../convert/convert.ts';
+import { type ComposeProject, resolveCompose } from '../convert/convert.ts';
 import type { ComposeBuild } from '../convert/service-context.ts';
+import { composeNames } from '../read/names.ts';
 import { mappingOf, stringMap } from '../read/values.ts';
 import type { PushSession } from './push.ts';
 

@@ -3,7 +3,8 @@
 
 import { stringify } from 'yaml';
 import { pushedNameOf } from '#model';
-import { type ComposeProject, composeNames, convertCompose, resolveCompose } from '../convert/convert.ts';
+import { type ComposeProject, convertCompose, resolveCompose } from '../convert/convert.ts';
+import { composeNames } from '../read/names.ts';
 import { scalarString, stringList } from '../read/values.ts';
 import { composeJobOf } from './converted-job.ts';
 import { selectServices } from './selection.ts';

@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 // Validates the job converted from a Compose project, and lists the node settings that it needs.
 
-import { capabilityAttributes, type Input, type Job, type JobSpec, type TaskGroup } from '@serai/api';
-import { AppError, systemRandom, UsageError } from '#base';
+import { capabilityAttributes, type Input, type Job, type JobSpec } from '@serai/api';
+import { AppError, systemRandom } from '#base';
 import { formatHcl, localFiles, parseJob } from '#jobspec';
 import {
   allowPathsSetting,
   canonicalizeJob,
-  findServiceGroup,
   opensHost,
   privilegeRequests,
   rootCapabilities,
   safeLogDrivers,
-  serviceNames,
   validateJob,
 } from '#model';
 import type { ConvertedStack } from '../convert/stack.ts';
@@ -101,11 +99,4 @@ function nodeRequirements(job: Job, hostNetworks: ReadonlyMap<string, string>, n
         `host_network "${name}" { cidr = "${cidr}" } in the client block, for ports on that address only`,
     ),
   ];
-}
-
-/** Returns the group that runs a service. @throws UsageError if the project has no such service */
-export function groupOfService(job: Job, service: string): TaskGroup {
-  const group = findServiceGroup(job, service);
-  if (group) return group;
-  throw new UsageError(`there is no service "${service}": the project has ${serviceNames(job).join(', ')}`);
 }

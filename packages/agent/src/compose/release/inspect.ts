@@ -13,8 +13,9 @@ import {
   serviceNames,
   tasksOf,
 } from '#model';
-import { type ComposeProject, composeNames, convertCompose } from '../convert/convert.ts';
+import { type ComposeProject, convertCompose } from '../convert/convert.ts';
 import { LocalComposeProject } from '../docker/local-docker.ts';
+import { composeNames } from '../read/names.ts';
 import { composeJobOf } from './converted-job.ts';
 import { dockerVolumesOf } from './data-mounts.ts';
 import { type CommandDefaults, findComposeDefaults } from './defaults.ts';

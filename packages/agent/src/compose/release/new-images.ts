@@ -3,7 +3,8 @@
 
 import { type Job, routes } from '@serai/api';
 import { canonicalizeJob, imageConfigOf } from '#model';
-import { type ComposeProject, composeNames, convertCompose } from '../convert/convert.ts';
+import { type ComposeProject, convertCompose } from '../convert/convert.ts';
+import { composeNames } from '../read/names.ts';
 import { checkoutOf, saveBuildArgs } from './checkout.ts';
 import { composeJobOf } from './converted-job.ts';
 import { chooseImageSources } from './image-sources.ts';

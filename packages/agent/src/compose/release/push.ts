@@ -6,6 +6,7 @@ import { AppError } from '#base';
 import {
   type BuiltImage,
   buildImage,
+  commitImage,
   type LocalImage,
   nodePlatforms,
   type PushProgress,
@@ -111,10 +112,17 @@ async function buildAndPush(
     return task && parsePushedReference(pushedImageOf(task) ?? '')?.id;
   };
   const localIds = new Map<string, string>();
-  const push = (service: string, name: string, image: LocalImage): Promise<PushResult> => {
+  const pushedIds = new Map<string, string>();
+  const push = async (service: string, name: string, image: LocalImage): Promise<PushResult> => {
     localIds.set(service, image.id);
     const options = { client, name, prefer: storedId(service) ?? name, signal, env };
-    return session.pushing(name, (onProgress) => pushLocalImage(image, { ...options, onProgress }));
+    // Services often share an image, and Docker's containerd store must export it for each push.
+    const pushedId = pushedIds.get(image.id);
+    const result = pushedId
+      ? await commitImage(pushedId, { ...options, name: pushedImageName(name) ?? name })
+      : await session.pushing(name, (onProgress) => pushLocalImage(image, { ...options, onProgress }));
+    pushedIds.set(image.id, result.image.ID);
+    return result;
   };
 
   await using results = new TemporaryImages();

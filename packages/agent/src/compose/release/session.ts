@@ -9,9 +9,11 @@ import {
   type Operation,
   releaseBefore,
   routes,
+  type TaskGroup,
   unlessStatus,
 } from '@serai/api';
 import { AppError, type Clock, UsageError } from '#base';
+import { findServiceGroup, serviceNames } from '#model';
 
 /** The connection and process that a Compose command runs in. */
 export interface ComposeSession {
@@ -78,4 +80,11 @@ export async function checkServersSupportProjects({ client }: ComposeSession): P
       `the cluster runs Serai ${releaseBefore('operations')} or earlier: upgrade the servers first, or change the project with the CLI of their version`,
     );
   });
+}
+
+/** Returns the group that runs a service. @throws UsageError if the project has no such service */
+export function groupOfService(job: Job, service: string): TaskGroup {
+  const group = findServiceGroup(job, service);
+  if (group) return group;
+  throw new UsageError(`there is no service "${service}": the project has ${serviceNames(job).join(', ')}`);
 }

@@ -3,7 +3,8 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { AppError } from '#base';
-import { type ComposeProject, composeNames, convertCompose } from '../convert/convert.ts';
+import { type ComposeProject, convertCompose } from '../convert/convert.ts';
+import { composeNames } from '../read/names.ts';
 import { composeEnvFiles, projectFiles, readProjectEnv } from '../read/project.ts';
 import type { ExistingProject, UpRequest } from './existing-project.ts';
 import type { ComposeSession } from './session.ts';

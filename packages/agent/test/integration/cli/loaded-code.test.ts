@@ -19,8 +19,8 @@ const budgets = {
   'node status': { kilobytes: 300, files: 13 },
   'job status': { kilobytes: 290, files: 13 },
   'alloc status -help': { kilobytes: 290, files: 10 },
-  'job run -help': { kilobytes: 1_200, files: 47 },
-  'compose ps -help': { kilobytes: 1_780, files: 61 },
+  'job run -help': { kilobytes: 1_200, files: 55 },
+  'compose ps -help': { kilobytes: 570, files: 31 },
 };
 
 for (const [line, budget] of Object.entries(budgets))

@@ -6,6 +6,7 @@ import { AppError, UsageError } from '#base';
 import { checkServersSupportProjects, findComposeJob, groupOfService } from '#compose';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
+import { warnAboutChangedMounts } from './changed-mounts.ts';
 import { awaitProject } from './follow.ts';
 import { wantedAllocs } from './instances.ts';
 import {
@@ -16,7 +17,6 @@ import {
   selectedComposeNames,
   timeoutFlags,
   waitTimeoutFlag,
-  warnAboutChangedMounts,
   warnAboutTimeouts,
 } from './project.ts';
 

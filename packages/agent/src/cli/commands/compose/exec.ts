@@ -4,13 +4,9 @@ import { UsageError } from '#base';
 import { remotePathWarnings } from '#compose';
 import { defineCommand } from '../../command.ts';
 import { execSessionFlags, openExecSession } from '../alloc/exec.ts';
+import { warnAboutChangedMounts } from './changed-mounts.ts';
 import { commandRequest, containerFlags, runningReplicas } from './instances.ts';
-import {
-  composeEnvPairs,
-  composeGlobalFlags,
-  selectedComposeJob,
-  warnAboutChangedMounts,
-} from './project.ts';
+import { composeEnvPairs, composeGlobalFlags, selectedComposeJob } from './project.ts';
 
 /** The `serai compose exec` command. */
 export const command = defineCommand({

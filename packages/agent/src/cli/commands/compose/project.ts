@@ -8,7 +8,6 @@ import { AppError } from '#base';
 import {
   type ComposeProject,
   type ComposeSession,
-  changedMountWarnings,
   composeEnvFiles,
   composeNames,
   defaultEnvPaths,
@@ -247,16 +246,4 @@ export function withOutputOnStderr(context: CommandContext): CommandContext {
   const { color, width, height } = ui;
   const streams = { output, error, warn, write: writeError, writeError };
   return { ...context, ui: { ...streams, color, width, height, interactive: false } };
-}
-
-/** In a project's directory, warns if the files that these services, or all, mount differ from the released ones. */
-export async function warnAboutChangedMounts(
-  context: CommandContext,
-  flags: Flags<'file' | 'env-file'>,
-  { job, services }: { readonly job: Job; readonly services: readonly string[] },
-): Promise<void> {
-  if (flags.list('file').includes('-')) return;
-  const read = (): Promise<ComposeProject> => readComposeProject(context, flags, flags.list('file'));
-  // The command itself needs no files, nor valid ones.
-  for (const text of await changedMountWarnings(job, services, read).catch(() => [])) context.ui.warn(text);
 }

@@ -89,7 +89,8 @@ describe('projects of one name in two namespaces', { concurrency: true }, () => 
     const [theirs, ours] = await Promise.all([
       deploy('theirs', { COMPOSE: peer ?? '', PROJECT: 'peer', DB_PORT: '7001', WEB_PORT: '7002' }),
       deploy('ours', {
-        ...a,
+        // The script lists the projects of its namespace.
+        ...(await machine.deployer('c')),
         COMPOSE: `${root}serai compose`,
         PROJECT: 'shop',
         DB_PORT: '7003',

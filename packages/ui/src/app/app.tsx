@@ -155,12 +155,12 @@ function LoadedPage({
         loaded.set(page.path, found);
         setPage(() => found);
       },
-      // If the agent responds, the chunk no longer exists: it was upgraded while this page was open.
+      // If the agent responds, it was upgraded while this page was open, or the download was interrupted.
       () =>
         client()
           .value(routes.status.regions, {})
           .then(
-            () => setFailed('updated'),
+            () => (mayReload() ? location.reload() : setFailed('updated')),
             () => setFailed('offline'),
           ),
     );
@@ -186,6 +186,12 @@ function LoadedPage({
       </>
     );
   return Page ? <Page params={params} query={query} /> : <Loading lines={6} />;
+}
+
+/** Whether a reload would lose no input and start no loop. Browsers don't retry a failed import without one. */
+function mayReload(): boolean {
+  const [navigation] = performance.getEntriesByType('navigation');
+  return !hasDrafts() && navigation !== undefined && new URL(navigation.name).pathname !== location.pathname;
 }
 
 const loaded = new Map<string, ComponentType<PageProps>>();

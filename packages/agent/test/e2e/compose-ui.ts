@@ -142,7 +142,10 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
     await page.goto('/ui/apps');
     await follow('Paste a Compose file');
     await replaceText(page.getByLabel('Job file'), compose('echo migrated'));
-    for (const name of ['Convert to a job', 'Plan', 'Run']) await press(name);
+    for (const name of ['Convert to a job', 'Plan']) await press(name);
+    // Chromium cancels downloads when a network interface appears, as one does for the first container.
+    await page.route('**/assets/app-*.js', (route) => route.abort(), { times: 1 });
+    await press('Run');
     for (const text of [/Release 1\s*Successful/, 'http://shop.test/', 'dev/shop--data', 'No backup'])
       await sees(text);
     assert.match(await machine.ok('job inspect shop', tenant), /"MemoryMaxMB": -1/);
@@ -180,6 +183,9 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
     await sees(/no such column\s*$/);
     assert.equal(await main.getByText(/migrated\b/).count(), 0);
     await review(page, 'logs');
+    await visit(page, 'apps/shop@dev');
+    await follow('Logs of shop');
+    await sees(/no such column\s*$/);
   });
 
   await t.test('a hidden value is edited and outlasts a rollback, and a service is scaled', async () => {
@@ -240,7 +246,7 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
       await sees('Requests to service web of shop are failing');
       assert.match((await machine.serai('compose ps', tenant)).stderr, /web is degraded: 100% .* 5xx/);
       await main.getByRole('img', { name: /^Errors \(5xx\): 5,/ }).waitFor();
-      await main.locator('header').getByText('Unhealthy').waitFor();
+      await main.locator('header').getByText('Degraded').waitFor();
       assert.equal(await main.getByRole('row', { name: /^web Healthy/ }).count(), 0);
       await review(page, 'errors');
       await press('Restart web');

@@ -24,6 +24,7 @@ const tones: Readonly<Record<string, Tone>> = {
   degraded: 'warn',
   unhealthy: 'bad',
   crashing: 'bad',
+  failing: 'bad',
   down: 'bad',
   failed: 'bad',
 };

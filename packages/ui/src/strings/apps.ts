@@ -73,7 +73,7 @@ export const activityStrings = {
   milliseconds: (value: number): string => `${Math.round(value).toLocaleString('en')} ms`,
   orMore: (text: string): string => `${text} or more`,
   legend: (step: string): string =>
-    `Numbered lines are releases, and red triangles are restarts. Each step is ${step}. Memory is that of a service’s largest instance.`,
+    `Numbered lines are releases, and red triangles are restarts. Each step is ${step}, and the last is still being counted. Memory is that of a service’s largest instance.`,
   missing: (count: number): string =>
     `Figures from ${pluralize(count, 'node')} are missing. A node reports them only while it is reachable and runs Serai 0.6 or later.`,
 } as const;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { make, TaskState } from '@serai/api';
+import { make, TaskEvent, TaskState } from '@serai/api';
 import { mockAlloc, mockJob, mockTaskGroup, mockUpdate } from '#testing';
 import { type HealthInput, healthPolicyOf, healthVerdict } from './health-verdict.ts';
 
@@ -104,4 +104,24 @@ test('the health policy comes from update in deployments, and from migrate for o
 test('an allocation that waits for its dump is not healthy, and has no deadline', () => {
   for (const seconds of [20, 600])
     assert.equal(verdict([task('running', 0, { awaitsDump: true })], seconds).kind, 'unknown');
+});
+
+test('at the deadline, a crash loop is named instead of the check that it keeps from running', () => {
+  const crash = [
+    make(TaskEvent, { Type: 'Terminated', ExitCode: 1, DisplayMessage: 'Exit Code: 1' }),
+    make(TaskEvent, { Type: 'Restarting', RestartReason: 'Restart within policy' }),
+  ];
+  const state = make(TaskState, { State: 'pending', Restarts: 2, Events: [...crash, ...crash] });
+  const container = {
+    task: 'web',
+    isOfImage: false,
+    output: 'the task is not running',
+    failedSinceMs: undefined,
+    longestStartMs: 0,
+    allowedMs: 0,
+  };
+  assert.deepEqual(verdict([task('pending', 0, { state })], 60, [{ healthySinceMs: undefined, container }]), {
+    kind: 'unhealthy',
+    reason: 'web crashed 2 times (Exit Code: 1)',
+  });
 });

@@ -5,7 +5,13 @@ import { type Allocation, formatDuration, type Job, type TaskGroup } from '@sera
 import { hasDockerHealth, isDeployedType } from '#model';
 import type { CheckHealth } from '../checks/check-runner.ts';
 import type { HookedTask } from './alloc-hook.ts';
-import { comingFailure, type FailurePolicy, failedCheckReason, failurePolicyOf } from './release-failure.ts';
+import {
+  comingFailure,
+  crashLoopReason,
+  type FailurePolicy,
+  failedCheckReason,
+  failurePolicyOf,
+} from './release-failure.ts';
 
 const nsPerMs = 1_000_000;
 /** Interval in milliseconds at which an allocation that waits for a dump is judged again. */
@@ -92,6 +98,13 @@ export function healthVerdict({ policy, tasks, checks, nowMs, beganMs }: HealthI
   if (nowMs < deadlineMs)
     return { kind: 'unknown', againAtMs: Math.min(healthyAtMs, deadlineMs, failure?.atMs ?? Infinity) };
   const late = checks.find((check) => check.container && check.healthySinceMs === undefined)?.container;
+  const crashes =
+    late &&
+    crashLoopReason(
+      lasting.find(({ name }) => name === late.task),
+      nowMs,
+    );
+  if (crashes) return { kind: 'unhealthy', reason: crashes };
   return { kind: 'unhealthy', reason: late ? failedCheckReason(late) : lateReason(policy, { up, passing }) };
 }
 

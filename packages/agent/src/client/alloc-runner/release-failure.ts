@@ -2,7 +2,15 @@
 // Decides when a crashing or unhealthy container fails its deployment, ahead of the healthy deadline. Pure.
 
 import { type Allocation, crashRestarts, type Job, rootCauseEvent, type TaskGroup } from '@serai/api';
-import { groupRelease, groupSurge, handsOver, isComposeJob, isPlacedForVersion, keepsCrashing } from '#model';
+import {
+  groupRelease,
+  groupSurge,
+  handsOver,
+  isComposeJob,
+  isPlacedForVersion,
+  keepsCrashing,
+  steadyRunMs,
+} from '#model';
 import type { CheckHealth } from '../checks/check-runner.ts';
 import type { HookedTask } from './alloc-hook.ts';
 
@@ -39,6 +47,13 @@ export function failurePolicyOf(alloc: Allocation, job: Job, group: TaskGroup): 
 function crashReason({ name, state }: HookedTask): string {
   const end = rootCauseEvent(state) ?? state.Events?.findLast(({ Type }) => Type === 'Terminated');
   return `${name} crashed ${crashRestarts(state)} times (${end?.DisplayMessage ?? 'cause unknown'})`;
+}
+
+/** Describes a task's crashes if it has not run steadily since. They explain more than the output of its check. */
+export function crashLoopReason(task: HookedTask | undefined, nowMs: number): string | undefined {
+  if (!task || crashRestarts(task.state) < loopCrashes) return undefined;
+  const isSteady = task.state.State === 'running' && nowMs - Date.parse(task.state.StartedAt) >= steadyRunMs;
+  return isSteady ? undefined : crashReason(task);
 }
 
 /** Returns why and when, in Unix milliseconds, an allocation fails unless something changes. */

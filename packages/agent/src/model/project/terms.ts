@@ -8,6 +8,7 @@ const terms: readonly (readonly [RegExp, string])[] = [
   [/\btask ("[\w.-]+") in group "[\w.-]+"/g, 'service $1'],
   [/\b(?:Task [Gg]roup|Group(?= "))/g, 'Service'],
   [/\b(?:[Jj]ob )?task group\b|\bgroup(?=s? ")/g, 'service'],
+  [/\bunhealthy allocations\b/g, 'unhealthy instances'],
   [/\bno stable job version to auto revert to\b/g, 'no earlier release to go back to'],
   [/\b(?:stable )?job version \d+/g, 'the last successful release'],
 ];

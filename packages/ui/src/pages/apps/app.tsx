@@ -33,7 +33,7 @@ import { ReleaseLogs } from './logs.tsx';
 import { badgeWithProblems, ProblemList, useProblems } from './problems.tsx';
 import { Releases } from './releases.tsx';
 import { Services } from './services.tsx';
-import { appRouteInput } from './view.ts';
+import { appRouteInput, shownStatus } from './view.ts';
 import { Volumes } from './volumes.tsx';
 
 /** How long before the page was opened an operation may have failed to be shown on it, in milliseconds. */
@@ -57,7 +57,10 @@ export function Page({ params, query }: PageProps): JSX.Element {
   const shown = useShownOperations(operations, isMissing);
   const isAwaited = isMissing && (work.first || shown.length > 0);
   // "Healthy" waits for the problems, which may contradict it.
-  const status = result.value?.Status === 'healthy' && problems.first ? undefined : result.value?.Status;
+  const status =
+    result.value?.Status === 'healthy' && problems.first
+      ? undefined
+      : result.value && shownStatus(result.value);
   const tabs = useUsableTabs(strings.tabs, Namespace).map(([key, text]) => ({
     key,
     text,
@@ -128,6 +131,13 @@ interface ViewProps extends Pick<PageProps, 'query'> {
   readonly issues: readonly AttentionItem[];
 }
 
+/** Returns the release that a link names by its number, or as the last `failed` one. The default is the current one. */
+function selectedRelease({ Release, Releases: all }: Project, wanted: string | null): number {
+  return (
+    (wanted === 'failed' ? all?.find(({ Status }) => Status === 'failed')?.Number : Number(wanted)) || Release
+  );
+}
+
 function View({ app, view, query, operations, issues }: ViewProps): JSX.Element {
   const releases = { app, operations };
   if (view === 'releases') return <Releases {...releases} />;
@@ -136,7 +146,7 @@ function View({ app, view, query, operations, issues }: ViewProps): JSX.Element 
     return (
       <ReleaseLogs
         app={app}
-        number={Number(query.get('release')) || app.Release}
+        number={selectedRelease(app, query.get('release'))}
         service={query.get('service') ?? ''}
       />
     );

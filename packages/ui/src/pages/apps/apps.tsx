@@ -10,13 +10,14 @@ import { Loaded, NamespaceFilter } from '../../objects/index.ts';
 import { appStrings as strings } from '../../strings/apps.ts';
 import { pageTitles } from '../../strings/pages.ts';
 import { badgeWithProblems, issuesOf } from './problems.tsx';
+import { shownStatus } from './view.ts';
 
 const columnsWith = (items: readonly AttentionItem[]): readonly Column<ProjectStub>[] => [
   { key: 'name', title: strings.name, cell: ({ ID }) => ID },
   {
     key: 'status',
     title: strings.status,
-    cell: (app) => <Badge plain {...badgeWithProblems(app.Status, issuesOf(app, items))} />,
+    cell: (app) => <Badge plain {...badgeWithProblems(shownStatus(app), issuesOf(app, items))} />,
   },
   { key: 'url', title: strings.url, cell: ({ URLs }) => <span class="long">{URLs?.[0]}</span> },
   {

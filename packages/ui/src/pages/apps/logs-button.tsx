@@ -8,14 +8,18 @@ import { appStrings as strings } from '../../strings/apps.ts';
 import type { AppProps } from './view.ts';
 
 /** Links to a service's logs, if the token may read them. */
-export function LogsButton({ app, service }: AppProps & { readonly service: string }): JSX.Element {
+export function LogsButton({
+  app,
+  service,
+  release = '',
+}: AppProps & { readonly service: string; readonly release?: string }): JSX.Element {
   return (
     <IfPermitted anyOf={[`read-logs on namespace ${app.Namespace}`, `read-fs on namespace ${app.Namespace}`]}>
       <LinkButton
         small
         icon="logs"
         label={strings.logsOf(service || app.ID)}
-        href={linkTo.app(app, 'logs', { service })}
+        href={linkTo.app(app, 'logs', { service, release })}
       >
         <span class="if-wide">{strings.logs}</span>
       </LinkButton>

@@ -88,6 +88,7 @@ function Issue({ app, item }: AppProps & { readonly item: AttentionItem }): JSX.
       actions={
         <>
           {item.Service !== '' && <LogsButton app={app} service={item.Service} />}
+          {item.Kind === 'deployment-rolled-back' && <LogsButton app={app} service="" release="failed" />}
           {item.Command !== '' && <CopyButton text={item.Command} label={strings.copyCommand} />}
         </>
       }

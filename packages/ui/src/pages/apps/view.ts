@@ -1,7 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 // What the parts of the app page share.
 
-import type { Project } from '@serai/api';
+import type { Project, ProjectStub } from '@serai/api';
+
+/** The statuses of services that make an app unhealthy, the worst first. */
+const problemStatuses = ['down', 'crashing', 'unhealthy', 'failing', 'degraded', 'starting'];
+
+/** Returns the status to show for an app. An unhealthy one has that of its worst service. */
+export function shownStatus({ Status, Services }: ProjectStub): string {
+  const worst = problemStatuses.find((status) => Services?.some((each) => each.Status === status));
+  return Status === 'unhealthy' ? (worst ?? Status) : Status;
+}
 
 /** The props of a part of the app page. */
 export interface AppProps {

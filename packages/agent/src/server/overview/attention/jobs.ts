@@ -64,15 +64,17 @@ function unplacedIssue({ state, job, live }: JobView, reports: readonly ServiceR
   const count = byGroup.values().reduce((sum, instances) => sum + instances, 0);
   const service = onlyService(all.map((each) => each.service.name));
   const noun = isProjectJob(job) ? 'service' : 'group';
+  const more = all.filter(({ status }) => status === 'down').length - 1;
+  const subject = more > 0 ? `${noun} ${name} and ${more} more` : `${noun} ${name}`;
   // Its task may have outlived its agent.
-  const verb = allocs.some((alloc) => mayOutliveAgent(state, alloc)) ? 'may be' : 'is';
+  const verb = allocs.some((alloc) => mayOutliveAgent(state, alloc)) ? 'may be' : more > 0 ? 'are' : 'is';
   const isNamed = first.status === 'down' && (live.length > 0 || isProjectJob(job));
   return {
     ...jobIssueSubject(job),
     service,
     kind: 'job-unplaced',
     severity: first.status === 'down' ? 'high' : 'medium',
-    what: `${instancesText(job, count)} of ${job.ID} can't be placed${isNamed ? `, so ${noun} ${name} ${verb} down` : ''}`,
+    what: `${instancesText(job, count)} of ${job.ID} can't be placed${isNamed ? `, so ${subject} ${verb} down` : ''}`,
     why: '',
     next: '',
     command: isProjectJob(job) ? composeCommand(job, 'ps') : jobCommand('job placement', job),

@@ -22,6 +22,7 @@ import { candidateOf } from '../../services/backends.ts';
 import { failingNodeChecks } from '../../services/service-instances.ts';
 import { servedUntilMs, shouldServe, wantedSinceMs } from '../status/absence.ts';
 import { isNotYetHealthy } from '../status/crashes.ts';
+import { currentlyFailingChecksOf } from '../status/failing-checks.ts';
 import { type JobView, jobView } from '../status/service.ts';
 import { routesText } from './closed-routes.ts';
 import { type Issue, onlyService } from './issue.ts';
@@ -149,10 +150,13 @@ export function unservedRouteIssues(state: StateReader, routes: readonly Ingress
           what: `${address} is served only by instances whose checks warn`,
         }),
       ];
-    const cause = backend && {
-      why: `${isProjectJob(job) ? 'instance' : 'allocation'} ${backend.AllocID.slice(0, 8)}: ${backend.Problem}`,
-      command: `serai ingress status -namespace=${shellQuote(main.Namespace)} ${shellQuote(main.Host)}`,
-    };
+    const isFailingComposeCheck =
+      backend && isProjectJob(job) && currentlyFailingChecksOf(state, { ID: backend.AllocID }).length > 0;
+    const cause = backend &&
+      !isFailingComposeCheck && {
+        why: `${isProjectJob(job) ? 'instance' : 'allocation'} ${backend.AllocID.slice(0, 8)}: ${backend.Problem}`,
+        command: `serai ingress status -namespace=${shellQuote(main.Namespace)} ${shellQuote(main.Host)}`,
+      };
     return [{ ...outage, ...cause, kind: 'route-down', what: `No ready instance serves ${address}` }];
   });
 }

@@ -122,9 +122,13 @@ export function unplacedProblem(
   const sinceMs = Math.min(...failed.map(({ CreateTime }) => CreateTime)) / 1e6;
   // After a restore, the members of a replicated volume start in turn.
   const isRebuilding = status === 'degraded' && constraints.some(isReplicaWaiting);
+  const hasLostNode = service.allocs.some(
+    ({ NodeID, NextAllocation, ClientStatus }) =>
+      ClientStatus !== 'complete' && !NextAllocation && state.node(NodeID)?.Status === 'down',
+  );
   return {
     status,
-    reason: "it can't be placed",
+    reason: hasLostNode ? "its node is down, and it can't be placed elsewhere" : "it can't be placed",
     sinceMs,
     ...(isRebuilding && { fromMs: sinceMs + slowStartMs }),
     instances: CoalescedFailures + 1,

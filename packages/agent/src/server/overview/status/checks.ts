@@ -77,7 +77,7 @@ export function flappingCheckProblem(service: Service): InstanceProblem | undefi
   return {
     status: unsteady.size < live.length ? 'degraded' : 'unhealthy',
     reason: 'a check keeps failing and recovering',
-    detail: `an instance of service ${name} was taken out of traffic ${rememberedFailures} times within ${flappingWindowMs / 60_000} minutes`,
+    detail: `an instance of service ${isProjectJob(service.job) ? service.name : name} was taken out of traffic ${rememberedFailures} times within ${flappingWindowMs / 60_000} minutes`,
     sinceMs,
     goneMs: sinceMs + flappingWindowMs,
     alloc,

@@ -23,7 +23,10 @@ export function failingChecksOf(state: StateReader, alloc: Allocation): readonly
 }
 
 /** Returns an allocation's failing health checks, even if a deployment still waits for it. */
-export function currentlyFailingChecksOf(state: StateReader, alloc: Allocation): readonly FailingCheck[] {
+export function currentlyFailingChecksOf(
+  state: StateReader,
+  alloc: Pick<Allocation, 'ID'>,
+): readonly FailingCheck[] {
   return state.checksOfAlloc(alloc.ID).filter(({ check }) => checkReadiness(check) === 'failing');
 }
 

@@ -11,6 +11,7 @@ import {
   make,
   NetworkResource,
   Node_UpdateAlloc,
+  Node_UpdateStatus,
   Overview_Attention,
   Port,
   Project_Release,
@@ -436,4 +437,19 @@ test('services that pass their checks but return errors have one verdict each, u
   await project.ends(submit(shop(codes)));
   await reportFor(5, errors);
   assert.deepEqual(await verdicts(), []);
+});
+
+test('the services of a lost machine name it as the cause, and their one issue counts them', async (t) => {
+  const { cluster, project, issues } = await start(t, 'mailer', 'worker');
+  await cluster.call(Node_UpdateStatus, {
+    NodeID: must(cluster.live('shop')[0], 'instance').NodeID,
+    Status: 'down',
+  });
+  await cluster.settle();
+  for (const { StatusReason } of must((await project.get()).Services, 'services'))
+    assert.match(StatusReason ?? '', /^its node is down/);
+  assert.match(
+    (await issues()).map(({ What }) => What).join(),
+    /service mailer and 1 more (are|may be) down$/,
+  );
 });

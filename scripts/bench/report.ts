@@ -26,12 +26,14 @@ const maxSeconds: Readonly<Record<string, number>> = {
   release: 900,
   'many-services': 2_400,
   backup: 1_800,
+  'cli-start': 600,
+  projects: 600,
   websockets: 600,
   'cluster-network': 600,
 };
 const defaultMaxSeconds = 180;
 /** Benchmarks that boot machines of their own, which have no route out and can't be nested in `runIsolated`. */
-const selfIsolated = ['rest', 'c2m', 'release', 'many-services', 'backup', 'cluster-network'];
+const selfIsolated = ['rest', 'c2m', 'release', 'many-services', 'backup', 'cli-start', 'cluster-network'];
 /** A result counts as measured under load if other processes used more than this many cores on average. */
 const maxForeignCores = 0.2;
 /** Milliseconds per tick of the times in /proc/<pid>/stat. */

@@ -30,6 +30,7 @@ import {
   TestCluster,
   until,
 } from '#testing';
+import { ErrorRate } from '../../src/ingress/proxy/error-rate.ts';
 import { Route } from '../../src/ingress/proxy/route-table.ts';
 import { TrafficCounter } from '../../src/ingress/proxy/traffic.ts';
 import {
@@ -84,15 +85,17 @@ function isListening(port: number): Promise<boolean> {
     .finally(() => socket.destroy());
 }
 
-/** Returns the CPU time in microseconds of counting one request: two readings of the clock, and its slowest bucket. */
+/** Returns the CPU time in microseconds of counting one request: three readings of the clock, the error rate, and its slowest bucket. */
 function countingUs(): number {
   const route = new Route(must(routesOf('host=shop.test', [])[0], 'route'), systemClock);
   const counter = new TrafficCounter();
+  const errorRate = new ErrorRate();
   const requests = 2_000_000;
   const before = process.cpuUsage();
   for (let count = 0; count < requests; count++) {
     const startMs = systemClock.monotonicMs();
     counter.count(route, 500, systemClock.monotonicMs() - startMs + 20_000);
+    errorRate.count(true, systemClock.monotonicMs());
     if (count % 1_000 === 0) counter.take();
   }
   const { user, system } = process.cpuUsage(before);
@@ -141,6 +144,13 @@ async function compare(proxies: readonly Proxy[]): Promise<void> {
     });
     const us = countingUs();
     print({ protocol, countingUs: us, percentOfRequest: (100 * us) / seraiUs, target: 'at most 3' });
+    recordFigure({
+      topic: 'counting',
+      what: `Counting's share of an ${protocol} request's CPU time`,
+      value: (100 * us) / seraiUs,
+      unit: '%',
+      atMost: 3,
+    });
   }
 }
 

@@ -13,7 +13,7 @@ export const maxProjectEnvironmentBytes = 256 * 1024;
 /** Returns the path of a project's variable. */
 export const projectVariablePath = (id: string): string => `nomad/jobs/${id}`;
 
-/** Returns the name that a stored key holds a value of. */
+/** Returns the name of a variable item from the key of one of its values: `web__TOKEN` for `web__TOKEN__v2`. */
 export const unversionedKey = (key: string): string => key.replace(/__v\d+$/, '');
 
 /** Starts the names of the items that hold the variables of one-off runs. No item of a Compose file is capitalized. */
@@ -36,7 +36,7 @@ export const hasHandwrittenReader = (job: Job): boolean =>
     ),
   );
 
-/** One use of an item by a service. */
+/** A service's use of an item in the project's variable. `key` is the versioned `name` that stores the value. */
 interface ItemUse {
   readonly service: string;
   readonly name: string;
@@ -47,7 +47,7 @@ interface ItemUse {
   readonly isBinary?: true;
 }
 
-/** Lists the items that a job's services and their ingress routes read. */
+/** Lists the items of a project's variable that its services and their ingress routes read. */
 export const itemUses = (job: Job): ItemUse[] => [...itemsReadByTemplates(job), ...itemsReadByRoutes(job)];
 
 function itemsReadByRoutes(job: Job): ItemUse[] {
@@ -76,7 +76,7 @@ function itemsReadByTemplates(job: Job): ItemUse[] {
   );
 }
 
-/** Returns the stored key of each name that a job reads. */
+/** Maps each variable item that a job reads to the versioned key of its value, such as `web__TOKEN__v2`. */
 export const bindingsOf = (job: Job | undefined): Map<string, string> =>
   new Map(job && itemUses(job).map(({ name, key }) => [name, key]));
 
@@ -97,7 +97,7 @@ export function withBindings(job: Job, keyFor: (key: string) => string | undefin
 export const withKeys = (job: Job, keys: ReadonlyMap<string, string>): Job =>
   withBindings(job, (key) => keys.get(unversionedKey(key)));
 
-/** Returns why a project can't have these items, or undefined. A value that several services share counts once. */
+/** Returns why a project's variable can't hold these items, or undefined. A shared value counts once. */
 export function environmentSizeError(items: ReadonlyMap<string, string>): string | undefined {
   const bytes = (texts: Iterable<string>): number => Buffer.byteLength([...texts].join(''));
   if (

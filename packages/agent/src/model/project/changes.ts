@@ -43,10 +43,14 @@ interface Service {
   readonly group: TaskGroup;
   readonly task: Task;
   readonly pin: string | undefined;
-  /** Something that changes with the value of each environment variable and secret. */
+  /** For each environment variable and secret: its plain value, or the versioned key of its encrypted one. */
   readonly values: ReadonlyMap<string, string>;
 }
 
+/**
+ * Returns a job's services by name, for comparing releases. An encrypted value is represented by the key that stores it
+ * in the project's variable, such as `web__TOKEN__v2`, since each new value gets a new key.
+ */
 function comparableServices(job: Job | undefined): Map<string, Service> {
   const uses = Map.groupBy(job ? itemUses(job) : [], ({ service }) => service);
   const services = new Map<string, Service>();

@@ -21,13 +21,13 @@ export interface ProjectBefore {
   readonly current: Job;
   /** The newest version that has succeeded. */
   readonly stable: Job | undefined;
-  /** That of the current version. */
+  /** The deployment of the current version. */
   readonly deployment: Deployment | undefined;
   readonly allocs: readonly Allocation[];
 }
 
 /**
- * changed     the version changes or restarts it, or it is a migration with a new or running run
+ * changed     the version changes or restarts it, or it is a run-once group with a new or running run
  * resumed     the version starts it again as it was
  * scaled      the version changes only its count
  * outdated    an earlier release has not replaced all of its instances
@@ -64,7 +64,7 @@ function isSameGroup(a: Job, b: Job | null | undefined, name: string): boolean {
 }
 
 /** Classifies a run-once group for the next job version: has its run completed, is a new one due, or has it failed? */
-function migrationGroupState(job: Job, group: TaskGroup, { current, allocs }: ProjectBefore): GroupState {
+function runOnceGroupState(job: Job, group: TaskGroup, { current, allocs }: ProjectBefore): GroupState {
   if (hasRunOnce(job, group, allocs)) return 'settled';
   const { RunID, Pull, IsUnfinished } = groupRelease(job, group.Name) ?? {};
   if (IsUnfinished) return 'failed';
@@ -121,7 +121,7 @@ export function groupStates(job: Job, before: ProjectBefore): Map<string, GroupS
   const allocs = Map.groupBy(before.allocs, (alloc) => alloc.TaskGroup);
   return new Map(
     (job.TaskGroups ?? []).map((group) => {
-      const stateOf = runsOnce(group) ? migrationGroupState : serviceGroupState;
+      const stateOf = runsOnce(group) ? runOnceGroupState : serviceGroupState;
       return [group.Name, stateOf(job, group, { ...before, allocs: allocs.get(group.Name) ?? [] })];
     }),
   );

@@ -12,16 +12,16 @@ const keptValueLength = 8_192;
 /** The name that all interpolated values are versions of. No item of a Compose file is capitalized. */
 export const interpolatedName = 'Serai_interpolated';
 
-/** Whether a key holds an interpolated value. */
+/** Whether a key of a project's variable holds an interpolated value. */
 export const isInterpolatedKey = (key: string): boolean => unversionedKey(key) === interpolatedName;
 
-/** Returns the items in which a queued release keeps its interpolated values. */
+/** Returns the variable items in which a queued release keeps its interpolated values. */
 export const interpolatedItems = (values: readonly string[]): [string, string][] =>
   values
     .slice(0, maxInterpolatedValues)
     .map((value, at) => [`${interpolatedName}__v${at}`, value.slice(0, keptValueLength)]);
 
-/** Returns the stored keys of the interpolated values that occur in the items `used`, the newest first. */
+/** Returns the stored keys of the interpolated values that occur in the `used` keys' values, newest first. */
 export function interpolatedKeysIn(stored: ReadonlyMap<string, string>, used: Iterable<string>): string[] {
   const text = [...new Set([...used].map((key) => stored.get(key)))].join('\n');
   return [...stored]

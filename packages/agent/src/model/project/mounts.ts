@@ -141,7 +141,7 @@ export const isProjectVolume = (
 /** Reports whether a Docker volume has a generated name. */
 export const isAnonymousVolume = (name: string): boolean => /^[0-9a-f]{64}$/.test(name);
 
-/** Whether a host volume is one of a project's `own`, or a replica of one. */
+/** Whether a host volume is one of a project's `own` volumes, or a replica of one. */
 export const isPurgedVolume = (name: string, own: readonly string[]): boolean =>
   own.includes(withoutReplicaIndex(name));
 

@@ -51,7 +51,7 @@ export function scalingProblem(job: Job, service: string, count: number): string
     : undefined;
 }
 
-/** Returns a job with the counts that `countOf` gives its groups. Those are no longer stopped. */
+/** Returns a job with the counts that `countOf` gives its groups. A group that gets a count is no longer stopped. */
 export const withCounts = (job: Job, countOf: (group: TaskGroup) => number | undefined): Job =>
   mapGroups(job, (group) => {
     const Count = countOf(group);

@@ -14,7 +14,7 @@ const keptNameLength = 30;
 export const isSecretMiddlewareOption = (key: string): boolean =>
   /\.basicauth\.users$|\.customrequestheaders\./.test(key);
 
-/** Returns the key of the item that a secret option's value refers to, if any. No other items can be named. */
+/** Returns the variable key that a secret middleware option refers to, if any. It must start with `Ingress_`. */
 export const routeItemKey = (value: string): string | undefined =>
   /^@(Ingress_\w+)$/.exec(value.replace(impossibleHash, ''))?.[1];
 
@@ -44,7 +44,7 @@ export const plainSecretTags = (job: Job): SecretTag[] =>
 const tagValueForItem = (key: string, option: string): string =>
   `@${key}${option.endsWith('.basicauth.users') ? impossibleHash : ''}`;
 
-/** Returns a job whose secret options refer to items. Those for which `keyFor` returns undefined stay. */
+/** Returns a job whose secret middleware options refer to the variable keys that `keyFor` returns, if it has one. */
 export function withRouteItems(job: Job, keyFor: (tag: SecretTag) => string | undefined): Job {
   const referring = (group: string, tag: string): string => {
     const secret = parseSecretTag(group, tag);

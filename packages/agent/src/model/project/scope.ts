@@ -100,7 +100,7 @@ export function withSkippedGroups(job: Job, before: ProjectBefore, request: Scop
   const awaited = [...awaitedGroups(job, due.filter(waits), live), ...ordered];
   const deployed = new Set([...due, ...awaited.filter((name) => !groupsLeftAlone(request).includes(name))]);
 
-  // Only a release that names a service without its dependencies starts it before its migration.
+  // Only a release that names a service without its dependencies starts it before its schema migration.
   const isSkippedMigration = (name: string): boolean =>
     runsOnce(findTaskGroup(job, name)) && states.get(name) !== 'settled' && !deployed.has(name);
   const mustWait = (name: string): boolean =>

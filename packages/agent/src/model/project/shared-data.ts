@@ -13,7 +13,7 @@ export const externalLabelPrefix = 'external.';
 export const isSharedVolume = (name: string): boolean => name.includes(`/${sharedVolumePrefix}`);
 
 /** Returns the volumes of a group that were filled with the project's files. */
-const seededSources = (group: TaskGroup): string[] =>
+const seededVolumeNames = (group: TaskGroup): string[] =>
   volumeMountsOf(group).flatMap(({ Volume: label, Seed, volume }) =>
     Seed && label.startsWith('files.') ? (volume?.Source ?? []) : [],
   );
@@ -46,7 +46,7 @@ export function implicitlySharedVolumes(job: Job): string[] {
   return [...new Set(writers.map(({ source }) => source)).difference(new Set(externalVolumes(job)))];
 }
 
-/** What to do about two projects that write to one such volume. */
+/** What to do about two projects that write to one volume only because they give it the same `name`. */
 export const sharedWriteAdvice =
   'give it another "name" in one project, which then starts empty. If both can safely write there, declare it "external" in one';
 
@@ -54,16 +54,16 @@ export const sharedWriteAdvice =
 export function withSharedFiles(group: TaskGroup): TaskGroup {
   if (group.Count <= 1 || !group.Volumes) return group;
   const volumes = Object.entries(group.Volumes).map(([label, volume]) => {
-    const isShared = !volume.ReadOnly && seededSources(group).includes(volume.Source);
+    const isShared = !volume.ReadOnly && seededVolumeNames(group).includes(volume.Source);
     return [label, isShared ? { ...volume, AccessMode: multiWriterMode } : volume] as const;
   });
   return { ...group, Volumes: Object.fromEntries(volumes) };
 }
 
-/** Returns a message for each mount that is on a seeded or shared volume in `current`, but not in `next`. */
+/** Warns of each mount of a remaining service that is on a seeded or shared volume in `current`, but not in `next`. */
 export function leftVolumeWarnings(current: Job, next: Job): string[] {
   const services = serviceNames(next);
-  const seeded = (current.TaskGroups ?? []).flatMap(seededSources);
+  const seeded = (current.TaskGroups ?? []).flatMap(seededVolumeNames);
   return changedMounts(current, next).flatMap(({ from: { Service, Target, Kind, Source }, to }) =>
     Kind === 'host' && services.includes(Service) && (seeded.includes(Source) || isSharedVolume(Source))
       ? `${Service} has its data for ${Target} in the volume ${Source}, and this version runs it ${to ? `on ${to.Source} instead` : 'without that'}`

@@ -6,12 +6,12 @@ import type { ReleaseOptions, ValueSpan } from '@serai/api';
 /** Number of bytes of spans that a release records. The names of further ones can only be changed by a release. */
 const keptSpanBytes = 128 * 1024;
 
-/** Number of such names that a release records. */
+/** Number of fixed names that a release records: the `.env` names that only a release can change. */
 const keptFixedNames = 500;
-/** Number of characters that it keeps of each. */
+/** Number of characters that a release keeps of each fixed name. */
 const keptNameLength = 128;
 
-/** The value of an item, with the names in it. */
+/** A value in a project's variable, with the ranges that were interpolated from `.env` names. */
 export interface FilledValue {
   readonly value: string;
   readonly spans: readonly ValueSpan[];
@@ -24,7 +24,7 @@ export const minSearchedLength = 4;
 export const hasCopy = (text: string, value: string): boolean =>
   value.length >= minSearchedLength && !/^(true|false)$/i.test(value) && text.includes(value);
 
-/** Whether an item has a generated name, which may stand for another command argument in another release. */
+/** Whether a variable item has a generated name, which may stand for another command argument in another release. */
 export const isPositionalItem = (name: string): boolean => /__COMPOSE_(SECRET|DOLLAR)/.test(name);
 
 /** Returns a value with a single span, which says that all of it came from one `.env` name. */
@@ -58,7 +58,7 @@ export function refilled(
 }
 
 /**
- * Validates the spans that a release submits, which say where `.env` names were interpolated into its items. The names
+ * Validates the spans that a release submits, which say where `.env` names were interpolated into its values. The names
  * in invalid or excess spans become fixed, so that only a release can change them.
  */
 export function admittedSpans(

@@ -37,7 +37,7 @@ export function handsOver(group: TaskGroup | undefined): boolean {
 const isSameInstance = (a: Instance, b: Instance): boolean =>
   a.Name === b.Name && a.Job?.ID === b.Job?.ID && a.Job?.Namespace === b.Job?.Namespace;
 
-/** Whether `next` may start beside `old` on its node, with the same ports. Only the cluster network can move them. */
+/** Whether `next` may start beside `old` on its node, with the same ports. Only the cluster network can move ports. */
 export function takesOverFrom(next: Instance, old: Instance, node: Node | undefined): boolean {
   return (
     nodeSupports(node, 'handover') &&

@@ -19,7 +19,7 @@ export const hasReleaseStep = ({ DependsOn, Run, Update }: TaskGroup): boolean =
 export const groupRelease = (job: Job | null | undefined, group: string): GroupRelease | undefined =>
   job?.Release?.Groups?.[group];
 
-/** Returns the groups of a job version whose images have yet to be pulled. Until then, it gets no allocations. */
+/** Returns the groups of a job version whose images have yet to be pulled. Until then, the version gets no allocations. */
 export function groupsToPull(job: Job): TaskGroup[] {
   return job.Release ? (job.TaskGroups ?? []).filter(({ Name }) => groupRelease(job, Name)?.Pull) : [];
 }

@@ -6,7 +6,7 @@ import { firstRelease, type TaskGroup } from '@serai/api';
 /** The type of the task event that names the changes of a seed that a volume did not get. */
 export const unseededEventType = 'Volume not updated';
 
-/** The key in the details of that event which names the files that were withheld, and their mount. */
+/** The key in the details of a "Volume not updated" event that names the files that were withheld, and their mount. */
 export const withheldDetail = 'withheld';
 
 /** What a seeded volume holds: `files` that follow their seed, or `data` that is seeded once. */

@@ -34,7 +34,7 @@ export function reconcile(input: ReconcileInput): ReconcileResult {
   let complete = true;
   for (const [name, allocs] of groups) {
     const group = findTaskGroup(job, name);
-    // A rollback to a version that holds a migration ends the newer version's run.
+    // A rollback to a version that skips a schema migration ends the newer version's run.
     if (runsOnce(group) && isSkippedGroup(job, name)) collected.stopGroup(name, allocs);
     else if (group && isSkippedGroup(job, name))
       holdGroup(name, { input, job, allocs, collected }, () => gates.mayStart(group));

@@ -149,7 +149,7 @@ function withVersion(state: StateReader, project: ProjectRow, job: Job): Project
   });
 }
 
-/** Returns what can be known about the files of a job that was registered directly. */
+/** Infers the release inputs, such as `.env` names, of a job that was registered without `Project.Release`. */
 function inputsOf(state: StateReader, project: ProjectRow, job: Job): ReleaseInputs {
   const current = currentRelease(project);
 
@@ -161,7 +161,7 @@ function inputsOf(state: StateReader, project: ProjectRow, job: Job): ReleaseInp
   };
 }
 
-/** Returns the items of the current release that its files are known to have a value for. */
+/** Returns the names of the current release's variable items whose values are known to come from its files. */
 function namesInFiles(state: StateReader, project: ProjectRow): Set<string> {
   const release = currentRelease(project);
   if (!release?.Inputs.Profiles) return new Set();

@@ -61,7 +61,7 @@ export const visibleKeys = (
   { Namespace, ID, Edits, Kept = [], Unread = [] }: ProjectRow,
 ): Map<string, string> => new Map([...Unread, ...Kept, ...bindingsOf(state.job(Namespace, ID)), ...Edits]);
 
-/** Returns the edits of a project's variable that a job does not have yet: it reads those items under another key. */
+/** Returns the edits of a project's variable that a job does not have yet, because it reads other versions of them. */
 export function pendingEdits(project: ProjectRow | undefined, job: Job): ItemKeys {
   const bound = bindingsOf(job);
   return project?.Edits.filter(([name, key]) => (bound.get(name) ?? key) !== key) ?? [];

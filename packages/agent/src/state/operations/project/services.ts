@@ -24,10 +24,7 @@ const keptServices = 200;
 /** Number of paths, and of volumes, that are remembered for one service. */
 const keptMounts = 32;
 
-/**
- * Updates a project's remembered services from a job version. If that `hasSucceeded`, those with data remember their
- * image.
- */
+/** Remembers the services of a job version. If it succeeded, services with data also remember their image. */
 export function withServicesOf(
   known: readonly ServiceRow[] | undefined,
   job: Job | undefined,
@@ -62,7 +59,7 @@ export const ownVolumes = (project: ProjectRow, job: Job | undefined): string[] 
   ...new Set(knownServices(project, job).flatMap(({ OwnVolumes }) => OwnVolumes)),
 ];
 
-/** Returns the sources of a release's host paths, and the earlier ones of the services that it keeps or leaves out. */
+/** Merges a release's `PathSources` with the current ones, for the host paths that the project still remembers. */
 export function pathSourcesOf(
   project: ProjectRow | undefined,
   { current, job }: { readonly current: Job | undefined; readonly job: Job },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which value of an item is live. One that was set in the cluster belongs to the project and not to a release: it stays
+// Which value of a variable item is live. One that was set in the cluster belongs to the project, not a release: it stays
 // until it is set again, or a release with a changed value in the files succeeds. Only its own failure undoes it. Pure.
 
 import type { Job } from '@serai/api';
@@ -76,8 +76,8 @@ export function assumedFileValues(project: ProjectRow, previous: Job | undefined
 }
 
 /**
- * Returns the items that stay in the variable although the new job does not read them, since they may exist nowhere
- * else. Environment variables that the files define are not kept.
+ * Returns the items that stay in a project's variable although the new job does not read them, since they may exist
+ * nowhere else. Environment variables that the files define are not kept.
  */
 export function unreadAfter(
   { Unread = [] }: ProjectRow,

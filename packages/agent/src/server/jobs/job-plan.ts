@@ -107,7 +107,7 @@ function plannedVersion(existing: Job | undefined, job: Job, index: number): Job
   const changed = !existing || jobSpecChanged(existing, own);
   return {
     ...own,
-    // An unchanged project keeps the services that it holds out of the plan.
+    // The services that an unchanged project skips stay out of the plan.
     ...(!changed && existing.Release && skippedGroups(existing).length > 0 && { Release: existing.Release }),
     Version: existing ? existing.Version + (changed ? 1 : 0) : 0,
     CreateIndex: existing?.CreateIndex ?? index,

@@ -64,7 +64,8 @@ export class ProjectValues {
     this.stored = new Map(Object.entries<string>(JSON.parse(this.#text)));
     this.spans = validSpans(project, this.stored);
 
-    // Edits of names apply only if all their values are stored. Otherwise, each edited item is overridden as a whole.
+    // Edits of names apply only if all their values are stored, and an older leader drops those values.
+    // Each edited item is then overridden as a whole.
     const named = project?.NameEdits?.flatMap(keysOfEdit) ?? [];
     const intact = named.every((key) => this.stored.has(key)) ? project : undefined;
     this.nameEdits = intact?.NameEdits ?? [];

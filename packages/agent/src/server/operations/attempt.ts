@@ -56,7 +56,7 @@ export class Attempt implements Run {
     return { WaitingFor: [...this.#waits].at(-1)?.what ?? '', Progress: [...this.#progress.values()] };
   }
 
-  /** Runs the step and returns its error, if any. @throws if the state can't be written, which is not its fault */
+  /** Runs the step and returns its error, if any. @throws if the state can't be written, which is no step failure */
   async finish(): Promise<AppError | undefined> {
     this.#restartStallTimer();
     const work = Promise.resolve().then(() => this.#step.run(this));

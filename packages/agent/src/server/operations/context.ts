@@ -15,7 +15,7 @@ export interface OperationContext extends CoreContext {
   readonly authorizer: RegionAuthorizer;
   readonly auditor: Auditor;
   readonly self: () => Pick<RpcCaller, 'call'>;
-  /** Their steps receive the server's whole context. */
+  /** The kinds of operation that this server knows. Their steps receive the server's whole context. */
   readonly operationKinds: readonly OperationKind<CoreContext>[];
   readonly operationActivity: (id: string) => Activity | undefined;
 }

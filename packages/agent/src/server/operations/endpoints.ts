@@ -102,7 +102,8 @@ export function operationEndpoints(context: OperationContext): readonly Endpoint
   ];
 }
 
-const isUndoCancelable = (context: OperationContext, row: OperationRow): boolean =>
+/** Whether an operation is being undone, and canceling would end the undo's waits, such as for healthy services. */
+const canCutUndoShort = (context: OperationContext, row: OperationRow): boolean =>
   row.Status === 'undoing' && !row.IsUndoCanceled && kindOf(context, row)?.hasCancelableUndo === true;
 
 /** Adds to an operation's record what only the leader and its kind know. */
@@ -110,23 +111,25 @@ function liveView(context: OperationContext, state: StateReader, row: OperationR
   const blocker = blockerOf(state, row);
   return {
     ...operationView(state, row, context.operationActivity(row.ID)),
-    Cancelable: row.Cancelable || isUndoCancelable(context, row),
-    ...(blocker?.Namespace === row.Namespace && { Advice: adviceAbout(context, blocker) }),
+    Cancelable: row.Cancelable || canCutUndoShort(context, row),
+    ...(blocker?.Namespace === row.Namespace && { Advice: adviceAboutBlocker(context, blocker) }),
   };
 }
 
-function adviceAbout(context: OperationContext, blocker: OperationRow): string {
+/** Tells the user of a queued operation what the one ahead of it waits for, and whether a cancellation can end it. */
+function adviceAboutBlocker(context: OperationContext, blocker: OperationRow): string {
   const awaited = isProjectOperation(blocker) && context.operationActivity(blocker.ID)?.WaitingFor;
   const id = `${blocker.Namespace && `-namespace=${blocker.Namespace} `}${blocker.ID.slice(0, 8)}`;
   const next =
-    blocker.Cancelable || isUndoCancelable(context, blocker)
+    blocker.Cancelable || canCutUndoShort(context, blocker)
       ? `To end it, run "serai operation cancel ${id}"`
       : `It can no longer be canceled: see "serai operation status ${id}"`;
   return awaited ? `That waits for ${awaited}. ${next}` : next;
 }
 
+/** Cancels an operation, or the waits of its undo. @throws AppError `conflict` if it is too late for both */
 function cancel(context: OperationContext, tx: Tx, row: OperationRow, caller: string): void {
-  if (isUndoCancelable(context, row)) updateOperation(tx, row.ID, { IsUndoCanceled: true, IsUnseen: false });
+  if (canCutUndoShort(context, row)) updateOperation(tx, row.ID, { IsUndoCanceled: true, IsUnseen: false });
   else if (!row.IsCanceled && !row.IsUndoCanceled && !cancelOperation(tx, row.ID, `${caller} canceled it`))
     throw new AppError('conflict', `the ${row.Description} ${whyNotCancelable(row)}`);
 }

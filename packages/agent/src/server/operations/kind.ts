@@ -56,16 +56,16 @@ export interface OperationKind<Context, Args = unknown, Data = unknown> {
   readonly name: string;
   /** What it takes to see the operation, and to run or cancel it. The namespace is '' for the whole cluster. */
   permissions(namespace: string, args: Args): { readonly read: Requirement; readonly write: Requirement };
-  /** A further condition for seeing it, if it names objects of several namespaces. */
+  /** A further condition for seeing the operation, if it names objects of several namespaces. */
   isVisibleTo?(guard: AccessGuard, args: Args): boolean;
-  /** Its name and object in the audit log, if its result is recorded there. */
+  /** The operation's name and object in the audit log, if its result is recorded there. */
   auditedAs?(args: Args): { readonly operation: string; readonly object: string };
   /** The steps by their stored names, in order. */
   readonly steps: Readonly<Record<string, OperationStep<Context, Args, Data>>>;
   /**
-   * Makes it a lockout, and returns the command that repeats it. A lockout can't be canceled, doesn't depend on its
-   * starter's token (so its steps don't use `call`), retries after temporary errors, and is a high finding until it
-   * has succeeded. A new one replaces an unfinished one of the same object.
+   * Makes the operation a lockout, which revokes access, and returns the command that repeats it. A lockout can't be
+   * canceled, doesn't depend on its starter's token (so its steps don't use `call`), retries after temporary errors,
+   * and is a high finding until it has succeeded. A new one replaces an unfinished one of the same object.
    */
   lockoutCommand?(args: Args): string;
   /** The kinds whose operations on the same object are canceled when one of this kind is started. */

@@ -25,7 +25,7 @@ export async function noteReader(context: CoreContext, id: string, caller: Princ
     );
 }
 
-/** Ends the issue about a failure. It keeps `ModifyIndex`, which orders the operations by their ends. */
+/** Clears the attention issue of a failure. The row keeps its `ModifyIndex`, which sorts ended operations. */
 export function markSeen(tx: Tx, id: string): void {
   const row = tx.get('operations', id);
   if (row) tx.put('operations', { ...row, IsUnseen: false });

@@ -61,7 +61,7 @@ interface Conversion {
   readonly items: Items;
 }
 
-/** Moves the password hashes and request headers of a conversion's routes from its tags to its items. */
+/** Moves the password hashes and request headers of a job's routes from its public tags to its variable's items. */
 export function withConcealedRoutes(
   context: ProjectContext,
   guard: AccessGuard,
@@ -80,7 +80,7 @@ export function withConcealedRoutes(
   return { job, source, items: all, warnings: [] };
 }
 
-/** Returns the items for the variables of a run, or none if those have to be in its job. */
+/** Returns the variable items that store a one-off run's environment, or none if it has to stay in the run's job. */
 export function concealedRunEnv(
   context: ProjectContext,
   guard: AccessGuard,

@@ -72,7 +72,7 @@ function planControl(state: StateReader, run: Rollout<ControlArgs>): Change | un
   };
 }
 
-/** Whether a start or restart applies to a group. A migration runs again only if it is named. */
+/** Whether a start or restart applies to a group. A run-once group runs again only if it is named. */
 const runsAgain = (group: TaskGroup, { Services }: ControlArgs): boolean =>
   !runsOnce(group) || Services.includes(group.Name);
 

@@ -23,7 +23,10 @@ interface ConvertedFiles {
   readonly Items: Readonly<Record<string, string>> | null;
 }
 
-/** Returns the admitted job, which reads its items by their names. Throws if the caller may not submit it or them. */
+/**
+ * Admits a job that was converted from Compose files, and returns it with unversioned variable keys. Throws if the
+ * caller may not submit the job or write its values.
+ */
 export async function admitConvertedFiles(
   context: ProjectContext,
   request: ConvertedFiles,

@@ -43,7 +43,7 @@ import type { ProjectContext, ProjectName } from './context.ts';
 import { awaitStopped, projectStopTimeoutMs, untilJob } from './job-steps.ts';
 import { checkNotChangedByLegacyLeader } from './legacy.ts';
 import { awaitMigration } from './migrations.ts';
-import { otherUser } from './shared-volumes.ts';
+import { otherJobUsingVolume } from './shared-volumes.ts';
 
 /** A node gets a minute, which covers a retry, to report that a deleted volume is gone. After that, the operation warns and goes on. */
 const unlistingWait = { everyMs: 250, retries: 240 };
@@ -56,7 +56,7 @@ interface DownArgs extends ProjectName {
   /** Whether the data that Docker Compose would keep outside the project's volumes remains. */
   readonly OnlyVolumes?: boolean;
   readonly KeptVolumes?: readonly string[];
-  /** Whether those of them are deleted after all that hold only the project's uploaded files. */
+  /** Whether `KeptVolumes` are deleted after all if they hold only the project's uploaded files. */
   readonly DeleteUnwritten?: boolean;
 }
 
@@ -80,7 +80,10 @@ export const downKind: OperationKind<ProjectContext, DownArgs> = {
   },
 };
 
-/** Returns a project's job, or undefined if it has none. Throws if the job of that name is not a Compose project. */
+/**
+ * Returns a project's job, if any. Older servers collected stopped jobs, so volumes may remain without one.
+ * @throws AppError `conflict` if the job of that name is not a Compose project
+ */
 function findProjectJob(state: StateReader, { Namespace, ID }: ProjectName): Job | undefined {
   const job = state.job(Namespace, ID);
   if (job && !isProjectJob(job)) throw new AppError('conflict', `job "${ID}" is not a Compose project`);
@@ -122,7 +125,7 @@ async function deleteVolumes(run: Run): Promise<void> {
       continue;
     }
 
-    const user = otherUser(context.store.snapshot(), args, Name);
+    const user = otherJobUsingVolume(context.store.snapshot(), args, Name);
     const why = user ? `the job ${user.ID} uses too` : args.OnlyVolumes && whyVolumeOutlastsDown(Name, job);
     if (why) await log(`Kept host volume ${Name}, which ${why}`);
     else if (isKept) await deleteIfUnwritten(run, volume);

@@ -130,6 +130,7 @@ export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
   ];
 }
 
+/** Commits the `write` that queues an operation on a project, and returns the RPC response. */
 async function commitOperation(
   context: ProjectContext,
   { Namespace, ID }: ProjectName,
@@ -182,7 +183,7 @@ async function startRelease(
   const given = { job: admitted, source: Source, items: new Map(Object.entries(request.Items ?? {})) };
   const { job: Job, source, items, warnings } = withConcealedRoutes(context, guard, given);
   const submission = keptSubmission(context, make(JobSubmission, { Source: source }));
-  // Only a release with items has shown that it may write to the variable.
+  // Only a release with values has shown that it may write to the variable.
   const parts = items.size > 0 ? interpolatedItems(Interpolated ?? []) : [];
   const values = Object.fromEntries([...items, ...parts]);
 

@@ -37,7 +37,7 @@ import { projectJob } from './rollout.ts';
 /** Number of earlier edits of a name that stay: the last successful one, and one that is rolling out. */
 const keptEditsPerName = 2;
 
-/** The new value of each name, or null for that of the files. */
+/** The new value of each `.env` name, or null to return to the files' value. */
 type Changes = ReadonlyMap<string, string | null>;
 
 /** Sets or unsets `.env` names in every item of a project's variable that uses them, and starts the rollout. */

@@ -62,15 +62,15 @@ export function namedItems(job: Job, project: ProjectRow, values: ProjectValues)
   });
 }
 
-/** Lists each use of a `.env` name in the items, with its current `text`, and the files' `old` one if it was edited. */
+/** Lists each use of a `.env` name in a project's values, with its current `text`, and the files' `old` one if edited. */
 export const nameUses = (items: readonly NamedItem[]) =>
   items.flatMap((item) =>
     [...spanTexts(item.live)].map(([name, text]) => ({ ...item, name, text, old: item.ofFiles.get(name) })),
   );
 
 /**
- * Returns the rows of `compose env list`: the names in the `visible` items, and the `fixed` ones that only a release
- * changes.
+ * Returns the rows of `compose env list`: the names in the `visible` variable items, and the `fixed` ones that only a
+ * release changes.
  */
 export function envNamesView(
   items: readonly NamedItem[],

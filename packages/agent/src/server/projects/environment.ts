@@ -64,7 +64,7 @@ export const environmentKind: RolloutKind<EnvironmentArgs> = {
 export const canRollOutEdits = (state: StateReader, job: Job): boolean =>
   !job.Stop && !(job.Type.endsWith('batch') && job.Status === 'dead') && !isPaused(state, job);
 
-/** Returns the unfinished rollout of an edit of one of these items, if there is one. */
+/** Returns the unfinished rollout of an edit of one of the named variable items, if there is one. */
 export function openEditOf(
   state: StateReader,
   project: ProjectName,
@@ -78,7 +78,7 @@ export function openEditOf(
   return newest ? operationView(state, newest) : null;
 }
 
-/** Queues the rollout of edited items. */
+/** Queues the rollout of edited items of a project's variable. */
 export function startEdits(tx: Tx, args: EnvironmentArgs, causedBy: string, stamp: Stamp): Operation {
   const common = onProject(tx, args, 'environment change');
   return startOperation(tx, { ...common, kind: environmentKind, args, by: null, causedBy }, stamp);
@@ -93,7 +93,7 @@ function planEdits(state: StateReader, run: Rollout<EnvironmentArgs>): Change | 
   const due = new Map(Edits.filter(([name, key]) => open.get(name) === key));
   if (due.size === 0) return undefined;
 
-  // The code is the same, so its migrations don't run again.
+  // The code is the same, so its schema migrations don't run again.
   const job = withKeys(withRelease(current, current), due);
   const before = currentRelease(findProject(state, Namespace, ID));
   const store: Change['store'] = (tx, stamp) => {
@@ -124,7 +124,7 @@ interface EnvironmentEdit {
   readonly caller: Principal;
   readonly stamp: Stamp;
   readonly values?: ProjectValues;
-  /** The items in which only the values of names have changed. */
+  /** The variable items in which only the parts from `.env` names have changed. */
   readonly refilled?: ReadonlySet<string>;
 }
 
@@ -193,7 +193,10 @@ export function editEnvironment(
   return Edits.length > 0 ? startEdits(tx, { Namespace, ID, Edits }, callerName(caller), stamp) : null;
 }
 
-/** Stores a value under its unversioned name, for jobs that can read no other key. The files' value moves to a new key. */
+/**
+ * Stores a value under its unversioned name, since a handwritten template or a job from an old conversion can read no
+ * other key. The files' value moves to a new key.
+ */
 function storeUnderPlainName(
   values: ProjectValues,
   ofFiles: Map<string, string>,

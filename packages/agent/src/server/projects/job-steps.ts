@@ -54,7 +54,7 @@ export function untilJob<T>(
   });
 }
 
-/** Stores a job that is derived from one of its stored versions, whose source it keeps. */
+/** Stores a job that is derived from one of its stored versions, whose job file it keeps. */
 export function storeVersion(
   tx: Tx,
   { context, stored }: Run,

@@ -27,8 +27,8 @@ export interface ValueSources {
 }
 
 /**
- * Returns the stored key that a release reads for each item, with notes for the user, and adds the files' values to
- * `values`. A value that was set in the cluster wins until the files' own value changes.
+ * Returns the stored key that a release reads for each variable item, with notes for the user, and adds the files'
+ * values to `values`. A value that was set in the cluster wins until the files' own value changes.
  */
 export function mergeValues(state: StateReader, job: Job, { files, values, options }: ValueSources) {
   const project = findProject(state, job.Namespace, job.ID);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// How the operations on a project wait for a migration. Only its deadline or a person interrupts it.
+// How a project's operations wait for a schema migration (a run-once group). Only its deadline or a person interrupts it.
 
 import type { Allocation } from '@serai/api';
 import { findTaskGroup, isTerminal, runsOnce } from '#model';
@@ -19,7 +19,7 @@ const runningMigrations = (state: StateReader, { Namespace, ID }: ProjectName): 
 
 const hasMissedDeadline = ({ DeploymentStatus }: Allocation): boolean => DeploymentStatus?.Healthy === false;
 
-/** Waits until the running migrations have ended or missed their deadline, or the operation's undo is canceled. */
+/** Waits until the running schema migrations have ended or missed their deadline, or the operation's undo is canceled. */
 export async function awaitMigrationDeadline(run: Run): Promise<void> {
   const awaited = (state: StateReader): Allocation | undefined =>
     run.stored().IsUndoCanceled
@@ -39,7 +39,7 @@ export async function awaitMigrationDeadline(run: Run): Promise<void> {
   await run.waitFor(what, ended);
 }
 
-/** Has the scheduler stop the running migrations, without repeating them. */
+/** Has the scheduler stop the running schema migrations, without repeating them. */
 export async function interruptMigrations(run: WritingRun): Promise<void> {
   const running = runningMigrations(run.context.store.snapshot(), run.args);
   if (running.length === 0) return;
@@ -62,14 +62,14 @@ export async function interruptMigrations(run: WritingRun): Promise<void> {
   await untilJob(run, (state) => runningMigrations(state, run.args).length === 0);
 }
 
-/** Waits for a migration that no operation is in charge of, and interrupts it if it misses its deadline. */
+/** Waits for a schema migration that no operation is in charge of, and interrupts it if it misses its deadline. */
 export async function awaitMigration(run: WritingRun): Promise<void> {
   await awaitMigrationDeadline(run);
   if (runningMigrations(run.context.store.snapshot(), run.args).every(hasMissedDeadline))
     await interruptMigrations(run);
 }
 
-/** Waits until the migrations of a canceled job version have exited, which they may do long after the signal. */
+/** Waits until the schema migrations of a canceled job version have exited, which they may do long after a kill signal. */
 export async function awaitCanceledMigrations(
   run: Run,
   { version, sinceIndex }: { readonly version: number; readonly sinceIndex: number },

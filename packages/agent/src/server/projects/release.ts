@@ -141,7 +141,7 @@ function planRelease(
   const External = [...bindingsOf(job).keys()].filter((name) =>
     keys.has(name) ? !files.has(name) : earlier?.External?.includes(name),
   );
-  // Unchanged items keep their spans, so a request that lists no fixed names keeps those too.
+  // An older CLI lists no fixed names. Its unchanged values keep their spans, so the earlier list stays too.
   const Fixed = Options.FixedVariables ?? earlier?.Fixed;
   const Inputs = {
     Profiles: Options.Profiles ?? [],

@@ -118,7 +118,10 @@ const isRollingBack = (state: StateReader, job: Job): boolean =>
   job.Release?.IsRollback === true &&
   currentRelease(findProject(state, job.Namespace, job.ID))?.Status === 'successful';
 
-/** Waits for a running deployment and migration. A job that was registered directly has no operation to queue behind. */
+/**
+ * Waits for a running deployment, unless that is blocked or rolls back to the last successful release, and then for
+ * schema migrations. A job that was registered directly has no operation to queue behind.
+ */
 export async function awaitRunningDeployment(run: Rollout<ProjectName>): Promise<void> {
   const { Namespace, ID } = run.args;
   const isIdle = (state: StateReader): boolean => {

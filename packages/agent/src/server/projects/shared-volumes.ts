@@ -20,7 +20,7 @@ const otherJobs = (state: StateReader, { Namespace, ID }: ProjectName): Job[] =>
   [...state.jobs()].filter((job) => job.Namespace === Namespace && job.ID !== ID && job.ParentID !== ID);
 
 /** Returns another job that owns or uses a shared volume, even if it is stopped. A purge keeps such a volume. */
-export function otherUser(state: StateReader, name: ProjectName, volume: string): Job | undefined {
+export function otherJobUsingVolume(state: StateReader, name: ProjectName, volume: string): Job | undefined {
   if (!isSharedVolume(volume)) return undefined;
   return otherJobs(state, name).find((job) => {
     const project = findProject(state, job.Namespace, job.ID);

@@ -36,7 +36,7 @@ function skippedGroupProblems(run: Run, job: Job): [string, GroupProblem][] {
 }
 
 /** Has the failed allocations of these groups replaced, outside any deployment, and waits for the scheduler. */
-async function restart(run: Run, job: Job, names: readonly string[]): Promise<void> {
+async function rescheduleFailedAllocs(run: Run, job: Job, names: readonly string[]): Promise<void> {
   let evalId = '';
   await run.save((tx, stamp) => {
     if (forceReschedule(tx, job, stamp, (name) => names.includes(name)) === 0) return;
@@ -65,7 +65,7 @@ async function awaitNamedServices(
     const due = missing.filter((name) => !dependenciesOf(name).some((each) => problems.has(each)));
     for (const name of due) restarted.add(name);
     if (due.length > 0) {
-      await restart(run, job, due);
+      await rescheduleFailedAllocs(run, job, due);
       continue;
     }
 

@@ -57,7 +57,7 @@ import { envNamesView, namedItems } from './env-names.ts';
 import { basisOf } from './release.ts';
 import { rollbackTargets } from './rollback.ts';
 import { projectJob } from './rollout.ts';
-import { otherUser } from './shared-volumes.ts';
+import { otherJobUsingVolume } from './shared-volumes.ts';
 
 /** What a project's status depends on besides the state. */
 export interface StatusInputs extends Observations {
@@ -176,7 +176,7 @@ export function projectView(state: StateReader, project: ProjectRow, viewInputs:
         mount.Kind === 'host' && withoutReplicaIndex(Name) === mount.Source ? ID : [],
       ),
     })),
-    OwnVolumes: ownVolumes(project, job).filter((name) => !otherUser(state, job, name)),
+    OwnVolumes: ownVolumes(project, job).filter((name) => !otherJobUsingVolume(state, job, name)),
     SharedVolumes: ownVolumes(project, job).filter(isSharedVolume),
     Places: knownServices(project, job).map(({ Service, Host, NodeID, Paths, AnonymousVolumes = null }) => ({
       Service,
@@ -197,7 +197,7 @@ export function projectView(state: StateReader, project: ProjectRow, viewInputs:
   };
 }
 
-/** Lists a project's items and `.env` names without values. Items that no service reads need access to the variable. */
+/** Lists a project's variable items and `.env` names, without values. Unused items need access to the variable. */
 function environmentOf(
   job: Job,
   project: ProjectRow,

@@ -42,7 +42,7 @@ import {
   saveSource,
   withBackupName,
 } from './operation.ts';
-import { failureOf, retained, withBackup } from './records.ts';
+import { backupFailureChange, retained, withBackup } from './records.ts';
 import type { Placed } from './schedule.ts';
 import { backUpState, countMissingLayers } from './state-backup.ts';
 import { type OpenTarget, openTarget, requireOwnTarget, targetForNodes } from './target.ts';
@@ -103,7 +103,7 @@ export function startBackup(
   return bypassWaitingMoves(tx, startOperation(tx, request, stamp));
 }
 
-/** Checks the target before any task is paused. A failure counts as that of each source's backup. */
+/** Checks the backup target before any task is paused. A failure counts as that of every backup in `sources`. */
 export async function checkTargetFor(run: BackupRun, sources: readonly Source[]): Promise<void> {
   run.report('the backup target', { Step: 'connecting' });
   await noteInterruption(run, sources);
@@ -116,7 +116,7 @@ export async function checkTargetFor(run: BackupRun, sources: readonly Source[])
   run.report('the backup target', undefined);
 }
 
-/** Records a resumed operation as a failure of the sources that have no backup yet, so that they get attention. */
+/** Records a resumed operation as a failure of each volume or state without any backup, so that it gets attention. */
 async function noteInterruption(run: BackupRun, sources: readonly Source[]): Promise<void> {
   if (run.stored().Resumptions === 0) return;
   const error = new AppError('unavailable', 'it was interrupted, because the leader stopped or changed');
@@ -128,17 +128,19 @@ async function recordFailure(run: BackupRun, sources: readonly Source[], error: 
   // One write each, since a commit holds a limited number of rows.
   for (const { row } of sources)
     await run.save(
-      (tx, { nowMs }) => void updateBackupSource(tx, row, failureOf(sourceOf(tx, row), error, nowMs)),
+      (tx, { nowMs }) =>
+        void updateBackupSource(tx, row, backupFailureChange(sourceOf(tx, row), error, nowMs)),
     );
 }
 
+/** Records a failed backup on its volumes or the cluster state, and adds it to the operation's errors. */
 async function failSources(run: Run, sources: readonly Source[], error: unknown): Promise<void> {
   await recordFailure(run, sources, error);
   const message = `${sources.map(({ row }) => labelOf(withBackupName(row))).join(', ')}: ${AppError.from(error).message}`;
   await run.save(() => ({ Errors: [...(run.stored().Data.Errors ?? []), message] }));
 }
 
-/** Backs up the operation's sources set by set, and throws their errors at the end. */
+/** Backs up the cluster state, or the operation's volumes set by set, and throws their errors at the end. */
 async function copy(run: Run): Promise<void> {
   const all = sourcesOf(run);
   // Another cluster may have taken the target over while no leader ran.
@@ -172,7 +174,7 @@ async function copyState(run: Run): Promise<void> {
     IsInterim: args.Cause === 'interim',
   });
 
-  // The state is worth restoring even without them.
+  // The state is worth restoring even without the image layers.
   if (missing > 0)
     throw new AppError(
       'not-found',
@@ -180,7 +182,7 @@ async function copyState(run: Run): Promise<void> {
     );
 }
 
-/** Adds a finished backup to its source's record, applies the retention, and clears earlier failures. */
+/** Records a finished backup of a volume or the cluster state, applies the retention, and clears earlier failures. */
 async function recordBackup(
   run: Run,
   row: BackupSourceRow,
@@ -211,7 +213,7 @@ async function recordBackup(
   });
 }
 
-/** Backs up one set of volumes. A dump is alone in its set, and is repeated if a migration interrupts it. */
+/** Backs up one set of volumes. A dump is alone in its set, and is repeated if a schema migration interrupts it. */
 async function copySet(run: Run, sources: readonly Source[]): Promise<void> {
   if (sources[0]?.mode !== 'dump') return await copyVolumes(run, sources);
   const { row } = sources[0];

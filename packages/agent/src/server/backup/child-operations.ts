@@ -7,18 +7,18 @@ import { cancelOperation, type OperationRow, type StateReader, type Tx } from '#
 import type { Stamp } from '../core/stamp.ts';
 import { asBackupOperation, type BackupRun, isListed, type Outcome } from './operation.ts';
 
-/** Maximum number of errors of its children that an operation records. */
+/** Maximum number of errors of child operations that their parent records. */
 const maxPartErrors = 20;
-/** Interval in milliseconds at which the children's progress is passed on. */
+/** Interval in milliseconds at which a parent reports the progress of its child operations. */
 const progressMs = 500;
 
 /** An operation that another one starts. */
 export interface ChildOperation {
-  /** The same when a new leader lists the children again. */
+  /** Identifies the child operation, also when a new leader lists them again. */
   readonly key: string;
   /** Precedes its errors, unless they name their object. */
   readonly label?: string;
-  /** Returns what it must wait for, if anything. `open` counts the other children that are under way. */
+  /** Returns what the child operation must wait for, if anything. `open` counts its unfinished siblings. */
   readonly obstacle: (
     state: StateReader,
     at: { readonly nowMs: number; readonly open: number },
@@ -29,7 +29,7 @@ export interface ChildOperation {
   readonly start: (tx: Tx, stamp: Stamp) => Operation | undefined;
 }
 
-/** The saved data of an operation with children. */
+/** The saved data of an operation that starts child operations. */
 export interface ParentData extends Outcome {
   readonly ErrorCount: number;
   readonly Started: readonly string[];
@@ -38,7 +38,7 @@ export interface ParentData extends Outcome {
 
 type Run = BackupRun<unknown, ParentData>;
 
-function withErrors(
+function withChildErrors(
   { Errors = [], ErrorCount = 0 }: Partial<ParentData>,
   label: string,
   more: readonly string[],
@@ -84,7 +84,7 @@ export async function runChildren(run: Run, children: readonly ChildOperation[])
   }
 }
 
-/** Reports the open children's progress in place of the names in `shown`, and returns the new names. */
+/** Reports the progress of unfinished child operations in place of the names in `shown`, and returns the new names. */
 function showProgress({ context, stored, report }: Run, shown: readonly string[]): string[] {
   const all = (stored().Data.Open ?? []).flatMap(({ ID }) => context.operationActivity(ID)?.Progress ?? []);
   for (const name of shown) report(name, undefined);
@@ -112,15 +112,15 @@ async function startChild(
   } catch (error) {
     const { code, message } = AppError.from(error);
     if (!['invalid', 'not-found', 'conflict', 'limit'].includes(code)) throw error;
-    await run.save(() => ({ Started, ...withErrors(Data, label, [message]) }));
+    await run.save(() => ({ Started, ...withChildErrors(Data, label, [message]) }));
   }
 }
 
-/** Copies the children's logs, and records the outcomes of those that have ended. A preempted one may start again. */
+/** Copies child operations' logs, and records the outcomes of those that have ended. A preempted one may start again. */
 async function collectEnded(run: Run, state: StateReader): Promise<void> {
   for (const { ID, Label, RepeatKey } of run.stored().Data.Open ?? []) {
     const row = state.get('operations', ID);
-    if (row && isListed(row)) await run.log(...logLinesOf(row));
+    if (row && isListed(row)) await run.log(...startAndSuccessLines(row));
     for (const { Text, IsWarning } of row?.Log ?? [])
       if (IsWarning) await run.warn(Text);
       else if (row && !isListed(row)) await run.log(Text);
@@ -146,20 +146,20 @@ async function collectEnded(run: Run, state: StateReader): Promise<void> {
     const isCleanCancel = IsCanceled && row?.Status === 'canceled' && !row.UndoError;
     await run.save(() => ({
       Open,
-      ...withErrors(Data, label, isCleanCancel ? [] : (Errors ?? [])),
+      ...withChildErrors(Data, label, isCleanCancel ? [] : (Errors ?? [])),
       PauseMs: Math.max(Data.PauseMs ?? 0, Pause / 1e6),
     }));
   }
 }
 
-/** Cancels the parent of a canceled child with the same description, since users can't tell the two apart. */
+/** Cancels the parent of a canceled child operation with the same description, since users can't tell the two apart. */
 async function adoptCancellation(run: Run, child: OperationRow | undefined): Promise<void> {
   const { ID, Description, Cancelable } = run.stored();
   if (Cancelable && child?.Status === 'canceled' && child.Description === Description)
     await run.save((tx) => void cancelOperation(tx, ID, child.Error));
 }
 
-function logLinesOf(row: OperationRow): string[] {
+function startAndSuccessLines(row: OperationRow): string[] {
   const { Description, Status, Created, Ended } = row;
   const started = `Started the ${Description}`;
   if (Status !== 'succeeded') return [started];
@@ -174,7 +174,7 @@ export function requireNoErrors({ stored }: BackupRun): void {
   if (Errors.length > 0) throw new AppError('unavailable', Errors.join('\n'));
 }
 
-/** Cancels the children that are under way, and waits for their end. Those that have finished stay. */
+/** Cancels the unfinished child operations, and waits until they have ended. Finished ones are not undone. */
 export async function cancelChildren(run: Run): Promise<void> {
   const { Data, IsCanceled, Error: error } = run.stored();
   const { Open = [] } = Data;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Migrations preempt dumps. A schema change waits for the locks of a dump, and every query then waits behind it. So a
+// Schema migrations preempt dumps. A migration waits for the locks of a dump, and every query then waits behind it. So a
 // dump is interrupted as soon as a migration is placed, however its job was submitted.
 
 import type { Allocation, Job } from '@serai/api';
@@ -13,8 +13,12 @@ const reportedInterruptions = 3;
 
 const versionOf = (job: Job | null | undefined): string => `${job?.ID}@${job?.Version}`;
 
-/** Whether a volume's backup was requested after a migration was placed. The migration itself may be waiting for it. */
-const isRequestedSince = (state: StateReader, { ID }: BackupSourceRow, migration: Allocation): boolean =>
+/** Whether a volume's backup was requested after a schema migration was placed, which may be waiting for that backup. */
+const wasBackupRequestedAfter = (
+  state: StateReader,
+  { ID }: BackupSourceRow,
+  migration: Allocation,
+): boolean =>
   openOperations(state)
     .filter(({ Kind, CreateIndex }) => Kind === 'backup-run' && CreateIndex > migration.CreateIndex)
     .map(({ Args }) => (Args as Listed).Listing?.VolumeIDs ?? [])
@@ -27,27 +31,31 @@ const jobsAndRunsUsing = (state: StateReader, row: BackupSourceRow): Job[] =>
     ...state.jobsByParent(job.Namespace, job.ID).filter(isOneOffJob),
   ]);
 
-/** Whether an allocation's group runs once, as a migration does. For a one-off run, its parent job says so. */
-function isMigration(state: StateReader, { Job: job, Namespace, TaskGroup }: Allocation): boolean {
+/** Whether an allocation's group runs once, as a schema migration does. For a one-off run, its parent job says so. */
+function isSchemaMigration(state: StateReader, { Job: job, Namespace, TaskGroup }: Allocation): boolean {
   return runsOnce(
     findTaskGroup(job && isOneOffJob(job) ? state.job(Namespace, job.ParentID) : job, TaskGroup),
   );
 }
 
-/** Returns a running migration that preempts a volume's dump. One past its deadline may hang, and doesn't count. */
+/**
+ * Returns a running schema migration for which a volume's database dump must give way. It ignores one that may hang
+ * (marked unhealthy, as after a missed deadline, or on an unreachable node), and one that may be waiting for this
+ * backup.
+ */
 export const migrationOn = (state: StateReader, row: BackupSourceRow): Allocation | undefined =>
   jobsAndRunsUsing(state, row)
     .flatMap((job) => state.allocsByJob(job.Namespace, job.ID))
     .find(
       (alloc) =>
         !isClientTerminal(alloc) &&
-        isMigration(state, alloc) &&
+        isSchemaMigration(state, alloc) &&
         alloc.DeploymentStatus?.Healthy !== false &&
         !isUnreachable(state, alloc.NodeID) &&
-        !isRequestedSince(state, row, alloc),
+        !wasBackupRequestedAfter(state, row, alloc),
     );
 
-/** Describes the dumps that the migrations of a job version have interrupted. */
+/** Describes the dumps that the schema migrations of a job version have interrupted. */
 export const interruptedDumpLines = (state: StateReader, job: Job): string[] =>
   openOperations(state)
     .filter(
@@ -62,7 +70,7 @@ interface Dumping {
   readonly onStarved: (why: string) => Promise<void>;
 }
 
-/** Repeats a dump until no migration has interrupted it. */
+/** Repeats a database dump until no schema migration has interrupted it. */
 export async function dumpBetweenMigrations(
   run: BackupRun,
   { row, dump, onStarved }: Dumping,

@@ -47,13 +47,17 @@ export function backupEndpoints(context: BackupContext): readonly Endpoint[] {
       };
     }),
     endpoint(Backup_Setup, ({ Setup }, { signal }) => setUpBackups(context, Setup, signal)),
-    endpoint(Backup_Run, ({ Selection }, { guard }) => startOn(context, guard, 'backup', Selection)),
-    endpoint(Backup_Verify, ({ Selection }, { guard }) => startOn(context, guard, 'verify', Selection)),
-    endpoint(Backup_Rehearse, ({ Selection }, { guard }) => startOn(context, guard, 'rehearsal', Selection)),
+    endpoint(Backup_Run, ({ Selection }, { guard }) => startOnSelection(context, guard, 'backup', Selection)),
+    endpoint(Backup_Verify, ({ Selection }, { guard }) =>
+      startOnSelection(context, guard, 'verify', Selection),
+    ),
+    endpoint(Backup_Rehearse, ({ Selection }, { guard }) =>
+      startOnSelection(context, guard, 'rehearsal', Selection),
+    ),
   ];
 }
 
-/** Returns the endpoint that passes the leader's order on to a node that is connected to this server. */
+/** Returns the endpoint that passes the leader's backup request on to a node that is connected to this server. */
 export function backupStream(context: BackupContext): StreamEndpoint {
   const method = ClientBackup_Run;
   return streamEndpoint(method, async (args, caller, rpc) => {
@@ -63,7 +67,7 @@ export function backupStream(context: BackupContext): StreamEndpoint {
 }
 
 /** Authorizes and starts the backup, verification or rehearsal of some volumes, or without IDs of the cluster. */
-async function startOn(
+async function startOnSelection(
   context: BackupContext,
   guard: AccessGuard,
   Kind: 'backup' | 'verify' | 'rehearsal',

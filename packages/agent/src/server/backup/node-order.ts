@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The leader's end of an order that a node carries out.
+// The leader's end of an order: a streaming request that has a node back up, restore or move volumes.
 
 import {
   BackupFrame,
@@ -31,7 +31,7 @@ const nodeSilenceTimeoutMs = 120_000;
 const maxReconnections = 3;
 const reconnectMs = 1_000;
 
-/** The context, options and callbacks of an order to a node. */
+/** The context, options and callbacks of a backup request to a node. */
 interface OrderCall {
   readonly context: BackupContext;
   readonly signal: AbortSignal;
@@ -44,14 +44,14 @@ interface OrderCall {
   readonly onPayload?: (payload: Uint8Array) => Promise<void>;
 }
 
-/** Returns the options with which an operation sends an order to a node, and shows its progress under `name`. */
+/** Returns the options with which an operation sends a backup request to a node, and shows its progress under `name`. */
 export const orderCall = ({ context, signal, report }: BackupRun, name: string): OrderCall => ({
   context,
   signal,
   onProgress: (progress) => report(name, progress),
 });
 
-/** Whether an order failed because the connection to its node broke, as when a server between them stops. */
+/** Whether a backup request failed because the connection to its node broke, as when a server between them stops. */
 export const isConnectionLost = (error: unknown): boolean =>
   AppError.from(error).context['isConnectionLost'] === true;
 
@@ -66,21 +66,21 @@ export const whileReconnecting = <T>(
     work,
   );
 
-/** Describes a volume in an order to a node. With `secrets`, it includes its repository's path and password. */
+/** Describes a volume in a backup request to a node. With `secrets`, it includes its repository's path and password. */
 export function orderedVolume(row: BackupSourceRow, secrets?: TargetSecrets): OrderedVolume {
   const { ID, Kind, Namespace, Name, Repository } = row;
   const access = secrets && { Repository, Password: repositoryAt(secrets, Repository).password.reveal() };
   return make(OrderedVolume, { ID, Kind, Namespace, Name, ...access });
 }
 
-function unreachable(node: Node, cause: unknown): AppError {
+function unreachableError(node: Node, cause: unknown): AppError {
   const what = nodeSupports(node, 'releases')
     ? 'does not respond'
     : `needs Serai ${firstRelease('releases')} or later`;
   return new AppError('unavailable', `node ${node.Name} ${what}: ${AppError.from(cause).message}`, { cause });
 }
 
-/** An order that a node is carrying out. Disposing it cancels what is left. */
+/** A backup, restore or move request that a node is carrying out. Disposing it cancels what is left. */
 export class NodeOrder {
   readonly #stream: RpcStream;
   readonly #changed = new Notifier();
@@ -108,7 +108,7 @@ export class NodeOrder {
     });
   }
 
-  /** Sends an order to its node. @throws AppError if the node can't be reached */
+  /** Sends a backup request to its node. @throws AppError if the node can't be reached */
   static async start(
     order: Partial<BackupOrder> & { readonly NodeID: string },
     call: OrderCall,
@@ -130,14 +130,14 @@ export class NodeOrder {
         return new NodeOrder(await streamNode(context, request), node.Name, call, args);
       } catch (cause) {
         if (!nodeSupports(node, 'releases') || waitedMs >= nodeSilenceTimeoutMs)
-          throw unreachable(node, cause);
+          throw unreachableError(node, cause);
         onProgress?.({ Step: `waiting until node ${node.Name} responds or is marked down` });
       }
       await context.clock.sleep(reconnectMs, signal);
     }
   }
 
-  /** Sends an order to its node, waits until it is done, and returns its results. */
+  /** Sends a backup request to its node, waits until it is done, and returns its results. */
   static async carryOut(...of: Parameters<typeof NodeOrder.start>): Promise<readonly BackupOrderResult[]> {
     using order = await NodeOrder.start(...of);
     return await order.until('done');

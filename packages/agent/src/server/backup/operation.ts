@@ -25,7 +25,7 @@ export interface Listed {
   readonly Listing?: Partial<BackupOperation>;
 }
 
-/** The saved data that all these operations may have. */
+/** The saved data that any operation on backups or volumes may have. */
 export interface Outcome {
   /** The failures that did not end it at once. */
   readonly Errors: readonly string[];
@@ -35,7 +35,7 @@ export interface Outcome {
   readonly NotReady: readonly string[];
   /** The groups that were not serving when the volumes were taken from them. */
   readonly UnreadyBefore: readonly string[];
-  /** The latest job versions whose migrations have interrupted its dump. */
+  /** The latest job versions whose schema migrations have interrupted its dump. */
   readonly GaveWayTo: readonly string[];
   /** The destination, once it is settled. */
   readonly Node: Pick<BackupOperation, 'NodeID' | 'NodeName'>;
@@ -83,7 +83,7 @@ export function coverageOf(
 /** Clients of `/v1/backup` know only four statuses. */
 const listedStatus: Readonly<Record<string, string>> = { undoing: 'running', canceled: 'failed' };
 
-/** Presents any of these operations as a `BackupOperation`. */
+/** Presents an operation on backups or volumes as a `BackupOperation`. */
 export function asBackupOperation(row: OperationRow): BackupOperation {
   const { ID, Status, Created, Ended, Error: error, UndoError } = row;
   const { Args, Data } = row as OperationRow<Listed, Outcome>;
@@ -103,7 +103,7 @@ export function asBackupOperation(row: OperationRow): BackupOperation {
   });
 }
 
-/** Whether `/v1/backup` presents an operation. The children of a requested backup or verification are left out. */
+/** Whether `/v1/backup` presents an operation. It omits the child operations of a backup or verification. */
 export const isListed = ({ Args }: OperationRow): boolean => (Args as Listed | null)?.Listing !== undefined;
 
 /** Throws if no leader has worked on an operation for an hour, since nobody expects it to continue by then. */

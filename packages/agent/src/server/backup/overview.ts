@@ -73,7 +73,7 @@ export function overviewOf(
   };
 }
 
-/** Returns a source as the API shows it. A replica shows the backups and copies of all members. */
+/** Returns the API's view of a volume's or the state's backups. A replica shows the backups and copies of all members. */
 function viewOf(state: StateReader, source: Source, nowMs: number): BackupSource {
   const settings = backupSettings(state);
   const owner = source.isCovered ? sourceOf(state, backupOwnerOf(state, source.row)) : source;

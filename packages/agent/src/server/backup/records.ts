@@ -63,8 +63,8 @@ export function withBackup({ row, policy }: Source, backup: RecordedBackup): Bac
 export const backoffOf = ({ row: { Backoff }, policy }: Source): BackupSourceRow['Backoff'] =>
   Backoff?.Policy.Mode === policy.Mode && Backoff.Policy.MaxPause === policy.MaxPause ? Backoff : null;
 
-/** Returns the change to a source's record after a failed backup. Too long a pause also starts a backoff. */
-export function failureOf(source: Source, error: unknown, nowMs: number): Partial<BackupSourceRow> {
+/** Returns the change to a backup source's record after a failed backup. Too long a pause also starts a backoff. */
+export function backupFailureChange(source: Source, error: unknown, nowMs: number): Partial<BackupSourceRow> {
   const failure = { Error: AppError.from(error).message, FailingSinceMs: source.row.FailingSinceMs || nowMs };
   if (backupFaultOf(error) !== 'pause-too-long') return failure;
   const count = backoffOf(source)?.Count ?? 0;

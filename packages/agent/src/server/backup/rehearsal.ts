@@ -33,7 +33,7 @@ import { openTarget, targetForNodes } from './target.ts';
 const rehearsalsAtOnce = 4;
 /** Milliseconds after which the schedule repeats a rehearsal that did not succeed, if its interval is longer. */
 const rehearsalRetryMs = 86_400_000;
-/** Minimum milliseconds before it does so once there is a newer backup. The wait doubles with each attempt. */
+/** Minimum milliseconds before a rehearsal is retried once there is a newer backup. The wait doubles with each attempt. */
 const earlyRetryMs = 600_000;
 /** Milliseconds before a rehearsal within which a verification rules out damage, as in `backup verify -rehearse`. */
 const recentCheckMs = 3_600_000;
@@ -53,7 +53,7 @@ export const rehearsalLock = (id: string): string => `rehearsed-volume/${id}`;
 export const isBeingRehearsed = (state: StateReader, { ID }: BackupSourceRow): boolean =>
   openOperations(state, rehearsalLock(ID)).some(({ Kind }) => Kind === rehearsal.name);
 
-/** The rehearsal of one volume's restore. Its node cleans up when the order ends in any way. */
+/** The rehearsal of one volume's restore. Its node cleans up when the leader's request ends in any way. */
 export const rehearsal: BackupKind<Args> = {
   name: 'backup-rehearsal',
   permissions: runPermissions,

@@ -144,6 +144,7 @@ export function isCleanupDue(state: StateReader, row: BackupSourceRow): boolean 
   );
 }
 
+/** Reads a whole repository back, and returns its record's change, which drops the backups that a repair has removed. */
 async function verify(run: Run, row: BackupSourceRow): Promise<Change> {
   const lost = await readBack(run, row, true);
   const verified = { VerifiedMs: run.context.clock.nowMs(), RepositoryError: '', IsDamaged: false };
@@ -153,7 +154,7 @@ async function verify(run: Run, row: BackupSourceRow): Promise<Change> {
   return { ...verified, Backups: row.Backups.filter(({ ID }) => !lost.includes(ID)) };
 }
 
-/** Applies the retention to a source's record, and removes the expired snapshots from its repository. */
+/** Applies the retention to a backup source's record, and removes the expired snapshots from its repository. */
 async function prune({ context, signal, save, stored }: Run, row: BackupSourceRow): Promise<Change> {
   const open = openTarget(context);
   const state = context.store.snapshot();

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The operations of `serai backup run` and `serai backup verify`. They lock nothing, and have a child for each source.
+// The operations of `serai backup run` and `serai backup verify`. They lock nothing, and start child operations.
 
 import { type BackupOperation, backupOperationText, type Operation } from '@serai/api';
 import { AppError } from '#base';
@@ -52,7 +52,7 @@ export const backupRun: BackupKind<Args, ParentData> = {
   steps: {
     connect: {
       description: 'Check the target',
-      run: (run) => checkTargetFor(run, [...volumesOf(run).filter(isBackedUp), stateSource(run)]),
+      run: (run) => checkTargetFor(run, [...requestedVolumes(run).filter(isBackedUp), stateSource(run)]),
     },
     volumes: {
       description: 'Back up the volumes',
@@ -68,7 +68,7 @@ export const backupRun: BackupKind<Args, ParentData> = {
         await verifySuspectBackups(run);
         const { settings } = openTarget(run.context);
         const state = stateSource(run);
-        const due = [...volumesOf(run), state].filter(
+        const due = [...requestedVolumes(run), state].filter(
           ({ row }) => retained(row, settings, state.row.Backups).Expired.length > 0,
         );
         await checkRepositories(run, due, 'prune');
@@ -87,7 +87,7 @@ export const backupVerify: BackupKind<Args, ParentData> = {
     verify: {
       description: 'Read the backups back',
       run: async (run) => {
-        const sources = [...volumesOf(run), ...(namesVolumes(run) ? [] : [stateSource(run)])].filter(
+        const sources = [...requestedVolumes(run), ...(namesVolumes(run) ? [] : [stateSource(run)])].filter(
           ({ row }) => row.Backups.length > 0,
         );
         if (sources.length === 0) throw new AppError('not-found', 'there is no backup to verify yet');
@@ -128,7 +128,7 @@ const failedLoads = (state: StateReader, ids: readonly string[]): string[] =>
 
 async function backUpVolumes(run: Run): Promise<void> {
   const { store, clock } = run.context;
-  const { wanted = [], skipped = [] } = Object.groupBy(volumesOf(run), (each) =>
+  const { wanted = [], skipped = [] } = Object.groupBy(requestedVolumes(run), (each) =>
     namesVolumes(run) || !skipReason(store.snapshot(), each) ? 'wanted' : 'skipped',
   );
   await run.warn(
@@ -164,7 +164,7 @@ function childSets(state: StateReader, sources: readonly Source[], nowMs: number
 
 /** Warns of each volume that was restored between the request and its backup, which thus has the restored data. */
 async function warnOfRestores(run: Run): Promise<void> {
-  for (const { row } of volumesOf(run)) {
+  for (const { row } of requestedVolumes(run)) {
     const { RestoredMs = 0 } = row;
     const [newest] = row.Backups;
     if (newest && RestoredMs > Date.parse(run.stored().Created) && Date.parse(newest.Time) >= RestoredMs)
@@ -175,8 +175,8 @@ async function warnOfRestores(run: Run): Promise<void> {
 /** Verifies repositories that may be damaged, since new backups share their data, and warns of failed rehearsals. */
 async function verifySuspectBackups(run: Run): Promise<void> {
   const sources = namesVolumes(run)
-    ? volumesOf(run)
-    : [...volumesOf(run).filter(isBackedUp), stateSource(run)];
+    ? requestedVolumes(run)
+    : [...requestedVolumes(run).filter(isBackedUp), stateSource(run)];
   const suspect = sources.filter(({ row }) => row.IsDamaged || mayBeDamaged(row));
   await checkRepositories(run, suspect, 'verify');
 
@@ -189,7 +189,7 @@ async function verifySuspectBackups(run: Run): Promise<void> {
 
 const namesVolumes = ({ args }: Run): boolean => Boolean(args.Listing.VolumeIDs?.length);
 
-const volumesOf = (run: Run): Source[] =>
+const requestedVolumes = (run: Run): Source[] =>
   volumeSources(run.context.store.snapshot()).filter(
     ({ row }) => !namesVolumes(run) || run.args.Listing.VolumeIDs?.includes(row.ID),
   );
@@ -197,8 +197,12 @@ const volumesOf = (run: Run): Source[] =>
 const stateSource = ({ context: { store } }: Run): Source =>
   sourceOf(store.snapshot(), stateSourceRow(store.snapshot()));
 
-/** Returns what a child must wait for before it starts. In the queue, it would count against the limit. */
-const obstacleOf =
+/**
+ * Returns a function that names what a child backup or repository check must wait for: another operation on its
+ * volumes, or a free backup slot on the machine `runsOn`. The parent waits instead of queuing the child, since queued
+ * operations count against the limits on concurrent backups and on unfinished operations.
+ */
+const childStartBlocker =
   ({ args }: Run, rows: readonly BackupSourceRow[], runsOn: string | undefined): ChildOperation['obstacle'] =>
   (state, { nowMs }) => {
     const other = backupBlocker(state, rows);
@@ -207,8 +211,8 @@ const obstacleOf =
   };
 
 /**
- * Returns the child operation that backs up one set of sources. A volume may lack its dump only if the load had failed
- * before the request.
+ * Returns the child operation that backs up the cluster state or one set of volumes. A volume may lack its dump only if
+ * the load had failed before the request.
  */
 function childBackup(run: Run, sources: readonly Source[]): ChildOperation {
   const rows = sources.map(({ row }) => row);
@@ -216,7 +220,7 @@ function childBackup(run: Run, sources: readonly Source[]): ChildOperation {
   return {
     key: ids.toSorted().join(),
     obstacle: (state, at) =>
-      obstacleOf(run, rows, sources[0]?.nodeId || undefined)(state, at) ??
+      childStartBlocker(run, rows, sources[0]?.nodeId || undefined)(state, at) ??
       (awaitsRestart(state, sources, at.nowMs) ? 'the tasks to start again' : undefined),
     repeats: true,
     start: (tx, stamp) => {
@@ -230,7 +234,7 @@ function childBackup(run: Run, sources: readonly Source[]): ChildOperation {
 async function checkRepositories(run: Run, sources: readonly Source[], step: string): Promise<void> {
   const childOf = ({ row }: Source): ChildOperation => ({
     key: `${step} ${row.ID}`,
-    obstacle: obstacleOf(run, [row], ''),
+    obstacle: childStartBlocker(run, [row], ''),
     repeats: true,
     start: (tx, stamp) => startRepositoryCheck(tx, { row, steps: [step] }, stamp),
   });
@@ -238,7 +242,7 @@ async function checkRepositories(run: Run, sources: readonly Source[], step: str
 }
 
 async function rehearseVolumes(run: Run): Promise<void> {
-  const sources = volumesOf(run).filter(
+  const sources = requestedVolumes(run).filter(
     (each) =>
       run.args.Namespaces?.includes(each.row.Namespace) &&
       !each.policy.SkipRehearsal &&

@@ -40,7 +40,7 @@ export function hasBackupSlot(state: StateReader, nodeId: string, nowMs: number)
   );
 }
 
-/** Whether a service has yet to start on a moved or restored volume. A backup would hold it up, and miss its settings. */
+/** Whether a service has yet to start on a moved or restored volume. A backup would delay it and miss its settings. */
 export function awaitsRestart(state: StateReader, sources: readonly Source[], nowMs: number): boolean {
   return sources.some((source) => {
     const row = state.get('backupSources', source.row.ID) ?? source.row;
@@ -59,15 +59,15 @@ export function skipReason(state: StateReader, source: Source): string | undefin
   return awaitsJob(state, source) ? 'its restored dump is not loaded until its job runs' : undefined;
 }
 
-/** Returns the milliseconds between a source's scheduled backups, or 0 if it has none. */
+/** Returns the milliseconds between the scheduled backups of a volume or the cluster state, or 0 if it has none. */
 export const intervalMsOf = ({ policy }: Source, { Interval }: BackupSettingsRow): number =>
   (policy.Interval || Interval) / 1e6;
 
-/** Returns when a source's last backup was started, in Unix milliseconds, or 0. */
+/** Returns when the last backup of a volume or the cluster state was started, in Unix milliseconds, or 0. */
 export const attemptedMs = ({ row }: Source): number =>
   row.AttemptedMs ?? (Date.parse(row.Backups[0]?.Time ?? '') || 0);
 
-/** Returns when the backup of sources that are read together is due, in Unix milliseconds. Infinity until the next round. */
+/** Returns when the state or a set of volumes is due for a backup, in Unix milliseconds. Infinity until the next round. */
 export function dueMs(set: readonly Source[], { Interval, RoundMs = 0 }: BackupSettingsRow): number {
   const times = set.map((source) => {
     const lastMs = attemptedMs(source) || (Number.isFinite(createdMs(source)) ? createdMs(source) : 0);
@@ -87,7 +87,7 @@ export function interimDueMs(ofState: Source, volumes: readonly Source[]): numbe
   return Math.max(earliestMs, Math.min(...unknown.map(({ Time }) => Date.parse(Time))));
 }
 
-/** Returns since when a source has had no backup, and when it is overdue: after two intervals and a minute. */
+/** Returns since when a volume or the state has had no backup, and when it is overdue: after two intervals and a minute. */
 export function lateness(
   source: Source,
   settings: BackupSettingsRow,

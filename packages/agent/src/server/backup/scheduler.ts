@@ -149,6 +149,7 @@ function nextRoundMs(state: StateReader): number {
   );
 }
 
+/** Makes the backups on the cluster's interval due, and schedules their next round. */
 function beginRound(tx: Tx, { nowMs }: Stamp): void {
   const intervalMs = (backupSettings(tx)?.Interval ?? 0) / 1e6;
   updateBackupSettings(tx, { RoundMs: nowMs, NextRun: new Date(nowMs + intervalMs).toISOString() });

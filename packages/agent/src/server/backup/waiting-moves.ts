@@ -15,7 +15,7 @@ import {
   volumeLock,
 } from '#state';
 
-/** A place in the queue before all others, including the load of a deferred dump at 0. */
+/** A place in the operation queue before all others, including the load of a deferred dump at 0. */
 const aheadOfAll = -1;
 
 /** Whether an operation is a move that is queued behind a project's operation. */
@@ -40,7 +40,7 @@ export function bypassWaitingMoves(tx: Tx, started: Operation): Operation {
   return { ...started, WaitingFor: '' };
 }
 
-/** Returns the move that an operation has bypassed, if that no longer waits for its project. */
+/** Returns the move that an operation has bypassed, if that move no longer waits for its project. */
 export const delayedMove = (state: StateReader, row: OperationRow): OperationRow | undefined =>
   row.Sequence === aheadOfAll
     ? conflictsOf(state, row).find(

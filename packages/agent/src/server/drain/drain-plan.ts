@@ -44,7 +44,7 @@ export interface DrainedNode {
 
 /** The next step of all node drains: allocations to migrate, finished nodes and the next deadline. */
 export interface DrainPlan {
-  /** Allocations to mark for migration now. */
+  /** Allocations to mark for migration to other nodes now. */
   readonly migrate: readonly Allocation[];
   /** IDs of those among them that keep running until their replacement is healthy. */
   readonly surge: ReadonlySet<string>;
@@ -129,7 +129,7 @@ class Planner {
     };
   }
 
-  /** Marks allocations for migration, except those already stopped or migrating. */
+  /** Marks allocations for migration to other nodes, except those already stopped or migrating. */
   #move(allocs: readonly Allocation[]): void {
     for (const alloc of allocs) if (isMovable(alloc)) this.#migrate.set(alloc.ID, alloc);
   }

@@ -17,7 +17,7 @@ import { type StateReader, stopAllocs, type Tx, updateAllocDesiredTransition } f
 
 const stay = { Migrate: false, Reschedule: null, ForceReschedule: null, NoShutdownDelay: null };
 
-/** Whether an allocation is marked for migration, and waits for its replacement. */
+/** Whether an allocation is marked for migration to another node, and waits for its replacement. */
 export function isSurging(alloc: Allocation): boolean {
   return alloc.DesiredTransition.Surge === true && !isTerminal(alloc);
 }

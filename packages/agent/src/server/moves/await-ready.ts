@@ -36,7 +36,7 @@ export async function awaitReady(run: RelocationRun): Promise<void> {
   const services = servicesOn(state, run.args.Listing.VolumeIDs ?? []);
   const unready = services.filter((service) => serviceStatus(state, service) !== 'ready');
   if (services.length === 0) await run.log('No service is running on the data');
-  await run.warn(...unready.flatMap((service) => warningOf(state, service, UnreadyBefore)));
+  await run.warn(...unready.flatMap((service) => notReadyWarning(state, service, UnreadyBefore)));
 
   const interrupted = services.filter(({ label }) => !UnreadyBefore.includes(label));
   const isBack = interrupted.length > 0 && !interrupted.some((service) => unready.includes(service));
@@ -78,7 +78,11 @@ function mayStillBecomeReady(run: RelocationRun, state: StateReader, waitedMs: n
   return statuses.includes('starting') || (statuses.includes('unplaced') && waitedMs < placementWaitMs);
 }
 
-function warningOf(state: StateReader, service: VolumeService, unreadyBefore: readonly string[]): string[] {
+function notReadyWarning(
+  state: StateReader,
+  service: VolumeService,
+  unreadyBefore: readonly string[],
+): string[] {
   const status = serviceStatus(state, service);
   if (status === 'ready') return [];
 

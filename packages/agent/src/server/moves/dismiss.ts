@@ -13,7 +13,7 @@ import { labelOf, type Source } from '../volumes/sources.ts';
 /**
  * Lets a diverged copy, a backup from before a shrink or a lost volume expire, or ends the report of an empty start or
  * a failed restore. Nothing is deleted at once.
- * @throws AppError unless `item` is `all` or unambiguous
+ * @throws AppError unless `item`, the value of `-item`, is `all` or selects exactly one of these
  */
 export function dismiss(
   tx: Tx,
@@ -49,7 +49,7 @@ export function dismiss(
   if (chosen.includes('lost')) rescheduleUsers(tx, [row], stamp);
 }
 
-/** Has a kept copy deleted before its time. @throws AppError unless `item` names one that no decision or restore needs */
+/** Marks the kept copy whose ID starts with `item` for deletion. @throws AppError if a decision or restore needs it */
 export function deleteCopy(tx: Tx, { row }: Source, item: string): void {
   const refusal = (why: string): AppError => new AppError('invalid', `nothing was deleted: ${why}`);
   const members = [row, ...siblingsOf(tx, row)];

@@ -89,7 +89,7 @@ export class ReplicaRebuilder {
     });
   }
 
-  /** Returns the ID of the node on which a member is to be rebuilt now, if any. */
+  /** Returns the ID of the node on which a replica is to be rebuilt now, if any. */
   #destination(state: StateReader, known: BackupSourceRow): string | undefined {
     const source = sourceOf(state, known);
     const { row } = source;

@@ -221,7 +221,7 @@ export function startDeferredLoad(tx: Tx, id: string, stamp: Stamp): void {
 async function stage(run: RelocationRun): Promise<void> {
   using _heartbeat = await startHeartbeat(run);
   const { Listing, IsAnyNode } = run.args;
-  if (!run.stored().Data.Transfers) await plan(run, Listing.NodeID);
+  if (!run.stored().Data.Transfers) await planTransfers(run, Listing.NodeID);
   try {
     await stageAhead(run);
   } catch (error) {
@@ -229,13 +229,13 @@ async function stage(run: RelocationRun): Promise<void> {
     const { NodeID, NodeName } = must(run.stored().Data.Node, 'destination');
     if (!IsAnyNode || !isUnreachable(run.context.store.snapshot(), NodeID)) throw error;
     await run.log(`Node ${NodeName} is lost: repeating the ${Listing.Kind} on another node`);
-    await plan(run, '');
+    await planTransfers(run, '');
     await stageAhead(run);
   }
 }
 
 /** Plans and stores the transfer of each volume to a node, or with '' to the best one. */
-async function plan(run: RelocationRun, nodeId: string): Promise<void> {
+async function planTransfers(run: RelocationRun, nodeId: string): Promise<void> {
   const { args, id, save } = run;
   await save((tx, stamp) => {
     const sources = (args.Listing.VolumeIDs ?? []).map((each) => sourceOf(tx, volumeRow(tx, each)));

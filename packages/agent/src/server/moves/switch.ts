@@ -192,7 +192,7 @@ async function commit(run: RelocationRun, all: readonly TransferOrders[]): Promi
   });
 }
 
-/** Has the nodes delete their stages. One that can't be reached does so after a week. */
+/** Has the nodes delete a transfer's staging directories. A node that can't be reached does so after a week. */
 export async function removeStages(run: RelocationRun): Promise<void> {
   for (const orders of run.stored().Data.HasStages ? ordersOf(run) : []) {
     const { NodeID, From } = orders.transfer;

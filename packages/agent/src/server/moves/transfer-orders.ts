@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The orders with which nodes carry out the transfer of one volume.
+// The leader's requests, called orders, with which nodes copy one volume to a staging directory and put it in place.
 
 import type { BackupOrder, BackupOrderResult } from '@serai/api';
 import { backupFaultOf } from '#backup';
@@ -10,11 +10,11 @@ import { labelOf } from '../volumes/sources.ts';
 import { nodeVolumeOrder } from '../volumes/volume-writes.ts';
 import { ownFiles, type RelocationRun, type Transfer, volumeRow } from './transfer.ts';
 
-/** Gives the orders of a transfer. Disposing it closes the streams that are still open. */
+/** Sends nodes the requests that move or restore one volume. Disposing it closes the streams that are still open. */
 export class TransferOrders {
   readonly transfer: Transfer;
   readonly #run: RelocationRun;
-  /** The stream on which a node without stages waits for the commit. */
+  /** The stream on which an older node, which can't keep staged data, waits for the commit. */
   #receiving: NodeOrder | undefined;
   #dump: NodeOrder | undefined;
 
@@ -23,7 +23,7 @@ export class TransferOrders {
     this.transfer = transfer;
   }
 
-  /** Sends a single order, by default to the destination, and returns its result. */
+  /** Sends a single request, by default to the destination, and returns its result. */
   async send(Action: string, fields: Partial<BackupOrder> = {}): Promise<BackupOrderResult> {
     using order = await this.#startOrder({ Action, ...fields });
     return must((await order.until('done'))[0], 'result of the node');
@@ -59,7 +59,7 @@ export class TransferOrders {
     await this.#stage(this.transfer.From?.CopyID === '' ? 'ahead' : 'all').catch(ignoreStaleStage);
   }
 
-  /** Completes the stage of a move, once its tasks have stopped. */
+  /** Completes the staged copy of a moving volume, once its tasks have stopped. */
   async stageRest(): Promise<void> {
     const { Stage } = await this.send('status');
     if (Stage === 'staged') return;
@@ -69,13 +69,14 @@ export class TransferOrders {
     });
   }
 
-  /** Passes all data to a node without stages. */
+  /** Passes all data to an older node, which keeps staged data only while the stream is open. */
   async receive(): Promise<void> {
     this.#receiving = await this.#startOrder({ Action: 'receive', ...this.#contentFields() });
     await this.#relay(this.#receiving, { Action: 'send' });
     await this.#receiving.until('staged');
   }
 
+  /** Has the destination replace the volume's contents with the staged data. */
   async commit(): Promise<BackupOrderResult> {
     if (!this.#receiving) return await this.send('commit');
     await this.#receiving.send({ Signal: 'commit' });
@@ -113,13 +114,14 @@ export class TransferOrders {
     }
   }
 
+  /** Has the destination fill its staging directory. `Pass` selects the relayed files: `ahead`, `changes` or `all`. */
   async #stage(Pass: string): Promise<void> {
     using order = await this.#startOrder({ Action: 'stage', ...this.#contentFields() });
     await this.#relay(order, { Action: 'copy', Pass });
     await order.until('done');
   }
 
-  /** Streams the files from the source node to the destination's order. A backup's restore has no source node. */
+  /** Streams a volume's files from the node that has them to the destination. A restore from a backup skips this. */
   async #relay(to: NodeOrder, fields: Partial<BackupOrder>): Promise<void> {
     const { ID, From, StageID } = this.transfer;
     if (!From) return;
@@ -132,7 +134,7 @@ export class TransferOrders {
     await to.send({ Signal: 'end' });
   }
 
-  /** Returns the fields of an order that say what to stage: relayed files, nothing, or a backup. */
+  /** Returns the fields of a node's request that say what to stage: relayed files, nothing, or a backup. */
   #contentFields(): Partial<BackupOrder> {
     if (this.transfer.From) return {};
     return this.transfer.LoadsDump || this.#run.args.Listing.Backup === 'empty'
@@ -174,6 +176,6 @@ function ignoreStaleStage(error: unknown): void {
   if (backupFaultOf(error) !== 'stage-stale') throw error;
 }
 
-/** Returns the orders of each volume of a restore or move. */
+/** Returns a sender of node requests for each volume of a restore or move. */
 export const ordersOf = (run: RelocationRun): TransferOrders[] =>
   (run.stored().Data.Transfers ?? []).map((transfer) => new TransferOrders(run, transfer));

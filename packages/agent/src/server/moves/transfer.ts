@@ -22,7 +22,7 @@ import { siblingsOf } from '../volumes/replicas/replica-set.ts';
 import { isUnreachable, type Source, storedSources, volumeSources } from '../volumes/sources.ts';
 import { arrivalOn, type DestinationRequest } from './destination.ts';
 
-/** In place of a backup's ID: the files that a stopped member still has. */
+/** In place of a backup's ID: the files that a stopped replica still has. */
 export const ownFiles = 'itself';
 
 /** The arguments of a restore or move. */
@@ -34,11 +34,11 @@ export interface RelocationArgs {
   readonly CloneOf: string;
   /** Whether the other members of a replicated volume stop too, and are then rebuilt from this one. */
   readonly Seeds?: boolean;
-  /** Whether it only loads a deferred dump. */
+  /** Whether the restore only loads a deferred dump. */
   readonly IsDeferred?: boolean;
-  /** Whether it is the rollback after a failed load, whose partial data need not be kept. */
+  /** Whether the restore is the rollback after a failed load, whose partial data need not be kept. */
   readonly IsReturn?: boolean;
-  /** Whether it prepares the destination for the volumes' services, and ends when they are ready. */
+  /** Whether the operation prepares the destination for the volumes' services, and ends when they are ready. */
   readonly AwaitsServices?: boolean;
 }
 

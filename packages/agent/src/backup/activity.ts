@@ -8,7 +8,7 @@ const sampleMs = 1_000;
 /** What a process must do between two samples to count as working. Status lines and timers stay below it. */
 const minActivity = { bytes: 8_192, cpuTicks: 5 };
 
-function countersOf(pid: number): typeof minActivity | undefined {
+function ioAndCpuCounters(pid: number): typeof minActivity | undefined {
   try {
     const io = readFileSync(`/proc/${pid}/io`, 'utf8').matchAll(/^(?:rchar|wchar|read_bytes): (\d+)/gm);
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
@@ -23,7 +23,7 @@ function countersOf(pid: number): typeof minActivity | undefined {
   }
 }
 
-function childrenOf(pid: number): readonly string[] {
+function childPids(pid: number): readonly string[] {
   try {
     return readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').match(/\d+/g) ?? [];
   } catch {
@@ -33,9 +33,9 @@ function childrenOf(pid: number): readonly string[] {
 
 /** Sums the I/O bytes and CPU ticks of a process and its descendants. Returns undefined if they can't be read. */
 function treeCountersOf(pid: number): typeof minActivity | undefined {
-  const sum = countersOf(pid);
+  const sum = ioAndCpuCounters(pid);
   if (!sum) return undefined;
-  for (const child of childrenOf(pid)) {
+  for (const child of childPids(pid)) {
     const counters = treeCountersOf(Number(child));
     sum.bytes += counters?.bytes ?? 0;
     sum.cpuTicks += counters?.cpuTicks ?? 0;

@@ -27,7 +27,7 @@ export type BackupFault = keyof typeof codes;
 export const backupError = (backupFault: BackupFault, message: string): AppError =>
   new AppError(codes[backupFault], message, { context: { backupFault } });
 
-/** Returns the cause of an error of restic or of a node's order, if it is a known one. */
+/** Returns the cause of an error of restic or of a backup request to a node, if it is a known one. */
 export function backupFaultOf(error: unknown): BackupFault | undefined {
   const fault = AppError.from(error).context['backupFault'];
   return typeof fault === 'string' && Object.hasOwn(codes, fault) ? (fault as BackupFault) : undefined;

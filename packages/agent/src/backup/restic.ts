@@ -300,7 +300,7 @@ export class Restic {
     const isExcused = (): boolean => how.isExcused?.() || phase === 'waiting';
     const onIdle = (idleMs: number): void => {
       if (phase === 'reading' && idleMs >= pausedStallTimeoutMs)
-        gate.onStall(stalled(repository.target, idleMs));
+        gate.onStall(stalledError(repository.target, idleMs));
     };
     const release = async (): Promise<void> => {
       await using _gate = await untilAtGate(pipe, this.#clock, signal);
@@ -427,14 +427,14 @@ export class Restic {
 const isAtLeast = (version: string, oldest: string): boolean =>
   version.localeCompare(oldest, 'en', { numeric: true }) >= 0;
 
-const stalled = ({ URL }: BackupTargetSpec, idleMs: number): AppError =>
+const stalledError = ({ URL }: BackupTargetSpec, idleMs: number): AppError =>
   backupError(
     'target-stalled',
     `the backup target ${URL} stalled: restic transferred nothing for ${idleMs / 1000} s. Check that the target responds and has free space`,
   );
 
 function requireProgress(target: BackupTargetSpec, idleMs: number): void {
-  if (idleMs >= backupStallTimeoutMs) throw stalled(target, idleMs);
+  if (idleMs >= backupStallTimeoutMs) throw stalledError(target, idleMs);
 }
 
 /** Removes a command's temporary directory, and the directory of credentials that it links to. */

@@ -42,11 +42,11 @@ interface VolumeDirectory {
 const Replacement = struct('Replacement', { path: str, canRename: bool, from: str, kept: str });
 type Replacement = Static<typeof Replacement>;
 
-/** The file in a stage's directory that says how far it is. */
+/** The file in a staging directory that records how complete its contents are. */
 export const stageRecordName = 'stage.json';
 const journalName = 'replacement.json';
 const stagePrefix = 'stage-';
-/** Milliseconds after which the unused stage of a restore or move is deleted, in case no leader ever does it. */
+/** Milliseconds after which the unused staging directory of a restore or move is deleted, in case no leader ever does it. */
 const stageLifetimeMs = 7 * 86_400_000;
 /** A replacement is never canceled halfway. */
 const never = new AbortController().signal;
@@ -74,7 +74,7 @@ export class VolumeStore {
     for (const name of await readdir(this.#staging).catch(() => [])) {
       const work = join(this.#staging, name);
       try {
-        await this.finishInstall(work);
+        await this.finishCommit(work);
         if (!name.startsWith(stagePrefix)) await this.remove(work);
       } catch (error) {
         this.#deps.log.error('failed to finish the restore of a volume', { directory: work, error });
@@ -83,7 +83,7 @@ export class VolumeStore {
     await this.expireStages();
   }
 
-  /** Returns the directory of a stage that outlives the agent. Its new contents go in a directory directly below. */
+  /** Returns a staging directory that outlives the agent. Its new contents go in a directory directly below. */
   stageDirectory(id: string): string {
     if (!/^[0-9a-f-]{8,80}$/.test(id)) throw new AppError('invalid', 'invalid ID of a stage');
     return join(this.#staging, stagePrefix + id);
@@ -94,27 +94,27 @@ export class VolumeStore {
     for (const name of await readdir(this.#staging).catch(() => [])) {
       const work = join(this.#staging, name);
       const found = await stat(work).catch(() => undefined);
-      if (found && clock.nowMs() - found.mtimeMs > stageLifetimeMs && !this.isInstalling(work))
+      if (found && clock.nowMs() - found.mtimeMs > stageLifetimeMs && !this.isCommitting(work))
         await this.removeStage(work).catch((error: unknown) =>
           log.warn('failed to delete an unused stage', { directory: work, error }),
         );
     }
   }
 
-  /** Deletes a stage's directory. */
+  /** Deletes a staging directory. */
   async removeStage(work: string): Promise<void> {
     await removeStageRecord(work);
     await this.remove(work);
   }
 
-  /** Whether the contents in a stage's directory are partly installed. */
-  isInstalling(work: string): boolean {
+  /** Whether a commit, which replaces a volume's contents with those of this staging directory, is unfinished. */
+  isCommitting(work: string): boolean {
     return existsSync(join(work, journalName));
   }
 
-  /** Finishes the replacement that was begun from a stage's directory, if any. */
-  async finishInstall(work: string): Promise<void> {
-    if (!this.isInstalling(work)) return;
+  /** Finishes an interrupted commit of a staging directory's contents to their volume, if there is one. */
+  async finishCommit(work: string): Promise<void> {
+    if (!this.isCommitting(work)) return;
     const journal = await readFile(join(work, journalName), 'utf8');
     await this.#replace(work, decode(Replacement, JSON.parse(journal)));
   }
@@ -128,7 +128,7 @@ export class VolumeStore {
       return await use(join(work, 'data'));
     } finally {
       // A journal remains only if the old contents could not be put back. The next agent tries again.
-      if (!this.isInstalling(work)) await this.remove(work);
+      if (!this.isCommitting(work)) await this.remove(work);
     }
   }
 
@@ -151,13 +151,13 @@ export class VolumeStore {
     await chmod(staged, found.mode & 0o7777);
   }
 
-  /** Stages a kept copy as a link, so that deleting the stage spares it. Its installation keeps no old files. */
+  /** Stages a kept copy as a link, so that it outlives the staging directory. Its commit keeps no old files. */
   async stageKept(staged: string, copyId: string): Promise<void> {
     if (!this.findKept(copyId)) throw new AppError('not-found', 'the node does not have the data');
     await symlink(resolve(this.#keptPath(copyId)), staged);
   }
 
-  /** Puts staged contents into a volume that nothing uses. Returns where its old files are, or '' if it had none. */
+  /** Commits staged contents to a volume that nothing uses. Returns where its old files are, or '' if it had none. */
   async install(staged: string, volume: VolumeDirectory, copyId: string): Promise<string> {
     if (existsSync(volume.path)) await requireOneFileSystem(volume.path);
     const work = dirname(staged);
@@ -261,7 +261,7 @@ export class VolumeStore {
   }
 }
 
-/** Durably deletes a stage's record. That comes first, since a record without contents would pass for a commit. */
+/** Durably deletes a staging directory's record. Do it first: a record without contents would pass for a commit. */
 async function removeStageRecord(work: string): Promise<void> {
   if (!existsSync(join(work, stageRecordName))) return;
   await rm(join(work, stageRecordName));

@@ -12,7 +12,7 @@ import { type RunningOrder, repositoryOf } from './session.ts';
 /** How a backup is repeated that failed because a writer was starting. */
 const startingRetry = { everyMs: 5_000, retries: 4 };
 
-/** A volume of an order, with its directory. */
+/** A volume in the leader's request, with its directory. */
 export interface LocatedVolume extends OrderedVolume {
   readonly path: string;
 }
@@ -31,7 +31,7 @@ interface Reading {
   readonly changes?: Changes | undefined;
 }
 
-/** Makes one snapshot of each volume, consistent in the way that the order says. */
+/** Makes one snapshot of each volume, consistent in the way that the leader's request says. */
 export async function backUpVolumes(
   run: RunningOrder,
   volumes: readonly LocatedVolume[],
@@ -76,7 +76,7 @@ class VolumeBackup {
     if (order.Mode === 'dump' && running.length > 0) {
       for (const volume of volumes)
         await withDump(running, { signal, clock: this.#deps.clock }, (dump) =>
-          this.#snapshot({ volume }, { dump, text: 'dumping', signal }),
+          this.#takeSnapshot({ volume }, { dump, text: 'dumping', signal }),
         );
       return this.#results('dump', 0);
     }
@@ -85,7 +85,7 @@ class VolumeBackup {
     try {
       return this.#results(mode, await (running.length > 0 ? this.#readInUse(mode) : this.#readUnused(mode)));
     } catch (error) {
-      await this.#discard();
+      await this.#discardSnapshots();
       throw error;
     }
   }
@@ -100,7 +100,7 @@ class VolumeBackup {
   async #readOnce(volume: LocatedVolume, signal: AbortSignal): Promise<void> {
     const changes = await unlessAborted(this.#deps.trackChanges(volume), signal);
     const reading = { volume, parent: changes?.parent, changes };
-    await this.#snapshot(reading, { text: 'copying', signal });
+    await this.#takeSnapshot(reading, { text: 'copying', signal });
     await this.#prepareNext(reading, signal);
   }
 
@@ -154,12 +154,13 @@ class VolumeBackup {
     if (!(await areUnchanged())) return false;
 
     try {
-      for (const each of readings) await this.#snapshot(each, { text: 'copying', signal: this.#run.signal });
+      for (const each of readings)
+        await this.#takeSnapshot(each, { text: 'copying', signal: this.#run.signal });
       if (await areUnchanged()) return true;
     } catch (error) {
       if (!hasResticFault(error, 'partial')) throw error;
     }
-    await this.#discard();
+    await this.#discardSnapshots();
     return false;
   }
 
@@ -180,7 +181,7 @@ class VolumeBackup {
           return unlessAborted(paused.promise, signal);
         };
         stored.push(
-          this.#snapshot(reading, { text, signal, gate: { untilPaused, onStall: fail } }).catch(fail),
+          this.#takeSnapshot(reading, { text, signal, gate: { untilPaused, onStall: fail } }).catch(fail),
         );
         await unlessAborted(opened.promise, signal);
       }
@@ -214,7 +215,7 @@ class VolumeBackup {
     return whilePaused({ volumes: this.#volumes, mode, limitMs, signal }, this.#deps, read);
   }
 
-  async #snapshot(
+  async #takeSnapshot(
     { volume, parent }: Reading,
     how: {
       readonly text: string;
@@ -232,7 +233,7 @@ class VolumeBackup {
     this.#snapshots.set(volume, await this.#deps.restic.backup(repositoryOf(order, volume), input, options));
   }
 
-  async #discard(): Promise<void> {
+  async #discardSnapshots(): Promise<void> {
     for (const [volume, { id }] of this.#snapshots) await this.#discardOne(volume, id);
     this.#snapshots.clear();
   }

@@ -16,7 +16,7 @@ export interface Changes {
   /** An earlier backup in which every file with unchanged times also has unchanged contents. */
   readonly parent: string | undefined;
   readonly isUnchanged: () => Promise<boolean>;
-  /** Makes all of them visible to restic, and returns whether that worked. */
+  /** Makes all changes visible to restic, and returns whether that worked. */
   readonly expose: () => Promise<boolean>;
   /** Makes a snapshot the next `parent`. After it was read, `expose` or `isUnchanged` must have returned true. */
   readonly keepAsParent: (id: string) => Promise<void>;

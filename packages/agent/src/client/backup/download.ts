@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
-// Downloads the backup that an order names.
+// Downloads the backup that the leader's request names.
 
 import { open } from 'node:fs/promises';
 import type { Restic } from '#backup';
 import { AppError } from '#base';
 import { repositoryOf, type Session } from './session.ts';
 
-/** Restores the files of an order's backup into a directory. */
+/** Restores the files of the requested backup into a directory. */
 export async function downloadFiles(restic: Restic, session: Session, directory: string): Promise<void> {
   const { order, volume, signal, step } = session;
   const what = { id: order.Backup, into: { volume: directory } };
   await restic.restore(repositoryOf(order, volume), what, { onProgress: step('downloading'), signal });
 }
 
-/** Writes the dump in an order's backup to a new file. @throws AppError `not-found` if it is empty */
+/** Writes the dump in the requested backup to a new file. @throws AppError `not-found` if it is empty */
 export async function downloadDump(restic: Restic, session: Session, file: string): Promise<void> {
   const { order, volume, signal, step } = session;
   const report = step('downloading');

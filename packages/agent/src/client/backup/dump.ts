@@ -68,7 +68,7 @@ function stallGuard(
   };
 }
 
-/** Returns the running task that has the dump commands. */
+/** Returns the running task whose `backup` block has the dump and restore commands. */
 export const dumpingTask = <T extends DumpTask>(tasks: readonly T[]): T | undefined =>
   tasks.find(({ task, block }) => task.isRunning && block?.Mode === 'dump');
 

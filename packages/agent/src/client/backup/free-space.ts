@@ -31,7 +31,7 @@ const usableSpace = ({ size, available }: FileSystemUsage): 'free' | 'available'
 const minFreeBytes = (disk: FileSystemUsage): number =>
   Math.min(diskReserves(disk.size).restores, disk[usableSpace(disk)] / 2);
 
-/** Cancels an order as soon as `check` throws, until the result is disposed. */
+/** Cancels the leader's request as soon as `check` throws, until the result is disposed. */
 export function watchSpace({ cancel }: Session, clock: Clock, check: () => Promise<void>): Disposable {
   let isWatching = true;
   const timer = clock.every(watchMs, () => {
@@ -45,7 +45,7 @@ export function watchSpace({ cancel }: Session, clock: Clock, check: () => Promi
   };
 }
 
-/** Runs work that stages data, and cancels its order just before the disk is full. */
+/** Runs work that stages data, and cancels the leader's request just before the disk is full. */
 export async function unlessDiskFills<T>(
   session: Session,
   { clock, store }: SpaceDependencies,

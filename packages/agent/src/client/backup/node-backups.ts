@@ -74,14 +74,14 @@ export class NodeBackups {
   /** Cleans up after a killed agent. It must finish before volumes are offered and tasks start. */
   async start(): Promise<void> {
     await this.#freezer.thawLeftovers();
-    await this.#rehearsals.removeCopy();
+    await this.#rehearsals.removeScratchContainer();
     await this.#changes.forgetEarlierBoots();
     await this.#store.recover();
     const expiry = this.#deps.clock.every(86_400_000, () => void this.#store.expireStages(), { unref: true });
     this.#stopping.signal.addEventListener('abort', () => expiry.cancel());
   }
 
-  /** Ends all orders. Call it before tasks stop or are detached, which would fail their dumps and loads. */
+  /** Ends all backup requests. Call it before tasks stop or are detached, which would fail their dumps and loads. */
   interrupt(): void {
     this.#stopping.abort(new AppError('unavailable', "the node's agent is shutting down"));
   }
@@ -91,7 +91,7 @@ export class NodeBackups {
     await this.#rehearsals.idle();
   }
 
-  /** Carries out an order, and reports its progress and results on its stream. */
+  /** Carries out a request of the leader, and reports its progress and results on its stream. */
   async run(order: BackupOrder, stream: RpcStream, gone: AbortSignal): Promise<void> {
     const call = { stream, clock: this.#deps.clock, gone: AbortSignal.any([gone, this.#stopping.signal]) };
     try {
@@ -110,7 +110,7 @@ export class NodeBackups {
     return [make(BackupOrderResult, { VolumeID: session.volume.ID, ...fields })];
   }
 
-  /** Carries out an order that concerns a single volume. */
+  /** Carries out a request of the leader that concerns a single volume. */
   async #runOnVolume(session: Session): Promise<Partial<BackupOrderResult>> {
     const { order, volume } = session;
     switch (order.Action) {
@@ -191,12 +191,14 @@ export class NodeBackups {
     );
   }
 
+  /** Returns the directory to read: the kept copy that the request names, or else the volume's own. */
   async #sourcePath({ order, volume }: Session): Promise<string> {
     const path = order.CopyID === '' ? await this.#directoryOf(volume) : this.#store.findKept(order.CopyID);
     if (!path) throw new AppError('not-found', 'the node does not have the data');
     return path;
   }
 
+  /** Streams a volume or a kept copy to the leader as one tar archive. */
   async #send(session: Session): Promise<void> {
     const { order, volume, signal } = session;
     const path = await this.#sourcePath(session);
@@ -205,7 +207,7 @@ export class NodeBackups {
     await (order.CopyID === '' ? this.#whileUnused(volume, pack) : pack());
   }
 
-  /** Stages new contents and installs them on the leader's commit, within one stream, for peers without stages. */
+  /** Stages new contents and commits them at the leader's signal, within one stream, as older peers require. */
   async #receive(session: Session): Promise<Partial<BackupOrderResult>> {
     const { order, volume, signal, step } = session;
     if (order.MustBeNew) await this.#volumes.requireNew(volume);

@@ -26,7 +26,7 @@ export async function recipeProblems(
 ): Promise<{ readonly misplaced?: string; readonly unsupported?: string }> {
   const of = dumpingTask(tasks);
   if (!of) return {};
-  const [directory = '', extension] = (await probe(of, probing).catch(() => '')).split('\n');
+  const [directory = '', extension] = (await runRecipeProbe(of, probing).catch(() => '')).split('\n');
 
   const [dataMount] = allocVolumeUses(of.runner.alloc)
     .filter(({ task }) => task.Name === of.task.name)
@@ -46,7 +46,7 @@ export async function recipeProblems(
     : {};
 }
 
-async function probe({ task, block }: VolumeTask, { clock, signal }: Probing): Promise<string> {
+async function runRecipeProbe({ task, block }: VolumeTask, { clock, signal }: Probing): Promise<string> {
   const command = block && recipeProbe(block);
   if (!command) return '';
   const session = await task.exec({ command });

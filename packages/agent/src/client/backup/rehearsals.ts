@@ -57,7 +57,7 @@ export class Rehearsals {
   }
 
   /** Removes the copy of a task. If Docker is down, that is left to the next rehearsal or agent. */
-  async removeCopy(): Promise<void> {
+  async removeScratchContainer(): Promise<void> {
     if (!existsSync(this.#marker)) return;
     try {
       await this.#deps.drivers.get('docker').scratch?.remove();
@@ -99,7 +99,7 @@ export class Rehearsals {
         ? error
         : backupError('not-restorable', AppError.from(error).message);
     } finally {
-      await this.removeCopy();
+      await this.removeScratchContainer();
     }
   }
 
@@ -107,16 +107,16 @@ export class Rehearsals {
   async #restoreDump(session: Session, { path, tasks }: Original, directory: string): Promise<string[]> {
     const { clock } = this.#deps;
     const { signal, step } = session;
-    const { misplaced } = await recipeProblems([loaderOf(tasks())], { ...session, clock });
+    const { misplaced } = await recipeProblems([requireDockerDumpTask(tasks())], { ...session, clock });
     if (misplaced) throw notRehearsed(misplaced);
 
     const file = join(directory, 'dump');
     await downloadDump(this.#deps.restic, session, file);
 
     step('starting a copy of its task');
-    const loader = loaderOf(tasks());
+    const loader = requireDockerDumpTask(tasks());
     const { task, block } = loader;
-    await this.removeCopy();
+    await this.removeScratchContainer();
     await writeFileAtomic(this.#marker, '', { directoryMode: 0o700 });
     const guardSpace = (of: string): ReturnType<typeof spaceGuard> => spaceGuard(of, signal);
     const scratch = await task
@@ -161,7 +161,8 @@ export class Rehearsals {
   }
 }
 
-function loaderOf(tasks: readonly VolumeTask[]): VolumeTask {
+/** Returns the running task with the dump and restore commands, which a rehearsal copies. It must run in Docker. */
+function requireDockerDumpTask(tasks: readonly VolumeTask[]): VolumeTask {
   const found = dumpingTask(tasks);
   if (!found) throw notRehearsed('no task with a restore_command is running');
   const driver = allocVolumeUses(found.runner.alloc).find(({ task }) => task.Name === found.task.name)?.task

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A node's end of the stream on which it carries out an order of the leader.
+// A node's end of the stream on which it carries out an order: the leader's request to back up, restore or move volumes.
 
 import {
   BackupFrame,
@@ -13,7 +13,7 @@ import { backupFaultOf, type Repository, type ResticProgress } from '#backup';
 import { AppError, type Clock, must, Secret, unlessAborted } from '#base';
 import type { RpcStream } from '#rpc';
 
-/** An order of the leader that this node is carrying out. */
+/** A backup, restore or move request of the leader that this node is carrying out. */
 export interface RunningOrder {
   readonly order: BackupOrder;
   readonly signal: AbortSignal;
@@ -22,7 +22,7 @@ export interface RunningOrder {
   readonly step: (text: string) => ResticProgress;
 }
 
-/** An order with its connection to the leader. */
+/** A running request with its connection to the leader. */
 export interface Session extends RunningOrder {
   readonly volume: OrderedVolume;
   readonly receive: () => Promise<BackupFrame>;
@@ -32,7 +32,7 @@ export interface Session extends RunningOrder {
 /** Interval in milliseconds at which the leader gets new progress, or else an empty frame. */
 const progressMs = 500;
 
-/** Returns the repository of a volume in an order. */
+/** Returns the restic repository of a volume in the leader's request. */
 export const repositoryOf = (
   { Target }: BackupOrder,
   { Repository, Password }: OrderedVolume,
@@ -42,7 +42,7 @@ export const repositoryOf = (
   password: new Secret(Password),
 });
 
-/** Runs `work`, and reports its progress and its results, or the reason of its failure. */
+/** Runs `work` for a request of the leader, and streams back its progress and its results, or the reason of its failure. */
 export async function serveOrder(
   order: BackupOrder,
   { stream, clock, gone }: { readonly stream: RpcStream; readonly clock: Clock; readonly gone: AbortSignal },

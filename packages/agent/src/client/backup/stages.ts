@@ -52,24 +52,24 @@ interface StageDependencies {
   readonly whileUnused: <T>(volume: OrderedVolume, work: () => Promise<T>) => Promise<T>;
 }
 
-/** Carries out the orders on this node's stages. */
+/** Carries out the leader's requests on this node's staging directories, which hold new contents for volumes. */
 export class Stages {
   readonly #deps: StageDependencies;
-  /** The latest order that works in each directory. */
+  /** The latest request that works in each directory. */
   readonly #running = new Map<string, { readonly session: Session; readonly ended: Promise<unknown> }>();
-  /** By directory. They end with the agent, since the clock may be set while it is down. */
+  /** The change marks of copies sent ahead, by directory. They end with the agent, since the clock may be set meanwhile. */
   readonly #marks = new Map<string, ChangeMark | undefined>();
 
   constructor(dependencies: StageDependencies) {
     this.#deps = dependencies;
   }
 
-  /** Sends the files at `path` for another node's stage: ahead while they are in use, the changes since, or all. */
+  /** Sends the files at `path` for a node to stage: ahead while they are in use, the changes since, or all. */
   async copy(session: Session, path: string): Promise<void> {
     const { order, volume } = session;
     if (!['ahead', 'changes', 'all'].includes(order.Pass))
       throw new AppError('invalid', `unknown pass ${JSON.stringify(order.Pass)}`);
-    const directory = this.#sourceDirectory(session);
+    const directory = this.#senderDirectory(session);
     await this.#exclusively(directory, session, async () => {
       const run = await this.#volumeRun(directory, path, session);
       const output = payloadSender(session);
@@ -107,7 +107,7 @@ export class Stages {
     });
   }
 
-  /** Writes a stage's contents. Returns false if they were only copied ahead. */
+  /** Fills a staging directory. Returns false if the files were copied while in use, and need another pass. */
   async #fill(session: Session, directory: string): Promise<boolean> {
     const { order } = session;
     const { restic } = this.#deps;
@@ -131,7 +131,7 @@ export class Stages {
         throw new AppError('not-found', 'the node has no complete stage to commit');
 
       step('putting the data in place');
-      if (store.isInstalling(directory)) await whileUnused(volume, () => store.finishInstall(directory));
+      if (store.isCommitting(directory)) await whileUnused(volume, () => store.finishCommit(directory));
       if (!existsSync(contentsOf(directory))) return await volumes.offer(volume, order);
       return await whileUnused(volume, async () => {
         const hasCreated = await this.#hasCreated(volume, record);
@@ -144,6 +144,7 @@ export class Stages {
     });
   }
 
+  /** Returns the state of a staging directory. If there is none yet, it also reports whether the data may not fit. */
   async status({ order }: Session): Promise<Result> {
     const directory = this.#deps.store.stageDirectory(order.StageID);
     const running = this.#running.get(directory);
@@ -153,11 +154,11 @@ export class Stages {
     return { Stage, Problem: await spaceProblem(this.#deps.store, order.Bytes) };
   }
 
-  /** Deletes a stage, but keeps the record of a commit. `abandon` also retires a volume that the commit created. */
+  /** Deletes staged data, but keeps the record of a commit. `abandon` also retires a volume that the commit created. */
   async discard(session: Session): Promise<Result> {
     const { order, volume } = session;
     const { store, volumes, whileUnused } = this.#deps;
-    const source = this.#sourceDirectory(session);
+    const source = this.#senderDirectory(session);
     await this.#exclusively(source, session, () => store.remove(source));
     this.#marks.delete(source);
 
@@ -189,16 +190,21 @@ export class Stages {
   }
 
   /** Returns the sender's work directory. It is separate, since a node that restores a kept copy also receives. */
-  #sourceDirectory({ order }: Session): string {
+  #senderDirectory({ order }: Session): string {
     return `${this.#deps.store.stageDirectory(order.StageID)}.source`;
   }
 
+  /**
+   * Returns a staging directory's recorded state, or how far its commit is. A commit moves the staged contents into the
+   * volume, so it is complete once they are gone.
+   */
   async #stateOf(directory: string): Promise<string> {
     const { state } = await readRecord(directory);
-    if (this.#deps.store.isInstalling(directory)) return 'committing';
+    if (this.#deps.store.isCommitting(directory)) return 'committing';
     return state === 'staged' && !existsSync(contentsOf(directory)) ? 'committed' : state;
   }
 
+  /** Runs `work` alone in a request's staging directory, and adds the directory's new state to the result. */
   async #changeStage(
     session: Session,
     work: (directory: string, record: StageRecord) => Promise<Result>,
@@ -215,7 +221,7 @@ export class Stages {
     });
   }
 
-  /** Runs `work` alone in a directory. It cancels the earlier order, since a former leader's stream can stay open. */
+  /** Runs `work` alone in a directory. It cancels the earlier request, since a former leader's stream can stay open. */
   async #exclusively<T>(directory: string, session: Session, work: () => Promise<T>): Promise<T> {
     const earlier = this.#running.get(directory);
     const ended = Promise.withResolvers<void>();

@@ -24,7 +24,7 @@ import type { ComposeSession } from './session.ts';
 import { checkNoTaskRuns, stopComposeJob } from './stop.ts';
 import { adviceAfterMigration } from './writable-layer.ts';
 
-/** The operation of a release, which has ended only for a migration, or the groups for whose sake nothing was submitted. */
+/** A release's operation, which has ended only with `-migrate`, or the unplaced groups that prevented its submission. */
 export type ReleaseOutcome =
   | { readonly operation: Operation }
   | { readonly unplaced: Readonly<Record<string, AllocMetric>> };
@@ -51,7 +51,8 @@ export async function applyRelease(
     !inspection.isMigration && Object.keys(ConstraintFiltered ?? {}).some(isTemporary);
   if (!Object.values(unplaced).every(waits)) return { unplaced };
 
-  if (inspection.isMigration && local) return { operation: await migrate(session, inspection, plan, local) };
+  if (inspection.isMigration && local)
+    return { operation: await migrateFromDockerCompose(session, inspection, plan, local) };
   if (local && plan.stack.usesLocalData) await keepStopped(session, local);
   return { operation: await submitRelease(session, inspection, plan) };
 }
@@ -91,7 +92,7 @@ export async function checkAdmission(
   { job: previous }: Pick<Inspection, 'job'>,
   plan: ReleasePlan,
 ): Promise<void> {
-  // It is purged first, and until then its type would be the error.
+  // An old batch job is purged first, and until then its type would be the error.
   if (previous?.Type === 'batch') return;
   const { builds, uploads } = plan.stack;
   const unpushed = [...builds.keys(), ...uploads.keys()].map((name) => `task ${JSON.stringify(name)}: `);
@@ -117,7 +118,7 @@ async function dryRun(
   plan: ReleasePlan,
 ): Promise<Readonly<Record<string, AllocMetric>>> {
   const input = { params: { id: plan.job.ID }, body: { Job: plan.spec, Diff: false } };
-  // A conflict is a running migration. The release waits for it, and the servers plan again then.
+  // A conflict is a running schema migration. The release waits for it, and the servers plan again then.
   const planning = unlessStatus([409], session.client.value(routes.jobs.plan, input));
   const planned = await planning.catch((error: unknown) => {
     explainDenial(session, plan, error);
@@ -182,7 +183,7 @@ async function keepStopped({ note, warn }: ComposeSession, local: LocalComposePr
 }
 
 /** Replaces the containers of Docker Compose with the job, and restores them if it does not become healthy. */
-async function migrate(
+async function migrateFromDockerCompose(
   session: ComposeSession,
   inspection: Inspection,
   plan: ReleasePlan,
@@ -201,7 +202,7 @@ async function migrate(
     session.signal.throwIfAborted();
     operation = await submitRelease(session, inspection, plan);
     operation = await session.follow(operation, session.signal).catch((error: unknown) => {
-      // It is canceled below, so it does not go on.
+      // The operation is canceled below, so it does not go on.
       throw session.signal.aborted ? new AppError('unavailable', 'the migration was interrupted') : error;
     });
     if (operation.Status !== 'succeeded') return operation;

@@ -23,7 +23,10 @@ import type { ComposeSession } from './session.ts';
 export const canonicalSource = (source: string): string =>
   source.startsWith('/') && existsSync(source) ? realpathSync(source) : source;
 
-/** Throws if the containers were started from other files, variables or profiles than the job was converted from. Returns notes. */
+/**
+ * Checks a migration from Docker Compose, and returns notes. Throws if the containers were started from other files,
+ * variables or profiles than the job was converted from.
+ */
 export async function checkMigration(
   stack: ConvertedStack,
   job: Job,

@@ -136,7 +136,7 @@ function checkVolumesAvailable(stack: ConvertedStack, { isMigration, local, host
     );
 }
 
-/** Throws if a container of `docker compose run`, which a migration does not stop, runs a service on the job's data. */
+/** Throws if a container of `docker compose run`, which `-migrate` does not stop, runs a service on the job's data. */
 async function checkOneOffContainers(job: Job, { local, project }: Inspection): Promise<void> {
   const oneOffs = ((await local?.otherProjects()) ?? []).filter((each) => each.project === project);
   const found = sameServiceOnSameData(oneOffs, tasksOf(job), canonicalSource);

@@ -25,7 +25,7 @@ export interface LocalImages {
 export interface PrivateSource {
   readonly kind: 'private';
   readonly tag: string;
-  /** The one that an earlier release has pushed. */
+  /** The ID of the image that an earlier release has pushed. */
   readonly id: string | undefined;
   /** Whether somebody has asked for the pull. */
   readonly isRequired: boolean;
@@ -39,7 +39,7 @@ type ImageSource =
   /** The operator has pulled a newer one on the service's node. */
   | { readonly kind: 'pull' };
 
-/** By service. The others are built, keep their pins, or are resolved by a node. */
+/** Where images come from, by service. Unlisted services are built, keep their pins, or are resolved by a node. */
 export type ImageSources = ReadonlyMap<string, ImageSource>;
 
 type ImageInspection = Pick<Inspection, 'job' | 'node' | 'allocs'> & {
@@ -69,7 +69,7 @@ export const standsFor = (reference: string, image: string): boolean =>
 export const isStoredPrivate = (tag: string, job: Job | undefined): boolean =>
   tasksOf(job).some(({ Config }) => String(Config?.['image']).includes(`:${storedTagOf(tag, true)}@`));
 
-/** Chooses the sources of a release's images. Services with the same `image` get the same one. */
+/** Chooses where a release's images come from. Services with the same `image` get the same choice. */
 export async function chooseImageSources(
   inspection: ImageInspection,
   { job, stack }: { readonly job: Job; readonly stack: Pick<ConvertedStack, 'pullPolicies'> },
@@ -79,7 +79,7 @@ export async function chooseImageSources(
   const tasks = tasksOf(job).filter(({ Name }) => stack.pullPolicies.get(Name) !== 'always');
   for (const [tag, users] of Map.groupBy(tasks, ({ Config }) => String(Config?.['image']))) {
     const source =
-      isPushedImage(tag) || tag.includes('@') ? undefined : await sourceOf(tag, inspection, local);
+      isPushedImage(tag) || tag.includes('@') ? undefined : await imageSourceOfTag(tag, inspection, local);
     if (source) for (const { Name } of users) sources.set(Name, source);
   }
 
@@ -145,7 +145,7 @@ function earlierUses(tag: string, job: Job | undefined) {
 }
 
 /** Decides whether a tag is pushed from this machine, kept as stored or pulled again. Undefined leaves it to the nodes. */
-async function sourceOf(
+async function imageSourceOfTag(
   tag: string,
   inspection: ImageInspection,
   local: LocalImages,
@@ -175,7 +175,7 @@ const isPulledFromRegistry = async (
   local: LocalImages,
 ): Promise<boolean> => Boolean(pull) && (await local.isInRegistry(tag)) !== false;
 
-/** Chooses the source of an image that the servers store. It stays, unless a local-only image or `-pull` replaces it. */
+/** Decides whether to keep an image that the servers store. It stays, unless a local-only image or `-pull` replaces it. */
 async function storedSource(
   stored: { readonly kind: 'stored'; readonly tag: string; readonly id: string },
   { request, job }: ImageInspection,
@@ -198,8 +198,8 @@ async function storedSource(
 }
 
 /**
- * Returns a new source for a pinned tag if this is the service's node and the tag has other content here. Else the pin
- * stays.
+ * Decides to pull or push a pinned tag if this is the service's node and the tag has other content here. Undefined
+ * leaves the tag to its pin, or to `-pull`.
  */
 async function pinnedSource(
   { tag, group, pin }: { readonly tag: string; readonly group: string; readonly pin: string | undefined },

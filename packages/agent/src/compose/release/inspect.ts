@@ -40,7 +40,7 @@ export interface Inspection extends ExistingProject {
   readonly record: Project | undefined;
   readonly defaults: CommandDefaults;
   readonly allocs: readonly AllocListStub[];
-  /** With the values that the files had, by which the conversion recognizes the passwords among them. */
+  /** The project's variable with the values that the files had, by which the conversion recognizes passwords. */
   readonly variable: Pick<Variable, 'Items'> | undefined;
   /** Whether the token may not read that variable. */
   readonly isVariableDenied: boolean;

@@ -44,7 +44,7 @@ export interface ReleasePlan extends ComposeJob {
   readonly items: ReadonlyMap<string, string>;
   /** The groups whose tags are pulled and pinned again. */
   readonly pulled: readonly string[];
-  /** Those of them for which nobody has asked, and which keep their images if that fails. */
+  /** The `pulled` groups whose pull nobody has requested. They keep their images if it fails. */
   readonly optionallyPulled: readonly string[];
   /** The groups that stay as the project has them. */
   readonly kept?: readonly string[];
@@ -61,7 +61,7 @@ export function convertRelease(
   pushed: PushedContent = { images: new Map(), files: new Map() },
 ): ConvertedRelease {
   const { changedLegacyFiles, stopsFirst } = inspection;
-  // A migration that fails returns to Docker Compose, not to an earlier release.
+  // A `-migrate` that fails returns to Docker Compose, not to an earlier release.
   const reverts = !inspection.isMigration;
   const stack = convertWithinVariable({
     ...optionsOf(inspection),

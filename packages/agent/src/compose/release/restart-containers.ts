@@ -7,19 +7,22 @@ import type { ComposeContainer } from '../docker/docker-containers.ts';
 
 type Writer = Pick<ComposeContainer, 'project' | 'service' | 'writableMounts' | 'anonymousVolumes'>;
 
-/** Finds one of the `running` containers that writes to the same data as a container of Compose for the same service. */
+/**
+ * Finds a container of another Serai job that runs a service on the same data as Docker Compose's container for it. Its
+ * `project` is an allocation ID. `canonical` maps all names of a host path to the same one.
+ */
 export function conflictingContainer(
-  containers: readonly Writer[],
-  running: readonly Writer[],
+  dockerComposeContainers: readonly Writer[],
+  otherJobContainers: readonly Writer[],
   canonical: (source: string) => string,
 ): { readonly project: string; readonly service: string; readonly source: string } | undefined {
   const dataOf = ({ writableMounts, anonymousVolumes }: Writer): string[] =>
     [...writableMounts.map(({ source }) => source), ...anonymousVolumes.map(({ name }) => name)]
       .filter((source) => !isSystemPath(source))
       .map(canonical);
-  for (const other of running) {
+  for (const other of otherJobContainers) {
     const { project, service } = other;
-    const own = containers.filter((each) => each.service === service).flatMap(dataOf);
+    const own = dockerComposeContainers.filter((each) => each.service === service).flatMap(dataOf);
     const source = dataOf(other).find((each) => own.includes(each));
     if (source !== undefined) return { project, service, source };
   }

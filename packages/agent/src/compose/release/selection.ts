@@ -58,7 +58,7 @@ export function selectServices(
   return [...selected];
 }
 
-const groupsOf = (job: Job, services: readonly string[]): TaskGroup[] =>
+const groupsOfServices = (job: Job, services: readonly string[]): TaskGroup[] =>
   (job.TaskGroups ?? []).filter(({ Tasks }) => Tasks?.some(({ Name }) => services.includes(Name)));
 
 /** Returns the groups that a release replaces even if they are unchanged. */
@@ -67,7 +67,7 @@ export function recreatedGroups(job: Job, { recreated }: UpRequest, namespace: s
     throw new UsageError(
       `restart global services with "serai job restart -on-error=fail -namespace=${namespace} ${job.ID}"`,
     );
-  const groups = recreated?.length === 0 ? job.TaskGroups : groupsOf(job, recreated ?? []);
+  const groups = recreated?.length === 0 ? job.TaskGroups : groupsOfServices(job, recreated ?? []);
   return (groups ?? []).map(({ Name }) => Name);
 }
 
@@ -99,7 +99,7 @@ export function narrowedPlan(
   selection: ServiceSelection | undefined,
 ): ReleasePlan {
   if (!selection) return plan;
-  const own = { ...plan.job, TaskGroups: groupsOf(plan.job, selection.services) };
+  const own = { ...plan.job, TaskGroups: groupsOfServices(plan.job, selection.services) };
   const declared = selection.keeps === 'declared' ? declaredServices(source) : undefined;
   const kept = ((selection.keeps !== 'none' && previous?.TaskGroups) || [])
     // A run before the first release leaves a group that was never released.

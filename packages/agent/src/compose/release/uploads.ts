@@ -33,7 +33,7 @@ interface ListedUpload {
   readonly entries: readonly PackedEntry[];
   /** Ends the tag in the job's reference, so that the next release can tell whether they have changed. */
   readonly suffix: string;
-  /** The reference that the service keeps, if they have not. */
+  /** The reference that the service keeps, if the files are unchanged. */
   readonly kept: string | undefined;
 }
 
@@ -68,8 +68,8 @@ export async function lastEditOf(upload: Upload): Promise<string | undefined> {
 }
 
 /**
- * Lists the files of an upload, and returns its earlier reference as `kept` if they are unchanged. @throws AppError
- * `invalid`
+ * Lists the files of an upload, and returns its earlier reference as `kept` if they are unchanged.
+ * @throws AppError `invalid`
  */
 export async function listUpload(
   upload: Upload,

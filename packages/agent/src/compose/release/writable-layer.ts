@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Finds the files that Compose's containers hold outside their volumes. A migration does not move them.
+// Finds the files that Compose's containers hold outside their volumes. `compose up -migrate` does not move them.
 
 import type { Task } from '@serai/api';
 import { AppError } from '#base';
@@ -57,7 +57,7 @@ export async function checkWritableLayers<
   return notes;
 }
 
-/** Returns what to do with the stopped containers after a migration. A service may write files as it stops. */
+/** Returns what to do with Docker Compose's stopped containers after `-migrate`. They may write files as they stop. */
 export async function adviceAfterMigration(
   local: Pick<LocalComposeProject, 'containers' | 'writtenPaths'>,
   tasks: Parameters<typeof checkWritableLayers>[1],

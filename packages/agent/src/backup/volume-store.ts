@@ -191,7 +191,7 @@ export class VolumeStore {
     await this.remove(this.#keptPath(copyId));
   }
 
-  /** Carries out a replacement, or undoes it if the new contents don't fit, and then removes its journal. */
+  /** Carries out a replacement, or undoes it if the new contents can't be put in place, and then removes its journal. */
   async #replace(work: string, replacement: Replacement): Promise<void> {
     const journal = join(work, journalName);
     const { from, kept, path } = replacement;

@@ -46,6 +46,7 @@ export async function recipeProblems(
     : {};
 }
 
+/** Runs the command that tests whether a task's backup recipe suits its database, and returns its output. */
 async function runRecipeProbe({ task, block }: VolumeTask, { clock, signal }: Probing): Promise<string> {
   const command = block && recipeProbe(block);
   if (!command) return '';

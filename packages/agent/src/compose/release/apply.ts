@@ -31,7 +31,7 @@ export type ReleaseOutcome =
 
 /**
  * Submits a planned release, or migrates from Docker Compose with it. Returns the unplaced groups instead if a dry run
- * has any.
+ * has any, unless they only wait for their volumes.
  */
 export async function applyRelease(
   session: ComposeSession,

@@ -53,6 +53,7 @@ export const placementFailures = (state: StateReader, { Namespace, ID }: Job): [
 
 /** Returns the status of a job version. A deployment that succeeded before `sinceIndex` proves nothing about it now. */
 export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): RolloutStatus {
+  // A restored database dump has failed to load, so its volume returns to the earlier data.
   const undone = sinceIndex > 0 && !job.Stop && undoneLoad(state, job, sinceIndex);
   if (undone) return { kind: 'blocked', awaits: 'return', reason: undone };
 

@@ -114,7 +114,7 @@ export function scheduledRunJob(
   return oneOffJob(parent, id, { ...run, Group: '', Task: service, mode, config }).job;
 }
 
-/** Limits a run's mode to what the project's nodes support. Undefined for nodes that can't share volumes. */
+/** Limits the mode of `compose run` to what the project's nodes support. Undefined for nodes that can't share volumes. */
 function supportedMode(
   state: StateReader,
   { Namespace, ID }: Job,

@@ -340,6 +340,7 @@ test('while the log is unwritable, requests fail with the reason, except operato
   isFull = true;
   await assert.rejects(async () => log.begin(call).ready, {
     status: 503,
+    reasonCode: 'audit-failed',
     message: /so this call was refused: no space left on device/,
   });
   assert.match(log.failureMessage ?? '', /can't be written: no space left on device$/);

@@ -18,6 +18,5 @@ export * from './recent-calls.ts';
 export * from './security-watch.ts';
 export * from './sinks/file-sink.ts';
 export type { Sink } from './sinks/sink.ts';
-export { wasNotRecorded } from './sinks/sink-queue.ts';
 export * from './sinks/stream-sink.ts';
 export * from './sinks/syslog-sink.ts';

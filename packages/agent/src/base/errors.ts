@@ -38,8 +38,31 @@ const statusOf: Readonly<Record<ErrorCode, number>> = {
   internal: 500,
 };
 
-/** The optional parts of an `AppError`: an HTTP status override, log fields and the cause. */
+const reasonCodes = [
+  'audit-failed',
+  'ingress-node-excluded',
+  'join-token-invalid',
+  'label-revoked',
+  'node-identity-in-use',
+  'sealing-key-external',
+  'secret-in-use',
+  'server-silent',
+  'server-stopping',
+  'unencodable',
+  'write-refused',
+  'write-too-large',
+] as const;
+
+/** A specific cause of an AppError that some caller acts on. RPC and HTTP responses carry it, so never rename one. */
+export type ReasonCode = (typeof reasonCodes)[number];
+
+/** Returns a value as a reason code, or undefined if this release does not know it. */
+export const knownReason = (value: unknown): ReasonCode | undefined =>
+  reasonCodes.find((code) => code === value);
+
+/** The optional parts of an `AppError`: a reason code, an HTTP status override, log fields and the cause. */
 export interface AppErrorOptions {
+  readonly reason?: ReasonCode | undefined;
   /** Overrides the code's HTTP status where Nomad returns a different one. */
   readonly status?: number;
   /** Structured fields for the log. Must not contain secrets. */
@@ -54,12 +77,14 @@ export interface AppErrorOptions {
 export class AppError extends Error {
   override readonly name = 'AppError';
   readonly code: ErrorCode;
+  readonly reasonCode: ReasonCode | undefined;
   readonly status: number;
   readonly context: Readonly<Record<string, unknown>>;
 
   constructor(code: ErrorCode, message: string, options: AppErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;
+    this.reasonCode = options.reason;
     this.status = options.status ?? statusOf[code];
     this.context = options.context ?? {};
   }
@@ -69,15 +94,11 @@ export class AppError extends Error {
     if (error instanceof AppError) return error;
     if (error instanceof Error) {
       if (error.name === 'AbortError') return new AppError('canceled', error.message, { cause: error });
-      return new AppError('internal', error.message, { cause: error });
+      const reason = 'reasonCode' in error ? knownReason(error.reasonCode) : undefined;
+      return new AppError('internal', error.message, { reason, cause: error });
     }
     return new AppError('internal', String(error));
   }
-}
-
-/** Marks code that the types say can't be reached. */
-export function assertNever(value: never, what = 'value'): never {
-  throw new Error(`unexpected ${what}: ${String(value)}`);
 }
 
 /** Returns `value`, or throws if it is null or undefined. Use it only where a missing value would be a bug in Serai. */

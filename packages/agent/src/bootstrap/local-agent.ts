@@ -4,6 +4,7 @@
 import { millisecond, parseDuration } from '@serai/api';
 import { joinHostPort } from '#base';
 import {
+  bootstrapWarning,
   type CompiledConfig,
   type ConfigFiles,
   compileConfig,
@@ -75,7 +76,7 @@ function takesVaultToken({ vault, tls, keyring }: CompiledConfig): boolean {
  * which is what "serai up" creates and what a reload cannot change.
  */
 export function withoutBootstrapWarning(warnings: readonly string[]): string[] {
-  return warnings.filter((text) => !text.includes('Bootstrap mode enabled'));
+  return warnings.filter((text) => !text.includes(bootstrapWarning));
 }
 
 /** Formats a configuration warning on one line, omitting a generic summary. */

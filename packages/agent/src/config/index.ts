@@ -29,6 +29,7 @@ export {
 } from './address/template.ts';
 export { changedKeys, customizedKeys } from './changes.ts';
 export { type AdvertiseAddresses, type BindAddresses, chosenAddress } from './compile/addresses.ts';
+export { bootstrapWarning } from './compile/checks.ts';
 export * from './compile/compile.ts';
 export type { JoinConfig } from './compile/join.ts';
 export { parsePorts } from './compile/port-ranges.ts';

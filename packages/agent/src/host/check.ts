@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The host check: turns facts about a machine into conditions and advice. Pure.
 
-import type { NodeCondition } from '@serai/api';
+import { type NodeCondition, networkNoteLabels } from '@serai/api';
 import { installAdvice, installPaths, shellQuote } from '#base';
 import { type HostFacts, type HostProgram, oldestVersions } from './facts.ts';
 import { checkFirewall, type FirewallFacts } from './firewall.ts';
@@ -40,7 +40,10 @@ export function checkHost(host: HostFacts, firewall: FirewallFacts): HostReport 
   }
   if (host.isRoot && host.programs.restic === undefined) notes.push(['For backups', installAdvice.restic]);
   if (host.tunnelProblem)
-    notes.push(['Tunnel', `tasks in cluster mode can't reach other machines, because ${host.tunnelProblem}`]);
+    notes.push([
+      networkNoteLabels.tunnel,
+      `tasks in cluster mode can't reach other machines, because ${host.tunnelProblem}`,
+    ]);
   const conditions = [
     ...(runsTasks ? [...cgroups(host), ...firewalld(host), ...launcher(host)] : []),
     ...versions(host, runsTasks),

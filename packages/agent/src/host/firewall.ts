@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The firewall's part of the host check: which expected ports it blocks, and which ports are open in spite of it. Pure.
 
-import type { NodeCondition } from '@serai/api';
+import { type NodeCondition, networkNoteLabels } from '@serai/api';
 import { type FirewallListing, type HostFirewall, hostFiltering } from '#network';
 
 /** Ports on which a node expects connections. A pair is a range. */
@@ -53,7 +53,7 @@ export function checkFirewall(facts: FirewallFacts): {
   const cluster = blocked(firewalls, expected.cluster, false);
   if (cluster)
     notes.push([
-      'Cluster ports',
+      networkNoteLabels.cluster,
       `${cluster.by} blocks ${cluster.ports}. For other machines: ${cluster.fix}`,
     ]);
   if (!published) return { conditions, notes };
@@ -63,15 +63,18 @@ export function checkFirewall(facts: FirewallFacts): {
   const names = [...new Set([...firewalls, ...open.flatMap(denying)].map(({ kind }) => kind))].join(' and ');
   if (publishedBlockedBy)
     notes.push([
-      'Published ports',
+      networkNoteLabels.published,
       `closed to other machines until you add "ct status dnat accept" to the nftables chain ${publishedBlockedBy}`,
     ]);
   else if (allowFrom)
-    notes.push(['Published ports', `open to this node${allowFrom.map((each) => `, ${each}`).join('')} only`]);
+    notes.push([
+      networkNoteLabels.published,
+      `open to this node${allowFrom.map((each) => `, ${each}`).join('')} only`,
+    ]);
   else if (names !== '') {
     const now = open.length > 0 ? ` (now ${portList(open)})` : '';
     notes.push([
-      'Published ports',
+      networkNoteLabels.published,
       `static ports in cluster mode, and the ports of bridge groups and containers, are OPEN in spite of ${names}${now}. To limit them: ${allowListSetting}`,
     ]);
     const what = `everybody can reach the published ${portList(open)} in spite of ${names}`;

@@ -150,12 +150,3 @@ export const hasUnlistedVolumes = ({ TaskGroups }: Job): boolean =>
         ({ Type, ReadOnly, Create }) => Type !== 'csi' && !ReadOnly && !Create,
       ) || (Tasks ?? []).some((task) => task.Driver === 'docker' && dockerUses(task).length > 0),
   );
-
-/** Ends the reason for which the scheduler refuses a node while a move or restore holds a volume. */
-export const volumeHeldReason = 'is being moved or restored';
-
-/** Whether a node was refused because a move or restore holds a volume. */
-export const isVolumeHeld = (reason: string): boolean => reason.endsWith(volumeHeldReason);
-
-/** Ends the reason for which the scheduler refuses a node on which another allocation writes to a volume. */
-export const volumeWriterReason = 'has a writer';

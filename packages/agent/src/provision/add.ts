@@ -2,7 +2,7 @@
 // Takes bare hosts into a cluster, and creates the cluster if there is none. It never resets or upgrades an agent.
 
 import { isIPv4 } from 'node:net';
-import { ApiError, predates } from '@serai/api';
+import { ApiError, networkNoteLabels, predates } from '@serai/api';
 import { retry, shellQuote, UsageError } from '#base';
 import { chooseAddress, privateNetworkWarnings, probe, targetsOf } from './addresses.ts';
 import type { Cluster, Machine, Members, Session } from './dependencies.ts';
@@ -254,9 +254,8 @@ async function carryOut(
     );
   }
 
-  for (const warning of output.match(
-    /(?<=^(==> )?)(WARNING|Cluster ports|Published ports|Tunnel).*(\n .*)*/gm,
-  ) ?? [])
+  const labels = ['WARNING', ...Object.values(networkNoteLabels)].join('|');
+  for (const warning of output.match(new RegExp(`(?<=^(==> )?)(${labels}).*(\n .*)*`, 'gm')) ?? [])
     session.report(warning.replace(/ += /, ': '), host);
   const needsNode = request.runsTasks && isBare(step);
   const member = await untilHealthy(session, cluster, step, {

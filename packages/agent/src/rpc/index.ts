@@ -33,7 +33,7 @@ export {
   connectionFailure,
   fromWireText,
   hasReason,
-  serverStoppingMessage,
+  serverStoppingError,
   toWireText,
 } from './wire-error.ts';
 export { defaultYamuxLimits, type YamuxLimits } from './yamux/limits.ts';

@@ -2,8 +2,8 @@
 // Converts between AppError and RPC error strings. An HTTP status is preserved as the prefix `RPC Error::
 // <status>,<message>`.
 
-import { heldByOther } from '@serai/api';
-import { AppError, type ErrorCode } from '#base';
+import { AppError, type ErrorCode, knownReason, type ReasonCode } from '#base';
+import { legacyReasonTexts } from './legacy-reasons.ts';
 
 const codedPrefix = 'RPC Error:: ';
 /** Go's connection pool puts this before every error without a status, once per hop. */
@@ -20,14 +20,13 @@ const codeOfStatus: Readonly<Record<number, ErrorCode>> = {
   501: 'unsupported',
 };
 
-/** The error with which a stopping server ends its blocking queries. They can be retried on any other server. */
-export const serverStoppingMessage = 'this server is stopping';
-/** The error of an RPC that was abandoned because the server stopped answering liveness probes. */
-export const serverSilentMessage = 'the server gives no sign of life';
+/** Creates the error with which a stopping server ends its blocking queries. They can be retried on any other server. */
+export const serverStoppingError = (): AppError =>
+  new AppError('unavailable', 'this server is stopping', { reason: 'server-stopping' });
 
 /**
- * The failures that callers tell apart, each with the text that identifies it. The wire has no field for a reason, and
- * each hop may add a prefix. Nomad's and Consul's agents and tools match these texts too, so they must not change.
+ * The failures that Nomad and Consul report too, each with the text that identifies it. They send no reason code, and
+ * each hop may add a prefix. Their agents and tools match these texts, so they must not change.
  */
 const reasonTexts = {
   'no-leader': /No cluster leader/,
@@ -37,41 +36,31 @@ const reasonTexts = {
   'no-path-to-node': /No path to node/,
   // Of a call that another server has passed to a node. The node's own errors have at most one such prefix.
   'node-connection-lost': new RegExp(`^${hopPrefix}${hopPrefix}`),
-  'server-stopping': new RegExp(serverStoppingMessage),
-  'server-silent': new RegExp(`${serverSilentMessage}$`),
   'dial-failed': /failed to get conn/,
-  'connection-refused': /ECONNREFUSED/,
   'unknown-method': /rpc: can't find|Unknown rpc method/,
   'permission-denied': /Permission denied/,
   'token-not-found': /ACL token not found/,
   'token-expired': /ACL token expired/,
   'consul-acl-not-found': /ACL not found/,
   'consul-token-denied': /Permission denied: .{0,200}token.{0,200} lacks permission '/,
-  'sealing-key-external': /does not keep its sealing key in a file/,
-  'join-token-invalid': /the join token is not valid/,
   'node-not-found': /node not found/i,
   'unknown-node': /Unknown node "/,
   'node-secret-mismatch': /node secret ID does not match/i,
-  'node-identity-in-use': new RegExp(heldByOther),
-  'image-not-granted': /no deployment of the job is pulling images/,
-  'ingress-node-excluded': /the node is not among those that "serai ingress configure -nodes" allows/,
   'service-not-found': /service registration not found/,
-  unencodable: /: cannot encode /,
-  'write-refused': /the write was refused, since state log|etcd takes no more writes/,
-  'write-too-large': /more than one batch may hold/,
+  // Serai's own text. It matches only without a hop's prefix, which a code would not express.
   'csi-plugin-failed': /^CSI plugin/,
 } as const;
 
-/** A well-known cause of an RPC failure, which is recognized by the text of the error message. */
-export type ErrorReason = keyof typeof reasonTexts;
+/** A cause of an RPC failure that callers tell apart. */
+export type ErrorReason = ReasonCode | keyof typeof reasonTexts | keyof typeof legacyReasonTexts;
 
-/**
- * Whether an RPC error's message matches one of the given well-known causes. Works alike for errors from a peer and
- * from a server in this process.
- */
+/** Whether an error has one of the given causes. Works alike for errors from a peer and from a server in this process. */
 export function hasReason(error: unknown, ...reasons: readonly ErrorReason[]): boolean {
-  const { message } = AppError.from(error);
-  return reasons.some((reason) => reasonTexts[reason].test(message));
+  const { reasonCode, message } = AppError.from(error);
+  const texts: Partial<Record<ErrorReason, RegExp>> = reasonCode
+    ? reasonTexts
+    : { ...reasonTexts, ...legacyReasonTexts };
+  return reasons.some((each) => each === reasonCode || texts[each]?.test(message));
 }
 
 /** The codes of errors that arrive without a status. The first match applies. */
@@ -79,7 +68,7 @@ const codeOfText: readonly (readonly [RegExp, ErrorCode])[] = [
   [reasonTexts['no-leader'], 'unavailable'],
   [reasonTexts['not-ready'], 'unavailable'],
   [reasonTexts['no-path-to-region'], 'unavailable'],
-  [reasonTexts['server-stopping'], 'unavailable'],
+  [legacyReasonTexts['server-stopping'], 'unavailable'],
   [reasonTexts['no-path-to-node'], 'not-found'],
   [reasonTexts['unknown-method'], 'unsupported'],
   // Nomad's HTTP layer matches these at the end of the text only.
@@ -127,26 +116,32 @@ export function toWireText(error: AppError): string {
  * Converts the error string in another agent's RPC response to an AppError. Set `hop` if the call went through a
  * connection pool: a string without an HTTP status then gets the pool's error prefix.
  */
-export function fromWireText(text: string, options: { hop?: boolean } = {}): AppError {
+export function fromWireText(
+  text: string,
+  options: { hop?: boolean; reason?: string | undefined } = {},
+): AppError {
+  const reason = knownReason(options.reason);
   const coded = /^RPC Error:: (\d{3}),/.exec(text);
   if (coded) {
     const status = Number(coded[1]);
     const { message, context } = withoutRequestId(text.slice(coded[0].length));
-    return new AppError(status === 500 ? 'unavailable' : codeForStatus(status), message, { status, context });
+    const code = status === 500 ? 'unavailable' : codeForStatus(status);
+    return new AppError(code, message, { reason, status, context });
   }
   const message = options.hop ? hopPrefix + text : text;
-  return new AppError(codeForText(text) ?? 'internal', message);
+  return new AppError(codeForText(text) ?? 'internal', message, { reason });
 }
 
 /** Creates the error for an RPC connection that failed before a call was sent (`dial`) or during it (`lost`). */
 export function connectionError(
   kind: 'dial' | 'lost',
   text: string,
-  options: { cause?: unknown; address?: string } = {},
+  options: { cause?: unknown; address?: string; reason?: ReasonCode } = {},
 ): AppError {
   return new AppError('unavailable', hopPrefix + text, {
     context: { connection: kind, ...(options.address === undefined ? {} : { address: options.address }) },
     cause: options.cause,
+    reason: options.reason,
   });
 }
 

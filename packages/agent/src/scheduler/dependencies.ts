@@ -49,6 +49,9 @@ export function longRunningDependencies(state: Pick<StateView, 'job'>, job: Job)
     .filter((it) => !isBatch(it));
 }
 
+/** How the message ends while a dependency is starting or running. Evaluations store it. */
+const ordinaryWaits = { healthy: ' to be healthy', complete: ' to complete' };
+
 /** Says why the jobs that depend on this one have to wait. Returns undefined if it is healthy or complete. */
 export function dependencyWaitMessage(
   state: DependencyState,
@@ -63,9 +66,9 @@ export function dependencyWaitMessage(
   if (!isBatch(job)) {
     const groups = healthyAllocsByGroup(state, job);
     if (groups.length > 0 && groups.every((allocs) => allocs.length > 0)) return undefined;
-    return groups.length > 0 ? `${waiting} to be healthy` : `${waiting}, which is scaled to zero`;
+    return groups.length > 0 ? waiting + ordinaryWaits.healthy : `${waiting}, which is scaled to zero`;
   }
-  if (job.Status !== 'dead') return `${waiting} to complete`;
+  if (job.Status !== 'dead') return waiting + ordinaryWaits.complete;
   if (hasBatchJobFailed(state, job)) return `${waiting}, which failed`;
   return hasBatchJobTimedOut(state, job) ? `${waiting}, which exceeded its max_run_duration` : undefined;
 }
@@ -95,7 +98,7 @@ export function hasBatchJobFailed(state: DependencyState, job: Job): boolean {
 
 /** Whether a job waits for one that is starting or running, as opposed to one that failed, is stopped or is missing. */
 export function isOrdinaryWait({ Message }: UnmetDependency): boolean {
-  return / to (be healthy|complete)$/.test(Message);
+  return Object.values(ordinaryWaits).some((ending) => Message.endsWith(ending));
 }
 
 /** Returns the healthy allocations of each group of a job that should be running, as the cluster state knows them. */

@@ -42,7 +42,6 @@ export { volumeMoveRefusal } from './explain/volume-move.ts';
 export { csiRule } from './feasible/csi-volumes.ts';
 export {
   hasDevices,
-  isVolumeElsewhere,
   jobTargetsNode,
   missingVolumes,
   nodeRefusal,
@@ -56,7 +55,6 @@ export {
 export { targetReader } from './feasible/target.ts';
 export {
   awaitedDockerVolume,
-  isReplicaWaiting,
   volumeLocationRule,
   wantsVolumePerNode,
 } from './feasible/volume-location.ts';

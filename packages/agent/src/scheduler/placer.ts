@@ -3,7 +3,7 @@
 
 import { type Allocation, AllocMetric, type Job, make, type Node, type TaskGroup } from '@serai/api';
 import { hash32, type Random, seededRandom } from '#base';
-import { allocResourcesTotal, declaredVolumes, isSystemLike, isVolumeHeld } from '#model';
+import { allocResourcesTotal, declaredVolumes, isSystemLike, isVolumeRefusal } from '#model';
 import { newAllocation } from './alloc-rows.ts';
 import type { SchedulerDeps } from './contract.ts';
 import { unmetDependency } from './dependencies.ts';
@@ -280,7 +280,7 @@ export class Placer {
       const location = refuseLocation?.(node);
       const reason =
         // A hold outlasts what else keeps the group away, such as the writer that is stopping.
-        (location !== undefined && isVolumeHeld(location) ? location : undefined) ??
+        (location !== undefined && isVolumeRefusal(location, 'held') ? location : undefined) ??
         refuseCsi?.(node, others) ??
         refuseCreated(node) ??
         hostVolumeError(state, user, { node, others }) ??

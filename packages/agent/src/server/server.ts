@@ -4,7 +4,7 @@
 import type { Evaluation } from '@serai/api';
 import { managementAcl } from '#acl';
 import { noAuditor } from '#audit';
-import { AppError, Conditions, isHostUp, Lifecycle, type Logger } from '#base';
+import { type AppError, Conditions, isHostUp, Lifecycle, type Logger } from '#base';
 import { isShared } from '#engine';
 import {
   JoinLimiter,
@@ -13,7 +13,7 @@ import {
   Router,
   type RpcCaller,
   RpcListener,
-  serverStoppingMessage,
+  serverStoppingError,
 } from '#rpc';
 import type { NodeIntroduction } from '#secrets';
 import { findCertSubject, StateStore, WriteLoop } from '#state';
@@ -192,7 +192,7 @@ export class Server {
 
   /** Stops the server, first failing blocking queries. */
   async stop(): Promise<void> {
-    this.#stopping.abort(new AppError('unavailable', serverStoppingMessage));
+    this.#stopping.abort(serverStoppingError());
     this.#context.events?.close();
     await this.#parts.stop();
   }

@@ -137,6 +137,7 @@ export class OpenBatch {
       throw new AppError(
         'limit',
         `operation "${name}" writes ${size} rows and ${bytes} bytes, more than one batch may hold (${limits.maxChanges} rows, ${limits.maxBytes} bytes): make its objects smaller or fewer`,
+        { reason: 'write-too-large' },
       );
     }
     for (const row of rows) {

@@ -137,8 +137,8 @@ export class ApiClient {
     });
     if (response.status >= 200 && response.status < 300) return response;
     const text = await response.text();
-    const requestId = response.headers['x-request-id'] ?? '';
-    throw new ApiError(response.status, text.slice(0, maxErrorTextLength), requestId);
+    const { 'x-request-id': requestId, 'x-serai-reason': reason } = response.headers;
+    throw new ApiError(response.status, text.slice(0, maxErrorTextLength), requestId, reason);
   }
 
   #headers(): Record<string, string> {

@@ -15,12 +15,15 @@ export class ApiError extends Error {
   readonly text: string;
   /** The request ID with which `acl explain` can look up a denial, or ''. */
   readonly requestId: string;
+  /** The reason code in the header `X-Serai-Reason`, or ''. */
+  readonly reasonCode: string;
 
-  constructor(status: number, text: string, requestId = '') {
+  constructor(status: number, text: string, requestId = '', reasonCode = '') {
     super(`Unexpected response code: ${status} (${text.trim()})`);
     this.status = status;
     this.text = text;
     this.requestId = requestId;
+    this.reasonCode = reasonCode;
   }
 }
 

@@ -14,3 +14,11 @@ test('a reason is recognized behind the prefixes of forwarding agents', () => {
 test('only an API response has a reason', () => {
   assert.equal(hasApiReason(new Error('No cluster leader'), 'no-leader'), false);
 });
+
+test("Serai's own text counts only in a response without a reason code", () => {
+  const text = 'cli laptop was revoked; use another label';
+  assert.equal(hasApiReason(new ApiError(403, text), 'label-revoked'), true);
+  const coded = new ApiError(403, text, '', 'secret-in-use');
+  assert.equal(hasApiReason(coded, 'label-revoked'), false);
+  assert.equal(hasApiReason(coded, 'secret-in-use'), true);
+});

@@ -1,27 +1,31 @@
 // SPDX-License-Identifier: MPL-2.0
-// Translates the text of HTTP error responses into reasons. The API follows Nomad's and Consul's, which have no error
-// codes, so this is the one place where a client searches that text.
+// Tells HTTP error responses apart. Nomad's and Consul's errors have no reason codes, so this is the one place where a
+// client searches their text.
 
+import { denialNotFound } from '../rpc/access.ts';
 import { ApiError } from './api-error.ts';
+import { legacyReasonTexts } from './legacy-reasons.ts';
+
+/** Marks a privilege that all clients deny among a job's validation errors, which Nomad's API lists as strings. */
+export const noClientAllows = 'which no client allows';
 
 const reasonTexts = {
   'acl-disabled': /ACL support disabled/,
   'already-bootstrapped': /ACL bootstrap already done|Invalid bootstrap reset index/,
-  'secret-in-use': /belongs to a token already/,
   'token-not-found': /ACL token not found/,
   'token-expired': /ACL token expired/,
   'token-insufficient': /permission denied|token expired/i,
-  'denial-not-found': /ACL refusal not found/,
-  'label-revoked': /was revoked; use another label/,
+  'denial-not-found': new RegExp(denialNotFound),
   'tls-required': /HTTP request to an HTTPS server/,
   'no-leader': /No cluster leader/i,
   'no-path-to-region': /No path to region/,
   'primary-gossip-key': /removing the primary key is not allowed/,
   'unknown-gossip-key': /requested key is not in the keyring/,
   'job-index-mismatch': /^\s*Enforcing job modify index/,
+  'job-changed': /enforcing (job modify index|version) /i,
   'nothing-to-promote': /can't promote terminal deployment/,
   'canaries-unhealthy': /Task group ".*" has \d+\/\d+ healthy allocations/,
-  'privilege-denied': /which no client allows/,
+  'privilege-denied': new RegExp(noClientAllows),
   'namespace-has-workloads': /has non-terminal/,
   'namespace-in-use': / in regions: /,
   'session-lost': /session shutdown/,
@@ -37,9 +41,13 @@ const reasonTexts = {
 /**
  * A specific cause of an HTTP API error, which API clients need to recognize when the status code alone is ambiguous.
  */
-export type ApiReason = keyof typeof reasonTexts;
+export type ApiReason = keyof typeof reasonTexts | keyof typeof legacyReasonTexts;
 
 /** Whether the error is an error response of the HTTP API with the given reason. */
 export function hasApiReason(error: unknown, reason: ApiReason): boolean {
-  return error instanceof ApiError && reasonTexts[reason].test(error.text);
+  if (!(error instanceof ApiError)) return false;
+  const texts: Partial<Record<ApiReason, RegExp>> = error.reasonCode
+    ? reasonTexts
+    : { ...reasonTexts, ...legacyReasonTexts };
+  return error.reasonCode === reason || texts[reason]?.test(error.text) === true;
 }

@@ -3,7 +3,7 @@
 
 export { ApiClient, type ApiClientOptions, type ApiReply, readMeta } from './api-client.ts';
 export { ApiError, unlessStatus } from './api-error.ts';
-export { type ApiReason, hasApiReason } from './error-reason.ts';
+export { type ApiReason, hasApiReason, noClientAllows } from './error-reason.ts';
 export { JsonSplitter } from './json-splitter.ts';
 export type { CommonOptions, RouteInput } from './request.ts';
 export type { ApiRequest, ApiResponse, ApiTransport, CancelSignal } from './transport.ts';

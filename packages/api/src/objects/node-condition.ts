@@ -79,3 +79,13 @@ export const hasCondition = (
   node: { readonly Attributes: Attributes | null },
   kind: NodeCondition['kind'],
 ): boolean => nodeConditions(node.Attributes).some((each) => each.kind === kind);
+
+/**
+ * The labels of the host check's notes on the network. `machine add` finds them in what `up` and `join` print on a
+ * machine, which may run another release, so they must not change.
+ */
+export const networkNoteLabels = {
+  cluster: 'Cluster ports',
+  published: 'Published ports',
+  tunnel: 'Tunnel',
+} as const;

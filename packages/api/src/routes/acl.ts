@@ -10,7 +10,7 @@ import {
   ACLTokenResponse,
   OneTimeToken,
 } from '../objects/acl.ts';
-import { ACL_Explain, ACL_GetRefusal, ACLExplanation, ACLRefusal } from '../rpc/access.ts';
+import { ACL_Explain, ACL_GetRefusal, ACLExplanation, ACLRefusal, denialNotFound } from '../rpc/access.ts';
 import {
   ACL_Bootstrap,
   ACL_DeletePolicies,
@@ -268,7 +268,7 @@ export const aclExplainRoutes = routeGroup('acl', {
     path: '/v1/acl/refusal/:id',
     response: json(ACLRefusal),
     args: ({ params }) => ({ RequestID: params.id }),
-    result: (reply) => found(reply.Refusal, 'ACL refusal not found'),
+    result: (reply) => found(reply.Refusal, denialNotFound),
   }),
 });
 

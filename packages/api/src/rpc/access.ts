@@ -85,3 +85,6 @@ export const ACL_GetRefusal = method('ACL.GetRefusal', readsShared('management')
   request: struct('ACLGetRefusalRequest', { RequestID: str, ...queryOptions }),
   reply: struct('ACLGetRefusalResponse', { Refusal: ptr(ACLRefusal), ...queryMeta }),
 });
+
+/** The text of the 404 response for a request ID whose denial no server has kept. */
+export const denialNotFound = 'ACL refusal not found';

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Turns failed requests into actionable error messages.
 
-import { ApiError } from '@serai/api';
+import { ApiError, hasApiReason } from '@serai/api';
 import type { JSX } from 'preact';
 import { Button, EmptyState, Notice } from '../design/index.ts';
 import { designStrings } from '../strings/design.ts';
@@ -45,9 +45,9 @@ export function describeProblem(error: unknown): Problem {
     case 429:
       return { title: strings.rateLimited, hint: strings.rateLimitedHint, detail };
     default:
-      if (/enforcing (job modify index|version) /i.test(detail))
+      if (hasApiReason(error, 'job-changed'))
         return { title: strings.jobChanged, hint: strings.jobChangedHint, detail: '' };
-      if (/no cluster leader/i.test(detail))
+      if (hasApiReason(error, 'no-leader'))
         return { title: strings.noLeader, hint: strings.noLeaderHint, detail: '' };
       return { title: strings.failed, hint: '', detail };
   }

@@ -15,14 +15,6 @@ export const sinkRetryMs = 1_000;
 
 const endOfTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-const notRecorded = 'so this call was refused';
-
-/**
- * Whether an error means that an API call was rejected, possibly on another machine, because it could not be written to
- * the audit log. The call then had no effect.
- */
-export const wasNotRecorded = (error: unknown): boolean => AppError.from(error).message.includes(notRecorded);
-
 /** Settings of the write queue in front of an audit log sink: whether calls that can't be recorded are rejected. */
 export interface SinkQueueOptions {
   /** Whether calls that can't be recorded are rejected. */
@@ -82,13 +74,13 @@ export class SinkQueue {
       : `the audit log (${this.#name}) can't be written: ${this.#reason}`;
   }
 
-  /** Returns the error for a call that can't be recorded. */
+  /** Returns the error for a call that can't be recorded, and therefore has no effect. */
   rejection(): AppError {
     const why = this.#reason ?? 'its queue is full';
     return new AppError(
       'unavailable',
-      `the audit log (${this.#name}) can't be written, ${notRecorded}: ${why}. Fix the audit log, or use another server`,
-      { status: 503 },
+      `the audit log (${this.#name}) can't be written, so this call was refused: ${why}. Fix the audit log, or use another server`,
+      { status: 503, reason: 'audit-failed' },
     );
   }
 

@@ -2,6 +2,7 @@
 // Writes msgpack exactly as Go's codec does: no str8, bytes in string containers, and separate formats for signed and
 // unsigned integers.
 
+import type { ReasonCode } from '../errors.ts';
 import { timeBytes, writeGoTime } from './go-time.ts';
 
 /** Size of the buffer that successive writers reuse. Larger messages get their own. */
@@ -26,6 +27,7 @@ const maxAnyDepth = 100;
  */
 export class MsgpackEncodeError extends Error {
   override readonly name = 'MsgpackEncodeError';
+  readonly reasonCode: ReasonCode = 'unencodable';
 }
 
 /** The buffer of the last finished writer. Reusing it is cheaper than growing a new one for each message. */

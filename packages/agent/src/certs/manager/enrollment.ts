@@ -137,8 +137,8 @@ export class Enrollment {
           channel.close();
         }
       } catch (error) {
-        const { code, message, context } = AppError.from(error);
-        failure = new AppError(code, `${address}: ${message}`, { context, cause: error });
+        const { code, message, context, reasonCode } = AppError.from(error);
+        failure = new AppError(code, `${address}: ${message}`, { reason: reasonCode, context, cause: error });
         if (!isRetryableEnrollmentError(error)) throw failure;
         log.debug('no certificate from this server', { server: address, error: message });
       }

@@ -10,16 +10,11 @@ import {
   type NodeListStub,
   routes,
 } from '@serai/api';
-import { driverAdvice, isDriverUsable } from '#model';
+import { driverAdvice, isDriverUsable, missingDrivers } from '#model';
 import type { CommandContext } from '../command.ts';
 import type { Api } from '../connection/api.ts';
 import { isCanceled } from '../failure.ts';
-import {
-  type FailedGroup,
-  failedGroups,
-  groupDrivers,
-  missingDriversReason,
-} from '../sections/placement-failures.ts';
+import { type FailedGroup, failedGroups, groupDrivers } from '../sections/placement-failures.ts';
 
 type FailedGroups = Readonly<Record<string, AllocMetric>> | null;
 type JobDrivers = Pick<Input<JobSpec>, 'TaskGroups'>;
@@ -40,7 +35,7 @@ export async function explainFailures(
   of: { readonly failed: FailedGroups; readonly job: () => Promise<JobDrivers> },
 ): Promise<ExplainedFailures> {
   const lacking = Object.entries(of.failed ?? {})
-    .filter(([, metric]) => metric.ConstraintFiltered?.[missingDriversReason])
+    .filter(([, metric]) => metric.ConstraintFiltered?.[missingDrivers])
     .map(([name]) => name);
   if (lacking.length === 0) return { groups: failedGroups(of.failed), advice: [] };
   const unless = (error: unknown): undefined => {

@@ -2,13 +2,10 @@
 // Explains why a task group could not be placed.
 
 import type { AllocMetric, Input, JobSpec } from '@serai/api';
-import { isVaultConstraintText, vaultConstraintAdvice } from '#model';
+import { isVaultConstraintText, missingDrivers, vaultConstraintAdvice } from '#model';
 
 const entries = (map: Readonly<Record<string, number>> | null): [string, number][] =>
   Object.entries(map ?? {}).sort();
-
-/** Nomad's key in `ConstraintFiltered` for nodes that lack a driver. Tools match on it, and it names no driver. */
-export const missingDriversReason = 'missing drivers';
 
 type JobDrivers = Pick<Input<JobSpec>, 'TaskGroups'>;
 
@@ -31,7 +28,7 @@ export function placementFailures(metric: AllocMetric, drivers: readonly string[
     lines.push(`* Class ${JSON.stringify(name)}: ${nodes(count)} excluded by filter`);
   }
   for (const [text, count] of entries(metric.ConstraintFiltered)) {
-    const isDriver = text === missingDriversReason && drivers.length > 0;
+    const isDriver = text === missingDrivers && drivers.length > 0;
     const what = isDriver ? `Driver ${drivers.join(' or ')}` : `Constraint ${JSON.stringify(text)}`;
     lines.push(
       `* ${what}: ${isDriver ? `missing on ${nodes(count)}` : `${nodes(count)} excluded by filter`}`,

@@ -254,3 +254,8 @@ export const composeKeys: readonly ComposeKeyRule[] = [
     'is left out',
   ),
 ];
+
+/** The keys of a service that the job has nothing of, going by the warnings above. */
+export const omittedKeys: readonly string[] = composeKeys
+  .flatMap(({ paths, text }) => (text.startsWith('is left out') ? paths : []))
+  .filter((path) => path.startsWith('services.'));

@@ -3,7 +3,7 @@
 
 import type { ValueSpan } from '@serai/api';
 import type { Interpolation } from '../read/interpolate.ts';
-import { composeKeys, concealedKeys, publicKeys } from './key-table.ts';
+import { concealedKeys, omittedKeys, publicKeys } from './key-table.ts';
 import { isObviousSecret, searchedPieces } from './secrets.ts';
 
 /** Number of variables that a job file is searched for. */
@@ -24,11 +24,6 @@ const placeholder = /\uFDD0(\d+)\uFDD1/;
 
 const isAmong = (keys: readonly string[], path: string): boolean =>
   keys.some((key) => path === key || path.startsWith(`${key}.`));
-
-/** The keys of a service that the job has nothing of. */
-const omittedKeys = composeKeys
-  .flatMap(({ paths, text }) => (text.startsWith('is left out') ? paths : []))
-  .filter((path) => path.startsWith('services.'));
 
 /** Whether a value must not be in the job. Concealed keys have public parts too, such as the host in a route's label. */
 function isSuspect({ name, text, path, isIndirect, isConcealed }: Mark): boolean {

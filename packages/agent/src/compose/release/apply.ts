@@ -11,7 +11,7 @@ import {
   unlessStatus,
 } from '@serai/api';
 import { AppError, counted } from '#base';
-import { findTaskGroup, isVolumeHeld, noIngressNodeWarning, tasksOf, volumeWriterReason } from '#model';
+import { findTaskGroup, isVolumeRefusal, noIngressNodeWarning, tasksOf } from '#model';
 import { releaseOptionsOf } from '../convert/stack.ts';
 import type { LocalComposeProject } from '../docker/local-docker.ts';
 import { checkSameDaemon } from './container-checks.ts';
@@ -46,7 +46,7 @@ export async function applyRelease(
   const isStopping = previous && Object.keys(unplaced).length > 0 && (await hasStoppingAllocs(session, id));
   // The release waits for a move, a restore or its volume's old writer, and the servers plan again then.
   const isTemporary = (reason: string): boolean =>
-    isVolumeHeld(reason) || (isStopping === true && reason.endsWith(volumeWriterReason));
+    isVolumeRefusal(reason, 'held') || (isStopping === true && isVolumeRefusal(reason, 'has-writer'));
   const waits = ({ ConstraintFiltered }: AllocMetric): boolean =>
     !inspection.isMigration && Object.keys(ConstraintFiltered ?? {}).some(isTemporary);
   if (!Object.values(unplaced).every(waits)) return { unplaced };

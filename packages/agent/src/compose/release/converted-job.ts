@@ -6,8 +6,10 @@ import { AppError, systemRandom } from '#base';
 import { formatHcl, localFiles, parseJob } from '#jobspec';
 import {
   allowPathsSetting,
+  allVolumesSetting,
   canonicalizeJob,
   opensHost,
+  privilegedSetting,
   privilegeRequests,
   rootCapabilities,
   safeLogDrivers,
@@ -53,9 +55,9 @@ const strictNode = {
   'driver.docker.log_drivers': safeLogDrivers.join(),
 };
 
-/** Returns a sentence to append to a suggested node setting if it, or the paths that it allows, gives jobs root access. */
-export function securityRiskOf(setting: string, pathEntries: readonly string[]): string {
-  if (/^(allow_privileged|volumes \{ enabled) /.test(setting))
+/** Returns a sentence to append to suggested node settings if they, or the paths that they allow, give jobs root access. */
+export function securityRiskOf(settings: readonly string[], pathEntries: readonly string[]): string {
+  if (settings.includes(privilegedSetting) || settings.includes(allVolumesSetting))
     return '. That gives every job root access to the node';
   return opensHost(pathEntries)
     ? '. That gives the jobs of this namespace root access to the node, or to secrets on it'
@@ -73,26 +75,25 @@ function nodeRequirements(job: Job, hostNetworks: ReadonlyMap<string, string>, n
   );
 
   // The setting replaces the default list, so it is given in full.
-  const capabilityOf = (setting: string): string | undefined =>
-    /^allow_caps = \[\.\.\., "(\w+)"\]$/.exec(setting)?.[1]?.toLowerCase();
   const capabilities = new Set([
     ...defaultCapabilities,
-    ...needs.flatMap(({ setting }) => capabilityOf(setting) ?? []),
+    ...needs.flatMap(({ capability }) => capability?.toLowerCase() ?? []),
   ]);
   const allowCaps = `allow_caps = ["${[...capabilities].join('", "')}"]`;
-  const needsAll = needs.find(({ setting }) => setting === 'volumes { enabled = true }')?.setting;
+  const needsAll = needs.find(({ setting }) => setting === allVolumesSetting)?.setting;
   const allowPaths =
     needsAll ?? allowPathsSetting([...new Set(needs.flatMap(({ pathEntry }) => pathEntry ?? []))]);
 
-  const lines = Map.groupBy(needs, ({ setting, isAgentSetting, driver, pathEntry }) => {
-    const whole = pathEntry ? allowPaths : capabilityOf(setting) ? allowCaps : setting;
+  const lines = Map.groupBy(needs, ({ setting, isAgentSetting, driver, pathEntry, capability }) => {
+    const whole = pathEntry ? allowPaths : capability ? allowCaps : setting;
     return isAgentSetting ? setting : `${whole} in the config of plugin "${driver}"`;
   });
   return [
     ...[...lines].map(([line, users]) => {
       const tasks = [...new Set(users.map(({ task }) => task))];
       const paths = users.flatMap(({ pathEntry }) => pathEntry ?? []);
-      return `${line}, for ${tasks.join(', ')}${securityRiskOf(line, paths)}`;
+      const settings = users.map(({ setting }) => setting);
+      return `${line}, for ${tasks.join(', ')}${securityRiskOf(settings, paths)}`;
     }),
     ...[...hostNetworks].map(
       ([name, cidr]) =>

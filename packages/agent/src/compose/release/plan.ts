@@ -131,7 +131,7 @@ function pathAdvice(tasks: readonly Task[], namespace: string): string {
   const entries = [...new Set(requests.flatMap(({ pathEntry }) => pathEntry ?? []))];
   if (entries.length === 0) return '';
   const setting = allowPathsSetting(entries);
-  return `\nThe node must allow the paths, with ${setting} in the config of plugin "docker"${securityRiskOf(setting, entries)}`;
+  return `\nThe node must allow the paths, with ${setting} in the config of plugin "docker"${securityRiskOf([setting], entries)}`;
 }
 
 /** Converts a project. Its largest binary secrets are uploaded, with a warning, until the rest fits into its variable. */

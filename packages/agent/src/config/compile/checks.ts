@@ -13,6 +13,10 @@ import { checkTls, type TlsCheckOptions } from './tls-check.ts';
 import { checkVault } from './vault-check.ts';
 import { checkWithoutEffect } from './without-effect.ts';
 
+/** The warning about `bootstrap_expect = 1`. */
+export const bootstrapWarning =
+  'Bootstrap mode enabled! This is right for a single server, but a second server with this setting would form a cluster of its own.';
+
 type Check = (settings: AgentSettings, problems: ConfigProblems, mode: CheckMode) => void;
 
 /**
@@ -115,11 +119,7 @@ function checkBootstrap(settings: AgentSettings, problems: ConfigProblems, mode:
   if (bootstrapExpect > 0 && !enabled)
     problems.warning(path, 'it has no effect, because server mode is not enabled');
   if (mode.dev || !enabled) return;
-  if (bootstrapExpect === 1)
-    problems.warning(
-      path,
-      'Bootstrap mode enabled! This is right for a single server, but a second server with this setting would form a cluster of its own.',
-    );
+  if (bootstrapExpect === 1) problems.warning(path, bootstrapWarning);
   else if (bootstrapExpect > 0 && bootstrapExpect % 2 === 0) {
     problems.warning(path, 'WARNING: Number of bootstrap servers should ideally be set to an odd number.');
   }

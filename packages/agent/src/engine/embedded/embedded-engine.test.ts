@@ -295,7 +295,7 @@ test('when the log cannot be repaired, writes are rejected until a restart', asy
   await fill(engine, 1);
   disk.fail('write', { path: /log-/, partial: 30, times: 1000 });
   disk.fail('truncate', { path: /log-/, times: 1000 });
-  await assert.rejects(put(engine, 'a', 'x'), /write was refused/);
+  await assert.rejects(put(engine, 'a', 'x'), { message: /write was refused/, reasonCode: 'write-refused' });
   await assert.rejects(
     put(engine, 'b', 'x'),
     /could not be repaired after a failed write.*restart the agent/,

@@ -163,6 +163,7 @@ function writeError(path: string, error: NodeJS.ErrnoException): AppError {
     'unavailable',
     `the write was refused, since state log "${path}" could not be written: ${why}`,
     {
+      reason: 'write-refused',
       cause: error,
       context: { path, errno: error.code },
     },

@@ -357,7 +357,7 @@ export class EtcdEngine implements SharedEngine {
       throw new AppError(
         'unavailable',
         'etcd takes no more writes: its database has reached its quota. Old revisions are compacted within a minute; if that is not enough, raise the quota. An external etcd also needs "etcdctl defrag" and "etcdctl alarm disarm"',
-        { cause: error },
+        { reason: 'write-refused', cause: error },
       );
     }
   }

@@ -188,6 +188,7 @@ export class ResponseWriter {
       ...this.#dialect.meta(failure.meta),
     ];
     if (failure.requestId !== undefined) headers.push('X-Request-Id', failure.requestId);
+    if (failure.reason !== undefined) headers.push('X-Serai-Reason', failure.reason);
     if (after.close) headers.push('Connection', 'close');
     response.writeHead(failure.status, headers);
     if (!after.sending) {

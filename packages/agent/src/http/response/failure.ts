@@ -3,13 +3,14 @@
 // regardless of their source.
 
 import { DecodeError } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, type ReasonCode } from '#base';
 import type { Meta } from './outcome.ts';
 
 /** The status and message of an HTTP error response. */
 export interface Failure {
   readonly status: number;
   readonly text: string;
+  readonly reason?: ReasonCode;
   /** The ID with which `acl explain` can look up a denial. */
   readonly requestId?: string;
   /** The query metadata of a not-found response. */
@@ -34,14 +35,14 @@ export function describeFailure(error: unknown): Failure {
     // Its message may reveal internals.
     return { status: 500, text: 'internal error: the log of the agent has the details', bug: error };
   }
-  const { message, status, code, context } = error;
+  const { message, status, code, context, reasonCode: reason } = error;
   // A local error about the object named in the path keeps its own status.
   if (code === 'not-found') {
     const meta = context['meta'] as Meta | undefined;
-    return { status, text: message, bug: undefined, ...(meta && { meta }) };
+    return { status, text: message, bug: undefined, ...(meta && { meta }), ...(reason && { reason }) };
   }
   const id = context['requestId'];
-  const known = typeof id === 'string' ? { requestId: id } : {};
+  const known = { ...(typeof id === 'string' && { requestId: id }), ...(reason && { reason }) };
   for (const [ending, fixed] of knownEndings)
     if (message.endsWith(ending)) return { status: fixed, text: ending, bug: undefined, ...known };
   return { status: isErrorStatus(status) ? status : 500, text: message, bug: undefined, ...known };

@@ -80,3 +80,6 @@ export function driverAdvice(driver: string, nodes: readonly DriverNode[]): stri
 function own<T>(map: Readonly<Record<string, T>> | null, name: string): T | undefined {
   return map && Object.hasOwn(map, name) ? map[name] : undefined;
 }
+
+/** Nomad's key in `ConstraintFiltered` for nodes that lack a driver. Tools match on it, and it names no driver. */
+export const missingDrivers = 'missing drivers';

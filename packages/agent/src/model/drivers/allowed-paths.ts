@@ -38,6 +38,9 @@ export const isAllowedPath = (entries: readonly string[], use: PathUse): boolean
     .flatMap((namespace) => allowedPathEntry({ ...use, namespace }) ?? [])
     .some((entry) => entries.includes(entry) || entries.includes(entry.replace(/:ro$/, '')));
 
+/** The driver setting that allows all host paths, volumes and devices. */
+export const allVolumesSetting = 'volumes { enabled = true }';
+
 /** Returns the setting that allows these entries. */
 export const allowPathsSetting = (entries: readonly string[]): string =>
   `volumes { allow_paths = [${entries.map((each) => JSON.stringify(each)).join(', ')}] }`;

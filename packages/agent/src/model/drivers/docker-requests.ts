@@ -7,6 +7,7 @@ import {
   allowedPathEntry,
   allowedPathsAttribute,
   allowPathsSetting,
+  allVolumesSetting,
   isAllowedPath,
   type PathUse,
 } from './allowed-paths.ts';
@@ -18,7 +19,7 @@ import {
   privateDockerModes,
   safeBindOptions,
 } from './docker-safe-values.ts';
-import { isOn, isTrue, quoted, records, strings } from './request-values.ts';
+import { isOn, isTrue, privilegedSetting, quoted, records, strings } from './request-values.ts';
 import type { SandboxRequest as Request } from './sandbox-requests.ts';
 import { isTimeZonePath } from './system-paths.ts';
 
@@ -41,8 +42,7 @@ function request(description: string, setting: string, isAllowed: Request['isAll
 const listOf = (attributes: Attributes, key: string): string[] =>
   (attributes[`driver.docker.${key}`] ?? '').split(',');
 
-const privileged = (description: string): Request =>
-  request(description, 'allow_privileged = true', isPrivileged);
+const privileged = (description: string): Request => request(description, privilegedSetting, isPrivileged);
 
 /** Returns a request that `name` or `*` in the plugin's list `key` allows, as does `allow_privileged`. */
 function listed(
@@ -71,7 +71,6 @@ export function dockerMountRequests(
     namespace,
   }: { readonly namespace: string; readonly taskName: string; readonly hasSiblings: boolean },
 ): Request[] {
-  const setting = 'volumes { enabled = true }';
   const isAllowed = isOn('driver.docker.volumes.enabled');
   const mounts = [...records(config['mount']), ...records(config['mounts'])];
   const volumes = strings(config['volumes']).map((volume) => volume.split(':'));
@@ -107,7 +106,7 @@ export function dockerMountRequests(
   ];
   return [
     ...binds.filter(({ path }) => path.startsWith('/')).map(hostPathRequest),
-    ...others.map((description) => request(description, setting, isAllowed)),
+    ...others.map((description) => request(description, allVolumesSetting, isAllowed)),
   ];
 }
 
@@ -115,7 +114,7 @@ function hostPathRequest(use: PathUse): Request {
   const pathEntry = hasRuntimeVariable(use.path) ? undefined : allowedPathEntry(use);
   return {
     description: `the host path ${quoted(use.path)}`,
-    setting: pathEntry ? allowPathsSetting([pathEntry]) : 'volumes { enabled = true }',
+    setting: pathEntry ? allowPathsSetting([pathEntry]) : allVolumesSetting,
     pathEntry,
     isAllowed: (attributes) =>
       isOn('driver.docker.volumes.enabled')(attributes) ||
@@ -198,7 +197,7 @@ function isolationRequests(config: Config): Request[] {
     .map((mode) =>
       request(
         `network_mode = ${quoted(mode)}`,
-        'allow_privileged = true',
+        privilegedSetting,
         (attributes) => isPrivileged(attributes) || listOf(attributes, 'allow_networks').includes(mode),
       ),
     );
@@ -243,5 +242,6 @@ function kernelRequests(config: Config): Request[] {
   const isAllowed = (attributes: Attributes): boolean =>
     isPrivileged(attributes) ||
     listOf(attributes, 'caps').some((name) => name === 'ALL' || name === 'SYS_NICE');
-  return [...sysctls, request('ulimit "rtprio"', 'allow_caps = [..., "sys_nice"]', isAllowed)];
+  const realtime = request('ulimit "rtprio"', 'allow_caps = [..., "sys_nice"]', isAllowed);
+  return [...sysctls, { ...realtime, capability: 'sys_nice' }];
 }

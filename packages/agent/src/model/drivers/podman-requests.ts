@@ -2,10 +2,11 @@
 // Privilege requests for the options of a Podman task that Docker lacks. The scheduler and the driver both decide with
 // them. Pure.
 
+import { allVolumesSetting } from './allowed-paths.ts';
 import { splitDockerImage } from './config/docker-values.ts';
 import { defaultPodmanSocket, type PodmanTaskConfig } from './config/podman-config.ts';
 import { isTaskArchive, parsePodmanSize, podmanArchivePath } from './config/podman-values.ts';
-import { isOn, quoted } from './request-values.ts';
+import { isOn, privilegedSetting, quoted } from './request-values.ts';
 import type { SandboxRequest } from './sandbox-requests.ts';
 
 /** An option of a Podman task that a client must allow, with the job's value that caused the request. */
@@ -29,14 +30,14 @@ const isPrivileged = isOn('driver.podman.privileged.enabled');
 const privileged = (description: string, value: string): PodmanRequest => ({
   description: `${description} ${quoted(value)}`,
   value,
-  setting: 'allow_privileged = true',
+  setting: privilegedSetting,
   isAllowed: isPrivileged,
 });
 
 const hostFile = (description: string, value: string): PodmanRequest => ({
   description: `${description} ${quoted(value)}`,
   value,
-  setting: 'volumes { enabled = true }',
+  setting: allVolumesSetting,
   isAllowed: isOn('driver.podman.volumes.enabled'),
 });
 

@@ -123,3 +123,12 @@ test('a Podman user namespace of more than 65,536 IDs needs allow_privileged', (
   assert.equal(needsPrivileged('auto:size=65536'), false);
   assert.equal(needsPrivileged('auto:size=65537'), true);
 });
+
+test('a request for allow_caps names its capability', () => {
+  const Config = { image: 'app', cap_add: ['NET_ADMIN'], ulimit: [{ rtprio: '10' }] };
+  const requests = privilegeRequests({ Driver: 'docker', Config });
+  assert.deepEqual(
+    requests.flatMap(({ capability }) => capability ?? []),
+    ['NET_ADMIN', 'sys_nice'],
+  );
+});

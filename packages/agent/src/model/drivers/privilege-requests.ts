@@ -4,6 +4,7 @@
 // where it may run. The driver on the client makes the final decision. Pure.
 
 import type { Node, Task, TaskGroup } from '@serai/api';
+import { allVolumesSetting } from './allowed-paths.ts';
 import { checkTaskConfig, hasRuntimeVariable } from './config/config-schema.ts';
 import {
   networkTaskOf,
@@ -14,26 +15,14 @@ import {
 import { type ConfiguredGroup, hasGroupNetwork } from './config/task-config-problems.ts';
 import { dockerMountRequests, dockerOptionRequests } from './docker-requests.ts';
 import { podmanRequests, restrictingBindOptions } from './podman-requests.ts';
-import { isOn, isTrue, quoted, records, strings } from './request-values.ts';
-import { sandboxRequests } from './sandbox-requests.ts';
+import { isOn, isTrue, privilegedSetting, quoted, records, strings } from './request-values.ts';
+import { type SandboxRequest, sandboxRequests } from './sandbox-requests.ts';
 
 type Attributes = Readonly<Record<string, string>>;
 
 /** A task setting, such as `privileged = true`, that a client must explicitly allow. */
-export interface PrivilegeRequest {
+export interface PrivilegeRequest extends SandboxRequest {
   readonly driver: string;
-  /** The setting as the job has it, for messages. */
-  readonly description: string;
-  /** The key in the driver's plugin `config` that allows it. */
-  readonly setting: string;
-  /** The entry of `allow_paths` in that setting. */
-  readonly pathEntry?: string | undefined;
-  /** `setting` is a complete block of the agent's configuration instead. */
-  readonly isAgentSetting?: boolean;
-  /** Replaces the suggestion of `setting` where that alone would not make the task run. */
-  readonly advice?: string | undefined;
-  /** Whether a node with these attributes allows it. */
-  readonly isAllowed: (attributes: Attributes) => boolean;
 }
 
 type Request = Omit<PrivilegeRequest, 'driver'>;
@@ -139,8 +128,6 @@ function podmanAttributesAsDocker(attributes: Attributes): Attributes {
 function dockerRequests(config: Config): Request[] {
   const privileged = isOn('driver.docker.privileged.enabled');
   const volumes = isOn('driver.docker.volumes.enabled');
-  const privilegedSetting = 'allow_privileged = true';
-  const volumesSetting = 'volumes { enabled = true }';
   const requests: Request[] = [];
   if (isTrue(config['privileged']))
     requests.push({ description: 'privileged = true', setting: privilegedSetting, isAllowed: privileged });
@@ -161,7 +148,7 @@ function dockerRequests(config: Config): Request[] {
   if (device)
     requests.push({
       description: `the device ${quoted(device['host_path'])}`,
-      setting: volumesSetting,
+      setting: allVolumesSetting,
       isAllowed: (attributes) => volumes(attributes) || privileged(attributes),
     });
   return [...requests, ...networkRequests(config), ...logRequests(config)];
@@ -212,6 +199,7 @@ function capabilityRequests(driver: string, config: Config): Request[] {
   return strings(config['cap_add']).map((name) => ({
     description: `cap_add = [${quoted(name)}]`,
     setting: `allow_caps = [..., ${quoted(name)}]`,
+    capability: name,
     isAllowed: (attributes) => {
       const allowed = attributes[capabilitiesAttribute(driver)];
       if (allowed === undefined) return true;
@@ -239,4 +227,4 @@ function capabilityName(text: string): string {
 export const mountsFromNode = (group: TaskGroup): boolean =>
   (group.Tasks ?? [])
     .flatMap((task) => privilegeRequests(task, group))
-    .some(({ setting }) => setting.startsWith('volumes {'));
+    .some(({ setting, pathEntry }) => setting === allVolumesSetting || pathEntry !== undefined);

@@ -53,3 +53,6 @@ export function quoted(value: unknown): string {
   const text = String(value ?? '');
   return JSON.stringify(text.length > maxShown ? `${text.slice(0, maxShown)}…` : text);
 }
+
+/** The driver setting that allows privileged containers, and the options that amount to one. */
+export const privilegedSetting = 'allow_privileged = true';

@@ -16,14 +16,19 @@ import {
  * whether a node allows it and the client setting that would.
  */
 export interface SandboxRequest {
+  /** The setting as the job has it, for messages. */
   readonly description: string;
+  /** The key in the driver's plugin `config` that allows it. */
   readonly setting: string;
   /** The entry of `allow_paths` in that setting. */
   readonly pathEntry?: string | undefined;
-  /** `setting` is a complete block of the agent's configuration, not a key of the plugin's `config`. */
+  /** The entry of `allow_caps` in that setting. */
+  readonly capability?: string;
+  /** `setting` is a complete block of the agent's configuration instead. */
   readonly isAgentSetting?: boolean;
   /** Replaces the suggestion of `setting` where that alone would not make the task run. */
   readonly advice?: string | undefined;
+  /** Whether a node with these attributes allows it. */
   readonly isAllowed: (attributes: Readonly<Record<string, string>>) => boolean;
 }
 

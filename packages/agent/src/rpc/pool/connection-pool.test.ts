@@ -269,7 +269,7 @@ test('a read abandons an unresponsive server within seconds, but a write waits f
     { canFailOver: true },
   );
   let over = false;
-  const left = assert.rejects(read, /no sign of life/).then(() => {
+  const left = assert.rejects(read, { message: /no sign of life/, reasonCode: 'server-silent' }).then(() => {
     over = true;
   });
   await started.promise;

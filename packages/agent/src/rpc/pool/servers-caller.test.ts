@@ -13,7 +13,7 @@ import {
 } from '@serai/api';
 import { AppError, nullLogger, seededRandom } from '#base';
 import { FakeRpcStream, VirtualClock } from '#testing';
-import { connectionError, serverStoppingMessage } from '../wire-error.ts';
+import { connectionError } from '../wire-error.ts';
 import type { ConnectionPool } from './connection-pool.ts';
 import { ServersCaller } from './servers-caller.ts';
 
@@ -158,7 +158,7 @@ test('a read is retried after the connection drops, but a write is not', async (
 test('a blocking query on a stopping server is retried immediately on another server', async () => {
   const { fake, caller } = setUp(['a', 'b']);
   const [first = ''] = caller.servers.addresses;
-  fake.answers.set(first, fail(new AppError('internal', `rpc error: ${serverStoppingMessage}`)));
+  fake.answers.set(first, fail(new AppError('internal', 'rpc error: this server is stopping')));
   await caller.call(Job_List, make(Job_List.request, { MinQueryIndex: 5 }));
   assert.equal(fake.sent.length, 2);
   assert.notEqual(caller.servers.addresses[0], first);

@@ -11,6 +11,7 @@ import {
   type Metrics,
   MsgpackError,
   MsgpackWriter,
+  type ReasonCode,
   writeMsgpack,
 } from '#base';
 import type { RpcContext } from '../context.ts';
@@ -112,15 +113,16 @@ async function runCall(
     if (!(error instanceof AppError) && !isAbandoned)
       log.error('rpc handler failed', { method: header.ServiceMethod, error });
     metrics.incr('nomad.rpc.request_error');
-    return failure(header, toWireText(AppError.from(error)));
+    const cause = AppError.from(error);
+    return failure(header, toWireText(cause), cause.reasonCode);
   } finally {
     running.leave();
   }
 }
 
-function failure(header: RequestHeader, text: string): Buffer {
+function failure(header: RequestHeader, text: string, reason?: ReasonCode): Buffer {
   const writer = new MsgpackWriter();
-  writeMsgpack(writer, ResponseHeader, { Error: text, Seq: header.Seq, ServiceMethod: header.ServiceMethod });
+  writeMsgpack(writer, ResponseHeader, { ...header, Error: text, ...(reason && { Reason: reason }) });
   writer.encoded(emptyBody);
   return writer.finish();
 }

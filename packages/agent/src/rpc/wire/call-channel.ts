@@ -77,7 +77,7 @@ export class CallChannel {
     const body = await this.#object();
     if (header.Error !== '') {
       if (fatalError.test(header.Error)) this.#broken = true;
-      throw fromWireText(header.Error, { hop: this.#hop });
+      throw fromWireText(header.Error, { hop: this.#hop, reason: header.Reason });
     }
     return decodeMsgpack(method.reply, ...bytesOf(body)) as ReplyOf<M>;
   }

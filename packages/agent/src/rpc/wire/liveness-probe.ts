@@ -3,7 +3,7 @@
 // stays open, so a server that was only busy can finish its work.
 
 import type { AppError, Clock, Timer } from '#base';
-import { connectionError, serverSilentMessage } from '../wire-error.ts';
+import { connectionError } from '../wire-error.ts';
 import type { YamuxSession } from '../yamux/session.ts';
 
 /** Interval in milliseconds between liveness probes of a server while calls that could fail over are waiting. */
@@ -68,7 +68,7 @@ export class LivenessProbe {
     if (!isSilent) return;
     const waiting = [...this.#waiting];
     this.#waiting.clear();
-    const reason = connectionError('lost', serverSilentMessage);
+    const reason = connectionError('lost', 'the server gives no sign of life', { reason: 'server-silent' });
     for (const onSilent of waiting) onSilent(reason);
   }
 }

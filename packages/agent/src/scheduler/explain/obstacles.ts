@@ -4,9 +4,9 @@
 
 import { type Allocation, hasCondition, type Job, type Node, type TaskGroup } from '@serai/api';
 import { matchesAnyGlob } from '#base';
-import { isDriverUsable } from '#model';
+import { isDriverUsable, isVolumeRefusal, missingDrivers } from '#model';
 import type { NodeCheck } from '../feasible/constraint.ts';
-import { allPools, groupChecks, isVolumeElsewhere } from '../feasible/group-checks.ts';
+import { allPools, groupChecks } from '../feasible/group-checks.ts';
 import type { GroupFit } from '../place/fit.ts';
 import type { Placer } from '../placer.ts';
 import { JobCounts } from '../rank/job-counts.ts';
@@ -47,8 +47,6 @@ export interface PlacementTarget {
   /** of the allocation that is wanted */
   readonly name: string;
 }
-
-const missingDrivers = 'missing drivers';
 
 /** Finds all reasons why each node cannot take another allocation of a group. */
 export class ObstacleFinder {
@@ -118,7 +116,10 @@ export class ObstacleFinder {
     }
     const refusal = this.#refuseVolumes?.(node);
     if (refusal !== undefined) found.push(refusal);
-    return found.map((text) => ({ kind: isVolumeElsewhere(text) ? 'constraint' : 'neighbour', text }));
+    return found.map((text) => ({
+      kind: isVolumeRefusal(text, 'elsewhere') ? 'constraint' : 'neighbour',
+      text,
+    }));
   }
 
   /** Returns an allocation's requested and the node's free resources, in MHz, MiB or cores. */

@@ -21,6 +21,7 @@ import {
   isDriverUsable,
   keepsUser,
   mayFinish,
+  missingDrivers,
   noSeedsReason,
   privilegeRequests,
   usesNodeAccess,
@@ -76,7 +77,7 @@ function driverCheck(group: TaskGroup): NodeCheck {
   const drivers = [...new Set((group.Tasks ?? []).map((task) => task.Driver))];
   return {
     unique: false,
-    refuse: (node) => (drivers.every((name) => isDriverUsable(name, node)) ? undefined : 'missing drivers'),
+    refuse: (node) => (drivers.every((name) => isDriverUsable(name, node)) ? undefined : missingDrivers),
   };
 }
 
@@ -158,9 +159,6 @@ function volumeChecks(group: TaskGroup): readonly NodeCheck[] {
 
 /** The filter reason for a node that lacks a requested host volume. */
 export const missingVolumes = 'missing compatible host volumes';
-
-/** Whether a node was ruled out because another one has the group's volume. */
-export const isVolumeElsewhere = (reason: string): boolean => /^volume .* is on another node$/.test(reason);
 
 /** Whether a node has the named host volume, writable unless the request is read-only. */
 export function hasHostVolume(node: Node, source: string, request: VolumeRequest): boolean {

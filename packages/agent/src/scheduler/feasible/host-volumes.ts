@@ -22,7 +22,7 @@ import {
   isTerminal,
   sharesVolumesWith,
   singleWriterMode,
-  volumeWriterReason,
+  volumeRefusal,
   writerOf,
 } from '#model';
 import type { StateView } from '../fleet/state-view.ts';
@@ -110,12 +110,12 @@ export function hostVolumeError(
     for (const other of others) {
       const mode = writerMode(other, name);
       if (mode !== undefined && (isExclusive || mode === singleWriterMode))
-        return `volume ${name} ${volumeWriterReason}`;
+        return volumeRefusal(name, 'has-writer');
     }
   }
   for (const other of writesDockerVolume(user.group) ? others : []) {
     const name = isClientTerminal(other) ? undefined : conflictingVolume(user, writerOf(other));
-    if (name !== undefined) return `volume ${name} ${volumeWriterReason}`;
+    if (name !== undefined) return volumeRefusal(name, 'has-writer');
   }
   return undefined;
 }
@@ -146,7 +146,7 @@ export function createdVolumeRule(
       const offered = node.HostVolumes?.[name];
       if (offered && (!offered.ID || offered.ID !== copies.get(node.ID)))
         return `volume ${name} is not registered with the servers`;
-      if (homes.length > 0) return homes.includes(node.ID) ? undefined : `volume ${name} is on another node`;
+      if (homes.length > 0) return homes.includes(node.ID) ? undefined : volumeRefusal(name, 'elsewhere');
       return known.length < maxNamespaceVolumes
         ? undefined
         : `volume ${name} can't be created: the namespace has ${maxNamespaceVolumes} volumes`;

@@ -16,7 +16,7 @@ import {
   replicatedVolume,
   type VolumeUse,
   volumeGeneration,
-  volumeHeldReason,
+  volumeRefusal,
   volumeState,
   volumeUses,
 } from '#model';
@@ -30,11 +30,6 @@ type LocationState = Pick<
   StateView,
   'node' | 'allocsByJob' | 'reportedChecks' | 'hostVolume' | 'volumeRecords'
 >;
-
-const waits = 'waits for the data of another member';
-
-/** Whether a node was refused because a member of a replicated volume must not start before the others. */
-export const isReplicaWaiting = (reason: string): boolean => reason.endsWith(waits);
 
 /**
  * Whether a group expects a volume of its own on every node that it runs on. The scheduler doesn't place by static and
@@ -78,7 +73,7 @@ function replicaWait(state: LocationState, { job, group, name }: VolumeUser): st
       );
   const isFirst = !own?.HasData && members.some((member) => member?.HasData) && !hasOrigin();
   const mustWait = isFirst || (own && hasOutdatedFiles(own));
-  return mustWait ? `volume ${source}[${allocIndex(name)}] ${waits}` : undefined;
+  return mustWait ? volumeRefusal(`${source}[${allocIndex(name)}]`, 'replica-waiting') : undefined;
 }
 
 /** Whether a task would write to a volume into which no task of its job can load a dump. */
@@ -160,10 +155,10 @@ function locationCheck(
     if (!home) return undefined;
     const isHome = ({ ID, Name }: Node): boolean =>
       state.node(home.NodeID) ? ID === home.NodeID : Name === home.NodeName;
-    return (node) => (isHome(node) ? undefined : `volume ${name} is on another node`);
+    return (node) => (isHome(node) ? undefined : volumeRefusal(name, 'elsewhere'));
   }
   const isReturning = records.some(({ ID, Kind }) => Kind === 'host' && !state.hostVolume?.(ID));
-  const elsewhere = `volume ${name} ${isReturning ? volumeHeldReason : 'is on another node'}`;
+  const elsewhere = volumeRefusal(name, isReturning ? 'held' : 'elsewhere');
   const mustFollow = !wantsVolumePerNode(job, group) || records.some(isHeld);
   const own = lastUsedBy(user, records);
   // A leftover, or another job's volume of that name, must not stand in for one that is moved or awaits its restore.
@@ -173,7 +168,7 @@ function locationCheck(
     const here = records.find((record) =>
       id === '' ? record.Kind !== 'host' && record.NodeID === node.ID : record.ID === id,
     );
-    if (here && isHeld(here)) return `volume ${name} ${volumeHeldReason}`;
+    if (here && isHeld(here)) return volumeRefusal(name, 'held');
     if (here && isReservedForDump(here) && writesWithoutLoader(user, use))
       return `volume ${name} waits for a dump that this job cannot load: run its task with the backup recipe or restore_command, or restore the volume with -backup=empty`;
     if (id !== '') return here && state.hostVolume?.(id)?.NodeID !== node.ID ? elsewhere : undefined;

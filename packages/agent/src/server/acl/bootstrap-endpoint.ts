@@ -21,7 +21,9 @@ export function aclBootstrapEndpoint(context: AclContext): Endpoint {
     const { clock, random, store, writes, log } = context;
     const secret = BootstrapSecret === '' ? random.uuid() : BootstrapSecret;
     if (aclTokenBySecretHash(store.snapshot(), secretHash(secret))) {
-      throw new AppError('invalid', 'this secret belongs to a token already: use a new one');
+      throw new AppError('invalid', 'this secret belongs to a token already: use a new one', {
+        reason: 'secret-in-use',
+      });
     }
     const {
       SecretID: _,

@@ -14,7 +14,6 @@ import {
   Status_HasNodeConn,
   type StreamMethod,
 } from '@serai/api';
-import { wasNotRecorded } from '#audit';
 import { AppError, type Clock, type Logger, type Metrics, type Random } from '#base';
 import type { Engine } from '#engine';
 import { connectionError, connectionFailure, hasReason, type NodeConnections, type RpcStream } from '#rpc';
@@ -372,7 +371,8 @@ export class RegionServers {
 
 /** Whether a retry is safe: nothing was written, or the method is idempotent. */
 function mayTryAgain(method: RpcMethod, error: unknown): boolean {
-  if (wasNotWritten(error) || wasNotRecorded(error) || connectionFailure(error) === 'dial') return true;
+  if (wasNotWritten(error) || hasReason(error, 'audit-failed') || connectionFailure(error) === 'dial')
+    return true;
   if (hasReason(error, 'no-leader')) return true;
   return connectionFailure(error) === 'lost' && method.access.repeatable === true;
 }

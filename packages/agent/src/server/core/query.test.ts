@@ -123,6 +123,7 @@ describe('a blocking query', () => {
     await cluster.server.stop();
     await asked.done;
     assert.deepEqual([asked.error?.code, asked.error?.message], ['unavailable', 'this server is stopping']);
+    assert.equal(asked.error?.reasonCode, 'server-stopping');
   });
 });
 

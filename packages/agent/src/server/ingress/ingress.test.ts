@@ -454,7 +454,7 @@ test('keys go only to allowed ingress nodes, and survive a root key rotation and
   const plain = await cluster.addNode();
   await assert.rejects(view(plain.id), /has not registered as an ingress node/);
   await configure({ Nodes: plain.id });
-  await assert.rejects(view(), /not among those/);
+  await assert.rejects(view(), { message: /not among those/, reasonCode: 'ingress-node-excluded' });
 });
 
 test('a supplied certificate is checked, reported before it expires, and replaced when it has', async (t) => {

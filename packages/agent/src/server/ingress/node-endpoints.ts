@@ -38,7 +38,7 @@ import { ingressRoutes } from './routes.ts';
 function ingressNode(state: StateReader, nodeId: string): Node {
   const node = state.node(nodeId);
   const denial = ingressNodeDenial(state, node);
-  if (denial) throw new AppError('denied', `Permission denied: ${denial}`);
+  if (denial) throw new AppError('denied', `Permission denied: ${denial.text}`, { reason: denial.reason });
   return must(node, 'ingress node');
 }
 

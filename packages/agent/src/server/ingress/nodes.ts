@@ -2,7 +2,7 @@
 // What the leader knows about the ingress nodes. It is not stored: each node repeats its report every few seconds.
 
 import type { Ingress_Report, Node } from '@serai/api';
-import { type Clock, Notifier } from '#base';
+import { type Clock, Notifier, type ReasonCode } from '#base';
 import { maxUnreachableBackends } from '#ingress';
 import { ingressNodeAttribute, ingressSettingsRow, type StateReader } from '#state';
 import type { Args } from '../core/endpoint.ts';
@@ -32,13 +32,16 @@ interface Report {
 }
 
 /** Returns why a node may not receive the ingress's routes and keys, or undefined if it may. */
-export function ingressNodeDenial(state: StateReader, node: Node | undefined): string | undefined {
+export function ingressNodeDenial(
+  state: StateReader,
+  node: Node | undefined,
+): { readonly text: string; readonly reason?: ReasonCode } | undefined {
   if (node?.Attributes?.[ingressNodeAttribute] !== 'true')
-    return 'the node has not registered as an ingress node';
+    return { text: 'the node has not registered as an ingress node' };
   const { Nodes } = ingressSettingsRow(state).Settings;
-  return Nodes?.length && !Nodes.includes(node.ID)
-    ? 'the node is not among those that "serai ingress configure -nodes" allows'
-    : undefined;
+  if (!Nodes?.length || Nodes.includes(node.ID)) return undefined;
+  const text = 'the node is not among those that "serai ingress configure -nodes" allows';
+  return { text, reason: 'ingress-node-excluded' };
 }
 
 /** Returns the nodes that are up and should be serving the ingress. */

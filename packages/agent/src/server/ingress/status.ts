@@ -142,7 +142,7 @@ function nodeStatuses({ ingressNodes }: IngressContext, state: StateReader): Ing
     Name: node.Name,
     Address: node.Attributes?.['unique.network.ip-address'] ?? '',
     Problem:
-      ingressNodeDenial(state, node) ??
+      ingressNodeDenial(state, node)?.text ??
       (node.Status === 'ready' ? ingressNodes.get(node.ID)?.problem : `the node is ${node.Status}`) ??
       'its agent is not reporting; it serves the last routes that it received',
   }));

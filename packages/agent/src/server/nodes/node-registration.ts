@@ -187,7 +187,8 @@ async function updateStatus(
   const snapshot = context.store.snapshot();
   const node = snapshot.node(nodeId);
   if (!node) throw new AppError('not-found', 'node not found', { status: 500 });
-  if (isDifferentAgent(node, args.Instance)) throw new AppError('conflict', heldByOther, { status: 500 });
+  if (isDifferentAgent(node, args.Instance))
+    throw new AppError('conflict', heldByOther, { status: 500, reason: 'node-identity-in-use' });
   await claimMigratedNode(context, nodeId, args.AuthToken);
   if (args.Stopping) return await recordStop(context, nodeId, args.Stopping);
   if (!args.Forwarded) rpc.bindNode(nodeId);

@@ -65,7 +65,9 @@ async function install({ gossip, keyring, log }: KeysContext, keys: Keys): Promi
   if (keys.SealingKeys === '') return;
   const { wrapping } = keyring.options;
   if (wrapping.kind !== 'file')
-    throw new AppError('unsupported', 'this server does not keep its sealing key in a file');
+    throw new AppError('unsupported', 'this server does not keep its sealing key in a file', {
+      reason: 'sealing-key-external',
+    });
   await installSealingKeys(wrapping.path, keys.SealingKeys);
   log.warn('sealing key replaced: back it up', { path: wrapping.path });
 }

@@ -69,6 +69,17 @@ function callContract(name: string, setUp: SetUp): void {
     }
   });
 
+  test(`${name}: an error keeps its reason code`, async (t) => {
+    const { caller, router } = await setUp(t);
+    for (const code of ['limit', 'internal'] as const) {
+      const method = { ...Status_Leader, name: `Errors.${code}` };
+      router.handle(method, () => {
+        throw new AppError(code, 'any text', { reason: 'write-too-large' });
+      });
+      await assert.rejects(caller.call(method, query), { code, reasonCode: 'write-too-large' });
+    }
+  });
+
   test(`${name}: an error without its own status becomes a 500 that ends with its message`, async (t) => {
     const { caller, router } = await setUp(t);
     router.handle(Status_Leader, () => {

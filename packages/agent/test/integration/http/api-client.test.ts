@@ -104,6 +104,14 @@ test("an error is formatted as in Nomad's client", async (t) => {
   });
 });
 
+test("an error's reason code reaches the client", async (t) => {
+  const { client, http } = await connected(t);
+  http.rpc.on(Job_List, () => {
+    throw new AppError('denied', 'any text', { reason: 'label-revoked' });
+  });
+  await assert.rejects(client.value(routes.jobs.list, {}), { text: 'any text', reasonCode: 'label-revoked' });
+});
+
 test('a response without an object is null', async (t) => {
   const { client } = await connected(t);
   assert.equal(await client.value(routes.jobs.deployment, { params: { id: 'web' } }), null);

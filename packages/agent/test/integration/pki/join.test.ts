@@ -74,10 +74,10 @@ test('every invalid token gets the same response, and the log records the cause'
   ];
   await systemClock.sleep(1_050);
   for (const [text, reason] of attempts) {
-    await assert.rejects(
-      machine.claim(t, server, { token: text }),
-      /the join token is not valid: it is unknown, expired or used up/,
-    );
+    await assert.rejects(machine.claim(t, server, { token: text }), {
+      message: /the join token is not valid: it is unknown, expired or used up/,
+      reasonCode: 'join-token-invalid',
+    });
     assert.match(server.lines.join('\n'), new RegExp(`join token refused.*${reason}`));
   }
   const { Tokens } = await server.call(Pki_ListJoinTokens);

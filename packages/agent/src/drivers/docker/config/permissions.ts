@@ -4,6 +4,7 @@
 
 import { AppError } from '#base';
 import {
+  allVolumesSetting,
   type DockerTaskConfig,
   isSafeLogOption,
   isSafeSecurityOption,
@@ -107,7 +108,7 @@ function checkIsolation({ config, plugin, task }: Request): void {
   if (config.group_add.includes('keep-groups')) deny(plugin, 'group_add "keep-groups"', privilegedSetting);
   const [device] = config.devices;
   if (device && !plugin.volumes.enabled)
-    deny(plugin, `the device ${quoted(device.host_path)}`, 'volumes { enabled = true }');
+    deny(plugin, `the device ${quoted(device.host_path)}`, allVolumesSetting);
 }
 
 /** True for `container:<task>-<allocation>` of the same allocation. The pause container is the agent's, not a task. */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 import { isDeepStrictEqual } from 'node:util';
-import type { Job, Node, Task, TaskGroup } from '@serai/api';
+import { type Job, type Node, noClientAllows, type Task, type TaskGroup } from '@serai/api';
 import { matchesAnyGlob } from '#base';
 import {
   deniedPrivilegeRequest,
@@ -77,7 +77,7 @@ function lookFor(
     const node = JSON.stringify(denied.node.Name);
     const fix = advice ?? `its operator can allow it on node ${node}, for one, with ${block}`;
     return {
-      errors: [`task ${name} asks for ${description}, which no client allows; ${fix}`],
+      errors: [`task ${name} asks for ${description}, ${noClientAllows}; ${fix}`],
     };
   }
   if (others.length === 0) return {};

@@ -68,8 +68,14 @@ test('a second agent is rejected while the first responds, and one node event re
   const second = agent('b');
   await first.register();
   for (let i = 0; i < 2; i++)
-    await assert.rejects(second.register(), /another agent runs with the identity of this node: machine-a/);
-  await assert.rejects(second.heartbeat(), /another agent runs with the identity of this node/);
+    await assert.rejects(second.register(), {
+      message: /another agent runs with the identity of this node: machine-a/,
+      reasonCode: 'node-identity-in-use',
+    });
+  await assert.rejects(second.heartbeat(), {
+    message: /another agent runs with the identity of this node/,
+    reasonCode: 'node-identity-in-use',
+  });
   await first.heartbeat();
   const told = (await events()).filter((message) => message.includes('identity of this node was refused'));
   assert.equal(told.length, 1);

@@ -50,7 +50,7 @@ export async function rejectDuplicateAgent(
     second,
   });
   await recordRejection(context, given.ID, { first, second });
-  throw new AppError('conflict', `${heldByOther}: ${first}`, { status: 500 });
+  throw new AppError('conflict', `${heldByOther}: ${first}`, { status: 500, reason: 'node-identity-in-use' });
 }
 
 /** Returns the instance ID of the agent that responds for a node, or undefined if none does. */

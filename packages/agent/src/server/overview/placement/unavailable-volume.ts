@@ -3,8 +3,8 @@
 
 import type { Job, TaskGroup } from '@serai/api';
 import { shellQuote } from '#base';
-import { replicatedVolume, volumeGeneration, volumeUses } from '#model';
-import { awaitedDockerVolume, type CapacityReport, isVolumeElsewhere, missingVolumes } from '#scheduler';
+import { isVolumeRefusal, replicatedVolume, volumeGeneration, volumeUses } from '#model';
+import { awaitedDockerVolume, type CapacityReport, missingVolumes } from '#scheduler';
 import { isHolderRevoked, type StateReader } from '#state';
 import { isWantedMember, rebuildObstacle } from '../../volumes/replicas/replica-health.ts';
 import { awaitsRebuild, backupsOf, hasIntactSibling } from '../../volumes/replicas/replica-set.ts';
@@ -27,7 +27,7 @@ export function unavailableVolume(
   showsNodes: boolean,
 ): Advice | undefined {
   const isOfVolume = ({ text }: { readonly text: string }): boolean =>
-    text === missingVolumes || isVolumeElsewhere(text);
+    text === missingVolumes || isVolumeRefusal(text, 'elsewhere');
   if (!replicatedVolume(group) && (room.free > 0 || !room.obstacles.some(isOfVolume))) return undefined;
   const own = volumeSources(state).filter(
     (source) =>

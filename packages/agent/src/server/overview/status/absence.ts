@@ -2,8 +2,8 @@
 // Finds the instances that a service lacks: given up, unplaced, failed on schedule, or not running for another reason. Pure.
 
 import type { Allocation, Evaluation, Job, TaskState } from '@serai/api';
-import { findTaskGroup, hasFinished, isSystemLike, isVolumeHeld, runsOnce } from '#model';
-import { dependencyWaitMessage, isOrdinaryWait, isReplicaWaiting } from '#scheduler';
+import { findTaskGroup, hasFinished, isSystemLike, isVolumeRefusal, runsOnce } from '#model';
+import { dependencyWaitMessage, isOrdinaryWait } from '#scheduler';
 import { lastRuns, runOutcome, type StateReader } from '#state';
 import { lastFailure } from './failures.ts';
 import type { InstanceProblem, JobView, Problem, Service } from './service.ts';
@@ -111,7 +111,7 @@ export function unplacedProblem(
   const { WaitingFor, ConstraintFiltered, CoalescedFailures } = metric;
   const constraints = Object.keys(ConstraintFiltered ?? {});
   // The end of the move or restore evaluates the job again.
-  if (constraints.some(isVolumeHeld)) return undefined;
+  if (constraints.some((text) => isVolumeRefusal(text, 'held'))) return undefined;
   if (WaitingFor) {
     // The evaluation's own message may be out of date. If the other job has a problem, it is reported there.
     const Message = dependencyWaitMessage(state, job.Namespace, WaitingFor.JobID);
@@ -121,7 +121,8 @@ export function unplacedProblem(
   const status = isDown(service, whole) ? 'down' : 'degraded';
   const sinceMs = Math.min(...failed.map(({ CreateTime }) => CreateTime)) / 1e6;
   // After a restore, the members of a replicated volume start in turn.
-  const isRebuilding = status === 'degraded' && constraints.some(isReplicaWaiting);
+  const isRebuilding =
+    status === 'degraded' && constraints.some((text) => isVolumeRefusal(text, 'replica-waiting'));
   const hasLostNode = service.allocs.some(
     ({ NodeID, NextAllocation, ClientStatus }) =>
       ClientStatus !== 'complete' && !NextAllocation && state.node(NodeID)?.Status === 'down',

@@ -310,4 +310,5 @@ const badToken = (): AppError =>
   new AppError(
     'denied',
     'the join token is not valid: it is unknown, expired or used up; create a new one with "serai join-token create"',
+    { reason: 'join-token-invalid' },
   );

@@ -51,10 +51,11 @@ export function checkCertSubject(
 
 /** Creates the error for a request by an identity, such as an agent, that the built-in CA has revoked. */
 export function revokedError(role: string, holder: string): AppError {
-  const again =
-    role === 'cli'
-      ? 'use another label'
-      : 'to rejoin as a new machine, run "serai reset" on it and join with a new token';
+  if (role === 'cli')
+    return new AppError('denied', `cli ${holder} was revoked; use another label`, {
+      reason: 'label-revoked',
+    });
+  const again = 'to rejoin as a new machine, run "serai reset" on it and join with a new token';
   return new AppError('denied', `${role} ${holder} was revoked; ${again}`);
 }
 

@@ -45,10 +45,16 @@ export function catalogPolicyNamed(state: StateReader, name: string): Dependent[
 function derived(issuerOf: (name: string) => string): Reference[] {
   const from = (name: string) => (row: Issued) => row.Issuers?.includes(issuerOf(name));
   return [
-    { what: 'derived token', fate: 'kept', find: (state, name) => tokensWhere(state, from(name)) },
+    {
+      what: 'derived token',
+      fate: 'kept',
+      findsDerived: true,
+      find: (state, name) => tokensWhere(state, from(name)),
+    },
     {
       what: 'derived catalog token',
       fate: 'kept',
+      findsDerived: true,
       find: (state, name) =>
         [...state.list('catalogTokens').filter(from(name))].map(({ AccessorID, Description }) => ({
           label: labelOf(AccessorID, Description),

@@ -67,10 +67,10 @@ export function affectedBy(
 ): Affected[] {
   const found = new Map<string, Affected>();
   const visit = (of: Referenced, isDerived: boolean): void => {
-    for (const { what, fate: usual, find } of references[of.kind]) {
+    for (const { what, fate: usual, find, findsDerived = false } of references[of.kind]) {
       if (only && !cascade && usual !== only) continue;
       // A credential lists all of its issuers, so the first search has found these.
-      if (isDerived && what.startsWith('derived')) continue;
+      if (isDerived && findsDerived) continue;
       for (const each of find(state, of.name)) {
         const isSpared = each.is?.kind === 'token' && each.is.name === cascade?.spared;
         const fate = isSpared ? 'kept' : cascade && (each.is || each.remove) ? 'removed' : usual;
@@ -80,7 +80,7 @@ export function affectedBy(
             : `${what}/${each.label}/${of.kind === 'policy' ? of.name : ''}`;
         if (found.has(key)) continue;
         found.set(key, { ...each, what, fate });
-        if (fate === 'removed' && each.is) visit(each.is, what.startsWith('derived'));
+        if (fate === 'removed' && each.is) visit(each.is, findsDerived);
       }
     }
   };

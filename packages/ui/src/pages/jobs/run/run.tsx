@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The job editor: edit a job file, review the plan, then run it.
 
-import { ApiError, routes } from '@serai/api';
+import { ApiError, hasApiReason, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import {
@@ -348,7 +348,7 @@ function errorsFor(draft: JobDraft, error: unknown): JobErrors {
   if (error instanceof SyntaxError) return jsonSyntaxErrors(draft.source, error.message);
   const cause = error instanceof Error && error.cause instanceof ApiError ? error.cause : error;
   if (!(cause instanceof ApiError)) return { ...nothing, other: problemMessage(error) };
-  if (/enforcing job modify index/i.test(cause.text)) return { ...nothing, other: strings.conflict };
+  if (hasApiReason(cause, 'job-changed')) return { ...nothing, other: strings.conflict };
   return cause.status === 403 ? { ...nothing, other: problemMessage(cause) } : parseJobErrors(cause.text);
 }
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { canonicalizeJob } from './canonicalize/job.ts';
-import { allClientTerminal, deriveJobStatus, jobListStub, jobSummaryFor } from './job-status.ts';
+import { deriveJobStatus, jobListStub, jobSummaryFor } from './job-status.ts';
 
 const task = { Name: 't', Driver: 'x' };
 const service = canonicalizeJob({
@@ -91,9 +91,4 @@ test('a list entry reports the kind of job', () => {
     [stub.ID, stub.Periodic, stub.ParameterizedJob, stub.Status],
     ['web', false, false, 'running'],
   );
-});
-
-test('allClientTerminal is true only when every allocation has stopped', () => {
-  assert.equal(allClientTerminal([alloc('complete'), alloc('failed')]), true);
-  assert.equal(allClientTerminal([alloc('complete'), alloc('running')]), false);
 });

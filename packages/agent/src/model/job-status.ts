@@ -2,7 +2,7 @@
 // Derives a job's status and summary from its allocations and evaluations, and classifies jobs by kind.
 
 import type { Allocation, Evaluation, Job, JobListStub, JobSummary, TaskGroupSummary } from '@serai/api';
-import { isClientTerminal, isTerminal } from './alloc.ts';
+import { isTerminal } from './alloc.ts';
 
 /** The values of a job's `type`, which selects its scheduler. */
 export const jobTypes = ['service', 'batch', 'system', 'sysbatch'] as const;
@@ -184,10 +184,4 @@ export function jobListStub(job: Job, summary: JobSummary | null): JobListStub {
     JobModifyIndex: job.JobModifyIndex,
     SubmitTime: job.SubmitTime,
   };
-}
-
-/** Whether every one of the allocations has the client status `complete`, `failed` or `lost`. */
-export function allClientTerminal(allocs: Iterable<Pick<Allocation, 'ClientStatus'>>): boolean {
-  for (const alloc of allocs) if (!isClientTerminal(alloc)) return false;
-  return true;
 }

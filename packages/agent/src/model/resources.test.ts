@@ -7,8 +7,6 @@ import {
   addResources,
   allocatedResourcesTotal,
   allocResourcesTotal,
-  type ComparableResources,
-  exhaustedDimension,
   maxResources,
   nodeAvailableResources,
   noResources,
@@ -100,18 +98,6 @@ test("a node's capacity is its total minus reserved resources, and is never nega
   assert.deepEqual(nodeAvailableResources(make(Node, {})), noResources);
 });
 
-test('the first exhausted dimension is reported', () => {
-  const available = { cpuShares: 10, cores: [1], memoryMb: 10, memoryMaxMb: 10, diskMb: 10 };
-  const ask = (over: Partial<ComparableResources>) =>
-    exhaustedDimension(available, { ...noResources, ...over });
-  assert.equal(ask({}), undefined);
-  assert.equal(ask({ cpuShares: 11, diskMb: 11 }), 'cpu');
-  assert.equal(ask({ cores: [2] }), 'cores');
-  assert.equal(ask({ cores: [1] }), undefined);
-  assert.equal(ask({ memoryMb: 11 }), 'memory');
-  assert.equal(ask({ diskMb: 11 }), 'disk');
-});
-
 const amounts = fc.record(
   {
     cpuShares: fc.nat(1000),
@@ -126,7 +112,10 @@ const amounts = fc.record(
 test('the maximum of two resource sets never exceeds their sum, and both operations are commutative', () => {
   fc.assert(
     fc.property(amounts, amounts, (a, b) => {
-      assert.equal(exhaustedDimension(addResources(a, b), maxResources(a, b)), undefined);
+      const sum = addResources(a, b);
+      const max = maxResources(a, b);
+      for (const key of ['cpuShares', 'memoryMb', 'diskMb'] as const) assert.ok(max[key] <= sum[key], key);
+      assert.ok(max.cores.every((core) => sum.cores.includes(core)));
       assert.deepEqual(addResources(a, b), addResources(b, a));
       assert.deepEqual(maxResources(a, b), maxResources(b, a));
       assert.deepEqual(addResources(a, noResources), a);

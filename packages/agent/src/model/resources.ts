@@ -151,20 +151,3 @@ function availableOn(node: Pick<Node, 'NodeResources' | 'ReservedResources'>): C
     diskMb: Math.max(0, total.Disk.DiskMB - (reserved?.Disk.DiskMB ?? 0)),
   };
 }
-
-/**
- * Returns Nomad's name for the first resource, such as `cpu` or `memory`, of which `ask` needs more than `available`
- * has, or undefined if all fit.
- */
-export function exhaustedDimension(
-  available: ComparableResources,
-  ask: ComparableResources,
-): 'cpu' | 'cores' | 'memory' | 'disk' | undefined {
-  if (ask.cpuShares > available.cpuShares) return 'cpu';
-  if (ask.cores.length > 0) {
-    const free = new Set(available.cores);
-    if (ask.cores.some((core) => !free.has(core))) return 'cores';
-  }
-  if (ask.memoryMb > available.memoryMb) return 'memory';
-  return ask.diskMb > available.diskMb ? 'disk' : undefined;
-}

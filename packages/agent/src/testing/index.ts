@@ -27,6 +27,7 @@ export * from './mock-image.ts';
 export * from './mock-job.ts';
 export * from './mock-node.ts';
 export * from './mock-service.ts';
+export { decodeNodes, encodeNodes, type MsgpackNode } from './msgpack-node.ts';
 export * from './network-state.ts';
 export * from './pki-server.ts';
 export * from './register-history.ts';

@@ -30,7 +30,6 @@ export const allocationPageStrings = {
   usage: 'Resource usage',
   cpu: 'CPU',
   memory: 'Memory',
-  noUsage: 'Usage is measured while a task is running.',
   volumes: 'Volumes',
   ports: 'Ports',
   port: { label: 'Name', address: 'Address', to: 'Mapped port' },
@@ -74,6 +73,5 @@ export const allocationPageStrings = {
     download: 'Download',
     truncated: (size: string): string => `Only the first ${size} are shown.`,
     binary: 'This is a binary file. Download it to view it.',
-    garbageCollected: 'The node keeps the files of a stopped allocation until it is garbage collected.',
   },
 } as const;

@@ -39,7 +39,6 @@ export const frameStrings = {
   settings: 'Settings',
   signIn: 'Sign in',
   signOut: 'Sign out',
-  signedInAs: 'Signed in as',
   anonymous: 'Not signed in',
   aclsDisabled: 'ACLs disabled',
   management: 'Management token',
@@ -89,7 +88,6 @@ export const signInStrings = {
   linkUsed: 'This link has expired or was already used. Links from “serai ui -authenticate” work once.',
   providerFailed: (provider: string, why: string): string => `Sign-in with ${provider} failed: ${why}`,
   notStartedHere: 'The sign-in was not started in this tab. Start it again here.',
-  continueAnonymously: 'Continue without signing in',
 } as const;
 
 /** UI strings that explain why a web UI button is disabled for the user's ACL token. */

@@ -4,7 +4,6 @@
 
 export * from './codec.ts';
 export { MsgpackError } from './error.ts';
-export * from './node.ts';
 export { defaultMsgpackLimits, type MsgpackLimits, MsgpackReader } from './reader.ts';
 export { MsgpackScanner, type ScanLimits } from './scanner.ts';
 export type { MsgpackShape } from './shape.ts';

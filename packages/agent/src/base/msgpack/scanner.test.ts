@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
+import { decodeNodes, encodeNodes, type MsgpackNode } from '#testing';
 import { encodeMsgpack } from './codec.ts';
-import { decodeNodes, encodeNodes, type MsgpackNode } from './node.ts';
 import { MsgpackReader } from './reader.ts';
 import { MsgpackScanner } from './scanner.ts';
 

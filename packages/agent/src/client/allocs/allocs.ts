@@ -183,10 +183,6 @@ export class Allocs implements LocalAllocs {
     return work;
   }
 
-  isDestroying(allocId: string): boolean {
-    return this.#destroying.has(allocId);
-  }
-
   async detach(): Promise<void> {
     this.#stopped = true;
     await Promise.all(this.runners().map((runner) => runner.detach()));

@@ -200,10 +200,6 @@ export class Serf {
     return this.#queryHandler.ask(options);
   }
 
-  sendEvent(event: Omit<UserEvent, 'time'>): void {
-    this.#events.send(event);
-  }
-
   #delegate(): SwimDelegate {
     return {
       refuses: (name, meta) => this.#deps.refuses(name, decodeTags(meta)),

@@ -2,14 +2,10 @@
 // Events that a user sends to all members. Nomad's servers use none, but pass on what others send.
 
 import { createHash } from 'node:crypto';
-import { PacketError } from '../codec/packet-error.ts';
 import { BroadcastQueue } from '../swim/broadcast-queue.ts';
 import { DuplicateFilter } from './duplicate-filter.ts';
 import { LamportClock } from './lamport-clock.ts';
-import { decodeSerf, encodeSerf, type SerfState } from './serf-messages.ts';
-
-/** Maximum size in bytes of a Serf user event's encoded name and payload. Larger events are rejected. */
-export const maxUserEventBytes = 512;
+import { decodeSerf, type SerfState } from './serf-messages.ts';
 
 /** A custom Serf event, which is broadcast to all members. */
 export interface UserEvent {
@@ -32,18 +28,6 @@ export class UserEvents {
   constructor(maxQueued: number, onEvent: (event: UserEvent) => void) {
     this.queue = new BroadcastQueue(maxQueued);
     this.#onEvent = onEvent;
-  }
-
-  send({ name, payload, coalesce }: Omit<UserEvent, 'time'>): void {
-    const message = encodeSerf('userEvent', {
-      LTime: this.clock.next(),
-      Name: name,
-      Payload: payload,
-      CC: coalesce,
-    });
-    if (message.length > maxUserEventBytes)
-      throw new PacketError('limit', `an event takes at most ${maxUserEventBytes} bytes`);
-    this.receive(message);
   }
 
   receive(message: Buffer): void {

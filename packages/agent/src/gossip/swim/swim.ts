@@ -113,10 +113,6 @@ export class Swim {
     });
   }
 
-  get healthScore(): number {
-    return this.#health.score;
-  }
-
   /** Returns and clears the outputs queued since the last call. */
   outputs(): readonly SwimOutput[] {
     this.#wake();

@@ -19,11 +19,6 @@ export class ErrorList {
     check(inner);
     if (inner.messages.length > 0) this.add(`${heading}: ${formatErrors(inner.messages)}`);
   }
-
-  /** Adds one message, if there is one, prefixed with a heading. */
-  nestOne(heading: string, message: string | undefined): void {
-    if (message !== undefined) this.add(`${heading}: ${message}`);
-  }
 }
 
 /** Formats errors as `2 errors occurred:` followed by one bullet per message. Nested lists are indented. */

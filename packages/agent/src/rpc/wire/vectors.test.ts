@@ -5,15 +5,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import * as api from '@serai/api';
-import {
-  decodeMsgpack,
-  decodeNodes,
-  encodeMsgpack,
-  encodeNodes,
-  type MsgpackNode,
-  MsgpackReader,
-  readMsgpack,
-} from '#base';
+import { decodeMsgpack, encodeMsgpack, MsgpackReader, readMsgpack } from '#base';
+import { decodeNodes, encodeNodes, type MsgpackNode } from '#testing';
 import { RequestHeader, ResponseHeader, StreamingAck, StreamingRequest } from './envelope.ts';
 
 const folder = join(import.meta.dirname, '../../../test/fixtures/rpc');

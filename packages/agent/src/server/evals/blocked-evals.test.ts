@@ -71,15 +71,6 @@ test('system evaluations wait for their node', () => {
   assert.deepEqual(unblocked, ['s2']);
 });
 
-test("a stopped job's blocked evaluation is removed", () => {
-  const { blocked, unblocked } = tracker();
-  blocked.block(evaluation({}));
-  blocked.block(evaluation({ ID: 'other', Namespace: 'other' }));
-  blocked.untrack('default', 'web');
-  blocked.unblockAll(30);
-  assert.deepEqual(unblocked, ['other']);
-});
-
 test('a disabled tracker keeps no evaluations', () => {
   const { blocked, unblocked } = tracker();
   blocked.block(evaluation({}));

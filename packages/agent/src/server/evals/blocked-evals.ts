@@ -115,13 +115,6 @@ export class BlockedEvals {
     this.#release((evaluation) => evaluation.TriggeredBy === conflictTrigger);
   }
 
-  /** Drops the blocked evaluations of a job that was stopped, purged or evaluated again. */
-  untrack(namespace: string, jobId: string): void {
-    for (const evaluation of [...this.#byId.values()]) {
-      if (evaluation.Namespace === namespace && evaluation.JobID === jobId) this.#forget(evaluation);
-    }
-  }
-
   /** Drops an evaluation that has become terminal. */
   remove(evalId: string): void {
     const evaluation = this.#byId.get(evalId);

@@ -14,6 +14,7 @@ import {
   TaskGroupHostVolumeClaim,
   VolumeRequest,
 } from '@serai/api';
+import { runToCompletion } from '#base';
 import {
   replaceIngressHosts,
   upsertDeployment,
@@ -35,7 +36,6 @@ import {
   TestState,
 } from '#testing';
 import {
-  findGarbage,
   type Garbage,
   type GcCutoffs,
   gatherGarbage,
@@ -81,7 +81,7 @@ class World {
     return this;
   }
   find(cutoffs: Partial<GcCutoffs> = everything): Garbage {
-    return findGarbage(this.state.snapshot, { ...nothing, ...cutoffs });
+    return runToCompletion(gatherGarbage(this.state.snapshot, { ...nothing, ...cutoffs }));
   }
 }
 

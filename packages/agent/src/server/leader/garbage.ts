@@ -2,7 +2,7 @@
 // Finds collectable objects in a snapshot. The scan is a generator that yields regularly, since it visits every row.
 
 import type { Allocation, Deployment, Job } from '@serai/api';
-import { runToCompletion, type SlicedWork } from '#base';
+import type { SlicedWork } from '#base';
 import { allRoutesOfJob, ingressRouteKey, isHostTemplate } from '#ingress';
 import {
   findTaskGroup,
@@ -76,13 +76,6 @@ export const maxCollected = 5_000;
 
 /** Rows scanned between two yields, which takes a few milliseconds. */
 const rowsPerSlice = 5_000;
-
-/**
- * Finds the jobs, evaluations, allocations and other objects to garbage collect, without yielding to the event loop.
- */
-export function findGarbage(state: StateReader, cutoffs: GcCutoffs): Garbage {
-  return runToCompletion(gatherGarbage(state, cutoffs));
-}
 
 /**
  * Finds the jobs, evaluations, allocations and other objects to garbage collect, yielding regularly to the event loop.

@@ -12,7 +12,6 @@ import fc from 'fast-check';
 import {
   AppError,
   decodeMsgpack,
-  decodeNodes,
   MsgpackReader,
   MsgpackScanner,
   nullLogger,
@@ -21,7 +20,7 @@ import {
   TaskSet,
 } from '#base';
 import { defaultMessageLimits, Router } from '#rpc';
-import { heapInUse, repetitions } from '#testing';
+import { decodeNodes, heapInUse, repetitions } from '#testing';
 import { RpcConnection } from '../../../src/rpc/server/rpc-connection.ts';
 import { SequenceNumbers } from '../../../src/rpc/wire/mux-connection.ts';
 

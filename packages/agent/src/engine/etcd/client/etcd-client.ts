@@ -37,8 +37,6 @@ const connectTimeoutMs = 2_000;
  * slow disks.
  */
 const attemptTimeoutMs = 2_000;
-/** Timeout in milliseconds for an etcd call that only one specific member can serve. After it, the call fails. */
-const memberTimeoutMs = 3_000;
 /**
  * Timeout in milliseconds for all attempts of an etcd call, longer than an etcd election (1 to 2 s). After it, the call
  * fails.
@@ -122,21 +120,6 @@ export class EtcdClient {
   async stream(method: string): Promise<GrpcStream> {
     const session = await this.#connected();
     return session.open(method, { isEtcdWatch: true });
-  }
-
-  /** Calls one specific member. */
-  async callAt(
-    endpoint: string,
-    method: string,
-    message: Buffer,
-    timeoutMs = memberTimeoutMs,
-  ): Promise<Buffer> {
-    const session = await this.#connect(endpoint);
-    try {
-      return await session.call(method, message, { timeoutMs, signal: this.#ended.signal });
-    } finally {
-      session.close();
-    }
   }
 
   close(): void {

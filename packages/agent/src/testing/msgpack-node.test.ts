@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { MsgpackError } from './error.ts';
-import { decodeNodes, encodeNodes, type MsgpackNode, readNode } from './node.ts';
-import { MsgpackReader } from './reader.ts';
-import { MsgpackWriter } from './writer.ts';
+import { MsgpackError, MsgpackReader, MsgpackWriter } from '#base';
+import { decodeNodes, encodeNodes, type MsgpackNode, readNode } from './msgpack-node.ts';
 
 const nodes = (hex: string): MsgpackNode[] => decodeNodes(Buffer.from(hex.replace(/ /g, ''), 'hex'));
 const again = (hex: string): string => encodeNodes(nodes(hex)).toString('hex');

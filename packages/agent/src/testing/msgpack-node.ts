@@ -2,8 +2,7 @@
 // Schemaless msgpack messages as a lossless tree that keeps raw strings as bytes and the type and width of numbers.
 // Re-encoding gives the same bytes if Go's codec wrote the original.
 
-import { MsgpackReader } from './reader.ts';
-import { MsgpackWriter } from './writer.ts';
+import { MsgpackReader, MsgpackWriter } from '#base';
 
 /** A msgpack value decoded without a schema, keeping its exact wire type. */
 export type MsgpackNode =

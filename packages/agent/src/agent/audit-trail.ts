@@ -11,7 +11,7 @@ import {
   StreamSink,
   SyslogSink,
 } from '#audit';
-import { AppError } from '#base';
+import { AppError, dayMs } from '#base';
 import type { CompiledConfig } from '#config';
 import { DatagramSocket } from '#supervisor';
 
@@ -36,8 +36,6 @@ export interface AuditOptions {
   readonly sinks: readonly AuditSinkOptions[];
   readonly filters: readonly AuditFilter[];
 }
-
-const dayMs = 24 * 3_600_000;
 
 /**
  * Returns the audit log's options, or null if it is disabled. Without a configured sink, it writes one file under the

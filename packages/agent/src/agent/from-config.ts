@@ -6,7 +6,7 @@ import { isIP } from 'node:net';
 import { hostname, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { make, SchedulerConfiguration } from '@serai/api';
-import { AppError, installPaths, type LogLevel, type Random, splitHostPort } from '#base';
+import { AppError, installPaths, joinHostPort, type LogLevel, type Random, splitHostPort } from '#base';
 import { certificatePaths, type TlsOptions, tlsRules } from '#certs';
 import type { CompiledConfig } from '#config';
 import { chosenAddress } from '#config';
@@ -291,7 +291,7 @@ function serverAddresses(config: CompiledConfig): string[] {
   const all = [...servers, ...client.retryJoin, ...client.startJoin];
   return [...new Set(all)].map((address) => {
     const { host, port } = hostPort(address, defaultRpcPort);
-    return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+    return joinHostPort(host, port);
   });
 }
 

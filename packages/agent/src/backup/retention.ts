@@ -2,6 +2,7 @@
 // Which backups are kept, and which snapshots are removed from a repository. Pure.
 
 import type { BackupEntry, BackupSettings } from '@serai/api';
+import { dayMs } from '#base';
 import type { Snapshot } from './restic.ts';
 
 /** How many backups are kept: the latest ones, and the last of each of so many days and weeks that have one. */
@@ -12,8 +13,6 @@ export const defaultRetention: Retention = { KeepLast: 24, KeepDaily: 7, KeepWee
 
 /** The tag of a snapshot that only uploads data ahead of the one that counts. */
 export const incompleteTag = 'incomplete';
-
-const dayMs = 86_400_000;
 
 /** Returns the backups to keep, given all of them, newest first. Days and weeks are in UTC. */
 export function applyRetention(

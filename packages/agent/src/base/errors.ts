@@ -117,3 +117,7 @@ export function isCanceled(error: unknown): boolean {
   if (error instanceof AppError) return error.code === 'canceled';
   return error instanceof Error && error.name === 'AbortError';
 }
+
+/** Creates the error for a request that Nomad or Consul rejects with status 500, although the caller is at fault. */
+export const rejected500 = (message: string, code: ErrorCode = 'invalid'): AppError =>
+  new AppError(code, message, { status: 500 });

@@ -3,7 +3,7 @@
 // stops at the first positional argument or after `--`.
 
 import { millisecond, parseDuration } from '@serai/api';
-import { closestMatch } from '#base';
+import { closestMatch, parseGoBool } from '#base';
 
 /** Declaration of one command-line flag. */
 export interface FlagSpec {
@@ -148,13 +148,6 @@ function check(name: string, spec: FlagSpec, value: string): void {
       `invalid value ${JSON.stringify(value)} for flag -${name}: not a duration such as "30s" or "5m"`,
     );
   }
-}
-
-/** Parses a boolean like Go's `strconv.ParseBool`. Returns undefined if it is invalid. */
-export function parseGoBool(text: string): boolean | undefined {
-  if (['1', 't', 'T', 'true', 'TRUE', 'True'].includes(text)) return true;
-  if (['0', 'f', 'F', 'false', 'FALSE', 'False'].includes(text)) return false;
-  return undefined;
 }
 
 /** Parses a Go duration such as "1h30m" into milliseconds. Returns undefined if it is invalid. */

@@ -6,6 +6,7 @@ import { ApiError, type Input, type JobSpec, type JobSubmission } from '@serai/a
 import { AppError, systemRandom, UsageError } from '#base';
 import { localFiles, type ParsedJob, parseJob, submittedVariables } from '#jobspec';
 import type { CommandContext } from './command.ts';
+import { readDocument } from './common-flags.ts';
 import { downloadText, fileUrlPath, isRemoteSource, type RemoteFile } from './connection/download.ts';
 import { isCanceled } from './failure.ts';
 import type { Flags } from './flags.ts';
@@ -62,7 +63,10 @@ export async function readJobFile(
   const { text: source, name, warnings = [] } = await readSource(context, path);
   if (source.trim() === '') throw new UsageError(`the job file ${JSON.stringify(path)} is empty`);
   const varFiles = await Promise.all(
-    flags.list('var-file').map(async (name) => ({ name, text: await read(context, name, 'variable file') })),
+    flags.list('var-file').map(async (name) => ({
+      name,
+      text: await readDocument(context, name, 'variable file', maxFileBytes),
+    })),
   );
   const directory = path === '-' || isRemoteSource(path) ? context.cwd : dirname(resolve(context.cwd, path));
   const input = {
@@ -124,11 +128,13 @@ async function readSource(
   context: CommandContext,
   path: string,
 ): Promise<RemoteFile & { readonly warnings?: readonly string[] }> {
-  if (path === '-') return { text: await read(context, path, 'job file'), name: 'stdin' };
+  if (path === '-')
+    return { text: await readDocument(context, path, 'job file', maxFileBytes), name: 'stdin' };
   if (!isRemoteSource(path)) return await readLocal(context, path);
   try {
     const local = fileUrlPath(path);
-    if (local !== undefined) return { text: await read(context, local, 'job file'), name: local };
+    if (local !== undefined)
+      return { text: await readDocument(context, local, 'job file', maxFileBytes), name: local };
     return await downloadText(path, { maxBytes: maxFileBytes, signal: context.signal });
   } catch (error) {
     if (isCanceled(error)) throw error;
@@ -145,20 +151,13 @@ async function readLocal(
   path: string,
 ): Promise<RemoteFile & { readonly warnings?: readonly string[] }> {
   try {
-    return { text: await read(context, path, 'job file'), name: path };
+    return { text: await readDocument(context, path, 'job file', maxFileBytes), name: path };
   } catch (error) {
     const longer = `${path}.hcl`;
-    const text = path.endsWith('.nomad') ? await read(context, longer, 'job file').catch(() => '') : '';
+    const text = path.endsWith('.nomad')
+      ? await readDocument(context, longer, 'job file', maxFileBytes).catch(() => '')
+      : '';
     if (text === '') throw error;
     return { text, name: longer, warnings: [`${path} does not exist; using ${longer}.`] };
-  }
-}
-
-async function read(context: CommandContext, path: string, what: string): Promise<string> {
-  try {
-    return await context.readInput(path === '-' ? path : resolve(context.cwd, path), maxFileBytes);
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new Error(`cannot read the ${what} ${JSON.stringify(path)}: ${reason}`, { cause: error });
   }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Leadership of an engine with one server: always the leader.
 
+import { untilAborted } from '#base';
 import type { Leadership } from './contract.ts';
 
 /**
@@ -13,7 +14,5 @@ export async function* alwaysLeader(
   const signals = ends.filter((end) => end !== undefined);
   if (signals.some((signal) => signal.aborted)) return;
   yield 'leader';
-  const any = AbortSignal.any(signals);
-  if (any.aborted) return;
-  await new Promise<void>((resolve) => any.addEventListener('abort', () => resolve(), { once: true }));
+  await untilAborted(AbortSignal.any(signals));
 }

@@ -8,6 +8,7 @@ import {
   type Backoff,
   backoffMs,
   type Clock,
+  joinHostPort,
   type Lifecycle,
   type Logger,
   type Metrics,
@@ -307,7 +308,7 @@ export class AgentGossip {
       this.gossip.members().filter(({ status }) => status === 'alive').length > 1;
     if (this.#searching || isAccompanied()) return;
     const failed = this.gossip.members().filter(({ status }) => status === 'failed');
-    const addresses = failed.map(({ address, port }) => hostPort(address, port));
+    const addresses = failed.map(({ address, port }) => joinHostPort(address, port));
     if (addresses.length > 0) this.#joinOthers(addresses, { max: 0, isDone: isAccompanied });
   }
 
@@ -333,7 +334,7 @@ export class AgentGossip {
     const { startJoin, retryJoin } = this.#options.settings.join;
     return [...startJoin, ...retryJoin].flatMap((text) => {
       try {
-        return [hostPort(parseJoinAddress(text, this.#rpcPort).host, this.#rpcPort)];
+        return [joinHostPort(parseJoinAddress(text, this.#rpcPort).host, this.#rpcPort)];
       } catch {
         return [];
       }
@@ -342,7 +343,7 @@ export class AgentGossip {
 
   /** Exchanges members with a server at an unknown address, which may have announced itself without knowing this one. */
   #greet({ address, port }: Member): void {
-    const at = hostPort(address, port);
+    const at = joinHostPort(address, port);
     const { gossip: known } = this.#members.known;
     if (known.length === 0 || known.includes(at)) return;
     this.#tasks.run('greet a server', async () => {
@@ -360,7 +361,7 @@ export class AgentGossip {
       .members()
       .filter((member) => member.name !== `${name}.${region}` && member.status !== 'left');
     // Failed members are kept: they are still the ones to contact.
-    const gossip = others.map(({ address, port }) => hostPort(address, port));
+    const gossip = others.map(({ address, port }) => joinHostPort(address, port));
     const rpc = others.filter(({ tags }) => tags['region'] === region).map(rpcAddressOf);
     this.#members.update({ gossip, rpc });
   }
@@ -374,7 +375,4 @@ const lineagePollMs = 2_000;
 const searchBackoff: Backoff = { minMs: 3_000, maxMs: 30_000 };
 
 const rpcAddressOf = ({ address, tags }: Member): string =>
-  hostPort(tags['rpc_addr'] || address, Number(tags['port']));
-
-const hostPort = (host: string, port: number): string =>
-  host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+  joinHostPort(tags['rpc_addr'] || address, Number(tags['port']));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Helpers that derive status and naming information from an allocation.
 
-import type { Allocation, Job, TaskGroup, TaskState } from '@serai/api';
+import type { Allocation, DesiredTransition, Job, TaskGroup, TaskState } from '@serai/api';
 
 /** The statuses that the servers can request for an allocation. */
 export const desiredStatus = { run: 'run', stop: 'stop', evict: 'evict' } as const;
@@ -75,3 +75,14 @@ export function findTaskGroup(job: Job | null | undefined, name: string): TaskGr
 /** Whether an allocation should run although it was once lost, because its node returned before a replacement served. */
 export const wasResumed = ({ DesiredStatus, AllocStates }: Allocation): boolean =>
   DesiredStatus === desiredStatus.run && AllocStates?.at(-1)?.Value === clientStatus.lost;
+
+/** The transition of an allocation of which the servers want nothing. */
+export const noTransition: DesiredTransition = {
+  Migrate: null,
+  Reschedule: null,
+  ForceReschedule: null,
+  NoShutdownDelay: null,
+};
+
+/** The transition that has the scheduler move an allocation. */
+export const migrateTransition: DesiredTransition = { ...noTransition, Migrate: true };

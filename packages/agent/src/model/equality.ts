@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Equality of API objects: nil and empty are the same, the order of keys does not matter.
 
+import { getOwn } from '#base';
+
 /** Nothing there: null, undefined or an empty list. */
 function isNil(value: unknown): boolean {
   return value === null || value === undefined || (Array.isArray(value) && value.length === 0);
@@ -30,14 +32,10 @@ function equalRecords(
   ignore: ReadonlySet<string>,
 ): boolean {
   for (const key of Object.keys(a)) {
-    if (!ignore.has(key) && !equalObjects(a[key], ownValue(b, key))) return false;
+    if (!ignore.has(key) && !equalObjects(a[key], getOwn(b, key))) return false;
   }
   for (const key of Object.keys(b)) {
     if (!ignore.has(key) && !Object.hasOwn(a, key) && !isNil(b[key])) return false;
   }
   return true;
-}
-
-function ownValue(record: Readonly<Record<string, unknown>>, key: string): unknown {
-  return Object.hasOwn(record, key) ? record[key] : undefined;
 }

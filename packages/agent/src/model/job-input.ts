@@ -11,15 +11,11 @@ import {
   type Schema,
   TaskGroup,
 } from '@serai/api';
-import { AppError, type SlicedWork } from '#base';
+import { AppError, isObject, type SlicedWork } from '#base';
 import { mapGroupsInSlices } from './canonicalize/group-slices.ts';
 import { groupCountError } from './validate/list-lengths.ts';
 
 type Data = Record<string, unknown>;
-
-function isData(value: unknown): value is Data {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
 
 /** Keys that distinguish an API job from a job file in HCL's JSON syntax. */
 const apiKeys: ReadonlySet<string> = new Set([
@@ -37,7 +33,7 @@ const apiKeys: ReadonlySet<string> = new Set([
  * syntax (`job` with the ID as a key).
  */
 export function isApiJson(value: unknown): boolean {
-  if (!isData(value)) return false;
+  if (!isObject(value)) return false;
   if (Object.hasOwn(value, 'Job')) return true;
   const keys = Object.keys(value).filter((key) => key !== 'job');
   return !Object.hasOwn(value, 'job') && keys.some((key) => apiKeys.has(key.toLowerCase()));
@@ -45,9 +41,9 @@ export function isApiJson(value: unknown): boolean {
 
 /** Decodes a job in the API's JSON format. @throws AppError that names the invalid field */
 export function decodeApiJob(value: unknown): Input<JobSpec> {
-  if (!isData(value)) throw new AppError('invalid', 'a job must be a JSON object');
+  if (!isObject(value)) throw new AppError('invalid', 'a job must be a JSON object');
   const job = Object.hasOwn(value, 'Job') ? value['Job'] : value;
-  if (!isData(job)) throw new AppError('invalid', 'the value of "Job" must be a JSON object');
+  if (!isObject(job)) throw new AppError('invalid', 'the value of "Job" must be a JSON object');
   try {
     return decodeInput(JobSpec, spreadCheckRestart(job), 'Job');
   } catch (error) {
@@ -61,15 +57,15 @@ export function decodeApiJob(value: unknown): Input<JobSpec> {
  * @throws DecodeError that names the invalid field
  */
 export function* decodeJobBody(schema: Schema, body: unknown): SlicedWork<unknown> {
-  const job = isData(body) ? body['Job'] : undefined;
-  if (!isData(body) || !isData(job)) return decodeInput(schema, body);
+  const job = isObject(body) ? body['Job'] : undefined;
+  if (!isObject(body) || !isObject(job)) return decodeInput(schema, body);
   const { TaskGroups: groups, ...rest } = job;
   if (!Array.isArray(groups)) return decodeInput(schema, { ...body, Job: spreadCheckRestart(job) });
   const tooLong = groupCountError({ TaskGroups: groups });
   if (tooLong !== undefined) throw new AppError('invalid', tooLong);
   const decoded = decodeInput(schema, { ...body, Job: rest }) as Data;
   const TaskGroups = yield* mapGroupsInSlices(groups, (group: unknown, i) =>
-    decodeInput(TaskGroup, isData(group) ? spreadInGroup(group) : group, `Job.TaskGroups[${i}]`),
+    decodeInput(TaskGroup, isObject(group) ? spreadInGroup(group) : group, `Job.TaskGroups[${i}]`),
   );
   return { ...decoded, Job: { ...(decoded['Job'] as Data), TaskGroups } };
 }
@@ -87,11 +83,11 @@ function spreadInGroup(group: Data): Data {
 function mapField(owner: Data, field: string, change: (item: Data) => Data): Data {
   const list = owner[field];
   if (!Array.isArray(list)) return owner;
-  return { ...owner, [field]: list.map((item: unknown) => (isData(item) ? change(item) : item)) };
+  return { ...owner, [field]: list.map((item: unknown) => (isObject(item) ? change(item) : item)) };
 }
 
 function spreadInService(service: Data): Data {
-  if (!isData(service['CheckRestart'])) return service;
+  if (!isObject(service['CheckRestart'])) return service;
   // Only known fields are copied: unknown ones would be multiplied by the number of checks.
   const shared: Data = {};
   for (const [key, value] of Object.entries(service['CheckRestart'])) {
@@ -99,7 +95,7 @@ function spreadInService(service: Data): Data {
     if (name !== undefined) shared[name] = value;
   }
   return mapField(service, 'Checks', (check) => {
-    const own = isData(check['CheckRestart']) ? check['CheckRestart'] : {};
+    const own = isObject(check['CheckRestart']) ? check['CheckRestart'] : {};
     const given = Object.fromEntries(Object.entries(own).filter(([, value]) => value !== null));
     return { ...check, CheckRestart: { ...shared, ...given } };
   });

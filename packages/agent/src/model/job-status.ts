@@ -72,7 +72,8 @@ export function deriveJobStatus(
   return seen ? 'dead' : 'pending';
 }
 
-const emptyGroupSummary: TaskGroupSummary = {
+/** The summary of a group without allocations. */
+export const emptyGroupSummary: TaskGroupSummary = {
   Queued: 0,
   Complete: 0,
   Failed: 0,

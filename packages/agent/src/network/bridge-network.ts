@@ -2,7 +2,8 @@
 // The network for groups with `mode = "bridge"`: a host bridge to which CNI plugins connect allocations. The rules in
 // firewall/ decide which traffic may pass.
 
-import { type CniNetwork, isObject } from './cni/network-config.ts';
+import { isObject } from '#base';
+import type { CniNetwork } from './cni/network-config.ts';
 import type { CniAttachment } from './cni/plugin-chain.ts';
 import { mustRun } from './host-command.ts';
 import type { NetworkHost } from './network-host.ts';

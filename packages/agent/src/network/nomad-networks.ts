@@ -4,11 +4,10 @@
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type AllocNetworkStatus, any, bool, bytes, decode, list, map, str, struct } from '@serai/api';
-import { nullLogger } from '#base';
+import { isObject, nullLogger } from '#base';
 import type { NetworkRequest } from './alloc-networks.ts';
 import { bridgeLeases, continueLeases } from './bridge-leases.ts';
 import { networkStatusOf } from './cni/attachment-result.ts';
-import { isObject } from './cni/network-config.ts';
 import { type CniAttachment, interfaceName } from './cni/plugin-chain.ts';
 import { isNamespace } from './namespaces.ts';
 import { networkHost } from './network-host.ts';

@@ -170,9 +170,6 @@ export interface SecurityCheck {
 /** Advice of the security audit that affects no score, exit code or alert. Its title names what it reports. */
 export type SecurityNote = Omit<SecurityCheck, 'severity'>;
 
-/** One day in milliseconds. */
-export const dayMs = 86_400_000;
-
 /**
  * Builds the function with which a check of the cluster security audit reports one finding for each agent that the
  * predicate `isWeak` matches.

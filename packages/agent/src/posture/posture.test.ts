@@ -22,8 +22,9 @@ import {
   TlsPortStatus,
 } from '@serai/api';
 import { parsePolicy } from '#acl';
+import { dayMs } from '#base';
 import { mockJob, mockTask, mockTaskGroup } from '#testing';
-import { type CatalogFacts, type ClusterFacts, dayMs } from './check.ts';
+import type { CatalogFacts, ClusterFacts } from './check.ts';
 import { postureChecks, postureReport } from './report.ts';
 import { unusedPermissionFindings } from './usage.ts';
 

@@ -3,7 +3,7 @@
 
 import type { PostureFinding } from '@serai/api';
 import { compileAcl, type ParsedPolicy, type PolicyRule, type UsedPermission } from '#acl';
-import { dayMs } from './check.ts';
+import { dayMs } from '#base';
 
 /** Number of days of audit log that the security audit needs before it reports an ACL permission as unused. */
 export const usageDays = 30;

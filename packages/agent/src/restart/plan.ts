@@ -2,6 +2,7 @@
 // Decides which allocations of a job restart, in which batches, and whether in place. Warns if a group goes offline.
 
 import type { AllocListStub, Job, TaskGroup } from '@serai/api';
+import { compareText } from '#base';
 import { findTaskGroup, groupSurge, updateSurge } from '#model';
 
 /** What to restart, and how. */
@@ -64,10 +65,10 @@ export function selectAllocsToRestart(
     .filter((alloc) => options.tasks.length === 0 || selectedTaskNames(job, alloc, options.tasks).length > 0)
     .toSorted(
       (a, b) =>
-        byName(a.TaskGroup, b.TaskGroup) ||
+        compareText(a.TaskGroup, b.TaskGroup) ||
         indexOf(a) - indexOf(b) ||
         a.CreateIndex - b.CreateIndex ||
-        byName(a.ID, b.ID),
+        compareText(a.ID, b.ID),
     );
 }
 
@@ -82,10 +83,6 @@ export function selectedTaskNames(
 ): readonly string[] {
   const group = job.TaskGroups?.find((one) => one.Name === alloc.TaskGroup);
   return (group?.Tasks ?? []).map((task) => task.Name).filter((name) => names.includes(name));
-}
-
-function byName(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
 }
 
 /** Returns the index in an allocation name such as `web.app[3]`. */

@@ -11,6 +11,7 @@ export * from './diagnostics/agent-diagnostics.ts';
 export { monitorFrames } from './diagnostics/monitor-frames.ts';
 export { defaultMessageLimits, defaultRpcPort, type MessageLimits, tlsSelector } from './limits.ts';
 export * from './local/local-caller.ts';
+export { closingAfter } from './local/local-stream.ts';
 export * from './node-connections.ts';
 export {
   ConnectionPool,

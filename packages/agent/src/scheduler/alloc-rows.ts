@@ -8,19 +8,11 @@ import {
   type AllocMetric,
   type AllocState,
   allocStateField,
-  type DesiredTransition,
   type Job,
   type RescheduleTracker,
   zeroTime,
 } from '@serai/api';
-import { clientStatus, desiredStatus } from '#model';
-
-const noTransition: DesiredTransition = {
-  Migrate: null,
-  Reschedule: null,
-  ForceReschedule: null,
-  NoShutdownDelay: null,
-};
+import { clientStatus, desiredStatus, noTransition } from '#model';
 
 /** The `DeploymentStatus` that the scheduler gives a new canary allocation, whose health is not known yet. */
 export const newCanary: AllocDeploymentStatus = {

@@ -70,3 +70,4 @@ export { hasRescheduleAttempts } from './reconcile/reschedule.ts';
 export { stopReason } from './reconcile/result.ts';
 export { type AsyncOptions, acceptPlan, processEval, processEvalSync, type SyncOptions } from './run.ts';
 export { overlayState } from './state-overlay.ts';
+export { isCanarying } from './system/system-deployment.ts';

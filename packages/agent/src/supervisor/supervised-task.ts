@@ -5,7 +5,7 @@ import { closeSync, constants, openSync, readSync } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
-import { AppError, type Clock, isResourceExhaustion } from '#base';
+import { AppError, type Clock, isResourceExhaustion, unlessAborted } from '#base';
 import { decodeStatus, type ExitRecord, type ProcessRecord, parseExitRecord } from './state-files.ts';
 import type { Cgroups } from './system/cgroup.ts';
 import type { CgroupUsage } from './system/cgroup-usage.ts';
@@ -243,9 +243,6 @@ export class SupervisedTask {
 
   async #untilGone(signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted();
-    const aborted = Promise.withResolvers<never>();
-    const onAbort = (): void => aborted.reject(signal?.reason);
-    signal?.addEventListener('abort', onAbort, { once: true });
     const poll = this.#deps.clock.every(
       livenessPollMs,
       () => {
@@ -255,11 +252,10 @@ export class SupervisedTask {
     );
     if (this.#waiters++ === 0) this.#socket?.ref();
     try {
-      await Promise.race([this.#gone.promise, aborted.promise]);
+      await unlessAborted(this.#gone.promise, signal);
     } finally {
       if (--this.#waiters === 0) this.#socket?.unref();
       poll.cancel();
-      signal?.removeEventListener('abort', onAbort);
     }
   }
 }

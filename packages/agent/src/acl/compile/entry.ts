@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Merges the rules of all of an identity's policies for one pattern.
 
+import { compareText } from '#base';
 import { deny, type ResourceType } from '../capabilities.ts';
 import { Pattern } from '../pattern.ts';
 import type { ParsedPolicy, PolicyRule } from '../policy.ts';
@@ -94,9 +95,4 @@ export function mostSpecificFirst(a: AclEntry, b: AclEntry): number {
   if (a.literals !== b.literals) return b.literals - a.literals;
   if (a.denied !== b.denied) return a.denied ? -1 : 1;
   return compareText(a.name.text, b.name.text) || compareText(a.path.text, b.path.text);
-}
-
-function compareText(a: string, b: string): number {
-  if (a === b) return 0;
-  return a < b ? -1 : 1;
 }

@@ -3,7 +3,7 @@
 //
 //   [getter::]address[//subdirectory][?archive=…&checksum=…&ref=…]
 
-import { AppError } from '#base';
+import { AppError, percentDecoded } from '#base';
 import { type ArchiveKind, archiveOf } from './archive-kind.ts';
 import { type Checksum, parseChecksum } from './checksum-text.ts';
 import { detectAddress, redactedSource } from './detect.ts';
@@ -68,21 +68,13 @@ export function parseArtifactSource(
     checksum: checksum === undefined ? undefined : parseChecksum(checksum),
     fileName: checkName(
       fileName ??
-        decoded(url.pathname)
+        percentDecoded(url.pathname)
           .split('/')
           .findLast((part) => part !== '') ??
         '',
     ),
     options: own,
   };
-}
-
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
 }
 
 function checkName(name: string): string {

@@ -2,8 +2,9 @@
 // Compiles a schema into a msgpack decoder that is as lenient as Go's: unknown keys are skipped, missing keys and nil
 // become zero values, and an array decodes into a struct by position.
 
+import { setOwn } from '../records.ts';
 import { encodedKey } from './encode.ts';
-import { type MsgpackReader, setOwn } from './reader.ts';
+import type { MsgpackReader } from './reader.ts';
 import { elementOf, isEmptyValue, type MsgpackShape, zeroValue } from './shape.ts';
 
 type Decode = (reader: MsgpackReader) => unknown;

@@ -94,7 +94,8 @@ function two(value: number): string {
 const daysPerEra = 146_097;
 const daysFromEraToUnix = 719_468;
 
-function daysFromCivil(year: number, month: number, day: number): number {
+/** Days from 1970-01-01 in the Gregorian calendar; years are counted from March so that leap days come last. */
+export function daysFromCivil(year: number, month: number, day: number): number {
   const shifted = month <= 2 ? year - 1 : year;
   const era = Math.floor(shifted / 400);
   const yearOfEra = shifted - era * 400;

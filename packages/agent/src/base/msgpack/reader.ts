@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Reads msgpack as leniently as Go does. Declared lengths are checked against the input before anything is allocated.
 
+import { setOwn } from '../records.ts';
 import { describeTypeByte, MsgpackError } from './error.ts';
 import { readGoTime, timeBytes, timeBytesLong } from './go-time.ts';
 import { decodeInterned } from './intern.ts';
@@ -333,11 +334,4 @@ export class MsgpackReader {
     this.#at = at + bytes;
     return at;
   }
-}
-
-/** Sets an own property on `target`, even if the key is `__proto__`, which prevents prototype pollution. */
-export function setOwn(target: Record<string, unknown>, key: string, value: unknown): void {
-  if (key === '__proto__')
-    Object.defineProperty(target, key, { value, enumerable: true, configurable: true, writable: true });
-  else target[key] = value;
 }

@@ -260,7 +260,8 @@ export class OutboundClient {
 
 const timedOut = (ms: number): Error => new Error(`no response within ${ms / 1_000} s`);
 
-function percentDecoded(text: string): string {
+/** Decodes the percent escapes in a part of a URL. Returns malformed text unchanged. */
+export function percentDecoded(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {

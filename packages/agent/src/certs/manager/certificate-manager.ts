@@ -5,7 +5,7 @@
 import type { KeyObject } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { make, Pki_Renew, type TrustBundle } from '@serai/api';
-import { AppError, type Clock, type Logger, type Metrics, type Random, TaskSet } from '#base';
+import { AppError, type Clock, type Logger, type Metrics, type Random, SerialQueue, TaskSet } from '#base';
 import { certificateRequest, renewAtMs, renewalBackoffMs, roleName } from '#pki';
 import type { RpcCaller } from '#rpc';
 import type { CertificateFiles, StoredCredentials } from './certificate-files.ts';
@@ -84,7 +84,7 @@ export class CertificateManager {
   #refusedTokenMs: number | undefined;
   #wake: () => void = () => {};
   /** Serializes writes to the files. */
-  #writing: Promise<void> = Promise.resolve();
+  readonly #writing = new SerialQueue();
   #changed: () => Promise<void> = async () => {};
 
   constructor(options: CertificateManagerOptions, dependencies: CertificateManagerDependencies) {
@@ -127,7 +127,7 @@ export class CertificateManager {
 
   async stop(): Promise<void> {
     await this.#tasks.stop();
-    await this.#writing;
+    await this.#writing.settled();
   }
 
   /** Applies a trust bundle: stores its CAs, and schedules a renewal if the active root changed. */
@@ -301,12 +301,10 @@ export class CertificateManager {
   }
 
   #write(work: () => Promise<void>): Promise<void> {
-    const next = this.#writing.then(async () => {
+    return this.#writing.run(async () => {
       await work();
       await this.#read();
     });
-    this.#writing = next.catch(() => {});
-    return next;
   }
 
   #usable(): boolean {

@@ -4,7 +4,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { AgentTlsStatus, make, type TlsCertificateDetails, TlsPortStatus, zeroTime } from '@serai/api';
-import { AppError, type Clock } from '#base';
+import { AppError, type Clock, joinHostPort } from '#base';
 import { pemText, readCertificates } from '#pki';
 import { tlsSelector } from '#rpc';
 import type { AgentTls } from '../agent-tls.ts';
@@ -69,7 +69,7 @@ async function portStatus(
   const mode = kind === 'rpc' ? store.rpc : store.http ? 'required' : 'off';
   const plain = {
     Port: kind,
-    Address: host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`,
+    Address: joinHostPort(host, port),
     Tls: mode,
   };
   if (mode === 'off' || !current) return make(TlsPortStatus, plain);

@@ -11,6 +11,7 @@ import {
   splitHostPort,
   systemClock,
   systemRandom,
+  untilAborted,
 } from '#base';
 import {
   AgentStatusFile,
@@ -175,7 +176,7 @@ async function oneAgent(
   );
   await run.onStarted?.();
   const end = await untilEnd(agent, { config, run }, [
-    untilInterrupted(context.signal).then((): AgentEnd => 'interrupted'),
+    untilAborted(context.signal).then((): AgentEnd => 'interrupted'),
     process.endTasks.then((): AgentEnd => 'tasks'),
     left.promise,
   ]);
@@ -299,11 +300,6 @@ function summary(config: CompiledConfig, nodeId: string | undefined): string {
   const width = Math.max(...rows.map(([name]) => name.length));
   const lines = rows.map(([name, value]) => `${name.padStart(width + 1)}: ${value}`);
   return `==> Serai agent configuration:\n\n${lines.join('\n')}\n\n==> Serai agent started! Log data will stream in below:\n`;
-}
-
-function untilInterrupted(signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return Promise.resolve();
-  return new Promise((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));
 }
 
 /** Call it before the agent starts, so that its etcd inherits the priority. */

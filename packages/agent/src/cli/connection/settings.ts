@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // Combines the connection flags with the environment and the saved context.
 
-import { AppError } from '#base';
+import { AppError, parseGoBool } from '#base';
 import type { ApiFlag } from '../api-flags.ts';
 import { readKnownServers } from '../context/known-servers.ts';
 import { readContext, type SavedContext } from '../context/saved-context.ts';
-import { type Flags, parseGoBool } from '../flags.ts';
+import type { Flags } from '../flags.ts';
 import { isSameLocalEndpoint } from './local-endpoint.ts';
 
 /** The CLI's TLS settings: certificate paths and verification options. An empty string means unset. */

@@ -10,10 +10,10 @@ import {
   hasApiReason,
   type Schema,
 } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, parseGoBool } from '#base';
 import type { Command, CommandContext } from '../command.ts';
 import { nodeTransport } from '../connection/api.ts';
-import { type FlagName, type FlagSpec, type FlagSpecs, type Flags, parseGoBool } from '../flags.ts';
+import type { FlagName, FlagSpec, FlagSpecs, Flags } from '../flags.ts';
 import { connectWithContext } from './context-connection.ts';
 
 const text = (hint: string, help: string): FlagSpec => ({ kind: 'text', hint, help });

@@ -8,8 +8,8 @@ import {
   type CompiledConfig,
   chosenAddress,
   inNetwork,
-  isLoopback,
   isPrivate,
+  isPublic,
   isUnspecified,
   systemNetwork,
 } from '#config';
@@ -195,7 +195,6 @@ export function inboundFindings({
   ports,
   missed,
 }: DialBackResult): Findings {
-  const isPublic = (address: string): boolean => !isPrivate(address) && !isLoopback(address);
   // A server behind NAT has a private source on every route.
   const isRemote = isPublic(source) || (isPublic(server) && !inNetwork(source, subnet));
   const needsNat = source === '' || (isPrivate(own) && isPublic(seen) && isRemote);

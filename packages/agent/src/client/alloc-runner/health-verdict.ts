@@ -4,6 +4,7 @@
 import { type Allocation, formatDuration, type Job, type TaskGroup } from '@serai/api';
 import { hasDockerHealth, isDeployedType } from '#model';
 import type { CheckHealth } from '../checks/check-runner.ts';
+import { isLongRunning } from '../task/task-view.ts';
 import type { HookedTask } from './alloc-hook.ts';
 import {
   comingFailure,
@@ -71,7 +72,7 @@ export interface HealthInput {
 export function healthVerdict({ policy, tasks, checks, nowMs, beganMs }: HealthInput): HealthVerdict {
   const failed = tasks.find(({ state }) => state.Failed);
   if (failed) return { kind: 'unhealthy', reason: 'Unhealthy because of failed task' };
-  const lasting = tasks.filter((task) => isLasting(task) && !(policy.run && task.state.State === 'dead'));
+  const lasting = tasks.filter((task) => isLongRunning(task) && !(policy.run && task.state.State === 'dead'));
   const ended = lasting.find(({ state }) => state.State === 'dead');
   if (ended) return { kind: 'unhealthy', reason: 'Unhealthy because of dead task' };
   if (tasks.some(({ awaitsDump }) => awaitsDump)) return { kind: 'unknown', againAtMs: nowMs + dumpPollMs };
@@ -113,9 +114,4 @@ function lateReason(policy: HealthPolicy, { up, passing }: { up: boolean; passin
   if (!up) return `Task not running by ${deadline}`;
   if (!passing) return 'Services not healthy by deadline';
   return `Task not running for min_healthy_time of ${formatDuration(policy.minHealthyNs)} by ${deadline}`;
-}
-
-/** Whether a task is expected to keep running, unlike one-shot lifecycle tasks. */
-function isLasting({ phase, sidecar }: Pick<HookedTask, 'phase' | 'sidecar'>): boolean {
-  return phase === 'main' || (phase !== 'poststop' && sidecar);
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Probes a check of a job's service once, with Nomad's conventions.
 
-import { AppError, type Clock, escapeRequestPath } from '#base';
+import { AppError, type Clock, escapeRequestPath, joinHostPort } from '#base';
 import {
   type CheckOutcome,
   consulConventions,
@@ -50,7 +50,7 @@ async function probeByType(
   runScript: ScriptRunner,
   context: ProbeContext,
 ): Promise<CheckOutcome> {
-  const name = host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+  const name = joinHostPort(host, port);
   switch (check.Type) {
     case 'http': {
       const path = escapeRequestPath(check.Path.startsWith('/') ? check.Path : `/${check.Path}`);

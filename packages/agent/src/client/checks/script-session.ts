@@ -2,25 +2,21 @@
 // Collects the output and exit code of a script check.
 
 import type { Readable } from 'node:stream';
+import { unlessAborted } from '#base';
 import { maxCheckOutputBytes, type ScriptResult } from '#checks';
 import type { ExecSession } from '#drivers';
 
 /** Waits for a script check and returns its exit code and truncated output. On abort, it kills the script and rejects. */
 export async function scriptResult(session: ExecSession, signal: AbortSignal): Promise<ScriptResult> {
-  const aborted = Promise.withResolvers<never>();
-  const onAbort = (): void => aborted.reject(signal.reason);
-  signal.addEventListener('abort', onAbort, { once: true });
-  if (signal.aborted) onAbort();
   try {
     session.stdin.end();
     const output = new KeptOutput();
     output.read(session.stdout);
     output.read(session.stderr);
-    const exit = await Promise.race([session.wait(), aborted.promise]);
+    const exit = await unlessAborted(session.wait(), signal);
     await output.settled();
     return { exitCode: exit.error === undefined ? exit.exitCode : -1, output: output.text };
   } finally {
-    signal.removeEventListener('abort', onAbort);
     // This also kills any processes that the script left behind.
     session.kill();
   }

@@ -3,7 +3,7 @@
 // restarts.
 
 import { readFile } from 'node:fs/promises';
-import { AppError, writeFileAtomic } from '#base';
+import { AppError, SerialQueue, writeFileAtomic } from '#base';
 
 /** Maximum number of dynamic node metadata keys. Updates that exceed it are rejected. */
 export const maxDynamicKeys = 256;
@@ -24,7 +24,7 @@ export class DynamicMeta {
   readonly #fixed: Meta;
   #dynamic: MetaChanges = {};
   /** Serializes writes. */
-  #saving: Promise<void> = Promise.resolve();
+  readonly #saving = new SerialQueue();
 
   constructor(options: { readonly path: string; readonly fixed: Meta }) {
     this.#path = options.path;
@@ -65,9 +65,7 @@ export class DynamicMeta {
     }
     this.#dynamic = Object.fromEntries(next);
     const text = JSON.stringify(this.#dynamic);
-    const write = this.#saving.then(() => writeFileAtomic(this.#path, text));
-    this.#saving = write.catch(() => {});
-    await write;
+    await this.#saving.run(() => writeFileAtomic(this.#path, text));
     return JSON.stringify(this.merged) !== before;
   }
 }

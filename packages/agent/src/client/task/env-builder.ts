@@ -2,6 +2,7 @@
 // Builds a task's environment and its `${...}` interpolation context. Pure: the agent's own environment is never included.
 
 import type { Allocation, Job, Node, Task, TaskGroup } from '@serai/api';
+import { getOwn } from '#base';
 import { upstreamEnv } from '#mesh';
 import { allocIndex } from '#model';
 import {
@@ -172,24 +173,22 @@ function nodeLookup({ node, region }: Pick<TaskEnvInput, 'node' | 'region'>): Lo
   const fixed = nodeFields({ node, region });
   return (name) => {
     const indexed = indexedName(name);
-    if (indexed?.base === 'attr') return own(node.Attributes, indexed.key);
-    if (indexed?.base === 'meta') return own(node.Meta, indexed.key);
-    if (name.startsWith('attr.')) return own(node.Attributes, name.slice(5));
-    if (name.startsWith('meta.')) return own(node.Meta, name.slice(5));
-    return own(fixed, name);
+    if (indexed?.base === 'attr') return getOwn(node.Attributes, indexed.key);
+    if (indexed?.base === 'meta') return getOwn(node.Meta, indexed.key);
+    if (name.startsWith('attr.')) return getOwn(node.Attributes, name.slice(5));
+    if (name.startsWith('meta.')) return getOwn(node.Meta, name.slice(5));
+    return getOwn(fixed, name);
   };
 }
 
 /** Also resolves `NOMAD_PORT_web-ui` as written in the job file, although the variable's name has `_`. */
 function ownVariable(env: Readonly<Record<string, string>>, name: string): string | undefined {
-  return own(env, name) ?? (name.startsWith('NOMAD_') ? own(env, envName(name)) : undefined);
+  return getOwn(env, name) ?? (name.startsWith('NOMAD_') ? getOwn(env, envName(name)) : undefined);
 }
 
 function envIndex(env: Readonly<Record<string, string>>, name: string): string | undefined {
   const indexed = indexedName(name);
-  return indexed?.base === 'env' ? (own(env, indexed.key) ?? own(env, envName(indexed.key))) : undefined;
-}
-
-function own(record: Readonly<Record<string, string>> | null, name: string): string | undefined {
-  return record && Object.hasOwn(record, name) ? record[name] : undefined;
+  return indexed?.base === 'env'
+    ? (getOwn(env, indexed.key) ?? getOwn(env, envName(indexed.key)))
+    : undefined;
 }

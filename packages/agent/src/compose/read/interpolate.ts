@@ -2,7 +2,7 @@
 // Compose interpolation: $NAME and ${NAME}, with a default (:-, -), an error (:?, ?) or a replacement (:+, +), which may
 // nest. $$, or a $ that no name follows, is a literal dollar sign.
 
-import { AppError } from '#base';
+import { AppError, getOwn } from '#base';
 
 /** Maximum nesting depth of variables in the defaults of Compose variables. Deeper nesting is rejected. */
 const maxDepth = 20;
@@ -76,7 +76,7 @@ function braced(inner: string, scope: Interpolation, depth: number): string {
   const match = /^([A-Za-z_]\w*)(?:(:?[-?+])([\s\S]*))?$/.exec(inner);
   if (!match) throw new AppError('invalid', `\${${inner.slice(0, 100)}} is not a valid variable`);
   const [, name = '', operator = '', rest = ''] = match;
-  const value = variable(scope.values, name);
+  const value = getOwn(scope.values, name);
   const isSet = operator.startsWith(':') ? (value ?? '') !== '' : value !== undefined;
   const other = (): string => interpolate(rest, scope, depth + 1);
   if (operator.endsWith('-')) {
@@ -92,13 +92,8 @@ function braced(inner: string, scope: Interpolation, depth: number): string {
   return textOf(name, scope);
 }
 
-/** Own properties only: `$constructor` is a variable like any other. */
-function variable(values: Interpolation['values'], name: string): string | undefined {
-  return Object.hasOwn(values, name) ? values[name] : undefined;
-}
-
 function textOf(name: string, { values, onMissing, onExpand }: Interpolation): string {
-  const value = variable(values, name);
+  const value = getOwn(values, name);
   if (value === undefined) onMissing(name);
   else onExpand?.(name, value);
   return value ?? '';

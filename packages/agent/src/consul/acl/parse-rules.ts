@@ -2,7 +2,7 @@
 // Parses a Consul policy in HCL or JSON into rules. As in Consul, an unknown resource name is accepted and grants
 // nothing, but it produces a warning.
 
-import { AppError } from '#base';
+import { rejected500 } from '#base';
 import {
   type Attribute,
   type Block,
@@ -53,15 +53,15 @@ const others: Readonly<Record<string, string>> = {
 export function parseRules(text: string, name: string): ParsedConsulPolicy {
   const diagnostics = new Diagnostics();
   const file = parseHcl({ name, text }, { diagnostics, limits: policyLimits, dialect: 'hcl1' });
-  if (diagnostics.hasErrors()) throw rejected(`Failed to parse ACL rules: ${diagnostics.toError().message}`);
+  if (diagnostics.hasErrors())
+    throw rejected500(`Failed to parse ACL rules: ${diagnostics.toError().message}`);
   const scope = Scope.root({ diagnostics, limits: policyLimits });
   const reader = new RuleReader(diagnostics);
   reader.read(new Body(file.body, scope));
-  if (diagnostics.hasErrors()) throw rejected(`Failed to parse ACL rules: ${diagnostics.toError().message}`);
+  if (diagnostics.hasErrors())
+    throw rejected500(`Failed to parse ACL rules: ${diagnostics.toError().message}`);
   return { name, rules: reader.rules, warnings: diagnostics.warnings.map(formatHeadline) };
 }
-
-const rejected = (message: string): AppError => new AppError('invalid', message, { status: 500 });
 
 class RuleReader {
   readonly rules: Rule[] = [];
@@ -97,7 +97,9 @@ class RuleReader {
     const intentions = on === 'service' ? content.attribute('intentions') : undefined;
     const level = attribute ? this.#level(attribute, { block: block.type, levels }) : undefined;
     if (!attribute)
-      throw rejected(`Invalid ${block.type} policy: ${place(block)} has no policy. Write policy = "read".`);
+      throw rejected500(
+        `Invalid ${block.type} policy: ${place(block)} has no policy. Write policy = "read".`,
+      );
     if (level === undefined) return;
     const ofIntentions = intentions && this.#level(intentions, { block: `${block.type} intentions`, levels });
     this.rules.push({
@@ -122,7 +124,7 @@ class RuleReader {
     if (word !== null && at.levels.includes(word)) return word as AccessLevel;
     const list = at.levels.map((each) => JSON.stringify(each)).join(', ');
     const { line } = attribute.range.startPosition;
-    throw rejected(
+    throw rejected500(
       `Invalid ${at.block} policy: ${JSON.stringify(word)} in line ${line} is not one of ${list}.${didYouMean(word ?? '', at.levels)}`,
     );
   }

@@ -4,20 +4,18 @@
 
 import type { PreparedQuery } from '@serai/api';
 import type { RE2JS } from 're2js';
-import { AppError, checkRegexSize, compileRe2 } from '#base';
+import { AppError, checkRegexSize, compileRe2, rejected500 } from '#base';
 
 /** Maximum length in characters of the regular expression in a prepared query template. Longer ones are rejected. */
 const maxPattern = 1_024;
-
-const invalid = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
 /** Validates the template of a Consul prepared query. @throws AppError if it is invalid */
 export function checkTemplate(query: PreparedQuery): void {
   const { Type: type, Regexp: pattern } = query.Template;
   if (type === '') return;
-  if (type !== 'name_prefix_match') throw invalid(`Bad template: Bad Template.Type '${type}'`);
+  if (type !== 'name_prefix_match') throw rejected500(`Bad template: Bad Template.Type '${type}'`);
   if (pattern.length > maxPattern)
-    throw invalid(`Bad template: Regexp is longer than ${maxPattern} characters`);
+    throw rejected500(`Bad template: Regexp is longer than ${maxPattern} characters`);
   renderQuery(query, query.Name);
 }
 
@@ -65,7 +63,7 @@ function valuesOf({ Name: prefix, Template }: PreparedQuery, full: string): Valu
     checkRegexSize(Template.Regexp);
     pattern = compileRe2(Template.Regexp);
   } catch (error) {
-    throw invalid(`Bad template: Bad Regexp: ${AppError.from(error).message}`);
+    throw rejected500(`Bad template: Bad Regexp: ${AppError.from(error).message}`);
   }
   const found = pattern.matcher(full);
   if (!found.find()) return { ...base, groups: [] };
@@ -85,7 +83,7 @@ function partOf(expression: string, { full, prefix, suffix, groups }: Values): s
       return '';
     default: {
       const group = /^match\((\d{1,3})\)$/.exec(expression)?.[1];
-      if (group === undefined) throw invalid(`Bad template: unknown variable accessed: ${expression}`);
+      if (group === undefined) throw rejected500(`Bad template: unknown variable accessed: ${expression}`);
       return groups[Number(group)] ?? '';
     }
   }

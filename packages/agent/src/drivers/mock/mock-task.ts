@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // A simulated task that prints, runs and exits on timers.
 
-import type { Clock, Timer } from '#base';
+import { type Clock, type Timer, unlessAborted } from '#base';
 import type { MockConfig } from '#model';
 import type { ExitResult } from '../contract.ts';
 
@@ -54,14 +54,7 @@ export class MockTask {
 
   async wait(signal?: AbortSignal): Promise<ExitResult> {
     signal?.throwIfAborted();
-    const aborted = Promise.withResolvers<never>();
-    const onAbort = (): void => aborted.reject(signal?.reason);
-    signal?.addEventListener('abort', onAbort, { once: true });
-    try {
-      return await Promise.race([this.#ended.promise, aborted.promise]);
-    } finally {
-      signal?.removeEventListener('abort', onAbort);
-    }
+    return await unlessAborted(this.#ended.promise, signal);
   }
 
   /** Exits with the signal after `kill_after`, or with SIGKILL if the timeout comes first. */

@@ -3,7 +3,7 @@
 // See docs/adr/0002-embedded-store.md for why it is not a database.
 
 import { Readable } from 'node:stream';
-import { AppError, type Logger, TaskSet } from '#base';
+import { AppError, type Logger, SerialQueue, TaskSet } from '#base';
 import { checkBatch } from '../batch-check.ts';
 import { BatchFeed } from '../batch-feed.ts';
 import type { Batch, CommitOutcome, CommittedBatch, Engine, Leadership, RowsAt } from '../contract.ts';
@@ -85,7 +85,7 @@ export class EmbeddedEngine implements Engine {
   readonly #ended = new AbortController();
   #opened: Opened | undefined;
   /** Serializes commits, log rotations and restores. */
-  #queue: Promise<void> = Promise.resolve();
+  readonly #queue = new SerialQueue();
   #checkpointing = false;
   /** After a failed checkpoint, the log size at which to retry. */
   #checkpointNotBefore = 0;
@@ -100,7 +100,7 @@ export class EmbeddedEngine implements Engine {
   }
 
   open(): Promise<RowsAt> {
-    return this.#serialized(async () => {
+    return this.#queue.run(async () => {
       if (this.#ended.signal.aborted) throw closedError();
       if (this.#opened) return openView(this.#disk, this.#files(this.#opened));
       const survey = new LogSurvey();
@@ -110,7 +110,7 @@ export class EmbeddedEngine implements Engine {
   }
 
   commit(batch: Batch): Promise<CommitOutcome> {
-    return this.#serialized(async () => {
+    return this.#queue.run(async () => {
       const opened = this.#mustBeOpen();
       checkBatch(batch, this.limits);
       if (batch.expect !== opened.log.index) return 'fenced';
@@ -135,7 +135,7 @@ export class EmbeddedEngine implements Engine {
 
   snapshot(): Readable {
     const { disk, files } = { disk: this.#disk, files: (): ViewFiles => this.#files(this.#mustBeOpen()) };
-    const view = this.#serialized(() => openView(disk, files()));
+    const view = this.#queue.run(() => openView(disk, files()));
     async function* bytes(): AsyncGenerator<Buffer> {
       const rowsAt = await view;
       try {
@@ -159,7 +159,7 @@ export class EmbeddedEngine implements Engine {
   }
 
   restore(from: Readable): Promise<number> {
-    return this.#serialized(async () => {
+    return this.#queue.run(async () => {
       const opened = this.#mustBeOpen();
       const source = await this.readSnapshot(from);
       const index = Math.max(opened.log.index, source.index) + 1;
@@ -185,7 +185,7 @@ export class EmbeddedEngine implements Engine {
     if (this.#ended.signal.aborted) return;
     this.#ended.abort();
     await this.#tasks.stop();
-    await this.#serialized(async () => {
+    await this.#queue.run(async () => {
       const opened = this.#opened;
       this.#opened = undefined;
       if (!opened) return;
@@ -205,15 +205,6 @@ export class EmbeddedEngine implements Engine {
   #mustBeOpen(): Opened {
     if (!this.#opened || this.#ended.signal.aborted) throw closedError();
     return this.#opened;
-  }
-
-  #serialized<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#queue.then(work);
-    this.#queue = result.then(
-      () => {},
-      () => {},
-    );
-    return result;
   }
 
   async #openFiles(survey: LogSurvey): Promise<Opened> {
@@ -361,7 +352,7 @@ export class EmbeddedEngine implements Engine {
 
   /** Switches commits to a new log, and writes the checkpoint concurrently. */
   async #checkpoint(signal: AbortSignal): Promise<void> {
-    const files = await this.#serialized(async () => {
+    const files = await this.#queue.run(async () => {
       const opened = this.#mustBeOpen();
       const next = await this.#createLog(opened.log.index);
       const { log } = opened;
@@ -377,7 +368,7 @@ export class EmbeddedEngine implements Engine {
       // Ignore the failure if a restore removed the input.
       if (this.#opened?.log.from === files.index) throw error;
     }
-    await this.#serialized(async () => {
+    await this.#queue.run(async () => {
       const opened = this.#opened;
       // The engine is closing, or a restore has made it obsolete.
       if (signal.aborted || opened?.log.from !== files.index) {

@@ -3,7 +3,7 @@
 // the writer expects. See state-keys.ts for the key layout.
 
 import { Readable } from 'node:stream';
-import { AppError, type Clock, type Logger, poll, type Random, TaskSet } from '#base';
+import { AppError, type Clock, type Logger, poll, type Random, SerialQueue, TaskSet } from '#base';
 import type { GrpcTls } from '#grpc';
 import { batchBytes, checkBatch } from '../batch-check.ts';
 import { BatchFeed } from '../batch-feed.ts';
@@ -109,7 +109,7 @@ export class EtcdEngine implements SharedEngine {
   /** The index of the last batch that this server committed. */
   #ownIndex = 0;
   /** Serializes commits, opens and restores. */
-  #queue: Promise<void> = Promise.resolve();
+  readonly #queue = new SerialQueue();
 
   constructor(options: EtcdEngineOptions, dependencies: EtcdEngineDependencies) {
     this.limits = batchLimits(options.limits ?? defaultRequestLimits, options.prefix);
@@ -129,7 +129,7 @@ export class EtcdEngine implements SharedEngine {
   }
 
   open({ allowStale } = { allowStale: false }): Promise<RowsAt> {
-    return this.#serialized(async () => {
+    return this.#queue.run(async () => {
       this.#checkNotClosed();
       const found = this.#opened
         ? await readHead(this.client, this.#keys)
@@ -144,7 +144,7 @@ export class EtcdEngine implements SharedEngine {
   }
 
   commit(batch: Batch): Promise<CommitOutcome> {
-    return this.#serialized(async () => {
+    return this.#queue.run(async () => {
       this.#mustBeOpen();
       checkBatch(batch, this.limits);
       return this.#commit(batch);
@@ -205,7 +205,7 @@ export class EtcdEngine implements SharedEngine {
     if (!this.#leads || !(await this.#election.transfer(undefined))) return;
     const { clock } = this.#with;
     await poll({ clock }, { everyMs: 50, forMs: handOverTimeoutMs }, async () => {
-      await this.#queue;
+      await this.#queue.settled();
       return !this.#leads && this.#head.index > this.#ownIndex;
     });
   }
@@ -225,7 +225,7 @@ export class EtcdEngine implements SharedEngine {
   }
 
   restore(from: Readable): Promise<number> {
-    return this.#serialized(async () => {
+    return this.#queue.run(async () => {
       const { feed } = this.#mustBeOpen();
       const source = await this.readSnapshot(from);
       const head = await restoreRows(source, {
@@ -249,7 +249,7 @@ export class EtcdEngine implements SharedEngine {
     if (!this.#opened) this.client.close();
     await this.#election.settled();
     await this.#tasks.stop();
-    await this.#queue;
+    await this.#queue.settled();
     this.client.close();
     await this.#with.onClosed?.();
   }
@@ -384,14 +384,5 @@ export class EtcdEngine implements SharedEngine {
     this.#checkNotClosed();
     if (!this.#opened) throw new AppError('unavailable', 'the state engine is not open');
     return this.#opened;
-  }
-
-  #serialized<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#queue.then(work);
-    this.#queue = result.then(
-      () => {},
-      () => {},
-    );
-    return result;
   }
 }

@@ -2,7 +2,7 @@
 // The table of all members and the rules for accepting updates about them. At the same incarnation, dead overrides
 // suspect, which overrides alive.
 
-import type { Logger, Random } from '#base';
+import { type Logger, type Random, shuffled } from '#base';
 import { type Address, ipBytes, ipFromBytes, sameAddress } from '../codec/address.ts';
 import { type Alive, encodeMessage, type NodeState, type SuspectMessage } from '../codec/messages.ts';
 import type { BroadcastQueue } from './broadcast-queue.ts';
@@ -124,13 +124,7 @@ export class PeerTable {
         this.#moves.delete(name);
       }
     }
-    for (let i = kept.length - 1; i > 0; i--) {
-      const j = random.int(i + 1);
-      const a = kept[i];
-      const b = kept[j];
-      if (a && b) [kept[i], kept[j]] = [b, a];
-    }
-    this.#order = kept;
+    this.#order = shuffled(kept, random);
   }
 
   alive(news: Alive): void {

@@ -2,6 +2,7 @@
 // formatdate and timeadd: arithmetic on RFC 3339 text, without a clock.
 
 import { parseDuration } from '@serai/api';
+import { daysFromCivil } from '#base';
 import { define, text } from './define.ts';
 import { ArgumentError, type FunctionSpec } from './spec.ts';
 
@@ -84,16 +85,6 @@ function parseTimestamp(value: string, argument: number): Moment {
 function daysInMonth(year: number, month: number): number {
   if (month === 2) return (year % 4 === 0 && year % 100 !== 0) || year % 400 === 0 ? 29 : 28;
   return [4, 6, 9, 11].includes(month) ? 30 : 31;
-}
-
-/** Days from 1970-01-01 in the Gregorian calendar; years are counted from March so that leap days come last. */
-function daysFromCivil(year: number, month: number, day: number): number {
-  const y = month <= 2 ? year - 1 : year;
-  const era = Math.floor(y / 400);
-  const yearOfEra = y - era * 400;
-  const dayOfYear = Math.floor((153 * (month + (month > 2 ? -3 : 9)) + 2) / 5) + day - 1;
-  const dayOfEra = yearOfEra * 365 + Math.floor(yearOfEra / 4) - Math.floor(yearOfEra / 100) + dayOfYear;
-  return era * 146_097 + dayOfEra - 719_468;
 }
 
 function calendarOf(moment: Moment): Calendar {

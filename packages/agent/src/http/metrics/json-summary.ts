@@ -2,7 +2,14 @@
 // A metrics snapshot as Nomad prints it in JSON.
 
 import type { MetricsSummary, Static } from '@serai/api';
-import { allGauges, type Labels, type MetricsSnapshot, type SampleSummary, type Series } from '#base';
+import {
+  allGauges,
+  compareText,
+  type Labels,
+  type MetricsSnapshot,
+  type SampleSummary,
+  type Series,
+} from '#base';
 import { tableWriter } from './table-bytes.ts';
 
 /** Seconds of an interval: the base of `Rate`. */
@@ -77,8 +84,8 @@ function sorted<S extends Series, T>(
     else byName.set(each.name, [one]);
   }
   return [...byName]
-    .sort(([a], [b]) => compare(a, b))
-    .flatMap(([, group]) => group.sort((a, b) => compare(a.text, b.text)).map(({ value }) => value));
+    .sort(([a], [b]) => compareText(a, b))
+    .flatMap(([, group]) => group.sort((a, b) => compareText(a.text, b.text)).map(({ value }) => value));
 }
 
 function sampled(sample: SampleSummary, labels: Labels) {
@@ -100,10 +107,6 @@ function sampled(sample: SampleSummary, labels: Labels) {
 function standardDeviation(count: number, sum: number, sumSquares: number): number {
   if (count < 2) return 0;
   return Math.sqrt(Math.max(0, (count * sumSquares - sum * sum) / (count * (count - 1))));
-}
-
-function compare(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
 }
 
 /** `2026-11-22 01:32:00 +0000 UTC` */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // A metrics snapshot in Prometheus' text format. Samples are summaries; their quantiles are those of the last seconds.
 
-import type { Labels, MetricsSnapshot } from '#base';
+import { type Labels, type MetricsSnapshot, memoize } from '#base';
 import { tableWriter } from './table-bytes.ts';
 
 /** The Content-Type of Prometheus' text format. */
@@ -58,19 +58,6 @@ function seriesText(snapshot: MetricsSnapshot, labels: Labels): string {
   }
   const names = [...families.keys()].sort();
   return names.map((name) => `${families.get(name)?.join('\n')}\n`).join('');
-}
-
-/** Memoizes a function for the duration of one response. */
-function memoize<K, V>(make: (key: K) => V): (key: K) => V {
-  const known = new Map<K, V>();
-  return (key) => {
-    let value = known.get(key);
-    if (value === undefined) {
-      value = make(key);
-      known.set(key, value);
-    }
-    return value;
-  };
 }
 
 /** Replaces the characters that Prometheus forbids in names with underscores. */

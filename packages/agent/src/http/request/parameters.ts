@@ -2,7 +2,7 @@
 // Query parameters → the types that the route declares.
 
 import type { QueryParam, QuerySpec } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, parseGoBool } from '#base';
 import { quoted } from './target.ts';
 
 /**
@@ -53,13 +53,10 @@ function decodeParameter(name: string, param: QueryParam, value: string): unknow
  */
 const maxTimeNs = 2 ** 63;
 
-const trueTexts = new Set(['1', 't', 'T', 'TRUE', 'true', 'True']);
-const falseTexts = new Set(['0', 'f', 'F', 'FALSE', 'false', 'False']);
-
 /** Parses a boolean query parameter as Go does. @throws AppError `invalid` */
 export function parseBool(name: string, value: string): boolean {
-  if (trueTexts.has(value)) return true;
-  if (falseTexts.has(value)) return false;
+  const parsed = parseGoBool(value);
+  if (parsed !== undefined) return parsed;
   throw unparsable(name, value, 'a bool');
 }
 
@@ -83,4 +80,4 @@ function unparsable(name: string, value: string, kind: string): AppError {
 }
 
 /** Whether a query parameter's value means true. Unlike `parseBool`, it accepts any string. */
-export const isTrueText = (value: string): boolean => trueTexts.has(value);
+export const isTrueText = (value: string): boolean => parseGoBool(value) === true;

@@ -11,7 +11,7 @@ import {
   type StreamMethod,
 } from '@serai/api';
 import { AppError } from '#base';
-import { payloads } from '#rpc';
+import { closingAfter, payloads } from '#rpc';
 import type { Services } from '../dependencies.ts';
 import type { HandlersOf } from '../request/call.ts';
 import { jsonType, textType, untrustedHeaders } from '../response/headers.ts';
@@ -106,18 +106,10 @@ export async function streamed(
   // Tasks write these bytes: never let a browser take them for a page.
   return {
     kind: 'stream',
-    source: closing(payloads(stream), () => stream.close()),
+    source: closingAfter(payloads(stream), () => stream.close()),
     contentType,
     headers: untrustedHeaders,
   };
-}
-
-async function* closing<T>(source: AsyncIterable<T>, close: () => void): AsyncGenerator<T> {
-  try {
-    yield* source;
-  } finally {
-    close();
-  }
 }
 
 function fileName(path: string | undefined): string {

@@ -4,8 +4,8 @@
 import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import type { IngressKeyPair } from '@serai/api';
-import { AppError, type Clock, type Random } from '#base';
-import { backdateMs, dayMs, keyPem, newKey, rootLifetimeMs, signCertificate } from '#pki';
+import { AppError, type Clock, dayMs, type Random } from '#base';
+import { backdateMs, keyPem, newKey, rootLifetimeMs, signCertificate } from '#pki';
 
 /** Lifetime in milliseconds of a certificate from the ingress's local CA: 90 days. */
 const localLifetimeMs = 90 * dayMs;

@@ -2,10 +2,8 @@
 // When the ingress's certificates are issued, renewed and retried. Pure. The limits stay below those of Let's Encrypt:
 // per account, 300 orders in 3 hours, and per name, 5 failed validations in an hour and about one a day in the long run.
 
-import { backoffMs } from '#base';
+import { backoffMs, hourMs, minuteMs } from '#base';
 
-const minuteMs = 60_000;
-const hourMs = 60 * minuteMs;
 /** The period in milliseconds over which the ingress counts its ACME orders. */
 export const acmeOrderWindowMs = 3 * hourMs;
 /** Maximum number of ACME orders of a region in 3 hours. Further ones wait. */

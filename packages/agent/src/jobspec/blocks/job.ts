@@ -9,6 +9,7 @@ import {
   MultiregionRegion,
   MultiregionStrategy,
 } from '@serai/api';
+import { setOwn } from '#base';
 import {
   type BlockSpec,
   blockSpec,
@@ -17,7 +18,6 @@ import {
   many,
   one,
 } from '../decode/block-spec.ts';
-import { setOwn } from '../decode/free-form.ts';
 import { groupSpec, inheritSecrets, inheritVault, secretBlocks } from './group.ts';
 import { vaultSpec } from './identity.ts';
 import { withImpliedPorts } from './implied-ports.ts';

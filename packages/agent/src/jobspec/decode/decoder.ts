@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Decodes an HCL body into an API object that holds only the fields that were set.
 
+import { setOwn } from '#base';
 import {
   type Block,
   type BlockSchema,
@@ -16,7 +17,7 @@ import {
 } from '#hcl';
 import { attributeValue } from './attribute-value.ts';
 import type { BlockSpec, Fields, NestedBlock } from './block-spec.ts';
-import { freeForm, plain, setOwn } from './free-form.ts';
+import { freeForm, plain } from './free-form.ts';
 
 /**
  * Decodes the HCL blocks of a job file into API objects, following each block's declared mapping of attributes and

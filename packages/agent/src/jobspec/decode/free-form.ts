@@ -3,6 +3,7 @@
 // kept as they are, and each nested block becomes a list element, wrapped in its labels as keys. A map attribute
 // becomes a list of one map, like a block, since drivers treat both forms alike.
 
+import { setOwn } from '#base';
 import { type Block, type Body, LongNumber } from '#hcl';
 import type { Fields } from './block-spec.ts';
 
@@ -47,11 +48,4 @@ export function plain(value: unknown): unknown {
   const out: Fields = {};
   for (const [key, item] of Object.entries(value)) setOwn(out, key, plain(item));
   return out;
-}
-
-/** Sets an own property on `target`, even if the key is `__proto__`. */
-export function setOwn(target: Fields, key: string, value: unknown): void {
-  if (key === '__proto__')
-    Object.defineProperty(target, key, { value, enumerable: true, configurable: true, writable: true });
-  else target[key] = value;
 }

@@ -3,8 +3,8 @@
 
 import { type KeyObject, X509Certificate } from 'node:crypto';
 import type { MeshLeaf, MeshTrust } from '@serai/api';
-import { AppError, type Clock, type Random } from '#base';
-import { backdateMs, dayMs, type Issuer, keyIdOf, newKey, rootLifetimeMs, signCertificate } from '#pki';
+import { AppError, type Clock, dayMs, type Random } from '#base';
+import { backdateMs, type Issuer, keyIdOf, newKey, rootLifetimeMs, signCertificate } from '#pki';
 import { type MeshIdentity, spiffeId } from '../identity.ts';
 
 /** Default lifetime of a mesh certificate in milliseconds: 3 days. It is renewed after a third of it. */

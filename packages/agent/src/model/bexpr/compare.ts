@@ -3,7 +3,7 @@
 
 import type { Schema } from '@serai/api';
 import type { RE2JS } from 're2js';
-import { AppError, compileRe2, regexSize } from '#base';
+import { AppError, compileRe2, parseGoBool, regexSize } from '#base';
 import type { MatchOperator, Selector } from './ast.ts';
 import type { FilterBudget } from './budget.ts';
 
@@ -127,11 +127,8 @@ function parseNumber(text: string, name: string): number {
   return sign * Number(plain.replace(/^[+-]/, ''));
 }
 
-const trueTexts = new Set(['1', 't', 'T', 'TRUE', 'true', 'True']);
-const falseTexts = new Set(['0', 'f', 'F', 'FALSE', 'false', 'False']);
-
 function parseBool(text: string, name: string): boolean {
-  if (trueTexts.has(text)) return true;
-  if (falseTexts.has(text)) return false;
+  const parsed = parseGoBool(text);
+  if (parsed !== undefined) return parsed;
   throw mismatch(`cannot compare ${name}, a bool, with ${JSON.stringify(text)}`);
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Filter text → tokens with their position.
 
-import { AppError } from '#base';
+import { AppError, goEscapes } from '#base';
 
 /** The kind of a lexical token in a filter expression. */
 export type TokenKind = 'word' | 'string' | 'number' | 'symbol' | 'end';
@@ -81,18 +81,6 @@ function unexpectedCharacter(text: string, at: number): string {
   return `unexpected character ${JSON.stringify(String.fromCodePoint(text.codePointAt(at) ?? 0))}`;
 }
 
-const simpleEscapes: Readonly<Record<string, string>> = {
-  a: '\x07',
-  b: '\b',
-  f: '\f',
-  n: '\n',
-  r: '\r',
-  t: '\t',
-  v: '\v',
-  '\\': '\\',
-  '"': '"',
-};
-
 const escapeSequence = /\\(?:x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|([0-7]{3})|(.))/gsu;
 
 /** Go's rules for an interpreted string literal. */
@@ -103,7 +91,7 @@ function unquote(literal: string, column: number): string {
       if (code > 0x10ffff) throw syntaxError(column, `invalid escape ${all} in a string`);
       return String.fromCodePoint(code);
     }
-    const plain = simpleEscapes[simple ?? ''];
+    const plain = goEscapes[simple ?? ''];
     if (plain === undefined) throw syntaxError(column, `invalid escape ${all} in a string`);
     return plain;
   });

@@ -2,6 +2,7 @@
 // Adds the constraints that a job implies without stating them. Pure.
 
 import type { Constraint, Job, TaskGroup } from '@serai/api';
+import { mapGroups } from '../job-parts.ts';
 import { isSecretPlugin, secretPluginAttribute } from '../secret-plugins.ts';
 
 /** Constraint that selects nodes whose client supports services with the `nomad` provider. */
@@ -32,11 +33,7 @@ export function isVaultConstraintText(text: string): boolean {
  * and without those that Nomad adds to Connect groups.
  */
 export function withImpliedConstraints(job: Job): Job {
-  const groups = job.TaskGroups ?? [];
-  const changed = groups.map((group) =>
-    withSecretSources(withServiceDiscovery(withoutConnectConstraints(group))),
-  );
-  return changed.every((group, i) => group === groups[i]) ? job : { ...job, TaskGroups: changed };
+  return mapGroups(job, (group) => withSecretSources(withServiceDiscovery(withoutConnectConstraints(group))));
 }
 
 function withSecretSources(group: TaskGroup): TaskGroup {

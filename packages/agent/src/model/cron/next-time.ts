@@ -2,11 +2,10 @@
 // Finds the next time at which the local wall clock matches a cron expression. An hour that daylight saving time skips
 // never matches, and a repeated hour matches twice.
 
+import { dayMs, minuteMs } from '#base';
 import type { CronFields } from './fields.ts';
 
 const secondMs = 1_000;
-const minuteMs = 60 * secondMs;
-const dayMs = 24 * 60 * minuteMs;
 
 /** No expression matches later. */
 const endMs = Date.UTC(2100, 0, 1);

@@ -2,6 +2,7 @@
 // Diffs of scalar fields. A missing value is treated as the empty string.
 
 import type { FieldDiff } from '@serai/api';
+import { compareText } from '#base';
 
 /** How a field or object changed between two job versions. */
 export type DiffType = 'None' | 'Added' | 'Deleted' | 'Edited';
@@ -35,14 +36,8 @@ export function fieldDiffs(old: FlatFields, next: FlatFields, context: boolean):
 /** Sorts field diffs by name, then by old and new value. */
 export function sortFields(fields: readonly FieldDiff[]): FieldDiff[] {
   return [...fields].sort(
-    (a, b) => compare(a.Name, b.Name) || compare(a.Old, b.Old) || compare(a.New, b.New),
+    (a, b) => compareText(a.Name, b.Name) || compareText(a.Old, b.Old) || compareText(a.New, b.New),
   );
-}
-
-/** Orders two strings by code unit, for sorting diffs. */
-export function compare(a: string, b: string): number {
-  if (a === b) return 0;
-  return a < b ? -1 : 1;
 }
 
 /**

@@ -2,9 +2,9 @@
 // Difference between two versions of a job, in the shape that `job plan` and `job history` print.
 
 import { Job, type JobDiff, Task, type TaskDiff, TaskGroup, type TaskGroupDiff } from '@serai/api';
-import { AppError, runToCompletion, type SlicedWork } from '#base';
+import { AppError, compareText, runToCompletion, type SlicedWork } from '#base';
 import { mapGroupsInSlices } from '../canonicalize/group-slices.ts';
-import { compare, type DiffType } from './field-diff.ts';
+import type { DiffType } from './field-diff.ts';
 import { type Pair, pairType, structDiff } from './object-diff.ts';
 
 /**
@@ -58,7 +58,7 @@ function pairsByName<T extends { readonly Name: string }>(
 ): Pair<T>[] {
   const before = new Map((old ?? []).map((item) => [item.Name, item]));
   const after = new Map((next ?? []).map((item) => [item.Name, item]));
-  const names = [...new Set([...before.keys(), ...after.keys()])].sort(compare);
+  const names = [...new Set([...before.keys(), ...after.keys()])].sort(compareText);
   return names.map((name) => ({ old: before.get(name) ?? null, new: after.get(name) ?? null }));
 }
 

@@ -2,8 +2,9 @@
 // Schema-driven diffs of nested objects.
 
 import type { FieldDiff, ObjectDiff, Schema } from '@serai/api';
+import { compareText } from '#base';
 import { equalObjects } from '../equality.ts';
-import { compare, type DiffType, fieldDiffs, setFieldDiffs } from './field-diff.ts';
+import { type DiffType, fieldDiffs, setFieldDiffs } from './field-diff.ts';
 import { flattenAny, flattenStruct, isPrimitive, isPrimitiveMap, pointee } from './flatten.ts';
 import { ignoredFields, matchingKeyOf, objectName } from './naming.ts';
 
@@ -168,7 +169,7 @@ function mapDiffs(title: string, schema: Schema, child: Child): ObjectDiff[] {
   if (of.kind !== 'struct') return one(flatDiff(title, child.values, child.context));
   const old = (child.values.old ?? {}) as Readonly<Record<string, Data>>;
   const next = (child.values.new ?? {}) as Readonly<Record<string, Data>>;
-  const keys = [...new Set([...Object.keys(old), ...Object.keys(next)])].sort(compare);
+  const keys = [...new Set([...Object.keys(old), ...Object.keys(next)])].sort(compareText);
   return keys.flatMap((key) => {
     const pair = { old: old[key] ?? null, new: next[key] ?? null };
     return one(objectDiff(title, of, { pair, context: child.context }));
@@ -180,6 +181,6 @@ const typeOrder: readonly string[] = ['Edited', 'Added', 'Deleted', 'None'];
 /** Sorts object diffs: edited first, then added, then deleted, and by name within each. */
 export function sortObjects(objects: readonly ObjectDiff[]): ObjectDiff[] {
   return [...objects].sort(
-    (a, b) => typeOrder.indexOf(a.Type) - typeOrder.indexOf(b.Type) || compare(a.Name, b.Name),
+    (a, b) => typeOrder.indexOf(a.Type) - typeOrder.indexOf(b.Type) || compareText(a.Name, b.Name),
   );
 }

@@ -2,6 +2,7 @@
 // Explains why no client can run a driver's tasks, and how to fix that. Pure.
 
 import type { DriverInfo } from '@serai/api';
+import { getOwn } from '#base';
 
 /**
  * The health description that a client reports for a task driver that the `options` block of its configuration
@@ -46,15 +47,15 @@ export function isDriverUsable(
   driver: string,
   { Drivers, Attributes }: { readonly Drivers: DriverNode['Drivers']; readonly Attributes?: Attributes },
 ): boolean {
-  const info = own(Drivers, driver);
+  const info = getOwn(Drivers, driver);
   if (info) return info.Detected && info.Healthy;
-  return /^(1|t|true)$/i.test(own(Attributes ?? null, `driver.${driver}`) ?? '');
+  return /^(1|t|true)$/i.test(getOwn(Attributes ?? null, `driver.${driver}`) ?? '');
 }
 
 /** Returns one sentence of advice for a driver that none of these nodes can use. */
 export function driverAdvice(driver: string, nodes: readonly DriverNode[]): string {
   const seen = nodes.flatMap((node) => {
-    const info = own(node.Drivers, driver);
+    const info = getOwn(node.Drivers, driver);
     return info ? [{ node: JSON.stringify(node.Name), info }] : [];
   });
   const denied = seen.find(({ info }) => info.HealthDescription === deniedDescription);
@@ -66,7 +67,7 @@ export function driverAdvice(driver: string, nodes: readonly DriverNode[]): stri
   const slow = seen.find(({ info }) => info.HealthDescription.startsWith(timedOutDescription));
   if (slow)
     return `still checking: node ${slow.node} reports ${slow.info.HealthDescription}, and tries again shortly`;
-  const help = own(knownDrivers, driver)?.needs;
+  const help = getOwn(knownDrivers, driver)?.needs;
   const [first] = seen;
   const why =
     first && first.info.HealthDescription !== ''
@@ -75,10 +76,6 @@ export function driverAdvice(driver: string, nodes: readonly DriverNode[]): stri
   if (help !== undefined) return [why, `on a client, ${help}`].filter((part) => part !== '').join('; ');
   const known = new Set(nodes.flatMap(({ Drivers }) => Object.keys(Drivers ?? {})));
   return `there is no driver with that name; clients have ${[...known].sort().join(', ') || 'no driver at all'}`;
-}
-
-function own<T>(map: Readonly<Record<string, T>> | null, name: string): T | undefined {
-  return map && Object.hasOwn(map, name) ? map[name] : undefined;
 }
 
 /** Nomad's key in `ConstraintFiltered` for nodes that lack a driver. Tools match on it, and it names no driver. */

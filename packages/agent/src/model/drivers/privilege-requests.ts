@@ -5,6 +5,7 @@
 
 import type { Node, Task, TaskGroup } from '@serai/api';
 import { allVolumesSetting } from './allowed-paths.ts';
+import { linuxCapabilityName } from './config/capabilities.ts';
 import { checkTaskConfig, hasRuntimeVariable } from './config/config-schema.ts';
 import {
   networkTaskOf,
@@ -203,8 +204,8 @@ function capabilityRequests(driver: string, config: Config): Request[] {
     isAllowed: (attributes) => {
       const allowed = attributes[capabilitiesAttribute(driver)];
       if (allowed === undefined) return true;
-      const names = allowed.split(',').map(capabilityName);
-      return names.includes('all') || names.includes(capabilityName(name));
+      const names = allowed.split(',').map(linuxCapabilityName);
+      return names.includes('all') || names.includes(linuxCapabilityName(name));
     },
   }));
 }
@@ -217,10 +218,6 @@ const capabilitiesAttribute = (driver: string): string => `driver.${driver}.caps
 
 function publishesCapabilities(driver: string, attributes: Attributes): boolean {
   return attributes[capabilitiesAttribute(driver)] !== undefined;
-}
-
-function capabilityName(text: string): string {
-  return text.trim().toLowerCase().replace(/^cap_/, '');
 }
 
 /** Whether one of a group's containers mounts a volume, path or device of its node. */

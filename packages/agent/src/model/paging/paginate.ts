@@ -3,7 +3,7 @@
 // first item of the page), stop after perPage items and name the next one.
 
 import type { Schema } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, compareText } from '#base';
 import { compileFilter, type Filter } from '../bexpr/filter.ts';
 
 /** Creates and orders the pagination tokens (`next_token`) for one kind of object in the API's list responses. */
@@ -85,10 +85,6 @@ export function applyFilter(matches: Filter, item: object): boolean {
 
 function reversed<T>(items: Iterable<T>): T[] {
   return [...items].reverse();
-}
-
-function compareText(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
 }
 
 /** Creates and orders the pagination tokens (`next_token`) of API lists that are sorted by `ID`. */

@@ -3,8 +3,7 @@
 
 import { isIP } from 'node:net';
 import type { AllocNetworkStatus } from '@serai/api';
-import { AppError } from '#base';
-import { isObject } from './network-config.ts';
+import { AppError, isObject } from '#base';
 
 interface FoundAddress {
   readonly address: string;

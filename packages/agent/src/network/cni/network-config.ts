@@ -2,7 +2,7 @@
 // Parses CNI network configurations (a `.conflist` with a plugin chain, or a `.conf` or `.json` with one plugin), and
 // builds plugin requests from them (section 3 of the CNI specification). Pure.
 
-import { AppError, must } from '#base';
+import { AppError, isObject, must } from '#base';
 
 /** The configuration of one plugin in a CNI network. */
 export type CniPluginConfig = Readonly<Record<string, unknown>> & { readonly type: string };
@@ -97,9 +97,4 @@ export function pluginRequest(
     ...(Object.keys(runtimeConfig).length > 0 && { runtimeConfig }),
     ...(of.previous !== null && { prevResult: of.previous }),
   });
-}
-
-/** Whether a JSON value is an object, and not null or an array. */
-export function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -2,13 +2,12 @@
 // Runs the plugins of a network for one allocation: in order to add it, in reverse order to remove it (sections 2 and 3
 // of the CNI specification).
 
-import { AppError, type ProgramResult } from '#base';
+import { AppError, isObject, type ProgramResult } from '#base';
 import { type HostCommand, type RunHostCommand, summarizeOutput } from '../host-command.ts';
 import {
   type CniCapabilityArgs,
   type CniNetwork,
   type CniPluginConfig,
-  isObject,
   isVersionBefore,
   pluginRequest,
 } from './network-config.ts';

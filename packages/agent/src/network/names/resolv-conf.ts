@@ -2,6 +2,7 @@
 // Builds /etc/resolv.conf for an allocation's network, from which resolvers on the host's loopback are unreachable. Pure.
 
 import type { DNSConfig } from '@serai/api';
+import { isLoopback } from '../ports.ts';
 
 /** The host's resolver files and the job's DNS settings, from which a task's resolv.conf is built. */
 export interface ResolverInput {
@@ -41,10 +42,6 @@ export function resolvConf({ host, upstream, wanted, isIsolated }: ResolverInput
     text: lines.map((line) => `${line}\n`).join(''),
     lost: servers.length > 0 ? [] : own.servers,
   };
-}
-
-function isLoopback(address: string): boolean {
-  return address.startsWith('127.') || address === '::1';
 }
 
 interface Settings {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { createPublicKey, generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { test } from 'node:test';
-import { systemClock, systemRandom } from '#base';
+import { dayMs, systemClock, systemRandom } from '#base';
 import { peerIdentity } from '../names/peer-identity.ts';
 import {
   backdateMs,
@@ -11,7 +11,6 @@ import {
   createIntermediate,
   createRoot,
   crossSign,
-  dayMs,
   issueLeaf,
   rootLifetimeMs,
   rootPin,

@@ -3,7 +3,7 @@
 // that the caller has established, never from the request.
 
 import { createHash, type KeyObject, X509Certificate } from 'node:crypto';
-import { AppError, type Clock, type Random } from '#base';
+import { AppError, type Clock, dayMs, type Random } from '#base';
 import { type CertifiedIdentity, etcdPeerUri, identityUri } from '../names/identity-uri.ts';
 import { roleName } from '../names/role-name.ts';
 import { type Issuer, newKey, signCertificate } from './signing.ts';
@@ -14,8 +14,6 @@ interface CaDependencies {
   readonly random: Random;
 }
 
-/** One day in milliseconds. */
-export const dayMs = 86_400_000;
 /** Lifetime of a root CA certificate in milliseconds: 10 years. */
 export const rootLifetimeMs = 3_650 * dayMs;
 /** Lifetime of an intermediate CA certificate in milliseconds: 1 year. It is replaced long before it expires. */

@@ -10,7 +10,7 @@ import { trustedCas } from '../files/tls-material.ts';
 import { type PeerIdentity, peerIdentity } from '../names/peer-identity.ts';
 import { roleName } from '../names/role-name.ts';
 import { handshakeFailure } from '../tls/tls-acceptor.ts';
-import { nameMismatch } from '../tls/tls-connect.ts';
+import { nameMismatch, secured } from '../tls/tls-connect.ts';
 import { pinnedRoot } from './pinned-chain.ts';
 
 /**
@@ -58,7 +58,7 @@ export async function joinConnect(
       : { rejectUnauthorized: false }),
   });
   try {
-    await secured(socket, dependencies.signal);
+    await secured(socket, dependencies.signal, handshakeClosed);
     return { socket, server: verified(socket, options, nowMs) };
   } catch (error) {
     socket.destroy();
@@ -98,26 +98,8 @@ function chainOf(socket: TLSSocket): X509Certificate[] {
   return chain;
 }
 
-function secured(socket: TLSSocket, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const onAbort = (): void => reject(signal.reason);
-    const onClose = (): void =>
-      reject(
-        new AppError(
-          'unavailable',
-          'the other end closed the connection during the TLS handshake; does its server issue certificates (tls.auto)?',
-        ),
-      );
-    signal.addEventListener('abort', onAbort, { once: true });
-    socket.once('close', onClose);
-    socket.once('error', reject);
-    socket.once('secureConnect', () => {
-      signal.removeEventListener('abort', onAbort);
-      socket.removeListener('close', onClose);
-      socket.removeListener('error', reject);
-      // Avoid an unhandled error until the caller adds its listener.
-      socket.on('error', () => {});
-      resolve();
-    });
-  });
-}
+const handshakeClosed = (): AppError =>
+  new AppError(
+    'unavailable',
+    'the other end closed the connection during the TLS handshake; does its server issue certificates (tls.auto)?',
+  );

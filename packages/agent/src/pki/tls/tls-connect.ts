@@ -40,7 +40,7 @@ export async function tlsConnect(
     rejectUnauthorized: true,
   });
   try {
-    await secured(socket, signal);
+    await secured(socket, signal, handshakeClosed);
     const peer = verified(socket, { generation, expect, store });
     return { socket, peer, generation: generation.number };
   } catch (error) {
@@ -53,11 +53,15 @@ export async function tlsConnect(
 const reasonOf = (error: unknown): string =>
   handshakeFailure(error instanceof Error ? error : new Error(String(error)));
 
-function secured(socket: TLSSocket, signal: AbortSignal | undefined): Promise<void> {
+/** Waits for a TLS handshake. `closed` creates the error for a peer that closes the connection instead. */
+export function secured(
+  socket: TLSSocket,
+  signal: AbortSignal | undefined,
+  closed: () => AppError,
+): Promise<void> {
   return new Promise((resolve, reject) => {
     const onAbort = (): void => reject(signal?.reason);
-    const onClose = (): void =>
-      reject(new AppError('denied', 'the other end closed the connection during the TLS handshake'));
+    const onClose = (): void => reject(closed());
     signal?.addEventListener('abort', onAbort, { once: true });
     socket.once('close', onClose);
     socket.once('error', reject);
@@ -93,3 +97,6 @@ export function nameMismatch(names: readonly string[], wanted: string): string {
   const has = names.length === 0 ? 'no names' : names.join(', ');
   return `x509: certificate is valid for ${has}, not ${wanted}`;
 }
+
+const handshakeClosed = (): AppError =>
+  new AppError('denied', 'the other end closed the connection during the TLS handshake');

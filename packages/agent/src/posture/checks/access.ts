@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Security checks of ACL tokens, policies, logins and the audit log.
 
-import { agentCheck, type CheckFinding, type ClusterFacts, dayMs, type SecurityCheck } from '../check.ts';
+import { dayMs } from '#base';
+import { agentCheck, type CheckFinding, type ClusterFacts, type SecurityCheck } from '../check.ts';
 
 type Token = ClusterFacts['tokens'][number];
 type Policy = ClusterFacts['policies'][number];

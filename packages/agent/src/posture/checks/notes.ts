@@ -2,7 +2,8 @@
 // The notes of the security audit. They are not scored, because they appear with time alone or Serai can't verify their fix.
 
 import type { AgentFacts } from '@serai/api';
-import { agentCheck, dayMs, type SecurityNote } from '../check.ts';
+import { dayMs } from '#base';
+import { agentCheck, type SecurityNote } from '../check.ts';
 import { abbreviateNames } from './tenants.ts';
 
 /** Age in days from which a build is reported as old. */

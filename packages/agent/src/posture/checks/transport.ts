@@ -2,7 +2,8 @@
 // Security checks of TLS, certificates and keys.
 
 import type { AgentFacts, TlsCertificateDetails } from '@serai/api';
-import { agentCheck, dayMs, type SecurityCheck } from '../check.ts';
+import { dayMs } from '#base';
+import { agentCheck, type SecurityCheck } from '../check.ts';
 
 const migrate = 'serai tls migrate';
 const served = ({ TLS }: AgentFacts): TlsCertificateDetails | null => TLS?.OnDisk ?? null;

@@ -41,7 +41,7 @@ export function localStream(): StreamEnds {
 }
 
 /** Closes the stream when its reader finishes or stops. */
-async function* closingAfter(frames: AsyncIterable<unknown>, close: () => void): AsyncGenerator<unknown> {
+export async function* closingAfter<T>(frames: AsyncIterable<T>, close: () => void): AsyncGenerator<T> {
   try {
     yield* frames;
   } finally {

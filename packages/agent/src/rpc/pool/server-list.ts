@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The servers a client knows, best first.
 
-import type { Random } from '#base';
+import { type Random, shuffled } from '#base';
 
 /**
  * Maximum number of server addresses that a client remembers. Further ones are ignored, so that a hostile response
@@ -57,15 +57,4 @@ export class ServerList {
       return;
     }
   }
-}
-
-function shuffled(values: readonly string[], random: Random): string[] {
-  const out = [...values];
-  for (let i = out.length - 1; i > 0; i--) {
-    const j = random.int(i + 1);
-    const swap = out[i] ?? '';
-    out[i] = out[j] ?? '';
-    out[j] = swap;
-  }
-  return out;
 }

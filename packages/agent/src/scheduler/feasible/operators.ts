@@ -2,7 +2,7 @@
 // The operators of constraints and affinities.
 
 import type { RE2JS } from 're2js';
-import { compileRe2, maxRegexSize, regexSize } from '#base';
+import { compileRe2, maxRegexSize, memoize, regexSize } from '#base';
 import { parseVersionConstraint, type VersionConstraint, type VersionFlavor } from '#model';
 
 /** A constraint operator that compares two resolved operands. An operand is undefined if the node lacks it. */
@@ -93,15 +93,8 @@ function compareTexts(left: string, right: string): number {
 
 /** Returns a regexp matcher that compiles each pattern once. RE2 runs in linear time, even for hostile patterns. */
 function regexpComparison(): (left: string, right: string) => boolean {
-  const compiled = new Map<string, RE2JS | null>();
-  return (left, right) => {
-    let pattern = compiled.get(right);
-    if (pattern === undefined) {
-      pattern = compilePattern(right);
-      compiled.set(right, pattern);
-    }
-    return pattern?.matcher(left).find() ?? false;
-  };
+  const compile = memoize(compilePattern);
+  return (left, right) => compile(right)?.matcher(left).find() ?? false;
 }
 
 function compilePattern(text: string): RE2JS | null {
@@ -114,15 +107,8 @@ function compilePattern(text: string): RE2JS | null {
 }
 
 function versionComparison(flavor: VersionFlavor): (left: string, right: string) => boolean {
-  const parsed = new Map<string, VersionConstraint | null>();
-  return (left, right) => {
-    let constraint = parsed.get(right);
-    if (constraint === undefined) {
-      constraint = parseOrNull(right, flavor);
-      parsed.set(right, constraint);
-    }
-    return constraint?.matches(left) ?? false;
-  };
+  const parse = memoize((text: string) => parseOrNull(text, flavor));
+  return (left, right) => parse(right)?.matches(left) ?? false;
 }
 
 function parseOrNull(text: string, flavor: VersionFlavor): VersionConstraint | null {

@@ -2,6 +2,7 @@
 // What `${…}` in a constraint, affinity or spread means on a node.
 
 import type { Node } from '@serai/api';
+import { getOwn } from '#base';
 
 /** Resolves a constraint target such as `${attr.kernel.name}` on a node. Returns undefined if the node lacks it. */
 export type TargetReader = (node: Node) => string | undefined;
@@ -38,9 +39,9 @@ export function targetReader(target: string, context: TargetContext): TargetRead
     default:
   }
   const attribute = keyAfter(name, 'attr');
-  if (attribute !== undefined) return (node) => own(node.Attributes, attribute);
+  if (attribute !== undefined) return (node) => getOwn(node.Attributes, attribute);
   const meta = keyAfter(name, 'meta');
-  if (meta !== undefined) return (node) => own(node.Meta, meta);
+  if (meta !== undefined) return (node) => getOwn(node.Meta, meta);
   return () => undefined;
 }
 
@@ -49,8 +50,4 @@ function keyAfter(name: string, family: string): string | undefined {
   if (name.startsWith(`${family}.`)) return name.slice(family.length + 1);
   const quoted = name.startsWith(`${family}["`) && name.endsWith('"]');
   return quoted ? name.slice(family.length + 2, -2) : undefined;
-}
-
-function own(map: Readonly<Record<string, string>> | null, key: string): string | undefined {
-  return map && Object.hasOwn(map, key) ? map[key] : undefined;
 }

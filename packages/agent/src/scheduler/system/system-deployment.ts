@@ -209,7 +209,8 @@ function needsDeployment(job: Job, { allocs, outdated, vacancies, node }: System
   return nodeIds.every((id) => reportsHealth(node(id)));
 }
 
-function isCanarying(state: DeploymentState): boolean {
+/** Whether a deployment's group has canaries that await promotion. */
+export function isCanarying(state: DeploymentState): boolean {
   return state.DesiredCanaries > 0 && !state.Promoted;
 }
 

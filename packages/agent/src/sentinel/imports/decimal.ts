@@ -2,6 +2,7 @@
 // The `decimal` import.
 
 import { Decimal as Library } from 'decimal.js';
+import { getOwn } from '#base';
 import { type CallContext, int64, NativeFunction, NativeObject, typeOf, type Value } from '../value/value.ts';
 import { type PolicyImport, valueFunction } from './define.ts';
 
@@ -94,14 +95,10 @@ const fields: Readonly<Record<string, Value>> = {
 };
 
 /** Sentinel's `decimal` import: decimal arithmetic with 100 significant digits. */
-export const decimal: PolicyImport = () => new NativeObject('decimal', (name) => own(fields, plain(name)));
+export const decimal: PolicyImport = () => new NativeObject('decimal', (name) => getOwn(fields, plain(name)));
 
 function plain(name: string): string {
-  return own(aliases, name) ?? name;
-}
-
-function own<T>(table: Readonly<Record<string, T>>, name: string): T | undefined {
-  return Object.hasOwn(table, name) ? table[name] : undefined;
+  return getOwn(aliases, name) ?? name;
 }
 
 function read(caller: CallContext, value: Value): Library {
@@ -123,20 +120,20 @@ function made(number: Library): NativeObject {
   const field = (given: string): Value | undefined => {
     const name = plain(given);
     const extraSteps = iterating.has(name) ? iterationSteps : 0;
-    const part = own(parts, name);
+    const part = getOwn(parts, name);
     if (part) return part(number);
-    const test = own(tests, name);
+    const test = getOwn(tests, name);
     if (test)
       return valueFunction(`decimal.${name}`, [1, 1], (caller, other = null) =>
         test(number, read(caller, other)),
       );
-    const two = own(binary, name);
+    const two = getOwn(binary, name);
     if (two)
       return valueFunction(`decimal.${name}`, [1, 1], (caller, other = null) => {
         caller.charge(extraSteps);
         return made(two(number, read(caller, other)));
       });
-    const one = own(unary, name);
+    const one = getOwn(unary, name);
     return (
       one &&
       new NativeFunction(`decimal.${name}`, [0, 0], (_, caller) => {

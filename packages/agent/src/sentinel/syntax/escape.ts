@@ -1,19 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Escape sequences in string literals.
 
+import { goEscapes } from '#base';
 import { PolicyError } from '../policy-error.ts';
-
-const simple: Readonly<Record<string, string>> = {
-  a: '\x07',
-  b: '\b',
-  f: '\f',
-  n: '\n',
-  r: '\r',
-  t: '\t',
-  v: '\v',
-  '\\': '\\',
-  '"': '"',
-};
 
 /**
  * Decodes the escape sequence at `at` in a Sentinel string literal. `\ooo` and `\xhh` are one byte; `\uhhhh` and
@@ -22,7 +11,7 @@ const simple: Readonly<Record<string, string>> = {
  */
 export function readEscape(text: string, at: number): { value: string | Uint8Array; end: number } {
   const letter = text[at + 1] ?? '';
-  const plain = Object.hasOwn(simple, letter) ? simple[letter] : undefined;
+  const plain = Object.hasOwn(goEscapes, letter) ? goEscapes[letter] : undefined;
   if (plain !== undefined) return { value: plain, end: at + 2 };
   const code = /^\\(?:([0-7]{3})|x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8}))/;
   const [, octal, byte, short, long] = code.exec(text.slice(at, at + 10)) ?? [];

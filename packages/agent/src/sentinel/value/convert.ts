@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The conversion functions `int`, `float`, `string` and `bool`. Each returns undefined if the value cannot be converted.
 
+import { parseGoBool } from '#base';
 import { int64, isNumber, type Value } from './value.ts';
 
 /** Sentinel's `int()`. Floats are truncated, and strings are parsed like literals, so `"010"` is 8. */
@@ -34,14 +35,9 @@ export function toStringValue(value: Value): string | undefined {
   return typeof value === 'bigint' || typeof value === 'boolean' ? String(value) : undefined;
 }
 
-const truths: Readonly<Record<string, boolean>> = Object.fromEntries([
-  ...['1', 't', 'T', 'true', 'True', 'TRUE'].map((text) => [text, true]),
-  ...['0', 'f', 'F', 'false', 'False', 'FALSE'].map((text) => [text, false]),
-]);
-
 /** Sentinel's `bool()`. Returns undefined if the value cannot be converted. */
 export function toBool(value: Value): boolean | undefined {
   if (typeof value === 'boolean') return value;
   if (isNumber(value)) return Number(value) !== 0;
-  return typeof value === 'string' && Object.hasOwn(truths, value) ? truths[value] : undefined;
+  return typeof value === 'string' ? parseGoBool(value) : undefined;
 }

@@ -9,10 +9,9 @@ import {
   Alloc_UpdateDesiredTransition,
   Allocation,
   type AllocListStub,
-  type DesiredTransition,
 } from '@serai/api';
 import { AppError } from '#base';
-import { createIndexToken, idToken, paginate, sortedPage } from '#model';
+import { createIndexToken, idToken, migrateTransition, paginate, sortedPage } from '#model';
 import { type AllocOutline, type StateSnapshot, updateAllocDesiredTransition } from '#state';
 import { type Args, type Endpoint, endpoint, type ServerCall } from '../core/endpoint.ts';
 import { checkIdPrefix, listKey, query, ReplyCache, totalOf } from '../core/query.ts';
@@ -128,20 +127,13 @@ async function getAllocs(
   });
 }
 
-const migrate: DesiredTransition = {
-  Migrate: true,
-  Reschedule: null,
-  ForceReschedule: null,
-  NoShutdownDelay: null,
-};
-
 async function stopAlloc(
   context: AllocContext,
   args: Args<typeof Alloc_Stop>,
   { guard }: ServerCall,
 ): Promise<{ EvalID: string; Index: number }> {
   const transition = {
-    ...migrate,
+    ...migrateTransition,
     Reschedule: args.Reschedule ? true : null,
     NoShutdownDelay: args.NoShutdownDelay ? true : null,
   };

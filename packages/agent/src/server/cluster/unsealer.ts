@@ -4,7 +4,7 @@
 
 import { existsSync } from 'node:fs';
 import { make, ServerJoin_SealingKeys } from '@serai/api';
-import { AppError, type Clock, type Logger } from '#base';
+import { AppError, type Clock, type Logger, SerialQueue } from '#base';
 import { installSealingKeys, type SealingKeyOptions } from '#secrets';
 import { rootKeys, type StateStore } from '#state';
 import type { Peer } from './peers.ts';
@@ -34,7 +34,7 @@ export class Unsealer {
   readonly #wrapping: SealingKeyOptions;
   readonly #deps: UnsealerDependencies;
   #open = false;
-  #running: Promise<void> = Promise.resolve();
+  readonly #queue = new SerialQueue();
 
   constructor(wrapping: SealingKeyOptions, dependencies: UnsealerDependencies) {
     this.#wrapping = wrapping;
@@ -43,7 +43,7 @@ export class Unsealer {
 
   /** Unseals the keys, creating any that are missing. */
   async asLeader(signal: AbortSignal): Promise<void> {
-    await this.#inOrder(() => this.#start(signal));
+    await this.#queue.run(() => this.#start(signal));
   }
 
   /** Resolves once a leader has created the keys and this server has decrypted them. */
@@ -51,18 +51,12 @@ export class Unsealer {
     const { store, clock, log } = this.#deps;
     while (!this.#open && !signal.aborted) {
       try {
-        if (rootKeys(store.snapshot()).length > 0) await this.#inOrder(() => this.#start(signal));
+        if (rootKeys(store.snapshot()).length > 0) await this.#queue.run(() => this.#start(signal));
       } catch (error) {
         log.warn('root keys are not unsealed yet', { error });
       }
       if (!this.#open) await clock.sleep(retryMs, signal);
     }
-  }
-
-  #inOrder(work: () => Promise<void>): Promise<void> {
-    const next = this.#running.then(work);
-    this.#running = next.catch(() => {});
-    return next;
   }
 
   async #start(signal: AbortSignal): Promise<void> {

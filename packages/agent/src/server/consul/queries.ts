@@ -11,7 +11,7 @@ import {
   parseDuration,
   type QueryMeta,
 } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, rejected500, shuffled } from '#base';
 import { allows, byDistance, checkTemplate, renderQuery, requirePermission } from '#consul';
 import { deleteQuery, findQuery, putQuery, type StateSnapshot } from '#state';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
@@ -21,8 +21,6 @@ import type { CatalogContext } from './context.ts';
 import { instancesInMesh, instancesOf } from './instances.ts';
 import { authorizerOf, catalogAccessOf, visible } from './permissions.ts';
 import { parseServiceName } from './service-owners.ts';
-
-const invalidRequest = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
 /** Returns the RPC endpoints that manage and execute Consul prepared queries. */
 export function preparedQueryEndpoints(context: CatalogContext): readonly Endpoint[] {
@@ -35,9 +33,9 @@ function applies(context: CatalogContext): Endpoint {
     const authorizer = authorizerOf(context, args);
     const known = context.store.snapshot().get('preparedQueries', given.ID);
     if (op === 'create' && given.ID !== '')
-      throw invalidRequest('ID must be empty when creating a new prepared query');
+      throw rejected500('ID must be empty when creating a new prepared query');
     if (op !== 'create' && !known)
-      throw invalidRequest(`Cannot modify non-existent prepared query: '${given.ID}'`);
+      throw rejected500(`Cannot modify non-existent prepared query: '${given.ID}'`);
     // An unnamed query needs no permission: its ID is the secret.
     for (const name of [known?.Name ?? '', op === 'delete' ? '' : given.Name])
       if (name !== '') requirePermission(authorizer, 'query:write', name);
@@ -53,7 +51,7 @@ function applies(context: CatalogContext): Endpoint {
 }
 
 function checkQuery(given: PreparedQuery): void {
-  const bad = (text: string): AppError => invalidRequest(`Invalid prepared query: ${text}`);
+  const bad = (text: string): AppError => rejected500(`Invalid prepared query: ${text}`);
   // Anyone may create an unnamed query, so it has to end with a session.
   if (given.Name === '' && given.Template.Type === '' && given.Session === '')
     throw bad('Must be bound to a session');
@@ -94,7 +92,7 @@ function executes(context: CatalogContext): Endpoint {
     const meta: QueryMeta = { ...queryMetaAt(1), KnownLeader: true };
     if (!stored) throw new AppError('not-found', 'Query not found');
     if (stored.Template.Type !== '' && stored.ID === args.QueryIDOrName)
-      throw invalidRequest('prepared query templates can only be resolved up by name, not by ID');
+      throw rejected500('prepared query templates can only be resolved up by name, not by ID');
     const rendered = renderQuery(stored, args.QueryIDOrName);
     if (args.Explain) {
       const authorizer = authorizerOf(context, args);
@@ -137,10 +135,10 @@ function execute(
     .within(namespace)
     .instances(name, found)
     .filter((each) => fits(each, of));
-  const shuffled = shuffle(context, fitting);
+  const mixed = shuffled(fitting, context.random);
   const from = fromWhere(snapshot, args.Near === '' ? near : args.Near, args);
   const coordinates = from === '' ? [] : [...snapshot.list('nodeCoordinates')];
-  const sorted = byDistance(shuffled, from, { coordinates, nodeOf: ({ Node }) => Node.Node });
+  const sorted = byDistance(mixed, from, { coordinates, nodeOf: ({ Node }) => Node.Node });
   // The source node comes first, even without coordinates.
   const own = sorted.filter(({ Node }) => Node.Node.toLowerCase() === from.toLowerCase());
   const nodes = from === '' ? sorted : [...own, ...sorted.filter((each) => !own.includes(each))];
@@ -170,15 +168,6 @@ type Meta = Readonly<Record<string, string>> | null;
 
 function has(own: Meta, wanted: Meta): boolean {
   return Object.entries(wanted ?? {}).every(([key, value]) => own?.[key] === value);
-}
-
-function shuffle<T>({ random }: CatalogContext, items: readonly T[]): T[] {
-  const shuffled = [...items];
-  for (let i = shuffled.length - 1; i > 0; i--) {
-    const j = Math.floor(random.float() * (i + 1));
-    [shuffled[i], shuffled[j]] = [shuffled[j] as T, shuffled[i] as T];
-  }
-  return shuffled;
 }
 
 function fromWhere(snapshot: StateSnapshot, near: string, args: Execution['args']): string {

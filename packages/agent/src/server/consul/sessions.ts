@@ -2,7 +2,7 @@
 // Session.*
 
 import { type CatalogSession, parseDuration, Session_Apply, Session_List, Session_Renew } from '@serai/api';
-import { AppError } from '#base';
+import { rejected500 } from '#base';
 import { allows } from '#consul';
 import { catalogNodeKey, createSession, endSession } from '#state';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
@@ -16,8 +16,6 @@ export const minSessionTtlMs = 10_000;
 /** Maximum TTL in milliseconds of a Consul session. Longer ones are rejected. */
 export const maxSessionTtlMs = 24 * 3_600_000;
 
-const invalidRequest = (text: string): AppError => new AppError('invalid', text, { status: 500 });
-
 /** Returns the endpoints that create, renew, destroy and list Consul sessions. */
 export function sessionEndpoints(context: CatalogContext): readonly Endpoint[] {
   return [
@@ -26,7 +24,7 @@ export function sessionEndpoints(context: CatalogContext): readonly Endpoint[] {
       const session = withOwner(caller, args.Session);
       const nowMs = context.clock.nowMs();
       if (args.Op === 'destroy') {
-        if (session.ID === '') throw invalidRequest('Must provide ID');
+        if (session.ID === '') throw rejected500('Must provide ID');
         const known = context.store.snapshot().get('catalogSessions', session.ID);
         if (known) requireSessionWrite(caller, known);
         const { index } = await context.writes.write('end session', (tx) =>
@@ -53,15 +51,15 @@ export function sessionEndpoints(context: CatalogContext): readonly Endpoint[] {
 }
 
 function checkSession({ Node: node, Behavior: behavior, TTL, LockDelay: delay }: CatalogSession): void {
-  if (node === '') throw invalidRequest('Must provide Node');
+  if (node === '') throw rejected500('Must provide Node');
   if (behavior !== 'release' && behavior !== 'delete')
-    throw invalidRequest(`Invalid Behavior setting '${behavior}'`);
-  if (delay < 0) throw invalidRequest('Invalid LockDelay: it must not be negative');
+    throw rejected500(`Invalid Behavior setting '${behavior}'`);
+  if (delay < 0) throw rejected500('Invalid LockDelay: it must not be negative');
   if (TTL === '') return;
   const ttl = parseDuration(TTL);
-  if (ttl === undefined) throw invalidRequest(`Session TTL '${TTL}' invalid: time: invalid duration ${TTL}`);
+  if (ttl === undefined) throw rejected500(`Session TTL '${TTL}' invalid: time: invalid duration ${TTL}`);
   if (ttl !== 0 && (ttl / 1e6 < minSessionTtlMs || ttl / 1e6 > maxSessionTtlMs))
-    throw invalidRequest(`Invalid Session TTL '${ttl}', must be between [10s=24h0m0s]`);
+    throw rejected500(`Invalid Session TTL '${ttl}', must be between [10s=24h0m0s]`);
 }
 
 function reads(context: CatalogContext): Endpoint {

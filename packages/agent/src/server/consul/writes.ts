@@ -9,7 +9,7 @@ import {
   type TxnOp,
   type TxnResult,
 } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, rejected500 } from '#base';
 import {
   type Authorizer,
   allows,
@@ -38,8 +38,6 @@ import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import type { CatalogContext } from './context.ts';
 import { authorizerOf } from './permissions.ts';
 
-const invalidRequest = (text: string): AppError => new AppError('invalid', text, { status: 500 });
-
 /** Returns the RPC endpoints for registration, deregistration and transactions in the Consul-compatible catalog. */
 export function catalogWriteEndpoints(context: CatalogContext): readonly Endpoint[] {
   return [
@@ -57,7 +55,7 @@ export function catalogWriteEndpoints(context: CatalogContext): readonly Endpoin
       return { Index: index };
     }),
     endpoint(Catalog_Deregister, async (args) => {
-      if (args.Node === '') throw invalidRequest('Must provide node');
+      if (args.Node === '') throw rejected500('Must provide node');
       checkDeregistration(context.store.snapshot(), args, authorizerOf(context, args));
       const nowMs = context.clock.nowMs();
       const { Node: node, ServiceID: id, CheckID: check } = args;
@@ -78,14 +76,14 @@ export function catalogWriteEndpoints(context: CatalogContext): readonly Endpoin
 
 function checkRegistration(args: Args<typeof Catalog_Register>): Args<typeof Catalog_Register> {
   const { Node: node, Service: service, SkipNodeUpdate: skip } = args;
-  if (node.Node === '') throw invalidRequest('Must provide node');
-  if (node.Address === '' && !skip) throw invalidRequest('Must provide address if SkipNodeUpdate is not set');
-  if (node.ID !== '' && !uuid.test(node.ID)) throw invalidRequest(`Bad node ID: ${JSON.stringify(node.ID)}`);
+  if (node.Node === '') throw rejected500('Must provide node');
+  if (node.Address === '' && !skip) throw rejected500('Must provide address if SkipNodeUpdate is not set');
+  if (node.ID !== '' && !uuid.test(node.ID)) throw rejected500(`Bad node ID: ${JSON.stringify(node.ID)}`);
   if (service && service.Service === '')
-    throw invalidRequest('Must provide service name (Service.Service) when service id is provided');
+    throw rejected500('Must provide service name (Service.Service) when service id is provided');
   for (const { Status } of args.Checks ?? [])
     if (!['', 'passing', 'warning', 'critical', 'maintenance'].includes(Status))
-      throw invalidRequest(`Status for checks must 'passing', 'warning', 'critical'`);
+      throw rejected500(`Status for checks must 'passing', 'warning', 'critical'`);
   return args;
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // State operations that advance, promote, fail and roll back an active deployment.
 
-import type { Allocation, Deployment, DeploymentState, Evaluation, Job } from '@serai/api';
+import type { Allocation, Deployment, Evaluation, Job } from '@serai/api';
 import {
   findTaskGroup,
   hasEnoughHealthy,
@@ -19,7 +19,7 @@ import {
   runsOnce,
   withRevertedRelease,
 } from '#model';
-import { hasRescheduleAttempts } from '#scheduler';
+import { hasRescheduleAttempts, isCanarying } from '#scheduler';
 import {
   healthyCanaries,
   holdRolledBackJob,
@@ -170,10 +170,6 @@ function promotesItself(state: StateReader, deployment: Deployment): boolean {
     canarying.length > 0 &&
     canarying.every((group) => group.AutoPromote && healthyCanaries(state, group) >= group.DesiredCanaries)
   );
-}
-
-function isCanarying(group: DeploymentState): boolean {
-  return group.DesiredCanaries > 0 && !group.Promoted;
 }
 
 /** A deployment to mark as failed, and the status description to give it. */

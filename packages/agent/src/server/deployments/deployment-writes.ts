@@ -10,7 +10,7 @@ import {
   Deployment_Unblock,
   type Evaluation,
 } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, rejected500 } from '#base';
 import {
   isTerminalDeployment,
   promoteDeployment,
@@ -50,15 +50,13 @@ export function deploymentWriteEndpoints(context: CoreContext): readonly Endpoin
   ];
 }
 
-const refused = (text: string): AppError => new AppError('invalid', text, { status: 500 });
-
 /** Returns a deployment that must not be terminal. `doing` is the verb in "can't … terminal deployment". */
 function open(
   state: StateReader,
   guard: AccessGuard,
   { id, doing }: { readonly id: string; readonly doing: string },
 ): Deployment {
-  if (id === '') throw refused('missing deployment ID');
+  if (id === '') throw rejected500('missing deployment ID');
   const found = guard.ifVisible(state.deployment(id));
   if (!found) throw new AppError('not-found', 'deployment not found');
   if (isTerminalDeployment(found)) {
@@ -159,10 +157,10 @@ function promote(
   const groups = args.Groups ?? [];
   return change(context, 'promote deployment', (tx, stamp) => {
     const deployment = open(tx, guard, { id: args.DeploymentID, doing: 'promote' });
-    if (args.All === groups.length > 0) throw refused('promote either all groups or the named ones');
+    if (args.All === groups.length > 0) throw rejected500('promote either all groups or the named ones');
     const unknown = groups.find((name) => !Object.hasOwn(deployment.TaskGroups ?? {}, name));
     if (unknown !== undefined) {
-      throw refused(`task group ${JSON.stringify(unknown)} is not part of this deployment`);
+      throw rejected500(`task group ${JSON.stringify(unknown)} is not part of this deployment`);
     }
     const evals = nextStep(tx, deployment, stamp);
     const named = args.All ? {} : { groups };
@@ -182,7 +180,7 @@ function unblock(
   return change(context, 'unblock deployment', (tx) => {
     const { ID, Status } = open(tx, guard, { id: args.DeploymentID, doing: 'unblock' });
     if (Status !== 'blocked') {
-      throw refused(`can't unblock a deployment that is ${Status}: it waits for no other region`);
+      throw rejected500(`can't unblock a deployment that is ${Status}: it waits for no other region`);
     }
     const StatusDescription = 'Deployment completed successfully';
     updateDeploymentStatus(tx, { update: { DeploymentID: ID, Status: 'successful', StatusDescription } });
@@ -204,7 +202,7 @@ function setHealth(
       doing: 'set health of allocations for a',
     });
     if (healthy.length + unhealthy.length === 0) {
-      throw refused('must specify at least one healthy/unhealthy allocation ID');
+      throw rejected500('must specify at least one healthy/unhealthy allocation ID');
     }
     if (healthy.length + unhealthy.length > maxHealthIds) {
       throw new AppError(

@@ -26,6 +26,7 @@ import {
   isHealthyReplica,
   isServerTerminal,
   isTerminal,
+  noTransition,
   replicatedVolume,
   ServingCount,
   spareReplicas,
@@ -47,7 +48,6 @@ const { canceled, complete, failed, restarting } = allocRestartStatus;
 const retryBackoff: Backoff = { minMs: 30_000, maxMs: 3_600_000 };
 /** Milliseconds after which a restart that waits for other instances looks at their checks again. */
 const recheckMs = 5_000;
-const unchanged = { Migrate: null, Reschedule: null, ForceReschedule: null, NoShutdownDelay: null };
 
 /**
  * What the leader does next in the rolling restarts of a job's allocations: the desired transitions to write, the
@@ -75,7 +75,7 @@ interface Now {
  * such as `Migrate`, unchanged.
  */
 export function restartTransition(Restart: AllocRestart): DesiredTransition {
-  return { ...unchanged, Restart };
+  return { ...noTransition, Restart };
 }
 
 /** Decides which of a job's rolling restarts have ended, and which allocations restart next. */

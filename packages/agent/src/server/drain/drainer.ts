@@ -3,6 +3,7 @@
 
 import type { Node } from '@serai/api';
 import type { TaskSet, Timer } from '#base';
+import { migrateTransition } from '#model';
 import {
   type RowChange,
   type StateSnapshot,
@@ -19,8 +20,6 @@ import { type DrainedNode, type DrainPlan, planDrains } from './drain-plan.ts';
 
 /** Delay after a failed drain write, in milliseconds. */
 const retryMs = 1_000;
-
-const migrate = { Migrate: true, Reschedule: null, ForceReschedule: null, NoShutdownDelay: null };
 
 /** Migrates allocations off draining nodes, reacting to commits and to drain deadlines. */
 export class Drainer {
@@ -112,7 +111,9 @@ export class Drainer {
 export function applyDrainStep(tx: Tx, nodeIds: readonly string[], stamp: Stamp): DrainPlan {
   const plan = planDrains(tx, nodeIds, stamp.nowMs);
   updateAllocDesiredTransition(tx, {
-    transitions: new Map(plan.migrate.map(({ ID }) => [ID, { ...migrate, Surge: plan.surge.has(ID) }])),
+    transitions: new Map(
+      plan.migrate.map(({ ID }) => [ID, { ...migrateTransition, Surge: plan.surge.has(ID) }]),
+    ),
     evals: currentJobsOf(tx, plan.migrate).map((job) =>
       jobEvaluation(job, { triggeredBy: 'node-drain' }, stamp),
     ),

@@ -7,8 +7,7 @@
 //                                   └──────────────── nack or time-out ───────────┘ (failed queue after the limit)
 
 import type { Evaluation } from '@serai/api';
-import { AppError, type Clock, type Metrics, type Random, type Timer } from '#base';
-import { PriorityQueue } from './queues/priority-queue.ts';
+import { AppError, type Clock, type Metrics, PriorityQueue, type Random, type Timer } from '#base';
 import { ReadyEvals } from './queues/ready-evals.ts';
 
 /** Timeouts and the delivery limit of the evaluation broker. */

@@ -2,7 +2,7 @@
 // Orders one ingress certificate from the ACME CA and stores the outcome. Runs on the leader.
 
 import { createPrivateKey, type KeyObject } from 'node:crypto';
-import { AppError, type Semaphore } from '#base';
+import { AppError, hourMs, type Semaphore } from '#base';
 import {
   type AcmeChallengeResult,
   AcmeClient,
@@ -35,7 +35,6 @@ import {
 } from './certificates.ts';
 import type { IngressContext } from './context.ts';
 
-const hourMs = 3_600_000;
 /** Interval in milliseconds at which the ACME CA is asked for a certificate's renewal window, unless it names another. */
 const renewalCheckMs = 6 * hourMs;
 

@@ -2,7 +2,7 @@
 // Job.Evaluate, Job.Revert and Job.Stable.
 
 import { type Job, Job_Evaluate, Job_Revert, Job_Stable } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, rejected500 } from '#base';
 import { isParameterized, isPeriodic, isProjectJob, withRevertedRelease } from '#model';
 import { type StateReader, setStable, upsertEvals, upsertJob, withDirectScope } from '#state';
 import { admitDerivedJob, withVaultLogins } from '../admission/admission.ts';
@@ -35,7 +35,6 @@ export function jobActionEndpoints(context: JobContext): readonly Endpoint[] {
   ];
 }
 
-const refused = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 const missing = (text: string): AppError => new AppError('not-found', text, { status: 500 });
 
 async function evaluate(
@@ -44,18 +43,18 @@ async function evaluate(
   guard: AccessGuard,
 ): Promise<Reply<typeof Job_Evaluate>> {
   const namespace = namespaceOf(args);
-  if (args.JobID === '') throw refused('missing job ID for evaluation');
+  if (args.JobID === '') throw rejected500('missing job ID for evaluation');
   const stamp = stampFor(context);
   const { index, result } = await context.writes.write('evaluate job', (tx) => {
     const at = stamp();
     const job = tx.job(namespace, args.JobID);
     if (!job) throw missing('job not found');
-    if (isPeriodic(job)) throw refused("can't evaluate periodic job");
-    if (isParameterized(job)) throw refused("can't evaluate parameterized job");
+    if (isPeriodic(job)) throw rejected500("can't evaluate periodic job");
+    if (isParameterized(job)) throw rejected500("can't evaluate parameterized job");
     if (job.Status === 'dead' && !job.Stop) {
       const errors = rerunErrors(tx, { job, accessorId: guard.caller.id, nowMs: at.nowMs });
       if (errors.length > 0)
-        throw refused(`the job has ended and is no longer allowed: ${errors.join('; ')}`);
+        throw rejected500(`the job has ended and is no longer allowed: ${errors.join('; ')}`);
     }
     if (args.EvalOptions.ForceReschedule) forceReschedule(tx, job, at);
     const evaluation = jobEvaluation(job, { triggeredBy: 'job-register' }, at);
@@ -114,7 +113,7 @@ function revertTarget(state: StateReader, args: Args<typeof Job_Revert>): Job {
   const namespace = namespaceOf(args);
   const current = state.job(namespace, args.JobID);
   if (!current) throw missing(`job ${JSON.stringify(args.JobID)} not found`);
-  if (args.JobVersion === current.Version) throw refused("can't revert to current version");
+  if (args.JobVersion === current.Version) throw rejected500("can't revert to current version");
   const enforced = args.EnforcePriorVersion;
   if (enforced !== null && enforced !== current.Version) {
     const text = `Current job has version ${current.Version}; enforcing version ${enforced}`;
@@ -133,7 +132,7 @@ function withKeptCounts(target: Job, current: Job, counts: Readonly<Record<strin
   if (kept.size === 0) return target;
   for (const [name, count] of kept)
     if (current.TaskGroups?.find(({ Name }) => Name === name)?.Count !== count)
-      throw refused(`group ${JSON.stringify(name)} does not have the count ${count} now`);
+      throw rejected500(`group ${JSON.stringify(name)} does not have the count ${count} now`);
   const TaskGroups = (target.TaskGroups ?? []).map((group) => ({
     ...group,
     Count: kept.get(group.Name) ?? group.Count,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The server's root keyring. Root keys are stored in the state, wrapped by a sealing key that is stored outside it.
 
-import { AppError } from '#base';
+import { AppError, SerialQueue } from '#base';
 import {
   adoptedRootKey,
   KeyRing,
@@ -63,7 +63,7 @@ export class Keyring implements Sealer {
   /** Serializes reloads of the ring. */
   #loading: Promise<void> = Promise.resolve();
   #tidying: Promise<void> = Promise.resolve();
-  #changing: Promise<void> = Promise.resolve();
+  readonly #changing = new SerialQueue();
   #unsubscribe = (): void => {};
 
   constructor(options: KeyringOptions, dependencies: KeyringDependencies) {
@@ -144,12 +144,10 @@ export class Keyring implements Sealer {
 
   /** Lets `change` rewrite the sealing key files, one caller at a time, and wraps the root keys with the first key. */
   changeSealingKeys(change: (current: string) => Promise<void>): Promise<void> {
-    const changed = this.#changing.then(async () => {
+    return this.#changing.run(async () => {
       await change((await this.#source.open({ mayMake: false })).exportKeys() ?? '');
       await this.#applySealingKey();
     });
-    this.#changing = changed.catch(() => {});
-    return changed;
   }
 
   async remove(id: string, options: { readonly force: boolean }): Promise<number> {

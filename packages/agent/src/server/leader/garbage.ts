@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds collectable objects in a snapshot. The scan is a generator that yields regularly, since it visits every row.
 
-import type { Allocation, Deployment, Job } from '@serai/api';
+import type { Allocation, Job } from '@serai/api';
 import type { SlicedWork } from '#base';
 import { allRoutesOfJob, ingressRouteKey, isHostTemplate } from '#ingress';
 import {
@@ -33,6 +33,7 @@ import {
   type StateReader,
   stableDependencies,
 } from '#state';
+import { jobOf } from '../deployments/deployment-steps.ts';
 import { awaitsItsNode, mayStillRun } from '../nodes/lost-allocs.ts';
 import { unconfirmedStoppedAllocs } from '../nodes/node-status.ts';
 import type { IndexAtTime } from './time-table.ts';
@@ -358,18 +359,12 @@ function* oldDeployments(state: StateReader, cutoff: number, found: Found): Slic
     if (ids.length >= maxCollected) break;
     if (found.look()) yield;
     if (deployment.ModifyIndex > cutoff || !isTerminalDeployment(deployment)) continue;
-    if (decides(state, deployment)) continue;
+    if (jobOf(state, deployment)) continue;
     const allocs = state.allocOutlines.eachInIndex('deployment', deployment.ID);
     const used = allocs.some((alloc) => !isTerminal(alloc) && !found.gone.has(alloc.ID));
     if (!used) ids.push(deployment.ID);
   }
   return ids;
-}
-
-function decides(state: StateReader, deployment: Deployment): boolean {
-  const job = state.job(deployment.Namespace, deployment.JobID);
-  if (!job || job.Stop || job.CreateIndex !== deployment.JobCreateIndex) return false;
-  return job.Version === deployment.JobVersion;
 }
 
 function* goneNodes(state: StateReader, cutoffs: GcCutoffs, found: Found): SlicedWork<string[]> {

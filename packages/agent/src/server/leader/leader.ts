@@ -2,7 +2,7 @@
 // The leader-only services. Each commit's changed rows are passed to the interested queues, so writes need not know them.
 
 import { type Allocation, type Evaluation, type Node, nodeSupports } from '@serai/api';
-import { TaskSet, type Timer } from '#base';
+import { minuteMs, TaskSet, type Timer } from '#base';
 import { hasQuotaUsageDropped, isClientTerminal } from '#model';
 import {
   type CommitListener,
@@ -55,9 +55,6 @@ import { Duties } from './duties.ts';
 import { leaderDuties } from './duty-list.ts';
 import { offerLeaderGauges } from './gauges.ts';
 import { WorkerPool } from './workers.ts';
-
-/** Interval for recording the index in the time table and retrying rejected plans, in milliseconds. */
-const minuteMs = 60_000;
 
 /** The services and timers of one leadership term. */
 interface Term {

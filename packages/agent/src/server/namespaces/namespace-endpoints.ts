@@ -8,7 +8,7 @@ import {
   Namespace_ListNamespaces,
   Namespace_UpsertNamespaces,
 } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, rejected500 } from '#base';
 import { formatErrors, validateNamespace } from '#model';
 import { deleteNamespaces, requireDeletableNamespace, type StateReader, upsertNamespaces } from '#state';
 import { cascadeOf } from '../core/cascade.ts';
@@ -51,8 +51,6 @@ export function namespaceEndpoints(context: KeyringContext): readonly Endpoint[]
   ];
 }
 
-const refused = (text: string): AppError => new AppError('invalid', text, { status: 500 });
-
 async function upsert(
   context: CoreContext,
   args: Args<typeof Namespace_UpsertNamespaces>,
@@ -85,7 +83,7 @@ function requireDistinctNames(existing: readonly string[], namespaces: readonly 
 function admitted(namespace: Namespace): Namespace {
   const errors = validateNamespace(namespace);
   if (errors.length > 0) {
-    throw refused(`invalid namespace ${JSON.stringify(namespace.Name)}: ${formatErrors(errors)}`);
+    throw rejected500(`invalid namespace ${JSON.stringify(namespace.Name)}: ${formatErrors(errors)}`);
   }
   return { ...namespace, Hash: contentHash(namespace) };
 }
@@ -114,7 +112,7 @@ async function remove(
 
 /** Returns the namespaces, node pools or quotas of a request. Throws if there are none or too many. */
 export function requireBatch<T>(items: readonly T[], what: string, verb: string): readonly T[] {
-  if (items.length === 0) throw refused(`must specify at least one ${what} to ${verb}`);
+  if (items.length === 0) throw rejected500(`must specify at least one ${what} to ${verb}`);
   if (items.length <= maxObjectsPerRequest) return items;
   throw new AppError(
     'limit',

@@ -16,6 +16,7 @@ import {
   isNomadNode,
   isRecreated,
   isTerminal,
+  migrateTransition,
   quotaExhausted,
   quotaLimitOf,
   runsOnce,
@@ -35,8 +36,6 @@ import {
 } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { nodeDescriptions } from './node-descriptions.ts';
-
-const migrate = { Migrate: true, Reschedule: null, ForceReschedule: null, NoShutdownDelay: null };
 
 /** Whether the loss of its node is the only reason why an allocation was stopped. */
 const isOnlyLost = (alloc: Allocation): boolean =>
@@ -95,7 +94,7 @@ export function resumeLostAllocs(tx: Tx, node: Node, region: string, { nowNs }: 
 
 /** Makes sure that the lost ones among these allocations never continue, as `alloc stop` does. */
 export function abandonLostAllocs(tx: Tx, allocs: readonly Allocation[], { nowNs }: Stamp): void {
-  const transitions = new Map(allocs.filter(isOnlyLost).map(({ ID }) => [ID, migrate]));
+  const transitions = new Map(allocs.filter(isOnlyLost).map(({ ID }) => [ID, migrateTransition]));
   updateAllocDesiredTransition(tx, { transitions, nowNs });
 }
 

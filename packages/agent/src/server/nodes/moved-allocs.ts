@@ -2,13 +2,11 @@
 // Replaces the allocations whose ports are on an address that their node's machine no longer has.
 
 import type { Node } from '@serai/api';
-import { isTerminal } from '#model';
+import { isTerminal, migrateTransition } from '#model';
 import { hasMovedPorts } from '#scheduler';
 import { stopAllocs, type Tx, updateAllocDesiredTransition, upsertEvals } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { nodeEvaluations } from './node-evaluations.ts';
-
-const migrate = { Migrate: true, Reschedule: null, ForceReschedule: null, NoShutdownDelay: null };
 
 /**
  * Has a node's unreachable allocations replaced, and returns their number. `present` lists all addresses of its machine.
@@ -29,7 +27,10 @@ export function replaceMovedAllocs(
   if (services.length + system.length === 0) return 0;
   upsertEvals(tx, nodeEvaluations(tx, node, stamp));
   const { nowNs } = stamp;
-  updateAllocDesiredTransition(tx, { transitions: new Map(services.map((id) => [id, migrate])), nowNs });
+  updateAllocDesiredTransition(tx, {
+    transitions: new Map(services.map((id) => [id, migrateTransition])),
+    nowNs,
+  });
   // The system scheduler stops a migrating allocation without placing another on the same node.
   stopAllocs(tx, { ids: system, description: 'alloc is being replaced: its node has a new address', nowNs });
   return services.length + system.length;

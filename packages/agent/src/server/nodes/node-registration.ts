@@ -2,7 +2,7 @@
 // Node.Register and Node.UpdateStatus: client registration and heartbeats.
 
 import { type Evaluation, heldByOther, type Node, Node_Register, Node_UpdateStatus } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, rejected500 } from '#base';
 import { computeNodeClass, isClientTerminal, isNomadNode, wasResumed } from '#model';
 import type { RpcContext } from '#rpc';
 import { looksLikeToken } from '#secrets';
@@ -42,27 +42,25 @@ export function nodeRegistrationEndpoints(context: NodeContext): readonly Endpoi
 
 const nodeStatuses = ['initializing', 'ready', 'down', 'disconnected'];
 
-const refused = (text: string): AppError => new AppError('invalid', text, { status: 500 });
-
 /** Validates the node in a registration request, with Nomad's errors in Nomad's order. */
 export function checkRegistration(node: Node | null): Node {
-  if (!node) throw refused('missing node for client registration');
-  if (node.ID === '') throw refused('missing node ID for client registration');
-  if (node.Datacenter === '') throw refused('missing datacenter for client registration');
-  if (node.Name === '') throw refused('missing node name for client registration');
+  if (!node) throw rejected500('missing node for client registration');
+  if (node.ID === '') throw rejected500('missing node ID for client registration');
+  if (node.Datacenter === '') throw rejected500('missing datacenter for client registration');
+  if (node.Name === '') throw rejected500('missing node name for client registration');
   if (Object.keys(node.Attributes ?? {}).length === 0) {
-    throw refused('missing attributes for client registration');
+    throw rejected500('missing attributes for client registration');
   }
-  if (node.SecretID === '') throw refused('missing node secret ID for client registration');
+  if (node.SecretID === '') throw rejected500('missing node secret ID for client registration');
   if (node.NodePool === 'all' || !/^[A-Za-z0-9_-]{0,128}$/.test(node.NodePool)) {
-    throw refused(`invalid node pool: invalid name ${JSON.stringify(node.NodePool)}`);
+    throw rejected500(`invalid node pool: invalid name ${JSON.stringify(node.NodePool)}`);
   }
   if (node.Status !== '') checkStatus(node.Status);
   return node;
 }
 
 function checkStatus(status: string): void {
-  if (!nodeStatuses.includes(status)) throw refused(`invalid status ${JSON.stringify(status)} for node`);
+  if (!nodeStatuses.includes(status)) throw rejected500(`invalid status ${JSON.stringify(status)} for node`);
 }
 
 async function register(
@@ -182,7 +180,7 @@ async function updateStatus(
   rpc: RpcContext,
 ): Promise<Reply<typeof Node_UpdateStatus>> {
   const { NodeID: nodeId, Status: wanted } = args;
-  if (nodeId === '') throw refused('missing node ID for client status update');
+  if (nodeId === '') throw rejected500('missing node ID for client status update');
   checkStatus(wanted);
   const snapshot = context.store.snapshot();
   const node = snapshot.node(nodeId);
@@ -214,7 +212,7 @@ async function recordStop(
   reason: string,
 ): Promise<Reply<typeof Node_UpdateStatus>> {
   if (reason !== 'restart' && reason !== 'reset')
-    throw refused(`invalid reason ${JSON.stringify(reason)} for stopping`);
+    throw rejected500(`invalid reason ${JSON.stringify(reason)} for stopping`);
   const stamp = stampFor(context);
   const { index, result: restarts } = await context.writes.write('update node status', (tx) => {
     const node = tx.node(nodeId);

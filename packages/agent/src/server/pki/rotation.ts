@@ -4,7 +4,7 @@
 
 import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { zeroTime } from '@serai/api';
-import { AppError, type Secret } from '#base';
+import { AppError, type Secret, SerialQueue } from '#base';
 import {
   backdateMs,
   certificateRequest,
@@ -69,7 +69,7 @@ export class CaRotation {
   readonly #dependencies: PkiDependencies;
   readonly #keyStore: CaKeyStore;
   /** Serializes steps, since each first reads the active CA. */
-  #running: Promise<unknown> = Promise.resolve();
+  readonly #queue = new SerialQueue();
 
   constructor(place: PkiServerIdentity, parts: { keyStore: CaKeyStore; dependencies: PkiDependencies }) {
     this.#server = place;
@@ -79,7 +79,7 @@ export class CaRotation {
 
   /** Starts a rotation to a newly generated root. */
   begin(): Promise<CaRotationResult> {
-    return this.#inOrder(async () => {
+    return this.#queue.run(async () => {
       const root = await createRoot(this.#names(), this.#sources());
       return await this.#activate(await this.#withSigning(root));
     });
@@ -87,7 +87,7 @@ export class CaRotation {
 
   /** Starts a rotation to an imported root or intermediate with its key. */
   importCa(certificatePem: string, keyPem: Secret): Promise<CaRotationResult> {
-    return this.#inOrder(async () => {
+    return this.#queue.run(async () => {
       const imported = this.#read(certificatePem);
       return await this.#importCa(imported, readKey(keyPem));
     });
@@ -95,7 +95,7 @@ export class CaRotation {
 
   /** Returns a CSR for an externally signed CA. Repeated calls reuse the pending key. */
   request(): Promise<string> {
-    return this.#inOrder(async () => {
+    return this.#queue.run(async () => {
       const { store, writes, clock } = this.#dependencies;
       const waiting = listCas(store.snapshot()).find(({ State }) => State === 'pending');
       const key = waiting ? this.#keyStore.open(waiting).key : newKey();
@@ -112,7 +112,7 @@ export class CaRotation {
 
   /** Activates the externally signed certificate for the pending CSR. */
   complete(certificatePem: string): Promise<CaRotationResult> {
-    return this.#inOrder(async () => {
+    return this.#queue.run(async () => {
       const imported = this.#read(certificatePem);
       const [signing] = imported.signing;
       const pending = listCas(this.#dependencies.store.snapshot()).filter(({ State }) => State === 'pending');
@@ -130,7 +130,7 @@ export class CaRotation {
 
   /** Gets a signing CA from the external signer, and renews it at half of its lifetime. */
   signedBy(signer: CaSigner): Promise<void> {
-    return this.#inOrder(async () => {
+    return this.#queue.run(async () => {
       const { store, clock } = this.#dependencies;
       const signing = activeCa(store.snapshot(), 'signing');
       const halfMs = signing ? (Date.parse(signing.Created) + Date.parse(signing.NotAfter)) / 2 : 0;
@@ -144,7 +144,7 @@ export class CaRotation {
 
   /** Retires the old roots. @throws AppError `conflict` while certificates need them, unless forced */
   finish(force: boolean): Promise<CaRotationResult> {
-    return this.#inOrder(async () => {
+    return this.#queue.run(async () => {
       const { store, writes, clock, log } = this.#dependencies;
       const nowMs = clock.nowMs();
       const { index, result: retired } = await writes.write('end CA rotation', (tx) => {
@@ -165,7 +165,7 @@ export class CaRotation {
    * yet, because a clock that was ahead created it.
    */
   renewSigning(): Promise<void> {
-    return this.#inOrder(async () => {
+    return this.#queue.run(async () => {
       const { store, writes, clock, log } = this.#dependencies;
       const state = store.snapshot();
       const signing = activeCa(state, 'signing');
@@ -187,12 +187,6 @@ export class CaRotation {
       );
       if (result) log.info('signing CA replaced', { id: row.ID, expires: row.NotAfter });
     });
-  }
-
-  #inOrder<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#running.then(work);
-    this.#running = done.catch(() => {});
-    return done;
   }
 
   #read(certificatePem: string): ImportedCa {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // consul-template's numeric functions. Integers are 64-bit and overflow as in Go; a float operand makes the result a float.
 
+import { parseGoBool } from '#base';
 import { defineFunction, defineStringFunction, listArg } from '../values/arguments.ts';
 import { checkListLength } from '../values/limits.ts';
 import {
@@ -78,13 +79,8 @@ export function parseGoFloat(written: string): number | undefined {
   return special[1] === '-' ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
 }
 
-const truths: Readonly<Record<string, boolean>> = Object.fromEntries([
-  ...['1', 't', 'T', 'TRUE', 'true', 'True'].map((text) => [text, true]),
-  ...['', '0', 'f', 'F', 'FALSE', 'false', 'False'].map((text) => [text, false]),
-]);
-
 function parsedBool(text: string): boolean {
-  const value = Object.hasOwn(truths, text) ? truths[text] : undefined;
+  const value = text === '' ? false : parseGoBool(text);
   if (value === undefined) throw new Error('the text is neither true nor false');
   return value;
 }

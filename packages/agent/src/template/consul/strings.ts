@@ -2,6 +2,7 @@
 // consul-template's string functions. The value is the last argument, so that it can be piped in.
 
 import { createHash, createHmac } from 'node:crypto';
+import { trimCutset } from '#base';
 import {
   defineFunction,
   defineStringFunction,
@@ -14,15 +15,7 @@ import { fromBase64 } from '../values/base64.ts';
 import { bytesOfText } from '../values/bytes.ts';
 import { checkStringLength } from '../values/limits.ts';
 import { compilePattern, patternWeight, replaceMatches } from '../values/regex.ts';
-import {
-  lowerCase,
-  replaceAll,
-  splitText,
-  trimCutset,
-  trimSpace,
-  trimSuffix,
-  upperCase,
-} from '../values/strings.ts';
+import { lowerCase, replaceAll, splitText, trimSpace, trimSuffix, upperCase } from '../values/strings.ts';
 import type { FunctionTable } from '../values/value.ts';
 
 /** Spaces before each line that is not empty. */

@@ -1,21 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // Go's string, character and number literals.
 
+import { goEscapes } from '#base';
 import { bytesOfText, textOfBytes } from '../values/bytes.ts';
 import { intValue } from '../values/value.ts';
 
-const simple: Readonly<Record<string, string>> = {
-  a: '\u0007',
-  b: '\b',
-  f: '\f',
-  n: '\n',
-  r: '\r',
-  t: '\t',
-  v: '\v',
-  '\\': '\\',
-  '"': '"',
-  "'": "'",
-};
+const simple: Readonly<Record<string, string>> = { ...goEscapes, "'": "'" };
 
 /** Decodes a quoted Go string or character literal. Returns undefined for an invalid escape sequence. */
 export function unquote(literal: string): string | undefined {

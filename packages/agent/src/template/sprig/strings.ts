@@ -2,6 +2,7 @@
 // sprig's string functions. The value is the last argument, and positions count bytes, as in Go.
 
 import { createHash } from 'node:crypto';
+import { trimCutset } from '#base';
 import {
   defineFunction,
   defineStringFunction,
@@ -13,15 +14,7 @@ import {
 import { bytesOfText, textOfBytes } from '../values/bytes.ts';
 import { checkStringLength } from '../values/limits.ts';
 import { formatGoValue, goQuote } from '../values/print.ts';
-import {
-  lowerCase,
-  replaceAll,
-  splitText,
-  trimCutset,
-  trimSpace,
-  trimSuffix,
-  upperCase,
-} from '../values/strings.ts';
+import { lowerCase, replaceAll, splitText, trimSpace, trimSuffix, upperCase } from '../values/strings.ts';
 import { compareBytes, type FunctionTable, isList, isNil, type Value } from '../values/value.ts';
 
 /** Converts any value to a string, like sprig's `toString`. */

@@ -3,17 +3,6 @@
 
 import { checkListLength, checkStringLength, maxTemplateList } from './limits.ts';
 
-/** Removes all leading and trailing characters that are in `cutset`, like Go's `strings.Trim`. */
-export function trimCutset(text: string, cutset: string): string {
-  const cut = new Set(cutset);
-  const characters = [...text];
-  let from = 0;
-  let to = characters.length;
-  while (from < to && cut.has(characters[from] ?? '')) from += 1;
-  while (to > from && cut.has(characters[to - 1] ?? '')) to -= 1;
-  return characters.slice(from, to).join('');
-}
-
 const whiteSpace = /\p{White_Space}/u;
 
 /** Removes leading and trailing white space, like Go's `strings.TrimSpace`: U+0085 counts, and U+FEFF does not. */

@@ -12,7 +12,7 @@ import {
   str,
   struct,
 } from '@serai/api';
-import { AppError, type Clock, type Logger, writeFileAtomic } from '#base';
+import { AppError, type Clock, type Logger, SerialQueue, writeFileAtomic } from '#base';
 import type { CreatedHostVolume, HostVolumePlugins, HostVolumeRequest } from './volume-plugins.ts';
 import { mkdirPlugin } from './volume-plugins.ts';
 
@@ -56,7 +56,7 @@ export class DynamicHostVolumes {
   /** IDs of the volumes that are ready for use. */
   readonly #ready = new Set<string>();
   /** Serializes changes. */
-  #turn: Promise<unknown> = Promise.resolve();
+  readonly #queue = new SerialQueue();
 
   constructor(path: string, dependencies: DynamicHostVolumesDependencies) {
     this.#path = path;
@@ -88,7 +88,7 @@ export class DynamicHostVolumes {
 
   /** Records that the servers have given these volumes to this node. */
   async adopted(ids: readonly string[], NodeID: string): Promise<void> {
-    await this.#serialized(async () => {
+    await this.#queue.run(async () => {
       const moved = ids
         .flatMap((id) => this.#records.get(id) ?? [])
         .filter(({ order }) => order.NodeID !== NodeID);
@@ -113,7 +113,7 @@ export class DynamicHostVolumes {
   }
 
   async put(order: HostVolumeRequest): Promise<CreatedHostVolume> {
-    return await this.#serialized(async () => {
+    return await this.#queue.run(async () => {
       const before = this.#records.get(order.ID);
       const taken = [...this.#records.values()].find(
         ({ order: other }) => other.Name === order.Name && other.ID !== order.ID,
@@ -147,7 +147,7 @@ export class DynamicHostVolumes {
 
   /** Deletes a volume, or with `keepsData` only forgets it. An unknown ID is ignored, so the call can be retried. */
   async delete(id: string, { keepsData = false } = {}): Promise<void> {
-    await this.#serialized(async () => {
+    await this.#queue.run(async () => {
       const record = this.#records.get(id);
       if (!record) return;
       const { order, made } = record;
@@ -206,11 +206,5 @@ export class DynamicHostVolumes {
 
   async #save(): Promise<void> {
     await writeFileAtomic(this.#path, JSON.stringify([...this.#records.values()]));
-  }
-
-  #serialized<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#turn.then(work);
-    this.#turn = result.catch(() => {});
-    return result;
   }
 }

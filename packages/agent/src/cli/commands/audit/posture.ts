@@ -3,8 +3,8 @@
 import { type PostureFinding, type PostureReport, routes } from '@serai/api';
 import { parsePolicy, permissionsOfAuditLine, type UsedPermission } from '#acl';
 import { linesOf, outcomeOf, readCall, stages } from '#audit';
-import { AppError, counted, systemRandom } from '#base';
-import { dayMs, scoreOf, unusedPermissionFindings, usageDays, vaultRoleCheck } from '#posture';
+import { AppError, counted, dayMs, systemRandom } from '#base';
+import { scoreOf, unusedPermissionFindings, usageDays, vaultRoleCheck } from '#posture';
 import { apiFlags } from '../../api-flags.ts';
 import { type Command, type CommandContext, defineCommand } from '../../command.ts';
 import { exactArgs, readDocument } from '../../common-flags.ts';

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { X509Certificate } from 'node:crypto';
-import { AppError, systemRandom, UsageError } from '#base';
-import { dayMs, keyPem, newKey, type Subject, signCertificate } from '#pki';
+import { AppError, dayMs, systemRandom, UsageError } from '#base';
+import { keyPem, newKey, type Subject, signCertificate } from '#pki';
 import { defineCommand, type FlagsOf } from '../../command.ts';
 import { checkDomain, readCa, writeNewFiles } from './certificate-files.ts';
 

@@ -2,8 +2,8 @@
 
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import { AppError, systemRandom, UsageError } from '#base';
-import { dayMs, keyPem, newKey, type Role, signCertificate, tlsMaterial } from '#pki';
+import { AppError, dayMs, systemRandom, UsageError } from '#base';
+import { keyPem, newKey, type Role, signCertificate, tlsMaterial } from '#pki';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
 import { type CaFiles, checkDomain, defaultCaKeyFile, readCa, writeNewFiles } from './certificate-files.ts';
 

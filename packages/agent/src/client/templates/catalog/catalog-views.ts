@@ -2,7 +2,7 @@
 // Parses a template's catalog queries, and shapes the results with the fields that consul-template documents.
 
 import type { CatalogInstance, CatalogNode, CatalogService, KvPair } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, compareText } from '#base';
 import { type ConsulKeyPair, textOfBytes } from '#template';
 
 /** `tag.name?ns=namespace@datacenter~near|passing,warning`. Only the name is required. */
@@ -108,16 +108,14 @@ export function instancesView(
       Port: Service.Port,
       Weights: Service.Weights,
     }))
-    .sort((a, b) => (a.Node === b.Node ? order(a.ID, b.ID) : order(a.Node, b.Node)));
+    .sort((a, b) => (a.Node === b.Node ? compareText(a.ID, b.ID) : compareText(a.Node, b.Node)));
 }
-
-const order = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 
 /** Returns the result of the `services` template function: service names and tags, sorted by name. */
 export function servicesView(all: Readonly<Record<string, readonly string[] | null>>): readonly object[] {
   return Object.entries(all)
     .map(([Name, Tags]) => ({ Name, Tags: sortedTags({ Tags }) }))
-    .sort((a, b) => order(a.Name, b.Name));
+    .sort((a, b) => compareText(a.Name, b.Name));
 }
 
 /** Converts a Consul catalog node to the object that a task template's Consul functions return. */
@@ -139,7 +137,7 @@ export function nodeServicesView(node: CatalogNode, services: readonly CatalogSe
         Address: service.Address,
         EnableTagOverride: service.EnableTagOverride,
       }))
-      .sort((a, b) => order(a.Service + a.ID, b.Service + b.ID)),
+      .sort((a, b) => compareText(a.Service + a.ID, b.Service + b.ID)),
   };
 }
 

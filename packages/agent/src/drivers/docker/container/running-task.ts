@@ -2,7 +2,7 @@
 // Manages one task's container from start to removal.
 
 import type { TaskResourceUsage } from '@serai/api';
-import { AppError, type Clock, type Logger } from '#base';
+import { AppError, type Clock, type Logger, unlessAborted } from '#base';
 import type { ExitResult, TaskStart } from '../../contract.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { hasErrorCode } from '../engine/engine-error.ts';
@@ -105,14 +105,7 @@ export class DockerTask {
   /** Resolves when it has ended and its output is in the log files, or known to be lost. Rejects only when aborted. */
   async wait(signal?: AbortSignal): Promise<ExitResult> {
     signal?.throwIfAborted();
-    const aborted = Promise.withResolvers<never>();
-    const onAbort = (): void => aborted.reject(signal?.reason);
-    signal?.addEventListener('abort', onAbort, { once: true });
-    try {
-      return await this.#deps.watch.hold(Promise.race([this.#gone.promise, aborted.promise]));
-    } finally {
-      signal?.removeEventListener('abort', onAbort);
-    }
+    return await this.#deps.watch.hold(unlessAborted(this.#gone.promise, signal));
   }
 
   /** Sends the stop signal, then SIGKILL after the timeout. While the daemon is unreachable, it keeps trying. */

@@ -3,7 +3,7 @@
 // lease expires, and a server that shuts down revokes it immediately. A wrong result is harmless, because the index
 // comparison in each commit fences a deposed leader.
 
-import { TaskSet } from '#base';
+import { TaskSet, untilAborted } from '#base';
 import type { Leadership } from '../../contract.ts';
 import { isOutOfSpace } from '../client/etcd-errors.ts';
 import { type Candidate, Candidates } from './candidates.ts';
@@ -119,10 +119,7 @@ class Candidacy {
 
   async *roles(signal: AbortSignal): AsyncGenerator<Leadership> {
     let lastYielded: Leadership | undefined;
-    const aborted = new Promise<void>((resolve) => {
-      if (signal.aborted) resolve();
-      else signal.addEventListener('abort', () => resolve(), { once: true });
-    });
+    const aborted = untilAborted(signal);
     while (!signal.aborted) {
       const changed = this.#changed.promise;
       const role = this.#role();

@@ -16,6 +16,7 @@ import {
   type Metrics,
   makeDurableDirectory,
   type Random,
+  SerialQueue,
   splitHostPort,
   TaskSet,
 } from '#base';
@@ -118,7 +119,7 @@ export class ManagedEtcd {
   readonly #unreadable = Promise.withResolvers<never>();
   #directoryFd: number | undefined;
   /** Serializes starts and stops. */
-  #queue: Promise<void> = Promise.resolve();
+  readonly #queue = new SerialQueue();
 
   constructor(options: ManagedEtcdOptions, dependencies: ManagedEtcdDependencies) {
     this.#options = options;
@@ -185,7 +186,7 @@ export class ManagedEtcd {
     await this.#addresses.load({ isNew });
     this.client.setEndpoints([this.endpoint]);
     await this.#output.start();
-    await this.#serialized(() => this.#run());
+    await this.#queue.run(() => this.#run());
     this.#tasks.run('forward etcd log', (signal) => this.#output.follow(signal));
     this.#tasks.run('supervise etcd', (signal) => this.#supervise(signal));
     this.#tasks.run('maintain etcd', (signal) => this.#upkeep.run(signal));
@@ -304,7 +305,7 @@ export class ManagedEtcd {
     const hasLeft = this.#isSuperseded || (this.#leaves && (await leaveEtcdCluster(own)));
     this.client.close();
     const stopped = this.#tasks.stop();
-    await this.#serialized(() => this.#process.stop());
+    await this.#queue.run(() => this.#process.stop());
     await stopped;
     if (hasLeft) await recordLostMembership(this.#options.directory);
     if (this.#directoryFd !== undefined) closeSync(this.#directoryFd);
@@ -359,7 +360,7 @@ export class ManagedEtcd {
   certificateChanged(): void {
     if (!this.#member || this.#member.peerUrl === lonePeerUrl) return;
     this.#tasks.run('certificate for peers', async (signal) => {
-      const isTrustNew = await this.#serialized(async () => {
+      const isTrustNew = await this.#queue.run(async () => {
         const before = this.#caPem;
         await this.#writeCertificate();
         return before !== this.#caPem;
@@ -370,7 +371,7 @@ export class ManagedEtcd {
         await this.#restart();
       };
       await rollingRestart(
-        () => this.#serialized(restart),
+        () => this.#queue.run(restart),
         { ...this.#with, client: this.client, handOver: this.#handOver },
         signal,
       );
@@ -379,7 +380,7 @@ export class ManagedEtcd {
 
   async #openToPeers(): Promise<void> {
     const { peerUrl, name } = this.#options;
-    await this.#serialized(async () => {
+    await this.#queue.run(async () => {
       if (this.#member?.peerUrl !== lonePeerUrl) return;
       await checkPeerPort(this.#options.listenUrl);
       await this.#writeCertificate();
@@ -408,7 +409,7 @@ export class ManagedEtcd {
   }
 
   #restartUnlessStopped(): Promise<void> {
-    return this.#serialized(async () => {
+    return this.#queue.run(async () => {
       if (!this.#tasks.signal.aborted) await this.#restart();
     });
   }
@@ -449,17 +450,19 @@ export class ManagedEtcd {
       if (this.#output.unreadable !== '') this.#unreadable.reject(this.#cantStart());
       if (clock.monotonicMs() - startMs > steadyMs) failures = 0;
       await clock.sleep(backoffMs(restartBackoff, failures), signal).catch(() => {});
-      await this.#serialized(async () => {
-        // It may have been restarted deliberately.
-        if (signal.aborted || this.#process.alive) return;
-        failures += 1;
-        metrics.incr('serai.state.etcd_restarts');
-        log.error('etcd exited unexpectedly: restarting it', { reason: this.#output.reason });
-        await this.#run();
-      }).catch((error: unknown) => {
-        // Disk space may be freed, or a binary that is being upgraded may reappear.
-        if (!signal.aborted) log.error("etcd can't be started: retrying", { error });
-      });
+      await this.#queue
+        .run(async () => {
+          // It may have been restarted deliberately.
+          if (signal.aborted || this.#process.alive) return;
+          failures += 1;
+          metrics.incr('serai.state.etcd_restarts');
+          log.error('etcd exited unexpectedly: restarting it', { reason: this.#output.reason });
+          await this.#run();
+        })
+        .catch((error: unknown) => {
+          // Disk space may be freed, or a binary that is being upgraded may reappear.
+          if (!signal.aborted) log.error("etcd can't be started: retrying", { error });
+        });
     }
   }
 
@@ -481,14 +484,5 @@ export class ManagedEtcd {
 
   #path(name: string): string {
     return join(this.#options.directory, name);
-  }
-
-  #serialized<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#queue.then(work);
-    this.#queue = result.then(
-      () => {},
-      () => {},
-    );
-    return result;
   }
 }

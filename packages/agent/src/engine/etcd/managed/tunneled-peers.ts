@@ -5,7 +5,7 @@
 
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { writeFileAtomic } from '#base';
+import { SerialQueue, writeFileAtomic } from '#base';
 import { lonePeerUrl } from './etcd-arguments.ts';
 
 /**
@@ -50,7 +50,7 @@ export class PeerRoutes {
   readonly #carry: TunnelPeers;
   #own = '';
   #known = '';
-  #queue: Promise<void> = Promise.resolve();
+  readonly #queue = new SerialQueue();
 
   constructor(options: PeerRoutesOptions, carry: TunnelPeers) {
     this.#options = options;
@@ -69,9 +69,7 @@ export class PeerRoutes {
 
   /** Updates the tunnels for the given members. Calls run one at a time, so that no socket is opened twice. */
   learn(urls: readonly string[]): Promise<void> {
-    const updated = this.#queue.then(() => this.#update(urls));
-    this.#queue = updated.catch(() => {});
-    return updated;
+    return this.#queue.run(() => this.#update(urls));
   }
 
   async #update(urls: readonly string[]): Promise<void> {

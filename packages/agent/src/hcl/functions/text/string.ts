@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // chomp indent join lower regex_replace replace split strlen strrev substr title trim trimprefix trimspace trimsuffix upper
 
+import { trimCutset } from '#base';
 import type { Budget } from '../../budget.ts';
 import type { Value } from '../../value/value.ts';
 import { define, defineVariadic, number, text, textList } from '../define.ts';
@@ -43,7 +44,7 @@ export const stringFunctions: readonly FunctionSpec[] = [
   }),
   define('trim', [text('str'), text('cutset')], (args, { budget }) => {
     budget.charge(args.text(0).length >> 2);
-    return trimCharacters(args.text(0), args.text(1));
+    return trimCutset(args.text(0), args.text(1));
   }),
   define('trimspace', [text('str')], (args) => args.text(0).trim()),
   define('trimprefix', [text('str'), text('prefix')], (args) => {
@@ -128,14 +129,4 @@ function substring(value: string, offset: number, length: number): string {
   const characters = splitGraphemes(value);
   const start = offset < 0 ? Math.max(0, offset + characters.length) : offset;
   return characters.slice(start, length < 0 ? undefined : start + length).join('');
-}
-
-function trimCharacters(value: string, cutset: string): string {
-  const cut = new Set(cutset);
-  const characters = [...value];
-  let start = 0;
-  let end = characters.length;
-  while (start < end && cut.has(characters[start] ?? '')) start++;
-  while (end > start && cut.has(characters[end - 1] ?? '')) end--;
-  return characters.slice(start, end).join('');
 }

@@ -3,7 +3,7 @@
 
 import { createHash } from 'node:crypto';
 import { CatalogCheck, type CatalogService, str, struct } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, parseGoBool } from '#base';
 import {
   type Authorizer,
   allowAll,
@@ -19,7 +19,7 @@ import type { Outcome } from '../../response/outcome.ts';
 import { jsonBody } from './body.ts';
 import { get, put, requiredParam } from './entry.ts';
 import { mayAccessLocalService, requireLocalService } from './local-access.ts';
-import { parseGoBool, waitParam } from './parameters.ts';
+import { waitParam } from './parameters.ts';
 import { agentOf, done, json, tokenOf } from './rpc-call.ts';
 import { filterOf, serviceSelectors } from './select.ts';
 

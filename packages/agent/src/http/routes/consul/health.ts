@@ -8,12 +8,11 @@ import {
   CatalogCheck,
   type CatalogInstance,
 } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, parseGoBool } from '#base';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { withTags } from './catalog.ts';
 import { get, requiredParam } from './entry.ts';
-import { parseGoBool } from './parameters.ts';
 import { read, readResponse } from './rpc-call.ts';
 import { filtered, filterOf, hasMeta, instanceSelectors, nodeMetaOf, sorted } from './select.ts';
 

@@ -2,14 +2,8 @@
 // Parses query parameters of Consul's API the way Go's standard library does.
 
 import { parseDuration } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, parseGoBool } from '#base';
 import type { Call } from '../../request/call.ts';
-
-/** Parses a boolean query parameter of Consul's API, in any spelling that Go accepts. Returns undefined for other text. */
-export function parseGoBool(text: string): boolean | undefined {
-  if (['1', 't', 'T', 'true', 'TRUE', 'True'].includes(text)) return true;
-  return ['0', 'f', 'F', 'false', 'FALSE', 'False'].includes(text) ? false : undefined;
-}
 
 /**
  * Returns an optional boolean query parameter of a Consul API request, false if it is absent or empty.

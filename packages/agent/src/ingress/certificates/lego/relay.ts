@@ -8,8 +8,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { decode, str, struct } from '@serai/api';
-import { type Clock, type Random, readBodyPrefix } from '#base';
-import { dayMs, keyPem, newKey, rootLifetimeMs, signCertificate } from '#pki';
+import { type Clock, dayMs, type Random, readBodyPrefix } from '#base';
+import { keyPem, newKey, rootLifetimeMs, signCertificate } from '#pki';
 
 /** Number of bytes of a request from lego that are read. Its requests are far smaller. */
 const requestBytes = 16 * 1024;

@@ -7,7 +7,7 @@
 //     │                      └──────────────────────────────────────┤ (fenced)
 //     └──────────────────────────────(lost)─────────────────────────┘
 
-import { AppError, type Clock, type Logger, TaskSet } from '#base';
+import { AppError, type Clock, type Logger, TaskSet, untilAborted } from '#base';
 import type { Engine } from '#engine';
 import { StateFollower, type StateStore, type WriteLoop } from '#state';
 import type { Unsealer } from '../unsealer.ts';
@@ -127,7 +127,7 @@ export class Leadership {
   async #catchUp(over: AbortSignal): Promise<void> {
     const { engine, store } = this.#deps;
     // If etcd is unreachable this call is slow, and this server may lose leadership while it waits.
-    const index = await Promise.race([engine.committedIndex(), aborted(over)]);
+    const index = await Promise.race([engine.committedIndex(), untilAborted(over)]);
     if (index !== undefined) await store.snapshotAt(index, { signal: over });
     over.throwIfAborted();
     await this.#follower?.stop();
@@ -144,7 +144,7 @@ export class Leadership {
       if (engine.shared) await unsealing.asLeader(over);
       await duties.establish();
       this.#first.resolve();
-      await Promise.race([fenced, aborted(over)]);
+      await Promise.race([fenced, untilAborted(over)]);
     } finally {
       // Draining rejects the leader duties' remaining writes immediately, so that both can finish.
       await Promise.all([duties.stop(), engine.shared ? this.#drain() : undefined]);
@@ -158,9 +158,4 @@ export class Leadership {
     await writes.stop();
     late.cancel();
   }
-}
-
-function aborted(signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return Promise.resolve();
-  return new Promise((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));
 }

@@ -9,7 +9,7 @@ import {
   CatalogACL_Logout,
   CatalogACL_Rights,
 } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, rejected500 } from '#base';
 import { deleteCatalogToken, type StateReader } from '#state';
 import { JwksCache } from '../../acl/login/jwks-cache.ts';
 import type { Principal } from '../../authz/principal.ts';
@@ -21,7 +21,7 @@ import { logIn } from './login.ts';
 import { catalogAclReads } from './reads.ts';
 import { requireAclPermission } from './require-permission.ts';
 import { bootstrapToken, cloneToken, removeToken, setToken } from './token-writes.ts';
-import { invalidRequest, uuid } from './validate.ts';
+import { uuid } from './validate.ts';
 
 const nothing = {
   Token: null,
@@ -45,7 +45,7 @@ export function catalogAclEndpoints(context: CatalogContext): readonly Endpoint[
       mustBeOn();
       const authorized = catalogTokenResolver.authorizeBootstrap(AuthToken);
       if (BootstrapSecret !== '' && !uuid.test(BootstrapSecret))
-        throw invalidRequest('Invalid Token: SecretID is not a valid UUID');
+        throw rejected500('Invalid Token: SecretID is not a valid UUID');
       const how = { resetIndex: await resetIndex(context), authorized };
       const { token, index } = await bootstrapToken(context, BootstrapSecret, how);
       context.log.info('acl of the catalog bootstrapped', { accessor_id: token.AccessorID });
@@ -59,7 +59,7 @@ export function catalogAclEndpoints(context: CatalogContext): readonly Endpoint[
         return { ...nothing, Index: (await removeToken(context, Token.AccessorID, accessorId)).index };
       }
       if (op === 'delete') return { ...nothing, ...(await removeGrant(context, args)) };
-      if (op !== 'set' && op !== 'clone') throw invalidRequest(`unknown operation ${JSON.stringify(op)}`);
+      if (op !== 'set' && op !== 'clone') throw rejected500(`unknown operation ${JSON.stringify(op)}`);
       if (!Token) return { ...nothing, ...(await setGrant(context, args)) };
       const issuer = catalogTokenResolver.resolve(args.AuthToken).principal.id;
       const { token, index } = await (op === 'clone'

@@ -2,6 +2,7 @@
 // Creates, updates and deletes the catalog's ACL policies, roles, auth methods and binding rules (its grants).
 
 import type { CatalogACL_Apply, ReplyOf, RequestOf } from '@serai/api';
+import { rejected500 } from '#base';
 import {
   type CatalogGrantKind,
   catalogGrant,
@@ -12,14 +13,7 @@ import {
 import { contentHash } from '../../core/content-hash.ts';
 import type { CoreContext } from '../../core/context.ts';
 import { builtInPolicy } from './built-in.ts';
-import {
-  checkAuthMethod,
-  checkBindingRule,
-  checkPolicy,
-  checkRole,
-  invalidRequest,
-  validateGrants,
-} from './validate.ts';
+import { checkAuthMethod, checkBindingRule, checkPolicy, checkRole, validateGrants } from './validate.ts';
 
 type Context = Pick<CoreContext, 'store' | 'writes' | 'random'>;
 type Args = RequestOf<typeof CatalogACL_Apply>;
@@ -38,7 +32,7 @@ function idOf(
   if (of.id === '') return context.random.uuid();
   const isBuiltIn = kind === 'policy' && builtInPolicy(of.id) !== undefined;
   if (!isBuiltIn && !catalogGrant(context.store.snapshot(), kind, of.id))
-    throw invalidRequest(`cannot find ${of.what} ${of.id}`);
+    throw rejected500(`cannot find ${of.what} ${of.id}`);
   return of.id;
 }
 
@@ -68,7 +62,7 @@ export async function setGrant(context: Context, args: Args): Promise<ApplyResul
     checkAuthMethod(AuthMethod);
     const existing = catalogGrant(state, 'auth-method', AuthMethod.Name);
     if (existing && existing.Type !== AuthMethod.Type)
-      throw invalidRequest(
+      throw rejected500(
         `Changing an auth method's type from ${existing.Type} to ${AuthMethod.Type} is not permitted.`,
       );
     const row = { Kind: 'auth-method', ID: AuthMethod.Name, Name: '', Value: AuthMethod } as const;
@@ -77,7 +71,7 @@ export async function setGrant(context: Context, args: Args): Promise<ApplyResul
     );
     return { AuthMethod: result, Index: index };
   }
-  if (!BindingRule) throw invalidRequest('nothing to set');
+  if (!BindingRule) throw rejected500('nothing to set');
   const ID = idOf(context, 'binding-rule', { id: BindingRule.ID, what: 'binding rule' });
   checkBindingRule(state, BindingRule);
   const row = { Kind: 'binding-rule', ID, Name: '', Value: { ...BindingRule, ID } } as const;
@@ -93,7 +87,7 @@ export async function removeGrant(
   { Policy, Role, AuthMethod, BindingRule }: Args,
 ): Promise<ApplyResult> {
   const builtIn = Policy && builtInPolicy(Policy.ID);
-  if (builtIn) throw invalidRequest(`Delete operation not permitted on the builtin ${builtIn.Name} policy`);
+  if (builtIn) throw rejected500(`Delete operation not permitted on the builtin ${builtIn.Name} policy`);
   const { index } = await context.writes.write('delete from catalog ACLs', (tx) => {
     if (Policy) deleteCatalogGrant(tx, 'policy', Policy.ID);
     else if (Role) deleteCatalogGrant(tx, 'role', Role.ID);

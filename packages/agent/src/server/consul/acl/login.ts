@@ -9,16 +9,15 @@ import {
   type ServiceIdentity,
 } from '@serai/api';
 import { parseNameTemplate } from '#acl';
-import { AppError } from '#base';
-import { compileFilter } from '#model';
+import { AppError, rejected500 } from '#base';
 import { catalogGrant, catalogGrantByName, catalogGrantsOf, type StateReader } from '#state';
+import { selects } from '../../acl/login/bindings.ts';
 import { type MappedClaims, mapClaims } from '../../acl/login/claims.ts';
 import type { JwksCache } from '../../acl/login/jwks-cache.ts';
 import { verifyJwt } from '../../acl/login/verify-jwt.ts';
 import type { CatalogContext } from '../context.ts';
 import { jwtConfig } from './jwt-config.ts';
 import { createToken, type StoredToken } from './token-writes.ts';
-import { invalidRequest } from './validate.ts';
 
 /** Verifies a JWT against a Consul auth method, and creates a token with what its binding rules grant. */
 export async function logIn(
@@ -32,7 +31,7 @@ export async function logIn(
     throw new AppError('denied', `auth method ${JSON.stringify(given.method)} not found: ACL not found`);
   const known = jwtConfig(method);
   const config = known.Config;
-  if (!config) throw invalidRequest(`auth method ${JSON.stringify(given.method)} has no configuration`);
+  if (!config) throw rejected500(`auth method ${JSON.stringify(given.method)} has no configuration`);
   let mapped: MappedClaims;
   try {
     mapped = mapClaims(await verifyJwt(given.bearerToken, config, { clock: context.clock, keySets }), known);
@@ -93,13 +92,4 @@ function bound(
     ...(nodes.length > 0 ? { NodeIdentities: nodes } : {}),
     ...(roles.length > 0 ? { Roles: roles } : {}),
   };
-}
-
-function selects(selector: string, mapped: MappedClaims): boolean {
-  if (selector === '') return true;
-  try {
-    return compileFilter(selector)(mapped);
-  } catch {
-    return false;
-  }
 }

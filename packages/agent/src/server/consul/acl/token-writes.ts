@@ -2,7 +2,7 @@
 // Creates, updates, clones and deletes Consul ACL tokens.
 
 import { type CatalogToken, consulAnonymousTokenId, parseDuration } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, rejected500 } from '#base';
 import {
   bootstrapCatalogAcl,
   type CatalogTokenRow,
@@ -17,7 +17,7 @@ import {
 import { contentHash } from '../../core/content-hash.ts';
 import type { CatalogContext } from '../context.ts';
 import { managementPolicy, tokenById } from './built-in.ts';
-import { invalidRequest, uuid, validateGrants } from './validate.ts';
+import { uuid, validateGrants } from './validate.ts';
 
 /** Minimum lifetime in milliseconds of an expiring Consul ACL token. Shorter ones are rejected. */
 export const minCatalogTokenTtlMs = 60_000;
@@ -70,9 +70,8 @@ export async function setToken(
     });
   }
   if (!['', hiddenSecret].includes(given.SecretID) && secretHash(given.SecretID) !== existing.SecretHash)
-    throw invalidRequest('Changing a tokens SecretID is not permitted');
-  if (given.Local !== existing.Local)
-    throw invalidRequest(`Cannot toggle local mode of ${existing.AccessorID}`);
+    throw rejected500('Changing a tokens SecretID is not permitted');
+  if (given.Local !== existing.Local) throw rejected500(`Cannot toggle local mode of ${existing.AccessorID}`);
   const { Policies: _p, Roles: _r, ServiceIdentities: _s, NodeIdentities: _n, ...kept } = existing;
   const row = { ...kept, ...common };
   return await write(context, { ...row, Hash: contentHash(common) }, '');
@@ -80,27 +79,26 @@ export async function setToken(
 
 function checkNew({ AccessorID: accessor, SecretID: secret }: CatalogToken): void {
   if (accessor !== '' && !uuid.test(accessor))
-    throw invalidRequest('Invalid Token: AccessorID is not a valid UUID');
-  if (secret !== '' && !uuid.test(secret))
-    throw invalidRequest('Invalid Token: SecretID is not a valid UUID');
+    throw rejected500('Invalid Token: AccessorID is not a valid UUID');
+  if (secret !== '' && !uuid.test(secret)) throw rejected500('Invalid Token: SecretID is not a valid UUID');
 }
 
 function expiryOf(time: string | undefined, ttl: string, nowMs: number): string | undefined {
   if (ttl !== '' && time !== undefined)
-    throw invalidRequest('Token Expiration TTL and Expiration Time cannot both be set');
+    throw rejected500('Token Expiration TTL and Expiration Time cannot both be set');
   const lifeNs = ttl === '' ? undefined : parseDuration(ttl);
   if (ttl !== '' && lifeNs === undefined)
-    throw invalidRequest(`Token Expiration TTL '${ttl}' is not a duration`);
-  if (lifeNs !== undefined && lifeNs < 0) throw invalidRequest(`Token Expiration TTL '${ttl}' should be > 0`);
+    throw rejected500(`Token Expiration TTL '${ttl}' is not a duration`);
+  if (lifeNs !== undefined && lifeNs < 0) throw rejected500(`Token Expiration TTL '${ttl}' should be > 0`);
   const atMs = lifeNs ? nowMs + lifeNs / 1e6 : time === undefined ? undefined : Date.parse(time);
   if (atMs === undefined) return undefined;
   const least = '1m0s';
   const most = '24h0m0s';
   const was = `(was ${Math.round((atMs - nowMs) / 1000)}s)`;
   if (atMs - nowMs < minCatalogTokenTtlMs)
-    throw invalidRequest(`ExpirationTime cannot be less than ${least} in the future ${was}`);
+    throw rejected500(`ExpirationTime cannot be less than ${least} in the future ${was}`);
   if (atMs - nowMs > maxCatalogTokenTtlMs)
-    throw invalidRequest(`ExpirationTime cannot be more than ${most} in the future ${was}`);
+    throw rejected500(`ExpirationTime cannot be more than ${most} in the future ${was}`);
   return new Date(atMs).toISOString();
 }
 
@@ -115,7 +113,7 @@ export interface NewToken
 export async function createToken(context: Context, { secret, ...given }: NewToken): Promise<StoredToken> {
   const SecretID = secret === '' ? context.random.uuid() : secret;
   if (catalogTokenByHash(context.store.snapshot(), secretHash(SecretID)))
-    throw invalidRequest('Invalid Token: SecretID is already in use');
+    throw rejected500('Invalid Token: SecretID is already in use');
   const AccessorID = given.AccessorID === '' ? context.random.uuid() : given.AccessorID;
   const readable = context.options.acl.readableSecrets;
   const row: NewCatalogToken = {
@@ -162,7 +160,7 @@ export async function cloneToken(
   const existing = tokenById(context.store.snapshot(), given.AccessorID);
   if (!existing) throw tokenMissing();
   if (existing.AuthMethod !== undefined)
-    throw invalidRequest('Cannot clone a token created from an auth method');
+    throw rejected500('Cannot clone a token created from an auth method');
   const { Policies, Roles, ServiceIdentities, NodeIdentities, Local, ExpirationTime } = existing;
   const defined = { Policies, Roles, ServiceIdentities, NodeIdentities, ExpirationTime };
   const kept = Object.fromEntries(Object.entries(defined).filter(([, value]) => value !== undefined));
@@ -186,11 +184,11 @@ export async function removeToken(
   accessorId: string,
   callerId: string,
 ): Promise<{ readonly index: number }> {
-  if (!uuid.test(accessorId)) throw invalidRequest('Accessor ID is missing or an invalid UUID');
+  if (!uuid.test(accessorId)) throw rejected500('Accessor ID is missing or an invalid UUID');
   if (accessorId === consulAnonymousTokenId)
-    throw invalidRequest('Delete operation not permitted on the anonymous token');
+    throw rejected500('Delete operation not permitted on the anonymous token');
   if (accessorId === callerId)
-    throw invalidRequest("Deletion of the request's authorization token is not permitted");
+    throw rejected500("Deletion of the request's authorization token is not permitted");
   return await context.writes.write('delete catalog token', (tx) => deleteCatalogToken(tx, accessorId));
 }
 

@@ -11,15 +11,12 @@ import {
   parseDuration,
 } from '@serai/api';
 import { parseNameTemplate } from '#acl';
-import { AppError } from '#base';
+import { AppError, rejected500 } from '#base';
 import { parseRules } from '#consul';
 import { compileFilter } from '#model';
 import { catalogGrant, catalogGrantByName, type StateReader } from '#state';
 import { builtInPolicy, policyById, policyByName } from './built-in.ts';
 import { jwtConfig } from './jwt-config.ts';
-
-/** Creates the error for an invalid Consul ACL request, with status 500 as in Consul. */
-export const invalidRequest = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
 const name = /^[A-Za-z0-9_-]{1,128}$/;
 const onlyThese = "Only alphanumeric characters, '-' and '_' are allowed";
@@ -40,21 +37,21 @@ export function validateGrants(state: StateReader, grants: CatalogGrants): Catal
     0,
   );
   if (count > maxGrantsPerTokenOrRole)
-    throw invalidRequest(
+    throw rejected500(
       `${count} policies, roles and identities: at most ${maxGrantsPerTokenOrRole} are allowed`,
     );
   for (const { ServiceName } of ServiceIdentities ?? [])
     if (!/^[a-z0-9]([a-z0-9_-]{0,254}[a-z0-9])?$/.test(ServiceName))
-      throw invalidRequest(
+      throw rejected500(
         `Service identity ${JSON.stringify(ServiceName)} has an invalid name. Only lowercase alphanumeric characters, '-' and '_' are allowed`,
       );
   for (const { NodeName, Datacenter } of NodeIdentities ?? []) {
     if (!/^[a-z0-9]([a-z0-9_-]{0,254}[a-z0-9])?$/.test(NodeName))
-      throw invalidRequest(
+      throw rejected500(
         `Node identity ${JSON.stringify(NodeName)} has an invalid name. Only lowercase alphanumeric characters, '-' and '_' are allowed`,
       );
     if (Datacenter === '')
-      throw invalidRequest(`Node identity ${JSON.stringify(NodeName)} is missing the datacenter field`);
+      throw rejected500(`Node identity ${JSON.stringify(NodeName)} is missing the datacenter field`);
   }
   const policies = links(Policies, 'policy', (link) =>
     link.ID === '' ? policyByName(state, link.Name) : policyById(state, link.ID),
@@ -79,7 +76,7 @@ function links(
   for (const link of given ?? []) {
     const target = find(link);
     if (!target)
-      throw invalidRequest(
+      throw rejected500(
         link.ID === ''
           ? `No such ACL ${what} with name ${JSON.stringify(link.Name)}`
           : `No such ACL ${what} with ID ${JSON.stringify(link.ID)}`,
@@ -95,12 +92,10 @@ interface Named {
 }
 
 function checkName(what: 'Policy' | 'Role', object: Named, other: Named | undefined): void {
-  if (object.Name === '') throw invalidRequest(`Invalid ${what}: no Name is set`);
-  if (!name.test(object.Name)) throw invalidRequest(`Invalid ${what}: invalid Name. ${onlyThese}`);
+  if (object.Name === '') throw rejected500(`Invalid ${what}: no Name is set`);
+  if (!name.test(object.Name)) throw rejected500(`Invalid ${what}: invalid Name. ${onlyThese}`);
   if (other && other.ID !== object.ID)
-    throw invalidRequest(
-      `Invalid ${what}: A ${what} with Name ${JSON.stringify(object.Name)} already exists`,
-    );
+    throw rejected500(`Invalid ${what}: A ${what} with Name ${JSON.stringify(object.Name)} already exists`);
 }
 
 /** Validates a Consul ACL policy, and returns its lint warnings. @throws AppError if it is invalid */
@@ -108,7 +103,7 @@ export function checkPolicy(state: StateReader, policy: CatalogPolicy): readonly
   const builtIn = builtInPolicy(policy.ID);
   if (builtIn) {
     const what = policy.Rules === builtIn.Rules ? '' : 'the Rules for ';
-    throw invalidRequest(`Changing ${what}the builtin ${builtIn.Name} policy is not permitted`);
+    throw rejected500(`Changing ${what}the builtin ${builtIn.Name} policy is not permitted`);
   }
   checkName('Policy', policy, policyByName(state, policy.Name));
   return parseRules(policy.Rules, policy.Name).warnings;
@@ -121,13 +116,13 @@ export function checkRole(state: StateReader, role: CatalogRole): void {
 
 /** Validates a Consul auth method. @throws AppError if it is invalid */
 export function checkAuthMethod(method: CatalogAuthMethod): void {
-  if (method.Name === '') throw invalidRequest('Invalid Auth Method: no Name is set');
-  if (!name.test(method.Name)) throw invalidRequest(`Invalid Auth Method: invalid Name. ${onlyThese}`);
-  if (method.Type !== 'jwt') throw invalidRequest('Invalid Auth Method: Type should be one of: [jwt]');
+  if (method.Name === '') throw rejected500('Invalid Auth Method: no Name is set');
+  if (!name.test(method.Name)) throw rejected500(`Invalid Auth Method: invalid Name. ${onlyThese}`);
+  if (method.Type !== 'jwt') throw rejected500('Invalid Auth Method: Type should be one of: [jwt]');
   if (!['', 'local', 'global'].includes(method.TokenLocality ?? ''))
-    throw invalidRequest("Invalid Auth Method: TokenLocality should be one of 'local' or 'global'");
+    throw rejected500("Invalid Auth Method: TokenLocality should be one of 'local' or 'global'");
   if (method.MaxTokenTTL && parseDuration(method.MaxTokenTTL) === undefined)
-    throw invalidRequest(
+    throw rejected500(
       `Invalid Auth Method: MaxTokenTTL ${JSON.stringify(method.MaxTokenTTL)} is not a duration`,
     );
   jwtConfig(method);
@@ -137,19 +132,19 @@ const bindTypes = ['service', 'node', 'role'];
 
 /** Validates a Consul binding rule. @throws AppError if it is invalid */
 export function checkBindingRule(state: StateReader, rule: CatalogBindingRule): void {
-  if (rule.AuthMethod === '') throw invalidRequest('Invalid Binding Rule: no AuthMethod is set');
+  if (rule.AuthMethod === '') throw rejected500('Invalid Binding Rule: no AuthMethod is set');
   if (!catalogGrant(state, 'auth-method', rule.AuthMethod))
-    throw invalidRequest(`cannot find auth method with name ${JSON.stringify(rule.AuthMethod)}`);
-  if (rule.BindType === '') throw invalidRequest('Invalid Binding Rule: no BindType is set');
+    throw rejected500(`cannot find auth method with name ${JSON.stringify(rule.AuthMethod)}`);
+  if (rule.BindType === '') throw rejected500('Invalid Binding Rule: no BindType is set');
   if (!bindTypes.includes(rule.BindType))
-    throw invalidRequest(
+    throw rejected500(
       `Invalid Binding Rule: unknown BindType ${JSON.stringify(rule.BindType)}: use ${bindTypes.join(', ')}`,
     );
-  if (rule.BindName === '') throw invalidRequest('Invalid Binding Rule: no BindName is set');
+  if (rule.BindName === '') throw rejected500('Invalid Binding Rule: no BindName is set');
   try {
     parseNameTemplate(rule.BindName);
     if (rule.Selector !== '') compileFilter(rule.Selector);
   } catch (error) {
-    throw invalidRequest(`Invalid Binding Rule: ${AppError.from(error).message}`);
+    throw rejected500(`Invalid Binding Rule: ${AppError.from(error).message}`);
   }
 }

@@ -2,7 +2,7 @@
 // Ready evaluations. Quick ones have their own queue, so a small job doesn't wait behind thousands of placements.
 
 import type { Evaluation } from '@serai/api';
-import { PriorityQueue } from './priority-queue.ts';
+import { PriorityQueue } from '#base';
 
 /**
  * Maximum number of consecutive evaluations of small jobs that the broker delivers before one of a large job with the

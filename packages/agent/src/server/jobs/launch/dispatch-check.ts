@@ -2,7 +2,7 @@
 // Validates dispatch requests against a parameterized job, with Nomad's error messages.
 
 import type { Job } from '@serai/api';
-import { AppError } from '#base';
+import { rejected500 } from '#base';
 import { isParameterized } from '#model';
 import type { DispatchRequest } from './child-job.ts';
 
@@ -13,18 +13,13 @@ export const maxIdPrefixLength = 128;
 /** Maximum length of a job dispatch request's idempotency token, in characters. */
 export const maxIdempotencyTokenLength = 256;
 
-/** Builds a dispatch error with status 500, as Nomad returns. */
-function refused(message: string, code: 'invalid' | 'not-found' = 'invalid'): AppError {
-  return new AppError(code, message, { status: 500 });
-}
-
 /** Returns the job if it exists, is parameterized and is not stopped. Throws otherwise. */
 export function requireDispatchable(job: Job | undefined, jobId: string): Job {
-  if (!job) throw refused('parameterized job not found', 'not-found');
+  if (!job) throw rejected500('parameterized job not found', 'not-found');
   if (!isParameterized(job)) {
-    throw refused(`Specified job ${JSON.stringify(jobId)} is not a parameterized job`);
+    throw rejected500(`Specified job ${JSON.stringify(jobId)} is not a parameterized job`);
   }
-  if (job.Stop) throw refused(`Specified job ${JSON.stringify(jobId)} is stopped`);
+  if (job.Stop) throw rejected500(`Specified job ${JSON.stringify(jobId)} is stopped`);
   return job;
 }
 
@@ -33,26 +28,26 @@ export function checkDispatch(job: Job, dispatch: DispatchRequest): void {
   checkPayload(job, dispatch.payload ?? '');
   checkMeta(job, Object.keys(dispatch.meta ?? {}));
   if (dispatch.idPrefix.length > maxIdPrefixLength) {
-    throw refused(`ID prefix is longer than ${maxIdPrefixLength} characters`);
+    throw rejected500(`ID prefix is longer than ${maxIdPrefixLength} characters`);
   }
-  if (dispatch.idPrefix.includes(' ')) throw refused('ID prefix contains a space');
-  if (dispatch.idPrefix.includes('\0')) throw refused('ID prefix contains a null character');
+  if (dispatch.idPrefix.includes(' ')) throw rejected500('ID prefix contains a space');
+  if (dispatch.idPrefix.includes('\0')) throw rejected500('ID prefix contains a null character');
   if (dispatch.idempotencyToken.length > maxIdempotencyTokenLength) {
-    throw refused(`idempotency token is longer than ${maxIdempotencyTokenLength} characters`);
+    throw rejected500(`idempotency token is longer than ${maxIdempotencyTokenLength} characters`);
   }
 }
 
 function checkPayload(job: Job, payload: string): void {
   const wanted = job.ParameterizedJob?.Payload ?? 'optional';
   if (wanted === 'required' && payload === '') {
-    throw refused('Payload is not provided but required by parameterized job');
+    throw rejected500('Payload is not provided but required by parameterized job');
   }
   if (wanted === 'forbidden' && payload !== '') {
-    throw refused('Payload provided but forbidden by parameterized job');
+    throw rejected500('Payload provided but forbidden by parameterized job');
   }
   const bytes = Buffer.from(payload, 'base64').length;
   if (bytes > maxPayloadBytes) {
-    throw refused(`Payload exceeds maximum size; ${bytes} > ${maxPayloadBytes}`);
+    throw rejected500(`Payload exceeds maximum size; ${bytes} > ${maxPayloadBytes}`);
   }
 }
 
@@ -61,10 +56,10 @@ function checkMeta(job: Job, given: readonly string[]): void {
   const allowed = new Set([...required, ...(job.ParameterizedJob?.MetaOptional ?? [])]);
   const unpermitted = given.filter((key) => !allowed.has(key)).sort();
   if (unpermitted.length > 0) {
-    throw refused(`Dispatch request included unpermitted metadata keys: [${unpermitted.join(' ')}]`);
+    throw rejected500(`Dispatch request included unpermitted metadata keys: [${unpermitted.join(' ')}]`);
   }
   const missing = required.filter((key) => !given.includes(key)).sort();
   if (missing.length > 0) {
-    throw refused(`Dispatch did not provide required meta keys: [${missing.join(' ')}]`);
+    throw rejected500(`Dispatch did not provide required meta keys: [${missing.join(' ')}]`);
   }
 }

@@ -2,7 +2,7 @@
 // Job.Dispatch and Periodic.Force: launching a child of a job by request.
 
 import { type Job, Job_Dispatch, Periodic_Force } from '@serai/api';
-import { AppError } from '#base';
+import { type AppError, rejected500 } from '#base';
 import { formatErrors, isPeriodic, isPeriodicActive } from '#model';
 import { type Tx, upsertJob } from '#state';
 import { admitDerivedJob } from '../../admission/admission.ts';
@@ -32,17 +32,12 @@ export function launchEndpoints(context: JobContext): readonly Endpoint[] {
   ];
 }
 
-/** Builds the error for a request that does not apply to the job, with status 500 as in Nomad. */
-function refused(message: string, code: 'invalid' | 'not-found' = 'invalid'): AppError {
-  return new AppError(code, message, { status: 500 });
-}
-
 async function dispatch(
   context: JobContext,
   args: Args<typeof Job_Dispatch>,
   submitter: Submitter,
 ): Promise<Reply<typeof Job_Dispatch>> {
-  if (args.JobID === '') throw refused('missing parameterized job ID');
+  if (args.JobID === '') throw rejected500('missing parameterized job ID');
   const wanted = {
     payload: args.Payload,
     meta: args.Meta,
@@ -78,7 +73,7 @@ async function dispatch(
 /** Validates a dispatch priority. 0 means the parameterized job's priority. */
 function checkPriority(priority: number, most: number): void {
   if (priority === 0 || (priority >= 1 && priority <= most)) return;
-  throw refused(`job priority must be between [1, ${most}]`);
+  throw rejected500(`job priority must be between [1, ${most}]`);
 }
 
 interface Dispatched {
@@ -106,17 +101,17 @@ async function force(
   context: JobContext,
   args: Args<typeof Periodic_Force>,
 ): Promise<Reply<typeof Periodic_Force>> {
-  if (args.JobID === '') throw refused('missing job ID for evaluation');
+  if (args.JobID === '') throw rejected500('missing job ID for evaluation');
   const namespace = namespaceOf(args);
   const { jobTrackedVersions: trackedVersions } = context.options;
   const stamp = stampFor(context);
   const { index, result } = await context.writes.write('force periodic job', (tx) => {
     const job = tx.job(namespace, args.JobID);
-    if (!job) throw refused('job not found', 'not-found');
-    if (!isPeriodic(job)) throw refused("can't force launch non-periodic job");
+    if (!job) throw rejected500('job not found', 'not-found');
+    if (!isPeriodic(job)) throw rejected500("can't force launch non-periodic job");
     if (!isPeriodicActive(job)) throw notLaunched(job);
     const errors = launchErrors(tx, job);
-    if (errors.length > 0) throw refused(formatErrors(errors));
+    if (errors.length > 0) throw rejected500(formatErrors(errors));
     const now = stamp();
     return launchChild(tx, job, { atMs: wholeSecond(now.nowMs), stamp: now, trackedVersions });
   });
@@ -130,7 +125,7 @@ function notLaunched(job: Job): AppError {
     : job.Periodic?.Enabled
       ? 'it is parameterized'
       : 'it is not enabled';
-  return refused(
+  return rejected500(
     `force launch for job ${id} failed: can't force run non-tracked job ${id} (${job.Namespace}): ${why}`,
   );
 }

@@ -2,12 +2,11 @@
 // The leader's periodic job dispatcher. It recomputes a job's next launch whenever the job or its last launch changes.
 
 import type { Job } from '@serai/api';
-import { AppError, type TaskSet, type Timer } from '#base';
+import { AppError, PriorityQueue, type TaskSet, type Timer } from '#base';
 import { isProjectJob } from '#model';
 import { jobKey, type RowChange, type StateReader, type StateSnapshot, type Tx } from '#state';
 import type { CoreContext } from '../../core/context.ts';
 import { type Stamp, stampFor } from '../../core/stamp.ts';
-import { PriorityQueue } from '../../evals/queues/priority-queue.ts';
 import { type LaunchOptions, launchDue } from './periodic-launch.ts';
 import { handledUntilMs, nextLaunchMs } from './periodic-schedule.ts';
 

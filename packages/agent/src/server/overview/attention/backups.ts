@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The problems of backups: data that has none, backups that fail, and backups that are too old.
 
-import { counted, shellQuote } from '#base';
+import { counted, dayMs, hourMs, shellQuote } from '#base';
 import { deferredDump, lacksDump, volumeState } from '#model';
 import {
   type BackupSettingsRow,
@@ -35,8 +35,6 @@ import { emptyStartIssues, vanishedVolumeIssues } from './missing-data.ts';
 import { replicaIssues } from './replicas.ts';
 import { volumeSubject } from './volume-subject.ts';
 
-const hourMs = 3_600_000;
-const dayMs = 24 * hourMs;
 /** Milliseconds after which a restore that still loads its dump is reported. */
 const slowLoadMs = hourMs / 4;
 /** Number of the schedule's intervals after which a rehearsal that still can't be tried is alerted. */

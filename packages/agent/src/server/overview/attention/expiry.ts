@@ -2,11 +2,10 @@
 // Attention issues for expiring tokens, certificates and CAs.
 
 import type { PkiCertificate } from '@serai/api';
-import { shellQuote } from '#base';
+import { dayMs, shellQuote } from '#base';
 import type { StateReader } from '#state';
 import type { Issue } from './issue.ts';
 
-const dayMs = 86_400_000;
 /** Tokens with a shorter lifetime are meant to expire and are not reported. */
 const longLivedMs = 14 * dayMs;
 const tokenWarningMs = 7 * dayMs;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Attention issues for the ingress's nodes and certificates.
 
-import { shellQuote } from '#base';
+import { dayMs, shellQuote } from '#base';
 import { acmeChallengesFor } from '#ingress';
 import { backdateMs } from '#pki';
 import { type IngressCertificateRow, ingressSettingsRow, type StateReader } from '#state';
@@ -10,7 +10,6 @@ import { activeIngressNodes, type IngressNodes } from '../../ingress/nodes.ts';
 import { ingressRoutes } from '../../ingress/routes.ts';
 import type { Issue } from './issue.ts';
 
-const dayMs = 86_400_000;
 /** How long an ingress node may have a problem before it is reported, in milliseconds. A restart of its agent takes less. */
 const ingressGraceMs = 20_000;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The problems of operations.
 
-import { counted } from '#base';
+import { counted, dayMs } from '#base';
 import {
   blockerOf,
   isProjectOperation,
@@ -15,7 +15,6 @@ import type { Unfinished } from '../../keyring/unfinished-lockouts.ts';
 import { isUnseenFailure, unseenFailureMs } from '../../operations/unseen.ts';
 import type { Issue } from './issue.ts';
 
-const dayMs = 86_400_000;
 /** Milliseconds for which a project's operation may be queued before the one that it waits for is an issue. */
 const queuedNoticeMs = 300_000;
 /** Milliseconds after which a project's unfinished operation is an issue, even if nothing waits for it. */

@@ -2,14 +2,13 @@
 // Upcoming launches of periodic jobs.
 
 import type { Job, JobLaunchTimes } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, dayMs } from '#base';
 import { cronSpecs, nextCronTime } from '#model';
 
 /** Maximum number of launch times returned per job. */
 const maxLaunchTimes = 100;
 /** Maximum period of a launch times query, in days. */
 const maxLaunchDays = 62;
-const dayMs = 86_400_000;
 
 /** The period of a launch times query, in Unix milliseconds. */
 interface LaunchPeriod {

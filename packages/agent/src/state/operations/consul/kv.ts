@@ -3,7 +3,7 @@
 // listing's index never decreases.
 
 import type { KvPair } from '@serai/api';
-import { AppError } from '#base';
+import { rejected500 } from '#base';
 import type { StateReader } from '../../reader.ts';
 import type { KvTombstoneRow } from '../../tables/consul-rows.ts';
 import type { Tx } from '../../tx.ts';
@@ -64,18 +64,16 @@ export function lockKey(tx: Tx, input: KvInput, { session, nowMs }: LockInput): 
 
 /** Sets a KV key and releases its lock. Returns undefined if the session does not hold the lock. */
 export function unlockKey(tx: Tx, input: KvInput, session: string): KvPair | undefined {
-  if (session === '') throw failure('missing session');
+  if (session === '') throw rejected500('missing session');
   const existing = tx.get('kvPairs', input.Key);
   if (existing?.Session !== session) return undefined;
   return put(tx, input, { lockIndex: existing.LockIndex, session: undefined });
 }
 
 function checkSession(tx: Tx, session: string): void {
-  if (session === '') throw failure('missing session');
-  if (!tx.get('catalogSessions', session)) throw failure(`invalid session ${JSON.stringify(session)}`);
+  if (session === '') throw rejected500('missing session');
+  if (!tx.get('catalogSessions', session)) throw rejected500(`invalid session ${JSON.stringify(session)}`);
 }
-
-const failure = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
 function put(
   tx: Tx,

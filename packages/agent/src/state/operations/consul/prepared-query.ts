@@ -2,20 +2,18 @@
 // State operations for prepared queries, and their lookup by name.
 
 import type { PreparedQuery } from '@serai/api';
-import { AppError } from '#base';
+import { rejected500 } from '#base';
 import type { StateReader } from '../../reader.ts';
 import type { Tx } from '../../tx.ts';
-
-const failure = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
 /** Creates or updates a prepared query. @throws AppError if another query has the name or its session does not exist */
 export function putQuery(tx: Tx, query: PreparedQuery): void {
   const existing = tx.get('preparedQueries', query.ID);
   if (query.Session !== '' && !tx.get('catalogSessions', query.Session))
-    throw failure(`invalid session ${JSON.stringify(query.Session)}`);
+    throw rejected500(`invalid session ${JSON.stringify(query.Session)}`);
   // A query needs nothing but a session, and would escape the job's limits.
   if (tx.get('catalogSessions', query.Session)?.Job)
-    throw failure("a job's own session can't hold a prepared query");
+    throw rejected500("a job's own session can't hold a prepared query");
   const isTemplate = query.Template.Type !== '';
   if (query.Name !== '' || isTemplate) {
     const others = isTemplate
@@ -24,13 +22,13 @@ export function putQuery(tx: Tx, query: PreparedQuery): void {
           .byIndex('preparedQueries', 'name', query.Name.toLowerCase())
           .filter(({ Template }) => Template.Type === '');
     if (others.some(({ ID }) => ID !== query.ID))
-      throw failure(
+      throw rejected500(
         isTemplate
           ? `query template with prefix '${query.Name}' already exists`
           : `name '${query.Name}' aliases an existing query name`,
       );
     if (tx.get('preparedQueries', query.Name))
-      throw failure(`name '${query.Name}' aliases an existing query ID`);
+      throw rejected500(`name '${query.Name}' aliases an existing query ID`);
   }
   tx.put('preparedQueries', {
     ...query,

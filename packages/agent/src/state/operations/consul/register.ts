@@ -2,7 +2,7 @@
 // Registers nodes, services and checks in the catalog. Unchanged entries are not rewritten.
 
 import type { CatalogCheck, CatalogNode, CatalogService } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, rejected500 } from '#base';
 import { equalObjects } from '#model';
 import { catalogKey, catalogNodeKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
@@ -50,14 +50,12 @@ function attempt(what: string, work: () => void): void {
   }
 }
 
-const failure = (text: string): AppError => new AppError('invalid', text, { status: 500 });
-
 /**
  * Creates the error for an attempt to change a Consul catalog entry that the servers generate from a job or cluster
  * node. Such a change would be overwritten or would silently diverge.
  */
 export const mirroredEntryError = (what: string): AppError =>
-  failure(
+  rejected500(
     `${what} belongs to this region: it mirrors a job or node and cannot be changed through the catalog`,
   );
 
@@ -93,7 +91,7 @@ function checkNameIsFree(tx: Tx, node: CatalogNode, holder: CatalogNode | undefi
   if (!holder || holder.ID === '' || node.ID === '' || holder.ID.toLowerCase() === node.ID.toLowerCase())
     return;
   if (tx.get('catalogChecks', catalogKey(holder.Node, serfHealth))?.Status === 'critical') return;
-  throw failure(
+  throw rejected500(
     `Error while renaming Node ID: ${JSON.stringify(node.ID)} (${node.Address}): Node name ${node.Node} is reserved by node ${holder.ID} with name ${holder.Node} (${holder.Address})`,
   );
 }
@@ -106,7 +104,7 @@ export function putService(
   stamp: CatalogStamp,
 ): CatalogService {
   const place = tx.get('catalogNodes', catalogNodeKey(node));
-  if (!place) throw failure('Missing node registration');
+  if (!place) throw rejected500('Missing node registration');
   const existing = tx.get('catalogServices', catalogKey(node, service.ID));
   const own = stamp.own ?? false;
   if (existing?.Own && !own) throw mirroredEntryError(`service ${JSON.stringify(service.ID)}`);
@@ -140,11 +138,11 @@ function followService(
 /** Creates or updates a catalog check. A critical status invalidates the sessions that depend on it. */
 export function putCheck(tx: Tx, check: CatalogCheck, stamp: CatalogStamp): CatalogCheck {
   const place = tx.get('catalogNodes', catalogNodeKey(check.Node));
-  if (!place) throw failure('Missing node registration');
+  if (!place) throw rejected500('Missing node registration');
   const service =
     check.ServiceID === '' ? undefined : tx.get('catalogServices', catalogKey(check.Node, check.ServiceID));
   if (check.ServiceID !== '' && !service)
-    throw failure(`Missing service registration on node ${JSON.stringify(check.Node)}`);
+    throw rejected500(`Missing service registration on node ${JSON.stringify(check.Node)}`);
   const existing = tx.get('catalogChecks', catalogKey(check.Node, check.CheckID));
   const row: CatalogCheck = {
     ...check,

@@ -3,7 +3,7 @@
 // TTL expires.
 
 import type { CatalogSession } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, rejected500 } from '#base';
 import { catalogKey, catalogNodeKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
 import { delayLock, deleteKey } from './kv.ts';
@@ -38,11 +38,11 @@ function checkJobLimits(tx: Tx, session: CatalogSession): void {
  */
 export function createSession(tx: Tx, session: CatalogSession): CatalogSession {
   checkJobLimits(tx, session);
-  if (!tx.get('catalogNodes', catalogNodeKey(session.Node))) throw failure('Missing node registration');
+  if (!tx.get('catalogNodes', catalogNodeKey(session.Node))) throw rejected500('Missing node registration');
   for (const id of checksOf(session)) {
     const check = tx.get('catalogChecks', catalogKey(session.Node, id));
-    if (!check) throw failure(`Missing check '${id}' registration`);
-    if (check.Status === 'critical') throw failure(`Check '${id}' is in critical state`);
+    if (!check) throw rejected500(`Missing check '${id}' registration`);
+    if (check.Status === 'critical') throw rejected500(`Check '${id}' is in critical state`);
   }
   const row = { ...session, CreateIndex: tx.index, ModifyIndex: tx.index };
   tx.put('catalogSessions', row);
@@ -52,8 +52,6 @@ export function createSession(tx: Tx, session: CatalogSession): CatalogSession {
 function checksOf({ NodeChecks, ServiceChecks }: CatalogSession): string[] {
   return [...(NodeChecks ?? []), ...(ServiceChecks ?? []).map(({ ID }) => ID)];
 }
-
-const failure = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
 /** Ends a Consul session. The KV keys that it locked are released or deleted, according to its `Behavior`. */
 export function endSession(tx: Tx, id: string, nowMs: number): void {

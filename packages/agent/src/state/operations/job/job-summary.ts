@@ -3,19 +3,16 @@
 // does not change the counts, as in Nomad. `reconcileSummaries` recomputes them.
 
 import type { Allocation, Evaluation, Job, JobSummary, TaskGroupSummary } from '@serai/api';
-import { countChildren, isParameterized, isPeriodic, jobSummaryFor, summaryCounter } from '#model';
+import {
+  countChildren,
+  emptyGroupSummary,
+  isParameterized,
+  isPeriodic,
+  jobSummaryFor,
+  summaryCounter,
+} from '#model';
 import { jobKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
-
-const noCounts: TaskGroupSummary = {
-  Queued: 0,
-  Complete: 0,
-  Failed: 0,
-  Running: 0,
-  Starting: 0,
-  Lost: 0,
-  Unknown: 0,
-};
 
 type Counts = { -readonly [K in keyof TaskGroupSummary]: number };
 
@@ -50,7 +47,7 @@ export class SummaryChanges {
     }
     let counts = groups.get(group);
     if (!counts) {
-      counts = { ...noCounts };
+      counts = { ...emptyGroupSummary };
       groups.set(group, counts);
     }
     return counts;
@@ -61,7 +58,7 @@ export class SummaryChanges {
       const summary = this.#tx.get('jobSummaries', key);
       if (!summary) continue;
       const next: Record<string, TaskGroupSummary> = { ...summary.Summary };
-      for (const [group, counts] of groups) next[group] = sum(next[group] ?? noCounts, counts);
+      for (const [group, counts] of groups) next[group] = sum(next[group] ?? emptyGroupSummary, counts);
       this.#tx.put('jobSummaries', { ...summary, Summary: next, ModifyIndex: this.#tx.index });
     }
     this.#jobs.clear();
@@ -91,7 +88,7 @@ export function ensureSummary(tx: Tx, job: Job): void {
   let different = !existing;
   for (const { Name } of job.TaskGroups ?? []) {
     if (groups[Name]) continue;
-    groups[Name] = noCounts;
+    groups[Name] = emptyGroupSummary;
     different = true;
   }
   for (const [name, counts] of Object.entries(groups)) {

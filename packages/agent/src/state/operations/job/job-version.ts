@@ -3,7 +3,7 @@
 // allocations refer to.
 
 import type { Job, JobVersionTag } from '@serai/api';
-import { AppError } from '#base';
+import { rejected500 } from '#base';
 import { jobVersionKey, jobVersionsPrefix, submissionKey } from '../../tables/keys.ts';
 import { type JobVersion, jobVersionOf } from '../../tables/rows.ts';
 import type { Tx } from '../../tx.ts';
@@ -111,11 +111,6 @@ function ownVersions(tx: Tx, job: Job): JobVersion[] {
 /** Maximum number of tagged versions of one job. Tagging more fails. */
 export const maxTaggedVersions = 100;
 
-/** Nomad answers these with status 500. */
-function refused(message: string, code: 'invalid' | 'not-found' | 'conflict'): AppError {
-  return new AppError(code, message, { status: 500 });
-}
-
 /** A request to tag a job version. */
 export interface TagVersion {
   readonly namespace: string;
@@ -130,16 +125,16 @@ export function tagVersion(tx: Tx, of: TagVersion): void {
   const job = taggable(tx, of);
   const rows = ownVersions(tx, job);
   const row = rows.find(({ Job }) => Job.Version === version);
-  if (!row) throw refused(`job ${JSON.stringify(jobId)} has no version ${version}`, 'not-found');
+  if (!row) throw rejected500(`job ${JSON.stringify(jobId)} has no version ${version}`, 'not-found');
   if (rows.some((other) => other !== row && other.Tag?.Name === tag.Name)) {
     const name = JSON.stringify(tag.Name);
-    throw refused(
+    throw rejected500(
       `tag ${name} already exists on a different version of job ${JSON.stringify(jobId)}`,
       'conflict',
     );
   }
   if (row.Tag === null && rows.filter((other) => other.Tag).length >= maxTaggedVersions) {
-    throw refused(
+    throw rejected500(
       `job ${JSON.stringify(jobId)} has ${maxTaggedVersions} tagged versions: unset one first`,
       'invalid',
     );
@@ -160,7 +155,10 @@ export function untagVersion(
   const job = taggable(tx, of);
   const row = ownVersions(tx, job).find(({ Tag }) => Tag?.Name === of.name);
   if (!row) {
-    throw refused(`tag ${JSON.stringify(of.name)} not found on job ${JSON.stringify(of.jobId)}`, 'not-found');
+    throw rejected500(
+      `tag ${JSON.stringify(of.name)} not found on job ${JSON.stringify(of.jobId)}`,
+      'not-found',
+    );
   }
   writeTag(tx, { job, row, tag: null });
   pruneVersions(tx, of.namespace, of.jobId, of.tracked);
@@ -170,7 +168,7 @@ export function untagVersion(
 function taggable(tx: Tx, of: { readonly namespace: string; readonly jobId: string }): Job {
   const job = tx.job(of.namespace, of.jobId);
   if (job) return job;
-  throw refused(`job ${JSON.stringify(of.jobId)} not found`, 'not-found');
+  throw rejected500(`job ${JSON.stringify(of.jobId)} not found`, 'not-found');
 }
 
 function writeTag(

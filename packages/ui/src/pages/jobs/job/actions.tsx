@@ -7,9 +7,9 @@ import { useState } from 'preact/hooks';
 import { client, IfPermitted, linkTo, to, useClusterActions, usePermissions } from '../../../app/index.ts';
 import { Button, LinkButton } from '../../../design/index.ts';
 import { RestartJob, RevertJob, rescheduleJob, StartJobButton, StopJob } from '../../../objects/index.ts';
+import { jobRouteInput } from '../../../objects/job-actions/target.ts';
 import { jobStrings as strings } from '../../../strings/jobs.ts';
 import { actionStrings } from '../../../strings/objects.ts';
-import { jobRouteInput } from './view.ts';
 
 type Open = 'stop' | 'restart' | 'revert' | undefined;
 

@@ -13,9 +13,10 @@ import {
   SegmentedControl,
 } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
+import { jobRouteInput } from '../../../objects/job-actions/target.ts';
 import { jobStrings, definitionStrings as strings } from '../../../strings/jobs.ts';
 import { Editor } from '../../../widgets/editor/index.ts';
-import { type JobTabProps, jobRouteInput } from './view.ts';
+import type { JobTabProps } from './view.ts';
 
 /** Shows the current version's job file, or the parsed job as JSON. */
 export function Definition({ job, query }: JobTabProps): JSX.Element {

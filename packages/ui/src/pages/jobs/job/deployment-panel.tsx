@@ -8,9 +8,9 @@ import { client, GuardedButton, useClusterActions } from '../../../app/index.ts'
 import { Badge, Meter, parseTimestamp, Section, Time } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { deploymentState, FailDeployment, PromoteDeployment } from '../../../objects/index.ts';
+import { jobRouteInput } from '../../../objects/job-actions/target.ts';
 import { jobOverviewStrings as strings } from '../../../strings/jobs.ts';
 import { actionStrings } from '../../../strings/objects.ts';
-import { jobRouteInput } from './view.ts';
 
 /** This status description is hidden, because it repeats the badge. */
 const plain = 'Deployment is running';

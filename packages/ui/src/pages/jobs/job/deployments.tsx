@@ -7,9 +7,10 @@ import { ProblemNotice } from '../../../app/index.ts';
 import { Badge, type Column, EmptyState, Loading, Table } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { deploymentState, shortId } from '../../../objects/index.ts';
+import { jobRouteInput } from '../../../objects/job-actions/target.ts';
 import { jobOverviewStrings, jobStrings, deploymentStrings as strings } from '../../../strings/jobs.ts';
 import { DeploymentPanel } from './deployment-panel.tsx';
-import { type JobTabProps, jobRouteInput } from './view.ts';
+import type { JobTabProps } from './view.ts';
 
 const columns: readonly Column<Deployment>[] = [
   {

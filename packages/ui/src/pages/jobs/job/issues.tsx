@@ -5,8 +5,8 @@ import { type AllocListStub, failingAllocs, type Job, routes } from '@serai/api'
 import type { JSX } from 'preact';
 import { capitalize, Notice } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
+import { jobRouteInput } from '../../../objects/job-actions/target.ts';
 import { LastLines } from '../../../widgets/logs/index.ts';
-import { jobRouteInput } from './view.ts';
 
 /** The kinds of issues that no other section of the job's page explains. */
 const kinds = [

@@ -5,8 +5,8 @@ import { type GroupPlacement, type Job, type PlacementObstacle, routes } from '@
 import type { JSX } from 'preact';
 import { type Column, capitalize, Notice, Table } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
+import { jobRouteInput } from '../../../objects/job-actions/target.ts';
 import { jobOverviewStrings as strings } from '../../../strings/jobs.ts';
-import { jobRouteInput } from './view.ts';
 
 /** Explains why a job's allocations can't be placed, and which changes would allow placement. */
 export function PlacementFailures({ job }: { readonly job: Job }): JSX.Element {

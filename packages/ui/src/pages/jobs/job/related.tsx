@@ -7,8 +7,9 @@ import { linkTo } from '../../../app/index.ts';
 import { EmptyState, Table } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { evaluationColumns, Loaded, ServiceInstances } from '../../../objects/index.ts';
+import { jobRouteInput } from '../../../objects/job-actions/target.ts';
 import { evaluationStrings } from '../../../strings/lists.ts';
-import { type JobTabProps, jobRouteInput } from './view.ts';
+import type { JobTabProps } from './view.ts';
 
 /** Lists the service instances of a job with their health checks. */
 export function JobServices({ job }: JobTabProps): JSX.Element {

@@ -8,9 +8,9 @@ import { client, useClusterActions } from '../../../app/index.ts';
 import { ConfirmDialog, capitalize, Field, Notice } from '../../../design/index.ts';
 import { useLive, usePinned } from '../../../live/index.ts';
 import { usePolicyOverride } from '../../../objects/index.ts';
+import { jobRouteInput } from '../../../objects/job-actions/target.ts';
 import { inNamespace } from '../../../strings/design.ts';
 import { jobOverviewStrings as strings } from '../../../strings/jobs.ts';
-import { jobRouteInput } from './view.ts';
 
 /** Maximum number of additional allocations for which capacity is checked. */
 const maxAdditional = 1000;

@@ -7,8 +7,8 @@ import { linkTo } from '../../../app/index.ts';
 import { LinkButton, Section, Table } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { Loaded, shortId } from '../../../objects/index.ts';
+import { jobRouteInput } from '../../../objects/job-actions/target.ts';
 import { jobOverviewStrings } from '../../../strings/jobs.ts';
-import { jobRouteInput } from './view.ts';
 
 const strings = jobOverviewStrings.actions;
 /** Maximum number of allocations offered for one action. The others have it on their Terminal tab. */

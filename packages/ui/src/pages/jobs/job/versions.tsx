@@ -8,9 +8,10 @@ import { GuardedButton, linkTo, ProblemNotice, setQuery } from '../../../app/ind
 import { Badge, Button, LinkButton, Loading, nanosecondsToMs, Select, Time } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { changeCount, diffSummary, JobDiffView, RevertJob } from '../../../objects/index.ts';
+import { jobRouteInput } from '../../../objects/job-actions/target.ts';
 import { jobStrings, versionStrings as strings } from '../../../strings/jobs.ts';
 import { actionStrings } from '../../../strings/objects.ts';
-import { isAppJob, type JobTabProps, jobRouteInput } from './view.ts';
+import { isAppJob, type JobTabProps } from './view.ts';
 
 /** Lists a job's stored versions with their diffs, and buttons to edit or roll back. */
 export function Versions({ job, query }: JobTabProps): JSX.Element {

@@ -11,15 +11,6 @@ export interface JobTabProps {
   readonly query: URLSearchParams;
 }
 
-/** Builds the path parameter and namespace option for a route below `/v1/job/:id`. */
-export const jobRouteInput = ({
-  ID,
-  Namespace,
-}: Job): { readonly params: { readonly id: string }; readonly options: { readonly namespace: string } } => ({
-  params: { id: ID },
-  options: { namespace: Namespace },
-});
-
 /** Whether a job is that of a Compose project, which has an app page. */
 export const isAppJob = ({ Meta, ParentID }: Job): boolean =>
   Meta?.['compose_project'] !== undefined && ParentID === '';

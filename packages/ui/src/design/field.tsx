@@ -54,6 +54,11 @@ export function Field(props: FieldProps): JSX.Element {
   );
 }
 
+/** The input that filters a list. It shows its label as the placeholder. */
+export function SearchField(props: Pick<FieldProps, 'label' | 'value' | 'onChange'>): JSX.Element {
+  return <Field {...props} bare type="search" placeholder={props.label} />;
+}
+
 /** One choice in a select or segmented control. */
 export interface Option {
   readonly value: string;

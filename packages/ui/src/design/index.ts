@@ -8,7 +8,7 @@ export { type BarSegment, Meter, StackedBar } from './chart.tsx';
 export type { ChartPeriod, Point } from './chart-scale.ts';
 export { nowMs, updateServerTime, useNow } from './clock.ts';
 export { ConfirmDialog, Dialog } from './dialog.tsx';
-export { Checkbox, Field, SegmentedControl, Select } from './field.tsx';
+export { Checkbox, Field, SearchField, SegmentedControl, Select } from './field.tsx';
 export * from './format.ts';
 export { Icon, type IconName } from './icon.tsx';
 export {

@@ -16,6 +16,7 @@ import {
   nowMs,
   PageHeader,
   parseTimestamp,
+  SearchField,
   Select,
   Table,
   Time,
@@ -67,14 +68,7 @@ export function Page({ query }: PageProps): JSX.Element {
         }
       />
       <div class="filters">
-        <Field
-          bare
-          type="search"
-          label={strings.find}
-          placeholder={strings.find}
-          value={find}
-          onChange={(text) => setQuery({ find: text })}
-        />
+        <SearchField label={strings.find} value={find} onChange={(text) => setQuery({ find: text })} />
         <Select
           bare
           label={strings.columns.action}

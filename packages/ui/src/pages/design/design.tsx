@@ -17,6 +17,7 @@ import {
   Meter,
   Notice,
   PageHeader,
+  SearchField,
   Section,
   SegmentedControl,
   Select,
@@ -161,6 +162,7 @@ function Controls(): JSX.Element {
       <div class="columns">
         <Field label="Name" value={text} onChange={setText} hint="Letters, digits and dashes" required />
         <Field label="Count" value="x" onChange={() => {}} error="Enter a whole number" />
+        <SearchField label="Filter by name" value={text} onChange={setText} />
         <Select label="Choice" value={choice} options={options} onChange={setChoice} />
       </div>
       <SegmentedControl label="Choice" value={choice} options={options} onChange={setChoice} />

@@ -4,7 +4,7 @@
 import { routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { type PageProps, setQuery, to, usePermissions } from '../../app/index.ts';
-import { EmptyState, Field, LinkButton, Notice, PageHeader, Table } from '../../design/index.ts';
+import { EmptyState, LinkButton, Notice, PageHeader, SearchField, Table } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { Loaded } from '../../objects/index.ts';
 import { kvStrings as strings } from '../../strings/storage.ts';
@@ -34,14 +34,7 @@ export function Page({ query }: PageProps): JSX.Element {
         {strings.hint}
       </PageHeader>
       <div class="filters">
-        <Field
-          bare
-          type="search"
-          label={strings.find}
-          placeholder={strings.find}
-          value={find}
-          onChange={(text) => setQuery({ find: text })}
-        />
+        <SearchField label={strings.find} value={find} onChange={(text) => setQuery({ find: text })} />
       </div>
       <Keys key={prefix} prefix={prefix} find={find} />
     </>

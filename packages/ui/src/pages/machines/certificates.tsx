@@ -18,11 +18,11 @@ import {
   ConfirmDialog,
   DescriptionList,
   EmptyState,
-  Field,
   Loading,
   Notice,
   PageHeader,
   parseTimestamp,
+  SearchField,
   Section,
   Table,
   Time,
@@ -124,14 +124,7 @@ function List(props: {
     <Section title={strings.issued}>
       {newest.length > manyRows && (
         <div class="filters">
-          <Field
-            label={strings.find}
-            bare
-            type="search"
-            placeholder={strings.find}
-            value={find}
-            onChange={setFind}
-          />
+          <SearchField label={strings.find} value={find} onChange={setFind} />
         </div>
       )}
       <CertificateTable

@@ -4,7 +4,7 @@
 import { ApiError, type CatalogInstance, routes, type ServiceRegistrationStub } from '@serai/api';
 import type { JSX } from 'preact';
 import { linkTo, type PageProps, ProblemNotice, setQuery, to, useTitle } from '../../app/index.ts';
-import { Badge, type Column, EmptyState, Field, PageHeader, Table } from '../../design/index.ts';
+import { Badge, type Column, EmptyState, PageHeader, SearchField, Table } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { Loaded, NamespaceFilter, ServiceInstances, type ShownInstance } from '../../objects/index.ts';
 import { listStrings, serviceStrings as strings } from '../../strings/lists.ts';
@@ -85,14 +85,7 @@ function All({ namespace, find }: { readonly namespace: string; readonly find: s
     <>
       <ServicesHeader current="services" />
       <div class="filters">
-        <Field
-          bare
-          type="search"
-          label={strings.find}
-          placeholder={strings.find}
-          value={find}
-          onChange={(text) => setQuery({ find: text })}
-        />
+        <SearchField label={strings.find} value={find} onChange={(text) => setQuery({ find: text })} />
         <NamespaceFilter value={namespace} />
       </div>
       {outside.error !== undefined && !isUnavailable && ofJobs.error === undefined && (

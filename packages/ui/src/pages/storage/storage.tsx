@@ -12,7 +12,7 @@ import {
   to,
   usePermissions,
 } from '../../app/index.ts';
-import { type Column, Field, formatBytes, PageHeader, Section, Table } from '../../design/index.ts';
+import { type Column, formatBytes, PageHeader, SearchField, Section, Table } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { Loaded, shortId } from '../../objects/index.ts';
 import { storageStrings as strings } from '../../strings/storage.ts';
@@ -86,14 +86,7 @@ export function Page({ query }: PageProps): JSX.Element {
     <>
       <PageHeader title={strings.title} />
       <div class="filters">
-        <Field
-          bare
-          type="search"
-          label={strings.find}
-          placeholder={strings.find}
-          value={find}
-          onChange={(text) => setQuery({ find: text })}
-        />
+        <SearchField label={strings.find} value={find} onChange={(text) => setQuery({ find: text })} />
       </div>
       <Volumes type="host" columns={hostColumns} filter={filter} />
       <Volumes type="csi" columns={csiColumns} filter={filter} />

@@ -14,12 +14,12 @@ import {
 } from '../../app/index.ts';
 import {
   EmptyState,
-  Field,
   LinkButton,
   Loading,
   nanosecondsToMs,
   PageHeader,
   Pager,
+  SearchField,
   Table,
   Time,
 } from '../../design/index.ts';
@@ -59,11 +59,8 @@ export function Page({ query }: PageProps): JSX.Element {
         }
       />
       <div class="filters">
-        <Field
-          bare
-          type="search"
+        <SearchField
           label={strings.find}
-          placeholder={strings.find}
           value={prefix}
           onChange={(text) => setQuery({ prefix: text, after: '' })}
         />

@@ -7,10 +7,10 @@ import {
   Button,
   type Column,
   EmptyState,
-  Field,
   Loading,
   PageHeader,
   Pager,
+  SearchField,
   Select,
   Table,
 } from '../../design/index.ts';
@@ -97,14 +97,7 @@ export function ListPage<T extends { readonly Namespace: string }>(props: ListPa
       {props.header ?? <PageHeader title={title} />}
       {children}
       <div class="filters">
-        <Field
-          bare
-          type="search"
-          label={strings.search}
-          placeholder={strings.search}
-          value={job}
-          onChange={(text) => choose({ job: text })}
-        />
+        <SearchField label={strings.search} value={job} onChange={(text) => choose({ job: text })} />
         <Select
           bare
           label={strings.state}

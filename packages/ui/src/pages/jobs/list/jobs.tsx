@@ -9,13 +9,13 @@ import {
   Button,
   type Column,
   EmptyState,
-  Field,
   formatCount,
   LinkButton,
   Loading,
   nanosecondsToMs,
   PageHeader,
   Pager,
+  SearchField,
   Select,
   StackedBar,
   StatusIcon,
@@ -121,14 +121,7 @@ export function Page({ query }: PageProps): JSX.Element {
         }
       />
       <div class="filters">
-        <Field
-          label={strings.filter}
-          bare
-          type="search"
-          placeholder={strings.filter}
-          value={search}
-          onChange={(text) => choose({ search: text })}
-        />
+        <SearchField label={strings.filter} value={search} onChange={(text) => choose({ search: text })} />
         <Namespaces value={namespace} />
         <Select
           label={strings.columns.type}

@@ -9,12 +9,12 @@ import {
   Button,
   type Column,
   EmptyState,
-  Field,
   formatCount,
   formatMebibytes,
   formatPercent,
   Loading,
   Pager,
+  SearchField,
   Select,
   Table,
 } from '../../../design/index.ts';
@@ -98,11 +98,8 @@ export function NodeList({ query }: { readonly query: URLSearchParams }): JSX.El
   return (
     <>
       <div class="filters">
-        <Field
-          bare
-          type="search"
+        <SearchField
           label={strings.find}
-          placeholder={strings.find}
           value={name}
           onChange={(text) => setQuery({ name: text, after: '' })}
         />

@@ -6,12 +6,12 @@ import { useMemo } from 'preact/hooks';
 import { type PageProps, ProblemNotice, setQuery, to, usePermissions, useTitle } from '../../../app/index.ts';
 import {
   EmptyState,
-  Field,
   formatCount,
   formatPercent,
   LinkButton,
   Loading,
   PageHeader,
+  SearchField,
   SegmentedControl,
   Select,
   StackedBar,
@@ -124,14 +124,7 @@ function ClusterMap({
   return (
     <>
       <div class="filters">
-        <Field
-          bare
-          type="search"
-          label={strings.find}
-          placeholder={strings.find}
-          value={name}
-          onChange={(text) => setQuery({ name: text })}
-        />
+        <SearchField label={strings.find} value={name} onChange={(text) => setQuery({ name: text })} />
         <Select
           label={strings.group}
           bare

@@ -3,7 +3,7 @@
 
 import type { JSX } from 'preact';
 import { setQuery } from '../../../app/index.ts';
-import { CopyButton, EmptyState, Field, Table } from '../../../design/index.ts';
+import { CopyButton, EmptyState, SearchField, Table } from '../../../design/index.ts';
 import { nodePageStrings as strings } from '../../../strings/nodes.ts';
 
 /** A searchable table of a node's fingerprinted attributes, which job constraints can use. */
@@ -18,11 +18,8 @@ export function Attributes(props: {
   return (
     <>
       <div class="filters">
-        <Field
-          bare
-          type="search"
+        <SearchField
           label={strings.findAttribute}
-          placeholder={strings.findAttribute}
           value={props.query.get('find') ?? ''}
           onChange={(find) => setQuery({ find })}
         />

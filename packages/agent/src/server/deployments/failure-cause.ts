@@ -9,14 +9,17 @@ const keptCauseLength = 500;
 
 /** Adds to a deployment's status description why an allocation failed. Jobs from job files keep Nomad's text. */
 export function withFailureCause(description: string, alloc: Allocation): string {
-  const cause = isComposeJob(alloc.Job) ? causeOf(alloc) : undefined;
-  if (!cause) return description;
+  const cause = isComposeJob(alloc.Job) ? failureCause(alloc) : undefined;
   // The parenthesis keeps a task's text from passing for the suffix of a rollback.
-  return `${description} (${cause
-    .replace(/[\p{Cc}\s]+/gu, ' ')
-    .slice(0, keptCauseLength)
-    .toWellFormed()})`;
+  return cause ? `${description} (${cause})` : description;
 }
+
+/** Returns why an allocation failed its deployment, in one line. */
+export const failureCause = (alloc: Allocation): string | undefined =>
+  causeOf(alloc)
+    ?.replace(/[\p{Cc}\s]+/gu, ' ')
+    .slice(0, keptCauseLength)
+    .toWellFormed();
 
 function causeOf({ TaskStates }: Allocation): string | undefined {
   const states = Object.entries(TaskStates ?? {});

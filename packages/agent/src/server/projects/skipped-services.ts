@@ -7,6 +7,8 @@ import { isSkippedGroup, projectLock, withDependencies } from '#model';
 import { openOperations, upsertEvals } from '#state';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import { forceReschedule } from '../jobs/job-writes.ts';
+import { jobView } from '../overview/status/service.ts';
+import { appliesAt, problemsOf, serviceReports } from '../overview/status/status.ts';
 import type { ProjectName } from './context.ts';
 import { type GroupProblem, groupProblems } from './group-problems.ts';
 import { untilJob } from './job-steps.ts';
@@ -83,6 +85,16 @@ async function awaitNamedServices(
   }
 }
 
+/** Describes a skipped group's problem. If it runs but fails, that is the status that `compose ps` shows. */
+function describe({ context }: Run, job: Job, name: string, problem: GroupProblem): string {
+  const reports = problem === 'unhealthy' ? serviceReports(jobView(context.store.snapshot(), job)) : [];
+  const current = reports
+    .filter(({ service }) => service.group.Name === name)
+    .flatMap(problemsOf)
+    .find((each) => appliesAt(each, context.clock.nowMs()));
+  return current ? `is ${current.status}` : descriptions[problem];
+}
+
 /** Warns about each skipped service that has a problem. Throws if a release that changed something has selected one. */
 export async function reportSkippedServices(run: Run, target: RolloutData['Target']): Promise<void> {
   const job = run.context.store.snapshot().job(run.args.Namespace, run.args.ID);
@@ -93,13 +105,13 @@ export async function reportSkippedServices(run: Run, target: RolloutData['Targe
   const found = skippedGroupProblems(run, job);
   for (const [name, problem] of found)
     await run.warn(
-      `${name}: ${descriptions[problem]}, and was not changed. See "serai compose ps -all ${shellQuote(name)}"`,
+      `${name}: ${describe(run, job, name, problem)}, and was not changed. See "serai compose ps -all ${shellQuote(name)}"`,
     );
 
   const failed = found.filter(([name]) => kept && !kept.includes(name));
   if (failed.length === 0) return;
   await run.save(() => ({ Cause: 'others-unhealthy' }));
-  const reasons = failed.map(([name, problem]) => `${name} ${descriptions[problem]}`);
+  const reasons = failed.map(([name, problem]) => `${name} ${describe(run, job, name, problem)}`);
   if (run.stored().Data.Written !== undefined)
     throw new AppError('unavailable', `the change is in effect, but ${reasons.join(', and ')}`);
 }

@@ -88,7 +88,9 @@ function Issue({ app, item }: AppProps & { readonly item: AttentionItem }): JSX.
       actions={
         <>
           {item.Service !== '' && <LogsButton app={app} service={item.Service} />}
-          {item.Kind === 'deployment-rolled-back' && <LogsButton app={app} service="" release="failed" />}
+          {['deployment-failed', 'deployment-rolled-back'].includes(item.Kind) && (
+            <LogsButton app={app} service="" release="failed" />
+          )}
           {item.Command !== '' && <CopyButton text={item.Command} label={strings.copyCommand} />}
         </>
       }

@@ -5,6 +5,7 @@ import type { Deployment, DeploymentState, Job } from '@serai/api';
 import { shellQuote } from '#base';
 import { findTaskGroup, isProjectJob, jobSpecChanged, restoredVersion } from '#model';
 import { awaitsPromotion, findProject, withReleaseNumber } from '#state';
+import { failureCause } from '../../deployments/failure-cause.ts';
 import { lastFailure } from '../status/failures.ts';
 import type { JobView } from '../status/service.ts';
 import type { Issue } from './issue.ts';
@@ -138,7 +139,9 @@ function reason(view: JobView, { ID, StatusDescription }: Deployment): string {
   if (!isProjectJob(job)) return last ? `task ${last.task}: ${last.text}` : StatusDescription;
   if (last) return `service ${last.task}: ${last.text}`;
   return unhealthy[0]
-    ? `service ${unhealthy[0].TaskGroup} did not become healthy`
+    ? [`service ${unhealthy[0].TaskGroup} did not become healthy`, failureCause(unhealthy[0])]
+        .filter(Boolean)
+        .join(': ')
     : withReleaseNumber(projectOf(view), StatusDescription);
 }
 

@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import {
   type Allocation,
+  Deployment_SetAllocHealth,
   Ingress_Report,
   type Job,
   Job_Overview,
@@ -25,7 +26,7 @@ import {
 } from '@serai/api';
 import { must } from '#base';
 import { ingressErrorRateKey, ingressFailureKey } from '#ingress';
-import { canonicalizeJob } from '#model';
+import { canonicalizeJob, mapGroups } from '#model';
 import type { StateSnapshot } from '#state';
 import {
   mockJob,
@@ -452,4 +453,33 @@ test('the services of a lost machine name it as the cause, and their one issue c
     (await issues()).map(({ What }) => What).join(),
     /service mailer and 1 more (are|may be) down$/,
   );
+});
+
+test('a release calls a crashing neighbor what its status does', async (t) => {
+  const { cluster, project, submit, codes, loop, crash } = await start(t, 'mailer', 'web');
+  const release = (web: string) =>
+    submit(mapGroups(shop({ ...codes, web }), (group) => ({ ...group, Run: 'until_success' })));
+  await project.ends(release('two'));
+  await cluster.advance(5_000);
+  await loop('mailer');
+  await crash('mailer');
+  assert.match(await project.ends(release('three'), 'failed'), /but mailer is crashing$/);
+});
+
+test("a failed release's issue has the output of the check that failed it", async (t) => {
+  const { cluster, project, submit, report, issues } = await start(t, 'web');
+  const node = must(cluster.nodes[0], 'node');
+  const { outcome } = node;
+  node.outcome = () => ({ status: 'running' });
+  const started = submit(shop({ web: 'bad' }));
+  await cluster.advance(3_000);
+  await report('web', {}, { Type: 'Alloc Unhealthy', DisplayMessage: 'web fails its health check: "503"' });
+  const alloc = must(cluster.live('shop')[0], 'instance');
+  await cluster.call(Deployment_SetAllocHealth, {
+    DeploymentID: alloc.DeploymentID,
+    UnhealthyAllocationIDs: [alloc.ID],
+  });
+  assert.match((await issues()).map(({ Why }) => Why).join(), /web fails its health check: "503"/);
+  node.outcome = outcome;
+  await project.ends(started, 'failed');
 });

@@ -132,7 +132,8 @@ class TeamActions {
       const exit = await this.#command('compose up')();
       // The release must have its effect all the same.
       const onlyReportsMail =
-        files.mail === 'broken' && /Not all services .*(healthy|but mail is unhealthy)$/m.test(exit.output);
+        files.mail === 'broken' &&
+        /Not all services .*(healthy|but mail is (unhealthy|crashing|degraded))$/m.test(exit.output);
       return onlyReportsMail ? { ...exit, code: 0 } : exit;
     };
     const { site, setup, exposed } = this.#scene;

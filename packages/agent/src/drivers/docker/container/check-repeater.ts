@@ -12,10 +12,13 @@ export const repeaterPath = '/.serai/repeat';
 
 /** Returns a task with the check repeater among its mounts, if the client checks its health. */
 export async function withCheckRepeater(task: TaskStart): Promise<TaskStart> {
-  const { runtime, pid_mode } = task.config as DockerTaskConfig;
+  const { runtime, pid_mode, pids_limit } = task.config as DockerTaskConfig;
   // The repeater must die with its container, and the agent must see its children to kill them.
   const isOrdinary = runtime === '' && pid_mode === '';
-  if (!task.isCheckedByClient || !isOrdinary || !existsSync(repeaterBinary())) return task;
+  // A task that chose its process limit may need all of it.
+  const hasSpareProcess = pids_limit <= 0;
+  if (!task.isCheckedByClient || !isOrdinary || !hasSpareProcess || !existsSync(repeaterBinary()))
+    return task;
   return {
     ...task,
     mounts: [...task.mounts, await programMount(repeaterBinary(), repeaterPath, task.paths)],

@@ -95,6 +95,8 @@ class ExecProcess extends ProcessStreams implements ExecSession {
     this.#of = of;
     this.#deps = deps;
     this.#ended = this.closed.then(() => this.#end());
+    // A caller need not wait for the exit, and an unhandled rejection would end the agent.
+    this.#ended.catch(() => {});
   }
 
   resize(size: TerminalSize): void {

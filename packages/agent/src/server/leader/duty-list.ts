@@ -86,7 +86,7 @@ export function leaderDuties(context: LeaderContext, services: DutyServices): Du
 
 function serverDuties(context: LeaderContext, { tasks, machines, catalog }: DutyServices): Duty[] {
   const { engine, servers, selfCheck, store } = context;
-  const handOver = new LeadershipTransfer(context, lastLeader(store.snapshot())?.Term ?? 1);
+  const handOver = new LeadershipTransfer(context, () => lastLeader(store.snapshot())?.Term ?? 1);
   // Other servers come, go and fall behind without a commit.
   const mayHavePeers = (): boolean => Boolean(engine.shared) || servers.members.length > 0;
   return [

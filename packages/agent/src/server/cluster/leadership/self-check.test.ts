@@ -77,3 +77,18 @@ test('one probe that hangs at a dead member of etcd is no health condition', asy
     assert.deepEqual(selfCheck.conditions, []);
   }
 });
+
+test('an etcd that stays slow is a health condition, so that the leader hands over', async (t) => {
+  const clock = new VirtualClock();
+  let latencyMs = 1_500;
+  const engine = { shared: true, committedIndex: () => clock.sleep(latencyMs).then(() => 1) };
+  const selfCheck = new SelfCheck({ engine, clock, log: nullLogger, conditions: new Conditions(clock) });
+  await selfCheck.start();
+  t.after(() => selfCheck.stop());
+  for (let i = 0; i < 80; i++) await clock.advance(500);
+  assert.deepEqual(selfCheck.conditions, [{ Stops: true, Text: 'its etcd is not responding' }]);
+
+  latencyMs = 10;
+  for (let i = 0; i < 10; i++) await clock.advance(500);
+  assert.deepEqual(selfCheck.conditions, []);
+});

@@ -10,6 +10,8 @@ import { deadline } from '#rpc';
 const probeIntervalMs = 2_000;
 /** How long an etcd health probe may delay the next one, in milliseconds. */
 const probeTimeoutMs = 1_000;
+/** How long all of etcd's responses may be late before they stop counting, in milliseconds. A burst of work takes less. */
+const maxSlowMs = 30_000;
 /** How long etcd may be unresponsive before the server is unhealthy, in milliseconds. An etcd election takes less. */
 export const etcdUnresponsiveMs = 6_000;
 /** The ID of the condition of a server whose etcd doesn't respond, as is the case without a quorum. */
@@ -68,11 +70,15 @@ export class SelfCheck {
 
   async #watchState(signal: AbortSignal): Promise<void> {
     const { engine, clock } = this.#deps;
+    let timelyMs = clock.monotonicMs();
     while (!signal.aborted) {
       const limit = deadline(clock, { signal, timeoutMs: probeTimeoutMs }, 'etcd health probe');
-      // A late response counts too, or a leader that is only busy would hand over.
+      const startMs = clock.monotonicMs();
       const probe = engine.committedIndex().then(() => {
-        if (!signal.aborted) this.#onAnswer();
+        const nowMs = clock.monotonicMs();
+        if (nowMs - startMs <= probeTimeoutMs) timelyMs = nowMs;
+        // Late responses count for a while, or a leader that is only busy would hand over.
+        if (!signal.aborted && nowMs - timelyMs <= maxSlowMs) this.#onAnswer();
       });
       await limit
         .race(probe)

@@ -31,6 +31,7 @@ class Stage {
   /** The health conditions of each other server, or undefined if it does not respond. */
   others: Record<string, readonly HealthCondition[] | undefined> = { b: [], c: [] };
   recentChanges = 0;
+  term = term;
   readonly links: Record<string, PeerLink> = {};
   readonly reports = { unaskedMs: 0, linkTo: (id: string) => this.links[id] ?? {} };
   readonly handOver = new LeadershipTransfer(
@@ -46,7 +47,7 @@ class Stage {
       calls: { to: ({ address }) => this.#server(address) },
       servers: { livePeers: [peer('b'), peer('c')], contact: this.#contact() },
     },
-    term,
+    () => this.term,
   );
 
   #selfCheck(): { readonly conditions: readonly HealthCondition[] } {
@@ -131,6 +132,24 @@ test('a leader does not hand over to a lagging follower that is still calling it
   await stage.clock.advance(11_000);
   Object.assign(stage.links, { b: { failingMs: 17_000 }, c: { leaderSilenceMs: 17_000, term: term - 1 } });
   assert.deepEqual(await stage.check(), []);
+});
+
+test('a lagging follower does not keep an unreachable leader from handing over', async () => {
+  const stage = new Stage();
+  await stage.clock.advance(11_000);
+  Object.assign(stage.links, {
+    b: { leaderSilenceMs: 11_000, term: term - 1 },
+    c: { leaderSilenceMs: 11_000, term },
+  });
+  assert.deepEqual(await stage.check(), ['c']);
+});
+
+test('an unreachable leader hands over after a restored snapshot has lowered the term', async () => {
+  const stage = new Stage();
+  await stage.clock.advance(11_000);
+  stage.term = 3;
+  Object.assign(stage.links, { b: { failingMs: 1 }, c: { leaderSilenceMs: 11_000, term: 3 } });
+  assert.deepEqual(await stage.check(), ['c']);
 });
 
 test('a leader without RPC in either direction hands over, but not in its first minute', async () => {

@@ -32,12 +32,13 @@ interface LeadershipTransferContext extends Pick<ClusterContext, 'engine' | 'clo
 /** Transfers leadership away from this server when it is unhealthy. Create one per leadership term. */
 export class LeadershipTransfer {
   readonly #context: LeadershipTransferContext;
-  readonly #term: number;
+  readonly #term: () => number;
   readonly #sinceMs: number;
   #logged = '';
   #nextMs = 0;
 
-  constructor(context: LeadershipTransferContext, term: number) {
+  /** @param term returns this leader's term, which changes when a snapshot is restored */
+  constructor(context: LeadershipTransferContext, term: () => number) {
     this.#term = term;
     this.#context = context;
     this.#sinceMs = context.clock.monotonicMs();
@@ -91,10 +92,13 @@ export class LeadershipTransfer {
     if (termMs <= unreachableMs || links.length === 0) return [];
     if (links.every(({ failingMs = 0 }) => failingMs > unreachableMs))
       return termMs > isolatedTermMs && serverReports.unaskedMs > unreachableMs ? [undefined] : [];
-    const responding = links.filter(({ failingMs }) => failingMs === undefined);
-    const isUnreachable = responding.every(
-      ({ leaderSilenceMs = 0, term = 0 }) => term >= this.#term && leaderSilenceMs > unreachableMs,
+
+    // A follower with an earlier term reports the silence of an earlier leader.
+    const ownTerm = this.#term();
+    const responding = links.filter(
+      ({ failingMs, term = ownTerm }) => failingMs === undefined && term >= ownTerm,
     );
+    const isUnreachable = responding.every(({ leaderSilenceMs = 0 }) => leaderSilenceMs > unreachableMs);
     return isUnreachable ? responding.map(({ id }) => id) : [];
   }
 

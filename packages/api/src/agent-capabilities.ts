@@ -33,6 +33,7 @@ const capabilities = {
   /** Connects a session to a one-off run. A node that disables remote exec can't. */
   attach: { since: '0.5.0', attribute: 'serai.attach' },
   volumeSeeds: { since: '0.5.0', attribute: 'serai.volume_seeds' },
+  timeZoneMounts: { since: '0.5.0', attribute: 'driver.docker.volumes.time_zone' },
   allowedUsers: { since: '0.5.0', version: true },
   /** Gives tasks in other network modes their namespace's access to the cluster network. */
   guestFiltering: { since: '0.5.0', version: true },
@@ -52,7 +53,6 @@ const capabilities = {
   linkReports: { since: '0.5.0', probe: 'LeaderSilence in Status.RaftStats' },
 
   seedModes: { since: '0.6.0', attribute: 'serai.volume_seed_modes' },
-  timeZoneMounts: { since: '0.6.0', attribute: 'driver.docker.volumes.time_zone' },
   tokenRotation: { since: '0.6.0', version: true },
   addressChange: { since: '0.6.0', version: true },
   schedules: { since: '0.6.0', version: true },
@@ -94,7 +94,7 @@ export const seraiVersion = (node: MaybeNode): string | undefined => node?.Attri
 /** Whether a node has a capability. Nomad's clients have none, and an unknown version of Serai counts as a newer one. */
 export function nodeSupports(node: MaybeNode, name: CapabilityShownBy<'attribute' | 'version'>): boolean {
   const capability = capabilities[name];
-  if ('attribute' in capability) return Boolean(node?.Attributes?.[capability.attribute]);
+  if ('attribute' in capability) return node?.Attributes?.[capability.attribute] === 'true';
   return Boolean(seraiVersion(node)) && !predates(seraiVersion(node), name as CapabilityShownBy<'version'>);
 }
 

@@ -117,11 +117,13 @@ async function buildAndPush(
     localIds.set(service, image.id);
     const options = { client, name, prefer: storedId(service) ?? name, signal, env };
     // Services often share an image, and Docker's containerd store must export it for each push.
-    const pushedId = pushedIds.get(image.id);
+    // There, all platforms of a tag have the same ID.
+    const key = `${image.id} ${imagePlatforms.get(service)}`;
+    const pushedId = pushedIds.get(key);
     const result = pushedId
       ? await commitImage(pushedId, { ...options, name: pushedImageName(name) ?? name })
       : await session.pushing(name, (onProgress) => pushLocalImage(image, { ...options, onProgress }));
-    pushedIds.set(image.id, result.image.ID);
+    pushedIds.set(key, result.image.ID);
     return result;
   };
 

@@ -65,8 +65,9 @@ export function runDependencies({ service, job, source }: RunBasis, isFromFiles:
   const groupOf = (name: string): TaskGroup | undefined => {
     const group = findServiceGroup(job, name);
     if (!group || !job?.Stop) return group;
-    // A run before the first release leaves a group that was never released.
-    return [withStop(group, true)].find(isStoppedGroup);
+    // In a stopped job, a group with a count of 0 has nothing to start. It may never have been released.
+    const stopped = withStop(group, true);
+    return isStoppedGroup(stopped) ? stopped : undefined;
   };
   const inRelease = job ? [...withDependencies(job, [service])] : [];
   const names =

@@ -10,7 +10,8 @@ import { composeJobOf } from './converted-job.ts';
 import type { ComposeSession } from './session.ts';
 
 /**
- * Returns a function that gives an upload's entries to its image's user, or returns undefined if they stay as they are.
+ * Returns a function that makes the user of a service's image the owner of an upload's entries, so that the service can
+ * use them. That function returns undefined if the owners stay as they are.
  * `localIds` has the images that this release has pushed, by service.
  */
 export function uploadOwners(
@@ -39,6 +40,7 @@ export function uploadOwners(
 
   return async (upload, entries) => {
     const needsOwner = entries.some(({ kind, mode }) => (upload.isSeed ? kind === 'file' : !(mode & 0o004)));
+    // Files from Linux keep their own owners, and `listUpload` has already applied a numeric user.
     if (localPlatform.runsAgents || /^\d+(:\d+)?$/.test(upload.user) || !needsOwner) return undefined;
 
     // Services that fill one volume must agree on its owner. Root can use anybody's files.

@@ -42,10 +42,10 @@ export const hostVolumeKind: ObjectKind = {
     const given = decode(HostVolume, Spec);
     const Namespace = given.Namespace || planning.namespace;
     const ID = given.NodeID === '' ? given.Name : `${given.Name}@${given.NodeID}`;
-    const made = given.HostPath === '';
-    const method = made ? HostVolume_Create : HostVolume_Register;
+    const isCreate = given.HostPath === '';
+    const method = isCreate ? HostVolume_Create : HostVolume_Register;
     const compare = () => {
-      rejectInvalidObject(validateHostVolume(given, { made }));
+      rejectInvalidObject(validateHostVolume(given, { isCreate }));
       requirePlannedNamespace(planning, Namespace);
       const [stored, second] = hostVolumesNamed(planning.state, { Namespace, ID });
       if (second)
@@ -56,7 +56,7 @@ export const hostVolumeKind: ObjectKind = {
       )
         rejectInvalidObject(["a volume's plugin_id and node_pool cannot be changed"]);
       const wanted = { ...given, Namespace, ID: given.ID || (stored?.ID ?? '') };
-      const sizes = made
+      const sizes = isCreate
         ? (['RequestedCapacityMinBytes', 'RequestedCapacityMaxBytes'] as const)
         : (['HostPath', 'CapacityBytes'] as const);
       return fieldDifference(
@@ -85,12 +85,12 @@ export const csiVolumeKind: ObjectKind = {
 function compareCsiVolume(wanted: CSIVolume, planning: Planning): ReturnType<typeof fieldDifference> {
   const { context, state, guard, jobs } = planning;
   const { Namespace, ID, PluginID, Secrets } = wanted;
-  const made = wanted.ExternalID === '';
-  const method = made ? CSIVolume_Create : CSIVolume_Register;
-  rejectInvalidObject(validateCsiVolume(wanted, { made }));
+  const isCreate = wanted.ExternalID === '';
+  const method = isCreate ? CSIVolume_Create : CSIVolume_Register;
+  rejectInvalidObject(validateCsiVolume(wanted, { isCreate }));
   requirePlannedNamespace(planning, Namespace);
   const row = state.csiVolume(Namespace, ID);
-  if (row && (row.Volume.PluginID !== PluginID || (!made && row.Volume.ExternalID !== wanted.ExternalID)))
+  if (row && (row.Volume.PluginID !== PluginID || (!isCreate && row.Volume.ExternalID !== wanted.ExternalID)))
     rejectInvalidObject(["a volume's plugin_id and external_id cannot be changed"]);
   if (!row && !csiPlugins(state, PluginID).has(PluginID)) {
     const tasks = [...state.jobs({}), ...jobs.values()]

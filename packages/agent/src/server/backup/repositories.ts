@@ -113,6 +113,7 @@ export function startRepositoryCheck(
   { row, steps }: { readonly row: BackupSourceRow; readonly steps: readonly string[] },
   stamp: Stamp,
 ): Operation {
+  // Sampling is part of the periodic cleanup, so it postpones the next one.
   if (steps.includes('sample')) updateBackupSource(tx, row, { CleanAttemptedMs: stamp.nowMs });
   const addsVerify = (hasUnclassifiedError(row) || mayBeDamaged(row)) && steps.includes('sample');
 

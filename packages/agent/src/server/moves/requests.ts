@@ -174,7 +174,7 @@ export function cloneOf(
     RequestedCapacityMinBytes: row.Spec ? hostVolumeBytes(row.Spec) : 0,
   });
 
-  const [error] = validateHostVolume({ ...Spec, Name: short }, { made: true });
+  const [error] = validateHostVolume({ ...Spec, Name: short }, { isCreate: true });
   if (error) throw new AppError('invalid', `invalid volume: ${error}`);
   const isTaken = volumeSources(state).some(
     ({ row: other, nodeId }) =>

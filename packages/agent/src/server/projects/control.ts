@@ -19,7 +19,7 @@ import {
 } from '#model';
 import type { StateReader } from '#state';
 import type { ProjectName } from './context.ts';
-import { admitAsStarter, storeVersion } from './job-steps.ts';
+import { checkJobAdmission, storeVersion } from './job-steps.ts';
 import { type Change, checkNotPaused, projectJob, rolloutKind } from './rollout.ts';
 import type { Rollout } from './rollout-data.ts';
 
@@ -64,7 +64,7 @@ function planControl(state: StateReader, run: Rollout<ControlArgs>): Change | un
   const job = withSelection(withRelease(changed, current), current, { recreated });
 
   // What the cluster no longer admits can still be stopped.
-  if (!stops) admitAsStarter(state, run, job);
+  if (!stops) checkJobAdmission(state, run, job);
   return {
     job,
     notes: stops ? groups.filter((group) => !runsOnce(group)).map(({ Name }) => `${Name}: stopping`) : [],

@@ -104,7 +104,10 @@ async function stopProject(run: Run): Promise<void> {
   requireJobStoppedIfAny(run.context.store.snapshot(), run.args);
 }
 
-/** Deletes a project's own host volumes, except those that the request keeps or another job uses, and logs each decision. */
+/**
+ * Deletes a project's own host volumes, except those that the request keeps or another job uses. `down -volumes` also
+ * keeps directories, external volumes and volumes that are no longer mounted.
+ */
 async function deleteVolumes(run: Run): Promise<void> {
   const { context, args, log } = run;
   const state = context.store.snapshot();

@@ -78,7 +78,7 @@ export function storeVersion(
 }
 
 /** Runs the admission rules on a changed job, as if the operation's starter had submitted it. Throws if one rejects it. */
-export function admitAsStarter(state: StateReader, { context, stored }: Run, job: Job): void {
+export function checkJobAdmission(state: StateReader, { context, stored }: Run, job: Job): void {
   const caller = context.authorizer.byReference(must(stored().Starter, 'starter'));
   admitDerivedJob(context, state, { job, submitter: submitterOf({ caller }) });
 }

@@ -68,7 +68,7 @@ function forgetNewImages(tx: Tx, draft: ReleaseDraftRow, index: number): void {
   });
 }
 
-/** Fails a release before it changes anything if no node can run one of its services, even after old instances have exited. */
+/** Fails a release before it changes anything if no node can run a service that it deploys, even after old instances have exited. */
 async function checkPlacement(run: Rollout<ProjectName>): Promise<void> {
   const state = run.context.store.snapshot();
   const hasStopping = (now: StateReader): boolean =>

@@ -31,7 +31,7 @@ import { requireJobPermissions } from '../jobs/job-permissions.ts';
 import { keptValueNotes, saveClusterValues, withClusterValues } from '../jobs/project-edits.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import type { ProjectName } from './context.ts';
-import { admitAsStarter, storeVersion } from './job-steps.ts';
+import { checkJobAdmission, storeVersion } from './job-steps.ts';
 import { type Change, checkNotPaused, projectJob, type RolloutKind, rolloutKind } from './rollout.ts';
 import type { Rollout } from './rollout-data.ts';
 import { restoredJob } from './undo.ts';
@@ -198,6 +198,6 @@ function admitRollback(state: StateReader, run: Rollout<RollbackArgs>, target: J
   requireJobPermissions({ demand }, { job: target, override: false });
 
   const job = withVaultLogins(run.context, withRevertedRelease(target, current));
-  admitAsStarter(state, run, job);
+  checkJobAdmission(state, run, job);
   return job;
 }

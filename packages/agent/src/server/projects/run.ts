@@ -102,7 +102,7 @@ export async function runService(
   return { ...reply, IsAttached };
 }
 
-/** Returns the job that runs a service without instances once, as its release defines it. */
+/** Returns the one-off job for one run of a scheduled service, as the current release defines that service. */
 export function scheduledRunJob(
   state: StateReader,
   parent: Job,

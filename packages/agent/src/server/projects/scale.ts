@@ -8,7 +8,7 @@ import { findTaskGroup, scalingProblem, withCounts, withRelease } from '#model';
 import { addScalingEvent, type StateReader } from '#state';
 import { checkCount } from '../jobs/scaling.ts';
 import type { ProjectName } from './context.ts';
-import { admitAsStarter, storeVersion } from './job-steps.ts';
+import { checkJobAdmission, storeVersion } from './job-steps.ts';
 import { type Change, checkNotPaused, projectJob, rolloutKind } from './rollout.ts';
 import type { Rollout } from './rollout-data.ts';
 
@@ -35,7 +35,7 @@ function planScaling(state: StateReader, run: Rollout<ScaleArgs>): Change {
   const counts = new Map(args.Counts);
   const scaled = withCounts(current, ({ Name }) => counts.get(Name));
   const job = withRelease(scaled, current);
-  admitAsStarter(state, run, job);
+  checkJobAdmission(state, run, job);
   return {
     job,
     notes: changes.flatMap(({ group, count }) => [

@@ -44,8 +44,8 @@ export function decideUndo({ data, isCanceled, job, before }: UndoFacts): UndoDe
   const mustStop = job.Stop || !before || before.Stop || mustStopBetween(job, before);
   if (isCanceled) return mustStop ? 'stop-first' : 'restore';
 
-  // A first release has nothing to return to, and one unhealthy service is no reason to stop an unchanged project again.
+  // A first release has nothing to return to. A project that was only started again keeps its healthy services running.
   if (!before || (before.Stop && isSameRelease(before, job))) return 'keep-failure';
-  // Where no stop is needed, `auto_revert` has decided against a rollback.
+  // The deployment does the rollbacks that need no stop. If the failed version is still current, `auto_revert` chose none.
   return mustStop ? 'stop-first' : 'keep-failure';
 }

@@ -26,8 +26,8 @@ import { upsertHostVolume } from './volume-writes.ts';
 /** Returns the `HostVolume.*` and `TaskGroupHostVolumeClaim.*` endpoints. */
 export function volumeEndpoints(context: VolumeContext): readonly Endpoint[] {
   return [
-    endpoint(HostVolume_Create, (args, rpc) => upsertHostVolume(context, { args, rpc, made: true })),
-    endpoint(HostVolume_Register, (args, rpc) => upsertHostVolume(context, { args, rpc, made: false })),
+    endpoint(HostVolume_Create, (args, rpc) => upsertHostVolume(context, { args, rpc, isCreate: true })),
+    endpoint(HostVolume_Register, (args, rpc) => upsertHostVolume(context, { args, rpc, isCreate: false })),
     endpoint(HostVolume_Delete, (args, rpc) => removeHostVolume(context, args, rpc)),
     endpoint(HostVolume_Get, (args, rpc) =>
       query<{ readonly Volume: HostVolume | null }>(context, { args, rpc }, (snapshot, watch) => {

@@ -40,24 +40,29 @@ import type { VolumeContext } from './context.ts';
 type VolumeCall = Args<typeof HostVolume_Create>;
 
 /**
- * Handles the RPC `HostVolume.Create`, which provisions a dynamic host volume, if `made` is set, and otherwise
+ * Handles the RPC `HostVolume.Create`, which provisions a dynamic host volume, if `isCreate` is set, and otherwise
  * `HostVolume.Register`, which records a path that already exists.
  */
 export async function upsertHostVolume(
   context: VolumeContext,
-  { args, rpc, made }: { readonly args: VolumeCall; readonly rpc: ServerCall; readonly made: boolean },
+  {
+    args,
+    rpc,
+    isCreate,
+  }: { readonly args: VolumeCall; readonly rpc: ServerCall; readonly isCreate: boolean },
 ): Promise<Reply<typeof HostVolume_Create>> {
   const given = args.Volume;
   const namespace = given?.Namespace || namespaceOf(args);
   // Authorize against the volume's namespace, not the request's.
-  rpc.guard.require((made ? HostVolume_Create : HostVolume_Register).access.capability, namespace);
+  rpc.guard.require((isCreate ? HostVolume_Create : HostVolume_Register).access.capability, namespace);
   if (!given) throw new AppError('invalid', 'missing volume: the body is {"Volume": {…}}');
-  const errors = validateHostVolume({ ...given, Namespace: namespace }, { made });
+  const errors = validateHostVolume({ ...given, Namespace: namespace }, { isCreate });
   if (errors.length > 0) throw new AppError('invalid', `invalid volume: ${formatErrors(errors)}`);
   const state = context.store.snapshot();
   const rules = state.namespace(namespace);
   if (!rules) throw new AppError('invalid', `there is no namespace ${JSON.stringify(namespace)}`);
 
+  // After a snapshot restore, a node may have a volume that the servers lack. Only a management token may adopt it.
   const orphanNode = rpc.guard.allows({ on: 'management' }) ? nodeOfOrphan(state, given) : undefined;
   const before =
     given.ID === '' || orphanNode
@@ -71,8 +76,8 @@ export async function upsertHostVolume(
     ...wanted,
     NodeID: node.ID,
     NodePool: node.NodePool,
-    HostPath: made ? (before?.HostPath ?? '') : given.HostPath,
-    CapacityBytes: made ? (before?.CapacityBytes ?? 0) : given.CapacityBytes,
+    HostPath: isCreate ? (before?.HostPath ?? '') : given.HostPath,
+    CapacityBytes: isCreate ? (before?.CapacityBytes ?? 0) : given.CapacityBytes,
     State: '',
     CreateTime: before?.CreateTime ?? nowNs,
     ModifyTime: nowNs,

@@ -75,15 +75,15 @@ export async function requireCsiVolume(client: ApiClient, arg: string): Promise<
 export async function putCsiVolume(
   context: CommandContext,
   client: ApiClient,
-  of: { readonly volume: CSIVolume; readonly made: boolean },
+  of: { readonly volume: CSIVolume; readonly isCreate: boolean },
 ): Promise<number> {
-  const { volume, made } = of;
+  const { volume, isCreate } = of;
   const input = {
     params: { id: volume.ID },
     body: { Volumes: [volume] },
     options: volume.Namespace === '' ? {} : { namespace: volume.Namespace },
   };
-  if (!made) {
+  if (!isCreate) {
     await attempting('Error registering volume', client.value(routes.csi.register, input));
     context.ui.output(`Successfully registered volume ${JSON.stringify(volume.ID)}!`);
     return 0;

@@ -29,7 +29,7 @@ const putVolumeFlags = {
 async function putVolume(
   context: CommandContext,
   flags: Flags<'json' | 'id' | 'detach' | 'verbose' | ApiFlag>,
-  of: { readonly args: readonly string[]; readonly made: boolean },
+  of: { readonly args: readonly string[]; readonly isCreate: boolean },
 ): Promise<number> {
   exactArgs(of.args, 1, 'the file with the volume, or "-"');
   const path = of.args[0] ?? '';
@@ -47,23 +47,24 @@ async function putVolume(
   if (isCsiVolumeFile(source))
     return await putCsiVolume(context, client, {
       volume: parseCsiVolume(file, systemRandom),
-      made: of.made,
+      isCreate: of.isCreate,
     });
 
   const parsed = parseVolume(file, systemRandom);
   const volume = flags.has('id')
     ? { ...parsed, ID: (await findHostVolume(client, flags.text('id'))).ID }
     : parsed;
-  if (of.made && !volume.ID && !volume.NodeID && !(await confirmDuplicate(context, client, volume))) return 1;
+  if (of.isCreate && !volume.ID && !volume.NodeID && !(await confirmDuplicate(context, client, volume)))
+    return 1;
 
   const body = { Volume: volume, PolicyOverride: false };
-  const { Volume: stored, Warnings } = of.made
+  const { Volume: stored, Warnings } = of.isCreate
     ? await attempting('Error creating volume', client.value(routes.volumes.createHost, { body }))
     : await attempting('Error registering volume', client.value(routes.volumes.registerHost, { body }));
   if (!stored) throw new Error('the response from the agent contains no volume');
   if (Warnings) context.ui.warn(`Volume Warnings:\n${Warnings}\n`);
   const { ID, Namespace } = stored;
-  const did = volume.ID ? 'Updated' : of.made ? 'Created' : 'Registered';
+  const did = volume.ID ? 'Updated' : of.isCreate ? 'Created' : 'Registered';
   context.ui.output(`==> ${did} host volume ${stored.Name} with ID ${ID}`);
   if (flags.bool('detach')) return 0;
 
@@ -112,7 +113,7 @@ standard input. With -id, or the ID of an existing volume in the file, that volu
 example.`,
   flags: putVolumeFlags,
   usesApi: true,
-  run: (context, flags, args) => putVolume(context, flags, { args, made: true }),
+  run: (context, flags, args) => putVolume(context, flags, { args, isCreate: true }),
 });
 
 /** The `serai volume register` command. */
@@ -123,5 +124,5 @@ Registers existing storage as a volume: a directory on a node (node_id and host_
 provider (external_id). Deleting a registered host volume does not delete its directory.`,
   flags: putVolumeFlags,
   usesApi: true,
-  run: (context, flags, args) => putVolume(context, flags, { args, made: false }),
+  run: (context, flags, args) => putVolume(context, flags, { args, isCreate: false }),
 });

@@ -8,12 +8,12 @@ import { csiAccessModes, csiAttachmentModes } from './volume.ts';
 export const maxCsiIdLength = 256;
 
 /**
- * Validates a CSI volume and returns the error messages. `made` means that its plugin creates it, as opposed to
+ * Validates a CSI volume and returns the error messages. `isCreate` means that its plugin creates it, as opposed to
  * registering an existing one.
  */
 export function validateCsiVolume(
   volume: CSIVolume,
-  { made }: { readonly made: boolean },
+  { isCreate }: { readonly isCreate: boolean },
 ): readonly string[] {
   const errors = new ErrorList();
   const { ID, PluginID, ExternalID } = volume;
@@ -24,11 +24,11 @@ export function validateCsiVolume(
   errors.addIf(/[\0\n]/.test(ID), 'volume ID must be a single line');
   errors.addIf(PluginID === '', 'missing plugin ID: "plugin status" lists the available plugins');
   errors.addIf(
-    !made && ExternalID === '',
+    !isCreate && ExternalID === '',
     'missing external ID: the ID that the storage provider assigned to the volume',
   );
   errors.addIf(
-    made && ExternalID !== '',
+    isCreate && ExternalID !== '',
     'a volume that is created has no external ID yet: register it instead',
   );
   errors.addIf(capabilities.length === 0, 'must include at least one capability block');

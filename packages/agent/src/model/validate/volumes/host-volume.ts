@@ -38,10 +38,13 @@ export function hostVolumeWarnings(volume: HostVolume): string[] {
 }
 
 /**
- * Validates a dynamic host volume and returns the error messages. `made` means that a plugin creates it, as opposed to
+ * Validates a dynamic host volume and returns the error messages. `isCreate` means that a plugin creates it, as opposed to
  * registering an existing one.
  */
-export function validateHostVolume(volume: HostVolume, { made }: { readonly made: boolean }): string[] {
+export function validateHostVolume(
+  volume: HostVolume,
+  { isCreate }: { readonly isCreate: boolean },
+): string[] {
   const errors: string[] = [];
   const addIf = (wrong: boolean, text: string): void => {
     if (wrong) errors.push(text);
@@ -57,7 +60,7 @@ export function validateHostVolume(volume: HostVolume, { made }: { readonly made
   addIf(ID !== '' && !uuid.test(ID), `id ${quote(ID)} is not a UUID: omit it to have one generated`);
   addIf(min < 0 || max < 0, 'capacity must not be negative');
   addIf(max > 0 && min > max, `capacity_max (${max}) must be larger than capacity_min (${min})`);
-  if (made) {
+  if (isCreate) {
     addIf(
       !isVolumePluginName(PluginID),
       `plugin_id ${quote(PluginID)} can't be the name of a plugin; "mkdir" is built in`,

@@ -43,7 +43,7 @@ export const upsertEndpoints = (context: VolumeContext): readonly Endpoint[] => 
   // Adds or updates volumes that already exist in the storage.
   endpoint(CSIVolume_Register, async (args, rpc) => {
     let index = 0;
-    for (const given of validatedVolumes(context, args, { rpc, made: false })) {
+    for (const given of validatedVolumes(context, args, { rpc, isCreate: false })) {
       await validateAtPlugin(context, given, rpc);
       const before = context.store.snapshot().csiVolume(given.Namespace, given.ID);
       // No plugin reports where an existing volume is, so the required topology stands for that.
@@ -59,7 +59,7 @@ export const upsertEndpoints = (context: VolumeContext): readonly Endpoint[] => 
   endpoint(CSIVolume_Create, async (args, rpc) => {
     const made: CSIVolume[] = [];
     let index = 0;
-    for (const volume of validatedVolumes(context, args, { rpc, made: true })) {
+    for (const volume of validatedVolumes(context, args, { rpc, isCreate: true })) {
       const before = context.store.snapshot().csiVolume(volume.Namespace, volume.ID);
       const stored = before
         ? await updateVolume(context, {
@@ -159,13 +159,13 @@ async function updateVolume(
 function validatedVolumes(
   context: VolumeContext,
   args: Args<typeof CSIVolume_Register>,
-  { rpc, made }: { readonly rpc: ServerCall; readonly made: boolean },
+  { rpc, isCreate }: { readonly rpc: ServerCall; readonly isCreate: boolean },
 ): readonly CSIVolume[] {
   const state = context.store.snapshot();
   const given = args.Volumes ?? [];
   const volumes = given.map((volume) => ({ ...volume, Namespace: volume.Namespace || namespaceOf(args) }));
   // Authorize against the volumes' namespaces, not the request's.
-  const { capability } = (made ? CSIVolume_Create : CSIVolume_Register).access;
+  const { capability } = (isCreate ? CSIVolume_Create : CSIVolume_Register).access;
   rpc.guard.require(capability, volumes[0]?.Namespace ?? namespaceOf(args));
   for (const { Namespace } of volumes) rpc.guard.require(capability, Namespace);
 
@@ -173,7 +173,7 @@ function validatedVolumes(
   if (volumes.length > maxVolumes)
     throw new AppError('limit', `a request may have ${maxVolumes} volumes, not ${volumes.length}`);
   for (const volume of volumes) {
-    const errors = validateCsiVolume(volume, { made });
+    const errors = validateCsiVolume(volume, { isCreate });
     if (errors.length > 0) throw new AppError('invalid', `volume validation: ${formatErrors(errors)}`);
     if (!state.namespace(volume.Namespace))
       throw new AppError('invalid', `there is no namespace ${JSON.stringify(volume.Namespace)}`);

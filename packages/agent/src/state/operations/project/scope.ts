@@ -39,7 +39,10 @@ export function withDirectScope(state: StateReader, job: Job, kind: 'change' | '
   return scoped.TaskGroups?.some(isDeployed) ? scoped : job;
 }
 
-/** Whether a version's success makes it stable. Stopping, starting or scaling other services repairs no failed release. */
+/**
+ * Whether a job version that has succeeded may become a rollback target. A version that left a failed service out, such
+ * as one that only scaled a healthy service, may do so only if the project's current release has not failed.
+ */
 export function mayBecomeStable(state: StateReader, job: Job): boolean {
   if (!maySkipFailedGroup(job)) return true;
   const status = currentRelease(findProject(state, job.Namespace, job.ID))?.Status;

@@ -44,7 +44,8 @@ const units: readonly (readonly [string, number])[] = [
   ['s', 1],
 ];
 
-function formatSeconds(seconds: number): string {
+/** Formats a duration in its two largest units, such as `2h3m`. */
+export function formatSeconds(seconds: number): string {
   const parts: string[] = [];
   // Twelve 30-day months are less than a year. Round up to avoid "9y12mo".
   const ofYear = seconds % yearSeconds;

@@ -32,8 +32,6 @@ import { keptSubmission } from '../jobs/job-writes.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { releaseDraftPurpose } from '../keyring/sealed-fields.ts';
 import { startOperation } from '../operations/start.ts';
-import { requestFailures } from '../overview/status/requests.ts';
-import { unreachableNodes } from '../overview/status/unreachable.ts';
 import { olderServerProblem, withConcealedRoutes } from './conceal.ts';
 import { onProject, type ProjectContext, type ProjectName } from './context.ts';
 import { controlActions, controlKind } from './control.ts';
@@ -41,6 +39,7 @@ import { admitConvertedFiles } from './converted-files.ts';
 import { downKind } from './down.ts';
 import { editNames } from './env-edit.ts';
 import { deleteOrphanedRecord } from './legacy.ts';
+import { currentObservations } from './observations.ts';
 import { pullImages } from './pull.ts';
 import { releaseKind } from './release.ts';
 import { lastSettledRelease, rollbackKind } from './rollback.ts';
@@ -67,9 +66,7 @@ const nameOf = (args: { readonly Namespace: string; readonly JobID: string }): P
 
 const statusInputs = (context: ProjectContext, state: StateSnapshot): StatusInputs => ({
   routes: ingressRoutes(state),
-  nowMs: context.clock.nowMs(),
-  unreachable: unreachableNodes(context, state),
-  requests: requestFailures(context, state),
+  ...currentObservations(context, state),
 });
 
 /** Returns the `Project.*` endpoints. */

@@ -8,10 +8,11 @@ import { openOperations, upsertEvals } from '#state';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import { forceReschedule } from '../jobs/job-writes.ts';
 import { jobView } from '../overview/status/service.ts';
-import { appliesAt, problemsOf, serviceReports } from '../overview/status/status.ts';
+import { serviceReports, statusAt } from '../overview/status/status.ts';
 import type { ProjectName } from './context.ts';
 import { type GroupProblem, groupProblems } from './group-problems.ts';
 import { untilJob } from './job-steps.ts';
+import { currentObservations } from './observations.ts';
 import type { Rollout, RolloutData } from './rollout-data.ts';
 
 /** Milliseconds for which a release waits for another service to start or recover. Then that counts as unhealthy. */
@@ -29,12 +30,14 @@ const descriptions = {
 
 type Run = Rollout<ProjectName>;
 
-/** Returns the problems of the groups that a rollout has skipped, or of all groups if it changed nothing. */
+/** Whether a rollout has left a group as it was, because it skipped the group or changed nothing at all. */
+const isUntouched = (run: Run, job: Job, name: string): boolean =>
+  run.stored().Data.Written === undefined || isSkippedGroup(job, name);
+
+/** Returns the problems of the groups that a rollout has left as they were. */
 function skippedGroupProblems(run: Run, job: Job): [string, GroupProblem][] {
-  const isUnchanged = run.stored().Data.Written === undefined;
-  return [...groupProblems(run.context.store.snapshot(), job, run.context.clock.nowMs())].filter(
-    ([name]) => isUnchanged || isSkippedGroup(job, name),
-  );
+  const problems = groupProblems(run.context.store.snapshot(), job, run.context.clock.nowMs());
+  return [...problems].filter(([name]) => isUntouched(run, job, name));
 }
 
 /** Has the failed allocations of these groups replaced, outside any deployment, and waits for the scheduler. */
@@ -85,14 +88,27 @@ async function awaitNamedServices(
   }
 }
 
-/** Describes a skipped group's problem. If it runs but fails, that is the status that `compose ps` shows. */
-function describe({ context }: Run, job: Job, name: string, problem: GroupProblem): string {
-  const reports = problem === 'unhealthy' ? serviceReports(jobView(context.store.snapshot(), job)) : [];
-  const current = reports
-    .filter(({ service }) => service.group.Name === name)
-    .flatMap(problemsOf)
-    .find((each) => appliesAt(each, context.clock.nowMs()));
-  return current ? `is ${current.status}` : descriptions[problem];
+/**
+ * Describes what is wrong with each group that a rollout has left as it was. A group that runs is described by the
+ * status that `compose ps` shows, also if that is no reason to fail the release.
+ */
+function describeProblems(
+  run: Run,
+  job: Job,
+  problems: readonly [string, GroupProblem][],
+): Map<string, string> {
+  const state = run.context.store.snapshot();
+  const observed = currentObservations(run.context, state);
+  const described = new Map<string, string>();
+  for (const report of serviceReports(jobView(state, job))) {
+    const { Name } = report.service.group;
+    const { status, reason } = statusAt(report, observed);
+    if (reason !== undefined && isUntouched(run, job, Name)) described.set(Name, `is ${status}`);
+  }
+
+  for (const [name, problem] of problems)
+    if (problem !== 'unhealthy' || !described.has(name)) described.set(name, descriptions[problem]);
+  return described;
 }
 
 /** Warns about each skipped service that has a problem. Throws if a release that changed something has selected one. */
@@ -103,15 +119,16 @@ export async function reportSkippedServices(run: Run, target: RolloutData['Targe
   if (kept) await awaitNamedServices(run, job, target);
 
   const found = skippedGroupProblems(run, job);
-  for (const [name, problem] of found)
+  const described = describeProblems(run, job, found);
+  for (const [name, description] of described)
     await run.warn(
-      `${name}: ${describe(run, job, name, problem)}, and was not changed. See "serai compose ps -all ${shellQuote(name)}"`,
+      `${name}: ${description}, and was not changed. See "serai compose ps -all ${shellQuote(name)}"`,
     );
 
   const failed = found.filter(([name]) => kept && !kept.includes(name));
   if (failed.length === 0) return;
   await run.save(() => ({ Cause: 'others-unhealthy' }));
-  const reasons = failed.map(([name, problem]) => `${name} ${describe(run, job, name, problem)}`);
+  const reasons = failed.map(([name]) => `${name} ${described.get(name)}`);
   if (run.stored().Data.Written !== undefined)
     throw new AppError('unavailable', `the change is in effect, but ${reasons.join(', and ')}`);
 }

@@ -21,7 +21,7 @@ import {
 import { defineCommand } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { dataFlags, printData } from '../../output/data.ts';
-import { formatAge, shortId } from '../../output/format.ts';
+import { formatSeconds, shortId } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 import { placementFailures } from '../../sections/placement-failures.ts';
 import { composeGlobalFlags, composeSession, ignoredSwitch, selectedComposeNames } from './project.ts';
@@ -129,7 +129,8 @@ function describeProblem(
   { Name, Status, StatusReason, StatusSince = 0 }: ProjectService,
   nowMs: number,
 ): string {
-  const since = StatusSince > 0 ? ` (since ${formatAge(StatusSince / 1e6, nowMs)})` : '';
+  const seconds = Math.max(1, Math.floor((nowMs - StatusSince / 1e6) / 1000));
+  const since = StatusSince > 0 ? ` (for ${formatSeconds(seconds)})` : '';
   return `${Name} is ${Status}: ${StatusReason}${since}`;
 }
 

@@ -466,6 +466,19 @@ test('a release calls a crashing neighbor what its status does', async (t) => {
   assert.match(await project.ends(release('three'), 'failed'), /but mailer is crashing$/);
 });
 
+test('a release succeeds beside a degraded service, and warns about it', async (t) => {
+  const { cluster, project, submit, codes, crash, run } = await start(t, 'mailer', 'web');
+  const release = (web: string) =>
+    submit(mapGroups(shop({ ...codes, web }), (group) => ({ ...group, Run: 'until_success' })));
+  await project.ends(release('two'));
+  await cluster.advance(5_000);
+  await crash('mailer');
+  await run('mailer');
+  const warning = /mailer: is degraded, and was not changed/;
+  assert.match(await project.ends(release('three')), warning);
+  assert.match(await project.ends(release('three')), warning);
+});
+
 test("a failed release's issue has the output of the check that failed it", async (t) => {
   const { cluster, project, submit, report, issues } = await start(t, 'web');
   const node = must(cluster.nodes[0], 'node');

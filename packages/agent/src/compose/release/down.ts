@@ -181,7 +181,10 @@ async function restartDockerComposeContainers(
     );
 }
 
-/** Throws if Compose's containers would start beside a job that is not stopped here, such as one in another namespace. */
+/**
+ * Throws if `compose down -rollback` would start Docker Compose's containers on data that stays in use. The command
+ * stops only `job`, so a job with another name or namespace would keep writing there.
+ */
 async function checkRollback(
   session: ComposeSession,
   id: string,

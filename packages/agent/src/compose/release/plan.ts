@@ -55,7 +55,11 @@ type ConversionInput = Inspection & Pick<ComposeProject, 'changedLegacyFiles' | 
 /** A release's job, with all else that its conversion has found. */
 type ConvertedRelease = ComposeJob & Pick<ReleasePlan, 'stack'>;
 
-/** Converts a release's files to its job. Before anything is `pushed`, the result says what to push. */
+/**
+ * Converts a release's Compose files to its job. Without `pushed`, the result lists the images and files to push.
+ * Binary secrets that don't fit into the job's variable are uploaded as files. `changedLegacyFiles` names the services
+ * whose files have changed since Serai 0.4.0 uploaded them.
+ */
 export function convertRelease(
   inspection: ConversionInput,
   pushed: PushedContent = { images: new Map(), files: new Map() },

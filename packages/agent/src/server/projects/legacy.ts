@@ -52,7 +52,10 @@ export function deleteOrphanedRecord(tx: Tx, { Namespace, ID }: ProjectName): vo
   if (tx.get('projects', key) && !findProject(tx, Namespace, ID)) tx.delete('projects', key);
 }
 
-/** Whether a leader of Serai 0.4.0, which runs no operations, has changed or purged the job since this operation began. */
+/**
+ * Whether a leader of Serai 0.4.0, which runs no operations, has changed or purged the job since this operation began.
+ * `UnrecordedIndex` is the index of its last change. Its purge deletes the job but leaves the row in `projects`.
+ */
 export function wasChangedByLegacyLeader(
   state: StateReader,
   { args: { Namespace, ID }, stored }: Run,

@@ -134,6 +134,10 @@ function outdatedFileNotes(
     : [];
 }
 
+/**
+ * Returns a note about items that a user added to the project's variable and that no service reads. Only names in the
+ * form `service__KEY` count. `read` has the release's items by name, without a version suffix such as `__v2`.
+ */
 function unreadItemNotes(values: ProjectValues, read: ReadonlyMap<string, string>): string[] {
   const unused = [...values.view().keys()].filter(
     (name) => name.includes('__') && !values.owns(name) && !read.has(unversionedKey(name)),

@@ -131,7 +131,9 @@ function reasonToPostpone(state: StateReader, job: Job, service: string): string
   );
 }
 
+/** Whether a dependency of a scheduled service has started or is healthy, as its condition requires. */
 function isDependencyMet(state: StateReader, job: Job, { Name, Condition }: GroupDependency): boolean {
+  // `reasonToPostpone` has already checked that run-once dependencies, such as migrations, have completed.
   if (runsOnce(findTaskGroup(job, Name))) return true;
 
   const allocs = state.allocsByJob(job.Namespace, job.ID).filter(({ TaskGroup }) => TaskGroup === Name);

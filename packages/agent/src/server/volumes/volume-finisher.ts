@@ -34,6 +34,7 @@ export class VolumeFinisher {
       if (table === 'hostVolumes' && after) this.#startIfUnfinished(after as HostVolume);
   }
 
+  /** Starts one background task per volume that retries its pending creation or deletion until that completes. */
   #startIfUnfinished(volume: HostVolume): void {
     if (!isUnfinished(volume) || this.#running.has(volume.ID)) return;
     this.#running.add(volume.ID);

@@ -31,6 +31,8 @@ interface TimeChartProps {
   readonly bytes?: boolean;
   /** Shows the total instead of the latest value, for counts of events. */
   readonly total?: boolean;
+  /** Shown instead of the latest value and its limits, if there is no current one. */
+  readonly missing?: string | undefined;
 }
 
 /** A chart of values per interval that fills its container's width. The pointer selects the value shown above it. */
@@ -60,9 +62,10 @@ export function TimeChart(props: TimeChartProps): JSX.Element {
       ? undefined
       : points.findLast(({ at }) => at <= pointedAt && pointedAt < at + period.step);
   const usual = total ? points.reduce((sum, { value }) => sum + value, 0) : points.at(-1)?.value;
-  const summary = usual === undefined ? '–' : text(usual);
+  const summary = props.missing ?? (usual === undefined ? '–' : text(usual));
+  const shown = pointed ?? (props.missing === undefined ? points.at(-1) : undefined);
   const bounds = limits.flatMap((limit) => {
-    const bound = limit.points.find(({ at }) => at === (pointed ?? points.at(-1))?.at);
+    const bound = limit.points.find(({ at }) => at === shown?.at);
     return bound ? `${text(bound.value)} ${limit.label}` : [];
   });
   return (

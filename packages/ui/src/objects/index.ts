@@ -6,6 +6,8 @@ export { ChangeImpact } from './change-impact.tsx';
 export { ChangeLine, changeKey, isNamespacedKind } from './change-line.tsx';
 export { changeCount, diffSummary } from './diff-lines.ts';
 export { evaluationColumns } from './evaluation-columns.tsx';
+export { imageName, imageReference } from './image-name.ts';
+export { isEventIssue, issueTone } from './issues.ts';
 export { FailDeployment, PromoteDeployment } from './job-actions/deployment.tsx';
 export { usePolicyOverride } from './job-actions/policy-override.tsx';
 export { RestartJob } from './job-actions/restart.tsx';

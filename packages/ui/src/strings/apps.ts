@@ -66,6 +66,7 @@ export const activityStrings = {
   requests: 'Requests',
   errors: 'Errors (5xx)',
   latency: 'Latency (p95)',
+  notMeasured: 'not measured',
   memoryOf: (service: string): string => `Memory of ${service}`,
   restarts: (count: number): string => pluralize(count, 'restart'),
   noRequests: 'The ingress has had no requests for this app in this period.',

@@ -42,6 +42,8 @@ export const jobStrings = {
   },
   version: (version: number): string => `Version ${version}`,
   submitted: 'submitted',
+  /** Replaces the version of a project's job, which would be taken for a release number. */
+  changed: 'Last changed',
   notFound: 'This job does not exist',
   notFoundHint: 'It was purged, or it is in a namespace that you can’t read.',
   toList: 'All jobs',

@@ -147,16 +147,16 @@ function MemoryChart({
   points,
   ...axis
 }: Axis & { readonly service: string; readonly points: readonly MemoryPoint[] }): JSX.Element {
+  // Zero means that nothing was measured, as between the crashes of a container.
   const series = (field: 'MemoryBytes' | 'MemoryLimitBytes'): Point[] =>
-    points.map((point) => ({ at: point.Time * 1000, value: point[field] }));
+    points.map((point) => ({ at: point.Time * 1000, value: point[field] })).filter(({ value }) => value > 0);
   return (
     <TimeChart
       {...axis}
       label={strings.memoryOf(service)}
       points={series('MemoryBytes')}
-      limits={[
-        { label: usageStrings.limit, points: series('MemoryLimitBytes').filter(({ value }) => value > 0) },
-      ]}
+      missing={points.at(-1)?.MemoryBytes === 0 ? strings.notMeasured : undefined}
+      limits={[{ label: usageStrings.limit, points: series('MemoryLimitBytes') }]}
       text={formatBytes}
       bytes
     />

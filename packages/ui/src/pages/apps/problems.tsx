@@ -4,9 +4,9 @@
 import { type AttentionItem, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { ProblemNotice } from '../../app/index.ts';
-import { CopyButton, capitalize, Notice, parseTimestamp, Time, type Tone } from '../../design/index.ts';
+import { CopyButton, Notice, parseTimestamp, Time } from '../../design/index.ts';
 import { type LiveResult, useLive } from '../../live/index.ts';
-import { statusBadge } from '../../objects/index.ts';
+import { isEventIssue, issueTone, statusBadge } from '../../objects/index.ts';
 import { appStrings as strings } from '../../strings/apps.ts';
 import { LogsButton } from './logs-button.tsx';
 import type { AppName, AppProps } from './view.ts';
@@ -59,21 +59,15 @@ export function ProblemList({
   );
 }
 
-const tones: Readonly<Record<string, Tone>> = { high: 'bad', medium: 'warn', low: 'busy' };
-
-function Title({
-  text,
-  sinceMs,
-}: {
-  readonly text: string;
-  readonly sinceMs: number | undefined;
-}): JSX.Element {
+function Title({ item }: { readonly item: AttentionItem }): JSX.Element {
+  const sinceMs = parseTimestamp(item.Since);
+  const lasts = !isEventIssue(item);
   return (
     <>
-      {text}{' '}
+      {item.What}{' '}
       {sinceMs !== undefined && (
         <span class="age">
-          {strings.duration} <Time at={sinceMs} bare />
+          {lasts && strings.duration} <Time at={sinceMs} bare={lasts} />
         </span>
       )}
     </>
@@ -83,8 +77,8 @@ function Title({
 function Issue({ app, item }: AppProps & { readonly item: AttentionItem }): JSX.Element {
   return (
     <Notice
-      tone={tones[item.Severity] ?? 'warn'}
-      title={<Title text={item.What} sinceMs={parseTimestamp(item.Since)} />}
+      tone={issueTone(item)}
+      title={<Title item={item} />}
       actions={
         <>
           {item.Service !== '' && <LogsButton app={app} service={item.Service} />}
@@ -95,7 +89,7 @@ function Issue({ app, item }: AppProps & { readonly item: AttentionItem }): JSX.
         </>
       }
     >
-      <p>{capitalize(item.Why)}</p>
+      <p>{item.Why}</p>
       {item.Next !== '' && (
         <p>
           {strings.next} {item.Next}

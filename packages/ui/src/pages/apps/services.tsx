@@ -5,13 +5,11 @@ import type { AttentionItem, ProjectService } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { Badge, type Column, nanosecondsToMs, Section, Table, Time } from '../../design/index.ts';
+import { imageReference } from '../../objects/index.ts';
 import { appStrings as strings } from '../../strings/apps.ts';
 import { badgeWithProblems } from './problems.tsx';
 import { Restart, Scale, ServiceButtons, type ServiceDialog } from './service-actions.tsx';
 import type { AppProps } from './view.ts';
-
-/** Returns an image's name without the made-up registry of images that the servers store. */
-const imageName = (image: string): string => image.replace(/^serai\.invalid\//, '');
 
 /** Lists an app's services. */
 export function Services({
@@ -33,8 +31,8 @@ export function Services({
       title: strings.image,
       wide: true,
       cell: ({ Image }) => (
-        <code class="long" title={imageName(Image)}>
-          {imageName(Image).split('@')[0]}
+        <code class="long" title={imageReference(Image)}>
+          {imageReference(Image).split('@')[0]}
         </code>
       ),
     },

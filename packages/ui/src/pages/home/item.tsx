@@ -5,21 +5,11 @@ import { type AttentionItem, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { GuardedButton, IfPermitted, linkTo, to, useClusterActions } from '../../app/index.ts';
-import {
-  CopyButton,
-  capitalize,
-  LinkButton,
-  parseTimestamp,
-  StatusIcon,
-  Time,
-  type Tone,
-} from '../../design/index.ts';
+import { CopyButton, LinkButton, parseTimestamp, StatusIcon, Time } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { PromoteDeployment, RevertJob, rescheduleJob } from '../../objects/index.ts';
+import { isEventIssue, issueTone, PromoteDeployment, RevertJob, rescheduleJob } from '../../objects/index.ts';
 import { homeStrings as strings } from '../../strings/home.ts';
 import { actionStrings } from '../../strings/objects.ts';
-
-const tones: Readonly<Record<string, Tone>> = { high: 'bad', medium: 'warn', low: 'busy' };
 
 /**
  * One row of the web UI's list of cluster problems: what is wrong, why, for how long, and a button for the next step.
@@ -28,20 +18,21 @@ export function AttentionRow({ item }: { readonly item: AttentionItem }): JSX.El
   const href = detailsLink(item);
   const since = parseTimestamp(item.Since);
   const until = parseTimestamp(item.Until);
+  const lasts = until === undefined && !isEventIssue(item);
   return (
     <li>
-      <StatusIcon tone={tones[item.Severity] ?? 'warn'} />
+      <StatusIcon tone={issueTone(item)} />
       <div>
         <p class="attention-title">
           <span class="unseen">{strings.severities[item.Severity]}:</span>
           {href === undefined ? <strong>{item.What}</strong> : <a href={href}>{item.What}</a>}
           <span class="muted">
             {item.Namespace !== '' && `${item.Namespace} · `}
-            {until !== undefined ? strings.expires : strings.duration}{' '}
-            <Time at={until ?? since} bare={until === undefined} />
+            {until !== undefined ? strings.expires : lasts && strings.duration}{' '}
+            <Time at={until ?? since} bare={lasts} />
           </span>
         </p>
-        <p>{capitalize(item.Why)}</p>
+        <p>{item.Why}</p>
         {item.Next !== '' && (
           <p class="muted">
             {strings.next} {item.Next}

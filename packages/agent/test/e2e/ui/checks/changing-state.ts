@@ -50,8 +50,12 @@ export const changingStateChecks: readonly UiCheck[] = [
       await headline('1 job is not fully healthy yet');
       await run('exit 3');
       await sees(page, 'Task t of solo crashed');
+      // A cause can start with a program's output, so it is shown unchanged.
+      await sees(page, /^exit code 3; /);
       await visit(page, 'jobs/solo@solo');
       await sees(page, '1 crashing');
+      await sees(page, 'Task t of solo crashed');
+      await sees(page, /^exit code 3; /);
       await context.close();
       const headers = { 'x-nomad-token': stage.admin };
       await fetch(api(stage, 'job/solo?namespace=solo&purge=true'), { method: 'DELETE', headers });

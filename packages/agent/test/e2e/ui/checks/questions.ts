@@ -34,7 +34,7 @@ const questions: readonly Question[] = [
   {
     asked: 'Why is this job pending?',
     steps: [],
-    answer: /^Needs 3\.8 TiB memory, but no node has more than/,
+    answer: /^needs 3\.8 TiB memory, but no node has more than/,
   },
   {
     asked: 'Why did it crash at night?',

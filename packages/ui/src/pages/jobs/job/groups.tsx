@@ -6,6 +6,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { GuardedButton } from '../../../app/index.ts';
 import { type Column, formatMebibytes, Section, Table } from '../../../design/index.ts';
+import { imageName } from '../../../objects/index.ts';
 import { jobOverviewStrings as strings } from '../../../strings/jobs.ts';
 import { ScaleGroup } from './scale.tsx';
 
@@ -66,7 +67,7 @@ function TaskNames({ tasks }: { readonly tasks: readonly Task[] }): JSX.Element 
 function whatRuns({ Config, Driver }: Task): string {
   const { image, command } = Config ?? {};
   const what = [image, command].find((each) => typeof each === 'string');
-  return typeof what === 'string' ? what : Driver;
+  return typeof what === 'string' ? imageName(what) : Driver;
 }
 
 function needsOf({ Tasks, EphemeralDisk }: TaskGroup): string {

@@ -3,25 +3,12 @@
 
 import { type AllocListStub, failingAllocs, type Job, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { capitalize, Notice } from '../../../design/index.ts';
+import { Notice } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
+import { issueTone } from '../../../objects/index.ts';
 import { jobRouteInput } from '../../../objects/job-actions/target.ts';
 import { LastLines } from '../../../widgets/logs/index.ts';
-
-/** The kinds of issues that no other section of the job's page explains. */
-const kinds = [
-  'deployment-failed',
-  'deployment-rolled-back',
-  'check-failing',
-  'check-flapping',
-  'name-down',
-  'route-down',
-  'route-degraded',
-  'requests-failing',
-  'ingress-route-closed',
-  'ingress-route-unreachable',
-  'service-address-unreachable',
-];
+import { shownIssues } from './view.ts';
 
 /** Returns the allocations that made the deployment of a job's current version fail, or of the one it rolled back. */
 export function useFailingAllocs(job: Job): readonly AllocListStub[] {
@@ -44,21 +31,19 @@ interface IssuesProps {
   readonly failing: readonly AllocListStub[];
 }
 
-/** Shows a job's failed deployment, with the output of its failing tasks, its failing health checks, and its outages. */
+/** Shows a job's failed deployment, with the output of its failing tasks, its crashes, failing health checks and its outages. */
 export function JobIssues({ job, failing }: IssuesProps): JSX.Element {
   const { value } = useLive(
     routes.overview.attention,
     { options: { namespace: job.Namespace } },
     { about: job.ID },
   );
-  const issues = (value?.Items ?? []).filter(
-    ({ Kind, ID, Namespace }) => kinds.includes(Kind) && ID === job.ID && Namespace === job.Namespace,
-  );
+  const issues = shownIssues(job, value?.Items ?? []);
   return (
     <>
-      {issues.map(({ What, Why, Severity }) => (
-        <Notice key={What} tone={Severity === 'low' ? 'warn' : 'bad'} title={What}>
-          {capitalize(Why)}
+      {issues.map((item) => (
+        <Notice key={item.What} tone={issueTone(item)} title={item.What}>
+          {item.Why}
         </Notice>
       ))}
       {issues.some(({ Kind }) => Kind.startsWith('deployment-')) &&

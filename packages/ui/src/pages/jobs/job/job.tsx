@@ -69,7 +69,11 @@ export function Page({ params, query }: PageProps): JSX.Element {
         <Notice
           tone="off"
           title={appStrings.ofJob}
-          actions={<LinkButton href={linkTo.app(job)}>{appStrings.open}</LinkButton>}
+          actions={
+            <LinkButton kind="main" href={linkTo.app(job)}>
+              {appStrings.open}
+            </LinkButton>
+          }
         >
           {appStrings.ofJobHint}
         </Notice>
@@ -118,7 +122,8 @@ function Head({
       }
       actions={<JobActions job={job} overview={overview} />}
     >
-      {strings.version(job.Version)}, {strings.submitted} <Time at={nanosecondsToMs(job.SubmitTime)} />
+      {isAppJob(job) ? strings.changed : `${strings.version(job.Version)}, ${strings.submitted}`}{' '}
+      <Time at={nanosecondsToMs(job.SubmitTime)} />
       {links.map(({ Label, URL: url }) => (
         <span key={url}>
           {' · '}

@@ -24,7 +24,7 @@ import {
   truncateMiddle,
 } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { jobSegments, jobState } from '../../../objects/index.ts';
+import { imageName, jobSegments, jobState } from '../../../objects/index.ts';
 import { jobStrings as strings } from '../../../strings/jobs.ts';
 import { pageTitles } from '../../../strings/pages.ts';
 
@@ -60,7 +60,10 @@ const columns: readonly Column<JobOverview>[] = [
   {
     key: 'runs',
     title: strings.columns.runs,
-    cell: ({ Runs }) => <span title={Runs?.join(', ')}>{truncateMiddle(Runs?.join(', ') ?? '', 32)}</span>,
+    cell: ({ Runs }) => {
+      const names = (Runs ?? []).map(imageName).join(', ');
+      return <span title={names}>{truncateMiddle(names, 32)}</span>;
+    },
     wide: true,
   },
   { key: 'type', title: strings.columns.type, sort: 'type', cell: ({ Type }) => Type, wide: true },

@@ -58,7 +58,7 @@ type ConvertedRelease = ComposeJob & Pick<ReleasePlan, 'stack'>;
 /**
  * Converts a release's Compose files to its job. Without `pushed`, the result lists the images and files to push.
  * Binary secrets that don't fit into the job's variable are uploaded as files. `changedLegacyFiles` names the services
- * whose files have changed since Serai 0.4.0 uploaded them.
+ * whose files have changed since an earlier version of Serai uploaded them.
  */
 export function convertRelease(
   inspection: ConversionInput,

@@ -13,7 +13,6 @@ export const issueTone = ({ Severity }: AttentionItem): Tone => tones[Severity] 
 export const isEventIssue = ({ Kind }: AttentionItem): boolean => eventKinds.includes(Kind);
 
 const eventKinds = [
-  'deployment-failed',
   'deployment-rolled-back',
   'evaluation-failed',
   'job-failed',

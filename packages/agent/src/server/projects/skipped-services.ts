@@ -52,12 +52,15 @@ async function rescheduleFailedAllocs(run: Run, job: Job, names: readonly string
   await untilJob(run, (state) => state.get('evals', evalId)?.Status !== 'pending');
 }
 
-/** Restarts the failed services that a release names, after their dependencies, and waits for those that may recover. */
+/**
+ * Restarts the failed services that a release names, after their dependencies, and waits for those that may recover.
+ * Returns the groups that it restarted.
+ */
 async function awaitNamedServices(
   run: Run,
   job: Job,
   { kept = [], down = [] }: RolloutData['Target'],
-): Promise<void> {
+): Promise<ReadonlySet<string>> {
   const { store, clock } = run.context;
   const dependenciesOf = (name: string): string[] => [...withDependencies(job, [name])].slice(1);
   const restarted = new Set<string>();
@@ -81,34 +84,32 @@ async function awaitNamedServices(
       ([name, problem]) => problem === 'starting' || (problem === 'unhealthy' && mayRecover(name)),
     );
     const blocksNextOperation = openOperations(store.snapshot(), projectLock(job)).length > 1;
-    if (awaited.length === 0 || blocksNextOperation) return;
+    if (awaited.length === 0 || blocksNextOperation) break;
 
     await run.log(...awaited.map(([name]) => `${name}: waiting until it is healthy`));
     await run.waitFor('the other services', clock.sleep(pollIntervalMs, run.signal));
   }
+  return restarted;
 }
 
-/**
- * Describes what is wrong with each group that a rollout has left as it was. A group that runs is described by the
- * status that `compose ps` shows, also if that is no reason to fail the release.
- */
-function describeProblems(
-  run: Run,
-  job: Job,
-  problems: readonly [string, GroupProblem][],
-): Map<string, string> {
+/** What a release reports about a service that it has left as it was. */
+interface Finding {
+  readonly group: string;
+  readonly service: string;
+  /** Completes a sentence that starts with the service's name. */
+  readonly text: string;
+}
+
+/** Returns the untouched services for which `compose ps` shows a problem, with that status. */
+function statusFindings(run: Run, job: Job): Finding[] {
   const state = run.context.store.snapshot();
   const observed = currentObservations(run.context, state);
-  const described = new Map<string, string>();
-  for (const report of serviceReports(jobView(state, job))) {
-    const { Name } = report.service.group;
+  return serviceReports(jobView(state, job)).flatMap((report) => {
+    const { name, group } = report.service;
     const { status, reason } = statusAt(report, observed);
-    if (reason !== undefined && isUntouched(run, job, Name)) described.set(Name, `is ${status}`);
-  }
-
-  for (const [name, problem] of problems)
-    if (problem !== 'unhealthy' || !described.has(name)) described.set(name, descriptions[problem]);
-  return described;
+    if (reason === undefined || !isUntouched(run, job, group.Name)) return [];
+    return { group: group.Name, service: name, text: `is ${status}` };
+  });
 }
 
 /** Warns about each skipped service that has a problem. Throws if a release that changed something has selected one. */
@@ -116,19 +117,25 @@ export async function reportSkippedServices(run: Run, target: RolloutData['Targe
   const job = run.context.store.snapshot().job(run.args.Namespace, run.args.ID);
   if (job?.Type !== 'service' || job.Stop) return;
   const { kept } = target;
-  if (kept) await awaitNamedServices(run, job, target);
+  const restarted = kept && (await awaitNamedServices(run, job, target));
 
-  const found = skippedGroupProblems(run, job);
-  const described = describeProblems(run, job, found);
-  for (const [name, description] of described)
+  const problems = new Map(skippedGroupProblems(run, job));
+  const statuses = statusFindings(run, job);
+  const serious = [...problems].flatMap(([group, problem]): Finding[] => {
+    const own = problem === 'unhealthy' ? statuses.filter((each) => each.group === group) : [];
+    return own.length > 0 ? own : [{ group, service: group, text: descriptions[problem] }];
+  });
+  // The status of a service that has just been restarted still shows its last crash.
+  const minor = statuses.filter(({ group }) => !problems.has(group) && !restarted?.has(group));
+  for (const { service, text } of [...serious, ...minor])
     await run.warn(
-      `${name}: ${description}, and was not changed. See "serai compose ps -all ${shellQuote(name)}"`,
+      `${service}: ${text}, and was not changed. See "serai compose ps -all ${shellQuote(service)}"`,
     );
 
-  const failed = found.filter(([name]) => kept && !kept.includes(name));
+  const failed = serious.filter(({ group }) => kept && !kept.includes(group));
   if (failed.length === 0) return;
   await run.save(() => ({ Cause: 'others-unhealthy' }));
-  const reasons = failed.map(([name]) => `${name} ${described.get(name)}`);
+  const reasons = failed.map(({ service, text }) => `${service} ${text}`);
   if (run.stored().Data.Written !== undefined)
     throw new AppError('unavailable', `the change is in effect, but ${reasons.join(', and ')}`);
 }

@@ -374,6 +374,12 @@ test("the proxy reports why it can't connect to a backend, until it can without 
   await until(async () => !/ECONNREFUSED/.test(await reasons()));
 });
 
+/** Returns the entries of the proxy's last report that are about routes, or about the error rates of instances. */
+const reportsOf = (ingress: TestIngress, kind: 'route' | 'errors'): string =>
+  Object.entries(ingress.reports.at(-1)?.unreachable ?? {})
+    .filter(([key]) => key.startsWith(`${kind} `))
+    .join();
+
 test('the proxy reports a route whose requests keep failing, at any stage, until it is changed or recovers', async (t) => {
   const { CertificatePEM: cert, KeyPEM: key } = must(keyPairs[0], 'certificate');
   const secure = await serve(t, createHttpsServer({ cert, key }, echo));
@@ -384,7 +390,7 @@ test('the proxy reports a route whose requests keep failing, at any stage, until
   const after = async (requests: number): Promise<string> => {
     for (let i = 0; i < requests; i++) await ingress.raw('https', ['GET / HTTP/1.1', host]);
     await ingress.clock.advance(1_000);
-    return Object.entries(ingress.reports.at(-1)?.unreachable ?? {}).join();
+    return reportsOf(ingress, 'route');
   };
   const behind = (server: typeof auth) =>
     routesOfServices({
@@ -480,9 +486,10 @@ test('the proxy reports a service that responds with nothing but errors', async 
   const reportAfter = async (requests: number, path: string): Promise<string> => {
     for (let i = 0; i < requests; i++) await ingress.raw('https', [`GET ${path} HTTP/1.1`, host]);
     await ingress.clock.advance(1_000);
-    return Object.values(ingress.reports.at(-1)?.unreachable ?? {}).join();
+    return reportsOf(ingress, 'route');
   };
   assert.equal(await reportAfter(9, '/500'), '');
+  assert.match(reportsOf(ingress, 'errors'), /100% of an instance's recent requests/);
   assert.match(await reportAfter(2, '/500'), /5xx/);
   assert.equal(await reportAfter(2, '/404'), '');
 });

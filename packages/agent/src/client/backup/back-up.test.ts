@@ -18,7 +18,7 @@ import {
 import { backupFaultOf } from '#backup';
 import { AppError, must } from '#base';
 import type { ExecSession } from '#drivers';
-import { allocVolumeUses, recipeCommands } from '#model';
+import { allocVolumeUses, initializingExitCode, recipeCommands } from '#model';
 import { mockAlloc, mockJob, mockTask, mockTaskGroup, VirtualClock } from '#testing';
 import { VolumeGate } from '../volumes/volume-gate.ts';
 import { backUpVolumes } from './back-up.ts';
@@ -286,8 +286,11 @@ test('a dump counts only if its command succeeds and prints something', async ()
 });
 
 /** Loads a dump with a command whose exit code depends on its input and on the number of earlier runs. */
-async function load(exitCodeOf: (input: string, runs: number) => number, { isRunning = true } = {}) {
-  const { clock, task, runners } = scene('dump');
+async function load(
+  exitCodeOf: (input: string, runs: number) => number,
+  { isRunning = true, recipe = '', limitSeconds = 700 } = {},
+) {
+  const { clock, task, runners } = scene('dump', [], '', recipe);
   const inputs: string[] = [];
   const steps: string[] = [];
   const outcomes: string[] = [];
@@ -313,7 +316,7 @@ async function load(exitCodeOf: (input: string, runs: number) => number, { isRun
     () => outcomes.push('loaded'),
     (error: unknown) => outcomes.push(AppError.from(error).message),
   );
-  for (let seconds = 0; seconds < 700 && outcomes.length === 0; seconds++) {
+  for (let seconds = 0; seconds < limitSeconds && outcomes.length === 0; seconds++) {
     await new Promise((resolve) => setImmediate(resolve));
     await clock.advance(1_000);
   }
@@ -353,6 +356,15 @@ test('a dump that a running database rejects fails after one more attempt, and i
 test('the waits for the task and for its database have a time limit', async () => {
   assert.match((await load(() => 0, { isRunning: false })).outcome, /did not start/);
   assert.match((await load(() => 2)).outcome, /exited with code 2/);
+});
+
+// initScriptsTimeoutMs
+test("a restore waits for a database's init scripts, for at most two hours", async () => {
+  const options = { recipe: 'postgres', limitSeconds: 7_500 };
+  const slow = await load((_input, runs) => (runs < 1_000 ? initializingExitCode : 0), options);
+  assert.equal(slow.outcome, 'loaded');
+  assert.equal(slow.steps[0], 'waiting for the init scripts');
+  assert.match((await load(() => initializingExitCode, options)).outcome, /exited with code 75/);
 });
 
 test('a backup waits for a task that the agent is recovering, but not forever', async () => {

@@ -23,5 +23,9 @@ test('Traefik settings in a label_file or env_file count like those in the Compo
   };
   assert.match(hclWith('traefik.http.routers.app.rule=Host(`old.test`)'), /ingress\.host=app\.test/);
   assert.doesNotMatch(hclWith('traefik.http.routers.app.middlewares=auth@file'), /ingress\.host/);
-  assert.doesNotMatch(hclWith('', 'TRAEFIK_ENTRYPOINTS_WEB_HTTP_MIDDLEWARES=auth@file'), /ingress\.host/);
+  for (const name of ['WEB', 'W'.repeat(200)])
+    assert.doesNotMatch(
+      hclWith('', `TRAEFIK_ENTRYPOINTS_${name}_HTTP_MIDDLEWARES=auth@file`),
+      /ingress\.host/,
+    );
 });

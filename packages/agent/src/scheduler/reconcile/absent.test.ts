@@ -60,15 +60,16 @@ test('a disconnected instance and its surge replacement take one place', () => {
   assert.equal(serving().length, 3);
 });
 
-for (const [kind, strategy] of [
-  ['canary', { Canary: 1 }],
-  ['surge replacement', { Surge: 1 }],
+for (const [title, strategy, version] of [
+  ['a canary that returns does not stop the instance that serves', { Canary: 1 }, 1],
+  ['a surge replacement that returns does not stop the instance that serves', { Surge: 1 }, 1],
+  ['an instance that returns is not stopped for an unpromoted canary', { Canary: 1 }, 0],
 ] as const)
-  test(`a ${kind} that returns does not stop the instance that serves`, () => {
+  test(title, () => {
     const Update = make(UpdateStrategy, { MaxParallel: 1, ...strategy });
     const { harness, submit, find, serving } = running({ Count: 1, Update });
     const job = submit(changed);
-    const { ID, NodeID } = find(({ Job }) => Job?.Version === 1);
+    const { ID, NodeID } = find(({ Job }) => Job?.Version === version);
     harness.updateNode(NodeID, { Status: 'disconnected' });
     harness.evaluate(job);
     harness.updateNode(NodeID, { Status: 'ready' });
@@ -76,19 +77,6 @@ for (const [kind, strategy] of [
     harness.evaluate(job);
     assert.deepEqual(serving(), ['[0] v0', '[0] v1']);
   });
-
-test('an instance that returns is not stopped for an unpromoted canary', () => {
-  const Update = make(UpdateStrategy, { MaxParallel: 1, Canary: 1 });
-  const { harness, submit, find, serving } = running({ Count: 1, Update });
-  const job = submit(changed);
-  const { ID, NodeID } = find(({ Job }) => Job?.Version === 0);
-  harness.updateNode(NodeID, { Status: 'disconnected' });
-  harness.evaluate(job);
-  harness.updateNode(NodeID, { Status: 'ready' });
-  harness.updateAlloc(ID, { ClientStatus: 'running' });
-  harness.evaluate(job);
-  assert.deepEqual(serving(), ['[0] v0', '[0] v1']);
-});
 
 test('scaling down keeps an instance, and replaces it, while a removed one is away', () => {
   const { harness, job, submit, find, serving } = running({ Count: 3, Update: null });

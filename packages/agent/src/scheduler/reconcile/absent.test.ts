@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Allocation, Constraint, make, type TaskGroup, UpdateStrategy } from '@serai/api';
+import { type Allocation, Constraint, make, type TaskGroup, TaskState, UpdateStrategy } from '@serai/api';
 import { isAwaitingReconnect } from '#model';
 import { mockJob, mockNode, mockTask, mockTaskGroup, SchedulerHarness } from '#testing';
 
@@ -160,4 +160,28 @@ test('scaling down keeps the lowest index while the highest is lost', () => {
   harness.updateNode(find(({ Name }) => Name.endsWith('[2]')).NodeID, { Status: 'down' });
   submit({ Count: 1 });
   assert.deepEqual(serving(), ['[0] v1']);
+});
+
+test('with longest_running, a serving instance does not stop for an older one that is not running', () => {
+  const rules = { ...Disconnect, Replace: true, Reconcile: 'longest_running' };
+  const { harness, job, find, serving } = running({ Count: 1, Update: null, Disconnect: rules });
+  const original = find(() => true);
+  harness.updateNode(original.NodeID, { Status: 'disconnected' });
+  harness.evaluate(job);
+  const replacement = find(({ ID }) => ID !== original.ID);
+  harness.updateAlloc(replacement.ID, { ClientStatus: 'running' });
+  for (const ID of ['a', 'b', 'c', 'd', 'e']) harness.updateNode(ID, { SchedulingEligibility: 'ineligible' });
+  harness.updateNode(replacement.NodeID, { Status: 'disconnected' });
+  harness.evaluate(job);
+
+  for (const { NodeID } of [original, replacement]) harness.updateNode(NodeID, { Status: 'ready' });
+  const since = (StartedAt: string) => ({ web: make(TaskState, { StartedAt }) });
+  harness.updateAlloc(original.ID, {
+    ClientStatus: 'pending',
+    DesiredTransition: { ...original.DesiredTransition, Migrate: true },
+    TaskStates: since('2020-01-01T00:00:00Z'),
+  });
+  harness.updateAlloc(replacement.ID, { ClientStatus: 'running', TaskStates: since('2021-01-01T00:00:00Z') });
+  harness.evaluate(job);
+  assert.deepEqual(serving(), ['[0] v0']);
 });

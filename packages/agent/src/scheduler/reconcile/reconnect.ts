@@ -78,17 +78,17 @@ function isWanted(original: Allocation, job: Job, keepsOutdated = false): boolea
 function isPreferred(replacement: Allocation, original: Allocation): boolean {
   const newer = (replacement.Job?.Version ?? 0) - (original.Job?.Version ?? 0);
   if (newer !== 0) return newer > 0;
-  if (original.ClientStatus === clientStatus.pending && replacement.ClientStatus === clientStatus.running)
-    return true;
+  if (replacement.ClientStatus !== clientStatus.running) return false;
+  if (original.ClientStatus === clientStatus.pending) return true;
   switch (disconnectRulesOf(original).reconcile) {
     case 'keep_original':
       return false;
     case 'keep_replacement':
-      return replacement.ClientStatus === clientStatus.running;
+      return true;
     case 'longest_running':
       return runningSinceNs(replacement) < runningSinceNs(original);
     default:
-      return replacement.ClientStatus === clientStatus.running && scoreOf(replacement) > scoreOf(original);
+      return scoreOf(replacement) > scoreOf(original);
   }
 }
 

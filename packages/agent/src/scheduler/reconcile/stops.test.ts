@@ -97,6 +97,12 @@ test('duplicate names are stopped before the highest index, keeping the running 
   assert.deepEqual(stopped(2, { untainted: [second, third, alloc(7)] }), [third.ID]);
 });
 
+test('of two migrating allocations with one name, the one that runs is moved', () => {
+  const waiting = alloc(0, { ClientStatus: 'pending' });
+  const serving = alloc(0, { ClientStatus: 'running' });
+  assert.deepEqual(stopped(2, { untainted: [], migrate: [waiting, serving] }), [waiting.ID]);
+});
+
 test('a count of zero stops all allocations', () => {
   assert.equal(stopped(0, { untainted: [alloc(0), alloc(1)], migrate: [alloc(2)] }).length, 3);
 });

@@ -90,14 +90,16 @@ function duplicateMovers(
   stopped: ReadonlySet<Allocation>,
 ): Allocation[] {
   const stays = (alloc: Allocation): boolean => !stopped.has(alloc) && !isTerminal(alloc);
-  const taken = new Set(untainted.filter(stays).map(({ Name }) => Name));
-  return migrate.filter((alloc) => stays(alloc) && taken.size === taken.add(alloc.Name).size);
+  return secondOnes(
+    migrate.filter(stays),
+    untainted.filter(stays).map(({ Name }) => Name),
+  );
 }
 
-/** All but the one of each name that stays: the one that runs, or else the oldest. */
-function secondOnes(allocs: Iterable<Allocation>): Allocation[] {
+/** All but the one of each name that stays: the one that runs, or else the oldest. None with a `taken` name stays. */
+function secondOnes(allocs: Iterable<Allocation>, taken: readonly string[] = []): Allocation[] {
   const rank = (alloc: Allocation): number => (alloc.ClientStatus === clientStatus.running ? 0 : 1);
-  const seen = new Set<string>();
+  const seen = new Set(taken);
   return [...allocs]
     .sort((a, b) => rank(a) - rank(b) || a.CreateIndex - b.CreateIndex)
     .filter((alloc) => seen.size === seen.add(alloc.Name).size);

@@ -86,6 +86,13 @@ function liveOf(state: StateSnapshot, job: Job, group?: string): Allocation[] {
     );
 }
 
+/** Leaves out the canaries of an open deployment, which wait while another group's have no room. See `deploymentsOpen`. */
+const withoutCanaries = (state: StateSnapshot, allocs: readonly Allocation[]): Allocation[] =>
+  allocs.filter(
+    ({ DeploymentID, DeploymentStatus }) =>
+      !(DeploymentStatus?.Canary && isOpen(state.deployment(DeploymentID)?.Status ?? '')),
+  );
+
 function usableNodes(state: StateSnapshot): Node[] {
   return [...state.nodes()].filter(
     (node) => node.Status === 'ready' && node.SchedulingEligibility === 'eligible' && !node.DrainStrategy,
@@ -115,7 +122,7 @@ function* counts({ state }: RestInput): Generator<string> {
 }
 
 function* serviceCount(state: StateSnapshot, job: Job, group: TaskGroup): Generator<string> {
-  const live = liveOf(state, job, group.Name);
+  const live = withoutCanaries(state, liveOf(state, job, group.Name));
   const what = `${job.ID} v${job.Version} group ${group.Name}`;
   if (live.length > group.Count) yield `${what}: ${live.length} run, count is ${group.Count}`;
   const old = live.filter(({ Job }) =>
@@ -173,7 +180,7 @@ function* namesTwice({ state }: RestInput): Generator<string> {
   for (const job of state.jobs()) {
     if (job.Type === 'system' || job.Type === 'sysbatch') continue;
     const names = new Set<string>();
-    for (const alloc of liveOf(state, job)) {
+    for (const alloc of withoutCanaries(state, liveOf(state, job))) {
       if (names.has(alloc.Name)) yield `${job.ID}: alloc ${short(alloc.ID)} is a second ${alloc.Name}`;
       names.add(alloc.Name);
     }

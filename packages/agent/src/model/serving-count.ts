@@ -82,24 +82,38 @@ export const neededDuringDrain = (group: TaskGroup): number =>
 export class ServingCount {
   /** By allocation ID. */
   readonly #levels = new Map<string, ServingLevel>();
-  /** The real level of each allocation that is counted at a lower one. */
+  /** The real level of each allocation that is counted at a lower one, or not at all. */
   readonly #discounted = new Map<string, ServingLevel>();
+  /** The IDs of the allocations that `#totals` includes. */
+  readonly #counted = new Set<string>();
   /** The number of allocations at each level. */
   readonly #totals: number[] = Object.values(servingLevel).map(() => 0);
 
   constructor(source: CheckSource, allocs: readonly Allocation[], strategy: Strategy) {
     const live = allocs.filter((alloc) => !isTerminal(alloc) && !alloc.DeploymentStatus?.Canary);
-    for (const namesakes of Map.groupBy(live, instanceKey).values())
-      for (const alloc of namesakes) {
-        if (isSuperseded(alloc, namesakes)) continue;
+    for (const namesakes of Map.groupBy(live, instanceKey).values()) {
+      // When its node is back, the scheduler stops either such an allocation or its replacement.
+      const { doubled = [], others = [] } = Object.groupBy(
+        namesakes.filter((alloc) => !isSuperseded(alloc, namesakes)),
+        (alloc) => (namesakes.length > 1 && isAwaitingReconnect(alloc) ? 'doubled' : 'others'),
+      );
+      for (const alloc of others) this.#count(alloc, servingLevelOf(source, alloc, strategy));
+      for (const alloc of doubled) {
         const own = servingLevelOf(source, alloc, strategy);
-        // The scheduler is about to stop either the returned allocation or its replacement.
-        const isDoubled = namesakes.length > 1 && isAwaitingReconnect(alloc);
-        const level = isDoubled && own > servingLevel.unconfirmed ? servingLevel.unconfirmed : own;
-        if (level !== own) this.#discounted.set(alloc.ID, own);
-        this.#levels.set(alloc.ID, level);
-        this.#totals[level] = (this.#totals[level] ?? 0) + 1;
+        const level = Math.min(own, servingLevel.unconfirmed) as ServingLevel;
+        const isCovered =
+          level !== servingLevel.none && namesakes.some((each) => this.levelOf(each) >= level);
+        if (isCovered) this.#levels.set(alloc.ID, level);
+        else this.#count(alloc, level);
+        if (isCovered || level !== own) this.#discounted.set(alloc.ID, own);
       }
+    }
+  }
+
+  #count({ ID }: Allocation, level: ServingLevel): void {
+    this.#levels.set(ID, level);
+    this.#counted.add(ID);
+    this.#totals[level] = (this.#totals[level] ?? 0) + 1;
   }
 
   levelOf({ ID }: Allocation): ServingLevel {
@@ -125,6 +139,7 @@ export class ServingCount {
   /** Stops counting an allocation that the caller takes down. */
   remove(alloc: Allocation): void {
     const level = this.levelOf(alloc);
-    if (this.#levels.delete(alloc.ID)) this.#totals[level] = (this.#totals[level] ?? 0) - 1;
+    this.#levels.delete(alloc.ID);
+    if (this.#counted.delete(alloc.ID)) this.#totals[level] = (this.#totals[level] ?? 0) - 1;
   }
 }

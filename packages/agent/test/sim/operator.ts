@@ -43,9 +43,26 @@ export interface JobRecord {
   acknowledged: number;
   /** newest revision that was sent */
   sent: number;
-  /** Whether the last acknowledged request was a stop. Undefined if the outcome of the last stop is unknown. */
+  /** Whether the last request that starts or stops the job was a stop. Undefined if the outcome is unknown. */
   stopped: boolean | undefined;
-  purged: boolean | undefined;
+  /** How many such requests have begun, and how many have ended. */
+  readonly requests: { begun: number; ended: number };
+}
+
+/** Notes whether a request leaves a job stopped. That is unknown if it overlaps another, since either may apply last. */
+async function noteOutcome<T>(
+  record: JobRecord,
+  stops: boolean | undefined,
+  request: Promise<T | undefined>,
+): Promise<T | undefined> {
+  const { requests } = record;
+  const wasAlone = requests.begun === requests.ended;
+  const own = ++requests.begun;
+  record.stopped = undefined;
+  const answer = await request;
+  requests.ended += 1;
+  if (answer && wasAlone && requests.begun === own) record.stopped = stops;
+  return answer;
 }
 
 export interface OperatorDependencies {
@@ -115,7 +132,13 @@ export class Operator {
     const possible = kinds.filter((kind) => this.#options.workloads.has(kind));
     const kind = this.#pick(possible) ?? 'service';
     const plan: JobPlan = { id: `job-${kind}-${this.jobs.size}`, kind, revision: 0, bad: false };
-    const record: JobRecord = { plan, acknowledged: 0, sent: 0, stopped: undefined, purged: undefined };
+    const record: JobRecord = {
+      plan,
+      acknowledged: 0,
+      sent: 0,
+      stopped: undefined,
+      requests: { begun: 0, ended: 0 },
+    };
     this.jobs.set(plan.id, record);
     await this.submit(record, false);
   }
@@ -134,19 +157,9 @@ export class Operator {
     const revision = record.sent;
     const random = seededRandom(`${this.#options.seed}/${record.plan.id}/${revision}`);
     const Job = jobOf({ ...record.plan, revision, bad }, random);
-    // Registering runs the job again, even if it was purged or stopped in the meantime.
-    record.stopped = undefined;
-    const answer = await this.#call(
-      Job_Register,
-      { Job },
-      `register ${Job.ID} revision ${revision}${bad ? ' bad' : ''}`,
-    );
-    if (!answer) return;
-    record.acknowledged = Math.max(record.acknowledged, answer.JobModifyIndex);
-    if (record.sent === revision) {
-      record.stopped = false;
-      record.purged = false;
-    }
+    const text = `register ${Job.ID} revision ${revision}${bad ? ' bad' : ''}`;
+    const answer = await noteOutcome(record, false, this.#call(Job_Register, { Job }, text));
+    if (answer) record.acknowledged = Math.max(record.acknowledged, answer.JobModifyIndex);
   }
 
   async scale(): Promise<void> {
@@ -166,13 +179,8 @@ export class Operator {
     const record = this.#pick([...this.jobs.values()]);
     if (!record) return;
     const Purge = this.#deps.random.int(3) === 0;
-    const { sent } = record;
-    record.stopped = undefined;
     const text = `${Purge ? 'purge' : 'stop'} ${record.plan.id}`;
-    const answer = await this.#call(Job_Deregister, { JobID: record.plan.id, Purge }, text);
-    if (!answer || record.sent !== sent) return;
-    record.stopped = true;
-    record.purged = Purge;
+    await noteOutcome(record, true, this.#call(Job_Deregister, { JobID: record.plan.id, Purge }, text));
   }
 
   async evaluate(): Promise<void> {
@@ -187,13 +195,9 @@ export class Operator {
     const stored = record && this.#stored(record);
     if (!record || !stored || stored.Version === 0) return;
     const JobVersion = this.#deps.random.int(stored.Version);
-    // If the revert succeeds, the job runs again, so its state is now unknown.
-    record.stopped = undefined;
-    await this.#call(
-      Job_Revert,
-      { JobID: record.plan.id, JobVersion },
-      `revert ${record.plan.id} to v${JobVersion}`,
-    );
+    const text = `revert ${record.plan.id} to v${JobVersion}`;
+    // The earlier version may be a stopped one.
+    await noteOutcome(record, undefined, this.#call(Job_Revert, { JobID: record.plan.id, JobVersion }, text));
   }
 
   async stopAlloc(): Promise<void> {

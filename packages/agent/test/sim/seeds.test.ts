@@ -72,6 +72,7 @@ const found: readonly (readonly [number, SimOverrides, string])[] = [
   [624306583, {}, 'the simulated operator missed the issue of a broken state log'],
   [944045952, {}, "the check counted a canary that waited for another group's, which had no room"],
   [830376777, {}, 'a drain counted a disconnected instance in addition to its replacement'],
+  [262899036, {}, 'the check expected a stop to apply after a registration that it overlapped'],
 ];
 for (const [seed, overrides, what] of found.slice(0, repetitions({ quick: 0, full: found.length }))) {
   test(`regression seed ${seed}: ${what}`, () => holds(seed, overrides));

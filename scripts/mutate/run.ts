@@ -5,6 +5,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { descendantsOf } from '../../packages/agent/src/supervisor/system/proc.ts';
 import { root } from '../docs/page.ts';
 import type { Mutant } from './mutant.ts';
 
@@ -24,6 +25,17 @@ interface Failure {
 export interface Outcome {
   readonly result: 'killed' | 'survived' | 'unclear';
   readonly detail: string;
+}
+
+/** Kills a process group, and the descendants of its leader that are in other groups, as restic is. */
+function killTree(pid: number): void {
+  for (const target of [-pid, ...descendantsOf(pid, Number.POSITIVE_INFINITY)]) {
+    try {
+      process.kill(target, 'SIGKILL');
+    } catch {
+      // It has already ended.
+    }
+  }
 }
 
 async function firstFailure(
@@ -47,7 +59,7 @@ async function firstFailure(
   const fail = (found: Failure): void => {
     if (failure) return;
     failure = found;
-    if (child.pid && child.exitCode === null && !child.signalCode) process.kill(-child.pid, 'SIGKILL');
+    if (child.pid && child.exitCode === null && !child.signalCode) killTree(child.pid);
   };
   const timers = [silenceTimeoutMs, processTimeoutMs].map((ms) =>
     setTimeout(() => fail({ files, text: 'timeout' }), ms),

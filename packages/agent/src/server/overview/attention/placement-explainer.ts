@@ -6,8 +6,8 @@ import { runToCompletion } from '#base';
 import { explainCapacity, newFleet } from '#scheduler';
 import type { StateSnapshot } from '#state';
 import type { CoreContext } from '../../core/context.ts';
+import { dataAdvice } from '../placement/advice.ts';
 import { describePlacementFix, explainPlacementFailure } from '../placement/messages.ts';
-import { unavailableVolume } from '../placement/unavailable-volume.ts';
 import type { DetailSource } from './issue.ts';
 
 /** How long the explanation of a placement failure is cached, in milliseconds. */
@@ -66,8 +66,8 @@ export class PlacementExplainer {
     const room = runToCompletion(explainCapacity({ state, deps, job, group, most: 0 }));
     this.#fleet.rest();
     if (room.waitingFor) return { why: room.waitingFor.Message, next: `check job ${room.waitingFor.JobID}` };
-    const ofVolume = unavailableVolume({ state, job, group }, room, showsNodes);
-    if (ofVolume) return ofVolume;
+    const advice = dataAdvice({ state, job, group }, room, showsNodes);
+    if (advice) return advice;
     const [way] = room.ways;
     return {
       why: explainPlacementFailure(room) || 'capacity is available now: it will be placed shortly',

@@ -9,8 +9,8 @@ import type { StateReader } from '#state';
 import type { CoreContext } from '../../core/context.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { namespaceOf, queryMetaAt } from '../../core/query.ts';
+import { dataAdvice } from './advice.ts';
 import { describePlacementFix, explainPlacementFailure, maxSuggestedFixes } from './messages.ts';
-import { unavailableVolume } from './unavailable-volume.ts';
 
 /** Maximum number of placement obstacles listed, most frequent first. */
 const maxObstacles = 50;
@@ -24,10 +24,10 @@ function groupPlacement(
   const placed = state
     .allocsByJob(job.Namespace, job.ID)
     .filter((alloc) => alloc.TaskGroup === group.Name && !isTerminal(alloc)).length;
-  const ofVolume = room.waitingFor ? undefined : unavailableVolume({ state, job, group }, room, showsNodes);
-  const why = ofVolume?.why ?? explainPlacementFailure(room);
-  const changes = ofVolume
-    ? [`${ofVolume.next}: ${ofVolume.command}`]
+  const advice = room.waitingFor ? undefined : dataAdvice({ state, job, group }, room, showsNodes);
+  const why = advice?.why ?? explainPlacementFailure(room);
+  const changes = advice
+    ? [`${advice.next}: ${advice.command}`]
     : room.ways.slice(0, maxSuggestedFixes).map((way) => describePlacementFix(way, showsNodes));
   return {
     Group: group.Name,

@@ -14,27 +14,37 @@ import { groupsUsing, isPerNode, labelOf, type Source, volumeSources } from '../
 export const cacheAdvice =
   'If the volume is only a cache, add backup { mode = "off" } to its task (in Compose, x-serai-backup: off to the volume)';
 
-interface Advice {
+export interface Advice {
   readonly why: string;
   readonly next: string;
   readonly command: string;
 }
 
+export interface UnplacedGroup {
+  readonly state: StateReader;
+  readonly job: Job;
+  readonly group: TaskGroup;
+}
+
+/** Returns the volumes that a group uses, except those of which it has one on every node. */
+export const volumesOfGroup = ({ state, job, group }: UnplacedGroup): Source[] =>
+  volumeSources(state).filter(
+    (source) =>
+      source.row.Namespace === job.Namespace &&
+      !isPerNode(source) &&
+      groupsUsing(state, source.row).some((each) => each.job.ID === job.ID && each.group.Name === group.Name),
+  );
+
 /** Returns the cause and the fix, if the group would fit once its volume has been moved or restored. */
 export function unavailableVolume(
-  { state, job, group }: { readonly state: StateReader; readonly job: Job; readonly group: TaskGroup },
+  { state, job, group }: UnplacedGroup,
   room: Pick<CapacityReport, 'free' | 'ways' | 'obstacles'>,
   showsNodes: boolean,
 ): Advice | undefined {
   const isOfVolume = ({ text }: { readonly text: string }): boolean =>
     text === missingVolumes || isVolumeRefusal(text, 'elsewhere');
   if (!replicatedVolume(group) && (room.free > 0 || !room.obstacles.some(isOfVolume))) return undefined;
-  const own = volumeSources(state).filter(
-    (source) =>
-      source.row.Namespace === job.Namespace &&
-      !isPerNode(source) &&
-      groupsUsing(state, source.row).some((each) => each.job.ID === job.ID && each.group.Name === group.Name),
-  );
+  const own = volumesOfGroup({ state, job, group });
 
   const user = { job, group, name: `${job.ID}.${group.Name}[0]` };
   const awaitedIds = volumeUses(job, group, user.name).map(

@@ -10,48 +10,73 @@ const room = { free: 0, ways: [], obstacles: [] };
 const up = 'serai compose -namespace=default -p shop up';
 const spare = mockNode({ Name: 'spare' });
 
-/** Explains a project's service that is tied to one node, and whose Docker volume is on another or the same. */
-async function explain(t: TestContext, { tiedTo = 'gone', volumeOn = 'gone', showsNodes = true }) {
+/** A service's data: a Docker volume with the ID of its node, a host path, or nothing. */
+type Data = { readonly volume?: string; readonly on?: string; readonly path?: string };
+
+/** Explains the first of a project's services, which are all tied to one node. */
+async function explain(
+  t: TestContext,
+  services: readonly Data[],
+  { tiedTo = 'gone', showsNodes = true } = {},
+) {
   const cluster = await TestCluster.start(t);
-  const Config = { image: 'db', mount: [{ type: 'volume', source: 'rows', target: '/data' }] };
-  const group = mockTaskGroup({
-    Count: 1,
-    Meta: { compose_host: 'old' },
-    Constraints: [{ LTarget: '${node.unique.id}', Operand: '=', RTarget: tiedTo }],
-    Tasks: [mockTask({ Driver: 'docker', Config })],
+  const TaskGroups = services.map(({ volume, path }, at) => {
+    const mount = volume ? [{ type: 'volume', source: volume, target: '/data' }] : [];
+    const Config = { image: 'db', mount, volumes: path ? [`${path}:/files`] : [] };
+    return mockTaskGroup({
+      Name: `service-${at}`,
+      Count: 1,
+      Meta: { compose_host: 'old' },
+      Constraints: [{ LTarget: '${node.unique.id}', Operand: '=', RTarget: tiedTo }],
+      Tasks: [mockTask({ Driver: 'docker', Config })],
+    });
   });
-  const job = mockJob({ ID: 'shop', Meta: { compose_project: 'shop' }, TaskGroups: [group] });
-  const row = newBackupSource({
-    ID: 'v',
-    Kind: 'docker',
-    Namespace: 'default',
-    Name: 'rows',
-    NodeID: volumeOn,
-  });
+  const job = mockJob({ ID: 'shop', Meta: { compose_project: 'shop' }, TaskGroups });
   await cluster.server.context.writes.write('test', (tx) => {
     tx.put('nodes', spare);
     tx.put('jobs', job);
-    updateBackupSource(tx, row, () => ({}));
+    for (const { volume: Name, on: NodeID } of services)
+      if (Name && NodeID) {
+        const row = newBackupSource({ ID: Name, Kind: 'docker', Namespace: 'default', Name, NodeID });
+        updateBackupSource(tx, row, () => ({}));
+      }
   });
-  return dataAdvice({ state: cluster.state, job, group }, room, showsNodes);
+  return dataAdvice({ state: cluster.state, job, group: TaskGroups[0] ?? assert.fail() }, room, showsNodes);
 }
 
-test('a service whose node has left is sent to the node with its volumes', async (t) => {
-  assert.equal((await explain(t, { volumeOn: spare.ID }))?.command, `${up} -hostname=spare`);
+const restored = { volume: 'rows', on: spare.ID };
+
+test("a service whose node has left is sent to the node with its project's volumes", async (t) => {
+  for (const services of [[restored], [{}, restored]])
+    assert.equal((await explain(t, services))?.command, `${up} -hostname=spare`);
 });
 
-test('no node is suggested while the volumes are on the one that has left', async (t) => {
-  const advice = await explain(t, {});
-  assert.equal(advice?.command, `${up} -hostname=<node>`);
-  assert.match(advice.next, /restore or copy/);
+for (const [what, data] of [
+  ['a volume on the node that has left', { volume: 'uploads', on: 'gone' }],
+  ['a volume that the servers have no record of', { volume: 'uploads' }],
+  ['a host path', { path: '/srv/uploads' }],
+] as const)
+  test(`no node is suggested while another service has ${what}`, async (t) => {
+    const advice = await explain(t, [restored, data]);
+    assert.equal(advice?.command, `${up} -hostname=<host name>`);
+    assert.match(advice.next, /a node that has rows, \S*uploads, /);
+  });
+
+test('a project without data may go to any node', async (t) => {
+  assert.match((await explain(t, [{}]))?.next ?? '', /^choose another node/);
+});
+
+test('the advice names at most ten volumes (maxNamedSources)', async (t) => {
+  const services = Array.from({ length: 12 }, (_, at) => ({ volume: `v${at}` }));
+  assert.match((await explain(t, services))?.next ?? '', /v9 and 2 more, /);
 });
 
 test("a token that can't read nodes is not told where the volumes are", async (t) => {
-  const advice = await explain(t, { volumeOn: spare.ID, showsNodes: false });
+  const advice = await explain(t, [restored], { showsNodes: false });
   assert.match(advice?.why ?? '', /has left the cluster/);
   assert.doesNotMatch(JSON.stringify(advice), /spare/);
 });
 
 test('a service whose node is still in the cluster gets no such advice', async (t) => {
-  assert.equal(await explain(t, { tiedTo: spare.ID, volumeOn: spare.ID }), undefined);
+  assert.equal(await explain(t, [restored], { tiedTo: spare.ID }), undefined);
 });

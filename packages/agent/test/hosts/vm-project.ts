@@ -13,6 +13,8 @@ const origins = ['https://notes.example.com', `http://${vmAddress}:8080`] as con
 /** Milliseconds between two writes, which leave the emulated CPU time for its other work. */
 const writePauseMs = 3_000;
 
+const asDeveloper = (command: string): string => `cd notes; SERAI_CONTEXT=$HOME/developer serai ${command}`;
+
 export class VmProject {
   /** The IDs of the rows that the site has acknowledged, in order. */
   acknowledged: number[] = [];
@@ -34,13 +36,20 @@ export class VmProject {
 
   /** Runs a command as the developer, in the project's directory. */
   async serai(command: string): Promise<string> {
-    return await this.#vm.ok(`cd notes; SERAI_CONTEXT=$HOME/developer serai ${command}`);
+    return await this.#vm.ok(asDeveloper(command));
   }
 
   /** Builds and releases a version, and checks that both addresses serve it. */
   async release(version: string): Promise<void> {
     await this.#vm.ok('cat >notes/.env', `VERSION=${version}\nDB_PASSWORD=password-of-notes\n`);
-    await this.serai('compose up');
+    const { code, output } = await eventually('Docker responds again', this.#vm.timeoutMs, async () => {
+      const { code, stdout, stderr } = await this.#vm.shell(asDeveloper('compose up'));
+      const output = stdout + stderr;
+      // Under emulation, Docker can be too busy with the build to answer the agent, which then takes no new task.
+      assert.doesNotMatch(output, /driver docker: still checking.*The release was not submitted/s);
+      return { code, output };
+    });
+    assert.equal(code, 0, output);
     await this.untilServing(version);
   }
 

@@ -143,3 +143,7 @@ test("regression seed 652185657 with projects: a move that lost its destination 
 test('regression seed 6768407 with projects: a backup beside a purge reported a missing directory', async () => {
   await holdsWith(projectOptionsFor(6768407, [1, 2, 3, 4]));
 });
+
+test("regression seed 1079 with projects: a purged project's failed migration failed a later release", async () => {
+  await holdsWith(projectOptionsFor(1079, [1, 2, 3]));
+});

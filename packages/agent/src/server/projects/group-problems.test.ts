@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { make, second, TaskEvent, TaskState } from '@serai/api';
-import { isInCrashLoop } from './group-problems.ts';
+import { mockAlloc, mockJob, mockTaskGroup } from '#testing';
+import { groupProblems, isInCrashLoop } from './group-problems.ts';
 
 /** The times are those of starts and crashes in turn, in seconds. */
 const taskWith = (...times: number[]): TaskState =>
@@ -19,4 +20,20 @@ test('a task between two crashes is in a loop, unlike one that has recovered or 
   assert.equal(isInCrashLoop(looping, 120_000), false);
   assert.equal(isInCrashLoop(taskWith(100, 104, 105), 106_000), false);
   assert.equal(isInCrashLoop(taskWith(100, 900, 901, 905, 906), 907_000), false);
+});
+
+test('a service that has finished is not missing, unless it finished in a purged project', () => {
+  const group = mockTaskGroup({ Count: 1, Run: 'until_success' });
+  const job = mockJob({ CreateIndex: 20, TaskGroups: [group] });
+  const exited = make(TaskState, { State: 'dead', Events: [make(TaskEvent, { Type: 'Terminated' })] });
+  const problemsAfter = (CreateIndex: number): string[] => {
+    const alloc = mockAlloc({
+      Job: { ...job, CreateIndex },
+      TaskGroup: group.Name,
+      ClientStatus: 'complete',
+      TaskStates: { web: exited },
+    });
+    return [...groupProblems({ allocsByJob: () => [alloc] } as never, job, 0).values()];
+  };
+  assert.deepEqual([problemsAfter(20), problemsAfter(10)], [[], ['missing']]);
 });

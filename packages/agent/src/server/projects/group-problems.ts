@@ -60,7 +60,10 @@ export function groupProblems(state: StateReader, job: Job, nowMs: number): Map<
     if (runsOnce(group)) return hasRunOnce(job, group, allocs) ? undefined : 'incomplete';
 
     const live = allocs.filter((alloc) => !isTerminal(alloc) && alloc.ClientStatus !== 'unknown');
-    const spare = live.length + allocs.filter(hasFinished).length - group.Count;
+    const finished = allocs.filter(
+      (alloc) => hasFinished(alloc) && alloc.Job?.CreateIndex === job.CreateIndex,
+    );
+    const spare = live.length + finished.length - group.Count;
     const problems = live.flatMap((alloc) => instanceProblem(state, alloc, group, nowMs) ?? []);
 
     if (spare < 0) return 'missing';

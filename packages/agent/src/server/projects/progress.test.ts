@@ -45,6 +45,14 @@ test('without a deployment, a service that may exit and has failed is a line, an
   ]);
 });
 
+test('a failure of a purged project with the same version does not fail a rollout', () => {
+  const job = { Version: 1, CreateIndex: 20 };
+  const failed = { Job: { ...job, CreateIndex: 10 }, DesiredStatus: 'run', ClientStatus: 'failed' };
+  const rows = { job: () => job, allocsByJob: () => [failed] };
+  const state = new Proxy(rows, { get: (own, name) => Reflect.get(own, name) ?? (() => []) });
+  assert.deepEqual(rolloutStatus(state as never, job as never), { kind: 'done' });
+});
+
 test('a service that several evaluations could not place is named once', () => {
   const job = { Version: 0 } as never;
   const blocked = { Status: 'blocked', FailedTGAllocs: { db: {} } };

@@ -93,7 +93,10 @@ export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): Rol
     return reason === undefined ? { kind: 'running' } : { kind: 'blocked', awaits: 'dump', reason };
   }
 
-  const ofVersion = allocs.filter((each) => each.Job?.Version === job.Version);
+  // A purged project's allocations stay until they are collected, and its version numbers are used again.
+  const ofVersion = allocs.filter(
+    ({ Job }) => Job?.Version === job.Version && Job.CreateIndex === job.CreateIndex,
+  );
   return statusOfAllocs(ofVersion.filter((each) => !isServerTerminal(each) && !each.NextAllocation));
 }
 

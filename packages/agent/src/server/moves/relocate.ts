@@ -260,7 +260,6 @@ function revalidate(tx: Tx, source: Source, { context, args }: RelocationRun): v
     return;
   }
 
-  if (source.nodeId === '') throw new AppError('not-found', 'the volume no longer exists');
   requireMovable(tx, source);
   const others = volumeSources(tx).filter(
     (each) => each.row.ID !== source.row.ID && !each.row.ReplicaOf && !isPerNode(each),

@@ -123,6 +123,7 @@ export function movedWith(source: Source, all: readonly Source[]): Source[] {
 /** Throws unless a volume can be copied from its node, and may leave it. */
 export function requireMovable(state: StateReader, source: Source): void {
   const label = labelOf(source.row);
+  if (source.nodeId === '') throw new AppError('invalid', `${label} no longer exists, so it cannot be moved`);
   if (state.node(source.nodeId)?.Status !== 'ready')
     throw new AppError(
       'invalid',

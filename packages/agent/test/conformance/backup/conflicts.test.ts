@@ -99,6 +99,24 @@ test('a release waits for the restore of a deleted volume', async (t) => {
   assert.deepEqual(contents(), ['loaded rows']);
 });
 
+test('a move of a purged volume says that it is gone', async (t) => {
+  const { ends, down, move } = await shop(t);
+  await ends(down(true));
+  await assert.rejects(move(), /shop--data no longer exists/);
+});
+
+test("a purged volume's backup is not advised while the node of its successor is down", async (t) => {
+  const { ends, down, up, host, scene, cluster } = await shop(t);
+  await ends(down(true));
+  await ends(up('two'));
+  const { node } = host();
+  node.goSilent();
+  await cluster.until(() => cluster.state.node(node.id)?.Status === 'down', 120_000);
+  await scene.pass(5_000);
+  const { Groups } = await cluster.call(api.Job_Placement, { JobID: 'shop', Group: 'web', More: 0 });
+  assert.match(Groups?.[0]?.Why ?? '', /shop--data is on node node-\d, which is down/);
+});
+
 test('a restore fails if a job creates its deleted volume meanwhile', async (t) => {
   const { ends, down, holdUp, restore, contents, scene, cluster } = await shop(t);
   await ends(down(true));

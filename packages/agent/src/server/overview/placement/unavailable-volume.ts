@@ -68,8 +68,11 @@ export function unavailableVolume(
       const advice = missingMember(state, source, { job, showsNodes });
       if (advice) return advice;
     } else if (node?.Status !== 'ready') {
+      // A volume that was created after a deletion has the newer data, even while its node is down.
       const hasSuccessor = own.some(
-        (other) => other.row.Name === row.Name && state.node(other.nodeId)?.Status === 'ready',
+        (other) =>
+          other.row.Name === row.Name &&
+          (nodeId === '' ? other.nodeId !== '' : state.node(other.nodeId)?.Status === 'ready'),
       );
       const advice = hasSuccessor ? undefined : lostVolume(state, source, showsNodes);
       if (advice) return advice;

@@ -83,7 +83,7 @@ export async function prepareDisturbance(scene: Scene, part: Part<DisturbanceKin
         return stopsFrom && part.durationMs > briefMs ? { ...ofCut(name), stopsFrom } : {};
       };
       const run = lasting(() => site.killAgent(name));
-      return { run, observedAllowance, upsets: () => true };
+      return { run, observedAllowance, staleIngress: name, upsets: () => true };
     }
     case 'cut':
       return { run: lasting(async () => site.cut(name)), ...ofCut(name) };

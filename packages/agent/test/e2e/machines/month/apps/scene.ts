@@ -67,6 +67,8 @@ export interface Allowance {
   readonly hits?: string | undefined;
   /** When those requests may begin to fail, if later than its start. */
   readonly stopsFrom?: number;
+  /** A machine whose ingress keeps its routes. Stopping instances wait for it only until their drain timeout. */
+  readonly staleIngress?: string;
   /** Whether no server runs that could send an alert until its end. */
   readonly isBlackout?: boolean;
   readonly replaces?: (container: Container) => boolean;

@@ -2,6 +2,7 @@
 // Compares what a team's app reports after a step with the model and the ledger.
 
 import assert from 'node:assert/strict';
+import { defaultDrainTimeoutMs } from '#ingress';
 import { eventually, waitTimeoutMs } from '../../../stage/program.ts';
 import type { Visit } from './ledger.ts';
 import { type App, appText, type Change, possibleAfter, type Version, versionText } from './model.ts';
@@ -137,6 +138,9 @@ export class TeamCheck {
     for (const event of step) {
       const { stops, stopsFrom: from = event.from, effect, exit } = event;
       const hasFailed = exit !== undefined && exit.code !== 0;
+      const staleFrom = event.from + defaultDrainTimeoutMs;
+      if (event.staleIngress && staleFrom < event.to)
+        downtimes.push({ from: staleFrom, to: event.to, isWanted: false, ingress: event.staleIngress });
       if (!stops?.includes(name) || isRefused(event, step)) continue;
       if (event.isBlackout) downtimes.push({ from, to: event.to, isWanted: true });
       const isWanted = effect?.kind === 'down' || effect?.kind === 'purge';

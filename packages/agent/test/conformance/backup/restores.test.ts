@@ -205,6 +205,20 @@ test('a restore can be undone, and kept copies have a limit on their number and 
   assert.deepEqual([...disk.keys()], [id]);
 });
 
+test('of several deleted volumes with one name, the one with the newest backup is advised', async (t) => {
+  const scene = await Scene.start(t);
+  await scene.setUp();
+  let VolumeID = '';
+  for (let round = 0; round < 4; round++) {
+    VolumeID = await scene.addVolume();
+    await scene.backUp();
+    await scene.cluster.call(HostVolume_Delete, { VolumeID });
+    await scene.pass(10_000);
+  }
+  await scene.cluster.run(database());
+  assert.match(await advice(scene), new RegExp(`was deleted.*volume restore \\S+ ${VolumeID.slice(0, 8)}`));
+});
+
 test('a deleted volume comes back from its backup under its ID', async (t) => {
   const scene = await Scene.start(t);
   const { cluster, machines } = scene;

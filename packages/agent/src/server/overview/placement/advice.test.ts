@@ -22,7 +22,7 @@ async function explain(
   const cluster = await TestCluster.start(t);
   const TaskGroups = services.map(({ volume, path }, at) => {
     const mount = volume ? [{ type: 'volume', source: volume, target: '/data' }] : [];
-    const Config = { image: 'db', mount, volumes: path ? [`${path}:/files`] : [] };
+    const Config = { image: 'db', mount, volumes: path ? [`${path}:/files:ro`] : [] };
     return mockTaskGroup({
       Name: `service-${at}`,
       Count: 1,
@@ -54,7 +54,7 @@ test("a service whose node has left is sent to the node with its project's volum
 for (const [what, data] of [
   ['a volume on the node that has left', { volume: 'uploads', on: 'gone' }],
   ['a volume that the servers have no record of', { volume: 'uploads' }],
-  ['a host path', { path: '/srv/uploads' }],
+  ['a read-only host path', { path: '/srv/uploads' }],
 ] as const)
   test(`no node is suggested while another service has ${what}`, async (t) => {
     const advice = await explain(t, [restored, data]);
@@ -63,7 +63,8 @@ for (const [what, data] of [
   });
 
 test('a project without data may go to any node', async (t) => {
-  assert.match((await explain(t, [{}]))?.next ?? '', /^choose another node/);
+  const services = [{}, { path: '/var/run/docker.sock' }, { path: '/usr/share/zoneinfo' }];
+  assert.match((await explain(t, services))?.next ?? '', /^choose another node/);
 });
 
 test('the advice names at most ten volumes (maxNamedSources)', async (t) => {

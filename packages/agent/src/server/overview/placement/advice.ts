@@ -3,12 +3,20 @@
 
 import type { Node } from '@serai/api';
 import { shellQuote } from '#base';
-import { isProjectJob, pinnedHostKey, pinnedHostOf, pinnedNodeOf, projectMounts } from '#model';
+import {
+  isProjectJob,
+  isSystemPath,
+  isTimeZonePath,
+  mountSources,
+  pinnedHostKey,
+  pinnedHostOf,
+  pinnedNodeOf,
+} from '#model';
 import type { CapacityReport } from '#scheduler';
 import { composeCommand } from '../attention/job-words.ts';
 import { type Advice, type UnplacedGroup, unavailableVolume, volumesOfGroup } from './unavailable-volume.ts';
 
-/** Maximum number of Docker volumes and host paths that the advice names. */
+/** Maximum number of volumes and host paths that the advice names. */
 const maxNamedSources = 10;
 
 /** Returns the cause and the fix, if a group's volume or the node that it is tied to is unavailable. */
@@ -18,14 +26,22 @@ export const dataAdvice = (
   showsNodes: boolean,
 ): Advice | undefined => unavailableVolume(unplaced, room, showsNodes) ?? departedNode(unplaced, showsNodes);
 
-/** Returns the node that has all the data of a project's tied services, if the servers know of one. */
-function nodeWithData({ state, job }: UnplacedGroup, sources: readonly string[]): Node | undefined {
-  const volumes = (job.TaskGroups ?? [])
-    .filter((group) => pinnedHostOf(group) !== undefined)
-    .flatMap((group) => volumesOfGroup({ state, job, group }));
+/** Returns the volumes and host paths of a project's tied services, and their node if one is known to have them all. */
+function tiedData({ state, job }: UnplacedGroup): {
+  readonly names: string[];
+  readonly node: Node | undefined;
+} {
+  const groups = (job.TaskGroups ?? []).filter((group) => pinnedHostOf(group) !== undefined);
+  const volumes = groups.flatMap((group) => volumesOfGroup({ state, job, group }));
+  const recorded = volumes.map(({ row }) => row.Name);
+  const mounted = groups
+    .flatMap(({ Tasks }) => (Tasks ?? []).flatMap(mountSources))
+    .filter((source) => !isSystemPath(source) && !isTimeZonePath(source));
+
   const [node, ...others] = new Set(volumes.map(({ nodeId }) => state.node(nodeId)));
-  const isKnown = (source: string): boolean => volumes.some(({ row }) => row.Name === source);
-  return node?.Status === 'ready' && others.length === 0 && sources.every(isKnown) ? node : undefined;
+  const hasAll =
+    node?.Status === 'ready' && others.length === 0 && mounted.every((name) => recorded.includes(name));
+  return { names: [...new Set([...mounted, ...recorded])], node: hasAll ? node : undefined };
 }
 
 /** Only a release ties a Compose service to another node. It moves all tied services, with or without their data. */
@@ -38,24 +54,22 @@ function departedNode(unplaced: UnplacedGroup, showsNodes: boolean): Advice | un
 
   const why = `it is tied to a node that has left the cluster (${host})`;
   const run = "run this command in the project's directory";
-  const mounts = projectMounts(job).filter(({ Kind, Host }) => Kind !== 'host' && Host !== '');
-  const sources = [...new Set(mounts.map(({ Source }) => Source))];
-  const home = showsNodes ? nodeWithData(unplaced, sources) : undefined;
-  if (home)
+  const { names, node: home } = tiedData(unplaced);
+  if (home && showsNodes)
     return {
       why,
       next: `the project's volumes are on node ${home.Name}, so ${run}`,
       command: composeCommand(job, `up -hostname=${shellQuote(home.Name)}`),
     };
 
-  const more = sources.length > maxNamedSources ? ` and ${sources.length - maxNamedSources} more` : '';
-  const data = `${sources.slice(0, maxNamedSources).join(', ')}${more}`;
+  const more = names.length > maxNamedSources ? ` and ${names.length - maxNamedSources} more` : '';
+  const data = `${names.slice(0, maxNamedSources).join(', ')}${more}`;
   return {
     why,
     next:
-      sources.length === 0
+      names.length === 0
         ? `choose another node, and ${run}`
-        : `choose a node that has ${data}, such as the same machine if it has joined again. Restore or copy what it lacks, which would otherwise start empty. Then ${run}`,
+        : `choose a node that has ${data}, such as the same machine if it has joined again. Restore or copy what it lacks, or the services may start without their data. Then ${run}`,
     command: composeCommand(job, 'up -hostname=<host name>'),
   };
 }

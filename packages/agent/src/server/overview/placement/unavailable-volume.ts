@@ -26,14 +26,24 @@ export interface UnplacedGroup {
   readonly group: TaskGroup;
 }
 
+const lastBackupMs = ({ row }: Source): number => Date.parse(row.Backups[0]?.Time ?? '') || 0;
+
+/** Whether a volume was deleted, and another with its name has newer data, even if that one's node is down. */
+const isSupersededBy = (source: Source, other: Source): boolean =>
+  source.nodeId === '' &&
+  other.row.Name === source.row.Name &&
+  (other.nodeId !== '' || lastBackupMs(other) > lastBackupMs(source));
+
 /** Returns the volumes that a group uses, except those of which it has one on every node. */
-export const volumesOfGroup = ({ state, job, group }: UnplacedGroup): Source[] =>
-  volumeSources(state).filter(
+export function volumesOfGroup({ state, job, group }: UnplacedGroup): Source[] {
+  const used = volumeSources(state).filter(
     (source) =>
       source.row.Namespace === job.Namespace &&
       !isPerNode(source) &&
       groupsUsing(state, source.row).some((each) => each.job.ID === job.ID && each.group.Name === group.Name),
   );
+  return used.filter((source) => !used.some((other) => isSupersededBy(source, other)));
+}
 
 /** Returns the cause and the fix, if the group would fit once its volume has been moved or restored. */
 export function unavailableVolume(
@@ -68,11 +78,8 @@ export function unavailableVolume(
       const advice = missingMember(state, source, { job, showsNodes });
       if (advice) return advice;
     } else if (node?.Status !== 'ready') {
-      // A volume that was created after a deletion has the newer data, even while its node is down.
       const hasSuccessor = own.some(
-        (other) =>
-          other.row.Name === row.Name &&
-          (nodeId === '' ? other.nodeId !== '' : state.node(other.nodeId)?.Status === 'ready'),
+        (other) => other.row.Name === row.Name && state.node(other.nodeId)?.Status === 'ready',
       );
       const advice = hasSuccessor ? undefined : lostVolume(state, source, showsNodes);
       if (advice) return advice;

@@ -92,6 +92,10 @@ export function allocIndex(name: string): number {
 const fewGroups = 16;
 const groupsByName = new WeakMap<readonly TaskGroup[], ReadonlyMap<string, TaskGroup>>();
 
+/** Whether an allocation is of this job, and not of a purged one with the same ID and version numbers. */
+export const isOfJob = ({ Job: ran }: Pick<Allocation, 'Job'>, job: Pick<Job, 'CreateIndex'>): boolean =>
+  !ran || ran.CreateIndex === job.CreateIndex;
+
 /** Returns the job's task group with this name, or undefined if the job or the group is missing. */
 export function findTaskGroup(job: Job | null | undefined, name: string): TaskGroup | undefined {
   const groups = job?.TaskGroups;

@@ -147,3 +147,7 @@ test('regression seed 6768407 with projects: a backup beside a purge reported a 
 test("regression seed 1079 with projects: a purged project's failed migration failed a later release", async () => {
   await holdsWith(projectOptionsFor(1079, [1, 2, 3]));
 });
+
+test('regression seed 776018017 with projects: a release succeeded when its evaluation had failed', async () => {
+  await holdsWith(projectOptionsFor(776018017, [1]));
+});

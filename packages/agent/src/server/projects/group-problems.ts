@@ -8,6 +8,7 @@ import {
   hasFinished,
   hasRunOnce,
   isFailing,
+  isOfJob,
   isServerTerminal,
   isTerminal,
   reportedHealth,
@@ -60,9 +61,7 @@ export function groupProblems(state: StateReader, job: Job, nowMs: number): Map<
     if (runsOnce(group)) return hasRunOnce(job, group, allocs) ? undefined : 'incomplete';
 
     const live = allocs.filter((alloc) => !isTerminal(alloc) && alloc.ClientStatus !== 'unknown');
-    const finished = allocs.filter(
-      (alloc) => hasFinished(alloc) && alloc.Job?.CreateIndex === job.CreateIndex,
-    );
+    const finished = allocs.filter((alloc) => hasFinished(alloc) && isOfJob(alloc, job));
     const spare = live.length + finished.length - group.Count;
     const problems = live.flatMap((alloc) => instanceProblem(state, alloc, group, nowMs) ?? []);
 

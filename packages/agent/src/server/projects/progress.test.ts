@@ -53,6 +53,18 @@ test('a failure of a purged project with the same version does not fail a rollou
   assert.deepEqual(rolloutStatus(state as never, job as never), { kind: 'done' });
 });
 
+test('a rollout is not done while its failed evaluation waits to be repeated', () => {
+  const job = { Version: 0 } as never;
+  const kindWith = (Status: string, TriggeredBy: string): string => {
+    const rows = { job: () => job, evalsByJob: () => [{ Status, TriggeredBy, FailedTGAllocs: null }] };
+    const state = new Proxy(rows, { get: (own, name) => Reflect.get(own, name) ?? (() => []) });
+    return rolloutStatus(state as never, job).kind;
+  };
+  assert.equal(kindWith('pending', 'failed-follow-up'), 'running');
+  assert.equal(kindWith('blocked', 'max-plan-attempts'), 'running');
+  assert.equal(kindWith('complete', 'failed-follow-up'), 'done');
+});
+
 test('a service that several evaluations could not place is named once', () => {
   const job = { Version: 0 } as never;
   const blocked = { Status: 'blocked', FailedTGAllocs: { db: {} } };

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Reads from the state how far a version of a project's job has been rolled out.
 
-import type { Allocation, AllocMetric, Deployment, Job, TaskGroup, TaskState } from '@serai/api';
+import type { Allocation, AllocMetric, Deployment, Evaluation, Job, TaskGroup, TaskState } from '@serai/api';
 import { allRoutesOfJob } from '#ingress';
 import {
   errorExitCode,
@@ -9,6 +9,7 @@ import {
   groupsToPull,
   hasFinished,
   isClientTerminal,
+  isOfJob,
   isServerTerminal,
   isSkippedGroup,
   keepsCrashing,
@@ -37,8 +38,19 @@ export type RolloutStatus =
   | { readonly kind: 'blocked'; readonly reason: string; readonly awaits: 'node' | 'dump' | 'return' }
   | { readonly kind: 'failed' | 'superseded'; readonly reason: string };
 
-/** The triggers of the evaluations that may still start a deployment. */
-const startingTriggers: readonly string[] = ['job-register', 'job-scaling', 'deployment-watcher'];
+/** The triggers of the evaluations that may still start a deployment. The last two repeat one that has failed. */
+const startingTriggers: readonly string[] = [
+  'job-register',
+  'job-scaling',
+  'deployment-watcher',
+  'failed-follow-up',
+  'max-plan-attempts',
+];
+
+/** An evaluation is blocked without a placement failure if its plans kept conflicting with others. */
+const mayStartDeployment = ({ Status, TriggeredBy, FailedTGAllocs }: Evaluation): boolean =>
+  startingTriggers.includes(TriggeredBy) &&
+  (Status === 'pending' || (Status === 'blocked' && Object.keys(FailedTGAllocs ?? {}).length === 0));
 
 /** Whether an allocation was told to stop, and still holds its volumes, ports and capacity. */
 export const isStopping = (alloc: Allocation): boolean => isServerTerminal(alloc) && !isClientTerminal(alloc);
@@ -72,9 +84,7 @@ export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): Rol
       kind: 'superseded',
       reason: `its job was ${current?.Stop === false ? 'changed' : 'stopped'} by another command`,
     };
-  const evals = state.evalsByJob(job.Namespace, job.ID);
-  if (evals.some(({ Status, TriggeredBy }) => Status === 'pending' && startingTriggers.includes(TriggeredBy)))
-    return { kind: 'running' };
+  if (state.evalsByJob(job.Namespace, job.ID).some(mayStartDeployment)) return { kind: 'running' };
 
   const allocs = state
     .allocsByJob(job.Namespace, job.ID)
@@ -93,10 +103,7 @@ export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): Rol
     return reason === undefined ? { kind: 'running' } : { kind: 'blocked', awaits: 'dump', reason };
   }
 
-  // A purged project's allocations stay until they are collected, and its version numbers are used again.
-  const ofVersion = allocs.filter(
-    ({ Job }) => Job?.Version === job.Version && Job.CreateIndex === job.CreateIndex,
-  );
+  const ofVersion = allocs.filter((each) => isOfJob(each, job) && each.Job?.Version === job.Version);
   return statusOfAllocs(ofVersion.filter((each) => !isServerTerminal(each) && !each.NextAllocation));
 }
 

@@ -10,6 +10,7 @@ import {
   groupRelease,
   hasFinished,
   hasRunOnce,
+  isOfJob,
   isScheduledRun,
   isStoppedGroup,
   isTerminal,
@@ -138,6 +139,7 @@ function isDependencyMet(state: StateReader, job: Job, { Name, Condition }: Grou
 
   const allocs = state.allocsByJob(job.Namespace, job.ID).filter(({ TaskGroup }) => TaskGroup === Name);
   const running = allocs.filter((alloc) => alloc.ClientStatus === 'running' && !isTerminal(alloc));
-  if (Condition === 'started') return running.length > 0 || allocs.some(hasFinished);
+  if (Condition === 'started')
+    return running.length > 0 || allocs.some((alloc) => hasFinished(alloc) && isOfJob(alloc, job));
   return running.some((alloc) => isReady(state, alloc));
 }

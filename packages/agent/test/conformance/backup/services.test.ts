@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import * as api from '@serai/api';
 import { must } from '#base';
+import { servicesOn } from '../../../src/server/moves/volume-services.ts';
 import { database, Scene } from './scene.ts';
 
 async function running(t: TestContext) {
@@ -33,6 +34,27 @@ test('a move copies and stops nothing if its destination cannot get the image', 
   to.pull = async () => 'no such image';
   assert.match(await scene.errorsOf(move()), /image "db:1" on node node-1: no such image/);
   assert.deepEqual([isUntouched(), scene.orders('copy')], [true, []]);
+});
+
+test('a service that has finished needs no volume, unless it finished in a purged job', async (t) => {
+  const { scene, cluster, VolumeID } = await running(t);
+  await scene.setUp();
+  await scene.backUp();
+  const alloc = must(cluster.live('db')[0], 'allocation');
+  const job = must(alloc.Job, 'job');
+  const group = { ...must(job.TaskGroups?.[0], 'group'), Run: 'until_success' };
+  const Events = [api.make(api.TaskEvent, { Type: 'Terminated' })];
+  const TaskStates = { [group.Tasks?.[0]?.Name ?? '']: api.make(api.TaskState, { State: 'dead', Events }) };
+  const servicesAfter = (CreateIndex: number): number => {
+    const Job = { ...job, CreateIndex, TaskGroups: [group] };
+    const ended = [{ ...alloc, Job, ClientStatus: 'complete', TaskStates }];
+    const state = new Proxy(cluster.state, {
+      get: (own, name) =>
+        String(name).startsWith('allocsBy') ? () => ended : Reflect.get(own, name).bind(own),
+    });
+    return servicesOn(state, [VolumeID]).length;
+  };
+  assert.deepEqual([servicesAfter(job.CreateIndex), servicesAfter(job.CreateIndex - 1)], [0, 1]);
 });
 
 // movePullTimeoutMs

@@ -7,6 +7,6 @@ export const lostNodeErrors: readonly RegExp[] = [
   /node \S+ is (down|no longer in the cluster)|take volume .* it is down|is not on a node that is ready/,
   /No path to node|node \S+ does not respond|node \S+ rpc error: |is being deleted on node /,
   /allocation \w+ still uses the volume/,
-  /group "migrate" did not complete/,
+  /(group|service) "migrate" did not complete/,
   /did not become ready after its move/,
 ];

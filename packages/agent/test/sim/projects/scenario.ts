@@ -325,6 +325,9 @@ export class ProjectScenario {
     const web = world.running(namespace).filter(({ group }) => group === 'web');
     const onlyFailsChecks =
       web.length > 0 && web.every(({ container }) => isUnhealthy(container?.image ?? ''));
+    const hasDecided = (): boolean =>
+      world.state.latestDeployment(namespace, projectId)?.Status !== 'running';
+    if (onlyFailsChecks) await world.until(hasDecided, 600_000);
     const saysSo = (item: api.AttentionItem): boolean =>
       saysJobIsDown(item) || (onlyFailsChecks && item.Kind === 'deployment-failed');
     await this.#requireListed(project, why, (item) => item.Namespace === namespace && saysSo(item));

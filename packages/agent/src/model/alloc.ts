@@ -49,6 +49,10 @@ export function isTerminal(alloc: Pick<Allocation, 'DesiredStatus' | 'ClientStat
   return isServerTerminal(alloc) || isClientTerminal(alloc);
 }
 
+/** Whether an allocation is of this job, and not of a purged one with the same ID and version numbers. */
+export const isOfJob = ({ Job: ran }: Pick<Allocation, 'Job'>, job: Pick<Job, 'CreateIndex'>): boolean =>
+  !ran || ran.CreateIndex === job.CreateIndex;
+
 /** Maximum number of allocations that are followed back to the one that last ran. */
 export const maxPredecessors = 100;
 
@@ -91,10 +95,6 @@ export function allocIndex(name: string): number {
 /** Up to this many groups are searched linearly. Larger jobs get an index by name. */
 const fewGroups = 16;
 const groupsByName = new WeakMap<readonly TaskGroup[], ReadonlyMap<string, TaskGroup>>();
-
-/** Whether an allocation is of this job, and not of a purged one with the same ID and version numbers. */
-export const isOfJob = ({ Job: ran }: Pick<Allocation, 'Job'>, job: Pick<Job, 'CreateIndex'>): boolean =>
-  !ran || ran.CreateIndex === job.CreateIndex;
 
 /** Returns the job's task group with this name, or undefined if the job or the group is missing. */
 export function findTaskGroup(job: Job | null | undefined, name: string): TaskGroup | undefined {

@@ -3,6 +3,7 @@
 import { after, describe, test } from 'node:test';
 import { skipUnlessNightly } from '#testing';
 import { isInDockerBox } from '../integration/docker/docker-box.ts';
+import { oldProgram } from '../released/old-program.ts';
 import {
   checkDeclaredMounts,
   checkFullNode,
@@ -13,6 +14,9 @@ import {
 import { compareBuilds, compareContainers, compareSchema } from './compose-keys/peer.ts';
 import { ComposeMachine } from './stage/compose-machine.ts';
 import { peerProgram } from './stage/peers.ts';
+
+// The sandbox has no network, which the first build of a release needs.
+if (!skipUnlessNightly()) oldProgram('0.4.0');
 
 if (isInDockerBox(import.meta.filename)) {
   const machine = await ComposeMachine.start({ isDefault: true });

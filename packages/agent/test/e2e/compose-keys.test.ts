@@ -16,7 +16,7 @@ import { ComposeMachine } from './stage/compose-machine.ts';
 import { peerProgram } from './stage/peers.ts';
 
 // The sandbox has no network, which the first build of a release needs.
-if (!skipUnlessNightly()) oldProgram('0.4.0');
+oldProgram('0.4.0');
 
 if (isInDockerBox(import.meta.filename)) {
   const machine = await ComposeMachine.start({ isDefault: true });

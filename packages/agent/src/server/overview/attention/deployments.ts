@@ -6,10 +6,11 @@ import { shellQuote } from '#base';
 import { findTaskGroup, isProjectJob, jobSpecChanged, restoredVersion } from '#model';
 import { awaitsPromotion, findProject, withReleaseNumber } from '#state';
 import { failureCause } from '../../deployments/failure-cause.ts';
+import { composeCommand } from '../compose-command.ts';
 import { lastFailure } from '../status/failures.ts';
 import type { JobView } from '../status/service.ts';
 import type { Issue } from './issue.ts';
-import { composeCommand, jobCommand, jobIssueSubject, statusCommand } from './job-words.ts';
+import { jobCommand, jobIssueSubject, statusCommand } from './job-words.ts';
 import { rollbackTarget } from './releases.ts';
 
 /**

@@ -4,6 +4,7 @@
 import type { Job } from '@serai/api';
 import { shellQuote } from '#base';
 import { isProjectJob } from '#model';
+import { composeCommand } from '../compose-command.ts';
 import type { Issue } from './issue.ts';
 
 /** Formats a number of a job's allocations, which are instances in a Compose project. */
@@ -15,10 +16,6 @@ export function servicesTitle(job: Job, names: readonly string[]): string {
   const [one, several] = isProjectJob(job) ? ['Service', 'services'] : ['Group', 'groups'];
   return `${names.length === 1 ? `${one} ${names[0]}` : `${names.length} ${several}`} of ${job.ID}`;
 }
-
-/** Builds a CLI command for a project, such as `serai compose -namespace=prod -p shop ps`. */
-export const composeCommand = ({ Namespace, ID }: Job, words: string): string =>
-  `serai compose -namespace=${shellQuote(Namespace)} -p ${shellQuote(ID)} ${words}`;
 
 /** Returns the command that shows what a job or project runs. */
 export const statusCommand = (job: Job): string =>

@@ -11,13 +11,14 @@ import {
 } from '#model';
 import type { StateReader } from '#state';
 import { mayOutliveAgent } from '../../services/backends.ts';
+import { composeCommand } from '../compose-command.ts';
 import { slowStartMs } from '../status/absence.ts';
 import { truncateMessage } from '../status/failures.ts';
 import { type JobView, jobView } from '../status/service.ts';
 import { type ServiceReport, serviceReports } from '../status/status.ts';
 import { deploymentIssues } from './deployments.ts';
 import { type Issue, onlyService } from './issue.ts';
-import { composeCommand, instancesText, jobCommand, jobIssueSubject } from './job-words.ts';
+import { instancesText, jobCommand, jobIssueSubject } from './job-words.ts';
 import { serviceIssues } from './services.ts';
 
 /** How long a failed batch job is reported, in milliseconds. */

@@ -4,8 +4,9 @@
 import type { Job } from '@serai/api';
 import { findTaskGroup, isProjectJob, isSameRelease, jobSpecChanged, tasksUpdated } from '#model';
 import { currentRelease, findProject, isSuccessfulRelease, jobOfRelease } from '#state';
+import { composeCommand } from '../compose-command.ts';
 import type { JobView } from '../status/service.ts';
-import { composeCommand, jobCommand } from './job-words.ts';
+import { jobCommand } from './job-words.ts';
 
 /** An earlier release of a project, or version of a job, that has succeeded. */
 interface RollbackTarget {

@@ -4,9 +4,10 @@
 import { firstRelease, type Job } from '@serai/api';
 import { isScheduledRun, nextRunMs, scheduleOfGroup } from '#model';
 import { isRunLive, type NextRun, nextRuns, type StateReader } from '#state';
+import { composeCommand } from '../compose-command.ts';
 import { failedRun } from '../status/absence.ts';
 import type { Issue } from './issue.ts';
-import { composeCommand, jobCommand, jobIssueSubject } from './job-words.ts';
+import { jobCommand, jobIssueSubject } from './job-words.ts';
 
 /** How long a scheduled run may wait, or run, in any case before it is reported, in milliseconds. */
 const graceMs = 10 * 60_000;

@@ -4,13 +4,14 @@
 import type { Job } from '@serai/api';
 import { shellQuote } from '#base';
 import { isProjectJob } from '#model';
+import { composeCommand } from '../compose-command.ts';
 import { shouldServe } from '../status/absence.ts';
 import { lastFailure, type TaskFailure } from '../status/failures.ts';
 import { type RequestFailures, requestProblem } from '../status/requests.ts';
 import type { CrashProblem, InstanceProblem, JobView, Problem, Service } from '../status/service.ts';
 import { isOutage, type ServiceReport, serviceReports } from '../status/status.ts';
 import { compareIssues, type Issue, isIssueActive } from './issue.ts';
-import { composeCommand, instancesText, jobCommand, jobIssueSubject, statusCommand } from './job-words.ts';
+import { instancesText, jobCommand, jobIssueSubject, statusCommand } from './job-words.ts';
 import { rollbackTarget } from './releases.ts';
 
 /** How long a check must fail before a notification is sent, in milliseconds. Restarts and reloads cause shorter gaps. */

@@ -13,7 +13,7 @@ import {
   pinnedNodeOf,
 } from '#model';
 import type { CapacityReport } from '#scheduler';
-import { composeCommand } from '../attention/job-words.ts';
+import { composeCommand } from '../compose-command.ts';
 import { type Advice, type UnplacedGroup, unavailableVolume, volumesOfGroup } from './unavailable-volume.ts';
 
 /** Maximum number of volumes and host paths that the advice names. */

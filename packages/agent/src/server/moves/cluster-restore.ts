@@ -32,6 +32,7 @@ import {
   isPerNode,
   isStillNeeded,
   labelOf,
+  lastBackupMs,
   lastUserOf,
   type Source,
   sourceOf,
@@ -130,13 +131,12 @@ export function missingVolumes(state: StateReader): Source[] {
   const needed = new Set(existing.filter((source) => isStillNeeded(state, source)));
   const isPresent = (source: Source): number => Number(!source.isLost && !isPerNode(source));
   const usedAt = (source: Source): number => lastUserOf(source)?.CreateIndex ?? 0;
-  const newestMs = ({ row }: Source): number => Date.parse(row.Backups[0]?.Time ?? '') || 0;
   const bestFirst = existing.sort(
     (a, b) =>
       Number(needed.has(b)) - Number(needed.has(a)) ||
       usedAt(b) - usedAt(a) ||
       isPresent(b) - isPresent(a) ||
-      newestMs(b) - newestMs(a),
+      lastBackupMs(b) - lastBackupMs(a),
   );
 
   const isSuperseded = (source: Source, at: number): boolean =>

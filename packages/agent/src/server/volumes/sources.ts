@@ -210,6 +210,9 @@ export const isPerNode = ({ row, users }: Source): boolean =>
     return job && group && (row.Kind === 'host' ? isSystemLike(job.Type) : wantsVolumePerNode(job, group));
   });
 
+/** Returns the time of a volume's newest backup, or 0 if it has none. */
+export const lastBackupMs = ({ row }: Source): number => Date.parse(row.Backups[0]?.Time ?? '') || 0;
+
 /** Whether a volume exists and is meant to be backed up. */
 export const isBackedUp = ({ nodeId, mode, isLost, isCovered }: Source): boolean =>
   nodeId !== '' && !isLost && !isCovered && mode !== 'off';

@@ -8,7 +8,14 @@ import { awaitedDockerVolume, type CapacityReport, missingVolumes } from '#sched
 import { isHolderRevoked, type StateReader } from '#state';
 import { isWantedMember, rebuildObstacle } from '../../volumes/replicas/replica-health.ts';
 import { awaitsRebuild, backupsOf, hasIntactSibling } from '../../volumes/replicas/replica-set.ts';
-import { groupsUsing, isPerNode, labelOf, type Source, volumeSources } from '../../volumes/sources.ts';
+import {
+  groupsUsing,
+  isPerNode,
+  labelOf,
+  lastBackupMs,
+  type Source,
+  volumeSources,
+} from '../../volumes/sources.ts';
 
 /** Says how to declare that a volume's data may be left behind. */
 export const cacheAdvice =
@@ -25,8 +32,6 @@ export interface UnplacedGroup {
   readonly job: Job;
   readonly group: TaskGroup;
 }
-
-const lastBackupMs = ({ row }: Source): number => Date.parse(row.Backups[0]?.Time ?? '') || 0;
 
 /** Whether a volume was deleted, and another with its name has newer data, even if that one's node is down. */
 const isSupersededBy = (source: Source, other: Source): boolean =>

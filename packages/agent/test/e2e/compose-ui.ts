@@ -159,10 +159,15 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
   await t.test('a page appears although its script and then the session request were cut off', async () => {
     await page.goto('/ui/apps');
     await sees('migrate, db, web');
-    for (const url of ['**/assets/app-*.js', '**/v1/acl/token/self'])
-      await page.route(url, (route) => route.abort(), { times: 1 });
-    await follow('shop');
-    await sees('The agent is not responding');
+    await page.route('**/assets/app-*.js', (route) => route.abort(), { times: 1 });
+    // Any denied request checks the session too, and would use up a fault that occurs only once.
+    await page.route('**/v1/acl/token/self', (route) => route.abort());
+    try {
+      await follow('shop');
+      await sees('The agent is not responding');
+    } finally {
+      await page.unrouteAll({ behavior: 'wait' });
+    }
     await sees(/Release 1\s*Successful/);
   });
 

@@ -62,7 +62,8 @@ export const jobs: Readonly<Record<string, string>> = {
   'nightly-backup': hcl('nightly-backup', {
     type: 'batch',
     script: 'echo done',
-    job: 'periodic {\n crons = ["15 2 * * *"]\n prohibit_overlap = true\n time_zone = "UTC"\n}',
+    // It must not launch by itself while the checks run.
+    job: `periodic {\n crons = ["15 ${(new Date().getUTCHours() + 12) % 24} * * *"]\n prohibit_overlap = true\n time_zone = "UTC"\n}`,
   }),
   'resize-image': hcl('resize-image', {
     type: 'batch',

@@ -93,6 +93,8 @@ export const frameChecks: readonly UiCheck[] = [
         if (request.resourceType() === 'script')
           scripts.push(request.sizes().then(({ responseBodySize }) => responseBodySize));
       });
+      // An event of a sample job would rightly repeat a request.
+      await page.route('**/v1/event/stream*', () => {});
       await page.goto('/ui/');
       await page.getByRole('heading', { name: /needs? attention/ }).waitFor();
       assert.deepEqual(questions, [...new Set(questions)]);

@@ -15,6 +15,10 @@ import {
   visitPages,
 } from '../fixture.ts';
 import { jobs, submit } from '../sample-jobs.ts';
+import { read } from './tenants.ts';
+
+/** The current month may have no launch left. */
+const nextMonth = new Date(Date.now() + 31 * 86_400_000).toISOString().slice(0, 7);
 
 const stops: readonly PageVisit[] = [
   ['', /need attention/, 'overview'],
@@ -25,22 +29,15 @@ const stops: readonly PageVisit[] = [
   ['jobs/web@default/deployments', 'Description'],
   ['jobs/web@default/definition', 'As submitted'],
   ['jobs/nightly-backup@default/launches', 'Next launches'],
-  ['jobs/calendar', /nightly-backup/, 'calendar'],
+  [`jobs/calendar?month=${nextMonth}`, /nightly-backup/, 'calendar'],
   ['jobs/resize-image@default/dispatch', 'width'],
   ['jobs/run', 'Start with an example'],
   ['design', 'Statistics and charts', 'all parts of the design'],
   ['nowhere', 'Page not found'],
 ];
 
-async function jobOf(
-  { agent, admin }: UiFixture,
-  id: string,
-): Promise<{ Version: number; Stop: boolean; TaskGroups: { Count: number }[] }> {
-  const response = await fetch(`http://${agent.address}:4646/v1/job/${id}`, {
-    headers: { 'x-nomad-token': admin },
-  });
-  return (await response.json()) as Awaited<ReturnType<typeof jobOf>>;
-}
+const jobOf = (stage: UiFixture, id: string) =>
+  read<{ Version: number; Stop: boolean; TaskGroups: { Count: number }[] }>(stage, `job/${id}`);
 
 const press = (page: Page, name: string): Promise<void> =>
   page.getByRole('button', { name, exact: true }).click();
@@ -185,9 +182,15 @@ export const jobChecks: readonly UiCheck[] = [
       await page.getByText('shop/checkout was restarted').waitFor({ timeout: waitTimeoutMs });
       await press(page, 'Restart');
       await page.getByText('2 allocations will restart in place').waitFor();
+      // The first restart waits until the dialog is closed.
+      const closed = Promise.withResolvers<void>();
+      await page.route(/\/v1\/job\/.*\/restart/, (route) => closed.promise.then(() => route.continue()));
       await confirm(page, 'Restart');
       await page.getByText('0 of 2 restarted').waitFor();
       await page.keyboard.press('Escape');
+      await page.getByRole('dialog').waitFor({ state: 'detached' });
+      closed.resolve();
+      await page.unrouteAll({ behavior: 'wait' });
       await page
         .getByText(/restart of shop\/checkout .* was canceled. 1 allocation was not restarted/)
         .waitFor();
@@ -240,10 +243,12 @@ export const jobChecks: readonly UiCheck[] = [
       await confirm(page, 'Promote');
       await page.getByText('Canaries promoted').waitFor();
       const targets = page.getByRole('table', { name: 'Actions' }).getByRole('link');
+      const allocs = await read<{ ID: string; JobVersion: number }[]>(stage, 'job/canary/allocations');
+      const promoted = allocs.find(({ JobVersion }) => JobVersion === 2)?.ID.slice(0, 8);
       await eventually(
         'only the promoted allocation',
         waitTimeoutMs,
-        async () => (await targets.count()) === 1 || undefined,
+        async () => (await targets.allTextContents()).join() === promoted || undefined,
       );
       await targets.click();
       await assertActionRunsOnce(page);

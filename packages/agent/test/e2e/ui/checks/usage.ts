@@ -120,9 +120,9 @@ export const usageChecks: readonly UiCheck[] = [
       await press(page, 'Plan');
       const { FailedTGAllocs } = await (await planned).json();
       await press(page, 'Run');
+      await assertSecretOf('blog');
       // Without Docker on this machine, the job is registered and stays pending.
       await sees(page, FailedTGAllocs?.db ? 'Open the app' : 'Release 1');
-      await assertSecretOf('blog');
     },
   },
 ];

@@ -49,6 +49,8 @@ export async function renewContext(
 ): Promise<void> {
   const leftMs = saved.expiresMs - clock.nowMs();
   try {
+    // A renewal that was not due must be repeated too if it fails: its response has the current CAs, or a new token.
+    if (saved.renewAtMs > clock.nowMs()) await writeContextSettings({ ...saved, renewAtMs: 0 });
     if (saved.joinAddress) await renewInvited(saved, { joinAddress: saved.joinAddress, address, clock });
     else await (leftMs > 0 ? renewCertificate(saved, address, clock) : saveContext(saved));
   } catch (error) {
@@ -86,8 +88,6 @@ async function renewInvited(
   const { certified } = peerIdentity(new X509Certificate(await readFile(saved.clientCert, 'utf8')));
   const rpcAddress = new URL(address).hostname + joinAddress.slice(joinAddress.lastIndexOf(':'));
   const { token, tokenFile } = saved;
-  // A renewal that was not due must also be repeated if its response, with the new token, is lost.
-  if (saved.renewAtMs > clock.nowMs()) await writeContextSettings({ ...saved, renewAtMs: 0 });
   const { rotated, ...issued } = await renewInvitedCertificate(
     { address: rpcAddress, region: saved.region, clock },
     { key, holder: certified?.holder ?? '', caPem: await readFile(saved.caCert, 'utf8'), token },

@@ -223,6 +223,14 @@ test('a failed renewal blocks no command while the certificate is valid, and is 
   assert.match(ui.err, /expires soon and was not renewed: .*500.*no leader/);
 });
 
+test('an early renewal that fails, as during a change of the CA, is due at the next command', async (t) => {
+  const server = await fake(t);
+  server.broken = true;
+  const before = await saved(t, server, { renewAtMs: systemClock.nowMs() + hourMs / 2 });
+  await renewContext(before, { clock: systemClock, ui: new FakeTerminal() });
+  assert.equal(readContext({ SERAI_CONTEXT: before.directory })?.renewAtMs, 0);
+});
+
 test("an expired certificate is replaced using the local server's certificate", async (t) => {
   const server = await fake(t);
   const before = await saved(t, server, { expiresMs: systemClock.nowMs() - 1 });

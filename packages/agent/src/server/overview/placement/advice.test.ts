@@ -17,7 +17,7 @@ type Data = { readonly volume?: string; readonly on?: string; readonly path?: st
 async function explain(
   t: TestContext,
   services: readonly Data[],
-  { tiedTo = 'gone', showsNodes = true } = {},
+  { tiedTo = 'gone', showsNodes = true, isRestored = true } = {},
 ) {
   const cluster = await TestCluster.start(t);
   const TaskGroups = services.map(({ volume, path }, at) => {
@@ -38,7 +38,7 @@ async function explain(
     for (const { volume: Name, on: NodeID } of services)
       if (Name && NodeID) {
         const row = newBackupSource({ ID: Name, Kind: 'docker', Namespace: 'default', Name, NodeID });
-        updateBackupSource(tx, row, () => ({}));
+        updateBackupSource(tx, row, () => ({ Generation: isRestored ? 1 : 0 }));
       }
   });
   return dataAdvice({ state: cluster.state, job, group: TaskGroups[0] ?? assert.fail() }, room, showsNodes);
@@ -47,7 +47,7 @@ async function explain(
 const restored = { volume: 'rows', on: spare.ID };
 
 test("a service whose node has left is sent to the node with its project's volumes", async (t) => {
-  for (const services of [[restored], [{}, restored]])
+  for (const services of [[restored], [{}, restored], [restored, { path: 'secrets/password' }]])
     assert.equal((await explain(t, services))?.command, `${up} -hostname=spare`);
 });
 
@@ -62,8 +62,18 @@ for (const [what, data] of [
     assert.match(advice.next, /a node that has rows, \S*uploads, /);
   });
 
+test('no node is suggested for a copy that the project left behind', async (t) => {
+  const advice = await explain(t, [restored], { isRestored: false });
+  assert.equal(advice?.command, `${up} -hostname=<host name>`);
+});
+
 test('a project without data may go to any node', async (t) => {
-  const services = [{}, { path: '/var/run/docker.sock' }, { path: '/usr/share/zoneinfo' }];
+  const services = [
+    {},
+    { path: '/var/run/docker.sock' },
+    { path: '/usr/share/zoneinfo' },
+    { path: 'local/a.conf' },
+  ];
   assert.match((await explain(t, services))?.next ?? '', /^choose another node/);
 });
 

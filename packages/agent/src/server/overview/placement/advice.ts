@@ -11,6 +11,7 @@ import {
   pinnedHostKey,
   pinnedHostOf,
   pinnedNodeOf,
+  volumeGeneration,
 } from '#model';
 import type { CapacityReport } from '#scheduler';
 import { composeCommand } from '../compose-command.ts';
@@ -26,6 +27,9 @@ export const dataAdvice = (
   showsNodes: boolean,
 ): Advice | undefined => unavailableVolume(unplaced, room, showsNodes) ?? departedNode(unplaced, showsNodes);
 
+/** Whether a mount's source is in the task's directory, as a secret or a config is, and so is on any node. */
+const isTaskFile = (source: string): boolean => source.indexOf('/') > 0;
+
 /** Returns the volumes and host paths of a project's tied services, and their node if one is known to have them all. */
 function tiedData({ state, job }: UnplacedGroup): {
   readonly names: string[];
@@ -36,11 +40,15 @@ function tiedData({ state, job }: UnplacedGroup): {
   const recorded = volumes.map(({ row }) => row.Name);
   const mounted = groups
     .flatMap(({ Tasks }) => (Tasks ?? []).flatMap(mountSources))
-    .filter((source) => !isSystemPath(source) && !isTimeZonePath(source));
+    .filter((source) => !isTaskFile(source) && !isSystemPath(source) && !isTimeZonePath(source));
 
   const [node, ...others] = new Set(volumes.map(({ nodeId }) => state.node(nodeId)));
+  // A volume that was neither restored nor moved there is a copy from before the services were tied to another node.
   const hasAll =
-    node?.Status === 'ready' && others.length === 0 && mounted.every((name) => recorded.includes(name));
+    node?.Status === 'ready' &&
+    others.length === 0 &&
+    volumes.every(({ row }) => volumeGeneration(row) > 0) &&
+    mounted.every((name) => recorded.includes(name));
   return { names: [...new Set([...mounted, ...recorded])], node: hasAll ? node : undefined };
 }
 

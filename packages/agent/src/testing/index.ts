@@ -3,6 +3,7 @@
 
 export * from './acl-cluster.ts';
 export * from './advance-until.ts';
+export * from './breakable-engine.ts';
 export * from './client-harness.ts';
 export * from './fake-agent-info.ts';
 export * from './fake-driver.ts';

@@ -12,7 +12,7 @@ import {
   pinnedImageIds,
   withPinnedImages,
 } from '#model';
-import { findImage, type StateSnapshot } from '#state';
+import { deploymentOfVersion, findImage, type StateSnapshot } from '#state';
 import { admitSpecification, withJobDefaults } from '../admission/admission.ts';
 import { checkRegistrationAllowed, withServerFields } from '../admission/requests.ts';
 import { contentHash } from '../core/content-hash.ts';
@@ -27,7 +27,6 @@ import {
   rejectInvalidObject,
   requireForApply,
 } from './kind.ts';
-import { deploymentOfCurrentVersion } from './undeployed.ts';
 
 /** Jobs as objects of `serai apply`. Pruning stops a job and keeps its history. */
 export const jobKind: ObjectKind = {
@@ -91,7 +90,7 @@ async function compareJob(
     stored !== undefined &&
     isSame &&
     commit === '' &&
-    deploymentOfCurrentVersion(state, stored)?.Status === 'failed';
+    deploymentOfVersion(state, stored)?.Status === 'failed';
   if (isSame && !isRetry) return undefined;
   if (record?.RolledBack.includes(commit) && !hasNewImage(record, imageIds))
     return {

@@ -1,24 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds out whether a job that matches its file is also deployed, so that a repeated `serai apply` doesn't hide a failure.
 
-import type { Deployment, Job, UndeployedJob } from '@serai/api';
+import type { Job, UndeployedJob } from '@serai/api';
 import { dependencyWaitMessage, hasBatchJobFailed, hasBatchJobTimedOut, isOrdinaryWait } from '#scheduler';
-import type { StateReader } from '#state';
+import { deploymentOfVersion, type StateReader } from '#state';
+import { failedRetry, failedRetryText, isOpenRetry } from '../evals/retries.ts';
 import { jobCommand } from '../overview/attention/job-words.ts';
 import { unreplacedFailures } from '../overview/status/absence.ts';
 import { jobView } from '../overview/status/service.ts';
-
-/** Returns the deployment of a job's current version, if it has one. */
-export function deploymentOfCurrentVersion(state: StateReader, job: Job): Deployment | undefined {
-  const latest = state.latestDeployment(job.Namespace, job.ID);
-  return latest?.JobCreateIndex === job.CreateIndex && latest.JobVersion === job.Version ? latest : undefined;
-}
 
 /** Whether a deployed service or system job has failed allocations that the scheduler won't replace. */
 function hasFailedSinceDeployment(state: StateReader, job: Job): boolean {
   return (
     (job.Type === 'service' || job.Type === 'system') &&
-    (deploymentOfCurrentVersion(state, job)?.Status ?? 'successful') === 'successful' &&
+    (deploymentOfVersion(state, job)?.Status ?? 'successful') === 'successful' &&
     unreplacedFailures(jobView(state, job)).length > 0 &&
     !state
       .evalsByJob(job.Namespace, job.ID)
@@ -39,12 +34,15 @@ export function whyUndeployed(
       `it failed; change it, or retry it with "${jobCommand('job eval -force-reschedule', job)}"`,
     );
   if (hasBatchJobTimedOut(state, job)) return failed('it exceeded its max_run_duration');
-  const deployment = deploymentOfCurrentVersion(state, job);
+  const deployment = deploymentOfVersion(state, job);
   if (job.Stable || deployment?.Status === 'successful') return undefined;
   if (deployment?.Status === 'failed') return failed(deployment.StatusDescription);
   const evals = state.evalsByJob(job.Namespace, job.ID);
   const unscheduled = waiting('waiting for the scheduler');
-  // An evaluation with WaitUntil is a delayed reschedule.
+  const retry = failedRetry(evals);
+  if (retry) return failed(failedRetryText(retry));
+  if (evals.some(isOpenRetry)) return unscheduled;
+  // Any other evaluation with WaitUntil is a delayed reschedule.
   if (evals.some(({ Status, WaitUntil }) => Status === 'pending' && !(Date.parse(WaitUntil) > 0)))
     return unscheduled;
   const blocked = evals.find(({ Status }) => Status === 'blocked');

@@ -21,7 +21,7 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { jobListStub, namespaceIdToken, paginate, sortedPage, withChildren } from '#model';
-import { jobKey, type StateSnapshot } from '#state';
+import { deploymentsOfJob, jobKey, type StateSnapshot } from '#state';
 import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { namespaceOf, query, ReplyCache, totalOf } from '../core/query.ts';
@@ -221,7 +221,10 @@ function children(context: CoreContext): readonly Endpoint[] {
       query(context, { args, rpc, leastIndex: 0 }, (snapshot, watch) => {
         const namespace = namespaceOf(args);
         watch.index('deployments', 'job', jobKey(namespace, args.JobID));
-        const latest = snapshot.latestDeployment(namespace, args.JobID) ?? null;
+        const job = snapshot.job(namespace, args.JobID);
+        const latest =
+          (job ? deploymentsOfJob(snapshot, job)[0] : snapshot.latestDeployment(namespace, args.JobID)) ??
+          null;
         return {
           index: latest?.ModifyIndex ?? snapshot.lastChange('deployments'),
           value: { Deployment: latest },

@@ -4,7 +4,7 @@
 import { type Allocation, type Job, Job_Statuses, Job as JobSchema, type JobStatusesJob } from '@serai/api';
 import { AppError } from '#base';
 import { isParameterized, isPeriodic, modifyIndexToken, paginate, sortedPage } from '#model';
-import { isTerminalDeployment, type StateSnapshot } from '#state';
+import { deploymentsOfJob, isTerminalDeployment, type StateSnapshot } from '#state';
 import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query, totalOf } from '../core/query.ts';
@@ -121,8 +121,8 @@ function allocStatus(alloc: Allocation): NonNullable<JobStatusesJob['Allocs']>[n
 }
 
 function latestDeployment(snapshot: StateSnapshot, job: Job): JobStatusesJob['LatestDeployment'] {
-  const latest = snapshot.latestDeployment(job.Namespace, job.ID);
-  if (!latest || latest.JobCreateIndex !== job.CreateIndex) return null;
+  const [latest] = deploymentsOfJob(snapshot, job);
+  if (!latest) return null;
   const groups = Object.values(latest.TaskGroups ?? {});
   return {
     ID: latest.ID,

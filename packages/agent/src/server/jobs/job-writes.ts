@@ -18,6 +18,7 @@ import {
   groupRelease,
   groupsToPull,
   isComposeJob,
+  isOfJob,
   isParameterized,
   isPeriodic,
   isProjectJob,
@@ -30,6 +31,7 @@ import {
 import { hasBatchJobFailed, hasBatchJobTimedOut } from '#scheduler';
 import {
   deleteJob,
+  deploymentOfVersion,
   forgetAppliedRun,
   type StateReader,
   stopJob,
@@ -249,10 +251,8 @@ function prepareRetry(tx: Tx, job: Job, kept: readonly string[], stamp: Stamp): 
 }
 
 /** Whether the deployment of a job's current version has failed. */
-export function hasFailedDeployment(state: StateReader, job: Job): boolean {
-  const { Status, JobCreateIndex, JobVersion } = state.latestDeployment(job.Namespace, job.ID) ?? {};
-  return Status === 'failed' && JobCreateIndex === job.CreateIndex && JobVersion === job.Version;
-}
+export const hasFailedDeployment = (state: StateReader, job: Job): boolean =>
+  deploymentOfVersion(state, job)?.Status === 'failed';
 
 /** Marks a job's failed allocations without a replacement for rescheduling, regardless of their reschedule policy. Returns their number. */
 export function forceReschedule(
@@ -264,7 +264,7 @@ export function forceReschedule(
   const transition = { Migrate: null, Reschedule: null, ForceReschedule: true, NoShutdownDelay: null };
   const failed = tx
     .allocsByJob(job.Namespace, job.ID)
-    .filter(({ TaskGroup }) => includes(TaskGroup))
+    .filter((alloc) => isOfJob(alloc, job) && includes(alloc.TaskGroup))
     .filter(
       (alloc) =>
         alloc.ClientStatus === 'failed' && alloc.DesiredStatus === 'run' && alloc.NextAllocation === '',

@@ -27,6 +27,7 @@ import {
 } from '#model';
 import {
   addScalingEvent,
+  deploymentsOfJob,
   isTerminalDeployment,
   type StateReader,
   type StateSnapshot,
@@ -149,9 +150,9 @@ function scaleGroup(
     const scaled = withRelease(withCount(job, group.Name, args.Count), job);
     options.admit(scaled);
     checkCount(tx, { job, group, count: args.Count });
-    const deployment = tx.latestDeployment(job.Namespace, job.ID);
-    const active = deployment?.JobCreateIndex === job.CreateIndex && !isTerminalDeployment(deployment);
-    if (active) throw invalid('job scaling blocked due to active deployment');
+    const [deployment] = deploymentsOfJob(tx, job);
+    if (deployment && !isTerminalDeployment(deployment))
+      throw invalid('job scaling blocked due to active deployment');
     const evals = jobNeedsEvaluation(job)
       ? [jobEvaluation(scaled, { triggeredBy: 'job-scaling' }, stamp)]
       : [];

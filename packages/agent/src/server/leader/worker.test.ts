@@ -3,10 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Evaluation } from '@serai/api';
-import { AppError, nullMetrics } from '#base';
-import { type Batch, type CommitOutcome, MemoryEngine } from '#engine';
+import { nullMetrics } from '#base';
 import { upsertEvals } from '#state';
-import { mockEvalOf, mockJob, mockTaskGroup, mockUpdate, TestCluster } from '#testing';
+import { BreakableEngine, mockEvalOf, mockJob, mockTaskGroup, mockUpdate, TestCluster } from '#testing';
 import { defaultEvalBrokerOptions } from '../evals/eval-broker.ts';
 import { failedFollowUpMs } from './worker.ts';
 
@@ -18,20 +17,6 @@ const web = (count: number, ID = 'web'): Parameters<TestCluster['run']>[0] =>
     Name: ID,
     TaskGroups: [mockTaskGroup({ Count: count, Update: mockUpdate({ MaxParallel: 0 }) })],
   });
-
-/** An engine that fails commits to the rows that match `broken`. */
-class BreakableEngine extends MemoryEngine {
-  broken: RegExp | undefined;
-  failures = 0;
-
-  override commit(batch: Batch): Promise<CommitOutcome> {
-    if (batch.changes.some(({ key }) => this.broken?.test(key))) {
-      this.failures += 1;
-      return Promise.reject(new AppError('internal', 'no space left on device'));
-    }
-    return super.commit(batch);
-  }
-}
 
 test('an evaluation that reaches the delivery limit fails, and is retried by a follow-up', async (t) => {
   const engine = new BreakableEngine();

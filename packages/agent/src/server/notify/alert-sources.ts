@@ -9,7 +9,7 @@ import {
   type PostureFinding,
 } from '@serai/api';
 import { type Alert, isFailedDeploymentAlert, isFailingKind, isRequestKind, withOverflow } from '#notify';
-import { isJobHeldByGitSource, isTerminalDeployment, type StateSnapshot } from '#state';
+import { deploymentOfVersion, isJobHeldByGitSource, isTerminalDeployment, type StateSnapshot } from '#state';
 import { type Issue, isIssueActive, onlyService, toAttentionItem } from '../overview/attention/issue.ts';
 import { oneIssuePerMachine } from '../overview/attention/machines.ts';
 import { nodeIssuesOneByOne } from '../overview/attention/nodes.ts';
@@ -159,11 +159,10 @@ export function isDeploymentAlertUnresolved(state: StateSnapshot, alert: Announc
   const job = isFailedDeploymentAlert(alert) ? state.job(alert.Namespace, alert.ID) : undefined;
   if (!job) return false;
   if (isJobHeldByGitSource(state, job)) return true;
-  const latest = state.latestDeployment(job.Namespace, job.ID);
-  const isCurrent = latest?.JobCreateIndex === job.CreateIndex && latest.JobVersion === job.Version;
+  const latest = deploymentOfVersion(state, job);
   // A new version has no deployment while it waits for a dependency.
   const isBlocked = state.evalsByJob(job.Namespace, job.ID).some(({ Status }) => Status === 'blocked');
-  return !job.Stop && !job.Stable && (isCurrent ? latest.Status !== 'successful' : isBlocked);
+  return !job.Stop && !job.Stable && (latest ? latest.Status !== 'successful' : isBlocked);
 }
 
 /** Whether an announced problem is that of a node or server that is down, and so can't report it. */

@@ -27,30 +27,26 @@ import {
 } from '#state';
 import { dumpFailure, undoneLoad } from '../backup/dump-waits.ts';
 import { withFailureCause } from '../deployments/failure-cause.ts';
+import { failedRetry, failedRetryText, isOpenRetry } from '../evals/retries.ts';
 import { ingressNodeDenial } from '../ingress/nodes.ts';
 import { hasRunningTask, mayStillRun } from '../nodes/lost-allocs.ts';
 
 import { awaitsVolume } from './volume-conflicts.ts';
 
-/** A `blocked` rollout goes on when a node has capacity, when its dump is loaded, or when its earlier data has returned. */
+/** What a `blocked` rollout awaits: a node with capacity, its dump, the return of its earlier data, or the scheduler. */
+type Obstacle = 'node' | 'dump' | 'return' | 'retry';
+
 export type RolloutStatus =
   | { readonly kind: 'running' | 'done' }
-  | { readonly kind: 'blocked'; readonly reason: string; readonly awaits: 'node' | 'dump' | 'return' }
+  | { readonly kind: 'blocked'; readonly reason: string; readonly awaits: Obstacle }
   | { readonly kind: 'failed' | 'superseded'; readonly reason: string };
 
-/** The triggers of the evaluations that may still start a deployment. The last two repeat one that has failed. */
-const startingTriggers: readonly string[] = [
-  'job-register',
-  'job-scaling',
-  'deployment-watcher',
-  'failed-follow-up',
-  'max-plan-attempts',
-];
+/** The triggers of the evaluations that may still start a deployment. */
+const startingTriggers: readonly string[] = ['job-register', 'job-scaling', 'deployment-watcher'];
 
-/** An evaluation is blocked without a placement failure if its plans kept conflicting with others. */
-const mayStartDeployment = ({ Status, TriggeredBy, FailedTGAllocs }: Evaluation): boolean =>
-  startingTriggers.includes(TriggeredBy) &&
-  (Status === 'pending' || (Status === 'blocked' && Object.keys(FailedTGAllocs ?? {}).length === 0));
+const mayStartDeployment = (evaluation: Evaluation): boolean =>
+  isOpenRetry(evaluation) ||
+  (evaluation.Status === 'pending' && startingTriggers.includes(evaluation.TriggeredBy));
 
 /** Whether an allocation was told to stop, and still holds its volumes, ports and capacity. */
 export const isStopping = (alloc: Allocation): boolean => isServerTerminal(alloc) && !isClientTerminal(alloc);
@@ -84,7 +80,10 @@ export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): Rol
       kind: 'superseded',
       reason: `its job was ${current?.Stop === false ? 'changed' : 'stopped'} by another command`,
     };
-  if (state.evalsByJob(job.Namespace, job.ID).some(mayStartDeployment)) return { kind: 'running' };
+  const evals = state.evalsByJob(job.Namespace, job.ID);
+  const retry = failedRetry(evals);
+  if (retry) return { kind: 'blocked', awaits: 'retry', reason: failedRetryText(retry) };
+  if (evals.some(mayStartDeployment)) return { kind: 'running' };
 
   const allocs = state
     .allocsByJob(job.Namespace, job.ID)

@@ -42,6 +42,7 @@ const takesEffect = {
   node: 'when one can',
   dump: 'when the dump is loaded',
   return: 'on the data from before the restore',
+  retry: 'when a retry succeeds',
 };
 
 /** The change that a rollout would make now. */

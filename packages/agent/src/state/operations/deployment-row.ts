@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// Writes a deployment with its indexes.
+// Writes a deployment with its indexes, and finds those of a job.
 
-import type { Deployment } from '@serai/api';
+import type { Deployment, Job } from '@serai/api';
+import type { StateReader } from '../reader.ts';
 import type { Tx } from '../tx.ts';
 
 /** Creates or updates a deployment. */
@@ -18,3 +19,14 @@ export function upsertDeployment(tx: Tx, deployment: Deployment): void {
 export function isTerminalDeployment({ Status }: Pick<Deployment, 'Status'>): boolean {
   return Status === 'failed' || Status === 'successful' || Status === 'cancelled';
 }
+
+/** Returns a job's deployments, newest first. Those of a purged job with its ID stay until garbage collection. */
+export const deploymentsOfJob = (state: StateReader, job: Job): Deployment[] =>
+  state
+    .deploymentsByJob(job.Namespace, job.ID)
+    .filter(({ JobCreateIndex }) => JobCreateIndex === job.CreateIndex)
+    .sort((a, b) => b.CreateIndex - a.CreateIndex);
+
+/** Returns the latest deployment of a job version. */
+export const deploymentOfVersion = (state: StateReader, job: Job): Deployment | undefined =>
+  deploymentsOfJob(state, job).find(({ JobVersion }) => JobVersion === job.Version);

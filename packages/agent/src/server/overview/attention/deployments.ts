@@ -4,7 +4,7 @@
 import type { Deployment, DeploymentState, Job } from '@serai/api';
 import { shellQuote } from '#base';
 import { findTaskGroup, isProjectJob, jobSpecChanged, restoredVersion } from '#model';
-import { awaitsPromotion, findProject, withReleaseNumber } from '#state';
+import { awaitsPromotion, deploymentOfVersion, findProject, withReleaseNumber } from '#state';
 import { failureCause } from '../../deployments/failure-cause.ts';
 import { composeCommand } from '../compose-command.ts';
 import { lastFailure } from '../status/failures.ts';
@@ -88,8 +88,8 @@ function rolledBack(view: JobView): readonly Issue[] {
 
 function currentDeploymentIssues(view: JobView): readonly Issue[] {
   const { state, job } = view;
-  const latest = state.latestDeployment(job.Namespace, job.ID);
-  if (!latest || latest.JobCreateIndex !== job.CreateIndex || latest.JobVersion !== job.Version) return [];
+  const latest = deploymentOfVersion(state, job);
+  if (!latest) return [];
   const groups = Object.values(latest.TaskGroups ?? {});
   switch (latest.Status) {
     case 'failed':

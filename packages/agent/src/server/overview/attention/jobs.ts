@@ -10,6 +10,7 @@ import {
   isScheduledRun,
 } from '#model';
 import type { StateReader } from '#state';
+import { failedRetry, newestEvaluation } from '../../evals/retries.ts';
 import { mayOutliveAgent } from '../../services/backends.ts';
 import { composeCommand } from '../compose-command.ts';
 import { slowStartMs } from '../status/absence.ts';
@@ -152,19 +153,19 @@ function slowStartIssue({ job, allocs, live }: JobView): Issue | undefined {
 }
 
 function evaluationIssue({ state, job }: JobView): Issue | undefined {
-  let newest: ReturnType<StateReader['evalsByJob']>[number] | undefined;
-  for (const evaluation of state.evalsByJob(job.Namespace, job.ID))
-    if (!newest || evaluation.CreateIndex >= newest.CreateIndex) newest = evaluation;
-  if (newest?.Status !== 'failed') return undefined;
+  const evals = state.evalsByJob(job.Namespace, job.ID);
+  const newest = newestEvaluation(evals);
+  const failed = newest?.Status === 'failed' ? newest : failedRetry(evals);
+  if (!failed) return undefined;
   return {
     ...jobIssueSubject(job),
     kind: 'evaluation-failed',
     severity: 'medium',
     what: `An evaluation of ${job.ID} failed`,
-    why: newest.StatusDescription || 'no reason was reported',
+    why: failed.StatusDescription || 'no reason was reported',
     next: 'evaluate the job again',
     command: jobCommand('job eval', job),
-    sinceMs: newest.ModifyTime / 1e6,
+    sinceMs: failed.ModifyTime / 1e6,
   };
 }
 

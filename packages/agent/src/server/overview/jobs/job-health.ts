@@ -20,7 +20,13 @@ import {
   mayFinish,
   runsOnce,
 } from '#model';
-import { awaitsPromotion, isTerminalDeployment, type StateReader } from '#state';
+import {
+  awaitsPromotion,
+  deploymentOfVersion,
+  deploymentsOfJob,
+  isTerminalDeployment,
+  type StateReader,
+} from '#state';
 import { shouldServe } from '../status/absence.ts';
 import { restartedCrashes } from '../status/crashes.ts';
 import { awaitsChecks, failingChecksOf } from '../status/failing-checks.ts';
@@ -95,8 +101,8 @@ function wantedInstances(group: TaskGroup, allocs: readonly Allocation[]): numbe
 
 /** Whether a job's deployment failed while groups were still waiting for their turn. */
 function hasFailedBeforeStart(state: StateReader, job: Job): boolean {
-  const latest = job.Release ? state.latestDeployment(job.Namespace, job.ID) : undefined;
-  return latest?.Status === 'failed' && latest.JobVersion === job.Version && Boolean(latest.Waiting);
+  const latest = job.Release ? deploymentOfVersion(state, job) : undefined;
+  return latest?.Status === 'failed' && Boolean(latest.Waiting);
 }
 
 function jobFields(job: Job): Partial<JobOverview> {
@@ -156,8 +162,8 @@ function lastLaunchFailed(state: StateReader, job: Job): boolean {
 }
 
 function rollOut(state: StateReader, job: Job): JobOverview['Deployment'] {
-  const latest = state.latestDeployment(job.Namespace, job.ID);
-  if (!latest || latest.JobCreateIndex !== job.CreateIndex || isTerminalDeployment(latest)) return null;
+  const [latest] = deploymentsOfJob(state, job);
+  if (!latest || isTerminalDeployment(latest)) return null;
   const groups = Object.values(latest.TaskGroups ?? {});
   const due = groups.map(({ RequireProgressBy }) => Date.parse(RequireProgressBy)).filter((ms) => ms > 0);
   return {

@@ -2,7 +2,7 @@
 // Derives the record of a Compose project from its job's versions. Every way of changing the job is therefore recorded
 // alike.
 
-import type { Deployment, Job } from '@serai/api';
+import type { Job } from '@serai/api';
 import {
   bindingsOf,
   isProjectJob,
@@ -14,6 +14,7 @@ import {
 import type { StateReader } from '../../reader.ts';
 import { jobKey } from '../../tables/keys.ts';
 import type { ProjectRow, ReleaseInputs, ReleaseRow } from '../../tables/project-rows.ts';
+import { deploymentOfVersion } from '../deployment-row.ts';
 import { legacyAliases, variablesInSource, withOverwrittenValues } from './legacy.ts';
 import { withServicesOf } from './services.ts';
 import { assumedFileValues, clusterKeys, editedIn, unreadAfter, withSettledValues } from './values.ts';
@@ -34,15 +35,6 @@ export const jobOfRelease = (
   { Namespace, ID }: ProjectRow,
   release: ReleaseRow | undefined,
 ): Job | undefined => release && state.jobVersion(Namespace, ID, release.JobVersion);
-
-/** Returns the latest deployment of a job version. */
-export const deploymentOfVersion = (state: StateReader, job: Job): Deployment | undefined =>
-  state
-    .deploymentsByJob(job.Namespace, job.ID)
-    .filter(
-      ({ JobCreateIndex, JobVersion }) => JobCreateIndex === job.CreateIndex && JobVersion === job.Version,
-    )
-    .sort((a, b) => b.CreateIndex - a.CreateIndex)[0];
 
 /** Returns a project with a change to its current release. */
 export const withCurrentRelease = (project: ProjectRow, change: Partial<ReleaseRow>): ProjectRow => ({

@@ -3,6 +3,7 @@
 
 import type { Job, TaskGroup } from '@serai/api';
 import {
+  isOfJob,
   isProjectJob,
   maySkipFailedGroup,
   runsOnce,
@@ -11,7 +12,8 @@ import {
   withSkippedGroups,
 } from '#model';
 import type { StateReader } from '../../reader.ts';
-import { currentRelease, deploymentOfVersion, findProject } from './history.ts';
+import { deploymentOfVersion } from '../deployment-row.ts';
+import { currentRelease, findProject } from './history.ts';
 
 /** Marks the groups that the version after `current` skips. One that starts a stopped project deploys them all. */
 export function withScope(
@@ -25,7 +27,7 @@ export function withScope(
     current,
     stable: state.jobVersions(job.Namespace, job.ID).find(({ Stable, Stop }) => Stable && !Stop),
     deployment: deploymentOfVersion(state, current),
-    allocs: state.allocsByJob(job.Namespace, job.ID),
+    allocs: state.allocsByJob(job.Namespace, job.ID).filter((alloc) => isOfJob(alloc, current)),
   };
   return withSkippedGroups({ ...job, CreateIndex: current.CreateIndex }, before, request);
 }

@@ -21,12 +21,16 @@ export const failureCause = (alloc: Allocation): string | undefined =>
     .slice(0, keptCauseLength)
     .toWellFormed();
 
-function causeOf({ TaskStates }: Allocation): string | undefined {
+function causeOf({ TaskStates, ClientStatus, NodeName }: Allocation): string | undefined {
   const states = Object.entries(TaskStates ?? {});
   for (const [name, state] of states) {
     const event = state.Failed ? rootCauseEvent(state) : undefined;
     if (event) return `${name} failed: ${event.DisplayMessage}`;
   }
-  return states.flatMap(([, { Events }]) => Events ?? []).findLast(({ Type }) => Type === 'Alloc Unhealthy')
-    ?.DisplayMessage;
+  const unhealthy = states
+    .flatMap(([, { Events }]) => Events ?? [])
+    .findLast(({ Type }) => Type === 'Alloc Unhealthy');
+  return (
+    unhealthy?.DisplayMessage ?? (ClientStatus === 'lost' ? `its node ${NodeName} went down` : undefined)
+  );
 }

@@ -68,6 +68,18 @@ test('a failed migration lets a parallel one end', async (t) => {
   assert.equal(await project.running(), 'one:a');
 });
 
+test('a release says that its migration was lost with its node', async (t) => {
+  const { cluster, project } = await start(t);
+  await project.addNode();
+  project.holdsMigrations = true;
+  const started = project.submit(migrating('one'));
+  await cluster.advance(3_000, 500);
+  const run = cluster.live(JobID).find(({ TaskGroup }) => TaskGroup === 'migrate') ?? assert.fail();
+  cluster.nodeOf(run).goSilent();
+  const text = await project.ends(started, 'failed');
+  assert.ok(text.includes(`"migrate" did not complete (its node ${run.NodeName} went down)`), text);
+});
+
 test('the servers roll back from a directly registered job that must stop first', async (t) => {
   const { cluster, project } = await start(t);
   await project.ends(project.submit(oldLayout));

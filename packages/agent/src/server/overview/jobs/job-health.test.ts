@@ -78,6 +78,7 @@ describe('the health of a job', () => {
         evalsByJob: () => [],
         jobSummary: () => undefined,
         latestDeployment: () => undefined,
+        deploymentsByJob: () => [],
         get: () => undefined,
         checksOfAlloc: () => [],
         servicesByAlloc: () => [],

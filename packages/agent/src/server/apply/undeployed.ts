@@ -4,7 +4,7 @@
 import type { Job, UndeployedJob } from '@serai/api';
 import { dependencyWaitMessage, hasBatchJobFailed, hasBatchJobTimedOut, isOrdinaryWait } from '#scheduler';
 import { deploymentOfVersion, type StateReader } from '#state';
-import { failedRetry, failedRetryText, isOpenRetry } from '../evals/retries.ts';
+import { failedRetry, failedRetryText, openRetries } from '../evals/retries.ts';
 import { jobCommand } from '../overview/attention/job-words.ts';
 import { unreplacedFailures } from '../overview/status/absence.ts';
 import { jobView } from '../overview/status/service.ts';
@@ -41,7 +41,7 @@ export function whyUndeployed(
   const unscheduled = waiting('waiting for the scheduler');
   const retry = failedRetry(evals);
   if (retry) return failed(failedRetryText(retry));
-  if (evals.some(isOpenRetry)) return unscheduled;
+  if (openRetries(evals).length > 0) return unscheduled;
   // Any other evaluation with WaitUntil is a delayed reschedule.
   if (evals.some(({ Status, WaitUntil }) => Status === 'pending' && !(Date.parse(WaitUntil) > 0)))
     return unscheduled;

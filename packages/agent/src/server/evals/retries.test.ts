@@ -2,8 +2,16 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { Overview_Attention } from '@serai/api';
-import { BreakableEngine, mockJob, mockProjectJob, mockTaskGroup, TestCluster, TestProject } from '#testing';
+import { Overview_Attention, Project_Down } from '@serai/api';
+import {
+  BreakableEngine,
+  mockBatchJob,
+  mockJob,
+  mockProjectJob,
+  mockTaskGroup,
+  TestCluster,
+  TestProject,
+} from '#testing';
 import { whyUndeployed } from '../apply/undeployed.ts';
 import { failedFollowUpMs } from '../leader/worker.ts';
 
@@ -58,5 +66,33 @@ test('a release does not fail because of the open retry of an earlier one', asyn
   await failed('shop', 2);
   engine.broken = undefined;
   await project.release('two');
+  assert.deepEqual(await issues(), []);
+});
+
+test('the failure is reported until an evaluation succeeds, and no longer', async (t) => {
+  const { engine, cluster, failed, issues } = await start(t);
+  const why = () => whyUndeployed(cluster.state, cluster.job('web'));
+  await cluster.register(mockBatchJob({ ID: 'web' }));
+  await failed('web', 2);
+  await cluster.evaluate('web');
+  assert.deepEqual([why()?.Failed, (await issues()).length], [true, 1]);
+
+  engine.broken = undefined;
+  await cluster.advance(5_000, 500);
+  assert.deepEqual([why(), await issues()], [undefined, []]);
+});
+
+test('a stop that keeps failing is reported, and its operation ends once a retry succeeds', async (t) => {
+  const { engine, cluster, project, failed, issues } = await start(t);
+  engine.broken = undefined;
+  await project.release('one');
+  engine.broken = /^allocs\//;
+  const started = cluster.call(Project_Down, { JobID: 'shop' });
+  await started;
+  await failed('shop', 2);
+  assert.equal((await issues()).length, 1);
+
+  engine.broken = undefined;
+  await project.ends(started);
   assert.deepEqual(await issues(), []);
 });

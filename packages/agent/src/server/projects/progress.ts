@@ -27,7 +27,7 @@ import {
 } from '#state';
 import { dumpFailure, undoneLoad } from '../backup/dump-waits.ts';
 import { withFailureCause } from '../deployments/failure-cause.ts';
-import { failedRetry, failedRetryText, isOpenRetry } from '../evals/retries.ts';
+import { failedRetry, failedRetryText, openRetries } from '../evals/retries.ts';
 import { ingressNodeDenial } from '../ingress/nodes.ts';
 import { hasRunningTask, mayStillRun } from '../nodes/lost-allocs.ts';
 
@@ -44,9 +44,8 @@ export type RolloutStatus =
 /** The triggers of the evaluations that may still start a deployment. */
 const startingTriggers: readonly string[] = ['job-register', 'job-scaling', 'deployment-watcher'];
 
-const mayStartDeployment = (evaluation: Evaluation): boolean =>
-  isOpenRetry(evaluation) ||
-  (evaluation.Status === 'pending' && startingTriggers.includes(evaluation.TriggeredBy));
+const mayStartDeployment = ({ Status, TriggeredBy }: Evaluation): boolean =>
+  Status === 'pending' && startingTriggers.includes(TriggeredBy);
 
 /** Whether an allocation was told to stop, and still holds its volumes, ports and capacity. */
 export const isStopping = (alloc: Allocation): boolean => isServerTerminal(alloc) && !isClientTerminal(alloc);
@@ -81,9 +80,9 @@ export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): Rol
       reason: `its job was ${current?.Stop === false ? 'changed' : 'stopped'} by another command`,
     };
   const evals = state.evalsByJob(job.Namespace, job.ID);
-  const retry = failedRetry(evals);
+  const retry = failedRetry(evals, sinceIndex);
   if (retry) return { kind: 'blocked', awaits: 'retry', reason: failedRetryText(retry) };
-  if (evals.some(mayStartDeployment)) return { kind: 'running' };
+  if (evals.some(mayStartDeployment) || openRetries(evals).length > 0) return { kind: 'running' };
 
   const allocs = state
     .allocsByJob(job.Namespace, job.ID)

@@ -22,7 +22,7 @@ import { gitSourceIssues } from './git-sources.ts';
 import { imageIssues } from './images.ts';
 import { ingressHostIssues, ingressNodeIssues, suppliedCertificateIssues } from './ingress.ts';
 import { type DetailSource, type Issue, isIssueActive } from './issue.ts';
-import { jobIssues } from './jobs.ts';
+import { evaluationIssue, jobIssues } from './jobs.ts';
 import { heldVolumes } from './machines.ts';
 import { brokenLinkIssues, silentNodeIssue } from './nodes.ts';
 import { operationIssues, unfinishedIssue } from './operations.ts';
@@ -188,9 +188,13 @@ export class IssueSources {
   }
 }
 
-/** Returns undefined for a job that is stopped or has finished well, so that nothing is cached for it. */
+/** Returns undefined for a job that has stopped or finished well, so that nothing is cached for it. */
 function findingsOf(state: StateSnapshot, job: Job): JobFindings | undefined {
-  if (job.Stop) return undefined;
+  if (job.Stop) {
+    // Its tasks keep running until an evaluation succeeds.
+    const issue = evaluationIssue({ state, job });
+    return issue && { issues: [issue], running: [] };
+  }
   const view = jobView(state, job);
   const running = runningGroups(view);
   const reports = serviceReports(view);

@@ -15,7 +15,13 @@ import {
   readinessReason,
   runsOnce,
 } from '#model';
-import { ingressSettingsRow, isNameDeclared, isTerminalDeployment, type StateReader } from '#state';
+import {
+  deploymentOfVersion,
+  ingressSettingsRow,
+  isNameDeclared,
+  isTerminalDeployment,
+  type StateReader,
+} from '#state';
 import { ingressNodeDenial } from '../../ingress/nodes.ts';
 import { offersFor } from '../../network/name-backends.ts';
 import { candidateOf } from '../../services/backends.ts';
@@ -83,9 +89,9 @@ function outageOf({ state, job, allocs }: JobView, name: string): Omit<Issue, 'k
   const versions = state.jobVersions(job.Namespace, job.ID);
   const wantedMs = Math.min(...groups.map(({ Name }) => wantedSinceMs(versions, Name)));
   const sinceMs = own.reduce((ms, alloc) => Math.max(ms, readyUntilMs(state, alloc)), wantedMs);
-  const deployment = state.latestDeployment(job.Namespace, job.ID);
+  const deployment = deploymentOfVersion(state, job);
   const hasWorked = versions.some(({ Stable, SubmitTime }) => Stable && SubmitTime / 1e6 >= wantedMs);
-  const isDeploying = deployment?.JobVersion === job.Version && !isTerminalDeployment(deployment);
+  const isDeploying = deployment !== undefined && !isTerminalDeployment(deployment);
   const isStarting =
     !hasWorked && (isDeploying || own.every(({ ClientStatus }) => ClientStatus === 'pending'));
   return {

@@ -77,7 +77,6 @@ describe('the health of a job', () => {
         allocsByJob: () => [mockAlloc({ Job: job, ClientStatus: 'running', TaskStates: { task } })],
         evalsByJob: () => [],
         jobSummary: () => undefined,
-        latestDeployment: () => undefined,
         deploymentsByJob: () => [],
         get: () => undefined,
         checksOfAlloc: () => [],

@@ -88,3 +88,22 @@ test("an escaped variable in a dump command is left to the command's shell", () 
   const job = convert(`x-serai-backup: { dump_command: [sh, -c, "dump $\${PW}"], restore_command: load }`);
   assert.equal(job.TaskGroups?.[0]?.Tasks?.[0]?.Backup?.DumpCommand?.[2], `dump \${COMPOSE_DOLLAR}{PW}`);
 });
+
+test('a dump or restore command that ends at a shell operator is a risk, without quoting it', () => {
+  const risks = (key: string, command: string | string[]): string[] => {
+    const policy = { dump_command: 'dump', restore_command: 'load', [key]: command };
+    const text = JSON.stringify({
+      services: { db: { image: 'db:1', volumes: ['data:/data'] } },
+      volumes: { data: { 'x-serai-backup': policy } },
+    });
+    return convertCompose({ text, directoryName: 'shop', volumes: 'host' })
+      .findings.filter(({ kind, text }) => kind === 'risk' && text.includes(key))
+      .map(({ text }) => text);
+  };
+  for (const key of ['dump_command', 'restore_command']) {
+    for (const cut of ['save hunter2 && cat f', 'cat >hunter2', 'dump | hunter2', 'a; hunter2', 'a <hunter2'])
+      assert.match(risks(key, cut).join(), /^(?!.*hunter2)db: .* volume data .*\[sh, -c, /, cut);
+    for (const whole of ['sh -c "a && b"', "load 'a>b'", 'load a\\|b', 'dump;\n', ['sh', '-c', 'a | b']])
+      assert.deepEqual(risks(key, whole), [], String(whole));
+  }
+});

@@ -3,7 +3,14 @@
 
 import { AppError } from '#base';
 import { backupModes, backupRecipes } from '#model';
-import { commandWords, isYamlMapping, mappingOf, scalarString, type YamlMapping } from '../read/values.ts';
+import {
+  commandWords,
+  isCutCommand,
+  isYamlMapping,
+  mappingOf,
+  scalarString,
+  type YamlMapping,
+} from '../read/values.ts';
 import type { ServiceEnvironment } from './environment.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
 import { dumpsFirst } from './legacy.ts';
@@ -28,6 +35,10 @@ const invalid = (volume: string, problem: string): AppError =>
 
 const isDump = (policy: YamlMapping): boolean => Boolean(policy['recipe'] ?? policy['dump_command']);
 
+/** The command may hold a password, so it is not quoted. */
+const cutCommandText = (key: string, volume: string): string =>
+  `"${key}" of the volume ${volume} runs without a shell, and only up to its first ; & | < or >, so its data may be lost although the command succeeds. Write it as [sh, -c, "…"]`;
+
 /** Returns the `backup` block of a service's task, if it needs one. @throws AppError if a policy is invalid */
 export function backupBlock(context: ServiceContext, environment: ServiceEnvironment): HclNode[] {
   const { file, serviceName } = context;
@@ -36,6 +47,8 @@ export function backupBlock(context: ServiceContext, environment: ServiceEnviron
   const policies = Object.entries(file.volumes).flatMap(([volume, declared]) => {
     const policy = policyOf(volume, mappingOf(declared));
     if (!policy || !servicesOf(volume, policy, context).includes(serviceName)) return [];
+    for (const key of commandKeys.filter((each) => isCutCommand(policy[each])))
+      context.remark(cutCommandText(key, volume), 'risk');
     const body = [
       ...scalarKeys.flatMap((key) => attribute(key, scalarString(policy[key]))),
       ...commandKeys.flatMap((key) =>

@@ -51,12 +51,19 @@ export function stringMap(value: unknown): Record<string, string> {
 const commandEscapes: Readonly<Record<string, string>> = { n: '\n', t: '\t' };
 
 /** Reads a Compose command: a list, or a string that is split into words. As in Compose, it ends at a shell operator. */
-export function commandWords(value: unknown): string[] {
-  if (typeof value !== 'string') return stringList(value);
+export const commandWords = (value: unknown): string[] =>
+  typeof value === 'string' ? splitCommand(value).words : stringList(value);
+
+/** Whether a Compose command is a string that goes on after a shell operator, so that the rest is ignored. */
+export const isCutCommand = (value: unknown): boolean =>
+  typeof value === 'string' && /[^\s;]/.test(splitCommand(value).ignored);
+
+function splitCommand(value: string): { words: string[]; ignored: string } {
   const found: string[] = [];
   let word: string | undefined;
   let quote = '';
-  for (let at = 0; at < value.length; at++) {
+  let at = 0;
+  for (; at < value.length; at++) {
     const char = value[at] ?? '';
     if (char === '\\' && quote !== "'") {
       const next = value[++at] ?? '';
@@ -79,7 +86,7 @@ export function commandWords(value: unknown): string[] {
   if (quote !== '')
     throw new AppError('invalid', `a command has no closing ${quote}: ${value.slice(0, 100)}`);
   if (word !== undefined) found.push(word);
-  return found;
+  return { words: found, ignored: value.slice(at) };
 }
 
 const byteUnits: Readonly<Record<string, number>> = {

@@ -131,13 +131,13 @@ arguments.`,
 
 type RestoreFlags = FlagsOf<typeof command>;
 
-const nextSteps = `==> The cluster is restored, and its jobs are starting: see "serai attention".
+const nextSteps = `==> The cluster is restored, and starts the jobs that can run here. "serai attention" lists the others.
     Keep the old machines off: if they return, they run the same jobs on their own data.
     Point your DNS names at this machine. "serai join-token create" lets other machines join.
     If the address is new, change it in the context.json of each CLI on another machine ("address", "join_address").
     Tokens and certificates are as they were at the backup: repeat any later deletions and revocations.`;
 
-const trialSteps = `==> The trial cluster is restored, and its jobs are starting: see "serai attention".
+const trialSteps = `==> The trial cluster is restored, and starts the jobs that can run here. "serai attention" lists the others.
     It makes no backups, and leaves the target to the original cluster.
     It sends no alerts, pings, logs or certificate orders, but its jobs can reach whatever this machine can.`;
 

@@ -6,7 +6,7 @@ import { copyFromBackup } from '#compose';
 import { defineCommand } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import { formatAge } from '../../output/format.ts';
-import { findSource, readOverview } from './operations.ts';
+import { findSource, readOverview, warnOfDeletedNamesakes } from './operations.ts';
 
 /** The `serai backup cp` command. */
 export const command = defineCommand({
@@ -28,7 +28,9 @@ It needs the permissions of "serai volume restore -as". "serai compose cp" puts 
       throw new UsageError('this command takes VOLUME:PATH and a local path');
 
     const api = connect(context, flags);
-    const source = findSource(await readOverview(api), volume, { mayBeLost: true });
+    const overview = await readOverview(api);
+    const source = findSource(overview, volume, { mayBeLost: true });
+    warnOfDeletedNamesakes(context.ui, overview, source);
     const wanted = flags.text('backup');
     const found = source.Backups?.find(({ ID }) => ID.startsWith(wanted));
     const body = { Backup: wanted || (found?.ID ?? ''), Path: from };

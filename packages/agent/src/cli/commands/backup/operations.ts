@@ -10,12 +10,14 @@ import {
   backupOperationText,
   routes,
 } from '@serai/api';
+import { counted } from '#base';
 import { unqualifiedVolumeName } from '#model';
 import type { Api } from '../../connection/api.ts';
 import type { FlagSpecs } from '../../flags.ts';
 import { lostTrack, outageMs } from '../../operations/follow.ts';
 import { elapsedSince, ProgressDisplay, type Terminal } from '../../operations/progress.ts';
-import { formatDuration } from '../../output/format.ts';
+import { formatBytes, formatDuration, formatTime, shortId } from '../../output/format.ts';
+import type { Ui } from '../../output/ui.ts';
 import { namesVolume } from '../volume/find.ts';
 
 /** The flag of the commands that start an operation. */
@@ -53,10 +55,33 @@ export function findSource(
   if (!found)
     throw new Error(`No volume with the ID or name ${JSON.stringify(input)}: see "serai backup list"`);
   if (!other) return found;
-  const lines = matches.map((each) => `  ${each.ID}  ${sourceName(each)} on ${each.NodeName || 'no node'}`);
+  const lines = matches.map(
+    (each) => `  ${each.ID}  ${sourceName(each)} on ${each.NodeName || 'no node'} has ${backupsText(each)}`,
+  );
   throw new Error(
     `${matches.length} volumes match ${JSON.stringify(input)}: specify one by ID\n${lines.join('\n')}`,
   );
+}
+
+function backupsText({ Backups }: BackupSource): string {
+  const [last, ...earlier] = Backups ?? [];
+  if (!last) return 'no backup';
+  return `${counted(earlier.length + 1, 'backup')}, the last of ${formatTime(Date.parse(last.Time))} with ${formatBytes(last.Bytes)}`;
+}
+
+/** Points to the backups of the deleted volumes that had a volume's name, as before a project was purged. */
+export function warnOfDeletedNamesakes(
+  ui: Pick<Ui, 'warn'>,
+  { Sources }: BackupOverview,
+  { ID, Namespace, Name }: BackupSource,
+): void {
+  for (const other of Sources ?? []) {
+    const isNamesake = other.ID !== ID && other.Namespace === Namespace && other.Name === Name;
+    if (isNamesake && other.NodeID === '' && other.Backups?.length)
+      ui.warn(
+        `Another, deleted volume ${sourceName(other)} has ${backupsText(other)}: see "serai backup list ${shortId(other.ID)}"`,
+      );
+  }
 }
 
 /** Announces an operation and, unless `detach`, follows it to its end. Returns whether it did not fail. */

@@ -46,6 +46,23 @@ test('a restore does not take the empty successor of a lost volume for that volu
   assert.match((await restore([{}, { ID: 'lost', NodeName: '' }])).warnings, /2 volumes match/);
 });
 
+test('commands that read backups by name point to those of a deleted volume with that name', async () => {
+  const Backups = [{ ID: 'old', Bytes: 2 ** 20, Time: '2026-01-02T03:04:05Z' }];
+  const deleted = { ID: '7b217dd0-1', NodeID: '', NodeName: '', Backups };
+  const note =
+    /deleted volume db has 1 backup, the last of 2026-01-0.* with 1.0 MiB: .*backup list 7b217dd0"/;
+  for (const own of [{}, { Backups: [] }]) {
+    assert.match((await restore([own, deleted])).warnings, note);
+    assert.match((await run([own, deleted], 'backup', 'list')).warnings, note);
+  }
+  for (const other of [{ Namespace: 'dev' }, { Backups: [] }])
+    assert.doesNotMatch((await restore([{}, { ...deleted, ...other }])).warnings, /deleted volume/);
+  assert.doesNotMatch((await restore([deleted])).warnings, /deleted volume/);
+
+  const both = await restore([{ ...deleted, ID: 'new', Backups: [] }, deleted]);
+  assert.match(both.warnings, /new .* has no backup\n +7b217dd0-1 .* has 1 backup, the last of/);
+});
+
 test('a restore of the newest backup names the one from before a shrink', async () => {
   const shrunk = [{ Backups: [{ ID: 'b' }, { ID: 'a' }], BeforeShrink: 'a' }];
   assert.match((await restore(shrunk)).warnings, /shrank.*-backup=a/);

@@ -8,7 +8,14 @@ import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { confirmLoss } from '../../guard.ts';
 import { formatAge } from '../../output/format.ts';
-import { detachFlag, findSource, followBackup, readOverview, sourceName } from './operations.ts';
+import {
+  detachFlag,
+  findSource,
+  followBackup,
+  readOverview,
+  sourceName,
+  warnOfDeletedNamesakes,
+} from './operations.ts';
 
 /** The `serai volume restore` command. */
 export const restore = defineCommand({
@@ -49,6 +56,7 @@ All members of a replicated volume go back together. Only -backup=empty applies 
     const api = connect(context, flags);
     const overview = await readOverview(api);
     const source = findSource(overview, args[0] ?? '', { mayBeLost: true });
+    warnOfDeletedNamesakes(context.ui, overview, source);
     const wanted = flags.text('backup');
     const copies = wanted === '' ? [] : (source.Copies ?? []);
     const found = [...(source.Backups ?? []), ...copies].find(({ ID }) => ID.startsWith(wanted));

@@ -107,3 +107,14 @@ test('a dump or restore command that ends at a shell operator is a risk, without
       assert.deepEqual(risks(key, whole), [], String(whole));
   }
 });
+
+test('a password with characters that split a command stays out of the job and of errors', () => {
+  const convertWith = (PW: string) => {
+    const text = `services: { db: { image: "db:1", volumes: ["data:/data"] } }
+volumes: { data: { x-serai-backup: { dump_command: "dump -p\${PW} db", restore_command: load } } }`;
+    return convertCompose({ text, directoryName: 'shop', volumes: 'host', variables: { PW } });
+  };
+  for (const rest of ['&x', '\\x'])
+    assert.doesNotMatch(convertWith(`longprefix123${rest}`).hcl, /longprefix/);
+  assert.throws(() => convertWith("longprefix123'x"), /^(?!.*longprefix).*"dump" has no closing '/);
+});

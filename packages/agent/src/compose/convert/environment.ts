@@ -19,6 +19,9 @@ export const concealedPrefix = 'COMPOSE_SECRET';
 /** The variable that holds a literal `$` for fields without an escape, such as a health check's command. */
 const dollarVariable = 'COMPOSE_DOLLAR';
 
+const releasedPieceText =
+  "all who may read jobs can see part of a variable's value, which an earlier release put into its arguments: if it is secret, change it in .env";
+
 /** The environment of one Compose service's task. */
 export class ServiceEnvironment {
   readonly #context: ServiceContext;
@@ -72,11 +75,7 @@ export class ServiceEnvironment {
         (hasPiece && !this.#isReleased(word));
       // HCL would normalize the text.
       if (hasValue || this.#concealedBefore.has(word) || !isNormalized(word)) return `\${${this.#add(word)}}`;
-      if (hasPiece)
-        this.#context.remark(
-          "all who may read jobs can see part of a variable's value, which an earlier release put into its arguments: if it is secret, change it in .env",
-          'risk',
-        );
+      if (hasPiece) this.#context.remark(releasedPieceText, 'risk');
       if (escapes) return word.replaceAll('${', () => '$${');
       return this.#withLiteralDollars(word);
     });
@@ -102,20 +101,22 @@ export class ServiceEnvironment {
 
   /** Does the same for a command that runs beside the task. It prefers existing variables, since a new one restarts the task. */
   concealBeside(words: readonly string[], written: unknown): string[] {
-    const secrets = [
-      ...(this.#context.withoutVariable ? [] : this.#interpolatedIn(written)),
-      ...this.#searched,
-    ].filter(Boolean);
+    const interpolated = this.#context.withoutVariable ? [] : this.#interpolatedIn(written);
+    const secrets = [...interpolated, ...this.#searched].filter(Boolean);
+    const pieces = interpolated.flatMap(searchedPieces);
     const known = [...this.#items]
       .filter(([, value]) => secrets.includes(value))
       .sort(([, a], [, b]) => b.length - a.length);
     const replaced = (text: string): string => {
       const [name, value] = known.find(([, each]) => text.includes(each)) ?? [];
       if (value) return text.split(value).map(replaced).join(`\${${name}}`);
-      const hasSecret = secrets.some((each) => text.includes(each) || each.split(/\s+/).includes(text));
-      return text !== '' && (hasSecret || !isNormalized(text))
-        ? `\${${this.#add(text)}}`
-        : this.#withLiteralDollars(text);
+      const hasPiece = pieces.some((piece) => text.includes(piece));
+      const hasSecret =
+        secrets.some((each) => text.includes(each) || each.split(/\s+/).includes(text)) ||
+        (hasPiece && !this.#isReleased(text));
+      if (text !== '' && (hasSecret || !isNormalized(text))) return `\${${this.#add(text)}}`;
+      if (hasPiece) this.#context.remark(releasedPieceText, 'risk');
+      return this.#withLiteralDollars(text);
     };
     const bound = words.map((word) => ({ service: this.#context.serviceName, word, text: replaced(word) }));
     this.#context.secrets.backupWords.push(...bound);

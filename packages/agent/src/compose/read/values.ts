@@ -83,8 +83,12 @@ function splitCommand(value: string): { words: string[]; ignored: string } {
       word = undefined;
     } else word = (word ?? '') + char;
   }
+  // Its arguments may hold a password.
   if (quote !== '')
-    throw new AppError('invalid', `a command has no closing ${quote}: ${value.slice(0, 100)}`);
+    throw new AppError(
+      'invalid',
+      `the command that starts with ${JSON.stringify(found[0]?.slice(0, 100) ?? quote)} has no closing ${quote}`,
+    );
   if (word !== undefined) found.push(word);
   return { words: found, ignored: value.slice(at) };
 }

@@ -17,7 +17,7 @@ import type { FlagSpecs } from '../../flags.ts';
 import { lostTrack, outageMs } from '../../operations/follow.ts';
 import { elapsedSince, ProgressDisplay, type Terminal } from '../../operations/progress.ts';
 import { formatBytes, formatDuration, formatTime, shortId } from '../../output/format.ts';
-import type { Ui } from '../../output/ui.ts';
+import type { Ui } from '../../terminal.ts';
 import { namesVolume } from '../volume/find.ts';
 
 /** The flag of the commands that start an operation. */

@@ -4,7 +4,12 @@
 import type { Job, UndeployedJob } from '@serai/api';
 import { dependencyWaitMessage, hasBatchJobFailed, hasBatchJobTimedOut, isOrdinaryWait } from '#scheduler';
 import { deploymentOfVersion, type StateReader } from '#state';
-import { failedRetry, failedRetryText, openRetries } from '../evals/retries.ts';
+import {
+  awaitsScheduler,
+  failedRetry,
+  finalFailure,
+  schedulerFailureText,
+} from '../evals/scheduling-status.ts';
 import { jobCommand } from '../overview/attention/job-words.ts';
 import { unreplacedFailures } from '../overview/status/absence.ts';
 import { jobView } from '../overview/status/service.ts';
@@ -40,11 +45,8 @@ export function whyUndeployed(
   const evals = state.evalsByJob(job.Namespace, job.ID);
   const unscheduled = waiting('waiting for the scheduler');
   const retry = failedRetry(evals);
-  if (retry) return failed(failedRetryText(retry));
-  if (openRetries(evals).length > 0) return unscheduled;
-  // Any other evaluation with WaitUntil is a delayed reschedule.
-  if (evals.some(({ Status, WaitUntil }) => Status === 'pending' && !(Date.parse(WaitUntil) > 0)))
-    return unscheduled;
+  if (retry) return failed(schedulerFailureText(retry));
+  if (awaitsScheduler(evals)) return unscheduled;
   const blocked = evals.find(({ Status }) => Status === 'blocked');
   const [metric] = Object.values(blocked?.FailedTGAllocs ?? {});
   if (metric?.WaitingFor) {
@@ -55,5 +57,7 @@ export function whyUndeployed(
     return isOrdinaryWait({ JobID, Message }) ? waiting(Message) : failed(Message);
   }
   if (metric) return failed(`it can't be placed; see "${jobCommand('job placement', job)}"`);
-  return deployment && deployment.Status !== 'cancelled' ? waiting(deployment.StatusDescription) : undefined;
+  if (deployment && deployment.Status !== 'cancelled') return waiting(deployment.StatusDescription);
+  const failure = finalFailure(evals, job.JobModifyIndex);
+  return failure && failed(schedulerFailureText(failure));
 }

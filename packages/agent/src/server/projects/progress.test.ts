@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Evaluation, make } from '@serai/api';
 import { lostTaskWarnings, rolloutLines, rolloutStatus } from './progress.ts';
 
 test('stopping warns about a lost allocation only while its tasks may be running', () => {
@@ -53,16 +54,36 @@ test('a failure of a purged project with the same version does not fail a rollou
   assert.deepEqual(rolloutStatus(state as never, job as never), { kind: 'done' });
 });
 
+function kindWithEvals(...evals: readonly Partial<Evaluation>[]): string {
+  const job = { Version: 0, JobModifyIndex: 0 } as never;
+  const stored = evals.map((each, at) =>
+    make(Evaluation, { ID: `${at}`, CreateIndex: at + 1, ModifyIndex: at + 1, ...each }),
+  );
+  const rows = { job: () => job, evalsByJob: () => stored };
+  const state = new Proxy(rows, { get: (own, name) => Reflect.get(own, name) ?? (() => []) });
+  return rolloutStatus(state as never, job).kind;
+}
+
 test('a rollout is not done while its failed evaluation waits to be repeated', () => {
-  const job = { Version: 0 } as never;
-  const kindWith = (Status: string, TriggeredBy: string): string => {
-    const rows = { job: () => job, evalsByJob: () => [{ Status, TriggeredBy, FailedTGAllocs: null }] };
-    const state = new Proxy(rows, { get: (own, name) => Reflect.get(own, name) ?? (() => []) });
-    return rolloutStatus(state as never, job).kind;
-  };
-  assert.equal(kindWith('pending', 'failed-follow-up'), 'running');
-  assert.equal(kindWith('blocked', 'max-plan-attempts'), 'running');
-  assert.equal(kindWith('complete', 'failed-follow-up'), 'done');
+  const WaitUntil = '2030-01-01T00:00:00Z';
+  const retry = { Status: 'pending', TriggeredBy: 'failed-follow-up', WaitUntil };
+  assert.equal(kindWithEvals(retry), 'running');
+  assert.equal(kindWithEvals({ Status: 'blocked', TriggeredBy: 'max-plan-attempts' }), 'running');
+  assert.equal(kindWithEvals(retry, { Status: 'complete' }), 'done');
+  assert.equal(kindWithEvals({ Status: 'pending', TriggeredBy: 'alloc-failure', WaitUntil }), 'done');
+  const ofOneNode = { Status: 'complete', TriggeredBy: 'queued-allocs', NodeID: 'a' };
+  assert.equal(kindWithEvals(retry, ofOneNode), 'running');
+});
+
+test('a rollout is not done while the evaluation that has replaced its own is queued', () => {
+  const canceled = { Status: 'canceled', TriggeredBy: 'job-register' };
+  assert.equal(kindWithEvals(canceled, { Status: 'pending', TriggeredBy: 'node-update' }), 'running');
+});
+
+test('a rollout fails with an evaluation that nothing repeats', () => {
+  assert.equal(kindWithEvals({ Status: 'failed' }), 'failed');
+  assert.equal(kindWithEvals({ Status: 'failed' }, { Status: 'complete' }), 'done');
+  assert.equal(kindWithEvals({ Status: 'failed', NextEval: 'collected' }), 'done');
 });
 
 test('a service that several evaluations could not place is named once', () => {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Reads from the state how far a version of a project's job has been rolled out.
 
-import type { Allocation, AllocMetric, Deployment, Evaluation, Job, TaskGroup, TaskState } from '@serai/api';
+import type { Allocation, AllocMetric, Deployment, Job, TaskGroup, TaskState } from '@serai/api';
 import { allRoutesOfJob } from '#ingress';
 import {
   errorExitCode,
@@ -27,7 +27,12 @@ import {
 } from '#state';
 import { dumpFailure, undoneLoad } from '../backup/dump-waits.ts';
 import { withFailureCause } from '../deployments/failure-cause.ts';
-import { failedRetry, failedRetryText, openRetries } from '../evals/retries.ts';
+import {
+  awaitsScheduler,
+  failedRetry,
+  finalFailure,
+  schedulerFailureText,
+} from '../evals/scheduling-status.ts';
 import { ingressNodeDenial } from '../ingress/nodes.ts';
 import { hasRunningTask, mayStillRun } from '../nodes/lost-allocs.ts';
 
@@ -40,12 +45,6 @@ export type RolloutStatus =
   | { readonly kind: 'running' | 'done' }
   | { readonly kind: 'blocked'; readonly reason: string; readonly awaits: Obstacle }
   | { readonly kind: 'failed' | 'superseded'; readonly reason: string };
-
-/** The triggers of the evaluations that may still start a deployment. */
-const startingTriggers: readonly string[] = ['job-register', 'job-scaling', 'deployment-watcher'];
-
-const mayStartDeployment = ({ Status, TriggeredBy }: Evaluation): boolean =>
-  Status === 'pending' && startingTriggers.includes(TriggeredBy);
 
 /** Whether an allocation was told to stop, and still holds its volumes, ports and capacity. */
 export const isStopping = (alloc: Allocation): boolean => isServerTerminal(alloc) && !isClientTerminal(alloc);
@@ -81,8 +80,8 @@ export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): Rol
     };
   const evals = state.evalsByJob(job.Namespace, job.ID);
   const retry = failedRetry(evals, sinceIndex);
-  if (retry) return { kind: 'blocked', awaits: 'retry', reason: failedRetryText(retry) };
-  if (evals.some(mayStartDeployment) || openRetries(evals).length > 0) return { kind: 'running' };
+  if (retry) return { kind: 'blocked', awaits: 'retry', reason: schedulerFailureText(retry) };
+  if (awaitsScheduler(evals)) return { kind: 'running' };
 
   const allocs = state
     .allocsByJob(job.Namespace, job.ID)
@@ -100,6 +99,9 @@ export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): Rol
     const reason = dumpFailure(state, job, sinceIndex);
     return reason === undefined ? { kind: 'running' } : { kind: 'blocked', awaits: 'dump', reason };
   }
+
+  const failure = finalFailure(evals, Math.max(sinceIndex, job.JobModifyIndex));
+  if (failure) return { kind: 'failed', reason: schedulerFailureText(failure) };
 
   const ofVersion = allocs.filter((each) => isOfJob(each, job) && each.Job?.Version === job.Version);
   return statusOfAllocs(ofVersion.filter((each) => !isServerTerminal(each) && !each.NextAllocation));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Attention issues for one job. They are cached until its rows change, so nothing here reads the clock.
 
-import type { Allocation, Evaluation, Job } from '@serai/api';
+import type { Allocation, Job } from '@serai/api';
 import {
   isAllocRestartPending,
   isAllocRestartRetried,
@@ -10,7 +10,7 @@ import {
   isScheduledRun,
 } from '#model';
 import type { StateReader } from '#state';
-import { failedRetry } from '../../evals/retries.ts';
+import { failedRetry, finalFailure } from '../../evals/scheduling-status.ts';
 import { mayOutliveAgent } from '../../services/backends.ts';
 import { composeCommand } from '../compose-command.ts';
 import { slowStartMs } from '../status/absence.ts';
@@ -155,10 +155,7 @@ function slowStartIssue({ job, allocs, live }: JobView): Issue | undefined {
 /** Reports an evaluation that has failed for good, or whose retry has failed too. */
 export function evaluationIssue({ state, job }: Pick<JobView, 'state' | 'job'>): Issue | undefined {
   const evals = state.evalsByJob(job.Namespace, job.ID);
-  let newest: Evaluation | undefined;
-  for (const evaluation of evals)
-    if (!newest || evaluation.CreateIndex >= newest.CreateIndex) newest = evaluation;
-  const failed = newest?.Status === 'failed' ? newest : failedRetry(evals);
+  const failed = failedRetry(evals) ?? finalFailure(evals, job.JobModifyIndex);
   if (!failed) return undefined;
   return {
     ...jobIssueSubject(job),

@@ -109,12 +109,19 @@ test('a dump or restore command that ends at a shell operator is a risk, without
 });
 
 test('a password with characters that split a command stays out of the job and of errors', () => {
-  const convertWith = (PW: string) => {
+  const convertWith = (PW: string, more = {}) => {
     const text = `services: { db: { image: "db:1", volumes: ["data:/data"] } }
 volumes: { data: { x-serai-backup: { dump_command: "dump -p\${PW} db", restore_command: load } } }`;
-    return convertCompose({ text, directoryName: 'shop', volumes: 'host', variables: { PW } });
+    return convertCompose({ text, directoryName: 'shop', volumes: 'host', variables: { PW }, ...more });
   };
   for (const rest of ['&x', '\\x'])
     assert.doesNotMatch(convertWith(`longprefix123${rest}`).hcl, /longprefix/);
   assert.throws(() => convertWith("longprefix123'x"), /^(?!.*longprefix).*"dump" has no closing '/);
+
+  // Concealing what an earlier release has exposed would restart the service.
+  const task = { Backup: { DumpCommand: ['dump', '-plongprefix123'] } };
+  const earlier = new Map([['db', { task, node: undefined, binds: new Map() }]]);
+  const { hcl, findings } = convertWith('longprefix123&x', { earlier });
+  assert.match(hcl, /longprefix/);
+  assert.match(JSON.stringify(findings), /all who may read jobs can see part of/);
 });

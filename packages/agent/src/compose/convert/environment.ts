@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Converts a Compose service's environment. Its values reach the task from the job's variable, if the token may use that.
 
+import type { Task } from '@serai/api';
 import { AppError } from '#base';
 import { minSearchedLength } from '#model';
 import { uniqueItems } from '../read/merge.ts';
@@ -18,6 +19,12 @@ export const concealedPrefix = 'COMPOSE_SECRET';
 
 /** The variable that holds a literal `$` for fields without an escape, such as a health check's command. */
 const dollarVariable = 'COMPOSE_DOLLAR';
+
+/** Returns the JSON strings as which releases have stored a text in a job. */
+const storedForms = (text: string): string[] =>
+  ['$', `\${${dollarVariable}}`, '$$'].map((dollar) =>
+    JSON.stringify(text.replace(/\$(?=\{)/g, () => dollar)),
+  );
 
 const releasedPieceText =
   "all who may read jobs can see part of a variable's value, which an earlier release put into its arguments: if it is secret, change it in .env";
@@ -83,12 +90,18 @@ export class ServiceEnvironment {
 
   /** Whether the running task has a word in plain text. Concealing it would restart the service. */
   #isReleased(word: string): boolean {
-    const { earlier, serviceName } = this.#context;
-    const task = JSON.stringify(earlier?.get(serviceName)?.task ?? {});
-    const escaped = ['$', `\${${dollarVariable}}`, '$$'].map((dollar) =>
-      word.replace(/\$(?=\{)/g, () => dollar),
-    );
-    return escaped.some((each) => task.includes(JSON.stringify(each)));
+    const task = JSON.stringify(this.#earlierTask() ?? {});
+    return storedForms(word).some((each) => task.includes(each));
+  }
+
+  /** The same for a backup command, whose words are split around variables. */
+  #isReleasedBeside(part: string): boolean {
+    const backup = JSON.stringify(this.#earlierTask()?.Backup ?? {});
+    return storedForms(part).some((each) => backup.includes(each.slice(1, -1)));
+  }
+
+  #earlierTask(): Task | undefined {
+    return this.#context.earlier?.get(this.#context.serviceName)?.task;
   }
 
   /** The client expands a check twice. Only the last pass has a template's variables, so the `$` must be one of those. */
@@ -113,7 +126,7 @@ export class ServiceEnvironment {
       const hasPiece = pieces.some((piece) => text.includes(piece));
       const hasSecret =
         secrets.some((each) => text.includes(each) || each.split(/\s+/).includes(text)) ||
-        (hasPiece && !this.#isReleased(text));
+        (hasPiece && !this.#isReleasedBeside(text));
       if (text !== '' && (hasSecret || !isNormalized(text))) return `\${${this.#add(text)}}`;
       if (hasPiece) this.#context.remark(releasedPieceText, 'risk');
       return this.#withLiteralDollars(text);

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { type Job, Job_LatestDeployment, Project_Down } from '@serai/api';
+import { type Job, Job_LatestDeployment, Job_Overview, Project_Down } from '@serai/api';
 import { must } from '#base';
 import { mockBatchJob, mockProjectJob, TestCluster, TestProject } from '#testing';
 
@@ -49,6 +49,27 @@ test('a service that has finished in a purged project runs in the new one, once 
 
   await project.ends(project.submit(withSeed('two')));
   assert.equal(runs(), 2);
+});
+
+test("a purged project's failed deployment does not count the new one's instances as failed", async (t) => {
+  const { cluster, project, purge } = await start(t);
+  const job = mockProjectJob('bad');
+  const web = must(mockProjectJob('one').TaskGroups?.[0], 'group');
+  const dependent = { ...web, Name: 'proxy', DependsOn: [{ Name: 'web', Condition: 'healthy' }] };
+  const failed = async () => (await cluster.call(Job_Overview, {})).Page?.Jobs?.[0]?.Failed;
+  await project.ends(
+    project.submit({ ...job, TaskGroups: [...(job.TaskGroups ?? []), dependent] }),
+    'failed',
+  );
+  assert.equal(await failed(), 1);
+  const purged = cluster.job(JobID);
+  await purge();
+
+  // Without an evaluation, the new job is as the scheduler has yet to find it.
+  await cluster.server.context.writes.write('test', (tx) => {
+    tx.put('jobs', { ...purged, CreateIndex: tx.index });
+  });
+  assert.equal(await failed(), 0);
 });
 
 // Nomad 1.6.3 gives the same results.

@@ -8,6 +8,16 @@ import { parseJob } from '#jobspec';
 import { backupPolicyOf, canonicalizeJob, tasksUpdated, validateJob, volumeUses } from '#model';
 import { convertCompose } from './convert.ts';
 
+function parse(hcl: string): Job {
+  const { job } = parseJob(
+    { source: hcl, filename: 'x.hcl', variables: [], varFiles: [], env: {}, strict: true, hcl1: false },
+    { random: systemRandom, files: { read: () => assert.fail('reads nothing') } as never },
+  );
+  const parsed = canonicalizeJob(job);
+  assert.deepEqual(validateJob(parsed).errors, []);
+  return parsed;
+}
+
 function convert(data: string, { logs = '', more = '', volumes = 'host' as 'host' | 'docker' } = {}): Job {
   const text = `services:
   db: { image: "postgres:17", volumes: ["data:/data", "logs:/logs"] }
@@ -20,13 +30,7 @@ volumes: { data: { ${data} }, logs: { ${logs} } }`;
     variables: { PASSWORD: 'hunter2' },
   });
   assert.doesNotMatch(JSON.stringify(findings), /x-serai/);
-  const { job } = parseJob(
-    { source: hcl, filename: 'x.hcl', variables: [], varFiles: [], env: {}, strict: true, hcl1: false },
-    { random: systemRandom, files: { read: () => assert.fail('reads nothing') } as never },
-  );
-  const parsed = canonicalizeJob(job);
-  assert.deepEqual(validateJob(parsed).errors, []);
-  return parsed;
+  return parse(hcl);
 }
 
 test('each volume of a service has its own backup policy, and changing it restarts nothing', () => {
@@ -135,4 +139,58 @@ volumes: { data: { x-serai-backup: { dump_command: [dump, "\${URL}"], restore_co
   const earlier = new Map([['db', { task, node: undefined, binds: new Map() }]]);
   const { hcl } = convertCompose({ text, directoryName: 'shop', volumes: 'host', variables, earlier });
   assert.doesNotMatch(hcl, /COMPOSE_SECRET/);
+});
+
+/** Converts a project whose volume has these commands. `earlier` is the `backup` block that its task has so far. */
+function convertDump(policy: object, variables: Record<string, string>, earlier?: object) {
+  const text = JSON.stringify({
+    services: { db: { image: 'db:1', volumes: ['data:/data'], environment: { USER: 'backup' } } },
+    volumes: { data: { 'x-serai-backup': { restore_command: 'load', ...policy } } },
+  });
+  const service = { task: { Backup: earlier } as never, node: undefined, binds: new Map() };
+  const { hcl, findings } = convertCompose({
+    text,
+    directoryName: 'shop',
+    volumes: 'host',
+    variables,
+    ...(earlier && { earlier: new Map([['db', service]]) }),
+  });
+  const isWarned = JSON.stringify(findings).includes('all who may read jobs');
+  return { hcl, isWarned, backup: parse(hcl).TaskGroups?.[0]?.Tasks?.[0]?.Backup ?? assert.fail() };
+}
+
+test("a URL's password stays out of the job if its user name is in the service's environment", () => {
+  const URL = 'db://backup:S3cretPass@localhost/app';
+  for (const word of ['${URL}', '--url=${URL}?ssl=on']) {
+    const policy = { dump_command: ['dump', word] };
+    const first = convertDump(policy, { URL });
+    assert.doesNotMatch(first.hcl, /S3cret/);
+    assert.deepEqual(convertDump(policy, { URL }, first.backup), first);
+  }
+});
+
+test('a URL that an earlier release has exposed is reported until it changes, and is then concealed', () => {
+  const policy = { dump_command: ['dump', '${URL}'] };
+  const DumpCommand = ['dump', 'db://${USER}:S3cretPass@localhost/app'];
+  const same = convertDump(policy, { URL: 'db://backup:S3cretPass@localhost/app' }, { DumpCommand });
+  assert.deepEqual([same.backup.DumpCommand, same.isWarned], [DumpCommand, true]);
+
+  const changed = convertDump(policy, { URL: 'db://backup:An0therOne@localhost/app' }, same.backup);
+  assert.doesNotMatch(changed.hcl, /An0ther/);
+  assert.equal(changed.isWarned, false);
+});
+
+test('a concealed text stays so if it is also in plain text elsewhere', () => {
+  for (const [policy, variables] of [
+    [{ dump_command: 'dump ${ARGS}', restore_command: 'load -d store' }, { ARGS: '-d "store"' }],
+    [{ dump_command: 'dump ${DIR}/store/' }, { DIR: '/store/backup' }],
+  ] as const) {
+    const first = convertDump(policy, variables);
+    assert.deepEqual(convertDump(policy, variables, first.backup), first);
+  }
+});
+
+test('a password stays out of the job if splitting the command removes its escapes or quotes', () => {
+  for (const PW of ['Xy3\\nK9pLm2q', 'K9\\pLm\\2q', 'K9"pLm"2q'])
+    assert.doesNotMatch(convertDump({ dump_command: 'dump -p${PW} db' }, { PW }).hcl, /K9pLm/, PW);
 });

@@ -27,7 +27,11 @@ const scalarKeys = [
   'may_shrink',
   'skip_rehearsal',
 ];
-const commandKeys = ['dump_command', 'restore_command'];
+const commandFields = [
+  ['dump_command', 'DumpCommand'],
+  ['restore_command', 'RestoreCommand'],
+] as const;
+const commandKeys: readonly string[] = commandFields.map(([key]) => key);
 const knownKeys = [...scalarKeys, ...commandKeys, 'service'];
 
 const invalid = (volume: string, problem: string): AppError =>
@@ -44,18 +48,24 @@ export function backupBlock(context: ServiceContext, environment: ServiceEnviron
   const { file, serviceName } = context;
   if (Object.hasOwn(file.services[serviceName] ?? {}, extension))
     throw new AppError('invalid', `"${extension}" belongs on a volume in the top-level "volumes"`);
+  const earlier = context.earlier?.get(serviceName)?.task?.Backup;
   const policies = Object.entries(file.volumes).flatMap(([volume, declared]) => {
     const policy = policyOf(volume, mappingOf(declared));
     if (!policy || !servicesOf(volume, policy, context).includes(serviceName)) return [];
     for (const key of commandKeys.filter((each) => isCutCommand(policy[each])))
       context.remark(cutCommandText(key, volume), 'risk');
+    const label = volumeLabelOf(volume, context);
+    const released = earlier?.ForVolumes?.find(({ Volume }) => Volume === label) ?? earlier;
     const body = [
       ...scalarKeys.flatMap((key) => attribute(key, scalarString(policy[key]))),
-      ...commandKeys.flatMap((key) =>
-        attribute(key, environment.concealBeside(commandWords(policy[key]), policy[key])),
+      ...commandFields.flatMap(([key, field]) =>
+        attribute(
+          key,
+          environment.concealBeside(commandWords(policy[key]), policy[key], released?.[field] ?? []),
+        ),
       ),
     ];
-    return [{ label: volumeLabelOf(volume, context), body, isDump: isDump(policy) }];
+    return [{ label, body, isDump: isDump(policy) }];
   });
   const [first, ...others] = dumpsFirst(policies);
   if (!first) return [];

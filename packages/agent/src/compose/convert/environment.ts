@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Converts a Compose service's environment. Its values reach the task from the job's variable, if the token may use that.
 
-import type { Task } from '@serai/api';
+import { isDeepStrictEqual } from 'node:util';
 import { AppError } from '#base';
 import { minSearchedLength } from '#model';
 import { uniqueItems } from '../read/merge.ts';
@@ -10,6 +10,7 @@ import { attribute, type HclNode, isNormalized } from './hcl.ts';
 import { legacyArgumentSecrets } from './legacy.ts';
 import { isObviousSecret, obviousSecrets, searchedPieces } from './secrets.ts';
 import type { ComposeService, ServiceContext } from './service-context.ts';
+import { overlaps, splitAround, type WordPart } from './word-parts.ts';
 
 /** The names that a template with `env = true` can set. */
 const templateEnvName = /^[A-Za-z_][\w./-]*$/;
@@ -25,6 +26,13 @@ const storedForms = (text: string): string[] =>
   ['$', `\${${dollarVariable}}`, '$$'].map((dollar) =>
     JSON.stringify(text.replace(/\$(?=\{)/g, () => dollar)),
   );
+
+/** Returns the texts between the variables of a stored word of a backup command. */
+const literalParts = (stored: string): string[] =>
+  stored
+    .split(new RegExp(`\\$\\{(?!${dollarVariable}\\})[\\w./-]+\\}`))
+    .filter(Boolean)
+    .map((part) => part.replaceAll(`\${${dollarVariable}}`, '$'));
 
 const releasedPieceText =
   "all who may read jobs can see part of a variable's value, which an earlier release put into its arguments: if it is secret, change it in .env";
@@ -90,18 +98,9 @@ export class ServiceEnvironment {
 
   /** Whether the running task has a word in plain text. Concealing it would restart the service. */
   #isReleased(word: string): boolean {
-    const task = JSON.stringify(this.#earlierTask() ?? {});
+    const { earlier, serviceName } = this.#context;
+    const task = JSON.stringify(earlier?.get(serviceName)?.task ?? {});
     return storedForms(word).some((each) => task.includes(each));
-  }
-
-  /** The same for a backup command, whose words are split around variables. */
-  #isReleasedBeside(part: string): boolean {
-    const backup = JSON.stringify(this.#earlierTask()?.Backup ?? {});
-    return storedForms(part).some((each) => backup.includes(each.slice(1, -1)));
-  }
-
-  #earlierTask(): Task | undefined {
-    return this.#context.earlier?.get(this.#context.serviceName)?.task;
   }
 
   /** The client expands a check twice. Only the last pass has a template's variables, so the `$` must be one of those. */
@@ -112,26 +111,43 @@ export class ServiceEnvironment {
     });
   }
 
-  /** Does the same for a command that runs beside the task. It prefers existing variables, since a new one restarts the task. */
-  concealBeside(words: readonly string[], written: unknown): string[] {
+  /**
+   * Does the same for a command that runs beside the task. It prefers existing variables, since a new one restarts the
+   * task. `released` is the command as the job has it so far.
+   */
+  concealBeside(words: readonly string[], written: unknown, released: readonly string[]): string[] {
     const interpolated = this.#context.withoutVariable ? [] : this.#interpolatedIn(written);
     const secrets = [...interpolated, ...this.#searched].filter(Boolean);
     const pieces = interpolated.flatMap(searchedPieces);
     const known = [...this.#items]
       .filter(([, value]) => secrets.includes(value))
       .sort(([, a], [, b]) => b.length - a.length);
-    const replaced = (text: string): string => {
-      const [name, value] = known.find(([, each]) => text.includes(each)) ?? [];
-      if (value) return text.split(value).map(replaced).join(`\${${name}}`);
-      const hasPiece = pieces.some((piece) => text.includes(piece));
-      const hasSecret =
-        secrets.some((each) => text.includes(each) || each.split(/\s+/).includes(text)) ||
-        (hasPiece && !this.#isReleasedBeside(text));
-      if (text !== '' && (hasSecret || !isNormalized(text))) return `\${${this.#add(text)}}`;
-      if (hasPiece) this.#context.remark(releasedPieceText, 'risk');
-      return this.#withLiteralDollars(text);
+    const needsVariable = ({ text }: WordPart): boolean =>
+      secrets.some((each) => text.includes(each) || each.split(/\s+/).includes(text)) || !isNormalized(text);
+
+    const replaced = (word: string, earlier: string): string => {
+      const parts = splitAround(word, known);
+      const literal = parts.filter((part) => !part.variable && !needsVariable(part));
+      const withPiece = literal.filter((part) => pieces.some((each) => overlaps(part, word, each)));
+      // Concealing what the job already shows would restart the service.
+      const isReleased =
+        withPiece.length > 0 &&
+        isDeepStrictEqual(
+          literalParts(earlier),
+          literal.map(({ text }) => text),
+        );
+      if (isReleased) this.#context.remark(releasedPieceText, 'risk');
+      const concealed = new Set(isReleased ? [] : withPiece);
+      return parts
+        .map((part) =>
+          part.variable || needsVariable(part) || concealed.has(part)
+            ? `\${${part.variable ?? this.#add(part.text)}}`
+            : this.#withLiteralDollars(part.text),
+        )
+        .join('');
     };
-    const bound = words.map((word) => ({ service: this.#context.serviceName, word, text: replaced(word) }));
+    const service = this.#context.serviceName;
+    const bound = words.map((word, at) => ({ service, word, text: replaced(word, released[at] ?? '') }));
     this.#context.secrets.backupWords.push(...bound);
     return bound.map(({ text }) => text);
   }

@@ -23,8 +23,12 @@ type DeclaredNames = Readonly<Record<ItemSection, readonly string[]>>;
 const searchedPieceCount = 20;
 
 /** Returns the pieces of a value that stay intact when a command is split into words, or a string is quoted. */
-export const searchedPieces = (value: string): string[] =>
-  value.split(/[\s"'\\;&|<>]+/, searchedPieceCount).filter(({ length }) => length >= minSearchedLength);
+export function searchedPieces(value: string): string[] {
+  // Outside quotes, splitting also joins what a quote or an escape has separated.
+  const unescaped = value.replace(/\\[nt]/g, ' ').replace(/["'\\]/g, '');
+  const pieces = [value, unescaped].flatMap((text) => text.split(/[\s"'\\;&|<>]+/, searchedPieceCount));
+  return [...new Set(pieces)].filter(({ length }) => length >= minSearchedLength);
+}
 
 const wordOf = (name: string): string => name.replace(/\W/g, '_');
 

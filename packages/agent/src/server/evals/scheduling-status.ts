@@ -6,12 +6,16 @@ import type { Evaluation } from '@serai/api';
 /** The triggers of an evaluation that repeats one that reached the delivery limit, or whose plans kept conflicting. */
 const retryTriggers: readonly string[] = ['failed-follow-up', 'max-plan-attempts'];
 
-/** Whether the whole job was scheduled after an index. A system job's blocked evaluation covers only its node. */
+/** Whether an evaluation has scheduled the whole job. A system job's blocked evaluation covers only its node. */
+const hasScheduled = ({ Status, TriggeredBy, NodeID }: Evaluation): boolean =>
+  Status === 'complete' && !(TriggeredBy === 'queued-allocs' && NodeID !== '');
+
 const isScheduledAfter = (evals: readonly Evaluation[], index: number): boolean =>
-  evals.some(
-    ({ Status, ModifyIndex, TriggeredBy, NodeID }) =>
-      Status === 'complete' && ModifyIndex > index && !(TriggeredBy === 'queued-allocs' && NodeID !== ''),
-  );
+  evals.some((each) => hasScheduled(each) && each.ModifyIndex > index);
+
+/** Returns the newest evaluation that has scheduled the whole job. It shows that earlier failures are resolved. */
+export const lastScheduled = (evals: readonly Evaluation[]): Evaluation | undefined =>
+  evals.filter(hasScheduled).sort((a, b) => b.ModifyIndex - a.ModifyIndex)[0];
 
 /** With a placement failure, a blocked evaluation waits for capacity instead. */
 const awaitsRetry = ({ Status, TriggeredBy, FailedTGAllocs }: Evaluation): boolean =>
@@ -42,15 +46,15 @@ export function failedRetry(evals: readonly Evaluation[], sinceIndex = 0): Evalu
   );
 }
 
-/** Returns an evaluation that has failed after `sinceIndex` and that nothing repeats, as after a system job's conflicts. */
+/** Whether an evaluation has failed and nothing repeats it, as after a system job's conflicts. */
+export const isFinalFailure = ({ Status, NextEval, BlockedEval }: Evaluation): boolean =>
+  Status === 'failed' && NextEval === '' && BlockedEval === '';
+
+/** Returns such an evaluation from after `sinceIndex`, unless another has done its work since. */
 export const finalFailure = (evals: readonly Evaluation[], sinceIndex = 0): Evaluation | undefined =>
   evals.find(
-    ({ Status, NextEval, BlockedEval, ModifyIndex }) =>
-      Status === 'failed' &&
-      NextEval === '' &&
-      BlockedEval === '' &&
-      ModifyIndex > sinceIndex &&
-      !isScheduledAfter(evals, ModifyIndex),
+    (each) =>
+      isFinalFailure(each) && each.ModifyIndex > sinceIndex && !isScheduledAfter(evals, each.ModifyIndex),
   );
 
 /** Says that the scheduler has failed for a job, and why. */

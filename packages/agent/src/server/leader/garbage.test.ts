@@ -217,6 +217,17 @@ describe('evaluations and allocations', () => {
     assert.deepEqual([evals, allocs], [['e2'], ['a3']]);
   });
 
+  test('while a failed evaluation stays for its allocations, so does the last one that succeeded', () => {
+    const world = new World();
+    const job = world.job(mockSystemJob());
+    world.evals(mockEvalOf(job, { ID: 'failed', Status: 'failed' }));
+    for (const ID of ['earlier', 'last']) world.evals(mockEvalOf(job, { ID, ...done }));
+    assert.deepEqual(world.find().evals, ['failed', 'earlier', 'last']);
+
+    world.allocs(mockAlloc({ Job: job, EvalID: 'failed', ClientStatus: 'running' }));
+    assert.deepEqual(world.find().evals, ['earlier']);
+  });
+
   test('batch and service evaluations have separate thresholds', () => {
     const world = new World();
     const service = world.job(group(null));

@@ -36,6 +36,7 @@ import {
   stableDependencies,
 } from '#state';
 import { jobOf } from '../deployments/deployment-steps.ts';
+import { isFinalFailure, lastScheduled } from '../evals/scheduling-status.ts';
 import { awaitsItsNode, mayStillRun } from '../nodes/lost-allocs.ts';
 import { unconfirmedStoppedAllocs } from '../nodes/node-status.ts';
 import type { IndexAtTime } from './time-table.ts';
@@ -242,15 +243,21 @@ export function isJobCollectable(job: Job): boolean {
 
 /** Finds collectable evaluations. Each is deleted with all its allocations, or not at all. */
 function* collectEvals(state: StateReader, cutoffs: GcCutoffs, found: Found): SlicedWork<void> {
+  const kept = new Set<string | undefined>();
   for (const evaluation of state.evalsByCreation()) {
     if (found.isFull) return;
     if (found.look()) yield;
-    if (found.ofJobs.has(evaluation.ID)) continue;
+    if (found.ofJobs.has(evaluation.ID) || kept.has(evaluation.ID)) continue;
     const cutoff = cutoffFor(evaluation.Type, cutoffs);
     if (!isTerminalEval(evaluation) || evaluation.ModifyIndex > cutoff) continue;
     const allocs = state.allocOutlines.inIndex('eval', evaluation.ID);
     if (found.look(allocs.length)) yield;
-    if (!allocs.every((alloc) => isAllocCollectable(state, alloc, cutoff))) continue;
+    if (!allocs.every((alloc) => isAllocCollectable(state, alloc, cutoff))) {
+      // Without the evaluation that has resolved it, the failure would be reported again.
+      if (isFinalFailure(evaluation))
+        kept.add(lastScheduled(state.evalsByJob(evaluation.Namespace, evaluation.JobID))?.ID);
+      continue;
+    }
     found.take(1 + allocs.length);
     found.evals.add(evaluation.ID);
     for (const { ID } of allocs) {

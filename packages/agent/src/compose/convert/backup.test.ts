@@ -144,7 +144,9 @@ volumes: { data: { x-serai-backup: { dump_command: [dump, "\${URL}"], restore_co
 /** Converts a project whose volume has these commands. `earlier` is the `backup` block that its task has so far. */
 function convertDump(policy: object, variables: Record<string, string>, earlier?: object) {
   const text = JSON.stringify({
-    services: { db: { image: 'db:1', volumes: ['data:/data'], environment: { USER: 'backup' } } },
+    services: {
+      db: { image: 'db:1', volumes: ['data:/data'], environment: { USER: 'backup', PW: '${PW:-}' } },
+    },
     volumes: { data: { 'x-serai-backup': { restore_command: 'load', ...policy } } },
   });
   const service = { task: { Backup: earlier } as never, node: undefined, binds: new Map() };
@@ -193,4 +195,19 @@ test('a concealed text stays so if it is also in plain text elsewhere', () => {
 test('a password stays out of the job if splitting the command removes its escapes or quotes', () => {
   for (const PW of ['Xy3\\nK9pLm2q', 'K9\\pLm\\2q', 'K9"pLm"2q'])
     assert.doesNotMatch(convertDump({ dump_command: 'dump -p${PW} db' }, { PW }).hcl, /K9pLm/, PW);
+});
+
+test("a URL needs no new variable if the service's environment has its password and it has no other", () => {
+  const policy = { dump_command: ['dump', '${URL}'] };
+  const convertUrl = (URL: string, earlier?: object) => convertDump(policy, { URL }, earlier);
+  const first = convertUrl('db://app:backup@localhost/app?ssl=off&timeout=10');
+  assert.equal(first.backup.DumpCommand?.[1], 'db://app:${USER}@localhost/app?ssl=off&timeout=10');
+  assert.deepEqual(convertUrl('db://app:backup@localhost/app?ssl=off&timeout=10', first.backup), first);
+
+  for (const rest of ['S3cret@localhost', '@S3cret@localhost', '@localhost?sslpassword=S3cret'])
+    assert.doesNotMatch(convertUrl(`db://app:backup${rest}`).hcl, /S3cret/, rest);
+  // Splitting changes this password, so the variable does not stand for it.
+  const PW = 'S3cret\\x';
+  const split = convertDump({ dump_command: 'dump ${URL}' }, { PW, URL: `db://app:${PW}@localhost` });
+  assert.doesNotMatch(split.hcl, /S3cret/);
 });

@@ -8,7 +8,7 @@ import { uniqueItems } from '../read/merge.ts';
 import { keyValuePairs, mappingOf, scalarString, type YamlMapping } from '../read/values.ts';
 import { attribute, type HclNode, isNormalized } from './hcl.ts';
 import { legacyArgumentSecrets } from './legacy.ts';
-import { isObviousSecret, obviousSecrets, searchedPieces } from './secrets.ts';
+import { isObviousSecret, obviousSecrets, onlyPasswordOf, searchedPieces } from './secrets.ts';
 import type { ComposeService, ServiceContext } from './service-context.ts';
 import { overlaps, splitAround, type WordPart } from './word-parts.ts';
 
@@ -118,14 +118,18 @@ export class ServiceEnvironment {
   concealBeside(words: readonly string[], written: unknown, released: readonly string[]): string[] {
     const interpolated = this.#context.withoutVariable ? [] : this.#interpolatedIn(written);
     const secrets = [...interpolated, ...this.#searched].filter(Boolean);
-    const pieces = interpolated.flatMap(searchedPieces);
     const known = [...this.#items]
       .filter(([, value]) => secrets.includes(value))
       .sort(([, a], [, b]) => b.length - a.length);
+    // The rest of a URL may stay in the job if an existing variable stands for its password.
+    const urls = interpolated.filter((url) => known.some(([, value]) => value === onlyPasswordOf(url)));
     const needsVariable = ({ text }: WordPart): boolean =>
       secrets.some((each) => text.includes(each) || each.split(/\s+/).includes(text)) || !isNormalized(text);
 
     const replaced = (word: string, earlier: string): string => {
+      const pieces = interpolated
+        .filter((value) => !(urls.includes(value) && word.includes(value)))
+        .flatMap(searchedPieces);
       const parts = splitAround(word, known);
       const literal = parts.filter((part) => !part.variable && !needsVariable(part));
       const withPiece = literal.filter((part) => pieces.some((each) => overlaps(part, word, each)));

@@ -21,6 +21,9 @@ export interface ConnectionAcceptorOptions {
   readonly serve: (socket: Socket) => void;
 }
 
+/** Time in milliseconds for which an idle connection of a replaced certificate waits for a last request. */
+const nextRequestMs = 1_000;
+
 /** First byte of a TLS record that holds a handshake message. */
 const tlsRecord = 0x16;
 
@@ -135,7 +138,8 @@ export class ConnectionAcceptor {
       kind: 'http',
       remote: socket.remoteAddress ?? '',
       // Plaintext connections are closed immediately.
-      drain: () => connections.retire(socket, { first: socket !== of.raw }),
+      drain: () =>
+        socket === of.raw ? connections.retire(socket, { first: false }) : this.#drainTls(socket),
       finish: () => {
         this.#revoked.add(socket);
         connections.retire(socket, { first: false });
@@ -144,5 +148,12 @@ export class ConnectionAcceptor {
     });
     socket.once('close', () => session?.end());
     serve(socket);
+  }
+
+  /** Closing an idle connection at once would lose a request that is on its way, and clients don't repeat writes. */
+  #drainTls(socket: Socket): void {
+    const { connections, clock } = this.#parts;
+    connections.announceClose(socket);
+    clock.after(nextRequestMs, () => connections.retire(socket, { first: true }), { unref: true });
   }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Tracks open connections: limits them per IP address, and knows which have a response in progress.
 
+import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Metrics, peerNameOf } from '#base';
 
@@ -26,6 +27,10 @@ export class Connections {
   readonly #retired = new Set<Socket>();
   /** No request has come in yet. */
   readonly #fresh = new Set<Socket>();
+  /** The latest response of each connection, while it is in progress. */
+  readonly #responses = new WeakMap<Socket, ServerResponse>();
+  /** Connections whose responses say that they close. */
+  readonly #ending = new WeakSet<Socket>();
   #closing = false;
 
   /** 0: no limit */
@@ -65,6 +70,13 @@ export class Connections {
     });
   }
 
+  /** Closes a connection after its current or next response, which says so. The client then sends nothing more on it. */
+  announceClose(socket: Socket): void {
+    this.#ending.add(socket);
+    const response = this.#responses.get(socket);
+    if (response && !response.headersSent) response.setHeader('Connection', 'close');
+  }
+
   /**
    * Closes a connection now, or after its response. With `first`, a new connection may still send one request, since a
    * client would not retry it, as it does on a reused connection.
@@ -75,8 +87,10 @@ export class Connections {
     else this.#retired.add(socket);
   }
 
-  /** Records that a request arrived on a connection. */
-  begin(socket: Socket): void {
+  /** Records that a request arrived on a connection. An upgrade has no `response`. */
+  begin(socket: Socket, response?: ServerResponse): void {
+    if (response) this.#responses.set(socket, response);
+    if (this.#ending.has(socket)) this.announceClose(socket);
     this.#fresh.delete(socket);
     this.#open.set(socket, (this.#open.get(socket) ?? 0) + 1);
   }
@@ -84,6 +98,7 @@ export class Connections {
   /** Records that a response was sent. */
   end(socket: Socket): void {
     const left = (this.#open.get(socket) ?? 1) - 1;
+    if (left === 0) this.#responses.delete(socket);
     if (left === 0 && (this.#closing || this.#retired.has(socket))) socket.destroySoon();
     else if (this.#open.has(socket)) this.#open.set(socket, left);
   }

@@ -45,7 +45,7 @@ class RequestQueue {
       return;
     }
     const start = (): void => {
-      if (socket.destroyed) return;
+      if (!socket.writable) return;
       response.once('close', () => {
         queue.shift();
         // In a later turn, so that other connections are served in between.
@@ -197,7 +197,7 @@ export class HttpServer implements Startable {
     const serve = (request: IncomingMessage, response: ServerResponse): void => {
       // Node clears `request.socket` when the reader of a streamed body fails.
       const { socket } = request;
-      connections.begin(socket);
+      connections.begin(socket, response);
       response.on('close', () => connections.end(socket));
       const origin = { peer: acceptor.peerOf(request.socket), browsers, tasks };
       this.#requests.add(request.socket, response, () => {

@@ -9,7 +9,7 @@ import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { connect as connectTls } from 'node:tls';
-import { LogHub, nullLogger, systemClock } from '#base';
+import { fetchHttp, HttpPool, LogHub, nullLogger, systemClock } from '#base';
 import type { HttpServer } from '#http';
 import { type PeerIdentity, type TlsRules, type TlsSetup, TlsStore } from '#pki';
 import { strictTls, TestCa, type TestCertificateOptions, testHttp, until } from '#testing';
@@ -174,6 +174,62 @@ test('a reload closes idle connections, and the next connection gets the new cer
   await assert.rejects(get(stage, from), /certificate|self-signed|closed|hang up|ECONNRESET/);
   const trusting = { ...from, options: { ...from.options, ca: otherCa.issuer.certificatePem } };
   assert.equal(await get(stage, trusting), 200);
+});
+
+for (const when of ['during', 'between'])
+  test(`a renewal ${when} a client's requests fails none of them`, async (t) => {
+    const setup = await ca.setup();
+    const store = new TlsStore(setup, { clock: systemClock, log: nullLogger });
+    let renews = false;
+    const authenticate = (): { accessorId: string } => {
+      if (renews && when === 'during') store.replace(setup);
+      return { accessorId: '' };
+    };
+    const { port } = await testHttp(t, { dependencies: { tls: store, authenticator: { authenticate } } });
+    const { certificatePem: cert, keyPem: key } = await ca.issue({ role: 'cli' });
+    // With one connection, each request follows the last response at once.
+    const pool = new HttpPool({
+      ca: ca.issuer.certificatePem,
+      cert,
+      key,
+      servername: 'localhost',
+      maxSockets: 1,
+    });
+    t.after(() => pool.close());
+    const target = { secure: true, host: '127.0.0.1', port, path: '/v1/agent/health' };
+
+    const connectionHeaders = [];
+    for (renews of [false, true, false, false]) {
+      if (renews && when === 'between') store.replace(setup);
+      const { status, headers } = await fetchHttp(
+        { target, connection: pool },
+        { maxBytes: 1_000, error: () => new Error('too large') },
+      );
+      assert.equal(status, 200);
+      connectionHeaders.push(headers.connection);
+    }
+    assert.deepEqual(connectionHeaders, ['keep-alive', 'close', 'keep-alive', 'keep-alive']);
+  });
+
+test('a request that is pipelined behind the last response of a connection is not served', async (t) => {
+  const setup = await ca.setup({}, open);
+  const store = new TlsStore(setup, { clock: systemClock, log: nullLogger });
+  let served = 0;
+  const authenticate = (): { accessorId: string } => {
+    served += 1;
+    store.replace(setup);
+    return { accessorId: '' };
+  };
+  const { port } = await testHttp(t, { dependencies: { tls: store, authenticator: { authenticate } } });
+  const socket = connectTls({
+    host: '127.0.0.1',
+    servername: 'localhost',
+    port,
+    ca: ca.issuer.certificatePem,
+  });
+  socket.write('GET /v1/agent/health HTTP/1.1\r\nHost: localhost\r\n\r\n'.repeat(3));
+  const responses = (await text(socket)).match(/HTTP\/1\.1 200/g);
+  assert.equal(responses?.length, served);
 });
 
 test('TLS can be switched on and off by a reload', async (t) => {

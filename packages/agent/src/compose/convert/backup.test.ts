@@ -204,7 +204,12 @@ test("a URL needs no new variable if the service's environment has its password 
   assert.equal(first.backup.DumpCommand?.[1], 'db://app:${USER}@localhost/app?ssl=off&timeout=10');
   assert.deepEqual(convertUrl('db://app:backup@localhost/app?ssl=off&timeout=10', first.backup), first);
 
-  for (const rest of ['S3cret@localhost', '@S3cret@localhost', '@localhost?sslpassword=S3cret'])
+  for (const rest of [
+    'S3cret@localhost',
+    '@S3cret@localhost',
+    '@localhost?sslpassword=S3cret',
+    '@localhost?a=b&token=S3cret',
+  ])
     assert.doesNotMatch(convertUrl(`db://app:backup${rest}`).hcl, /S3cret/, rest);
   // Splitting changes this password, so the variable does not stand for it.
   const PW = 'S3cret\\x';

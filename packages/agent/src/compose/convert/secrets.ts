@@ -46,7 +46,10 @@ export const isObviousSecret = (name: string, value: string): boolean =>
 /** Returns the password of a URL, as it is written, unless the URL has another obvious secret. */
 export function onlyPasswordOf(url: string): string | undefined {
   const [, password, rest = ''] = /^[\w+.-]+:\/\/[^\s/:@]*:(\S+)@([^\s@]*)$/.exec(url) ?? [];
-  return isObviousSecret('', rest) ? undefined : password;
+  const parameters = [...new URLSearchParams(rest.split('?')[1])];
+  const hasOther =
+    isObviousSecret('', rest) || parameters.some(([name, value]) => isObviousSecret(name, value));
+  return hasOther ? undefined : password;
 }
 
 /** Returns the obvious secrets among variables, without those so short that other text would contain them by chance. */

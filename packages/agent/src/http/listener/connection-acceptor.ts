@@ -137,9 +137,9 @@ export class ConnectionAcceptor {
       generation: of.generation,
       kind: 'http',
       remote: socket.remoteAddress ?? '',
-      // Plaintext connections are closed immediately.
+      // Once TLS is required, plaintext connections are closed immediately.
       drain: () =>
-        socket === of.raw ? connections.retire(socket, { first: false }) : this.#drainTls(socket),
+        socket === of.raw && store.http ? connections.retire(socket, { first: false }) : this.#drain(socket),
       finish: () => {
         this.#revoked.add(socket);
         connections.retire(socket, { first: false });
@@ -151,7 +151,7 @@ export class ConnectionAcceptor {
   }
 
   /** Closing an idle connection at once would lose a request that is on its way, and clients don't repeat writes. */
-  #drainTls(socket: Socket): void {
+  #drain(socket: Socket): void {
     const { connections, clock } = this.#parts;
     connections.announceClose(socket);
     clock.after(nextRequestMs, () => connections.retire(socket, { first: true }), { unref: true });

@@ -17,6 +17,7 @@ import { strictTls, TestCa, type TestCertificateOptions, testHttp, until } from 
 const ca = await TestCa.create();
 const otherCa = await TestCa.create();
 const open: TlsRules = { ...strictTls, verifyHttpsClient: false };
+const bodyLimit = { maxBytes: 1_000, error: () => new Error('too large') };
 
 interface Stage {
   readonly store: TlsStore;
@@ -201,15 +202,29 @@ for (const when of ['during', 'between'])
     const connectionHeaders = [];
     for (renews of [false, true, false, false]) {
       if (renews && when === 'between') store.replace(setup);
-      const { status, headers } = await fetchHttp(
-        { target, connection: pool },
-        { maxBytes: 1_000, error: () => new Error('too large') },
-      );
+      const { status, headers } = await fetchHttp({ target, connection: pool }, bodyLimit);
       assert.equal(status, 200);
       connectionHeaders.push(headers.connection);
     }
     assert.deepEqual(connectionHeaders, ['keep-alive', 'close', 'keep-alive', 'keep-alive']);
   });
+
+test('a renewal of the RPC certificate also announces the end of a plain HTTP connection', async (t) => {
+  const setup = await ca.setup({}, { ...open, http: false });
+  const stage = await serve(t, setup);
+  const pool = new HttpPool();
+  t.after(() => pool.close());
+  const target = { secure: false, host: '127.0.0.1', port: stage.port, path: '/v1/agent/health' };
+  await fetchHttp({ target, connection: pool }, bodyLimit);
+  stage.store.replace(setup);
+  const { status, headers } = await fetchHttp({ target, connection: pool }, bodyLimit);
+  assert.deepEqual([status, headers.connection], [200, 'close']);
+
+  await fetchHttp({ target, connection: pool }, bodyLimit);
+  stage.store.replace(await ca.setup({}, open));
+  const plaintext = await fetchHttp({ target, connection: pool }, bodyLimit).catch(() => undefined);
+  assert.notEqual(plaintext?.status, 200);
+});
 
 test('a request that is pipelined behind the last response of a connection is not served', async (t) => {
   const setup = await ca.setup({}, open);

@@ -236,21 +236,25 @@ export class ConnectionPool {
     transport.write(Buffer.from([selector.multiplexV2]));
     const running = new CallCounter(maxReverseCalls);
     const budget = new ByteBudget(this.#limits.maxPendingBytes);
-    const session = new YamuxSession(
+    const pooledOf = (): Pooled[] =>
+      [...(this.#connections.get(address) ?? [])].filter(({ ready }) => ready?.session === session);
+    const session: YamuxSession = new YamuxSession(
       { role: 'client', limits: this.#options.yamux ?? {} },
       {
         transport,
         clock,
         log,
         onStream: (stream) => this.#serve(stream, { running, budget, address }),
+        onPeerLeaves: () => {
+          for (const pooled of pooledOf()) this.#retire(pooled);
+        },
       },
     );
     this.#sessions.add(session);
     session.whenClosed((reason) => {
       this.#sessions.delete(session);
       log.debug('rpc connection closed', { address, reason: reason.message });
-      for (const pooled of this.#connections.get(address) ?? [])
-        if (pooled.ready?.session === session) this.#forget(pooled);
+      for (const pooled of pooledOf()) this.#forget(pooled);
     });
     return new MuxConnection(
       { maxIdleStreams: this.#options.maxIdleStreams, limits: this.#limits, hop: true },

@@ -29,6 +29,8 @@ export interface YamuxDependencies {
   readonly log: Logger;
   /** A stream the peer opened. */
   readonly onStream: (stream: YamuxStream) => void;
+  /** The peer has said that it takes no new streams. */
+  readonly onPeerLeaves?: () => void;
 }
 
 /** Highest yamux stream ID. IDs have 32 bits and are never reused, so a session that runs out is replaced. */
@@ -243,6 +245,7 @@ export class YamuxSession {
     this.#wakeOpens();
     if (code === goAwayCode.protocolError) this.#end('yamux protocol error');
     else if (code === goAwayCode.internalError) this.#end('remote yamux internal error');
+    else this.#dependencies.onPeerLeaves?.();
   }
 
   #acknowledged(id: number): void {

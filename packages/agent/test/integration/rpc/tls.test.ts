@@ -55,7 +55,11 @@ async function serve(
   return { store, listener, lines, peers, release: () => gate.resolve() };
 }
 
-function caller(t: TestContext, setup: TlsSetup | undefined): { pool: ConnectionPool; store: TlsStore } {
+function caller(
+  t: TestContext,
+  setup: TlsSetup | undefined,
+  onRetired = (): void => {},
+): { pool: ConnectionPool; store: TlsStore } {
   const store = new TlsStore(setup, { clock: systemClock, log: nullLogger });
   const dial = secureDial({ region: 'global', timeoutMs: 60_000 }, { clock: systemClock, store });
   const pool = new ConnectionPool(clientPool, {
@@ -63,6 +67,7 @@ function caller(t: TestContext, setup: TlsSetup | undefined): { pool: Connection
     log: nullLogger,
     metrics: nullMetrics,
     dial,
+    onRetired,
   });
   store.onReplace(() => pool.renew());
   t.after(() => pool.stop());
@@ -177,6 +182,19 @@ test('a call in flight during a reload completes, and later calls use the new ce
     stage.peers.map((peer) => peer?.certified?.holder),
     ['first', 'second'],
   );
+});
+
+test("a busy node learns that it must announce itself again after its server's renewal", async (t) => {
+  const setup = await ca.setup();
+  const stage = await serve(t, setup);
+  let announcements = 0;
+  const { pool } = caller(t, await ca.setup({ role: 'client' }), () => announcements++);
+  await ask(pool, stage);
+  stage.store.replace(setup);
+  // The server's notice arrives before the first reply.
+  await ask(pool, stage);
+  await ask(pool, stage);
+  assert.equal(announcements, 1);
 });
 
 test('revocation closes open connections immediately and fails the next handshake', async (t) => {

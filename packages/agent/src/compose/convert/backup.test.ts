@@ -133,7 +133,7 @@ volumes: { data: { x-serai-backup: { dump_command: "dump -p\${PW} db", restore_c
 test('an unchanged dump command of an earlier release gets no new variable, which would restart its service', () => {
   const text = `services: { db: { image: "db:1", volumes: ["data:/data"], environment: { PW: "\${PW}" } } }
 volumes: { data: { x-serai-backup: { dump_command: [dump, "\${URL}"], restore_command: load } } }`;
-  const variables = { PW: 's3cretpw', URL: 'db://app:s3cretpw@localhost/app?ssl=off&timeout=10' };
+  const variables = { PW: 's3cretpw', URL: 'db://app:s3cretpw@localhost/app' };
   const DumpCommand = ['dump', variables.URL.replace('s3cretpw', '${PW}')];
   const task = { Backup: { DumpCommand } } as never;
   const earlier = new Map([['db', { task, node: undefined, binds: new Map() }]]);
@@ -197,18 +197,20 @@ test('a password stays out of the job if splitting the command removes its escap
     assert.doesNotMatch(convertDump({ dump_command: 'dump -p${PW} db' }, { PW }).hcl, /K9pLm/, PW);
 });
 
-test("a URL needs no new variable if the service's environment has its password and it has no other", () => {
+test("a URL needs no new variable if the service's environment has its password and it has no parameters", () => {
   const policy = { dump_command: ['dump', '${URL}'] };
   const convertUrl = (URL: string, earlier?: object) => convertDump(policy, { URL }, earlier);
-  const first = convertUrl('db://app:backup@localhost/app?ssl=off&timeout=10');
-  assert.equal(first.backup.DumpCommand?.[1], 'db://app:${USER}@localhost/app?ssl=off&timeout=10');
-  assert.deepEqual(convertUrl('db://app:backup@localhost/app?ssl=off&timeout=10', first.backup), first);
+  const first = convertUrl('db://app:backup@localhost/app');
+  assert.equal(first.backup.DumpCommand?.[1], 'db://app:${USER}@localhost/app');
+  assert.deepEqual(convertUrl('db://app:backup@localhost/app', first.backup), first);
 
   for (const rest of [
     'S3cret@localhost',
     '@S3cret@localhost',
     '@localhost?sslpassword=S3cret',
-    '@localhost?a=b&token=S3cret',
+    '@localhost?a=b&sig=S3cret',
+    '@localhost;token=S3cret',
+    '@localhost/?authMechanismProperties=AWS_SESSION_TOKEN:S3cret',
   ])
     assert.doesNotMatch(convertUrl(`db://app:backup${rest}`).hcl, /S3cret/, rest);
   // Splitting changes this password, so the variable does not stand for it.

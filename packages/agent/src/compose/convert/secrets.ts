@@ -43,14 +43,9 @@ export const isObviousSecret = (name: string, value: string): boolean =>
   /PRIVATE KEY|:\/\/[^\s/:@]{0,200}:[^\s/@$][^\s/@]{0,200}@|password ?[:=] ?[^\s$"']/i.test(value) ||
   isComposeSecret(name, value);
 
-/** Returns the password of a URL, as it is written, unless the URL has another obvious secret. */
-export function onlyPasswordOf(url: string): string | undefined {
-  const [, password, rest = ''] = /^[\w+.-]+:\/\/[^\s/:@]*:(\S+)@([^\s@]*)$/.exec(url) ?? [];
-  const parameters = [...new URLSearchParams(rest.split('?')[1])];
-  const hasOther =
-    isObviousSecret('', rest) || parameters.some(([name, value]) => isObviousSecret(name, value));
-  return hasOther ? undefined : password;
-}
+/** Returns the password of a URL, as it is written, unless the URL has parameters, any of which may be secret. */
+export const onlyPasswordOf = (url: string): string | undefined =>
+  /^[\w+.-]+:\/\/[^\s/:@]*:(\S+)@[^\s@?;#=]*$/.exec(url)?.[1];
 
 /** Returns the obvious secrets among variables, without those so short that other text would contain them by chance. */
 export const obviousSecrets = (variables: Iterable<readonly [string, string | undefined]>): string[] =>

@@ -76,6 +76,7 @@ export class RpcConnection {
   readonly #remoteAddress: string;
   readonly #firstByteTimer: Timer;
   #session: YamuxSession | undefined;
+  #draining = false;
   #boundNode: string | undefined;
   #unbind: (() => void) | undefined;
 
@@ -101,6 +102,7 @@ export class RpcConnection {
 
   /** Stops accepting streams, and lets running calls finish. */
   drain(): void {
+    this.#draining = true;
     this.#session?.goAway();
   }
 
@@ -165,6 +167,7 @@ export class RpcConnection {
       { role: 'server', limits: this.#options.yamux },
       { transport: transport, clock, log, onStream: (stream) => this.#serveStream(stream, carries) },
     );
+    if (this.#draining) this.#session.goAway();
   }
 
   #serveStream(stream: YamuxStream, carries: 'calls' | 'first-byte'): void {

@@ -197,6 +197,25 @@ test("a busy node learns that it must announce itself again after its server's r
   assert.equal(announcements, 1);
 });
 
+test('a node that connects while its server renews is told to connect again', async (t) => {
+  const setup = await ca.setup();
+  const stage = await serve(t, setup);
+  const clock = systemClock;
+  const store = new TlsStore(await ca.setup({ role: 'client' }), { clock, log: nullLogger });
+  const secure = secureDial({ region: 'global', timeoutMs: 60_000 }, { clock, store });
+  let dials = 0;
+  const dial: typeof secure = async (address, signal) => {
+    const transport = await secure(address, signal);
+    if (++dials === 1) stage.store.replace(setup);
+    return transport;
+  };
+  const pool = new ConnectionPool(clientPool, { clock, log: nullLogger, metrics: nullMetrics, dial });
+  t.after(() => pool.stop());
+  await ask(pool, stage);
+  await ask(pool, stage);
+  assert.equal(dials, 2);
+});
+
 test('revocation closes open connections immediately and fails the next handshake', async (t) => {
   const stage = await serve(t, await ca.setup(), { held: true });
   const bad = caller(t, await ca.setup({ role: 'client', holder: 'bad' }));

@@ -133,7 +133,7 @@ volumes: { data: { x-serai-backup: { dump_command: "dump -p\${PW} db", restore_c
 test('an unchanged dump command of an earlier release gets no new variable, which would restart its service', () => {
   const text = `services: { db: { image: "db:1", volumes: ["data:/data"], environment: { PW: "\${PW}" } } }
 volumes: { data: { x-serai-backup: { dump_command: [dump, "\${URL}"], restore_command: load } } }`;
-  const variables = { PW: 's3cretpw', URL: 'db://app:s3cretpw@localhost/app' };
+  const variables = { PW: 's3cretpw', URL: 'db://app:s3cretpw@localhost/app?ssl=off&timeout=10' };
   const DumpCommand = ['dump', variables.URL.replace('s3cretpw', '${PW}')];
   const task = { Backup: { DumpCommand } } as never;
   const earlier = new Map([['db', { task, node: undefined, binds: new Map() }]]);

@@ -2,6 +2,7 @@
 // The Nomad-compatible gossip tags that servers publish, and the rules for admitting a member by its tags.
 
 import type { ServerOptions } from '#server';
+import { currentSchemaVersion } from '#state';
 
 type Tags = Readonly<Record<string, string>>;
 
@@ -27,8 +28,8 @@ interface ServerFacts {
 export const lineageOf = ({ lineage = '' }: Tags): number => Number(lineage) || 0;
 
 /**
- * Returns a server's gossip tags. `serai`, `cluster`, `authoritative_region`, `etcd_addr` and `lineage` are Serai's own,
- * and the rest are what Nomad's servers require.
+ * Returns a server's gossip tags. `serai`, `schema`, `cluster`, `authoritative_region`, `etcd_addr` and `lineage` are
+ * Serai's own, and the rest are what Nomad's servers require.
  */
 export function serverTags(options: ServerOptions, more: ServerFacts): Tags {
   const { host } = options.rpcAdvertise;
@@ -39,6 +40,7 @@ export function serverTags(options: ServerOptions, more: ServerFacts): Tags {
     id: options.serverId,
     build: options.version.nomad,
     serai: options.version.serai,
+    schema: String(currentSchemaVersion),
     authoritative_region: options.acl.authoritativeRegion || options.region,
     rpc_addr: host,
     port: String(more.rpcPort),

@@ -75,13 +75,12 @@ export * from './job-size.ts';
 export * from './job-status.ts';
 export * from './json-keys.ts';
 export * from './legacy-healthcheck.ts';
-export * from './legacy-volumes.ts';
 export * from './log-search.ts';
 export * from './memory-limit.ts';
 export * from './meta.ts';
 export * from './node-class.ts';
 export * from './node-usage.ts';
-export { awaitsSessionDetail, isOneOffJob, oneOffJob, runItems } from './one-off.ts';
+export { awaitsSessionDetail, oneOffJob, runItems } from './one-off.ts';
 export {
   accessorToken,
   createIndexToken,

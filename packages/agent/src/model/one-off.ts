@@ -115,15 +115,6 @@ export function oneOffJob(
   return { job, task: task.Name, warnings };
 }
 
-/** Whether a job is a one-off run of another. Older servers don't set `OneOff`, so their runs are known by their ID. */
-export const isOneOffJob = ({
-  OneOff,
-  ID,
-  ParentID,
-  Dispatched,
-}: Pick<Job, 'OneOff' | 'ID' | 'ParentID'> & { readonly Dispatched?: boolean }): boolean =>
-  OneOff || (ParentID !== '' && !Dispatched && /\/run-\d+-\w+$/.test(ID));
-
 function findTask(job: Job, { Group, Task: name }: OneOffRequest): { group: TaskGroup; task: Task } {
   const all = (job.TaskGroups ?? []).flatMap((group) =>
     (group.Tasks ?? []).filter(({ Lifecycle }) => !Lifecycle).map((task) => ({ group, task })),

@@ -8,6 +8,7 @@ export type { AllocLimits } from './allocs/alloc-slots.ts';
 export type { CommittedOperation } from './batch.ts';
 export * from './defaults.ts';
 export { StateFollower, type StateFollowerDependencies } from './follower.ts';
+export * from './migrations/list.ts';
 // Operations: pure functions over a Tx, for WriteLoop.write.
 export * from './operations/acl/auth-method.ts';
 export * from './operations/acl/bootstrap.ts';
@@ -137,6 +138,7 @@ export type * from './tables/pki-rows.ts';
 export * from './tables/project-rows.ts';
 export type { NextRun } from './tables/rows.ts';
 export * from './tables/rows.ts';
+export { currentSchemaVersion } from './tables/schema.ts';
 export type * from './tables/secret-rows.ts';
 export { type RowChange, type RowChanges, Tx } from './tx.ts';
 export { WatchSet } from './watch.ts';

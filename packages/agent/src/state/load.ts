@@ -20,6 +20,7 @@ import {
 } from './tables/codec.ts';
 import { ObjectMemo } from './tables/object-memo.ts';
 import { type JobVersion, type TableName, type TableRows, tableNames } from './tables/rows.ts';
+import { checkSchema } from './tables/schema.ts';
 import { type Edit, newEdit } from './tree/tree.ts';
 
 /** Rows that are decoded or indexed in one turn of the event loop, so that the server keeps renewing its lease. */
@@ -75,6 +76,7 @@ class Loader {
     if (stored === tableIndexesKey) this.#tableIndexes = onlyTables(parseJson('meta', value));
     const parsed = parseStoredKey(stored);
     if (!parsed) return;
+    if (parsed.table === 'schema') checkSchema(decodeRow('schema', value, this.#version));
     if (parsed.table === 'allocs') this.#addAlloc(value);
     else this.#put(parsed.table, parsed.key, decodeRow(parsed.table, value, this.#version));
   }

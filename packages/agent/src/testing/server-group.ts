@@ -6,6 +6,7 @@ import { make, type ReplyOf, type RequestOf, type RpcMethod } from '@serai/api';
 import { must, systemClock, systemRandom } from '#base';
 import type { RpcCaller } from '#rpc';
 import type { Peer, Peers, Server, ServerDependencies, ServerOptions } from '#server';
+import { currentSchemaVersion } from '#state';
 import { memoryServer, memoryServerOptions } from './memory-server.ts';
 import { type SharedEngineConnection, SharedEngines } from './shared-engines.ts';
 
@@ -37,6 +38,8 @@ export class ServerGroup implements AsyncDisposable {
   readonly region: string;
   /** Servers of other regions. */
   readonly foreign: Peer[] = [];
+  /** The servers that gossip no schema version, as those of the previous release. */
+  readonly outdated = new Set<GroupServer>();
   readonly #listeners = new Set<() => void>();
   readonly #gone = new Set<GroupServer>();
   readonly #acl: ServerOptions['acl'];
@@ -87,6 +90,7 @@ export class ServerGroup implements AsyncDisposable {
       address: member.address,
       status: this.#gone.has(member) ? 'failed' : 'alive',
       build: '1.6.5',
+      ...(!this.outdated.has(member) && { schemaVersion: currentSchemaVersion }),
     };
   }
 

@@ -15,7 +15,6 @@ import {
   isUseOf,
   replicatedVolume,
   type VolumeUse,
-  volumeGeneration,
   volumeRefusal,
   volumeState,
   volumeUses,
@@ -95,7 +94,7 @@ export function awaitedDockerVolume(
     ({ Kind }) => Kind === 'docker',
   );
   const backedUp = records.filter(({ NodeID, Backups }) => NodeID !== '' && Backups.length > 0);
-  if (backedUp.length === 0 || records.some((record) => volumeGeneration(record) > 0)) return undefined;
+  if (backedUp.length === 0 || records.some((record) => record.Generation > 0)) return undefined;
   const uses = volumeUses(job, group, name).filter((each) => isUseOf(each, volume));
   if (backupPolicyOf(uses).Mode === 'off') return undefined;
 
@@ -150,7 +149,7 @@ function locationCheck(
       isUseOf(use, { Kind: record.Kind, Name: name }) &&
       (record.Kind !== 'host' || isHeld(record) || state.hostVolume?.(record.ID)),
   );
-  if (!records.some((record) => volumeGeneration(record) > 0)) {
+  if (!records.some((record) => record.Generation > 0)) {
     const home = awaitedDockerVolume(state, user, use);
     if (!home) return undefined;
     const isHome = ({ ID, Name }: Node): boolean =>
@@ -162,7 +161,7 @@ function locationCheck(
   const mustFollow = !wantsVolumePerNode(job, group) || records.some(isHeld);
   const own = lastUsedBy(user, records);
   // A leftover, or another job's volume of that name, must not stand in for one that is moved or awaits its restore.
-  const needsOwn = own !== undefined && volumeGeneration(own) > 0 && !wantsVolumePerNode(job, group);
+  const needsOwn = own !== undefined && own.Generation > 0 && !wantsVolumePerNode(job, group);
   return (node) => {
     const id = (use.kind === 'host' && node.HostVolumes?.[name]?.ID) || '';
     const here = records.find((record) =>
@@ -172,7 +171,7 @@ function locationCheck(
     if (here && isReservedForDump(here) && writesWithoutLoader(user, use))
       return `volume ${name} waits for a dump that this job cannot load: run its task with the backup recipe or restore_command, or restore the volume with -backup=empty`;
     if (id !== '') return here && state.hostVolume?.(id)?.NodeID !== node.ID ? elsewhere : undefined;
-    if (here && needsOwn && volumeGeneration(here) === 0) return elsewhere;
+    if (here && needsOwn && here.Generation === 0) return elsewhere;
     return !here && mustFollow ? elsewhere : undefined;
   };
 }

@@ -85,9 +85,8 @@ export interface VolumeRecord extends VolumeLifecycle {
   readonly ID: string;
   readonly Kind: string;
   readonly NodeID: string;
-  /** `volumeGeneration` reads these two. */
-  readonly Generation?: number;
-  readonly Pinned: boolean;
+  /** How often it was restored or moved. */
+  readonly Generation: number;
   /** Of a replicated volume: see `BackupSourceRow`. */
   readonly HasData?: boolean;
   readonly LastUser?: Pick<Allocation, 'JobID' | 'TaskGroup' | 'CreateIndex'> | null;

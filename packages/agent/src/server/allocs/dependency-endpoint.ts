@@ -4,7 +4,7 @@
 
 import { Alloc_CheckDependencies, type Allocation, ClientAllocations_Health, make } from '@serai/api';
 import { AppError } from '#base';
-import { findTaskGroup, lacksDump, volumeGeneration, volumeUses } from '#model';
+import { findTaskGroup, lacksDump, volumeUses } from '#model';
 import { hasReason } from '#rpc';
 import { dependencyWaitMessage, healthyAllocsByGroup, longRunningDependencies } from '#scheduler';
 import { type BackupSourceRow, dumpedVolumes, type StateReader, volumeNodeId } from '#state';
@@ -51,7 +51,7 @@ function groupWithoutDump(state: StateReader, { Job: job, TaskGroup }: Allocatio
   const needsDump = (row: BackupSourceRow): boolean => {
     const nodeId = volumeNodeId(state, row);
     // In a restored cluster, jobs are placed before the restore of a lost machine's volume has begun.
-    const isAwaited = !state.node(nodeId) && (row.Kind === 'host' || volumeGeneration(row) > 0);
+    const isAwaited = !state.node(nodeId) && (row.Kind === 'host' || row.Generation > 0);
     return nodeId !== '' && (lacksDump(row) || (isAwaited && row.Backups[0]?.Mode === 'dump'));
   };
   const names = new Set(dependenciesOf(TaskGroup));

@@ -5,7 +5,6 @@ import {
   allocVolumeUses,
   backupBlockOf,
   deferredDump,
-  isOneOffJob,
   isTerminal,
   isUseOf,
   type VolumeUse,
@@ -19,7 +18,7 @@ const canLoadDump = (use: VolumeUse): boolean => backupBlockOf(use)?.Mode === 'd
 const hasInstances = ({ group }: UsingGroup): boolean => group.Count > 0;
 /** Returns the groups that use a volume, except one-off runs: they have a `backup` block, but run another command. */
 const lastingGroups = (state: StateReader, row: BackupSourceRow): UsingGroup[] =>
-  groupsUsing(state, row).filter(({ job }) => !isOneOffJob(job));
+  groupsUsing(state, row).filter(({ job }) => !job.OneOff);
 
 /** Whether a volume or one of its replicas has a deferred dump, and so nothing to back up until its job starts. */
 export const awaitsJob = (state: StateReader, { row }: Source): boolean =>
@@ -41,7 +40,7 @@ export function lacksRestoreCommand(state: StateReader, row: BackupSourceRow): b
 /** Returns the uses of a volume by running tasks, except those of one-off runs. */
 export const runningUses = (state: StateReader, row: BackupSourceRow): VolumeUse[] =>
   sourceOf(state, row)
-    .users.filter((alloc) => !isTerminal(alloc) && alloc.Job && !isOneOffJob(alloc.Job))
+    .users.filter((alloc) => !isTerminal(alloc) && alloc.Job && !alloc.Job.OneOff)
     .flatMap((alloc) =>
       allocVolumeUses(alloc).filter(
         (use) => isUseOf(use, row) && alloc.TaskStates?.[use.task.Name]?.State === 'running',

@@ -3,7 +3,7 @@
 // dump is interrupted as soon as a migration is placed, however its job was submitted.
 
 import type { Allocation, Job } from '@serai/api';
-import { findTaskGroup, isClientTerminal, isOneOffJob, runsOnce } from '#model';
+import { findTaskGroup, isClientTerminal, runsOnce } from '#model';
 import { type BackupSourceRow, jobKey, openOperations, type StateReader } from '#state';
 import { groupsUsing, isUnreachable, labelOf } from '../volumes/sources.ts';
 import { type BackupRun, type Listed, type Outcome, withBackupName } from './operation.ts';
@@ -28,14 +28,12 @@ const wasBackupRequestedAfter = (
 const jobsAndRunsUsing = (state: StateReader, row: BackupSourceRow): Job[] =>
   groupsUsing(state, row).flatMap(({ job }) => [
     job,
-    ...state.jobsByParent(job.Namespace, job.ID).filter(isOneOffJob),
+    ...state.jobsByParent(job.Namespace, job.ID).filter(({ OneOff }) => OneOff),
   ]);
 
 /** Whether an allocation's group runs once, as a schema migration does. For a one-off run, its parent job says so. */
 function isSchemaMigration(state: StateReader, { Job: job, Namespace, TaskGroup }: Allocation): boolean {
-  return runsOnce(
-    findTaskGroup(job && isOneOffJob(job) ? state.job(Namespace, job.ParentID) : job, TaskGroup),
-  );
+  return runsOnce(findTaskGroup(job?.OneOff ? state.job(Namespace, job.ParentID) : job, TaskGroup));
 }
 
 /**

@@ -10,7 +10,7 @@ import {
   zeroTime,
 } from '@serai/api';
 import { AppError } from '#base';
-import { lacksDump, volumeGeneration } from '#model';
+import { lacksDump } from '#model';
 import { backupSettings, isTrialCluster, type StateReader } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { operationView } from '../operations/start.ts';
@@ -68,7 +68,7 @@ export function overviewOf(
     Sources: [sourceOf(state, stateSourceRow(state)), ...volumes]
       .filter(({ row }) => isVisible(row))
       .map((source) => viewOf(state, source, clock.nowMs())),
-    Operations: recentOperations([...listed, ...state.list('backupOperations')].filter(isVisible)),
+    Operations: recentOperations([...listed.filter(isVisible)]),
     CanDrain: true,
   };
 }
@@ -107,7 +107,7 @@ function viewOf(state: StateReader, source: Source, nowMs: number): BackupSource
     ...(LastRestore && { LastRestore }),
     ...(RehearsalError && !source.policy.SkipRehearsal && { RehearsalError }),
     ...(RehearsalObstacle && !source.policy.SkipRehearsal && { RehearsalObstacle }),
-    Generation: volumeGeneration(source.row),
+    Generation: source.row.Generation,
     Interval: source.policy.Interval ?? 0,
     Overdue:
       isWanted &&
@@ -137,7 +137,7 @@ export function findOperation(
 ): BackupOperation | undefined {
   const state = store.snapshot();
   const row = state.get('operations', id);
-  if (!row || !isListed(row)) return state.get('backupOperations', id);
+  if (!row || !isListed(row)) return undefined;
   const { Progress, WaitingFor, Log } = operationView(state, row, operationActivity(id));
   return { ...asBackupOperation(row), Progress, WaitingFor, Notes: (Log ?? []).map(({ Text }) => Text) };
 }

@@ -14,7 +14,6 @@ import {
 } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { startOperation } from '../operations/start.ts';
-import { hasUnclassifiedError } from '../volumes/legacy.ts';
 import { labelOf, stateSourceRow } from '../volumes/sources.ts';
 import { awaitWork, type BackupKind, type BackupRun, runPermissions, saveSource } from './operation.ts';
 import { retained } from './records.ts';
@@ -103,9 +102,9 @@ export const repositoryCheck: BackupKind<Args> = {
   },
 };
 
-/** Whether a repository's rehearsals fail, and no full read has yet shown whether damage is the cause. */
-export const mayBeDamaged = ({ MayBeDamaged, RehearsalError, IsDamaged }: BackupSourceRow): boolean =>
-  Boolean(MayBeDamaged && RehearsalError && !IsDamaged);
+/** Whether a repository's rehearsals or checks fail, and no full read has yet shown whether damage is the cause. */
+export const mayBeDamaged = (row: BackupSourceRow): boolean =>
+  Boolean(row.MayBeDamaged && (row.RehearsalError || lastingError(row)) && !row.IsDamaged);
 
 /** Starts the given steps of a repository's check. If damage is suspected, a full read follows the sample. */
 export function startRepositoryCheck(
@@ -115,7 +114,7 @@ export function startRepositoryCheck(
 ): Operation {
   // Sampling is part of the periodic cleanup, so it postpones the next one.
   if (steps.includes('sample')) updateBackupSource(tx, row, { CleanAttemptedMs: stamp.nowMs });
-  const addsVerify = (hasUnclassifiedError(row) || mayBeDamaged(row)) && steps.includes('sample');
+  const addsVerify = mayBeDamaged(row) && steps.includes('sample');
 
   const request = {
     kind: repositoryCheck,

@@ -18,6 +18,8 @@ export interface Peer {
   readonly build: string;
   /** Its version of Serai. Undefined for a Nomad server. */
   readonly version?: string | undefined;
+  /** The newest schema version of the state that it knows, if it has migrations. */
+  readonly schemaVersion?: number | undefined;
   /** The region that it replicates ACLs from, or else its own. Undefined if its version does not say. */
   readonly authoritativeRegion?: string | undefined;
   /** Its other ports, if it wants the built-in catalog to list it as the service `nomad`. */
@@ -90,6 +92,7 @@ function peerOf({ name, address, port: serf, tags, status }: Member): Peer | und
     status,
     build,
     ...(tags['serai'] && { version: tags['serai'] }),
+    ...(tags['schema'] && { schemaVersion: Number(tags['schema']) }),
     ...(tags['authoritative_region'] && { authoritativeRegion: tags['authoritative_region'] }),
     ...(/^\d{1,5}$/.test(tags['http_port'] ?? '')
       ? { listedPorts: { http: Number(tags['http_port']), serf } }

@@ -77,8 +77,12 @@ export class Keyring implements Sealer {
     const { store } = this.#dependencies;
     await this.#load();
     this.#unsubscribe = store.onCommit(({ changes, reset }) => this.#onCommit(changes, reset));
-    if (hasLegacySealedFields(store.snapshot()))
-      await this.#asLeader(async () => void (await this.#resealAll()));
+  }
+
+  /** Re-encrypts the secrets that were encrypted with the sealing key itself, before there were root keys. */
+  async resealWithRootKey(): Promise<void> {
+    await this.settled();
+    if (hasLegacySealedFields(this.#dependencies.store.snapshot())) await this.#resealAll();
   }
 
   async stop(): Promise<void> {

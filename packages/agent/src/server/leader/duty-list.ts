@@ -18,6 +18,7 @@ import { rebalanceAutomatically } from '../rebalance/step.ts';
 import type { LeaderContext } from './context.ts';
 import type { Duty } from './duties.ts';
 import { Housekeeping } from './housekeeping.ts';
+import { finishMigrations } from './migrations.ts';
 
 /** Interval of probes, housekeeping, notifications and Git sources while they have work, in milliseconds. */
 const promptMs = 1_000;
@@ -117,6 +118,7 @@ function serverDuties(context: LeaderContext, { tasks, machines, catalog }: Duty
         return restUnless(mayHavePeers());
       },
     },
+    { name: 'schema version', intervalMs: serversMs, run: () => finishMigrations(context).then(restUnless) },
     {
       name: 'catalog',
       intervalMs: serversMs,

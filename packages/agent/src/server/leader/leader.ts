@@ -10,13 +10,14 @@ import {
   initializeState,
   type QuotaUsageRow,
   type RowChange,
+  raiseSchemaVersion,
   recordLeader,
   type StateSnapshot,
+  schedulerConfigKey,
   silentNodes,
 } from '#state';
 import { replicateFromAuthoritativeRegion } from '../acl/regions/replication.ts';
 import { GitSourceSync } from '../apply/git-sync.ts';
-import { adoptLegacyOperations } from '../backup/legacy.ts';
 import { watchForSuccessor } from '../backup/target.ts';
 import { GossipKeyRotator } from '../cluster/gossip/key-rotation.ts';
 import { makeInitialToken } from '../consul/acl/token-writes.ts';
@@ -48,12 +49,14 @@ import type { LostLock } from '../variables/variable-locks.ts';
 import { VaultKeyPublisher } from '../vault/key-publisher.ts';
 import { VaultRevoker } from '../vault/revoker.ts';
 import { CsiClaimWatcher } from '../volumes/csi/claim-watcher.ts';
+import { releaseVolumes, vanishedHolders } from '../volumes/holds.ts';
 import { VolumeFinisher } from '../volumes/volume-finisher.ts';
 import { GarbageCollector } from './collector.ts';
 import type { LeaderContext } from './context.ts';
 import { Duties } from './duties.ts';
 import { leaderDuties } from './duty-list.ts';
 import { offerLeaderGauges } from './gauges.ts';
+import { finishMigrations, migrateState } from './migrations.ts';
 import { WorkerPool } from './workers.ts';
 
 /** The services and timers of one leadership term. */
@@ -152,7 +155,7 @@ export class Leader {
     log.info('cluster leadership acquired', { index: store.index });
   }
 
-  /** Writes the initial state and the leader row that other servers read. */
+  /** Writes the initial state and the leader row that other servers read, and migrates old data. */
   async #initialize(): Promise<void> {
     const { writes, options, rpcAddress, engine } = this.#context;
     const self = {
@@ -162,9 +165,13 @@ export class Leader {
     };
     const nowMs = this.#context.clock.nowMs();
     await writes.write('initialize state', (tx) => {
+      const isNew = !tx.get('schedulerConfig', schedulerConfigKey);
+      if (isNew) raiseSchemaVersion(tx, options.version.serai);
       initializeState(tx, options.defaultSchedulerConfig);
       if (engine.shared) recordLeader(tx, self, nowMs);
     });
+    // With a shared engine, a duty finishes them, once gossip has had time to find the other servers.
+    await (engine.shared ? migrateState(this.#context) : finishMigrations(this.#context));
   }
 
   async stop(): Promise<void> {
@@ -292,9 +299,18 @@ export class Leader {
     term.tasks.run('first token of the catalog', () => makeInitialToken(this.#context));
     term.csiClaims.restore(snapshot);
     term.volumes.restore(snapshot);
-    term.tasks.run('legacy backup operations', () => adoptLegacyOperations(this.#context));
+    term.tasks.run('volume holds', () => this.#releaseOwnerlessHolds());
     term.operations.reconcile();
     followUpProjects(this.#context, term.tasks);
+  }
+
+  /** Releases the volumes that are held by operations that a snapshot restore has removed. */
+  async #releaseOwnerlessHolds(): Promise<void> {
+    const { store, writes } = this.#context;
+    for (const id of vanishedHolders(store.snapshot())) {
+      const stamp = stampFor(this.#context);
+      await writes.write('release volumes', (tx) => releaseVolumes(tx, id, stamp()));
+    }
   }
 
   readonly #onCommit: CommitListener = ({ index, changes, reset, snapshot }) => {

@@ -4,7 +4,7 @@
 import { ACLToken, type BackupEntry, make, type Node } from '@serai/api';
 import { recoveryKeyId } from '#backup';
 import { AppError, type Secret } from '#base';
-import { isClientTerminal, volumeGeneration } from '#model';
+import { isClientTerminal } from '#model';
 import type { Sealer } from '#secrets';
 import {
   aclBootstrap,
@@ -68,7 +68,7 @@ export function adoptRecoveredState(tx: Tx, recovery: Recovery, stamp: Stamp): N
 
   // Their jobs must wait for the data, instead of starting on an empty Docker volume.
   for (const { row, isLost } of missingVolumes(tx))
-    if (isLost) updateBackupSource(tx, row, { Generation: volumeGeneration(row) + 1 });
+    if (isLost) updateBackupSource(tx, row, { Generation: row.Generation + 1 });
   const Trial = recovery.epoch === 0;
   startClusterRestore(
     tx,
@@ -121,7 +121,6 @@ function adoptTarget(tx: Tx, recovery: Recovery, stamp: Stamp): void {
 
 /** Deletes the lost cluster's operations, with their holds on usable volumes and their backup errors. */
 function dropOperations(tx: Tx): void {
-  for (const { ID } of [...tx.list('backupOperations')]) tx.delete('backupOperations', ID);
   for (const { ID } of [...tx.list('operations')]) tx.delete('operations', ID);
   for (const { OperationID } of [...tx.list('releaseDrafts')]) tx.delete('releaseDrafts', OperationID);
   for (const row of [...tx.list('backupSources')])

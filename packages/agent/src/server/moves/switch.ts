@@ -3,7 +3,7 @@
 // with stored phases, because a downloaded dump lasts only as long as its stream.
 
 import { AppError, must, poll } from '#base';
-import { lacksDump, volumeGeneration, volumeState } from '#model';
+import { lacksDump, volumeState } from '#model';
 import {
   type BackupSourceRow,
   openOperations,
@@ -75,7 +75,7 @@ function requireUnchanged(run: RelocationRun, state: StateReader): void {
     const row = volumeRow(state, ID);
     const isSame = run.stored().Data.Phase
       ? volumeState(row).heldBy === run.id
-      : volumeGeneration(row) === Generation && volumeNodeId(state, row) === OldNodeID;
+      : row.Generation === Generation && volumeNodeId(state, row) === OldNodeID;
     if (!isSame)
       throw new AppError('conflict', `${labelOf(row)} was moved, restored or deleted in the meantime`);
   }

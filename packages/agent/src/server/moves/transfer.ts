@@ -3,7 +3,7 @@
 
 import type { BackupOperation, BackupOrderResult, HostVolume, KeptCopy, Node } from '@serai/api';
 import { AppError } from '#base';
-import { hasOutdatedFiles, lacksDump, volumeGeneration } from '#model';
+import { hasOutdatedFiles, lacksDump } from '#model';
 import {
   type BackupSourceRow,
   deleteTree,
@@ -132,7 +132,7 @@ export function planTransfer(
   return {
     ID: row.ID,
     OldNodeID: nodeId,
-    Generation: volumeGeneration(row),
+    Generation: row.Generation,
     WasCutOff: isUnreachable(tx, nodeId),
     NodeID: node.ID,
     Kind: kind,

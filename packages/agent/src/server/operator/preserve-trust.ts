@@ -3,7 +3,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { zeroTime } from '@serai/api';
-import { isBeingDeleted, volumeGeneration, volumeState, withOverdueDeletion } from '#model';
+import { isBeingDeleted, volumeState, withOverdueDeletion } from '#model';
 import { rootKeyIdOf } from '#secrets';
 import {
   activeCa,
@@ -75,13 +75,11 @@ function preserveBackups(restored: Tx, current: StateReader): void {
   const old = backupSettings(restored);
   if (settings && (settings.Writer !== old?.Writer || isNewer(settings, old)))
     restored.put('backupSettings', settings);
-  for (const { ID } of [...restored.list('backupOperations')]) restored.delete('backupOperations', ID);
-  for (const row of current.list('backupOperations')) restored.put('backupOperations', row);
   for (const row of current.list('backupSources')) {
     if (!isNewer(row, restored.get('backupSources', row.ID))) continue;
     restored.put('backupSources', row);
     const volume = current.hostVolume(row.ID);
-    if (!volume || volumeGeneration(row) === 0 || !restored.hostVolume(row.ID)) continue;
+    if (!volume || row.Generation === 0 || !restored.hostVolume(row.ID)) continue;
     if (!isBeingDeleted(volume)) restored.put('hostVolumes', volume);
   }
   for (const row of [...restored.list('backupSources')]) {

@@ -14,7 +14,6 @@ import {
 } from '@serai/api';
 import { AppError, poll, retry } from '#base';
 import {
-  isOneOffJob,
   isProjectJob,
   isProjectVolume,
   isPurgedIfUnwritten,
@@ -224,7 +223,7 @@ async function purgeProject(run: Run): Promise<void> {
     const remembered = (findProject(tx, namespace, ID)?.Services ?? []).map(({ Service }) => Service);
     const services = [...serviceNames(tx.job(namespace, ID)), ...remembered];
     for (const child of tx.jobsByParent(namespace, ID))
-      if (isOneOffJob(child) && child.Status === 'dead') deleteJob(tx, { namespace, jobId: child.ID });
+      if (child.OneOff && child.Status === 'dead') deleteJob(tx, { namespace, jobId: child.ID });
     deleteJob(tx, { namespace, jobId: ID });
     deletePushedImages(tx, args, services, nowNs);
     return undefined;

@@ -9,7 +9,6 @@ import {
   isClientTerminal,
   isReservedForDump,
   isServerTerminal,
-  volumeGeneration,
   volumeState,
 } from '#model';
 import {
@@ -67,7 +66,7 @@ export function holdVolumes(
     updateBackupSource(tx, row, (stored) =>
       volumeState(stored).heldBy === operationId
         ? {}
-        : { HeldBy: operationId, Generation: volumeGeneration(stored) + 1 },
+        : { HeldBy: operationId, Generation: stored.Generation + 1 },
     );
 
   for (const row of rows) abandonLostAllocs(tx, usersOn(tx, row, volumeNodeId(tx, row)), stamp);

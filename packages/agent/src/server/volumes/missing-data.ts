@@ -2,7 +2,7 @@
 // Notices that a volume lacks its data. Its record keeps that, since the evidence is garbage collected. Pure.
 
 import { type Allocation, hostVolumeStates } from '@serai/api';
-import { hasWrittenTo, isBeingDeleted, isSystemLike, newVolumeDetail, volumeGeneration } from '#model';
+import { hasWrittenTo, isBeingDeleted, isSystemLike, newVolumeDetail } from '#model';
 import { activeRelocation, type BackupSourceRow, type StateReader } from '#state';
 import {
   belongToDifferentGroups,
@@ -103,8 +103,7 @@ function formerNodeId(
   }
 
   // Without a creation event, as for host volumes, the evidence is an instance's first start on another machine.
-  if (hadBackup || writers.length > 0 || volumeGeneration(row) > 0 || !hasWrittenTo(alloc, row))
-    return undefined;
+  if (hadBackup || writers.length > 0 || row.Generation > 0 || !hasWrittenTo(alloc, row)) return undefined;
   const [previous] = state
     .allocsByJob(row.Namespace, alloc.JobID)
     .filter(

@@ -23,7 +23,6 @@ import {
   isUseOf,
   unqualifiedVolumeName,
   type VolumeUse,
-  volumeGeneration,
   volumeUses,
 } from '#model';
 import { wantsVolumePerNode } from '#scheduler';
@@ -151,8 +150,7 @@ function newVolumeRow(state: StateReader, alloc: Allocation, use: VolumeUse): Ba
   const same = state.volumeRecords(Namespace, use.name).filter((row) => isUseOf(use, row));
   if (same.some((row) => row.Kind === Kind && row.NodeID === NodeID)) return undefined;
   // A finished allocation says nothing about a volume that has since moved or disappeared.
-  if (isTerminal(alloc) && same.some((row) => volumeGeneration(row) > 0 || row.NodeID === ''))
-    return undefined;
+  if (isTerminal(alloc) && same.some((row) => row.Generation > 0 || row.NodeID === '')) return undefined;
 
   // The ID is derived, so that it is stable until the row is stored. A moved volume may have the first one.
   for (let attempt = 0; ; attempt++) {

@@ -3,7 +3,7 @@
 
 import type { Allocation } from '@serai/api';
 import { AppError } from '#base';
-import { allocVolumeUses, backupBlockOf, isUseOf, lacksDump, type VolumeUse, volumeGeneration } from '#model';
+import { allocVolumeUses, backupBlockOf, isUseOf, lacksDump, type VolumeUse } from '#model';
 import type { StateReader } from '../reader.ts';
 import { type BackupSettingsRow, type BackupSourceRow, backupSettingsKey } from '../tables/backup-rows.ts';
 import type { OperationRow } from '../tables/operation-rows.ts';
@@ -37,7 +37,7 @@ export function updateBackupSettings(tx: Tx, change: Partial<BackupSettingsRow>)
 /** Returns the node that has a volume, or '' if it was deleted, or lost without a backup or a job that waits for it. */
 export function volumeNodeId(state: StateReader, row: BackupSourceRow): string {
   if (row.Kind !== 'host')
-    return volumeGeneration(row) > 0 || row.Backups.length > 0 || state.node(row.NodeID) ? row.NodeID : '';
+    return row.Generation > 0 || row.Backups.length > 0 || state.node(row.NodeID) ? row.NodeID : '';
   const volume = state.hostVolume(row.ID);
   return volume?.Namespace === row.Namespace ? volume.NodeID : '';
 }

@@ -4,6 +4,7 @@
 import { tmpdir } from 'node:os';
 import type { Readable } from 'node:stream';
 import { AppError } from '#base';
+import { migrate } from '../migrations/list.ts';
 import type { StateReader } from '../reader.ts';
 import type { StateEngine, StoredRows } from '../state-engine.ts';
 import type { StateStore } from '../store.ts';
@@ -103,7 +104,7 @@ export interface RestoreDependencies {
   readonly writes: Pick<WriteLoop, 'pauseWhile'>;
   /** Checks the snapshot's tables first. If it rejects, nothing changes. */
   readonly accept?: (tables: TableSet) => Promise<void>;
-  /** Changes the snapshot's state before it is stored, so that the unchanged state is never in effect. */
+  /** Migrates and changes the snapshot's state before it is stored, so that the unchanged state is never in effect. */
   readonly amend?: {
     readonly apply: (restored: Tx, current: StateReader) => void;
     /** The inverse of the engine's `readSnapshot`. */
@@ -129,7 +130,10 @@ export async function readArchive(
     return writes.pauseWhile(async () => {
       const { freezeRows } = store;
       const tx = new Tx({ index: Math.max(index, store.index) + 1, tables, tableIndexes, freezeRows });
-      amend?.apply(tx, store.snapshot());
+      if (amend) {
+        migrate(tx);
+        amend.apply(tx, store.snapshot());
+      }
       let stream = state.read();
       if (amend && tx.changes.size > 0) {
         const stored = await engine.readSnapshot(stream);

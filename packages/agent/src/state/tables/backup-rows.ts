@@ -76,15 +76,15 @@ export interface BackupSourceRow extends VolumeLifecycle {
   readonly RetriedError?: string;
   /** Whether restic has found damage since the last successful verification. */
   readonly IsDamaged?: boolean;
-  /** Set when its rehearsals begin to fail, until a read of all data has a verdict, or a user has canceled its check. */
+  /** Set when damage is first suspected, until a read of all data has a verdict, or a user has canceled its check. */
   readonly MayBeDamaged?: boolean;
   /** This and the next two are in Unix milliseconds, or 0. */
   readonly FailingSinceMs: number;
   readonly VerifiedMs: number;
   readonly CleanedMs: number;
-  /** Read it with `volumeGeneration`. */
-  readonly Generation?: number;
-  /** Whether the generation is above 0. `updateBackupSource` derives it: see `model/legacy-volumes.ts`. */
+  /** How often it was restored or moved. Above 0, other nodes may have an outdated copy. */
+  readonly Generation: number;
+  /** Whether the generation is above 0. Servers of the previous release read it, and `updateBackupSource` derives it. */
   readonly Pinned: boolean;
   /** What to roll back to if the dump fails to load: a kept copy, or another member's files. */
   readonly ReturnsTo?: { readonly VolumeID: string; readonly CopyID: string } | null;

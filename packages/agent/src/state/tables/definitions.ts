@@ -75,6 +75,7 @@ import { notifyMessageKey } from './notify-rows.ts';
 import type { OperationRow } from './operation-rows.ts';
 import type { CaRow, CertSubjectRow, JoinTokenRow, PkiCertificateRow } from './pki-rows.ts';
 import type { TableName, TableRows } from './rows.ts';
+import { schemaKey } from './schema.ts';
 import type { RootKeyRow, VariableRow, VaultAccessorRow } from './secret-rows.ts';
 import { type TableDefinition, text } from './table-definition.ts';
 
@@ -244,6 +245,7 @@ const tableDefinitions = {
   leaders: { key: () => leaderKey, indexes: {} },
   gossipRotations: { key: () => gossipRotationKey, indexes: {} },
   replicationSources: { key: () => replicationSourceKey, indexes: {} },
+  schema: { key: () => schemaKey, indexes: {} },
   silentNodes: { key: () => silentNodesKey, indexes: {} },
   sentinelPolicies: named,
   hostVolumes: {
@@ -328,16 +330,7 @@ const tableDefinitions = {
     key: (row: BackupSourceRow) => row.ID,
     indexes: { name: (row: BackupSourceRow) => jobKey(row.Namespace, row.Name) },
   },
-  backupOperations: {
-    key: (operation: BackupOperation) => operation.ID,
-    indexes: {
-      /** `/<namespace>`, since those of the whole cluster have none */
-      namespace: ({ Namespace }: BackupOperation) => `/${Namespace}`,
-      /** value `yes` for queued and running ones */
-      open: ({ Status }: BackupOperation) =>
-        Status === 'queued' || Status === 'running' ? 'yes' : undefined,
-    },
-  },
+  backupOperations: { key: (operation: BackupOperation) => operation.ID, indexes: {} },
   operations: {
     key: (row: OperationRow) => row.ID,
     indexes: {

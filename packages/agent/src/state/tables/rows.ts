@@ -65,6 +65,7 @@ import type { NotifyMessageRow, NotifyTargetRow } from './notify-rows.ts';
 import type { OperationRow } from './operation-rows.ts';
 import type { CaRow, CertSubjectRow, ClusterMetadata, JoinTokenRow, PkiCertificateRow } from './pki-rows.ts';
 import type { ProjectRow, ReleaseDraftRow } from './project-rows.ts';
+import type { SchemaRow } from './schema.ts';
 import type { RootKeyRow, VariableRow, VaultAccessorRow } from './secret-rows.ts';
 
 /** A registered version of a job. */
@@ -176,6 +177,7 @@ export interface QuotaUsageRow {
 
 /** The row type of each state table, by table name. */
 export interface TableRows {
+  schema: SchemaRow;
   namespaces: Namespace;
   nodePools: NodePool;
   quotaSpecs: QuotaSpec;
@@ -256,7 +258,7 @@ export interface TableRows {
   imageBlobs: ImageBlobRow;
   backupSettings: BackupSettingsRow;
   backupSources: BackupSourceRow;
-  /** Only servers without the capability `operations` add rows. */
+  /** Only a migration reads it. */
   backupOperations: BackupOperation;
   operations: OperationRow;
 }
@@ -266,6 +268,7 @@ export type TableName = keyof TableRows;
 
 /** All table names, in load order. Job versions come before the allocations that refer to them. */
 export const tableNames = [
+  'schema',
   'namespaces',
   'nodePools',
   'quotaSpecs',

@@ -140,9 +140,9 @@ test("a backup and a rehearsal outlast a restart of their node's agent", async (
   assert.equal(toBreak.size, 0);
 });
 
-test('of what a leader of 0.4.0 has left, a backup is repeated, and a restore fails without a false promise', async (t) => {
+test('the unfinished backups and restores in a state of 0.4.0 fail without a false promise', async (t) => {
   const { scene, cluster, VolumeID } = await prepare(t);
-  const { Generation: _, ...row } = must(cluster.state.get('backupSources', VolumeID), 'row');
+  const row = must(cluster.state.get('backupSources', VolumeID), 'row');
   const NodeID = scene.machines[0].node.id;
   const backup = api.make(api.BackupOperation, { ID: 'b', Kind: 'backup', Status: 'running' });
   const restore = {
@@ -154,6 +154,7 @@ test('of what a leader of 0.4.0 has left, a backup is repeated, and a restore fa
     Backup: row.Backups[0]?.ID ?? '',
   };
   await cluster.server.context.writes.write('test', (tx) => {
+    tx.delete('schema', 'version');
     for (const each of [backup, restore]) tx.put('backupOperations', each);
     tx.put('backupSources', {
       ...row,
@@ -167,10 +168,8 @@ test('of what a leader of 0.4.0 has left, a backup is repeated, and a restore fa
     await scene.errorsOf(Promise.resolve({ Operation: restore })),
     /may already have replaced the data/,
   );
-  assert.match(
-    await scene.errorsOf(Promise.resolve({ Operation: backup })),
-    /^volume data: its dump was not loaded/,
-  );
+  assert.match(await scene.errorsOf(Promise.resolve({ Operation: backup })), /interrupted by the upgrade/);
+  assert.match(await scene.errorsOf(scene.startBackup()), /^volume data: its dump was not loaded/);
   assert.partialDeepStrictEqual(cluster.state.get('backupSources', VolumeID), { HeldBy: '', Generation: 1 });
 });
 

@@ -145,9 +145,11 @@ test('a daily check clears an outage during a verification, and verifies after a
   const check = t.mock.method(scene.restic, 'check');
   check.mock.mockImplementationOnce(() => Promise.reject(backupError('target-unreachable', 'no route')));
   await scene.errorsOf(cluster.call(Backup_Verify, { Selection: { VolumeIDs: [id] } }));
-  await cluster.server.context.writes.write('test', (tx) =>
-    updateBackupSource(tx, stateSourceRow(tx), () => ({ RepositoryError: 'restic failed' })),
-  );
+  await cluster.server.context.writes.write('test', (tx) => {
+    tx.delete('schema', 'version');
+    updateBackupSource(tx, stateSourceRow(tx), () => ({ RepositoryError: 'restic failed' }));
+  });
+  await scene.restart(t);
   assert.equal((await scene.attention()).length, 2);
 
   cluster.clock.set(24 * hourMs + minuteMs);

@@ -13,6 +13,7 @@ import {
   type AppliedObjectRow,
   type IngressCertificateRow,
   ingressNodeAttribute,
+  migrate,
   putCsiVolume,
   replaceIngressHosts,
   type Tx,
@@ -443,9 +444,12 @@ test('volumes, their claims and their allocations need a permission in their own
       State: 'published',
     });
     tx.put('hostVolumes', api.make(api.HostVolume, { Namespace, ID, Name: canary, NodeID: 'removed' }));
-    const ended = { Subject: canary, Status: 'failed' };
+    const ended = { Kind: 'backup', Subject: canary, Status: 'failed' };
     tx.put('backupOperations', api.make(api.BackupOperation, { ...ended, ID: 'other', Namespace }));
     tx.put('backupOperations', api.make(api.BackupOperation, { ...ended, ID: 'all' }));
+    // Makes operations of them.
+    tx.delete('schema', 'version');
+    migrate(tx);
     tx.put('volumeClaims', api.make(api.TaskGroupHostVolumeClaim, { Namespace, ID: 'claim', JobID }));
   });
   await check(all, volumeCases);

@@ -158,11 +158,9 @@ test('the alert for a failed one-off run waits for the CLI to stop it, but not t
     };
     return jobIssues(stateWith(state), job).map(({ notifyFromMs = 0 }) => notifyFromMs);
   };
-  assert.deepEqual(delays('shop/run-1798712550-6a2b0424'), [30_000]);
-  assert.deepEqual(delays('shop/run-1798712550-6a2b0424', { Stop: true }), []);
+  assert.deepEqual(delays('shop/any', { OneOff: true, Stop: true }), []);
   assert.deepEqual(delays('shop/any', { OneOff: true }), [30_000]);
   assert.deepEqual(delays('shop/periodic-1798712550'), [0]);
-  assert.deepEqual(delays('shop/dispatch-a/run-1798712550-6a2b0424', { Dispatched: true }), [0]);
 });
 
 test('a rollback stays an issue when the job is scaled, and ends with its next release', () => {

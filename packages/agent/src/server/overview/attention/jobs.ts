@@ -2,13 +2,7 @@
 // Attention issues for one job. They are cached until its rows change, so nothing here reads the clock.
 
 import type { Allocation, Job } from '@serai/api';
-import {
-  isAllocRestartPending,
-  isAllocRestartRetried,
-  isOneOffJob,
-  isProjectJob,
-  isScheduledRun,
-} from '#model';
+import { isAllocRestartPending, isAllocRestartRetried, isProjectJob, isScheduledRun } from '#model';
 import type { StateReader } from '#state';
 import { failedRetry, finalFailure } from '../../evals/scheduling-status.ts';
 import { mayOutliveAgent } from '../../services/backends.ts';
@@ -104,7 +98,7 @@ function failedBatchIssue(job: Job, reports: readonly ServiceReport[]): Issue | 
     sinceMs,
     count: failed.reduce((sum, { instances }) => sum + instances, 0),
     goneMs: sinceMs + batchMs,
-    ...(isOneOffJob(job) ? { notifyFromMs: sinceMs + oneOffAlertDelayMs } : {}),
+    ...(job.OneOff ? { notifyFromMs: sinceMs + oneOffAlertDelayMs } : {}),
   };
 }
 

@@ -11,7 +11,6 @@ import {
   pinnedHostKey,
   pinnedHostOf,
   pinnedNodeOf,
-  volumeGeneration,
 } from '#model';
 import type { CapacityReport } from '#scheduler';
 import { composeCommand } from '../compose-command.ts';
@@ -47,7 +46,7 @@ function tiedData({ state, job }: UnplacedGroup): {
   const hasAll =
     node?.Status === 'ready' &&
     others.length === 0 &&
-    volumes.every(({ row }) => volumeGeneration(row) > 0) &&
+    volumes.every(({ row }) => row.Generation > 0) &&
     mounted.every((name) => recorded.includes(name));
   return { names: [...new Set([...mounted, ...recorded])], node: hasAll ? node : undefined };
 }

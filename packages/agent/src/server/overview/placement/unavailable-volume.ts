@@ -3,7 +3,7 @@
 
 import type { Job, TaskGroup } from '@serai/api';
 import { shellQuote } from '#base';
-import { isVolumeRefusal, replicatedVolume, volumeGeneration, volumeUses } from '#model';
+import { isVolumeRefusal, replicatedVolume, volumeUses } from '#model';
 import { awaitedDockerVolume, type CapacityReport, missingVolumes } from '#scheduler';
 import { isHolderRevoked, type StateReader } from '#state';
 import { isWantedMember, rebuildObstacle } from '../../volumes/replicas/replica-health.ts';
@@ -163,7 +163,7 @@ function lostVolume(state: StateReader, { row, nodeId }: Source, showsNodes: boo
     return { why, next, command: 'serai up' };
   }
   // A machine that joins again is a new node, which a moved or restored Docker volume does not follow.
-  if (row.Kind === 'host' || (row.Kind === 'docker' && volumeGeneration(row) === 0))
+  if (row.Kind === 'host' || (row.Kind === 'docker' && row.Generation === 0))
     return {
       why,
       next: `join that machine again with its ${row.Kind === 'host' ? 'data directory' : 'name'}, and the volume returns (${lastResort}). Create its token, with -role=server for a server`,

@@ -7,7 +7,6 @@ import type { StateReader } from '../../reader.ts';
 import type { CatalogServiceRow, ServiceNameClaim } from '../../tables/consul-rows.ts';
 import { catalogNodeKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
-import { legacyClaimants } from './legacy.ts';
 
 /**
  * The placeholder namespace ('') of a Consul catalog service that no job registered, such as one added through the
@@ -45,10 +44,7 @@ export function namespacesUsing(state: StateReader, name: string): readonly stri
   if (!row) return [];
   const known = ranks.get(row);
   if (known) return known;
-  const all = new Set(
-    row.Claims?.map(({ Namespace }) => Namespace) ??
-      legacyClaimants(state, row.Name).flatMap((each) => serviceNamespace(state, each) ?? []),
-  );
+  const all = new Set(row.Claims?.map(({ Namespace }) => Namespace));
   const ranked = all.delete(outsideJobs) ? [outsideJobs, ...all] : [...all];
   ranks.set(row, ranked);
   return ranked;
@@ -60,13 +56,10 @@ export function namespacesUsing(state: StateReader, name: string): readonly stri
  */
 export function claimServiceName(tx: Tx, row: CatalogServiceRow): void {
   const Name = row.Service.Service.toLowerCase();
-  const stored = tx.get('serviceIndexes', Name)?.Claims;
-  const rows = stored ? [row] : legacyClaimants(tx, Name);
-  const claims = new Map((stored ?? []).map((claim) => [claim.Namespace, claim]));
-  for (const each of rows) {
-    const Namespace = serviceNamespace(tx, each);
-    if (Namespace === undefined) continue;
-    const JobID = Namespace === outsideJobs ? '' : (tx.serviceRegistration(each.Service.ID)?.JobID ?? '');
+  const claims = new Map(tx.get('serviceIndexes', Name)?.Claims?.map((claim) => [claim.Namespace, claim]));
+  const Namespace = serviceNamespace(tx, row);
+  if (Namespace !== undefined) {
+    const JobID = Namespace === outsideJobs ? '' : (tx.serviceRegistration(row.Service.ID)?.JobID ?? '');
     claims.set(Namespace, { Namespace, JobID });
   }
   tx.put('serviceIndexes', { Name, ModifyIndex: tx.index, Claims: [...claims.values()] });

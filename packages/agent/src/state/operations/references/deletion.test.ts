@@ -85,7 +85,6 @@ function populated(): Tx {
     put('kvPairs', { Key: `serai/jobs/${n}/web/k` });
     put('backupSources', { ID: n, Namespace: n, Name: 'data' });
     for (const Status of ['failed', 'running']) put('operations', { ID: n + Status, Namespace: n, Status });
-    put('backupOperations', { ID: n, Namespace: n, Status: 'failed' });
     put('notifyTargets', { Name: n, Namespaces: [n] });
     put('gitSources', { Name: n, Namespace: n, AccessorID: `git-${n}` });
     put('sentinelPolicies', { Name: n, Namespace: n });

@@ -198,14 +198,6 @@ const contents: readonly Reference[] = [
       })),
   },
   {
-    what: 'backup operation',
-    fate: 'removed',
-    find: (state, name) =>
-      state
-        .byIndex('backupOperations', 'namespace', `/${name}`)
-        .map(({ ID }) => ({ label: ID.slice(0, 8), remove: (tx) => tx.delete('backupOperations', ID) })),
-  },
-  {
     what: 'operation',
     fate: 'removed',
     find: (state, name) =>

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Creates and changes the record of a volume, or of the cluster state's backups.
 
-import { volumeGeneration } from '#model';
 import type { BackupSourceRow } from '../../tables/backup-rows.ts';
 import type { Tx } from '../../tx.ts';
 
@@ -22,6 +21,7 @@ export function newBackupSource(
     VerifiedMs: 0,
     CleanedMs: 0,
     HeldBy: '',
+    Generation: 0,
     Pinned: false,
     AwaitsDump: false,
     ModifyIndex: 0,
@@ -36,6 +36,6 @@ export type SourceChange = SourceFields | ((stored: BackupSourceRow) => SourceFi
 export function updateBackupSource(tx: Tx, source: BackupSourceRow, change: SourceChange): void {
   const row = tx.get('backupSources', source.ID) ?? source;
   const fields = typeof change === 'function' ? change(row) : change;
-  const next = { ...row, Generation: volumeGeneration(row), ...fields };
+  const next = { ...row, ...fields };
   tx.put('backupSources', { ...next, Pinned: next.Generation > 0, ModifyIndex: tx.index });
 }

@@ -49,10 +49,6 @@ export function isTerminal(alloc: Pick<Allocation, 'DesiredStatus' | 'ClientStat
   return isServerTerminal(alloc) || isClientTerminal(alloc);
 }
 
-/** Whether an allocation is of this job, and not of a purged one with the same ID and version numbers. */
-export const isOfJob = ({ Job: ran }: Pick<Allocation, 'Job'>, job: Pick<Job, 'CreateIndex'>): boolean =>
-  !ran || ran.CreateIndex === job.CreateIndex;
-
 /** Maximum number of allocations that are followed back to the one that last ran. */
 export const maxPredecessors = 100;
 

@@ -69,6 +69,7 @@ export { ignoresIdentityTtl } from './identity-ttl.ts';
 export * from './ingress-warning.ts';
 export * from './job-changed.ts';
 export * from './job-footprint.ts';
+export * from './job-identity.ts';
 export * from './job-input.ts';
 export * from './job-parts.ts';
 export * from './job-size.ts';

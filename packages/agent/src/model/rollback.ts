@@ -2,13 +2,14 @@
 // Recognizes automatic rollbacks. As in Nomad's API, only the failed deployment's status description records one.
 
 import type { Deployment, Job } from '@serai/api';
+import { deploysJob } from './job-identity.ts';
 
 /** Returns the text that ends the status description of a deployment that rolled its job back to `version`. */
 export const rollbackSuffix = (version: number): string => ` - rolling back to job version ${version}`;
 
 /** Returns the version that `job` restores, if the automatic rollback of `deployment` created it. */
 export function restoredVersion(job: Job, deployment: Deployment | undefined): number | undefined {
-  if (deployment?.JobCreateIndex !== job.CreateIndex || deployment.JobVersion !== job.Version - 1)
+  if (!deployment || !deploysJob(deployment, job) || deployment.JobVersion !== job.Version - 1)
     return undefined;
   const version = / - rolling back to job version (\d+)$/.exec(deployment.StatusDescription)?.[1];
   return version === undefined ? undefined : Number(version);

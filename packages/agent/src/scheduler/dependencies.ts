@@ -78,7 +78,7 @@ export function hasBatchJobTimedOut(state: DependencyState, job: Job): boolean {
   return (
     isBatch(job) &&
     job.Status === 'dead' &&
-    lastAttempts(ownAllocs(state, job)).some(({ TaskStates }) =>
+    lastAttempts(state.allocsByJob(job.Namespace, job.ID)).some(({ TaskStates }) =>
       exceededRunLimit(Object.values(TaskStates ?? {})),
     )
   );
@@ -89,7 +89,7 @@ export function hasBatchJobFailed(state: DependencyState, job: Job): boolean {
   return (
     isBatch(job) &&
     job.Status === 'dead' &&
-    lastAttempts(ownAllocs(state, job)).some(
+    lastAttempts(state.allocsByJob(job.Namespace, job.ID)).some(
       ({ ClientStatus, DesiredDescription }) =>
         ClientStatus !== 'complete' || DesiredDescription === stopReason.notReplaced,
     )
@@ -103,7 +103,7 @@ export function isOrdinaryWait({ Message }: UnmetDependency): boolean {
 
 /** Returns the healthy allocations of each group of a job that should be running, as the cluster state knows them. */
 export function healthyAllocsByGroup(state: DependencyState, job: Job): Allocation[][] {
-  const allocs = ownAllocs(state, job);
+  const allocs = state.allocsByJob(job.Namespace, job.ID);
   const healthy = allocs.filter(
     (alloc) =>
       !isTerminal(alloc) &&
@@ -132,11 +132,6 @@ function isPastFirstDeployment(state: DependencyState, alloc: Allocation): boole
 const isUpdatedInPlace = ({ Job, CreateIndex }: Allocation): boolean =>
   (Job?.JobModifyIndex ?? 0) > CreateIndex;
 
-/** Leaves out the allocations of a purged job with the same ID. */
-function ownAllocs(state: DependencyState, job: Job): Allocation[] {
-  return state.allocsByJob(job.Namespace, job.ID).filter(({ Job }) => Job?.CreateIndex === job.CreateIndex);
-}
-
 /** Returns the last attempt of every allocation of each group's newest version. */
 function lastAttempts(allocs: readonly Allocation[]): Allocation[] {
   const newest = new Map<string, number>();
@@ -150,7 +145,7 @@ function lastAttempts(allocs: readonly Allocation[]): Allocation[] {
 /** Whether the group has had an allocation with the tasks of this version. */
 function hasRunUnchanged(state: DependencyState, job: Job, { Name }: TaskGroup): boolean {
   const versions = new Map<number, Job>();
-  for (const { TaskGroup, Job } of ownAllocs(state, job))
+  for (const { TaskGroup, Job } of state.allocsByJob(job.Namespace, job.ID))
     if (Job && TaskGroup === Name) versions.set(Job.Version, Job);
   return versions.values().some((earlier) => !tasksUpdated(job, earlier, Name));
 }

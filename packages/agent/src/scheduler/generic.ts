@@ -4,11 +4,14 @@
 import type { Allocation, AllocMetric, Deployment, DesiredUpdates, Job, TaskGroup } from '@serai/api';
 import { matchesAnyGlob } from '#base';
 import {
+  deploysVersion,
   findTaskGroup,
   groupRelease,
   handsOver,
   isClientTerminal,
+  isOfJob,
   isRecreated,
+  isSameJob,
   isServerTerminal,
   isSinceStart,
   isTerminal,
@@ -63,7 +66,7 @@ class GenericAttempt {
     const { state, evaluation, deps } = input;
     this.#input = input;
     this.#job = state.job(evaluation.Namespace, evaluation.JobID);
-    this.#allocs = state.allocsByJob(evaluation.Namespace, evaluation.JobID);
+    this.#allocs = state.allocsIncludingPurged(evaluation.Namespace, evaluation.JobID);
     this.#nowNs = deps.nowNs();
   }
 
@@ -71,7 +74,7 @@ class GenericAttempt {
     const { evaluation, state, deps } = this.#input;
     const isWide = (this.#job?.TaskGroups?.length ?? 0) > groupsPerYield;
     if (isWide) yield yieldPoint;
-    const latest = state.latestDeployment(evaluation.Namespace, evaluation.JobID);
+    const latest = state.deploymentsIncludingPurged(evaluation.Namespace, evaluation.JobID)[0];
     const wanted = reconcile({
       evaluation,
       job: this.#job,
@@ -306,8 +309,7 @@ class GenericAttempt {
   }
 
   #updateVerdict(alloc: Allocation, job: Job, group: TaskGroup): UpdateVerdict {
-    if (alloc.Job?.JobModifyIndex === job.JobModifyIndex && alloc.Job.CreateIndex === job.CreateIndex)
-      return { kind: 'ignore' };
+    if (alloc.Job?.JobModifyIndex === job.JobModifyIndex && isOfJob(alloc, job)) return { kind: 'ignore' };
     if (!alloc.Job || isRecreated(alloc, job) || tasksUpdated(job, alloc.Job, group.Name))
       return { kind: 'destructive' };
     if (isTerminal(alloc)) return { kind: isStartedAgain(alloc, job) ? 'destructive' : 'ignore' };
@@ -335,13 +337,7 @@ function avoidedNodes(previous: Allocation, isRescheduled: boolean): string[] {
 
 /** Returns the deployment of this exact job version, even if it has finished, so that a resubmission can report it. */
 function ownDeployment(latest: Deployment | undefined, job: Job | undefined): Deployment | undefined {
-  const isOwn =
-    latest &&
-    job &&
-    !job.Stop &&
-    latest.JobCreateIndex === job.CreateIndex &&
-    latest.JobVersion === job.Version;
-  return isOwn ? latest : undefined;
+  return job && !job.Stop && deploysVersion(latest, job) ? latest : undefined;
 }
 
 /** Whether a placement updates an allocation whose node has already pulled the new images. */
@@ -390,7 +386,7 @@ function oldVersionReplacer(
     if (job.Type !== 'service' || placement.canary || placement.stopPrevious === stopReason.updating)
       return undefined;
     const old = (placement.previous ?? unreplaced(placement.name))?.Job;
-    if (!old || old.CreateIndex !== job.CreateIndex) return undefined;
+    if (!old || !isSameJob(old, job)) return undefined;
     const group = findTaskGroup(old, placement.group.Name);
     return group && tasksUpdated(job, old, group.Name) ? { ...placement, job: old, group } : undefined;
   };

@@ -2,6 +2,9 @@
 // Read access to the tables, shared by snapshots and write transactions. Arrays are in ID order. Index results keep
 // their identity while their rows are unchanged, so callers may cache by identity, except for allocations: two reads of
 // a packed allocation return equal objects, but not always the same one.
+//
+// A purged job's allocations and deployments stay until garbage collection. Lookups by job leave them out, unless their
+// name ends in `IncludingPurged`.
 
 import {
   type Allocation,
@@ -27,8 +30,11 @@ import {
   type CsiClaimRow,
   type CsiVolumeRow,
   containerChecksOf,
+  deploysJob,
   hasCsiController,
   isAgentSilent,
+  isClientTerminal,
+  isOfJob,
   noQuotaUsage,
   type QuotaUsage,
   type ReportedChecks,
@@ -246,7 +252,7 @@ export abstract class StateReader {
       yield outline;
     }
   }
-  allocOutlinesByJob(namespace: string, jobId: string): Generator<AllocOutline> {
+  allocOutlinesIncludingPurged(namespace: string, jobId: string): Generator<AllocOutline> {
     return this.allocOutlines.eachInIndex('job', jobKey(namespace, jobId));
   }
   allocsByNode(nodeId: string): readonly Allocation[] {
@@ -278,9 +284,26 @@ export abstract class StateReader {
   nodeAllocs(nodeId: string): NodeAllocSummary {
     return this.tables.allocs.onNode(nodeId);
   }
-  /** Includes the allocations of purged jobs with the same ID. */
+  /** Allocations of the registered job; none when the job is purged. */
   allocsByJob(namespace: string, jobId: string): readonly Allocation[] {
+    const job = this.job(namespace, jobId);
+    return job ? this.allocsIncludingPurged(namespace, jobId).filter((alloc) => isOfJob(alloc, job)) : [];
+  }
+  /**
+   * Allocations with this job ID whose tasks have yet to exit. Those of a purged job count, because they serve and use
+   * their ports and volumes until the scheduler stops or updates them.
+   */
+  activeAllocsIncludingPurged(namespace: string, jobId: string): readonly Allocation[] {
+    return this.allocsIncludingPurged(namespace, jobId).filter((alloc) => !isClientTerminal(alloc));
+  }
+  /** All allocations with this job ID. `test/arch/job-identity.test.ts` lists who needs them, and why. */
+  allocsIncludingPurged(namespace: string, jobId: string): readonly Allocation[] {
     return this.byIndex('allocs', 'job', jobKey(namespace, jobId));
+  }
+  /** The current version of an allocation's job; undefined if that job was purged. */
+  jobOfAlloc(alloc: AllocOutline): Job | undefined {
+    const job = this.job(alloc.Namespace, alloc.JobID);
+    return job && isOfJob(alloc, job) ? job : undefined;
   }
   allocsByEval(evalId: string): readonly Allocation[] {
     return this.byIndex('allocs', 'eval', evalId);
@@ -301,15 +324,19 @@ export abstract class StateReader {
   deploymentsByPrefix(prefix: string, from = ''): Iterable<Deployment> {
     return this.list('deployments', { prefix, from });
   }
+  /** Deployments of the registered job, newest first; none when the job is purged. */
   deploymentsByJob(namespace: string, jobId: string): readonly Deployment[] {
-    return this.byIndex('deployments', 'job', jobKey(namespace, jobId));
+    const job = this.job(namespace, jobId);
+    return job ? this.deploymentsIncludingPurged(namespace, jobId).filter((it) => deploysJob(it, job)) : [];
   }
   latestDeployment(namespace: string, jobId: string): Deployment | undefined {
-    let latest: Deployment | undefined;
-    for (const deployment of this.deploymentsByJob(namespace, jobId)) {
-      if (!latest || deployment.CreateIndex >= latest.CreateIndex) latest = deployment;
-    }
-    return latest;
+    return this.deploymentsByJob(namespace, jobId)[0];
+  }
+  /** All deployments with this job ID, newest first. */
+  deploymentsIncludingPurged(namespace: string, jobId: string): readonly Deployment[] {
+    return this.byIndex('deployments', 'job', jobKey(namespace, jobId))
+      .toSorted((a, b) => a.CreateIndex - b.CreateIndex)
+      .reverse();
   }
   /** By (CreateIndex, ID). */
   deploymentsByCreation(range: CreationRange = {}): Iterable<Deployment> {

@@ -283,7 +283,7 @@ function assertSummaries(run: Run): void {
     const summary = snapshot.jobSummary('default', job.ID);
     assert.ok(summary);
     const allocs = snapshot
-      .allocsByJob('default', job.ID)
+      .allocsIncludingPurged('default', job.ID)
       .filter((alloc) => alloc.Job?.CreateIndex === job.CreateIndex);
     for (const group of groups) {
       for (const counter of ['Starting', 'Running', 'Complete', 'Failed', 'Lost', 'Unknown'] as const) {
@@ -299,7 +299,7 @@ function assertSummaries(run: Run): void {
 
 function assertJobs(snapshot: StateSnapshot): void {
   for (const job of snapshot.jobs()) {
-    const allocs = snapshot.allocsByJob('default', job.ID);
+    const allocs = snapshot.allocsIncludingPurged('default', job.ID);
     const evals = snapshot.evalsByJob('default', job.ID);
     const derived = deriveJobStatus(job, allocs, evals);
     // A job without allocations or evaluations may be dead (all were garbage collected) or pending (none were created

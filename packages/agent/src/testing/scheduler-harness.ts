@@ -12,7 +12,7 @@ import {
   SchedulerConfiguration,
 } from '@serai/api';
 import { type Random, seededRandom } from '#base';
-import { computeNodeClass, type Plan, type PlanResult } from '#model';
+import { computeNodeClass, deploysJob, isOfJob, type Plan, type PlanResult } from '#model';
 import {
   acceptedPart,
   acceptPlan,
@@ -63,6 +63,10 @@ export class SchedulerHarness implements StateView {
     return [...(this.#byNode.get(nodeId)?.values() ?? [])];
   }
   allocsByJob(namespace: string, jobId: string): readonly Allocation[] {
+    const job = this.job(namespace, jobId);
+    return this.allocsIncludingPurged(namespace, jobId).filter((alloc) => job && isOfJob(alloc, job));
+  }
+  allocsIncludingPurged(namespace: string, jobId: string): readonly Allocation[] {
     return [...this.#allocs.values()].filter((a) => a.Namespace === namespace && a.JobID === jobId);
   }
   job(namespace: string, id: string): Job | undefined {
@@ -72,9 +76,13 @@ export class SchedulerHarness implements StateView {
     return this.#versions.get(`${namespace}/${id}/${version}`);
   }
   latestDeployment(namespace: string, jobId: string): Deployment | undefined {
+    const job = this.job(namespace, jobId);
+    return this.deploymentsIncludingPurged(namespace, jobId).find((it) => job && deploysJob(it, job));
+  }
+  deploymentsIncludingPurged(namespace: string, jobId: string): readonly Deployment[] {
     return [...this.#deployments.values()]
       .filter((d) => d.Namespace === namespace && d.JobID === jobId)
-      .sort((a, b) => b.CreateIndex - a.CreateIndex)[0];
+      .sort((a, b) => b.CreateIndex - a.CreateIndex);
   }
   nodePool(name: string): NodePool | undefined {
     return this.#pools.get(name);

@@ -165,7 +165,7 @@ export class TestCluster {
   /** In order of creation, then name. */
   allocs(jobId: string): Allocation[] {
     return this.state
-      .allocsByJob('default', jobId)
+      .allocsIncludingPurged('default', jobId)
       .toSorted((a, b) => a.CreateIndex - b.CreateIndex || (a.Name < b.Name ? -1 : 1));
   }
   /** Returns a job's allocations that should run and aren't terminal. */
@@ -176,7 +176,7 @@ export class TestCluster {
   }
   /** Newest first. */
   deployments(jobId: string): Deployment[] {
-    return this.state.deploymentsByJob('default', jobId).toSorted((a, b) => b.CreateIndex - a.CreateIndex);
+    return this.state.deploymentsIncludingPurged('default', jobId).slice();
   }
   evals(jobId: string): Evaluation[] {
     return this.state

@@ -45,6 +45,8 @@ function stateOf(nodes: readonly Node[], job: Job): StateView {
     node: (id) => byId.get(id),
     allocsByNode: () => [],
     allocsByJob: () => [],
+    allocsIncludingPurged: () => [],
+    deploymentsIncludingPurged: () => [],
     job: () => job,
     jobVersion: () => job,
     latestDeployment: () => undefined,

@@ -106,7 +106,7 @@ report(`allocations of ${nodes.toLocaleString('en')} nodes, first time`, timed(b
 report(`allocations of ${nodes.toLocaleString('en')} nodes, again`, timed(byNode), 'ms');
 report(
   'allocations of one job, first time',
-  timed(() => void snapshot.allocsByJob('default', 'job-3')),
+  timed(() => void snapshot.allocsIncludingPurged('default', 'job-3')),
   'ms',
 );
 const snapshots = 1_000_000;

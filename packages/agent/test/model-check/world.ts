@@ -70,7 +70,7 @@ export class World {
     return this.state.latestDeployment('default', 'app');
   }
   get allocs(): readonly Allocation[] {
-    return this.state.allocsByJob('default', 'app');
+    return this.state.allocsIncludingPurged('default', 'app');
   }
   get nodes(): Node[] {
     return [...this.state.nodes()];

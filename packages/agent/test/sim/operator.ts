@@ -380,7 +380,7 @@ function mayPromote(state: StateSnapshot, { TaskGroups }: Deployment): boolean {
  */
 function newestFailed(state: StateSnapshot, jobId: string, version: number): boolean {
   const newest = state
-    .deploymentsByJob('default', jobId)
+    .deploymentsIncludingPurged('default', jobId)
     .toSorted((a, b) => b.CreateIndex - a.CreateIndex)
     .at(0);
   return newest !== undefined && newest.JobVersion === version && newest.Status === 'failed';

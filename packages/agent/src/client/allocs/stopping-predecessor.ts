@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { Allocation } from '@serai/api';
-import { isServerTerminal } from '#model';
+import { isSameJob, isServerTerminal } from '#model';
 
 /**
  * Finds the local allocation of the same instance of a job that must stop but has not yet. A replacement that had to
@@ -12,8 +12,7 @@ export function stoppingPredecessor(
   local: Iterable<{ readonly alloc: Allocation; readonly isOver: boolean }>,
 ): Allocation | undefined {
   for (const { alloc, isOver } of local) {
-    const isSameInstance =
-      alloc.Name === Name && alloc.Namespace === Namespace && alloc.Job?.CreateIndex === Job?.CreateIndex;
+    const isSameInstance = alloc.Name === Name && alloc.Namespace === Namespace && isSameJob(alloc.Job, Job);
     if (isSameInstance && alloc.ID !== ID && !isOver && isServerTerminal(alloc)) return alloc;
   }
   return undefined;

@@ -4,6 +4,7 @@
 import type { Allocation, GroupRelease, Job, Task, TaskGroup, TaskState } from '@serai/api';
 import { clientStatus, findTaskGroup, isServerTerminal } from '../alloc.ts';
 import { podmanArchivePath } from '../drivers/config/podman-values.ts';
+import { isSameJob } from '../job-identity.ts';
 
 /** Whether a group runs once per release, and must succeed for the deployment to go on. */
 export const runsOnce = (group: Pick<TaskGroup, 'Run'> | undefined): boolean => group?.Run === 'once';
@@ -72,9 +73,7 @@ export function exitedByItself(state: TaskState | undefined): boolean {
 /** Whether an allocation of a group with `run = "once"` belongs to the run that a job version needs. */
 export function isOfSameRun(alloc: Pick<Allocation, 'Job' | 'TaskGroup'>, job: Job): boolean {
   const { Job: ran, TaskGroup: name } = alloc;
-  return (
-    ran?.CreateIndex === job.CreateIndex && groupRelease(ran, name)?.RunID === groupRelease(job, name)?.RunID
-  );
+  return isSameJob(ran, job) && groupRelease(ran, name)?.RunID === groupRelease(job, name)?.RunID;
 }
 
 /** Whether a group with `run = "once"` has nothing left to do for a job version. `allocs` may include other groups'. */
@@ -88,7 +87,7 @@ export function hasRunOnce(job: Job, { Name, Count }: TaskGroup, allocs: readonl
 
 /** Whether an allocation belongs to a job since it was last started. */
 export function isSinceStart({ Job: ran }: Pick<Allocation, 'Job'>, job: Job): boolean {
-  return ran?.CreateIndex === job.CreateIndex && ran.Version >= (job.Release?.StartVersion ?? 0);
+  return ran !== null && isSameJob(ran, job) && ran.Version >= (job.Release?.StartVersion ?? 0);
 }
 
 /** Returns the names of these groups, and of all that they depend on, directly or not. */

@@ -71,7 +71,7 @@ export interface CapacityReport {
  */
 export function* explainCapacity(request: CapacityRequest): SlicedWork<CapacityReport> {
   const { state, deps, job, group, most } = request;
-  const jobAllocs = state.allocsByJob(job.Namespace, job.ID);
+  const jobAllocs = state.allocsIncludingPurged(job.Namespace, job.ID);
   const placer = new Placer({
     state,
     deps,

@@ -50,7 +50,7 @@ export function* planEvenSpread(request: SpreadRequest): SlicedWork<Map<UnevenGr
   for (const uneven of groups) {
     if (placed.length >= maxRebalanceMoves) break;
     const { Namespace: namespace, ID } = uneven.job;
-    const jobAllocs = state.allocsByJob(namespace, ID);
+    const jobAllocs = state.allocsIncludingPurged(namespace, ID);
     const options = { state, deps: { ...deps, fleet }, evalId: '', namespace, jobAllocs };
     const placer = new Placer({ ...options, preempts: false });
     // Groups move at the same time, so what one frees is not available to another.

@@ -42,7 +42,7 @@ export function* simulateMoves({ state, deps, allocs, leaving }: MoveRequest): S
   const moves: Move[] = [];
   for (const ofJob of byJob(allocs)) {
     const [{ Namespace: namespace, JobID }] = ofJob;
-    const jobAllocs = view.allocsByJob(namespace, JobID);
+    const jobAllocs = view.allocsIncludingPurged(namespace, JobID);
     const placer = new Placer({
       state: view,
       deps: { ...deps, fleet },

@@ -26,7 +26,7 @@ export function volumeMoveRefusal(
 ): string | undefined {
   // The nodes of the jobs' other allocations count for `distinct_property`.
   const others = users
-    .flatMap(({ job }) => state.allocsByJob(job.Namespace, job.ID))
+    .flatMap(({ job }) => state.allocsIncludingPurged(job.Namespace, job.ID))
     .flatMap(({ NodeID }) => state.node(NodeID) ?? []);
   const nodes = new Map<string, Node>(
     others.map((each) => [each.ID, { ...each, SchedulingEligibility: 'ineligible' }]),
@@ -39,7 +39,7 @@ export function volumeMoveRefusal(
   const fleet = newFleet();
   let placed: [row: number, alloc: Allocation][] = [];
   for (const [job, ofJob] of Map.groupBy(users, (user) => user.job)) {
-    const jobAllocs = state.allocsByJob(job.Namespace, job.ID);
+    const jobAllocs = state.allocsIncludingPurged(job.Namespace, job.ID);
     const placer = new Placer({
       state: view,
       deps: { ...deps, fleet },

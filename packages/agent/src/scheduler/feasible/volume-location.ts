@@ -27,7 +27,7 @@ import { targetReader } from './target.ts';
 
 type LocationState = Pick<
   StateView,
-  'node' | 'allocsByJob' | 'reportedChecks' | 'hostVolume' | 'volumeRecords'
+  'node' | 'allocsIncludingPurged' | 'reportedChecks' | 'hostVolume' | 'volumeRecords'
 >;
 
 /**
@@ -63,7 +63,7 @@ function replicaWait(state: LocationState, { job, group, name }: VolumeUser): st
   const own = members[allocIndex(name)];
   const hasOrigin = (): boolean =>
     state
-      .allocsByJob(job.Namespace, job.ID)
+      .allocsIncludingPurged(job.Namespace, job.ID)
       .some(
         (alloc) =>
           alloc.TaskGroup === group.Name &&
@@ -100,7 +100,7 @@ export function awaitedDockerVolume(
 
   // A record knows its user only as of the last backup, but outlives garbage collection.
   const [writer] = state
-    .allocsByJob(job.Namespace, job.ID)
+    .allocsIncludingPurged(job.Namespace, job.ID)
     .filter((alloc) => alloc.Name === name && hasWrittenTo(alloc, volume))
     .sort((a, b) => Number(isTerminal(a)) - Number(isTerminal(b)) || b.CreateIndex - a.CreateIndex);
   const home = writer

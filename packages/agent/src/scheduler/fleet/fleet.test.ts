@@ -210,6 +210,8 @@ function viewOf(index: number, nodes: readonly Node[], allocs: readonly Allocati
     node: (id) => byId.get(id),
     allocsByNode: (id) => allocs.filter((alloc) => alloc.NodeID === id),
     allocsByJob: () => [],
+    allocsIncludingPurged: () => [],
+    deploymentsIncludingPurged: () => [],
     job: () => undefined,
     jobVersion: () => undefined,
     latestDeployment: () => undefined,

@@ -44,9 +44,13 @@ export interface StateView extends HeldPorts {
     readonly each?: () => readonly AllocUsage[];
   };
   allocsByJob(namespace: string, jobId: string): readonly Allocation[];
+  /** Also those of a purged job with the same ID, which the scheduler must stop or update. */
+  allocsIncludingPurged(namespace: string, jobId: string): readonly Allocation[];
   job(namespace: string, id: string): Job | undefined;
   jobVersion(namespace: string, id: string, version: number): Job | undefined;
   latestDeployment(namespace: string, jobId: string): Deployment | undefined;
+  /** Newest first. The scheduler cancels a purged job's deployment. */
+  deploymentsIncludingPurged(namespace: string, jobId: string): readonly Deployment[];
   nodePool(name: string): NodePool | undefined;
   /** A namespace's quota and its current usage. Without this method there are no quotas. */
   quotaOf?(namespace: string): QuotaState | undefined;

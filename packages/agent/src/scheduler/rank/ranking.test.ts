@@ -48,7 +48,7 @@ function setting(job: Job, harness: SchedulerHarness, tieSeed = 7): Setting {
     candidates: candidatesFor(fleet, job),
     algorithm: 'binpack',
     tieSeed,
-    jobAllocs: harness.allocsByJob(job.Namespace, job.ID),
+    jobAllocs: harness.allocsIncludingPurged(job.Namespace, job.ID),
   });
   const idOf = (row: number | undefined): string | undefined =>
     row === undefined ? undefined : fleet.rows[row]?.node.ID;

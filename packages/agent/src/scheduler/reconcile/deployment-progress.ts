@@ -9,7 +9,7 @@ import {
   type TaskGroup,
   zeroTime,
 } from '@serai/api';
-import { equalObjects } from '#model';
+import { deploysVersion, equalObjects } from '#model';
 import { isoOfNs } from '../alloc-rows.ts';
 
 /** The statuses of a deployment. */
@@ -54,12 +54,10 @@ export class DeploymentProgress {
 
   constructor(latest: Deployment | undefined, job: Job | undefined) {
     if (!latest) return;
-    const sameVersion =
-      job !== undefined && latest.JobCreateIndex === job.CreateIndex && latest.JobVersion === job.Version;
     if (!job || job.Stop) {
       if (isActiveDeployment(latest)) this.#cancel(latest, description.stopped);
       this.previous = latest;
-    } else if (!sameVersion) {
+    } else if (!deploysVersion(latest, job)) {
       if (isActiveDeployment(latest)) this.#cancel(latest, description.newer);
       this.previous = latest;
     } else if (latest.Status === deploymentStatus.successful) this.previous = latest;

@@ -8,6 +8,7 @@ import {
   groupSurge,
   hasStoppingPredecessor,
   isClientTerminal,
+  isOfVersion,
   neededDuringDrain,
   replicatedVolume,
   ServingCount,
@@ -290,9 +291,7 @@ function startDeployment(
 ): void {
   const DesiredTotal = state.DesiredTotal + of.changes + of.missing;
   if (job.Type === 'batch' || !hasUpdateStrategy(group) || DesiredTotal === 0) return;
-  const ranBefore = of.considered.some(
-    ({ Job }) => Job?.Version === job.Version && Job.CreateIndex === job.CreateIndex,
-  );
+  const ranBefore = of.considered.some((alloc) => isOfVersion(alloc, job));
   if (ranBefore && of.changes === 0) return;
   collected.progress.attach({
     job,

@@ -2,7 +2,14 @@
 // Decides whether the original allocation or its replacement is kept when a disconnected client reconnects.
 
 import type { Allocation, Job } from '@serai/api';
-import { clientStatus, isAwaitingReconnect, isServerTerminal, isTerminal, tasksUpdated } from '#model';
+import {
+  clientStatus,
+  isAwaitingReconnect,
+  isOfJob,
+  isServerTerminal,
+  isTerminal,
+  tasksUpdated,
+} from '#model';
 import { nsOfIso, withClientStatus } from '../alloc-rows.ts';
 import { disconnectRulesOf } from './disconnect.ts';
 import { type Stop, stopReason } from './result.ts';
@@ -68,7 +75,8 @@ function isWanted(original: Allocation, job: Job, keepsOutdated = false): boolea
     !transition.Migrate &&
     !transition.Reschedule &&
     !transition.ForceReschedule &&
-    original.Job?.CreateIndex === job.CreateIndex &&
+    original.Job !== null &&
+    isOfJob(original, job) &&
     (original.Job.Version >= job.Version ||
       (keepsOutdated && tasksUpdated(job, original.Job, original.TaskGroup)))
   );

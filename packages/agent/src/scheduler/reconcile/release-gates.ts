@@ -5,12 +5,14 @@
 import type { Allocation, GroupDependency, Job, TaskGroup } from '@serai/api';
 import {
   clientStatus,
+  deploysVersion,
   excludeEachOther,
   findTaskGroup,
   groupsToPull,
   hasFinished,
   hasRunOnce,
   isOfSameRun,
+  isOfVersion,
   isRecreated,
   isSinceStart,
   isSkippedGroup,
@@ -42,8 +44,7 @@ export class ReleaseGates {
   constructor(of: GateInput) {
     const { input, job, progress } = of;
     this.#of = of;
-    const { previous } = progress;
-    const isReleased = previous?.JobCreateIndex === job.CreateIndex && previous.JobVersion === job.Version;
+    const isReleased = deploysVersion(progress.previous, job);
     this.#isOpen = !job.Release || isReleased || input.evaluation.AnnotatePlan;
     this.#pulled = new Set(groupsToPull(job).map(({ Name }) => Name));
     const images = [...this.#pulled].map((name) => JSON.stringify(name));
@@ -162,10 +163,6 @@ export class ReleaseGates {
 
 const isRunning = (alloc: Allocation): boolean =>
   !isTerminal(alloc) && alloc.ClientStatus === clientStatus.running && !alloc.DeploymentStatus?.Canary;
-
-/** Whether an allocation runs this very version of a job. */
-export const isOfVersion = ({ Job: ran }: Allocation, job: Job): boolean =>
-  ran?.CreateIndex === job.CreateIndex && ran.Version === job.Version;
 
 /** Number of groups that the message about pulled images names. */
 const namedGroups = 5;

@@ -9,12 +9,12 @@ import {
   hasRunOnce,
   isClientTerminal,
   isOfSameRun,
+  isOfVersion,
   isServerTerminal,
   isTerminal,
 } from '#model';
 import { newDeploymentState, withPlacementDeadline } from './deployment-progress.ts';
 import type { GroupContext } from './group-allocs.ts';
-import { isOfVersion } from './release-gates.ts';
 import { DesiredCounts, lostStop, type Stop, stopReason } from './result.ts';
 
 type RunContext = Omit<GroupContext, 'state' | 'counts'>;

@@ -2,7 +2,7 @@
 // Does an allocation still count towards its group?
 
 import type { Allocation, Job } from '@serai/api';
-import { clientStatus, isClientTerminal, isServerTerminal, isSinceStart, isTerminal } from '#model';
+import { clientStatus, isClientTerminal, isOfJob, isServerTerminal, isSinceStart, isTerminal } from '#model';
 import { reschedulePolicyOf } from './reschedule.ts';
 import { stopReason } from './result.ts';
 
@@ -49,8 +49,7 @@ export function withoutOldAllocs(allocs: readonly Allocation[], job: Job): Alloc
   const isBatch = job.Type === 'batch';
   return allocs.filter((alloc) => {
     const older =
-      alloc.Job !== null &&
-      (alloc.Job.CreateIndex < job.CreateIndex || (isBatch && alloc.Job.Version < job.Version));
+      alloc.Job !== null && (!isOfJob(alloc, job) || (isBatch && alloc.Job.Version < job.Version));
     return !(older && isTerminal(alloc));
   });
 }

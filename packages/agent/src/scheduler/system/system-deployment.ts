@@ -7,6 +7,7 @@ import {
   compareVersions,
   isAllocBrokenByRestart,
   isAllocRestarting,
+  isOfVersion,
   isTerminal,
   parseVersion,
   restoredVersion,
@@ -198,9 +199,7 @@ export class SystemDeployment {
 
 /** Whether this version has yet to be rolled out, on nodes that all report health. */
 function needsDeployment(job: Job, { allocs, outdated, vacancies, node }: SystemDeploymentInput): boolean {
-  const hasRun = allocs.some(
-    ({ Job: of }) => of?.Version === job.Version && of.CreateIndex === job.CreateIndex,
-  );
+  const hasRun = allocs.some((alloc) => isOfVersion(alloc, job));
   if (outdated.length === 0 && (hasRun || vacancies.length === 0)) return false;
   const nodeIds = [
     ...allocs.flatMap((alloc) => (isTerminal(alloc) ? [] : [alloc.NodeID])),

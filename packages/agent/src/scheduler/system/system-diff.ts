@@ -2,7 +2,7 @@
 // System and sysbatch jobs: what each node should run and what it runs.
 
 import type { Allocation, Job, Node, TaskGroup } from '@serai/api';
-import { allocName, clientStatus, isServerTerminal, isTerminal } from '#model';
+import { allocName, clientStatus, isOfVersion, isSameJob, isServerTerminal, isTerminal } from '#model';
 import { stopReason } from '../reconcile/result.ts';
 import type { TaintedNodes } from '../reconcile/taint.ts';
 
@@ -91,7 +91,7 @@ function wantedGroups(job: Job | undefined): Map<string, TaskGroup> {
 function isDone(alloc: Allocation, job: Job | undefined): boolean {
   if (job?.Type !== 'sysbatch' || isServerTerminal(alloc)) return false;
   const ended = alloc.ClientStatus === clientStatus.complete || alloc.ClientStatus === clientStatus.failed;
-  return ended && alloc.Job?.Version === job.Version && alloc.Job.CreateIndex === job.CreateIndex;
+  return ended && isOfVersion(alloc, job);
 }
 
 function sortRunning(from: {
@@ -126,8 +126,7 @@ function sortRunning(from: {
     return;
   }
   const { job } = input;
-  const current =
-    alloc.Job?.JobModifyIndex === job?.JobModifyIndex && alloc.Job?.CreateIndex === job?.CreateIndex;
+  const current = alloc.Job?.JobModifyIndex === job?.JobModifyIndex && isSameJob(alloc.Job, job);
   if (current) diff.ignore.push(alloc);
   else diff.update.push({ alloc, group });
 }

@@ -50,7 +50,7 @@ class SystemAttempt {
     const { state, evaluation, deps } = input;
     this.#input = input;
     this.#job = state.job(evaluation.Namespace, evaluation.JobID);
-    this.#allocs = state.allocsByJob(evaluation.Namespace, evaluation.JobID);
+    this.#allocs = state.allocsIncludingPurged(evaluation.Namespace, evaluation.JobID);
     this.#nowNs = deps.nowNs();
     this.#placer = new Placer({
       state,
@@ -168,7 +168,7 @@ class SystemAttempt {
     const job = this.#job;
     return new SystemDeployment({
       job,
-      latest: state.latestDeployment(evaluation.Namespace, evaluation.JobID),
+      latest: state.deploymentsIncludingPurged(evaluation.Namespace, evaluation.JobID)[0],
       allocs: this.#allocs.filter((alloc) => !this.#placer.proposal.isStopped(alloc)),
       outdated: outdated.map(({ alloc }) => alloc),
       vacancies: diff.place.filter(

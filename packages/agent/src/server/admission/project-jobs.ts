@@ -40,7 +40,9 @@ export function checkMigrationSurvives(state: StateReader, current: Job | undefi
     );
   };
   const name = runningMigration(
-    state.allocsByJob(current.Namespace, current.ID).filter(({ TaskGroup }) => !spares(TaskGroup)),
+    state
+      .activeAllocsIncludingPurged(current.Namespace, current.ID)
+      .filter(({ TaskGroup }) => !spares(TaskGroup)),
   );
   if (name === undefined) return;
   const release = currentRelease(findProject(state, current.Namespace, current.ID));

@@ -3,7 +3,7 @@
 // dump is interrupted as soon as a migration is placed, however its job was submitted.
 
 import type { Allocation, Job } from '@serai/api';
-import { findTaskGroup, isClientTerminal, runsOnce } from '#model';
+import { findTaskGroup, runsOnce } from '#model';
 import { type BackupSourceRow, jobKey, openOperations, type StateReader } from '#state';
 import { groupsUsing, isUnreachable, labelOf } from '../volumes/sources.ts';
 import { type BackupRun, type Listed, type Outcome, withBackupName } from './operation.ts';
@@ -43,10 +43,9 @@ function isSchemaMigration(state: StateReader, { Job: job, Namespace, TaskGroup 
  */
 export const migrationOn = (state: StateReader, row: BackupSourceRow): Allocation | undefined =>
   jobsAndRunsUsing(state, row)
-    .flatMap((job) => state.allocsByJob(job.Namespace, job.ID))
+    .flatMap((job) => state.activeAllocsIncludingPurged(job.Namespace, job.ID))
     .find(
       (alloc) =>
-        !isClientTerminal(alloc) &&
         isSchemaMigration(state, alloc) &&
         alloc.DeploymentStatus?.Healthy !== false &&
         !isUnreachable(state, alloc.NodeID) &&

@@ -50,7 +50,7 @@ export function undoneLoad(state: StateReader, job: Job, sinceIndex: number): st
 /** Returns the volumes whose dumps a job version needs, and its allocations wait for. */
 const awaitedVolumes = (state: StateReader, job: Job): BackupSourceRow[] =>
   state
-    .allocsByJob(job.Namespace, job.ID)
+    .activeAllocsIncludingPurged(job.Namespace, job.ID)
     .filter(
       (alloc) =>
         alloc.DesiredTransition.AwaitsDump && !isTerminal(alloc) && !isSkippedGroup(job, alloc.TaskGroup),

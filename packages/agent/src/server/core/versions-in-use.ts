@@ -11,9 +11,9 @@ import type { StateReader } from '#state';
 export function versionsInUse(state: StateReader, job: Job): readonly Job[] {
   if (job.Stop) return [];
   const versions = new Map([[job.Version, job]]);
-  const status = state.latestDeployment(job.Namespace, job.ID)?.Status;
+  const status = state.deploymentsIncludingPurged(job.Namespace, job.ID)[0]?.Status;
   if ((status !== undefined && status !== 'successful') || maySkipFailedGroup(job))
-    for (const { Job: ofAlloc, DesiredStatus } of state.allocOutlinesByJob(job.Namespace, job.ID))
+    for (const { Job: ofAlloc, DesiredStatus } of state.allocOutlinesIncludingPurged(job.Namespace, job.ID))
       if (ofAlloc && DesiredStatus === 'run' && !versions.has(ofAlloc.Version))
         versions.set(ofAlloc.Version, ofAlloc);
   return [...versions.values()];

@@ -3,6 +3,7 @@
 
 import type { Allocation, Deployment, Evaluation, Job } from '@serai/api';
 import {
+  deploysVersion,
   findTaskGroup,
   hasEnoughHealthy,
   hasFinished,
@@ -58,8 +59,7 @@ export interface DeploymentStepOptions {
 /** Returns the job if this deployment belongs to its current version. */
 export function jobOf(state: StateReader, deployment: Deployment): Job | undefined {
   const job = state.job(deployment.Namespace, deployment.JobID);
-  if (!job || job.Stop || job.CreateIndex !== deployment.JobCreateIndex) return undefined;
-  return job.Version === deployment.JobVersion ? job : undefined;
+  return job && !job.Stop && deploysVersion(deployment, job) ? job : undefined;
 }
 
 /**

@@ -218,7 +218,9 @@ export class ImagePulls {
 
   /** Returns the job's allocations that have not ended. */
   #allocs(): Allocation[] {
-    const allocs = this.#context.store.snapshot().allocsByJob(this.#job.Namespace, this.#job.ID);
+    const allocs = this.#context.store
+      .snapshot()
+      .activeAllocsIncludingPurged(this.#job.Namespace, this.#job.ID);
     return allocs.filter((alloc) => !isTerminal(alloc));
   }
 }

@@ -71,7 +71,7 @@ function checkRequest(job: Job, { Mode, Tasks, AllTasks, BatchSize, NoShutdownDe
 }
 
 function selectAllocs(state: StateReader, job: Job, { AllocIDs }: Request): Allocation[] {
-  const live = state.allocsByJob(job.Namespace, job.ID).filter((alloc) => !isTerminal(alloc));
+  const live = state.activeAllocsIncludingPurged(job.Namespace, job.ID).filter((alloc) => !isTerminal(alloc));
   if (!AllocIDs?.length)
     return live.filter((alloc) => alloc.ClientStatus === 'running' || isAllocRestartQueued(alloc));
   const byId = new Map(live.map((alloc) => [alloc.ID, alloc]));

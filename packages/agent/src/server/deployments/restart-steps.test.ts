@@ -48,7 +48,12 @@ function replacement(Healthy: boolean | null): Allocation {
 
 function planOf(allocs: readonly Allocation[], nowMs = 0, evals: readonly Evaluation[] = []) {
   return planRestarts(
-    { job: () => job, allocsByJob: () => allocs, evalsByJob: () => evals, latestDeployment: () => undefined },
+    {
+      job: () => job,
+      allocsIncludingPurged: () => allocs,
+      evalsByJob: () => evals,
+      latestDeployment: () => undefined,
+    },
     job,
     { nowMs, index: 20 },
   );

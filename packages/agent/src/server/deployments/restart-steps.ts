@@ -80,12 +80,12 @@ export function restartTransition(Restart: AllocRestart): DesiredTransition {
 
 /** Decides which of a job's rolling restarts have ended, and which allocations restart next. */
 export function planRestarts(
-  state: Pick<StateReader, 'job' | 'allocsByJob'> & RolloutReader & CheckSource,
+  state: Pick<StateReader, 'job' | 'allocsIncludingPurged'> & RolloutReader & CheckSource,
   of: Pick<Job, 'Namespace' | 'ID'>,
   now: Now,
 ): RestartPlan {
   const job = state.job(of.Namespace, of.ID);
-  const allocs = state.allocsByJob(of.Namespace, of.ID);
+  const allocs = state.allocsIncludingPurged(of.Namespace, of.ID);
   const plan: RestartPlan = { transitions: new Map(), abandoned: [], wakeAtMs: Infinity, isActive: false };
   const failedIds = new Set(
     allocs.map(restartOf).flatMap((each) => (each?.Status === failed ? each.ID : [])),

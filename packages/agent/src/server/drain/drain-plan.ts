@@ -197,9 +197,7 @@ class Planner {
 }
 
 function allocsOf(state: StateReader, job: Job, group: TaskGroup): Allocation[] {
-  return state
-    .allocsByJob(job.Namespace, job.ID)
-    .filter((alloc) => alloc.TaskGroup === group.Name && alloc.Job?.CreateIndex === job.CreateIndex);
+  return state.allocsByJob(job.Namespace, job.ID).filter((alloc) => alloc.TaskGroup === group.Name);
 }
 
 function jobTypeOf(alloc: Allocation): string {

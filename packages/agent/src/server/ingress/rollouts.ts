@@ -80,8 +80,8 @@ export function awaitsFirstInstance(state: StateReader, job: Job, route: Declare
   if (job.Type !== 'service' || !group?.Update?.MaxParallel) return false;
   const versions = state.jobVersions(job.Namespace, job.ID);
   const stopped = versions.find(({ Stop }) => Stop)?.Version ?? -1;
-  const declares = (version: Job | null | undefined): boolean =>
-    version?.CreateIndex === job.CreateIndex &&
+  const declares = (version: Job | null): boolean =>
+    version !== null &&
     version.Version > stopped &&
     regularIngressRoutes(version, ingressSettingsRow(state).Settings).has(ingressRouteKey(route));
   if (versions.some((version) => version.Stable && declares(version))) return false;

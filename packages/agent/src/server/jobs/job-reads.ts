@@ -2,7 +2,7 @@
 // Job.*: reads.
 
 import {
-  type Allocation,
+  type Deployment,
   type Job,
   Job_Allocations,
   Job_Deployments,
@@ -21,7 +21,7 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { jobListStub, namespaceIdToken, paginate, sortedPage, withChildren } from '#model';
-import { deploymentsOfJob, jobKey, type StateSnapshot } from '#state';
+import { jobKey, type StateSnapshot } from '#state';
 import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { namespaceOf, query, ReplyCache, totalOf } from '../core/query.ts';
@@ -178,16 +178,26 @@ function base(versions: readonly Job[], args: Args<typeof Job_GetJobVersions>): 
   throw new AppError('not-found', `job ${JSON.stringify(args.JobID)} has no ${what}`);
 }
 
+type JobQuery = { readonly Namespace: string; readonly JobID: string; readonly All?: boolean };
+
+/** Whether a query lists the rows of purged jobs: with `?all`, or while no job has their ID, as in Nomad. */
+const includesPurged = (snapshot: StateSnapshot, args: JobQuery): boolean =>
+  args.All === true || !snapshot.job(namespaceOf(args), args.JobID);
+
+const deploymentsOf = (snapshot: StateSnapshot, args: JobQuery): readonly Deployment[] =>
+  includesPurged(snapshot, args)
+    ? snapshot.deploymentsIncludingPurged(namespaceOf(args), args.JobID)
+    : snapshot.deploymentsByJob(namespaceOf(args), args.JobID);
+
 function children(context: CoreContext): readonly Endpoint[] {
   return [
     endpoint(Job_Allocations, (args, rpc) =>
       query(context, { args, rpc, leastIndex: 0 }, (snapshot, watch) => {
         const namespace = namespaceOf(args);
         watch.index('allocs', 'job', jobKey(namespace, args.JobID));
-        const job = snapshot.job(namespace, args.JobID);
-        const ofThisJob = (alloc: Allocation): boolean =>
-          args.All || !job || alloc.Job?.CreateIndex === job.CreateIndex;
-        const allocs = snapshot.allocsByJob(namespace, args.JobID).filter(ofThisJob);
+        const allocs = includesPurged(snapshot, args)
+          ? snapshot.allocsIncludingPurged(namespace, args.JobID)
+          : snapshot.allocsByJob(namespace, args.JobID);
         const fields = { resources: args.Resources === true, taskStates: true };
         return {
           index: snapshot.lastChange('allocs'),
@@ -209,11 +219,7 @@ function children(context: CoreContext): readonly Endpoint[] {
       query(context, { args, rpc, leastIndex: 0 }, (snapshot, watch) => {
         const namespace = namespaceOf(args);
         watch.index('deployments', 'job', jobKey(namespace, args.JobID));
-        const job = snapshot.job(namespace, args.JobID);
-        const deployments = snapshot
-          .deploymentsByJob(namespace, args.JobID)
-          .filter((d) => args.All || !job || d.JobCreateIndex === job.CreateIndex)
-          .toSorted((a, b) => b.CreateIndex - a.CreateIndex);
+        const deployments = deploymentsOf(snapshot, args);
         return { index: snapshot.lastChange('deployments'), value: { Deployments: deployments } };
       }),
     ),
@@ -221,10 +227,7 @@ function children(context: CoreContext): readonly Endpoint[] {
       query(context, { args, rpc, leastIndex: 0 }, (snapshot, watch) => {
         const namespace = namespaceOf(args);
         watch.index('deployments', 'job', jobKey(namespace, args.JobID));
-        const job = snapshot.job(namespace, args.JobID);
-        const latest =
-          (job ? deploymentsOfJob(snapshot, job)[0] : snapshot.latestDeployment(namespace, args.JobID)) ??
-          null;
+        const latest = deploymentsOf(snapshot, { ...args, All: false })[0] ?? null;
         return {
           index: latest?.ModifyIndex ?? snapshot.lastChange('deployments'),
           value: { Deployment: latest },

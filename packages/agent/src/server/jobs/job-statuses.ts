@@ -4,7 +4,7 @@
 import { type Allocation, type Job, Job_Statuses, Job as JobSchema, type JobStatusesJob } from '@serai/api';
 import { AppError } from '#base';
 import { isParameterized, isPeriodic, modifyIndexToken, paginate, sortedPage } from '#model';
-import { deploymentsOfJob, isTerminalDeployment, type StateSnapshot } from '#state';
+import { isTerminalDeployment, type StateSnapshot } from '#state';
 import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query, totalOf } from '../core/query.ts';
@@ -79,7 +79,6 @@ function wantedJobs(snapshot: StateSnapshot, args: Args<typeof Job_Statuses>): J
 
 function statusOfJob(snapshot: StateSnapshot, job: Job): JobStatusesJob {
   const allocs = snapshot.allocsByJob(job.Namespace, job.ID);
-  const own = allocs.filter((alloc) => alloc.Job?.CreateIndex === job.CreateIndex);
   const hasChildren = isPeriodic(job) || isParameterized(job);
   const children = hasChildren ? snapshot.jobsByParent(job.Namespace, job.ID) : [];
   return {
@@ -99,7 +98,7 @@ function statusOfJob(snapshot: StateSnapshot, job: Job): JobStatusesJob {
     IsPack: job.Meta?.['pack.name'] !== undefined,
     GroupCountSum: (job.TaskGroups ?? []).reduce((sum, group) => sum + group.Count, 0),
     ChildStatuses: hasChildren ? children.map(({ Status }) => Status) : null,
-    Allocs: own.map(allocStatus),
+    Allocs: allocs.map(allocStatus),
     LatestDeployment: latestDeployment(snapshot, job),
   };
 }
@@ -121,7 +120,7 @@ function allocStatus(alloc: Allocation): NonNullable<JobStatusesJob['Allocs']>[n
 }
 
 function latestDeployment(snapshot: StateSnapshot, job: Job): JobStatusesJob['LatestDeployment'] {
-  const [latest] = deploymentsOfJob(snapshot, job);
+  const latest = snapshot.latestDeployment(job.Namespace, job.ID);
   if (!latest) return null;
   const groups = Object.values(latest.TaskGroups ?? {});
   return {

@@ -18,7 +18,6 @@ import {
   groupRelease,
   groupsToPull,
   isComposeJob,
-  isOfJob,
   isParameterized,
   isPeriodic,
   isProjectJob,
@@ -264,7 +263,7 @@ export function forceReschedule(
   const transition = { Migrate: null, Reschedule: null, ForceReschedule: true, NoShutdownDelay: null };
   const failed = tx
     .allocsByJob(job.Namespace, job.ID)
-    .filter((alloc) => isOfJob(alloc, job) && includes(alloc.TaskGroup))
+    .filter((alloc) => includes(alloc.TaskGroup))
     .filter(
       (alloc) =>
         alloc.ClientStatus === 'failed' && alloc.DesiredStatus === 'run' && alloc.NextAllocation === '',
@@ -395,7 +394,7 @@ function deregisterEvaluations(
 
 function skipShutdownDelay(tx: Tx, of: { namespace: string; jobId: string; nowNs: number }): void {
   const transition = { Migrate: null, Reschedule: null, ForceReschedule: null, NoShutdownDelay: true };
-  const ids = tx.allocsByJob(of.namespace, of.jobId).map((alloc) => alloc.ID);
+  const ids = tx.allocsIncludingPurged(of.namespace, of.jobId).map((alloc) => alloc.ID);
   updateAllocDesiredTransition(tx, {
     transitions: new Map(ids.map((id) => [id, transition])),
     nowNs: of.nowNs,

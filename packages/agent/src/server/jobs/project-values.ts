@@ -217,7 +217,9 @@ function keysInUse(
   const active = new Set([
     versions[0],
     versions.find(({ Stable }) => Stable),
-    ...state.allocsByJob(Namespace, ID).flatMap((alloc) => (isTerminal(alloc) ? [] : alloc.Job)),
+    ...state
+      .activeAllocsIncludingPurged(Namespace, ID)
+      .flatMap((alloc) => (isTerminal(alloc) ? [] : alloc.Job)),
     ...state.jobsByParent(Namespace, ID).filter(({ Status }) => Status !== 'dead'),
   ]);
 

@@ -27,7 +27,6 @@ import {
 } from '#model';
 import {
   addScalingEvent,
-  deploymentsOfJob,
   isTerminalDeployment,
   type StateReader,
   type StateSnapshot,
@@ -150,7 +149,7 @@ function scaleGroup(
     const scaled = withRelease(withCount(job, group.Name, args.Count), job);
     options.admit(scaled);
     checkCount(tx, { job, group, count: args.Count });
-    const [deployment] = deploymentsOfJob(tx, job);
+    const deployment = tx.latestDeployment(job.Namespace, job.ID);
     if (deployment && !isTerminalDeployment(deployment))
       throw invalid('job scaling blocked due to active deployment');
     const evals = jobNeedsEvaluation(job)
@@ -249,7 +248,7 @@ function scaleStatus(state: StateReader, job: Job): JobScaleStatus {
   }
   for (const alloc of state.allocsByJob(job.Namespace, job.ID)) {
     const counts = groups.get(alloc.TaskGroup);
-    if (counts && alloc.Job?.CreateIndex === job.CreateIndex) count(counts, alloc);
+    if (counts) count(counts, alloc);
   }
   return {
     JobID: job.ID,

@@ -172,7 +172,7 @@ function* deadJobsExcept(
     )
       continue;
     const evals = state.evalsByJob(job.Namespace, job.ID);
-    const allocs = state.allocOutlines.inIndex('job', jobKey(job.Namespace, job.ID));
+    const allocs = [...state.allocOutlinesIncludingPurged(job.Namespace, job.ID)];
     if (found.look(evals.length + allocs.length)) yield;
     const over =
       evals.every((e) => isTerminalEval(e) && e.ModifyIndex <= cutoff) &&
@@ -287,8 +287,8 @@ function cutoffFor(type: string, cutoffs: GcCutoffs): number {
 /** Whether an allocation is terminal, old enough, and no longer relevant to the scheduler. */
 function isAllocCollectable(state: StateReader, alloc: AllocOutline, cutoff: number): boolean {
   if (!isClientTerminal(alloc) || alloc.ModifyIndex > cutoff) return false;
-  const job = state.job(alloc.Namespace, alloc.JobID);
-  if (!job || job.CreateIndex !== alloc.Job?.CreateIndex) return true;
+  const job = state.jobOfAlloc(alloc);
+  if (!job || !alloc.Job) return true;
   if (holdsVolumeClaim(state, alloc, job)) return false;
   const lost = alloc.ClientStatus === 'lost' ? state.alloc(alloc.ID) : undefined;
   // Stopping the project must warn about it.

@@ -35,7 +35,7 @@ export function logSearchEndpoint(context: AskNodesContext): Endpoint {
       Region: context.options.region,
     });
     // Nodes with known allocations go first, in case time runs out.
-    const known = [...state.allocsByJob(Namespace, JobID)].map(({ NodeID }) => NodeID);
+    const known = [...state.allocsIncludingPurged(Namespace, JobID)].map(({ NodeID }) => NodeID);
     const all = new Set([...known, ...[...state.nodes()].map(({ ID }) => ID)]);
     const nodeIds = ViaNodeID === '' ? [...all] : [ViaNodeID];
     const found = new NewestLogLines(Limit);

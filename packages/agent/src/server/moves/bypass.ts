@@ -42,6 +42,6 @@ const hasUnhealthyAlloc = (state: StateReader, { users }: Source, nowMs: number)
     return (
       Object.values(alloc.TaskStates ?? {}).some(keepsCrashing) ||
       (nowMs - alloc.CreateTime / 1e6 >= bypassAfterMs &&
-        !runningMigration(state.allocsByJob(alloc.Namespace, alloc.JobID)))
+        !runningMigration(state.activeAllocsIncludingPurged(alloc.Namespace, alloc.JobID)))
     );
   });

@@ -250,7 +250,7 @@ function instancesOf(state: StateReader, sources: readonly Source[], groups: rea
   const stopped = [...new Map(live.map((alloc) => [alloc.ID, alloc])).values()];
   const users = groups.flatMap(({ job, group, index }) => {
     const running = state
-      .allocsByJob(job.Namespace, job.ID)
+      .activeAllocsIncludingPurged(job.Namespace, job.ID)
       .filter((alloc) => alloc.TaskGroup === group.Name && !isTerminal(alloc));
     const names = running
       .filter(({ ID }) => stopped.some((alloc) => alloc.ID === ID))

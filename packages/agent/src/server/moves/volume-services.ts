@@ -2,7 +2,7 @@
 // The services that run on the volumes of a move or restore, and whether they are ready. Pure.
 
 import type { Allocation, Job, TaskGroup } from '@serai/api';
-import { availabilityOf, hasFinished, isOfJob, isTerminal, keepsCrashing, runsOnce } from '#model';
+import { availabilityOf, hasFinished, isTerminal, keepsCrashing, runsOnce } from '#model';
 import { type StateReader, volumeNodeId } from '#state';
 import { groupsUsing, isUnreachable, usersOn } from '../volumes/sources.ts';
 
@@ -30,8 +30,7 @@ export function servicesOn(state: StateReader, volumeIds: readonly string[]): Vo
       const allocs = users.filter((alloc) => isOwn(alloc) && !isTerminal(alloc));
       // It may run on another node's volume of the same name.
       const isSettled = (alloc: Allocation): boolean =>
-        (hasFinished(alloc) && isOfJob(alloc, job)) ||
-        (!row.ReplicaOf && !isTerminal(alloc) && !isUnreachable(state, alloc.NodeID));
+        hasFinished(alloc) || (!row.ReplicaOf && !isTerminal(alloc) && !isUnreachable(state, alloc.NodeID));
       const settled = state
         .allocsByJob(job.Namespace, job.ID)
         .filter((each) => isOwn(each) && isSettled(each));

@@ -3,7 +3,7 @@
 
 import { isOperationOpen, isOperationSettled, type Job } from '@serai/api';
 import { AppError, unlessAborted } from '#base';
-import { isClientTerminal, isParameterized, isPeriodic } from '#model';
+import { isParameterized, isPeriodic } from '#model';
 import {
   affectedBy,
   type Cascade,
@@ -232,7 +232,7 @@ const jobsToStop = (state: StateReader, namespace: string): Job[] =>
 const isRunning = (state: StateReader, namespace: string): boolean =>
   operationsOf(state, namespace).some(isOperationOpen) ||
   [...state.jobs({ namespace })].some(
-    ({ ID, Status }) => Status !== 'dead' || !state.allocsByJob(namespace, ID).every(isClientTerminal),
+    ({ ID, Status }) => Status !== 'dead' || state.activeAllocsIncludingPurged(namespace, ID).length > 0,
   );
 
 /** Stops the jobs and operations of a namespace. */

@@ -142,8 +142,8 @@ function mayReturnTo(node: Node, alloc: Allocation): boolean {
 
 /** Whether every known version of its job since its own has had a place for an allocation. */
 function isStillWanted(state: StateReader, alloc: Allocation, ran: Job): boolean {
-  const job = state.job(alloc.Namespace, alloc.JobID);
-  if (job?.CreateIndex !== ran.CreateIndex) return false;
+  const job = state.jobOfAlloc(alloc);
+  if (!job) return false;
   // A system job's deployment has finished without this node, and would have to run again.
   if (job.Type === 'system' && job.Version !== ran.Version) return false;
   const later = state.jobVersions(job.Namespace, job.ID).filter(({ Version }) => Version > ran.Version);
@@ -163,7 +163,7 @@ function unreadyReplacements(state: StateReader, alloc: Allocation): Allocation[
   const hasServed = (each: Allocation): boolean =>
     each.DeploymentStatus?.Healthy === true || servingLevelOf(state, each, null) >= servingLevel.unproven;
   return state
-    .allocOutlinesByJob(alloc.Namespace, alloc.JobID)
+    .allocOutlinesIncludingPurged(alloc.Namespace, alloc.JobID)
     .filter(({ Name, CreateIndex }) => Name === alloc.Name && CreateIndex > alloc.CreateIndex)
     .toArray()
     .flatMap(({ ID }) => state.alloc(ID) ?? [])
@@ -189,7 +189,7 @@ export function isReplaced(
   const deployed = state.latestDeployment(alloc.Namespace, alloc.JobID)?.TaskGroups?.[alloc.TaskGroup];
   if (deployed && !deployed.Promoted) for (const id of deployed.PlacedCanaries ?? []) ignoredIds.add(id);
   const group = state
-    .allocOutlinesByJob(alloc.Namespace, alloc.JobID)
+    .allocOutlinesIncludingPurged(alloc.Namespace, alloc.JobID)
     .filter(({ ID, TaskGroup }) => TaskGroup === alloc.TaskGroup && !ignoredIds.has(ID))
     .toArray();
   const live = group.filter((each) => !isTerminal(each));

@@ -80,7 +80,7 @@ function groupsAffectedByAction(state: StateReader, job: Job, args: ControlArgs)
   const { Action, Services } = args;
   const named = Services.map((service) => controllableGroupName(job, service, args));
   const selected = Action === 'start' ? withDependencies(job, named) : new Set(named);
-  const live = state.allocsByJob(job.Namespace, job.ID).filter((alloc) => !isTerminal(alloc));
+  const live = state.activeAllocsIncludingPurged(job.Namespace, job.ID).filter((alloc) => !isTerminal(alloc));
   return (job.TaskGroups ?? []).filter((group) => {
     if (named.length > 0 && !selected.has(group.Name)) return false;
     if (Action === 'stop') return group.Count > 0 || (isScheduledGroup(group) && !isStoppedGroup(group));

@@ -22,18 +22,15 @@ test('a task between two crashes is in a loop, unlike one that has recovered or 
   assert.equal(isInCrashLoop(taskWith(100, 900, 901, 905, 906), 907_000), false);
 });
 
-test('a service that has finished is not missing, unless it finished in a purged project', () => {
+test('a service that has finished is not missing', () => {
   const group = mockTaskGroup({ Count: 1, Run: 'until_success' });
   const job = mockJob({ CreateIndex: 20, TaskGroups: [group] });
   const exited = make(TaskState, { State: 'dead', Events: [make(TaskEvent, { Type: 'Terminated' })] });
-  const problemsAfter = (CreateIndex: number): string[] => {
-    const alloc = mockAlloc({
-      Job: { ...job, CreateIndex },
-      TaskGroup: group.Name,
-      ClientStatus: 'complete',
-      TaskStates: { web: exited },
-    });
-    return [...groupProblems({ allocsByJob: () => [alloc] } as never, job, 0).values()];
-  };
-  assert.deepEqual([problemsAfter(20), problemsAfter(10)], [[], ['missing']]);
+  const alloc = mockAlloc({
+    Job: job,
+    TaskGroup: group.Name,
+    ClientStatus: 'complete',
+    TaskStates: { web: exited },
+  });
+  assert.equal(groupProblems({ allocsByJob: () => [alloc] } as never, job, 0).size, 0);
 });

@@ -8,7 +8,6 @@ import {
   hasFinished,
   hasRunOnce,
   isFailing,
-  isOfJob,
   isServerTerminal,
   isTerminal,
   reportedHealth,
@@ -61,7 +60,7 @@ export function groupProblems(state: StateReader, job: Job, nowMs: number): Map<
     if (runsOnce(group)) return hasRunOnce(job, group, allocs) ? undefined : 'incomplete';
 
     const live = allocs.filter((alloc) => !isTerminal(alloc) && alloc.ClientStatus !== 'unknown');
-    const finished = allocs.filter((alloc) => hasFinished(alloc) && isOfJob(alloc, job));
+    const finished = allocs.filter(hasFinished);
     const spare = live.length + finished.length - group.Count;
     const problems = live.flatMap((alloc) => instanceProblem(state, alloc, group, nowMs) ?? []);
 

@@ -95,7 +95,10 @@ export async function awaitStopped(run: Run): Promise<void> {
   const warningsAtExit = exitWatch();
   const stopped = untilJob(run, (state) => {
     if (state.job(Namespace, ID)?.Stop === false) return [];
-    return warningsAtExit(state, [...state.allocsByJob(Namespace, ID), ...scheduledAllocs(state, run.args)]);
+    return warningsAtExit(state, [
+      ...state.allocsIncludingPurged(Namespace, ID),
+      ...scheduledAllocs(state, run.args),
+    ]);
   });
   await run.warn(...(await stopped));
 }
@@ -134,7 +137,7 @@ export async function awaitOldInstances(run: Run, sinceIndex: number): Promise<b
   const warningsAtExit = exitWatch(isRecent);
   const exited = untilJob(run, (state) => {
     const job = state.job(Namespace, ID);
-    const old = state.allocsByJob(Namespace, ID).filter((alloc) => {
+    const old = state.allocsIncludingPurged(Namespace, ID).filter((alloc) => {
       const group = findTaskGroup(job, alloc.TaskGroup);
       return isServerTerminal(alloc) && (isStoppedGroup(group) || (handsOver(group) && isRecent(alloc)));
     });
@@ -175,7 +178,7 @@ export async function followVersion(
       const progress = readProgress(state);
       return (progress.status.kind !== 'running' || progress.lines.length > 0) && progress;
     });
-    const migration = runningMigration(store.snapshot().allocsByJob(Namespace, ID));
+    const migration = runningMigration(store.snapshot().activeAllocsIncludingPurged(Namespace, ID));
     const awaited = migration ? `the migration "${migration}"` : 'the services';
     const { status, lines } = await run.waitFor(awaited, update);
     for (const line of lines) logged.add(line);

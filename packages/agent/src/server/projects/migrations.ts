@@ -14,7 +14,7 @@ type WritingRun = Run & Pick<OperationRun<ProjectContext, ProjectName, never>, '
 
 const runningMigrations = (state: StateReader, { Namespace, ID }: ProjectName): Allocation[] =>
   state
-    .allocsByJob(Namespace, ID)
+    .activeAllocsIncludingPurged(Namespace, ID)
     .filter((alloc) => !isTerminal(alloc) && runsOnce(findTaskGroup(alloc.Job, alloc.TaskGroup)));
 
 const hasMissedDeadline = ({ DeploymentStatus }: Allocation): boolean => DeploymentStatus?.Healthy === false;
@@ -76,7 +76,7 @@ export async function awaitCanceledMigrations(
 ): Promise<void> {
   const ended = untilJob(run, (state) => {
     const runs = state
-      .allocsByJob(run.args.Namespace, run.args.ID)
+      .allocsIncludingPurged(run.args.Namespace, run.args.ID)
       .filter(
         ({ Job: job, TaskGroup, CreateIndex }) =>
           CreateIndex > sinceIndex && job?.Version === version && runsOnce(findTaskGroup(job, TaskGroup)),

@@ -46,14 +46,6 @@ test('without a deployment, a service that may exit and has failed is a line, an
   ]);
 });
 
-test('a failure of a purged project with the same version does not fail a rollout', () => {
-  const job = { Version: 1, CreateIndex: 20 };
-  const failed = { Job: { ...job, CreateIndex: 10 }, DesiredStatus: 'run', ClientStatus: 'failed' };
-  const rows = { job: () => job, allocsByJob: () => [failed] };
-  const state = new Proxy(rows, { get: (own, name) => Reflect.get(own, name) ?? (() => []) });
-  assert.deepEqual(rolloutStatus(state as never, job as never), { kind: 'done' });
-});
-
 function kindWithEvals(...evals: readonly Partial<Evaluation>[]): string {
   const job = { Version: 0, JobModifyIndex: 0 } as never;
   const stored = evals.map((each, at) =>

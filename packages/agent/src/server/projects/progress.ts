@@ -9,7 +9,6 @@ import {
   groupsToPull,
   hasFinished,
   isClientTerminal,
-  isOfJob,
   isServerTerminal,
   isSkippedGroup,
   keepsCrashing,
@@ -83,15 +82,15 @@ export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): Rol
   if (retry) return { kind: 'blocked', awaits: 'retry', reason: schedulerFailureText(retry) };
   if (awaitsScheduler(evals)) return { kind: 'running' };
 
-  const allocs = state
-    .allocsByJob(job.Namespace, job.ID)
-    .filter(({ TaskGroup }) => !isSkippedGroup(job, TaskGroup));
+  const isDeployed = ({ TaskGroup }: Allocation): boolean => !isSkippedGroup(job, TaskGroup);
+  const freesCapacity = (): boolean =>
+    state.activeAllocsIncludingPurged(job.Namespace, job.ID).filter(isDeployed).some(isStopping);
   const waiting = placementFailures(state, job).filter(([name]) => !isSkippedGroup(job, name));
   const unplaced = waiting.flatMap(([name, { WaitingFor }]) =>
     WaitingFor || awaitsVolume(state, job, name) ? [] : name,
   );
   const names = [...new Set(unplaced)].join(', ');
-  if (unplaced.length > 0 && !allocs.some(isStopping))
+  if (unplaced.length > 0 && !freesCapacity())
     return { kind: 'blocked', awaits: 'node', reason: `no node can run ${names} now` };
 
   if (waiting.length > 0 || (deployment && !isTerminalDeployment(deployment))) {
@@ -103,7 +102,9 @@ export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): Rol
   const failure = finalFailure(evals, Math.max(sinceIndex, job.JobModifyIndex));
   if (failure) return { kind: 'failed', reason: schedulerFailureText(failure) };
 
-  const ofVersion = allocs.filter((each) => isOfJob(each, job) && each.Job?.Version === job.Version);
+  const ofVersion = state
+    .allocsByJob(job.Namespace, job.ID)
+    .filter((each) => isDeployed(each) && each.Job?.Version === job.Version);
   return statusOfAllocs(ofVersion.filter((each) => !isServerTerminal(each) && !each.NextAllocation));
 }
 

@@ -73,7 +73,7 @@ async function checkPlacement(run: Rollout<ProjectName>): Promise<void> {
   const state = run.context.store.snapshot();
   const hasStopping = (now: StateReader): boolean =>
     now
-      .allocsByJob(run.args.Namespace, run.args.ID)
+      .activeAllocsIncludingPurged(run.args.Namespace, run.args.ID)
       .some((alloc) => isStopping(alloc) && alloc.ClientStatus !== 'unknown');
   await run.warn(...(state.get('releaseDrafts', run.id)?.Warnings ?? []));
 

@@ -58,7 +58,7 @@ export async function runService(
   const pulled = Run.Pull ? [Run.Service] : [];
   const parent = given || Run.Pull ? withRelease(source, state.job(Namespace, ID), pulled) : source;
   const isRunning = state
-    .allocsByJob(Namespace, ID)
+    .activeAllocsIncludingPurged(Namespace, ID)
     .some((alloc) => alloc.TaskGroup === Run.Service && !isTerminal(alloc));
   const mode = supportedMode(state, parent, {
     SharesVolumes: writableVolumeScope(parent, Run, isRunning),

@@ -10,7 +10,6 @@ import {
   groupRelease,
   hasFinished,
   hasRunOnce,
-  isOfJob,
   isScheduledRun,
   isStoppedGroup,
   isTerminal,
@@ -139,7 +138,6 @@ function isDependencyMet(state: StateReader, job: Job, { Name, Condition }: Grou
 
   const allocs = state.allocsByJob(job.Namespace, job.ID).filter(({ TaskGroup }) => TaskGroup === Name);
   const running = allocs.filter((alloc) => alloc.ClientStatus === 'running' && !isTerminal(alloc));
-  if (Condition === 'started')
-    return running.length > 0 || allocs.some((alloc) => hasFinished(alloc) && isOfJob(alloc, job));
+  if (Condition === 'started') return running.length > 0 || allocs.some(hasFinished);
   return running.some((alloc) => isReady(state, alloc));
 }

@@ -95,10 +95,7 @@ function groupViews(state: StateReader, job: Job): GroupView[] {
   const groups =
     job.Type === 'service' && !job.Stop ? (job.TaskGroups ?? []).filter(({ Count }) => Count > 1) : [];
   if (groups.length === 0) return [];
-  const own = state
-    .allocsByJob(job.Namespace, job.ID)
-    .filter(({ Job }) => Job?.CreateIndex === job.CreateIndex);
-  const byGroup = Map.groupBy(own, ({ TaskGroup }) => TaskGroup);
+  const byGroup = Map.groupBy(state.allocsByJob(job.Namespace, job.ID), ({ TaskGroup }) => TaskGroup);
   return groups.map((group) => {
     const allocs = byGroup.get(group.Name) ?? [];
     return { job, group, allocs, live: allocs.filter((alloc) => !isTerminal(alloc)) };

@@ -49,7 +49,7 @@ export const groupName = ({ Namespace, JobID, TaskGroup }: GroupRef): string =>
 /** Returns the allocations of a group that serve, at least in part. */
 export const servingAllocs = (state: StateReader, { Namespace, JobID, TaskGroup }: GroupRef): Allocation[] =>
   state
-    .allocsByJob(Namespace, JobID)
+    .activeAllocsIncludingPurged(Namespace, JobID)
     .filter(
       (each) => each.TaskGroup === TaskGroup && servingLevelOf(state, each, null) >= servingLevel.unproven,
     );

@@ -68,9 +68,9 @@ function isRevoked(state: StateReader, nodeId: string): boolean {
  */
 export function mayOutliveAgent(state: StateReader, alloc: Allocation): boolean {
   const { Job: ran, TaskGroup, NodeID, ClientStatus } = alloc;
-  const job = state.job(alloc.Namespace, alloc.JobID);
+  const job = state.jobOfAlloc(alloc);
   const node = state.node(NodeID);
-  if (!node || !job || job.Stop || ran?.CreateIndex !== job.CreateIndex) return false;
+  if (!node || !ran || !job || job.Stop) return false;
   if (isExpelled(node) || alloc.DesiredTransition.Migrate) return false;
   const isLost = ClientStatus === 'lost' && node.Status !== 'ready';
   if (!isLost && (isTerminal(alloc) || ClientStatus === 'pending')) return false;

@@ -105,7 +105,7 @@ function formerNodeId(
   // Without a creation event, as for host volumes, the evidence is an instance's first start on another machine.
   if (hadBackup || writers.length > 0 || row.Generation > 0 || !hasWrittenTo(alloc, row)) return undefined;
   const [previous] = state
-    .allocsByJob(row.Namespace, alloc.JobID)
+    .allocsIncludingPurged(row.Namespace, alloc.JobID)
     .filter(
       (each) => each.Name === alloc.Name && each.CreateIndex < alloc.CreateIndex && hasWrittenTo(each, row),
     )

@@ -129,7 +129,7 @@ export function volumeSources(state: StateReader): Source[] {
       rows.set(ID, newBackupSource({ ID, Kind: 'host', Namespace, Name, NodeID: '' }));
 
   for (const { Namespace, ID } of state.byIndex('jobs', 'data', 'yes'))
-    for (const alloc of state.allocsByJob(Namespace, ID))
+    for (const alloc of state.allocsIncludingPurged(Namespace, ID))
       for (const use of allocVolumeUses(alloc)) {
         const row = newVolumeRow(state, alloc, use);
         if (row) rows.set(row.ID, row);

@@ -20,13 +20,6 @@ export function isTerminalDeployment({ Status }: Pick<Deployment, 'Status'>): bo
   return Status === 'failed' || Status === 'successful' || Status === 'cancelled';
 }
 
-/** Returns a job's deployments, newest first. Those of a purged job with its ID stay until garbage collection. */
-export const deploymentsOfJob = (state: StateReader, job: Job): Deployment[] =>
-  state
-    .deploymentsByJob(job.Namespace, job.ID)
-    .filter(({ JobCreateIndex }) => JobCreateIndex === job.CreateIndex)
-    .sort((a, b) => b.CreateIndex - a.CreateIndex);
-
 /** Returns the latest deployment of a job version. */
 export const deploymentOfVersion = (state: StateReader, job: Job): Deployment | undefined =>
-  deploymentsOfJob(state, job).find(({ JobVersion }) => JobVersion === job.Version);
+  state.deploymentsByJob(job.Namespace, job.ID).find(({ JobVersion }) => JobVersion === job.Version);

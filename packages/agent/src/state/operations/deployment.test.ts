@@ -42,6 +42,7 @@ function deploying(options: { canaries?: number; canary?: boolean } = {}): TestS
     ID: 'd',
     Namespace: 'default',
     JobID: 'web',
+    JobCreateIndex: job.CreateIndex,
     JobVersion: 0,
     Status: 'running',
     StatusDescription: 'Deployment is running but requires manual promotion',

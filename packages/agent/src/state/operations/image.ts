@@ -2,7 +2,7 @@
 // Pushed images: their blobs, their names, and what keeps them.
 
 import { AppError } from '#base';
-import { isClientTerminal, type PushedReference, pinnedImageIds } from '#model';
+import { type PushedReference, pinnedImageIds } from '#model';
 import type { StateReader } from '../reader.ts';
 import { type ImageBlobRow, type ImageRow, imageKey } from '../tables/image-rows.ts';
 import { jobPrefix } from '../tables/keys.ts';
@@ -42,7 +42,7 @@ export function imageUsers(state: StateReader, namespace: string): ReadonlyMap<s
     .list('jobVersions', { prefix: jobPrefix(namespace, '') })
     .filter(
       ({ Job: { ID } }) =>
-        state.job(namespace, ID) || !state.allocsByJob(namespace, ID).every(isClientTerminal),
+        state.job(namespace, ID) || state.activeAllocsIncludingPurged(namespace, ID).length > 0,
     );
   for (const { Job: job } of [...versions, ...drafts])
     for (const id of pinnedImageIds(job.TaskGroups ?? []))

@@ -334,7 +334,7 @@ test('a rolling restart begins with a failing member, and an automatic one spare
     const view = {
       job: state.job.bind(state),
       reportedChecks: state.reportedChecks.bind(state),
-      allocsByJob: () => allocs,
+      allocsIncludingPurged: () => allocs,
       evalsByJob: () => [],
       latestDeployment: () => undefined,
     };

@@ -48,10 +48,8 @@ test('a service that has finished needs no volume, unless it finished in a purge
   const servicesAfter = (CreateIndex: number): number => {
     const Job = { ...job, CreateIndex, TaskGroups: [group] };
     const ended = [{ ...alloc, Job, ClientStatus: 'complete', TaskStates }];
-    const state = new Proxy(cluster.state, {
-      get: (own, name) =>
-        String(name).startsWith('allocsBy') ? () => ended : Reflect.get(own, name).bind(own),
-    });
+    const rows = { allocsIncludingPurged: () => ended, allocsByNode: () => ended };
+    const state = Object.assign(Object.create(cluster.state), rows);
     return servicesOn(state, [VolumeID]).length;
   };
   assert.deepEqual([servicesAfter(job.CreateIndex), servicesAfter(job.CreateIndex - 1)], [0, 1]);

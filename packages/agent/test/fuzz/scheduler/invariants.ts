@@ -95,7 +95,7 @@ function assertConstraints(alloc: Allocation, node: Node): void {
 export function assertDistinct(harness: SchedulerHarness, jobId: string): void {
   const job = harness.job('default', jobId);
   const live = harness
-    .allocsByJob('default', jobId)
+    .allocsIncludingPurged('default', jobId)
     .filter((alloc) => wanted(alloc) && !ended(alloc) && alloc.Job?.Version === job?.Version);
   for (const { Operand, RTarget } of job?.Constraints ?? []) {
     const places = live.map((alloc) => {
@@ -113,7 +113,7 @@ export function assertDistinct(harness: SchedulerHarness, jobId: string): void {
 /** Asserts that no two live allocations that are desired to run share a name, except for canaries. */
 export function assertNames(harness: SchedulerHarness, jobId: string): void {
   const live = harness
-    .allocsByJob('default', jobId)
+    .allocsIncludingPurged('default', jobId)
     .filter((alloc) => wanted(alloc) && !ended(alloc) && alloc.DeploymentStatus?.Canary !== true);
   const names = live.map((alloc) => alloc.Name);
   assert.equal(new Set(names).size, names.length, names.join(' '));

@@ -262,7 +262,7 @@ function assertCount(harness: SchedulerHarness, id: string): void {
   if (!job) return;
   const count = job.Stop ? 0 : (job.TaskGroups?.[0]?.Count ?? 0);
   const live = harness
-    .allocsByJob('default', id)
+    .allocsIncludingPurged('default', id)
     .filter((a) => a.DesiredStatus === 'run' && !['complete', 'failed', 'lost'].includes(a.ClientStatus));
   const canaries = live.filter((alloc) => alloc.DeploymentStatus?.Canary === true);
   assert.ok(live.length - canaries.length <= count, `${id}: ${live.length} of ${count}`);

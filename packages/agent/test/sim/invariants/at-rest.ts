@@ -76,7 +76,7 @@ function* tasksAlive({ state, machines }: RestInput): Generator<string> {
 
 function liveOf(state: StateSnapshot, job: Job, group?: string): Allocation[] {
   return state
-    .allocsByJob(job.Namespace, job.ID)
+    .allocsIncludingPurged(job.Namespace, job.ID)
     .filter(
       (alloc) =>
         alloc.DesiredStatus === 'run' &&
@@ -161,7 +161,7 @@ function* systemCount(state: StateSnapshot, job: Job, group: TaskGroup): Generat
 function* batchCount(state: StateSnapshot, job: Job, group: TaskGroup): Generator<string> {
   if (job.Status === 'dead') return;
   const own = state
-    .allocsByJob(job.Namespace, job.ID)
+    .allocsIncludingPurged(job.Namespace, job.ID)
     .filter((alloc) => alloc.TaskGroup === group.Name && alloc.Job?.CreateIndex === job.CreateIndex);
   const waits = state
     .evalsByJob(job.Namespace, job.ID)
@@ -280,7 +280,7 @@ function* summaries({ state }: RestInput): Generator<string> {
     }
     for (const { Name } of job.TaskGroups ?? []) {
       const counted: Record<string, number> = {};
-      for (const alloc of state.allocsByJob(job.Namespace, job.ID)) {
+      for (const alloc of state.allocsIncludingPurged(job.Namespace, job.ID)) {
         if (alloc.TaskGroup !== Name || alloc.Job?.CreateIndex !== job.CreateIndex) continue;
         const counter = summaryCounter(alloc);
         if (counter) counted[counter] = (counted[counter] ?? 0) + 1;
@@ -322,7 +322,7 @@ function* compareChildren(state: StateSnapshot, job: Job): Generator<string> {
 function* jobStatuses({ state }: RestInput): Generator<string> {
   for (const job of state.jobs()) {
     const live = state
-      .allocsByJob(job.Namespace, job.ID)
+      .allocsIncludingPurged(job.Namespace, job.ID)
       .some((alloc) => !hasEnded(alloc) && alloc.DesiredStatus === 'run');
     if (live && job.Status === 'dead') yield `${job.ID} is dead and has live allocations`;
     const open = state
@@ -342,7 +342,7 @@ function* periodic({ state }: RestInput): Generator<string> {
       const groups = child.TaskGroups ?? [];
       for (const group of groups) {
         const names = new Map<string, number>();
-        for (const alloc of state.allocsByJob(child.Namespace, child.ID)) {
+        for (const alloc of state.allocsIncludingPurged(child.Namespace, child.ID)) {
           if (
             alloc.TaskGroup !== group.Name ||
             alloc.ClientStatus !== 'complete' ||

@@ -108,7 +108,7 @@ export class DuringChecks {
     const job = state.job(namespace, jobId);
     if (!job || job.Type === 'system' || job.Type === 'sysbatch') return;
     const seen = new Map<string, Allocation>();
-    for (const alloc of state.allocsByJob(namespace, jobId)) {
+    for (const alloc of state.allocsIncludingPurged(namespace, jobId)) {
       if (alloc.DesiredStatus !== 'run' || hasEnded(alloc) || alloc.ClientStatus === 'unknown') continue;
       if (alloc.DeploymentStatus?.Canary || alloc.Job?.CreateIndex !== job.CreateIndex) continue;
       const other = seen.get(alloc.Name);

@@ -11,7 +11,9 @@ export const describeAlloc = ({ Name, Job, NodeName }: Allocation): string =>
   `${Name} v${Job?.Version} on ${NodeName}`;
 
 const siblingsOf = (state: StateReader, alloc: Allocation): Allocation[] =>
-  state.allocsByJob(alloc.Namespace, alloc.JobID).filter(({ TaskGroup }) => TaskGroup === alloc.TaskGroup);
+  state
+    .allocsIncludingPurged(alloc.Namespace, alloc.JobID)
+    .filter(({ TaskGroup }) => TaskGroup === alloc.TaskGroup);
 
 /** Whether the servers have decided that an allocation stops or restarts without waiting for anything else. */
 export function isOrderedDown({ DesiredStatus, DesiredTransition }: Allocation): boolean {

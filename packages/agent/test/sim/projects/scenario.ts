@@ -318,7 +318,9 @@ export class ProjectScenario {
     if (!why) return isLost;
     // A release that has waited for its node may only begin now.
     const isStarting = (): boolean =>
-      world.state.allocsByJob(namespace, projectId).some(({ ClientStatus }) => ClientStatus === 'pending');
+      world.state
+        .allocsIncludingPurged(namespace, projectId)
+        .some(({ ClientStatus }) => ClientStatus === 'pending');
     await world.until(() => !isStarting(), outageMs);
     if (await world.until(() => model.matches(world.running(namespace)), outageMs)) return isLost;
     // A real node reports the failing check of such a container, which gives `check-failing`. These machines report no checks.

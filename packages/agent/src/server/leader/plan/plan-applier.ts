@@ -127,7 +127,7 @@ function isStale(state: StateReader, plan: Plan): boolean {
   // The evaluation was deleted, or predates a restore.
   if (!evaluation || isTerminalEval(evaluation)) return true;
   return state
-    .allocOutlinesByJob(evaluation.Namespace, evaluation.JobID)
+    .allocOutlinesIncludingPurged(evaluation.Namespace, evaluation.JobID)
     .some((alloc) => alloc.AllocModifyIndex > plan.snapshotIndex);
 }
 
@@ -142,7 +142,7 @@ function losesReturnedNode(state: StateReader, plan: Plan): boolean {
 
 /** Whether a plan places allocations for a deployment that has failed since the scheduler's snapshot. */
 function continuesFailedDeployment(state: StateReader, plan: Plan): boolean {
-  const deployment = plan.job && state.latestDeployment(plan.job.Namespace, plan.job.ID);
+  const deployment = plan.job && state.deploymentsIncludingPurged(plan.job.Namespace, plan.job.ID)[0];
   if (deployment?.Status !== 'failed' || deployment.ModifyIndex <= plan.snapshotIndex) return false;
   return each(plan.nodeAllocation).some(({ DeploymentID }) => DeploymentID === deployment.ID);
 }

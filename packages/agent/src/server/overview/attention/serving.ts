@@ -83,7 +83,7 @@ export function unreachableGroupIssues(
   const isLost = ({ job, name, nodeIds }: RunningGroup): boolean =>
     nodeIds.every((id) => unreachable.has(id)) &&
     !state
-      .allocOutlinesByJob(job.Namespace, job.ID)
+      .allocOutlinesIncludingPurged(job.Namespace, job.ID)
       .some(
         (each) => each.TaskGroup === name && each.ClientStatus === 'running' && !unreachable.has(each.NodeID),
       );

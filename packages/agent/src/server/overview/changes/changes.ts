@@ -3,7 +3,7 @@
 // each change, comes from the servers' recent calls.
 
 import { type Change, isOperationOpen, type Job, type JobDiff, type RecentCall } from '@serai/api';
-import { diffJobs, isProjectJob, jobBytes } from '#model';
+import { diffJobs, isProjectJob, isSameJob, jobBytes } from '#model';
 import { isProjectOperation, type StateReader } from '#state';
 import { isStepOf, mergeActions, type ProjectOperation } from './actions.ts';
 
@@ -108,7 +108,7 @@ function versions(
     const isOwn = job.ParentID === '' && isWanted(wanted, { Namespace: job.Namespace, JobID: job.ID });
     if (!isOwn || atMs < wanted.sinceMs) continue;
     // Versions of a purged job stay in the table while allocations refer to them.
-    if (state.job(job.Namespace, job.ID)?.CreateIndex === job.CreateIndex) found.push({ job, atMs });
+    if (isSameJob(state.job(job.Namespace, job.ID), job)) found.push({ job, atMs });
   }
   return found
     .sort((a, b) => b.atMs - a.atMs)
@@ -135,7 +135,7 @@ function versionText(state: StateReader, job: Job): string {
   const name = `version ${job.Version}`;
   if (job.Version === 0) return `${name}: new`;
   const before = state.jobVersion(job.Namespace, job.ID, job.Version - 1);
-  if (!before || before.CreateIndex !== job.CreateIndex) return name;
+  if (!before) return name;
   if (Math.max(jobBytes(before), jobBytes(job)) > describedBytes) return name;
   const fields = changedFields(diffJobs(before, job));
   const more = fields.length > maxFields ? ` and ${fields.length - maxFields} more` : '';

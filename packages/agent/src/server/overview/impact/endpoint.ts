@@ -121,7 +121,7 @@ function parseImpactQuery(
     return {
       state,
       action,
-      allocs: live(state.allocsByJob(namespace, args.JobID)),
+      allocs: live(state.activeAllocsIncludingPurged(namespace, args.JobID)),
       leaving: none,
       isWhole: true,
     };

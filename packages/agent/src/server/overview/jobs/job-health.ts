@@ -20,13 +20,7 @@ import {
   mayFinish,
   runsOnce,
 } from '#model';
-import {
-  awaitsPromotion,
-  deploymentOfVersion,
-  deploymentsOfJob,
-  isTerminalDeployment,
-  type StateReader,
-} from '#state';
+import { awaitsPromotion, deploymentOfVersion, isTerminalDeployment, type StateReader } from '#state';
 import { shouldServe } from '../status/absence.ts';
 import { restartedCrashes } from '../status/crashes.ts';
 import { awaitsChecks, failingChecksOf } from '../status/failing-checks.ts';
@@ -162,7 +156,7 @@ function lastLaunchFailed(state: StateReader, job: Job): boolean {
 }
 
 function rollOut(state: StateReader, job: Job): JobOverview['Deployment'] {
-  const [latest] = deploymentsOfJob(state, job);
+  const latest = state.latestDeployment(job.Namespace, job.ID);
   if (!latest || isTerminalDeployment(latest)) return null;
   const groups = Object.values(latest.TaskGroups ?? {});
   const due = groups.map(({ RequireProgressBy }) => Date.parse(RequireProgressBy)).filter((ms) => ms > 0);

@@ -22,7 +22,7 @@ function groupPlacement(
   { showsNodes }: { readonly showsNodes: boolean },
 ): GroupPlacement {
   const placed = state
-    .allocsByJob(job.Namespace, job.ID)
+    .activeAllocsIncludingPurged(job.Namespace, job.ID)
     .filter((alloc) => alloc.TaskGroup === group.Name && !isTerminal(alloc)).length;
   const advice = room.waitingFor ? undefined : dataAdvice({ state, job, group }, room, showsNodes);
   const why = advice?.why ?? explainPlacementFailure(room);

@@ -4,7 +4,7 @@
 import type { Allocation, Evaluation, Job, TaskState } from '@serai/api';
 import { findTaskGroup, hasFinished, isSystemLike, isVolumeRefusal, runsOnce } from '#model';
 import { dependencyWaitMessage, isOrdinaryWait } from '#scheduler';
-import { deploymentsOfJob, lastRuns, runOutcome, type StateReader } from '#state';
+import { lastRuns, runOutcome, type StateReader } from '#state';
 import { lastFailure } from './failures.ts';
 import type { InstanceProblem, JobView, Problem, Service } from './service.ts';
 
@@ -89,7 +89,7 @@ export interface Placement {
 
 /** Reads what keeps a job's groups from being placed. */
 export function placementOf({ state, job }: JobView): Placement {
-  const [deployment] = deploymentsOfJob(state, job);
+  const deployment = state.latestDeployment(job.Namespace, job.ID);
   return {
     blocked: state.evalsByJob(job.Namespace, job.ID).filter(({ Status }) => Status === 'blocked'),
     waits: new Map(Object.entries((deployment?.Status !== 'failed' && deployment?.Waiting) || {})),

@@ -2,7 +2,7 @@
 // What a status is about, and what can be wrong with it.
 
 import type { Allocation, Job, TaskGroup } from '@serai/api';
-import { isOfJob, isProjectJob, isTerminal } from '#model';
+import { isProjectJob, isTerminal } from '#model';
 import type { StateReader } from '#state';
 import type { TaskFailure } from './failures.ts';
 
@@ -17,7 +17,7 @@ export interface JobView {
 
 /** Reads a job's allocations. */
 export function jobView(state: StateReader, job: Job): JobView {
-  const allocs = state.allocsByJob(job.Namespace, job.ID).filter((alloc) => isOfJob(alloc, job));
+  const allocs = state.allocsByJob(job.Namespace, job.ID);
   return { state, job, allocs, live: allocs.filter((alloc) => !isTerminal(alloc)) };
 }
 

@@ -60,7 +60,10 @@ export function volumeToRead(state: StateReader, source: Source): Source {
 export function requireSpareMember(state: StateReader, source: Source): void {
   const alloc = healthyUser(state, source);
   const group = alloc && findTaskGroup(state.job(alloc.Namespace, alloc.JobID), alloc.TaskGroup);
-  if (group && spareReplicas(state, group, state.allocsByJob(alloc.Namespace, alloc.JobID)) < 1)
+  if (
+    group &&
+    spareReplicas(state, group, state.activeAllocsIncludingPurged(alloc.Namespace, alloc.JobID)) < 1
+  )
     throw new AppError(
       'conflict',
       `${labelOf(source.row)} is one of the last healthy members of job ${alloc.JobID}: repair the others first`,

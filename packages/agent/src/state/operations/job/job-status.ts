@@ -11,7 +11,7 @@ import { moveChild } from './job-summary.ts';
 /** Computes a job's current status from its allocations and evaluations. */
 export function computeJobStatus(tx: Tx, job: Job, options: { collected?: boolean } = {}): Job['Status'] {
   const key = jobKey(job.Namespace, job.ID);
-  const allocs = tx.allocOutlines.eachInIndex('job', key);
+  const allocs = tx.allocOutlinesIncludingPurged(job.Namespace, job.ID);
   const evalsDeleted = options.collected ?? false;
   const status = deriveJobStatus(job, allocs, tx.eachByIndex('evals', 'job', key), { evalsDeleted });
   if (status !== 'dead' || !job.Release || job.Stop) return status;

@@ -6,6 +6,7 @@ import type { Allocation, Evaluation, Job, JobSummary, TaskGroupSummary } from '
 import {
   countChildren,
   emptyGroupSummary,
+  isOfJob,
   isParameterized,
   isPeriodic,
   jobSummaryFor,
@@ -30,7 +31,7 @@ export class SummaryChanges {
   add(before: Allocation | undefined, after: Allocation): void {
     const key = jobKey(after.Namespace, after.JobID);
     const summary = this.#tx.get('jobSummaries', key);
-    if (!summary || summary.CreateIndex !== (after.Job?.CreateIndex ?? summary.CreateIndex)) return;
+    if (!summary || !isOfJob(after, summary)) return;
     const from = before && summaryCounter(before);
     const to = summaryCounter(after);
     if (from === to) return;
@@ -174,9 +175,7 @@ export function reconcileSummaries(tx: Tx): void {
     for (const [name, counts] of Object.entries(existing?.Summary ?? {})) queued[name] = counts.Queued;
     const summary = jobSummaryFor({
       job,
-      allocs: tx
-        .allocsByJob(job.Namespace, job.ID)
-        .filter((alloc) => (alloc.Job?.CreateIndex ?? job.CreateIndex) === job.CreateIndex),
+      allocs: tx.allocsByJob(job.Namespace, job.ID),
       queued,
       childStatuses: tx.jobsByParent(job.Namespace, job.ID).map(({ Status }) => Status),
       createIndex: job.CreateIndex,

@@ -4,6 +4,7 @@
 
 import type { Job, JobVersionTag } from '@serai/api';
 import { rejected500 } from '#base';
+import { isSameJob } from '#model';
 import { jobVersionKey, jobVersionsPrefix, submissionKey } from '../../tables/keys.ts';
 import { type JobVersion, jobVersionOf } from '../../tables/rows.ts';
 import type { Tx } from '../../tx.ts';
@@ -36,7 +37,8 @@ export function pruneVersions(tx: Tx, namespace: string, jobId: string, tracked 
   const candidates = rows.filter((row) => !kept.has(row) && !released.includes(row.Job.Version));
   if (candidates.length === 0) return;
   const used = new Set<string>();
-  for (const { Job: job } of tx.allocOutlinesByJob(namespace, jobId)) if (job) used.add(jobVersionKey(job));
+  for (const { Job: job } of tx.allocOutlinesIncludingPurged(namespace, jobId))
+    if (job) used.add(jobVersionKey(job));
   for (const row of candidates) {
     const key = jobVersionKey(row.Job);
     if (!used.has(key)) tx.delete('jobVersions', key);
@@ -45,7 +47,7 @@ export function pruneVersions(tx: Tx, namespace: string, jobId: string, tracked 
 
 function keptVersions(job: Job | undefined, rows: readonly JobVersion[], tracked: number): Set<JobVersion> {
   if (!job) return new Set();
-  const mine = rows.filter((row) => row.Job.CreateIndex === job.CreateIndex);
+  const mine = rows.filter((row) => isSameJob(row.Job, job));
   const kept = new Set(mine.filter((row) => row.Tag !== null));
   // Tagged versions are not counted.
   const own = mine.filter((row) => row.Tag === null);

@@ -2,14 +2,7 @@
 // The past and next runs of a Compose project's scheduled services.
 
 import type { Allocation, Job } from '@serai/api';
-import {
-  isClientTerminal,
-  isScheduledRun,
-  isStoppedGroup,
-  nextRunMs,
-  scheduledGroups,
-  scheduleOfGroup,
-} from '#model';
+import { isScheduledRun, isStoppedGroup, nextRunMs, scheduledGroups, scheduleOfGroup } from '#model';
 import type { StateReader } from '../../reader.ts';
 import type { NextRun } from '../../tables/rows.ts';
 import type { Tx } from '../../tx.ts';
@@ -60,7 +53,7 @@ export const runsOfService = (
 
 /** Whether a run has yet to start or to exit. */
 export const isRunLive = (state: StateReader, run: Job): boolean =>
-  run.Status !== 'dead' || !state.allocsByJob(run.Namespace, run.ID).every(isClientTerminal);
+  run.Status !== 'dead' || state.activeAllocsIncludingPurged(run.Namespace, run.ID).length > 0;
 
 /** Returns a service's newest scheduled run, and the newest that has ended by itself. Garbage collection keeps both. */
 export function lastRuns(
@@ -97,5 +90,4 @@ export const scheduledAllocs = (
   state
     .jobsByParent(Namespace, ID)
     .filter(isScheduledRun)
-    .flatMap((run) => state.allocsByJob(Namespace, run.ID))
-    .filter((alloc) => !isClientTerminal(alloc));
+    .flatMap((run) => state.activeAllocsIncludingPurged(Namespace, run.ID));

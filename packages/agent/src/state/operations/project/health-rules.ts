@@ -24,10 +24,7 @@ export function withHealthRules(state: StateReader, job: Job, previous: Job | un
   const selected = job.Meta?.[composeDefaultsKey] ?? state.schedulerConfig().ComposeDefaults;
   const { checksImages } = composeDefaults(selected, findProject(state, job.Namespace, job.ID));
 
-  const allocs = state
-    .allocsByJob(job.Namespace, job.ID)
-    .filter(({ CreateIndex }) => CreateIndex >= job.CreateIndex)
-    .sort((a, b) => b.CreateIndex - a.CreateIndex);
+  const allocs = state.allocsByJob(job.Namespace, job.ID).toSorted((a, b) => b.CreateIndex - a.CreateIndex);
   const Groups = { ...job.Release.Groups };
   // After a stop, a service may start on an empty volume, and no running release needs a quick rollback.
   for (const { Name } of job.TaskGroups ?? [])

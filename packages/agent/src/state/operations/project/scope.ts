@@ -3,7 +3,6 @@
 
 import type { Job, TaskGroup } from '@serai/api';
 import {
-  isOfJob,
   isProjectJob,
   maySkipFailedGroup,
   runsOnce,
@@ -27,7 +26,7 @@ export function withScope(
     current,
     stable: state.jobVersions(job.Namespace, job.ID).find(({ Stable, Stop }) => Stable && !Stop),
     deployment: deploymentOfVersion(state, current),
-    allocs: state.allocsByJob(job.Namespace, job.ID).filter((alloc) => isOfJob(alloc, current)),
+    allocs: state.allocsByJob(job.Namespace, job.ID),
   };
   return withSkippedGroups({ ...job, CreateIndex: current.CreateIndex }, before, request);
 }

@@ -75,8 +75,7 @@ const contents: readonly Reference[] = [
     error: 'non-terminal allocations',
     find: (state, name) =>
       [...state.jobs({ namespace: name })]
-        .flatMap(({ ID }) => state.allocsByJob(name, ID))
-        .filter((alloc) => !isClientTerminal(alloc))
+        .flatMap(({ ID }) => state.activeAllocsIncludingPurged(name, ID))
         .map(({ ID }) => ({ label: ID.slice(0, 8) })),
   },
   {
@@ -119,7 +118,7 @@ const contents: readonly Reference[] = [
     fate: 'removed',
     find: (state, namespace) =>
       jobsOf(state, namespace, { areDead: true })
-        .filter(({ ID }) => state.allocsByJob(namespace, ID).every(isClientTerminal))
+        .filter(({ ID }) => state.activeAllocsIncludingPurged(namespace, ID).length === 0)
         .map(({ ID: jobId }) => ({
           label: jobId,
           remove: (tx) => deleteJob(tx, { namespace, jobId }),

@@ -143,6 +143,13 @@ test('a command that changes state does nothing if a flag follows its arguments'
   }
 });
 
+test('compose run rejects an entrypoint that would end at a shell operator', async () => {
+  const { code, ui, transport } = await run('compose run -p shop -entrypoint=a\t&&\tb web');
+  assert.equal(code, 125);
+  assert.match(ui.err, /-entrypoint runs without a shell.*sh -c/s);
+  assert.equal(transport.requests.length, 0);
+});
+
 test('arguments after -- may look like flags', async () => {
   const { ui, transport } = await run('var put -- app/db -k=v');
   assert.doesNotMatch(ui.err, /Flags come before arguments/);

@@ -20,7 +20,7 @@ export {
   projectFiles,
   readProjectEnv,
 } from './read/project.ts';
-export { commandWords } from './read/values.ts';
+export { commandWords, isCutCommand } from './read/values.ts';
 export { changedMountWarnings, remotePathWarnings } from './release/changed-mounts.ts';
 export { composeConfig } from './release/config.ts';
 export { composeJobOf } from './release/converted-job.ts';

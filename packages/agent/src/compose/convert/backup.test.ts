@@ -93,22 +93,28 @@ test("an escaped variable in a dump command is left to the command's shell", () 
   assert.equal(job.TaskGroups?.[0]?.Tasks?.[0]?.Backup?.DumpCommand?.[2], `dump \${COMPOSE_DOLLAR}{PW}`);
 });
 
-test('a dump or restore command that ends at a shell operator is a risk, without quoting it', () => {
-  const risks = (key: string, command: string | string[]): string[] => {
-    const policy = { dump_command: 'dump', restore_command: 'load', [key]: command };
-    const text = JSON.stringify({
-      services: { db: { image: 'db:1', volumes: ['data:/data'] } },
-      volumes: { data: { 'x-serai-backup': policy } },
-    });
-    return convertCompose({ text, directoryName: 'shop', volumes: 'host' })
-      .findings.filter(({ kind, text }) => kind === 'risk' && text.includes(key))
-      .map(({ text }) => text);
-  };
+test('a dump or restore string that needs a shell is rejected, without quoting it', () => {
+  const cut = [
+    'save hunter2 && cat f',
+    'cat >hunter2',
+    'dump | hunter2',
+    'a; hunter2',
+    'a <hunter2',
+    'a\nhunter2',
+  ];
+  const whole = [
+    'sh -c "a && b"',
+    "sh -c 'a\nb'",
+    "load 'a>b'",
+    'load a\\|b',
+    '\ndump;\n',
+    ['sh', '-c', 'a | b'],
+  ];
   for (const key of ['dump_command', 'restore_command']) {
-    for (const cut of ['save hunter2 && cat f', 'cat >hunter2', 'dump | hunter2', 'a; hunter2', 'a <hunter2'])
-      assert.match(risks(key, cut).join(), /^(?!.*hunter2)db: .* volume data .*\[sh, -c, /, cut);
-    for (const whole of ['sh -c "a && b"', "load 'a>b'", 'load a\\|b', 'dump;\n', ['sh', '-c', 'a | b']])
-      assert.deepEqual(risks(key, whole), [], String(whole));
+    const message = RegExp(`^(?!.*hunter2).* volume data .*${key}.*\\[sh, -c, .*backups .*may be incomplete`);
+    for (const command of cut)
+      assert.throws(() => convertDump({ dump_command: 'dump', [key]: command }, {}), { message }, command);
+    for (const command of whole) convertDump({ dump_command: 'dump', [key]: command }, {});
   }
 });
 
@@ -118,14 +124,14 @@ test('a password with characters that split a command stays out of the job and o
 volumes: { data: { x-serai-backup: { dump_command: "dump -p\${PW} db", restore_command: load } } }`;
     return convertCompose({ text, directoryName: 'shop', volumes: 'host', variables: { PW }, ...more });
   };
-  for (const rest of ['&x', '\\x'])
-    assert.doesNotMatch(convertWith(`longprefix123${rest}`).hcl, /longprefix/);
+  assert.doesNotMatch(convertWith('longprefix123\\x').hcl, /longprefix/);
+  assert.throws(() => convertWith('longprefix123&x'), /^(?!.*longprefix).*list of its arguments/);
   assert.throws(() => convertWith("longprefix123'x"), /^(?!.*longprefix).*"dump" has no closing '/);
 
   // Concealing what an earlier release has exposed would restart the service.
-  const task = { Backup: { DumpCommand: ['dump', '-plongprefix123'] } };
+  const task = { Backup: { DumpCommand: ['dump', '-plongprefix123x'] } };
   const earlier = new Map([['db', { task, node: undefined, binds: new Map() }]]);
-  const { hcl, findings } = convertWith('longprefix123&x', { earlier });
+  const { hcl, findings } = convertWith('longprefix123\\x', { earlier });
   assert.match(hcl, /longprefix/);
   assert.match(JSON.stringify(findings), /all who may read jobs can see part of/);
 });

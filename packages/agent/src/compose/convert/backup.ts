@@ -6,6 +6,7 @@ import { backupModes, backupRecipes } from '#model';
 import {
   commandWords,
   isCutCommand,
+  isMultilineCommand,
   isYamlMapping,
   mappingOf,
   scalarString,
@@ -39,10 +40,6 @@ const invalid = (volume: string, problem: string): AppError =>
 
 const isDump = (policy: YamlMapping): boolean => Boolean(policy['recipe'] ?? policy['dump_command']);
 
-/** The command may hold a password, so it is not quoted. */
-const cutCommandText = (key: string, volume: string): string =>
-  `"${key}" of the volume ${volume} runs without a shell, and only up to its first ; & | < or >, so its data may be lost although the command succeeds. Write it as [sh, -c, "…"]`;
-
 /** Returns the `backup` block of a service's task, if it needs one. @throws AppError if a policy is invalid */
 export function backupBlock(context: ServiceContext, environment: ServiceEnvironment): HclNode[] {
   const { file, serviceName } = context;
@@ -52,8 +49,6 @@ export function backupBlock(context: ServiceContext, environment: ServiceEnviron
   const policies = Object.entries(file.volumes).flatMap(([volume, declared]) => {
     const policy = policyOf(volume, mappingOf(declared));
     if (!policy || !servicesOf(volume, policy, context).includes(serviceName)) return [];
-    for (const key of commandKeys.filter((each) => isCutCommand(policy[each])))
-      context.remark(cutCommandText(key, volume), 'risk');
     const label = volumeLabelOf(volume, context);
     const released = earlier?.ForVolumes?.find(({ Volume }) => Volume === label) ?? earlier;
     const body = [
@@ -92,6 +87,12 @@ function policyOf(volume: string, declared: YamlMapping): YamlMapping | undefine
       throw invalid(volume, `has the unknown key "${key}": use ${knownKeys.join(', ')}`);
     if (!(commandKeys.includes(key) ? commandWords(value)[0] : scalarString(value)))
       throw invalid(volume, `needs a value for "${key}"`);
+    // The command may hold a password, so it is not quoted.
+    if (commandKeys.includes(key) && (isCutCommand(value) || isMultilineCommand(value)))
+      throw invalid(
+        volume,
+        `has a "${key}" with ; & | < > or a line break, but it runs without a shell. Write it as [sh, -c, "…"], or as a list of its arguments. If it was released like this, earlier backups and restores may be incomplete: back up again after the next release`,
+      );
   }
   return given;
 }

@@ -58,8 +58,13 @@ export const commandWords = (value: unknown): string[] =>
 export const isCutCommand = (value: unknown): boolean =>
   typeof value === 'string' && /[^\s;]/.test(splitCommand(value).ignored);
 
-function splitCommand(value: string): { words: string[]; ignored: string } {
+/** Whether a Compose command is a string of several lines, which a shell would run as several commands. */
+export const isMultilineCommand = (value: unknown): boolean =>
+  typeof value === 'string' && splitCommand(value.trim()).hasLineBreak;
+
+function splitCommand(value: string): { words: string[]; ignored: string; hasLineBreak: boolean } {
   const found: string[] = [];
+  let hasLineBreak = false;
   let word: string | undefined;
   let quote = '';
   let at = 0;
@@ -81,6 +86,7 @@ function splitCommand(value: string): { words: string[]; ignored: string } {
     } else if (/\s/.test(char)) {
       if (word !== undefined) found.push(word);
       word = undefined;
+      hasLineBreak ||= char === '\n';
     } else word = (word ?? '') + char;
   }
   // Its arguments may hold a password.
@@ -90,7 +96,7 @@ function splitCommand(value: string): { words: string[]; ignored: string } {
       `the command that starts with ${JSON.stringify(found[0]?.slice(0, 100) ?? quote)} has no closing ${quote}`,
     );
   if (word !== undefined) found.push(word);
-  return { words: found, ignored: value.slice(at) };
+  return { words: found, ignored: value.slice(at), hasLineBreak };
 }
 
 const byteUnits: Readonly<Record<string, number>> = {

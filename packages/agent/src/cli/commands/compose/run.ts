@@ -7,6 +7,7 @@ import {
   checkServersSupportProjects,
   commandWords,
   findComposeDefaults,
+  isCutCommand,
 } from '#compose';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
@@ -134,12 +135,11 @@ function runRequestFromFlags(
 
   // The node would expand it.
   const literal = (word: string): string => word.replaceAll('${', () => '$${');
-  const given = flags.list('entrypoint');
   const wantsTty = flags.has('t') ? flags.bool('t') : isTty;
   return {
     Service: service,
     Command: (words[0] === '--' ? words.slice(1) : words).map(literal),
-    Entrypoint: given.length === 1 && given[0]?.includes(' ') ? commandWords(given[0]).map(literal) : given,
+    Entrypoint: entrypointWords(flags.list('entrypoint'), literal),
     Env: parseEnv(composeEnvPairs(flags.list('env'), context.env)),
     VolumeAccess,
     User: flags.text('user'),
@@ -147,6 +147,17 @@ function runRequestFromFlags(
     Attach: flags.bool('i') && !flags.bool('detach'),
     Tty: wantsTty && !flags.bool('no-tty') && !flags.bool('no-TTY'),
   };
+}
+
+/** Splits a single `-entrypoint` into words. Docker Compose would drop what follows a shell operator. */
+function entrypointWords(given: readonly string[], literal: (word: string) => string): readonly string[] {
+  const [line = '', ...others] = given;
+  if (others.length > 0 || !/\s/.test(line)) return given;
+  if (isCutCommand(line))
+    throw new UsageError(
+      `-entrypoint runs without a shell, so it would end at its first ; & | < or >. Write -entrypoint "sh -c '…'"`,
+    );
+  return commandWords(line).map(literal);
 }
 
 /** Whether the servers have the capability `operations`. Throws if they don't, and would ignore part of the request. */

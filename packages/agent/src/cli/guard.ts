@@ -35,6 +35,21 @@ export async function confirmLoss(
     throw new Error('Canceled: nothing was changed');
 }
 
+/**
+ * Guards a loss or weakening that the command line doesn't name: a person is asked, and a script is refused unless
+ * `isAccepted`. `flag` is the flag that accepts it. @throws Error without consent
+ */
+export async function confirmUnnamedLoss(
+  context: Pick<CommandContext, 'ui' | 'ask'>,
+  lines: readonly string[],
+  isAccepted: boolean,
+  flag = '-yes',
+): Promise<void> {
+  await confirmLoss(context, lines, isAccepted);
+  if (lines.length > 0 && !isAccepted && !context.ask)
+    throw new Error(`Nothing was changed. To accept this, pass ${flag}.`);
+}
+
 /** The same for a question that Serai 0.4.0 did not ask, and that must not stop what may be a script. */
 export const confirmNewLoss = (
   context: Pick<CommandContext, 'ui' | 'ask' | 'mayBeScript'>,

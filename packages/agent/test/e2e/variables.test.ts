@@ -23,8 +23,9 @@ test("variables survive a key rotation, and a task's workload identities are hid
 
   await agent.ok('var put -out none nomad/jobs/teller greeting=hello old=hush');
   const replaced = await agent.serai('var put -out none nomad/jobs/teller greeting=canary-4711');
-  assert.equal(replaced.code, 0);
+  assert.equal(replaced.code, 1);
   assert.match(replaced.stderr, /deletes its other items: "old"\./);
+  assert.doesNotMatch(await agent.ok('var put -force nomad/jobs/teller greeting=canary-4711'), /canary/);
   await agent.ok('operator root keyring rotate -full');
   assert.equal(await agent.ok('var get -item greeting nomad/jobs/teller'), 'canary-4711');
   assert.match(await agent.ok('operator root keyring list'), /active.*\n.*inactive/s);

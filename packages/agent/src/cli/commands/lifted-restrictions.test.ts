@@ -119,3 +119,38 @@ test("detaching a policy, and reusing a deleted namespace's name, are guarded", 
   );
   assert.match(await run('namespace apply team'), /^0 .*apply to the new one/s);
 });
+
+test('var put deletes other items only with consent', async (t) => {
+  const run = await setUp(t);
+  const password = (): Promise<string> => run('var get -item=password db');
+  assert.match(await run('var put db user=one password=hush'), /^0 /);
+  assert.match(await run('var put db user=two password=hush'), /^0 /);
+  assert.match(await run('var put db user=two'), /^1 .*other items: "password".*pass -force/s);
+  assert.match(await run('var put db user=two', { answer: 'n' }), /^1 .*Canceled/s);
+
+  const policy = 'writer';
+  const file = 'namespace "default" {\nvariables {\npath "*" { capabilities = ["write"] }\n}\n}';
+  assert.match(await run(`acl policy apply ${policy} -`, { file }), /^0 /);
+  assert.match(await run('var put new a=b', { policy }), /^0 /);
+  assert.match(await run('var put db user=two', { policy }), /^1 .*may not read it.*pass -force/s);
+  assert.match(await password(), /^0 hush/);
+
+  assert.match(await run('var put db user=two', { answer: 'y' }), /^0 /);
+  assert.match(await password(), /^1 /);
+  assert.match(await run('var put -force db other=x', { policy }), /^0 /);
+});
+
+test('a write prints no secret unless a flag asks for it', async (t) => {
+  const run = await setUp(t);
+  for (const line of ['var put db password=hush', 'var patch db color=blue'])
+    assert.match(await run(line), /^0 (?!.*hush).*"ModifyIndex".*"ItemNames".*"password"/s);
+  assert.match(await run('var patch -out=json db color=red'), /"password": "hush"/);
+
+  const [accessor, secret] =
+    (await run('acl token self -t {{.AccessorID}},{{.SecretID}}')).match(/[\w-]{36}/g) ?? [];
+  assert.ok(secret);
+  assert.match(
+    await run(`acl token update -name=renamed ${accessor}`),
+    RegExp(`^0 (?!.*${secret}).*renamed`, 's'),
+  );
+});

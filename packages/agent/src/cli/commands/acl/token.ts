@@ -215,10 +215,8 @@ secret and the expiry cannot be changed.`,
     };
     const known = await attempting('Error fetching token', client.value(routes.aclTokens.get, { params }));
     const body = changed(known, flags);
-    const token = await attempting(
-      'Error updating token',
-      client.value(routes.aclTokens.put, { params, body }),
-    );
+    const writing = client.value(routes.aclTokens.put, { params, body });
+    const token = { ...(await attempting('Error updating token', writing)), SecretID: '' };
     for (const warning of token.Warnings ?? []) context.ui.warn(warning);
     if (await printData(context, flags, { value: token, schema: schemaOf(routes.aclTokens.put) })) return 0;
     context.ui.output(tokenText(token, context.ui));

@@ -22,6 +22,15 @@ export const variableOutputFlags = {
   template: { kind: 'text', help: 'Template for -out go-template.' },
 } satisfies FlagSpecs;
 
+/** The same flags for the commands that write a variable. */
+export const variableWriteFlags = {
+  ...variableOutputFlags,
+  out: {
+    ...variableOutputFlags.out,
+    help: 'Print the variable with its values in this format. Default: only its metadata and item names.',
+  },
+} satisfies FlagSpecs;
+
 /** Returns the validated output format of a `var` command. Call it before sending any request. */
 export function variableOutputFormat(
   { ui }: Pick<CommandContext, 'ui'>,
@@ -37,6 +46,10 @@ export function variableOutputFormat(
   return out;
 }
 
+/** Returns the output format of a write, which is `names` unless a flag asks for the values. */
+export const variableWriteFormat: typeof variableOutputFormat = (context, flags) =>
+  flags.text('out') === '' && !flags.has('template') ? 'names' : variableOutputFormat(context, flags);
+
 /** Prints a Nomad variable for a `var` command, in the format `out` that the `-out` flag selected. */
 export async function printVariable(
   context: Pick<CommandContext, 'ui'>,
@@ -46,7 +59,11 @@ export async function printVariable(
   const { ui } = context;
   const { out, variable } = of;
   if (out === 'none') return;
-  if (out === 'table') ui.output(tableOf(ui, variable));
+  const items = Object.entries(variable.Items ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
+  const ItemNames = items.map(([name]) => name);
+  if (out === 'names' && !ui.interactive) ui.output(formatJson({ ...variable, Items: undefined, ItemNames }));
+  else if (out === 'names') ui.output(tableOf(ui, variable, ItemNames.join('\n')));
+  else if (out === 'table') ui.output(tableOf(ui, variable, formatKeyValue(items)));
   else if (out === 'hcl') ui.output(hclOf(variable));
   else if (out === 'json') ui.output(formatJson(variable));
   else ui.output(await renderGoTemplate(flags.text('template'), variable, schemaOf(routes.variables.get)));
@@ -62,7 +79,7 @@ export async function renderGoTemplate(
   return GoTemplate.parse('format', template).run(toTemplateValue(value, schema));
 }
 
-function tableOf(ui: Ui, variable: VariableResponse): string {
+function tableOf(ui: Ui, variable: VariableResponse, items: string): string {
   const { Lock: lock } = variable;
   const rows: [string, string][] = [
     ['Namespace', variable.Namespace],
@@ -73,8 +90,7 @@ function tableOf(ui: Ui, variable: VariableResponse): string {
     rows.push(['Modify Time', formatUnixNano(variable.ModifyTime)]);
   rows.push(['Check Index', String(variable.ModifyIndex)]);
   if (lock) rows.push(['Lock', lock.ID === '' ? `held, TTL ${lock.TTL}` : lock.ID]);
-  const items = Object.entries(variable.Items ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
-  return `${formatKeyValue(rows)}\n\n${heading(ui, 'Items')}\n${formatKeyValue(items)}`;
+  return `${formatKeyValue(rows)}\n\n${heading(ui, 'Items')}\n${items}`;
 }
 
 /** Formats a variable as an HCL file that `var put` accepts. */

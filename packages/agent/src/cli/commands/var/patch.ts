@@ -6,7 +6,7 @@ import { defineCommand } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import { variableFromArgs } from './arguments.ts';
-import { printVariable, variableOutputFlags, variableOutputFormat } from './output.ts';
+import { printVariable, variableWriteFlags, variableWriteFormat } from './output.ts';
 import { projectEditNotes } from './project-notes.ts';
 import { printCasConflict } from './put.ts';
 
@@ -16,12 +16,12 @@ export const command = defineCommand({
   help: `
 Sets or removes items of an existing variable, and keeps the others. Values are given as for "serai var put". It needs
 permission to read the variable, and fails if someone else changes it at the same moment.`,
-  flags: { remove: { kind: 'list', hint: 'key', help: 'Remove this item.' }, ...variableOutputFlags },
+  flags: { remove: { kind: 'list', hint: 'key', help: 'Remove this item.' }, ...variableWriteFlags },
   usesApi: true,
   rejectsLateFlags: true,
   flagsAnywhere: false,
   run: async (context, flags, args) => {
-    const out = variableOutputFormat(context, flags);
+    const out = variableWriteFormat(context, flags);
     const given = await variableFromArgs(context, args, '');
     const removed = flags.list('remove');
     if (removed.length + Object.keys(given.Items ?? {}).length === 0)

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { ApiError, decode, routes, unlessStatus, VariableResponse } from '@serai/api';
+import { ApiError, decode, routes, unlessStatus, type Variable, VariableResponse } from '@serai/api';
 import { UsageError } from '#base';
 import { type CommandContext, defineCommand } from '../../command.ts';
-import { connect } from '../../connection/api.ts';
+import { type Api, connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
-import { confirmLoss, previewLoss } from '../../guard.ts';
+import { confirmUnnamedLoss } from '../../guard.ts';
 import { formatUnixNano } from '../../output/format.ts';
 import { variableFromArgs } from './arguments.ts';
-import { printVariable, variableOutputFlags, variableOutputFormat } from './output.ts';
+import { printVariable, variableWriteFlags, variableWriteFormat } from './output.ts';
 import { projectEditNotes } from './project-notes.ts';
 
 const http = { conflict: 409 } as const;
@@ -21,7 +21,7 @@ export const command = defineCommand({
 Creates or replaces a variable with all of its items. Items come from an HCL or JSON file ("-" for standard input),
 from key=value arguments, or from both, in which case the arguments take precedence. A value of "@file" is read from
 that file, and a value of "-" from standard input, including any final newline. To use such a value literally, put a
-backslash before it. If the variable has other items, they are named and deleted; on a terminal, you are asked first.
+backslash before it. If that would delete other items of the variable, you are asked first, and a script needs -force.
 
 A file written by "var get -out json" contains the modify index, so it is stored only if the variable has not changed
 since. -force skips this check. If -namespace differs from the file's, it stores a copy there, unless one exists.`,
@@ -31,10 +31,10 @@ since. -force skips this check. If -namespace differs from the file's, it stores
       hint: 'index',
       help: 'Store only if the variable has this modify index. 0 requires that it does not exist.',
     },
-    force: { kind: 'bool', help: 'Store the variable regardless of its modify index.' },
+    force: { kind: 'bool', help: 'Store the variable regardless of its modify index and its other items.' },
     in: { kind: 'text', hint: 'hcl|json', help: 'Format of the file. Default: detected from its content.' },
     verbose: { kind: 'bool', help: 'Print progress messages.' },
-    ...variableOutputFlags,
+    ...variableWriteFlags,
   },
   usesApi: true,
   rejectsLateFlags: true,
@@ -42,36 +42,22 @@ since. -force skips this check. If -namespace differs from the file's, it stores
   run: async (context, flags, args) => {
     const format = flags.text('in');
     if (!['', 'hcl', 'json'].includes(format)) throw new UsageError('-in takes hcl or json');
-    const out = variableOutputFormat(context, flags);
+    const out = variableWriteFormat(context, flags);
     const given = await variableFromArgs(context, args, format);
     const input = { ...given, Namespace: flags.text('namespace') || given.Namespace };
     const isCopy = given.Namespace !== '' && input.Namespace !== given.Namespace;
     const checked = variableCasIndex(flags, given.ModifyIndex);
     // The file's index belongs to the source variable.
-    const cas = isCopy && checked !== undefined && !flags.has('check-index') ? 0 : checked;
-    const { client } = connect(context, flags);
+    const known = isCopy && checked !== undefined && !flags.has('check-index') ? 0 : checked;
+    const api = connect(context, flags);
+    const { client } = api;
     const options = input.Namespace === '' ? {} : { options: { namespace: input.Namespace } };
-    const query = cas === undefined ? {} : { cas };
     const params = { path: input.Path };
     if (flags.bool('verbose')) context.ui.error(`Writing to path ${JSON.stringify(input.Path)}`);
-    // A token may be allowed to write a variable without reading it.
-    const replaced =
-      cas === undefined && !flags.bool('force') && Object.keys(input.Items ?? {}).length > 0
-        ? await attempting(
-            'Error creating variable',
-            previewLoss(
-              context,
-              unlessStatus([404], client.value(routes.variables.get, { params, ...options })),
-              false,
-            ),
-          )
-        : undefined;
-    const dropped = Object.keys(replaced?.Items ?? {}).filter(
-      (key) => !Object.hasOwn(input.Items ?? {}, key),
-    );
-    const names = dropped.map((key) => JSON.stringify(key)).join(', ');
-    const loss = `Warning: replacing ${JSON.stringify(input.Path)} deletes its other items: ${names}. "serai var patch" keeps them, and -force skips this check.`;
-    await confirmLoss(context, names ? [loss] : [], false);
+    const isGuarded =
+      known === undefined && !flags.bool('force') && Object.keys(input.Items ?? {}).length > 0;
+    const cas = isGuarded ? await replaceableIndex(context, api, input) : known;
+    const query = cas === undefined ? {} : { cas };
     try {
       const variable = await client.value(routes.variables.put, { params, query, body: input, ...options });
       await printVariable(context, flags, { out, variable });
@@ -81,11 +67,37 @@ since. -force skips this check. If -namespace differs from the file's, it stores
       if (!(error instanceof ApiError) || error.status !== http.conflict) {
         return await attempting('Error creating variable', Promise.reject(error));
       }
+      if (isGuarded && !decode(VariableResponse, JSON.parse(error.text)).Lock)
+        throw new Error(
+          `Variable ${JSON.stringify(input.Path)} has just changed, or this token may not read it. To replace all of its items, pass -force.`,
+        );
       printCasConflict(context, error, cas, ', or use -force to overwrite it');
       return 1;
     }
   },
 });
+
+/**
+ * Guards the items that a write would delete, and returns the modify index of the variable that it may replace. That is 0
+ * for a token that may not read the variable, which can then only create it.
+ */
+async function replaceableIndex(
+  context: CommandContext,
+  { client }: Api,
+  { Path: path, Namespace: namespace, Items }: Pick<Variable, 'Path' | 'Namespace' | 'Items'>,
+): Promise<number> {
+  const place = { params: { path }, ...(namespace !== '' && { options: { namespace } }) };
+  const reading = unlessStatus([403, 404], client.value(routes.variables.get, place));
+  const stored = await attempting('Error creating variable', reading);
+
+  const names = Object.keys(stored?.Items ?? {})
+    .filter((key) => !Object.hasOwn(Items ?? {}, key))
+    .map((key) => JSON.stringify(key))
+    .join(', ');
+  const loss = `Replacing ${JSON.stringify(path)} deletes its other items: ${names}. "serai var patch" keeps them.`;
+  await confirmUnnamedLoss(context, names ? [loss] : [], false, '-force');
+  return stored?.ModifyIndex ?? 0;
+}
 
 /**
  * Returns the check-and-set index for a CLI write of a Nomad variable: `-check-index`, or else the variable's `known`

@@ -146,11 +146,9 @@ other -merge flags to keep them.`,
       Local: before.Local,
       ...grants,
     };
-    printFormatted(
-      call,
-      await attempting('Error updating token', api.write(Token, `acl/token/${id}`, { body })),
-      tokenText,
-    );
+    const writing = api.write(Token, `acl/token/${id}`, { body });
+    const { SecretID: _, ...token } = await attempting('Error updating token', writing);
+    printFormatted(call, token, tokenText);
     return 0;
   },
 });

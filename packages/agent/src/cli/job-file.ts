@@ -4,7 +4,7 @@
 import { dirname, resolve } from 'node:path';
 import { ApiError, type Input, type JobSpec, type JobSubmission } from '@serai/api';
 import { AppError, systemRandom, UsageError } from '#base';
-import { localFiles, type ParsedJob, parseJob, submittedVariables } from '#jobspec';
+import { localFiles, type ParsedJob, parseJob, type SensitiveValues, submittedVariables } from '#jobspec';
 import type { CommandContext } from './command.ts';
 import { readDocument } from './common-flags.ts';
 import { downloadText, fileUrlPath, isRemoteSource, type RemoteFile } from './connection/download.ts';
@@ -41,7 +41,7 @@ async function templateProblems(job: Input<JobSpec>): Promise<string[]> {
 const maxFileBytes = 4 * 1024 * 1024;
 
 /** A parsed job file, with its warnings and source. */
-interface JobFile {
+export interface JobFile {
   readonly job: Input<JobSpec>;
   readonly warnings: readonly string[];
   /** Unknown keys of a JSON job, which are ignored. Servers warn about them too. */
@@ -50,6 +50,7 @@ interface JobFile {
   readonly templateErrors: readonly string[];
   /** The source and variables, submitted with the job so that they can be shown later. */
   readonly submission: Input<JobSubmission>;
+  readonly sensitive: SensitiveValues;
   /** Adds the file position to each mistake in a driver's `config` that a server's errors or warnings name. */
   readonly withPositions: (text: string) => string;
 }
@@ -89,6 +90,7 @@ export async function readJobFile(
     leftOut: parsed.leftOut ?? [],
     withPositions: (text) => withPositions(text, parsed.configPositions ?? new Map()),
     submission: { Source: source, Format: parsed.format, ...submittedVariables(input) },
+    sensitive: parsed.sensitive ?? new Map(),
   };
 }
 

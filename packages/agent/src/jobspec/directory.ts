@@ -10,6 +10,7 @@ import { isCsiVolumeFile, parseCsiVolume } from './csi-volume-file.ts';
 import { parseIntentions } from './intention-file.ts';
 import { parseJob } from './parse.ts';
 import { parseNamespace } from './spec-file.ts';
+import { submittedVariables } from './submitted-variables.ts';
 import { parseVolume } from './volume-file.ts';
 
 /** Maximum number of files and directories below the directory of `serai apply` or a Git source. */
@@ -30,6 +31,8 @@ export interface DeclaredObjects {
   readonly isPartial: boolean;
   /** The IDs of the jobs in `.hcl` files that are ignored because of their names. They must not be pruned. */
   readonly ignoredJobs: readonly string[];
+  /** The strings in the values of the jobs' sensitive variables. */
+  readonly secrets: readonly string[];
 }
 
 /** What reading a directory of specifications may use. */
@@ -51,6 +54,7 @@ export function readDeclaredObjects(root: string, access: DirectoryAccess): Decl
   const objects: ApplyObject[] = [];
   const warnings: string[] = [];
   const errors: string[] = [];
+  const secrets: string[] = [];
   const { paths, emptyDirectories } = listFiles(root, warnings, access);
   const { isSubmodule = isInGitmodules } = access;
   const submodules = emptyDirectories.filter((path) => isSubmodule(resolve(root, path)));
@@ -72,7 +76,7 @@ export function readDeclaredObjects(root: string, access: DirectoryAccess): Decl
       continue;
     }
     try {
-      const found = parseFile({ root, path, warnings }, access);
+      const found = parseFile({ root, path, warnings, secrets }, access);
       bytes += Buffer.byteLength(JSON.stringify(found));
       objects.push(...found);
     } catch (error) {
@@ -88,7 +92,7 @@ export function readDeclaredObjects(root: string, access: DirectoryAccess): Decl
       'invalid',
       ['the directory declares no objects, such as jobs in *.nomad.hcl', ...warnings].join('\n'),
     );
-  return { objects, warnings, isPartial: submodules.length > 0, ignoredJobs };
+  return { objects, warnings, isPartial: submodules.length > 0, ignoredJobs, secrets };
 }
 
 /** Returns the label of a file's `job` block, if it has one. The file need not be valid or readable. */
@@ -144,7 +148,12 @@ function listFiles(
 }
 
 function parseFile(
-  { root, path, warnings }: { readonly root: string; readonly path: string; readonly warnings: string[] },
+  {
+    root,
+    path,
+    warnings,
+    secrets,
+  }: Record<'root' | 'path', string> & Record<'warnings' | 'secrets', string[]>,
   { random, filesAt, env = {} }: DirectoryAccess,
 ): ApplyObject[] {
   const files = filesAt(join(root, dirname(path)));
@@ -156,10 +165,11 @@ function parseFile(
     const varFiles = files.exists(`./${basename(name)}`) ? [{ name, text: read(name) }] : [];
     const parsed = parseJob({ source, filename: path, varFiles, env }, { random, files });
     warnings.push(...parsed.warnings, ...(parsed.leftOut ?? []));
+    for (const texts of parsed.sensitive?.values() ?? []) secrets.push(...texts);
     const Submission = make(JobSubmission, {
       Source: source,
       Format: parsed.format,
-      Variables: varFiles[0]?.text ?? '',
+      ...submittedVariables({ source, varFiles, env }),
     });
     return [{ ...object('job', parsed.job), Submission }];
   }

@@ -27,6 +27,7 @@ export {
 } from './parse.ts';
 export { type ParseJobAsyncDependencies, parseJobAsync } from './parse-async.ts';
 export { readRepositoryAsync } from './repository.ts';
+export type { SensitiveValues } from './sensitive-variables.ts';
 export {
   exampleNodePoolFilename,
   exampleNodePoolHcl,
@@ -39,6 +40,6 @@ export {
   parseQuota,
   type SpecFileInput,
 } from './spec-file.ts';
-export { submittedVariables } from './submitted-variables.ts';
+export { submittedVariables, withoutSensitiveValues } from './submitted-variables.ts';
 export * from './variable-file.ts';
 export * from './volume-file.ts';

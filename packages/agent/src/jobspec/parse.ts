@@ -24,6 +24,7 @@ import {
 import { decodeApiJob, isApiJson, jobKeyProblems, taskConfigProblems } from '#model';
 import { jobSpec } from './blocks/job.ts';
 import { Decoder } from './decode/decoder.ts';
+import { type SensitiveValues, sensitiveValues } from './sensitive-variables.ts';
 
 /** A job file with its variable values. */
 export interface ParseJobInput {
@@ -65,6 +66,8 @@ export interface ParsedJob {
   readonly leftOut?: readonly string[];
   /** Positions in the file, by the message with which servers report a mistake in a driver's `config`. */
   readonly configPositions?: ReadonlyMap<string, string>;
+  /** Absent if the file has no sensitive variable. */
+  readonly sensitive?: SensitiveValues;
 }
 
 /**
@@ -102,13 +105,16 @@ export function attemptParse(input: ParseJobInput, dependencies: ParseJobDepende
   // Later steps would only repeat the error.
   if (diagnostics.hasErrors()) return { parsed: undefined, diagnostics: withHint(diagnostics, input) };
   const decoder = new Decoder();
-  const job = readJob(file, { input, dependencies, diagnostics, decoder });
+  const { job, sensitive } = readJob(file, { input, dependencies, diagnostics, decoder });
   if (!job || diagnostics.hasErrors()) return { parsed: undefined, diagnostics };
   const warnings = diagnostics.warnings.map(formatHeadline);
   const located = dependencies.locatesConfigProblems
     ? { configPositions: configPositions(job, decoder) }
     : {};
-  return { parsed: { job, format: dialect, warnings, ...located }, diagnostics };
+  return {
+    parsed: { job, format: dialect, warnings, ...located, ...(sensitive?.size && { sensitive }) },
+    diagnostics,
+  };
 }
 
 function configPositions(job: Input<JobSpec>, decoder: Decoder): Map<string, string> {
@@ -164,16 +170,17 @@ interface ReadContext {
 
 const topSchema = schemaOf([], { job: ['id'], variable: ['name'], variables: [], locals: [] });
 
-function readJob(file: HclFile, context: ReadContext): Input<JobSpec> | undefined {
+function readJob(file: HclFile, context: ReadContext): Partial<Pick<ParsedJob, 'job' | 'sensitive'>> {
   const { diagnostics } = context;
   const root = new Body(file.body, rootScope(context), { dynamicBlocks: true });
   const content = root.content(topSchema);
   const scope = inputScope(content.blocks, sourcesOf(context.input), root.scope);
   const block = onlyJob(content.blocksOf('job'), root, diagnostics);
   // A value that is missing or wrong would be reported again wherever it is used.
-  if (!block || diagnostics.hasErrors()) return undefined;
+  if (!block || diagnostics.hasErrors()) return {};
   const bound: Block = { ...block, body: block.body.withScope(scope) };
-  return (context.decoder.block(bound, jobSpec) ?? undefined) as Input<JobSpec> | undefined;
+  const job = context.decoder.block(bound, jobSpec) as Input<JobSpec> | null | undefined;
+  return job ? { job, sensitive: sensitiveValues(content.blocks, scope) } : {};
 }
 
 function rootScope(context: ReadContext): Scope {

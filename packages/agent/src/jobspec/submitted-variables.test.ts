@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { JobSubmission, make } from '@serai/api';
 import { seededRandom } from '#base';
 import { parseJob } from './parse.ts';
-import { submittedVariables } from './submitted-variables.ts';
+import { submittedVariables, withoutSensitiveValues } from './submitted-variables.ts';
 
 const random = seededRandom(1);
 
@@ -78,4 +79,24 @@ test('JSON variable files are merged with other files, and their strings stay li
       12345678901234567890, "list": [true, null, -1.5e3]}}`;
   stored({ files: [json, 'zones = ["a"]'] });
   stored({ files: ['{"zones": ["a"]}', json] });
+});
+
+test('a redacted submission has no sensitive value, and no value at all if it can not be examined', () => {
+  const VariableFlags = { key: 'hush', size: '2' };
+  const seen = (Source: string, Variables: string): unknown[] => {
+    const redacted = withoutSensitiveValues(
+      make(JobSubmission, { Source, Format: 'hcl2', Variables, VariableFlags }),
+    );
+    return [redacted.Format, redacted.VariableFlags, redacted.Variables];
+  };
+  const source = 'variable "key" { sensitive = true }\nvariable "size" { sensitive = false }\njob "web" {}\n';
+  const kept = ['hcl2-redacted', { size: '2' }, 'size = 1\n'];
+  assert.deepEqual(seen(source, '# was hush\nkey = <<E\nhush\nE\nsize = 1 # hush'), kept);
+  assert.deepEqual(seen(source, '{"key": {"a": "hush"}, "size": 1}'), kept);
+  assert.deepEqual(seen(source.replace('true', 'tobool("true")'), 'size = 1'), kept);
+  assert.deepEqual(seen('{"variable": {"key": {"sensitive": true}}}', 'size = 1'), kept);
+  assert.deepEqual(seen(source, 'size = [1\nkey = "hush"'), ['hcl2-redacted', { size: '2' }, '']);
+  for (const unreadable of [`${source}{`, `${source}#${'x'.repeat(100_000)}`])
+    assert.deepEqual(seen(unreadable, 'size = 1'), ['hcl2-redacted', null, '']);
+  assert.deepEqual(seen(source.replace('true', 'false'), '# kept'), ['hcl2', VariableFlags, '# kept']);
 });

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // The variable values that are stored with a job's source, so that parsing it again gives the same job.
 
+import type { JobSubmission } from '@serai/api';
 import { stripBom } from '#base';
 import {
   type Attribute,
   Body,
   Diagnostics,
+  defaultLimits,
+  inlineLimits,
   looksLikeJson,
   parseHcl,
   readVariables,
@@ -14,6 +17,7 @@ import {
   variablePrefix,
 } from '#hcl';
 import type { ParseJobInput } from './parse.ts';
+import { sensitiveNames } from './sensitive-variables.ts';
 
 /** A job file and its variable files as strings. */
 interface SubmittedInput extends Pick<ParseJobInput, 'variables' | 'env' | 'hcl1'> {
@@ -30,7 +34,7 @@ export function submittedVariables(input: SubmittedInput): {
   readonly Variables: string;
 } {
   const files = (input.varFiles ?? []).map(({ text }) => stripBom(text));
-  const assignments = files.flatMap(assignmentsOf);
+  const assignments = files.flatMap((file) => assignmentsOf(file));
   const inFiles = new Map(assignments);
   const fromEnvironment = storableNames(input).flatMap((name): [string, string][] => {
     const value = input.env?.[variablePrefix + name];
@@ -48,9 +52,34 @@ export function submittedVariables(input: SubmittedInput): {
   };
 }
 
-function bodyOf(text: string, dialect: 'hcl1' | 'hcl2'): Body {
+/**
+ * Returns a stored submission without the values of its sensitive variables. Its format then ends in `-redacted`, so that
+ * Terraform doesn't compare the remaining values with its own. If a file is too large to examine, it keeps no value.
+ */
+export function withoutSensitiveValues(submission: JobSubmission): JobSubmission {
+  const { Source, Format, Variables, VariableFlags } = submission;
+  const flags = Object.entries(VariableFlags ?? {});
+  if ((flags.length === 0 && Variables === '') || !Source.includes('sensitive')) return submission;
+  const redacted = { ...submission, Format: `${Format}-redacted`, VariableFlags: null, Variables: '' };
+
+  const body = bodyOf(stripBom(Source), Format === 'hcl1' ? 'hcl1' : 'hcl2', inlineLimits);
+  if (body.scope.diagnostics.hasErrors()) return redacted;
+  const names = new Set(sensitiveNames(body.content(declarations).blocks));
+  if (names.size === 0) return submission;
+
+  const isPublic = ([name]: [string, string]): boolean => !names.has(name);
+  const lines = assignmentsOf(stripBom(Variables), inlineLimits).filter(isPublic);
+  return {
+    ...redacted,
+    VariableFlags: Object.fromEntries(flags.filter(isPublic)),
+    Variables: lines.map(([, line]) => `${line}\n`).join(''),
+  };
+}
+
+function bodyOf(text: string, dialect: 'hcl1' | 'hcl2', limits = defaultLimits): Body {
   const diagnostics = new Diagnostics();
-  return new Body(parseHcl({ name: '', text }, { diagnostics, dialect }).body, Scope.root({ diagnostics }));
+  const { body } = parseHcl({ name: '', text }, { diagnostics, dialect, limits });
+  return new Body(body, Scope.root({ diagnostics, limits }));
 }
 
 const declarations = schemaOf([], { variable: ['name'], variables: [] });
@@ -62,13 +91,14 @@ function storableNames({ source, env = {}, hcl1 }: SubmittedInput): string[] {
   return [...readVariables(blocks).values()].filter(({ sensitive }) => !sensitive).map(({ name }) => name);
 }
 
-/** Returns the names that a variable file sets, each with its assignment in native syntax. */
-function assignmentsOf(file: string): [string, string][] {
+/** Returns the names that a variable file sets, each with its assignment in native syntax. An invalid file sets none. */
+function assignmentsOf(file: string, limits = defaultLimits): [string, string][] {
   const isJson = looksLikeJson(file);
   const textOf = ({ name, range, valueRange }: Attribute): string =>
     isJson ? `${name} = ${nativeExpression(valueRange.text)}` : range.text;
-  const attributes = bodyOf(file, isJson ? 'hcl1' : 'hcl2').justAttributes();
-  return [...attributes.values()].map((attribute) => [attribute.name, textOf(attribute)]);
+  const body = bodyOf(file, isJson ? 'hcl1' : 'hcl2', limits);
+  if (body.scope.diagnostics.hasErrors()) return [];
+  return [...body.justAttributes().values()].map((attribute) => [attribute.name, textOf(attribute)]);
 }
 
 /** Rewrites a JSON value as a native expression on one line. Numbers keep their digits, and strings stay literal. */

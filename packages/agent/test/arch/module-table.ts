@@ -51,6 +51,7 @@ export const layers: Readonly<Record<string, Imports>> = {
     server: [
       'base',
       'model',
+      'jobspec',
       'acl',
       'sentinel',
       'posture',

@@ -258,7 +258,8 @@ export const jobEditorStrings = {
     `Running the file applies its count. Set it to ${count} to keep the current size.`,
   sensitive: (names: readonly string[]): string => `Sensitive variables have no value: ${names.join(', ')}`,
   sensitiveHint:
-    'Values from NOMAD_VAR_ are not stored for sensitive variables, so their defaults would apply. To keep such a value, update the job with serai job run. Values entered here are stored with the job.',
+    'A value from NOMAD_VAR_ is not stored with the job. Enter it under “Variable values”, below the job file.',
+  useDefaults: 'Use their defaults',
   noEffects: 'no allocation changes',
   // The scheduler's `Ignore` count is left out: it includes stopped allocations and later batches of a rolling update.
   effects: {

@@ -154,3 +154,40 @@ test('a write prints no secret unless a flag asks for it', async (t) => {
     RegExp(`^0 (?!.*${secret}).*renamed`, 's'),
   );
 });
+
+test('only those who may submit a job read its sensitive variables, and a plan prints none', async (t) => {
+  const run = await setUp(t);
+  const file = `variable "key" { sensitive = true }
+variable "size" {}
+job "web" {
+  task "web" {
+    driver = "docker"
+    config { image = "web:\${var.size}" }
+    env { URL = "db://\${var.key}@db" }
+  }
+}`;
+  for (const name of ['a', 'b']) {
+    assert.match(await run(`namespace apply ${name}`), /^0 /);
+    for (const key of ['hush0', 'hush1'])
+      assert.match(
+        await run(`job run -detach -namespace=${name} -var key=${key} -var size=7 -`, { file }),
+        /^0 /,
+      );
+  }
+  const rules = 'namespace "a" { policy = "write" }\nnamespace "b" { policy = "read" }';
+  assert.match(await run('acl policy apply team -', { file: rules }), /^0 /);
+
+  for (const version of [0, 1]) {
+    const inspect = (namespace: string): Promise<string> =>
+      run(`job inspect -hcl -with-vars -version=${version} -namespace=${namespace} web`, { policy: 'team' });
+    assert.match(await inspect('a'), RegExp(`^0 .*key = "hush${version}"`, 's'));
+    assert.match(await inspect('b'), /^0 (?!.*hush).*size = "7"/s);
+  }
+
+  const plan = await run('job plan -namespace=a -var key=hush2 -var size=8 -', { file });
+  assert.match(
+    plan,
+    /Env\[URL\]: +"\(sensitive\)" => "\(sensitive\)".*"web:7" => "web:8".*-var="key=\$\{key:\?\}"/s,
+  );
+  assert.doesNotMatch(plan, /hush/);
+});

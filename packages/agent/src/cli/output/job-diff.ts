@@ -155,3 +155,14 @@ function values(field: FieldDiff): string {
       return shown(field.New);
   }
 }
+
+/** Returns a job diff in which each field that contains one of the `secrets` has its old and new value redacted. */
+export function withoutSecrets<Diff extends JobDiff | null>(diff: Diff, secrets: readonly string[]): Diff {
+  if (!diff || secrets.length === 0) return diff;
+  const redacted = (text: string): string => text && '(sensitive)';
+  return JSON.parse(JSON.stringify(diff), (_key, value: Partial<FieldDiff> | null) => {
+    const { Old = '', New = '' } = value ?? {};
+    const isSecret = secrets.some((secret) => Old.includes(secret) || New.includes(secret));
+    return isSecret ? { ...value, Old: redacted(Old), New: redacted(New) } : value;
+  }) as Diff;
+}

@@ -17,9 +17,11 @@ import {
   type JobAction,
   type JobListStub,
   Job as JobSchema,
+  type JobSubmission,
   type JobSummary,
 } from '@serai/api';
 import { AppError } from '#base';
+import { withoutSensitiveValues } from '#jobspec';
 import { jobListStub, namespaceIdToken, paginate, sortedPage, withChildren } from '#model';
 import { jobKey, type StateSnapshot } from '#state';
 import type { CoreContext } from '../core/context.ts';
@@ -43,6 +45,15 @@ export function cachedJobStub(job: Job, summary: JobSummary | null): JobListStub
   const stub = Object.freeze(jobListStub(job, summary));
   known.set(job, { summary, stub });
   return stub;
+}
+
+const redactedSubmissions = new WeakMap<JobSubmission, JobSubmission>();
+
+/** Returns a submission without its sensitive values. It is cached, because its files have to be parsed. */
+function viewersSubmission(stored: JobSubmission): JobSubmission {
+  const redacted = redactedSubmissions.get(stored) ?? withoutSensitiveValues(stored);
+  redactedSubmissions.set(stored, redacted);
+  return redacted;
 }
 
 /** Returns the RPC endpoints that read jobs and their versions, allocations, evaluations and deployments. */
@@ -156,9 +167,11 @@ function single(context: CoreContext): readonly Endpoint[] {
       query(context, { args, rpc }, (snapshot, watch) => {
         watch.table('jobSubmissions');
         const submission = snapshot.jobSubmission(namespaceOf(args), args.JobID, args.Version) ?? null;
+        // Whoever may submit the job needs all values to submit it again.
+        const maySubmit = rpc.guard.has('submit-job') || rpc.guard.has('register-job');
         return {
           index: submission?.JobModifyIndex ?? snapshot.tableIndex('jobSubmissions'),
-          value: { Submission: submission },
+          value: { Submission: submission && !maySubmit ? viewersSubmission(submission) : submission },
         };
       }),
     ),

@@ -9,7 +9,7 @@ import { localFiles, readDeclaredObjects } from '#jobspec';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { exactArgs, verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
-import { formatJobDiff } from '../../output/job-diff.ts';
+import { formatJobDiff, withoutSecrets } from '../../output/job-diff.ts';
 import { type Color, paint } from '../../output/ui.ts';
 import type { Ui } from '../../terminal.ts';
 import { waitForAppliedJobs, waitForUnchangedJobs } from './wait.ts';
@@ -56,7 +56,7 @@ has failed.`,
     const root = resolve(context.cwd, args[0] ?? '');
     if (!statSync(root, { throwIfNoEntry: false })?.isDirectory())
       throw new UsageError(`${JSON.stringify(args[0])} is not a directory`);
-    const { objects, warnings, isPartial, ignoredJobs } = readDeclaredObjects(root, {
+    const { objects, warnings, isPartial, ignoredJobs, secrets } = readDeclaredObjects(root, {
       random: systemRandom,
       filesAt: localFiles,
       env,
@@ -73,7 +73,7 @@ has failed.`,
       signal,
     });
     for (const warning of [...warnings, ...(plan.Warnings ?? [])]) ui.warn(`Warning: ${warning}`);
-    printPlan(ui, plan, flags.bool('verbose'));
+    printPlan(ui, plan, { verbose: flags.bool('verbose'), secrets });
     if (flags.bool('check')) {
       for (const { Namespace, ID, Reason } of plan.Undeployed ?? [])
         ui.warn(`Job ${Namespace}/${ID} is not deployed: ${Reason}`);
@@ -139,14 +139,20 @@ async function removePostponed(
 
 const colors: Readonly<Record<string, Color>> = { create: 'green', update: 'yellow', remove: 'red' };
 
-function printPlan(ui: Ui, { Changes, Unchanged }: ApplyResult, verbose: boolean): void {
+function printPlan(
+  ui: Ui,
+  { Changes, Unchanged }: ApplyResult,
+  { verbose, secrets }: { readonly verbose: boolean; readonly secrets: readonly string[] },
+): void {
   const changes = Changes ?? [];
   for (const change of changes) {
     const { Action, Path, Details, Diff } = change;
     ui.output(
       `${paint(ui, colors[Action] ?? 'cyan', Action.padEnd(6))} ${nameOf(change)}${Path === '' ? '' : ` (${Path})`}`,
     );
-    const lines = Diff ? formatJobDiff(Diff, { ui, verbose }).split('\n').slice(1) : (Details ?? []);
+    const lines = Diff
+      ? formatJobDiff(withoutSecrets(Diff, secrets), { ui, verbose }).split('\n').slice(1)
+      : (Details ?? []);
     for (const line of lines) ui.output(`       ${line}`.trimEnd());
   }
   const count = (action: ApplyChange['Action']): number =>

@@ -7,7 +7,7 @@ import { exactArgs, jobFileFlags, policyOverrideFlag, verboseFlag } from '../../
 import { connectForJob } from '../../connection/job-scope.ts';
 import { attempting, describeFailure } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
-import { locatingProblems, readJobFile } from '../../job-file.ts';
+import { type JobFile, locatingProblems, readJobFile } from '../../job-file.ts';
 import {
   type ExplainedFailures,
   explainFailures,
@@ -15,7 +15,7 @@ import {
 } from '../../monitor/missing-drivers.ts';
 import { printData, templateFlag } from '../../output/data.ts';
 import { formatJson, formatTime, shortId } from '../../output/format.ts';
-import { formatJobDiff } from '../../output/job-diff.ts';
+import { formatJobDiff, withoutSecrets } from '../../output/job-diff.ts';
 import { formatList, paint } from '../../output/ui.ts';
 import type { Ui } from '../../terminal.ts';
 import { withVaultToken } from '../../vault-token.ts';
@@ -58,7 +58,7 @@ exits with 0, so 0 does not mean that the job is unchanged.`,
       const job = withVaultToken(file.job, context, flags);
       for (const warning of [...file.warnings, ...file.leftOut]) context.ui.warn(warning);
       const api = connectForJob(context, flags, job);
-      const response = await attempting(
+      const planned = await attempting(
         'Error during plan',
         locatingProblems(
           file,
@@ -69,6 +69,10 @@ exits with 0, so 0 does not mean that the job is unchanged.`,
           }),
         ),
       );
+      const response = {
+        ...planned,
+        Diff: withoutSecrets(planned.Diff, [...file.sensitive.values()].flat()),
+      };
       // The dry run of a periodic or parameterized job always places the allocations of one launch.
       const isUnchangedParent = (job.Periodic || job.ParameterizedJob) && response.Diff?.Type === 'None';
       const code = !isUnchangedParent && changes(response) ? exit.changes : exit.same;
@@ -81,7 +85,11 @@ exits with 0, so 0 does not mean that the job is unchanged.`,
         { api, signal: context.signal },
         { failed, job: async () => job },
       );
-      show(context, response, { verbose: flags.bool('verbose'), runArgs: runArgs(flags, path), failures });
+      show(context, response, {
+        verbose: flags.bool('verbose'),
+        runArgs: runArgs(flags, path, file),
+        failures,
+      });
       return code;
     } catch (error) {
       const { message, hint } = describeFailure(error);
@@ -103,9 +111,16 @@ const repeatedFlags = new Set([
 ]);
 
 /** Returns the shell arguments with which `job run` submits the job that was planned. */
-function runArgs(flags: Flags<never>, path: string): string {
+function runArgs(flags: Flags<never>, path: string, { sensitive }: Pick<JobFile, 'sensitive'>): string {
+  const argument = ({ name, value }: Flags<never>['inOrder'][number]): string => {
+    const [variable = ''] = value.split('=', 1);
+    // The shell stops unless its own variable has the value.
+    return name === 'var' && sensitive.has(variable)
+      ? `-var="${variable}=\${${variable.replaceAll('-', '_')}:?}"`
+      : `-${name}=${shellQuote(value)}`;
+  };
   const repeated = flags.inOrder.filter(({ name }) => repeatedFlags.has(name));
-  return [...repeated.map(({ name, value }) => `-${name}=${shellQuote(value)}`), shellQuote(path)].join(' ');
+  return [...repeated.map(argument), shellQuote(path)].join(' ');
 }
 
 interface PlanDisplay {

@@ -181,6 +181,29 @@ export const tenantChecks: readonly UiCheck[] = [
     },
   },
   {
+    name: 'the job editor uses the default of a sensitive variable only with consent',
+    run: async (stage) => {
+      const Source = `variable "key" {\nsensitive = true\ndefault = "none"\n}\njob "keyed" {\ntype = "batch"\nparameterized {}\nmeta { hash = md5(var.key) }\ntask "t" {\ndriver = "raw_exec"\nconfig { command = "/bin/true" }\n}\n}`;
+      const parsing = { JobHCL: Source, Variables: 'key = "from the environment"' };
+      const Job = await put<object>(api(stage, 'jobs/parse'), parsing, stage.admin);
+      await put(api(stage, 'jobs'), { Job, Submission: { Source, Format: 'hcl2' } }, stage.admin);
+
+      await using opened = await open(stage, 'jobs/keyed@default/edit');
+      const { page } = opened;
+      const run = page.getByRole('button', { name: 'Run', exact: true });
+      await press(page, 'Plan');
+      assert.ok(await run.isDisabled());
+      await page.getByLabel('Use their defaults').check();
+      await press(page, 'Plan');
+      await run.click();
+      await sees(page, 'Submitted keyed');
+      await fetch(api(stage, 'job/keyed?purge=true'), {
+        method: 'DELETE',
+        headers: { 'x-nomad-token': stage.admin },
+      });
+    },
+  },
+  {
     name: 'a new policy, namespace or key never replaces one of that name',
     run: async (stage) => {
       await using opened = await open(stage, 'access-control/policies/new');

@@ -19,7 +19,7 @@ import {
   useTitle,
   wasSignedOut,
 } from '../../../app/index.ts';
-import { Button, Field, LinkButton, Loading, Notice, PageHeader } from '../../../design/index.ts';
+import { Button, Checkbox, Field, LinkButton, Loading, Notice, PageHeader } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { inNamespace } from '../../../strings/design.ts';
 import { jobStrings, jobEditorStrings as strings } from '../../../strings/jobs.ts';
@@ -187,14 +187,30 @@ function ScaledNotices({ draft }: { readonly draft: JobDraft }): JSX.Element {
   );
 }
 
-function SensitiveNotice({ draft }: { readonly draft: JobDraft }): JSX.Element | null {
+/** Asks for the sensitive values that a job was not stored with, or for consent to use their defaults. */
+function SensitiveNotice(props: {
+  readonly draft: JobDraft;
+  readonly onChange: (draft: JobDraft) => void;
+}): JSX.Element | null {
+  const { draft, onChange } = props;
   const names = unsetSensitiveVariables(draft);
   if (names.length === 0) return null;
   return (
     <Notice tone="warn" title={strings.sensitive(names)}>
-      {strings.sensitiveHint}
+      <p>{strings.sensitiveHint}</p>
+      <Checkbox
+        label={strings.useDefaults}
+        checked={missingValues(draft) === undefined}
+        onChange={(isChecked) => onChange({ ...draft, defaulted: isChecked ? names : [] })}
+      />
     </Notice>
   );
+}
+
+/** Returns why an edited job can't run yet, if a sensitive variable would get its default without consent. */
+function missingValues(draft: JobDraft): string | undefined {
+  const names = unsetSensitiveVariables(draft).filter((name) => !draft.defaulted?.includes(name));
+  return names.length > 0 ? strings.sensitive(names) : undefined;
 }
 
 function JobEditor({ title, draft: given, draftName, job }: JobEditorProps): JSX.Element {
@@ -230,7 +246,7 @@ function JobEditor({ title, draft: given, draftName, job }: JobEditorProps): JSX
                 kind="main"
                 icon="play"
                 busy={busy === 'run'}
-                disabledReason={newer === undefined ? undefined : strings.outdated}
+                disabledReason={newer === undefined ? job && missingValues(draft) : strings.outdated}
                 onClick={() => void run(planned)}
               >
                 {strings.run}
@@ -243,7 +259,7 @@ function JobEditor({ title, draft: given, draftName, job }: JobEditorProps): JSX
         <JobChanged job={job} onKeep={() => setDraft({ ...draft, baseIndex: newer })} />
       )}
       <ScaledNotices draft={given} />
-      {job && <SensitiveNotice draft={draft} />}
+      {job && <SensitiveNotice draft={draft} onChange={setDraft} />}
       {errors.other !== '' && <PolicyFailures tone="bad" text={errors.other} />}
       <PolicyOverride draft={draft} failure={errors.other} onChange={setDraft} />
       {planned && !isPlanned && <Notice tone="off" title={strings.edited} />}

@@ -40,6 +40,8 @@ export interface JobDraft {
   readonly override?: boolean;
   /** The `-var` flags that the edited version was submitted with. */
   readonly flags: Readonly<Record<string, string>> | null;
+  /** The sensitive variables without a value whose defaults the user has accepted. */
+  readonly defaulted?: readonly string[];
   /** Secrets that the job reads from a variable, which is created just before the job is registered. */
   readonly secrets?: { readonly path: string; readonly items: Readonly<Record<string, string>> } | undefined;
   /** The Compose file that the job file was converted from, and the notes of the conversion. */

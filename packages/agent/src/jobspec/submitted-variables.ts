@@ -53,8 +53,8 @@ export function submittedVariables(input: SubmittedInput): {
 }
 
 /**
- * Returns a stored submission without the values of its sensitive variables. Its format then ends in `-redacted`, so that
- * Terraform doesn't compare the remaining values with its own. If a file is too large to examine, it keeps no value.
+ * Returns a stored submission without the values of its sensitive variables. If a file is too large to examine, it keeps
+ * no value. Its format then ends in `-redacted`, which also keeps Terraform from comparing the values with its own.
  */
 export function withoutSensitiveValues(submission: JobSubmission): JobSubmission {
   const { Source, Format, Variables, VariableFlags } = submission;

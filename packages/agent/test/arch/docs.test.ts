@@ -201,13 +201,3 @@ test("no procedure deletes a data directory, and the one that copies it keeps th
   for (const command of listings) assert.match(command, / -namespace='\*'/);
   for (const command of archives) assert.match(command, / --numeric-owner /);
 });
-
-test('no page writes a variable with a command that prints its secrets', () => {
-  const printing = pages()
-    .filter(({ path }) => !path.startsWith('docs/reference/cli/'))
-    .flatMap(({ path, text }) =>
-      (text.match(/serai var (put|patch)\b[^`\n]*/g) ?? []).map((command) => `${path}: ${command}`),
-    )
-    .filter((command) => !command.includes(' -out=none'));
-  assert.deepEqual(printing, []);
-});

@@ -21,10 +21,7 @@ export interface Phase {
 
 const tests = 'packages/agent/test';
 
-/**
- * These files take minutes. They start first, in this order, so that none runs alone at the end. `upgrade` is left out,
- * because servers of 0.4.0 lose their leader under the load of the tutorial and the month.
- */
+/** These files take minutes. They start first, in this order, so that none runs alone at the end. */
 export const longFiles: readonly string[] = [
   'e2e/web-ui',
   'hosts/systemd',

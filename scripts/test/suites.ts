@@ -129,13 +129,13 @@ export const suites: readonly Suite[] = [
   {
     kind: 'scenario',
     name: 'upgrade',
-    summary: 'apps under load through an upgrade of three servers and a downgrade',
+    summary: 'apps under load through an upgrade of three servers that goes back half way',
     file: 'e2e/machines/workloads.ts',
   },
   {
     kind: 'scenario',
     name: 'user-scripts',
-    summary: "users' shell scripts on new and upgraded projects, compared with earlier releases",
+    summary: "users' shell scripts, compared with the last release",
     file: 'released/user-scripts/run.ts',
   },
   {

@@ -12,7 +12,7 @@ const places =
 /** Parts of the messages that have no row, by reason. */
 const exemptions: Readonly<Record<string, readonly string[]>> = {
   'e2e/compose-migration.test.ts runs this command after a migration': ['serai compose down -rollback'],
-  'e2e/compose-stack.ts converts such a project': ['is from Serai 0.3.0'],
+  'it needs a project of Serai 0.3.0': ['is from Serai 0.3.0'],
   'server/projects/env-edit.test.ts releases the changed name': ['only a release can change'],
   'e2e/compose-secrets.ts runs this command': ['serai compose env unset'],
   'only "import compose" and the web UI print it': [

@@ -37,7 +37,6 @@ test('invalid options and steps are rejected', () => {
     '--runs 0': /expected an integer/,
     '--steps=': /no step/,
     '--steps kill,cut': /store has no "kill,cut"/,
-    '--release 0.4.0': /does not take --release/,
     'maintenance --size 2': /does not apply/,
     'jobs --steps gc,cut=c9': /"cut=c9": expected cut=c1/,
     'jobs --steps scale=plain': /:AMOUNT/,

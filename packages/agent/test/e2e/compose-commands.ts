@@ -6,7 +6,6 @@ import { mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { skipUnlessNightly } from '#testing';
-import { oldProgram } from '../released/old-program.ts';
 import { scalingAdvice } from './compose-advice/data.ts';
 import { AdvisedProject } from './compose-advice/project.ts';
 import { checkPortSwitch, checkSwitchAcrossRestart } from './compose-ports.ts';
@@ -166,19 +165,6 @@ describe('projects of one name in two namespaces', { concurrency: true }, () => 
 
     const { code } = await machine.serai(`${compose} cp ${file} web:/own/out/file`, { env: a });
     assert.deepEqual([code, readdirSync(outside)], [1, []]);
-  });
-
-  test('a project of 0.4.0 keeps its container in an unchanged release', {
-    skip: skipUnlessNightly(),
-  }, async () => {
-    const env = { ...b, VERSION: 'one', PORT: '7006' };
-    await machine.ok(`compose up -f ${media} -p old`, { env, program: oldProgram('0.4.0') });
-    await machine.ok(`compose up -f ${media} -p old`, { env });
-    await machine.ok('compose -p old restart', { env });
-    assert.equal(
-      await machine.ok('compose -p old exec web cat /data/log', { env }),
-      'start-one\nstart-one\nstop-one\n',
-    );
   });
 });
 

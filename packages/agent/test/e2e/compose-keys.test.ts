@@ -3,20 +3,15 @@
 import { after, describe, test } from 'node:test';
 import { skipUnlessNightly } from '#testing';
 import { isInDockerBox } from '../integration/docker/docker-box.ts';
-import { oldProgram } from '../released/old-program.ts';
 import {
   checkDeclaredMounts,
   checkFullNode,
-  checkOlderProject,
   checkPrivateInputs,
   checkWritableMounts,
 } from './compose-keys/default-node.ts';
 import { compareBuilds, compareContainers, compareSchema } from './compose-keys/peer.ts';
 import { ComposeMachine } from './stage/compose-machine.ts';
 import { peerProgram } from './stage/peers.ts';
-
-// The sandbox has no network, which the first build of a release needs.
-oldProgram('0.4.0');
 
 if (isInDockerBox(import.meta.filename)) {
   const machine = await ComposeMachine.start({ isDefault: true });
@@ -32,7 +27,6 @@ if (isInDockerBox(import.meta.filename)) {
     test("a private image and build secrets work with the deployer's login alone", { skip }, () =>
       checkPrivateInputs(machine),
     );
-    test('an unchanged project of 0.4.0 keeps its container', () => checkOlderProject(machine));
   });
   describe('beside Docker Compose', { skip: skipUnlessNightly() || skip }, () => {
     test('the recorded keys are those of its schema', compareSchema);

@@ -2,13 +2,10 @@
 // Tests the releases of a Compose project on a default node, with a tenant's token. Runs inside the test sandbox.
 
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { get } from 'node:http';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
-import { oldProgram } from '../released/old-program.ts';
 import { checkDeployers } from './compose-deployers.ts';
 import { ComposeMachine } from './stage/compose-machine.ts';
 import { eventually, waitTimeoutMs } from './stage/program.ts';
@@ -207,21 +204,3 @@ test("the servers roll back a detached release that fails its image's check, and
 
 test('three deployers whose commands are killed leave the app at its last successful release', () =>
   checkDeployers(machine));
-
-test('a project of 0.3.0 converts with its rows and its secret', { skip: skipUnlessNightly() }, async () => {
-  const db =
-    'command: [sh, -c, "echo $$DB_PASSWORD >>/data/rows; exec busybox httpd -f -h /data"], volumes: ["data:/data"]';
-  const base = 'image: "serai/test:1", init: true, restart: always, environment: { DB_PASSWORD: swordfish }';
-  const file = machine.file(
-    'old.yaml',
-    `name: old\nvolumes: { data: }\nservices:\n  db: { ${base}, ${db} }\n  web: { ${base}, command: sleep 999 }`,
-  );
-  const env = { PATH: process.env['PATH'], HOME: machine.directory };
-  execFileSync(oldProgram('0.3.0'), ['compose', 'up', '-volumes=host', '-f', file], { env, stdio: 'pipe' });
-  assert.match(await machine.ok('job allocs old'), / stack /);
-  await machine.ok(`compose up -f ${file}`);
-  assert.equal(
-    await machine.ok('compose exec -i=false -p old web busybox wget -qO- db/rows'),
-    'swordfish\nswordfish\n',
-  );
-});

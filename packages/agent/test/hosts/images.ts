@@ -8,7 +8,7 @@ import { homedir } from 'node:os';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { root } from '../e2e/stage/program.ts';
-import { oldProgram } from '../released/old-program.ts';
+import { lastRelease, oldProgram } from '../released/old-program.ts';
 
 const run = (command: string, args: readonly string[]) =>
   promisify(execFile)(command, args, { cwd: root, maxBuffer: Number.POSITIVE_INFINITY });
@@ -60,9 +60,9 @@ export async function buildShippedPackage(out: string): Promise<string> {
   return join(out, readdirSync(out).find((name) => name.endsWith('.deb')) ?? '');
 }
 
-/** Builds the Debian package of a release, with its own scripts, and returns its path. */
-export async function buildReleasedPackage(version: '0.5.0', out: string): Promise<string> {
-  const script = join(oldProgram(version), '../scripts/package.mjs');
+/** Builds the Debian package of the last release, with its own scripts, and returns its path. */
+export async function buildReleasedPackage(out: string): Promise<string> {
+  const script = join(oldProgram(lastRelease), '../scripts/package.mjs');
   await run(process.execPath, [script, '--only=deb', '--fast', `--out=${out}`]);
   return join(out, readdirSync(out).find((name) => name.endsWith('.deb')) ?? '');
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The tutorial's shop on bare Debian 13 machines: set up from a clone, and upgraded from 0.5.0 behind HAProxy under load.
+// The tutorial's shop on bare Debian 13 machines: set up from a clone, and upgraded behind HAProxy under load.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -7,6 +7,7 @@ import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { skipUnlessNightly } from '#testing';
+import { manifest } from '../../../../scripts/package/release.ts';
 import { guideHaproxyConfig, startLoad, startOn } from '../e2e/machines/stage/ingress.ts';
 import { holds } from '../e2e/machines/stage/mesh.ts';
 import {
@@ -16,7 +17,7 @@ import {
 } from '../e2e/machines/stage/tutorial.ts';
 import { startDocker } from '../e2e/machines/stage/tutorial-docker.ts';
 import { root } from '../e2e/stage/program.ts';
-import { oldProgram } from '../released/old-program.ts';
+import { lastRelease, oldProgram } from '../released/old-program.ts';
 import type { Container } from './container.ts';
 import { buildReleasedPackage } from './images.ts';
 import { SshSite } from './ssh-site.ts';
@@ -81,11 +82,11 @@ test(
   },
 );
 
-test('an upgrade from 0.5.0 that is killed half way fails no request behind HAProxy', options, async (t) => {
+test('an upgrade that is killed half way fails no request behind HAProxy', options, async (t) => {
   const { machines, site, servers } = await boot(t);
   const { laptop } = site;
-  const deb = await buildReleasedPackage('0.5.0', join(site.directory, 'release'));
-  const old = oldProgram('0.5.0');
+  const deb = await buildReleasedPackage(join(site.directory, 'release'));
+  const old = oldProgram(lastRelease);
   for (const server of servers) await server.copy(deb, 'serai.deb');
   await Promise.all(servers.map((server) => server.ok('apt-get install -y ./serai.deb docker.io')));
   await site.run(`ssh m1 serai up -ingress
@@ -96,7 +97,7 @@ test('an upgrade from 0.5.0 that is killed half way fails no request behind HAPr
   );
 
   const config = join(laptop.home, 'haproxy.cfg');
-  writeFileSync(config, `${guideHaproxyConfig().replace(/.*httpchk.*\n/, '')}  server m3 10.0.0.3\n`);
+  writeFileSync(config, `${guideHaproxyConfig()}  server m3 10.0.0.3\n`);
   startOn(laptop, ['/usr/sbin/haproxy', '-db', '-f', config]);
   machines.pointSiteAt(laptop);
   await holds('every machine serves through HAProxy', () =>
@@ -124,10 +125,6 @@ test('an upgrade from 0.5.0 that is killed half way fails no request behind HAPr
     [],
   );
   assert.deepEqual(await containers(), before);
-  // 0.5.0 does not have this path.
-  for (const number of [1, 2, 3])
-    assert.match(
-      await site.run(`curl -si http://10.0.0.${number}/.well-known/serai/ready`),
-      /^HTTP\/1.1 200/,
-    );
+  for (const server of servers)
+    assert.match(await server.ok('serai version'), new RegExp(`^Serai v${manifest().version}\n`));
 });

@@ -20,6 +20,15 @@ export function offeredNames(pages: Readonly<Record<string, string>>): readonly 
   return [...new Set(names)].sort();
 }
 
+/**
+ * Returns the names that the changelog's newest section does not mention. It mentions a name if it has the name's last
+ * word, such as the flag, the key or the route's path.
+ */
+export function unmentioned(names: readonly string[], changelog: string): string[] {
+  const [, newest = ''] = changelog.split(/^## /m);
+  return names.filter((name) => !newest.includes(name.replace(/.* /, '').replace(/[=[].*/, '')));
+}
+
 function underHeadings(text: string, row: RegExp, heading: RegExp): string[] {
   let under = '';
   return text.split('\n').flatMap((line) => {

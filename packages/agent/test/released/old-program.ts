@@ -13,7 +13,13 @@ export const releasedCommits = {
   '0.3.0': 'e7cedd84fd0d1ec786b1ae5294fcdb5499af3393',
   '0.4.0': 'c67ffe77052b4e4f8f923183dc98752dab11ad39',
   '0.5.0': '7061800a2b107bb399ce515769de8556d790ebdf',
+  '0.6.0': '5e324695230fc70a84c641b3ad034023fb15f8b5',
 } as const;
+
+export type ReleasedVersion = keyof typeof releasedCommits;
+
+/** The only release whose agents and CLI run beside today's. Of the earlier ones, only the stored data is tested. */
+export const lastRelease = '0.6.0' satisfies ReleasedVersion;
 
 function run(command: string, args: readonly string[], cwd: string = root): void {
   const { status, stderr } = spawnSync(command, args, { cwd, encoding: 'utf8' });
@@ -24,7 +30,7 @@ function run(command: string, args: readonly string[], cwd: string = root): void
  * Builds a released version once and caches it. @returns the path of its `serai` @throws with instructions if the
  * history lacks the commit
  */
-export function oldProgram(version: keyof typeof releasedCommits): string {
+export function oldProgram(version: ReleasedVersion): string {
   const commit = releasedCommits[version];
   const cache = join(root, '.cache/released');
   const kept = join(cache, commit);
@@ -50,5 +56,3 @@ export function oldProgram(version: keyof typeof releasedCommits): string {
   }
   return join(kept, 'serai');
 }
-
-export const releasedVersions = Object.keys(releasedCommits) as readonly (keyof typeof releasedCommits)[];

@@ -2,11 +2,9 @@
 // Mounts, private images and builds of tenants' projects on a default node. Runs inside the test sandbox.
 
 import assert from 'node:assert/strict';
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { promisify } from 'node:util';
-import { oldProgram } from '../../released/old-program.ts';
 import type { ComposeMachine } from '../stage/compose-machine.ts';
 import { eventually, waitTimeoutMs } from '../stage/program.ts';
 import { withPlugins } from './peer.ts';
@@ -30,12 +28,6 @@ async function deployer(machine: ComposeMachine, namespace: string) {
     }
   };
   const container = (service: string): string => machine.daemon.docker('ps', '-lqf', `name=^${service}-`);
-  const older = {
-    PATH: process.env['PATH'],
-    HOME: machine.directory,
-    DOCKER_HOST: machine.daemon.endpoint,
-    ...env,
-  };
   return {
     cwd,
     env,
@@ -45,7 +37,6 @@ async function deployer(machine: ComposeMachine, namespace: string) {
       write({ 'compose.yaml': JSON.stringify({ name: 'shop', services, ...top }) }),
     compose: (line: string, more: object = {}) =>
       machine.ok(`compose ${line}`, { cwd, env: { ...env, ...more } }),
-    upWithOlderCli: () => promisify(execFile)(oldProgram('0.4.0'), ['compose', 'up'], { cwd, env: older }),
     sh: (service: string, script: string) =>
       machine.daemon.docker('exec', container(service), 'sh', '-c', script),
   };
@@ -54,7 +45,7 @@ async function deployer(machine: ComposeMachine, namespace: string) {
 const media = { volumes: { media: { name: 'media' } } };
 
 export async function checkWritableMounts(machine: ComposeMachine): Promise<void> {
-  const { cwd, write, define, compose, upWithOlderCli, sh, container } = await deployer(machine, 'mounts');
+  const { cwd, write, define, compose, sh, container } = await deployer(machine, 'mounts');
   write({ 'data/conf': 'one\n', 'data/rows': 'local\n', 'app.ini': 'one\n', start: 'exec sleep $TIME\n' });
   chmodSync(join(cwd, 'start'), 0o755);
   const zones = ['/etc/localtime:/etc/localtime:ro', '/usr/share/zoneinfo/Nowhere:/etc/timezone:ro'];
@@ -74,7 +65,6 @@ export async function checkWritableMounts(machine: ComposeMachine): Promise<void
     sh('writer', 'echo own >>/app.ini; echo $(cat /data/conf /data/rows /app.ini)'),
     'two local live two own',
   );
-  await assert.rejects(upWithOlderCli(), /data for \/data .*data for \/media /s);
 
   // Another checkout, with another umask and without the data.
   const before = container('writer');
@@ -180,29 +170,6 @@ export async function checkPrivateInputs(machine: ComposeMachine): Promise<void>
   const other = await deployer(machine, 'other');
   other.define({ denied: { ...base, image } });
   await assert.rejects(other.compose('up'), /no basic auth credentials/);
-}
-
-export async function checkOlderProject(machine: ComposeMachine): Promise<void> {
-  const { cwd, write, define, compose, upWithOlderCli, sh, container } = await deployer(machine, 'older');
-  write({ 'conf/a': 'a', store: '\xff\0one', token: 'text' });
-  for (const name of ['conf/a', 'store', 'token']) {
-    chownSync(join(cwd, name), 1000, 1000);
-    chmodSync(join(cwd, name), 0o600);
-  }
-  const volumes = ['./conf:/conf:rw', './rows:/rows', 'media:/media'];
-  const top = { ...media, secrets: { store: { file: 'store' }, token: { file: 'token' } } };
-  define({ older: { ...base, volumes, mem_limit: '200m', secrets: ['store', 'token'] } }, top);
-  await upWithOlderCli();
-  const before = container('older');
-  sh('older', 'echo kept >/rows/a; echo kept >/media/a');
-  write({ 'rows/a': 'tried' });
-  assert.match(await compose('up'), /\.\/conf is still read-only.*store is stored without encryption/s);
-  assert.equal(container('older'), before);
-  write({ store: '\xff\0two' });
-  const rotated = await compose('up');
-  assert.doesNotMatch(rotated, /without encryption/);
-  assert.match(rotated, /keep an unencrypted \/run\/secrets\/store for an earlier release/);
-  assert.equal(sh('older', 'cat /rows/a /media/*; busybox tail -c 3 /secrets/*store'), 'kept\nkept\ntwo');
 }
 
 export async function checkFullNode(machine: ComposeMachine): Promise<void> {

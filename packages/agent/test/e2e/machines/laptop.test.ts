@@ -7,9 +7,8 @@ import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { skipUnlessNightly } from '#testing';
 import { makeRoot } from '../../integration/docker/docker-box.ts';
-import { oldProgram } from '../../released/old-program.ts';
 import { root } from '../stage/program.ts';
-import { editForMac, installLaptopCli, skipWithoutOldestNode } from './stage/laptop-cli.ts';
+import { installLaptopCli, skipWithoutOldestNode } from './stage/laptop-cli.ts';
 import { skipWithoutTutorialMachines, TutorialMachines } from './stage/tutorial.ts';
 import { startDocker } from './stage/tutorial-docker.ts';
 
@@ -73,20 +72,6 @@ test('a laptop that differs from the nodes', { skip, timeout: 600_000 }, async (
     await laptop('serai compose up');
     await useFiles('shop');
     assert.equal(await laptop('docker ps -aq'), '');
-  });
-
-  await t.test('the uploads of 0.5.0 stay until their services are recreated', async () => {
-    const older = join(machines.visitor.home, 'older');
-    cpSync(join(dirname(oldProgram('0.5.0')), 'dist'), older, { recursive: true });
-    editForMac(older);
-    await laptop(`${process.execPath} ${older}/serai.mjs compose up -p older`);
-    const before = await machines.shell('docker ps -q');
-    await laptop('serai compose up -p older');
-    assert.equal(await machines.shell('docker ps -q'), before);
-    await assert.rejects(useFiles('older'), /app\.db: Permission denied/);
-
-    await laptop('serai compose up -p older -force-recreate');
-    await useFiles('older');
   });
 
   await t.test("the PostgreSQL example's script builds for the nodes", async () => {

@@ -5,8 +5,6 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { oldProgram } from '../../released/old-program.ts';
-import { runProgram } from '../stage/program.ts';
 import { clusterGroup, fetchScript, pageScript, shellOn } from './stage/cluster-network.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
 import type { MachineUser } from './stage/machine-user.ts';
@@ -264,32 +262,6 @@ test('a cluster moves to its public addresses for an outside machine, which reac
   const file = join(m3.data, 'serai.hcl');
   writeFileSync(file, readFileSync(file, 'utf8').replaceAll(m3.address, '240.0.0.99'));
   assert.match(await m3.ok(['up', '-force', `-advertise=${m3.address}`]), /The cluster uses the address/);
-});
-
-test('servers of 0.4.0 and of this release join each other, and an upgrade keeps the address', {
-  skip: skipSlow,
-  timeout,
-}, async (t) => {
-  const program = oldProgram('0.4.0');
-  const old = async ({ home, machine, data, name }: MachineUser, ...args: string[]): Promise<void> => {
-    const options = { program, env: { HOME: home }, enter: machine.enter() };
-    const { code, stderr } = await runProgram([...args, `-data-dir=${data}`, `-name=${name}`], options);
-    assert.equal(code, 0, stderr);
-  };
-  const { boot, plug } = await providerNetwork(t);
-  const interfaces = [links.hetznerPublic];
-  const m1 = await boot(1, interfaces);
-  const m2 = await boot(2, interfaces);
-  const m3 = await boot(3, interfaces);
-  await old(m1, 'up');
-  const token = (await m1.ok(['join-token', 'create', '-role=server', '-uses=2'])).trim();
-  assert.match(await ok(m2, 'join', '-server', `${token}@${m1.address}`), /not tested: .* older release/);
-  await old(m3, 'join', '-server', `${token}@${m2.address}`);
-  await plug(m1, links.tailscale);
-  await m1.ok(['down']);
-  await ok(m1, 'up');
-  assert.match(await m1.ok(['server', 'members']), /^m1\S+ +240.0.0.1 /m);
-  await untilVoters(m1, '240.0.0.');
 });
 
 test("a client behind NAT needs no inbound port, nor the server's private network", {

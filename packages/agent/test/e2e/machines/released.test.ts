@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The data directory, CLI context and snapshot written by 0.2.0 to 0.5.0 load without data loss. Their agents listen
 // on the default ports, so each test needs its own machine. CI loads only 0.5.0 here: ../released.test.ts loads
-// 0.1.0, and user-scripts.test.ts upgrades a cluster of 0.4.0.
+// 0.1.0.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Takes one machine with apps under load from the previous release to this one and back. `npm run scenario upgrade`
+// Takes one machine with apps under load from the last release to this one. `npm run scenario upgrade`
 // does that with three servers.
 
 import { test } from 'node:test';
@@ -8,15 +8,10 @@ import { skipWithoutWorkloads, UpgradeTrial } from './workloads/trial.ts';
 
 const options = { skip: skipUnlessNightly() || skipWithoutWorkloads(), timeout: 900_000 };
 
-test('apps of 0.4.0 keep serving through an upgrade and a downgrade', options, (t) =>
-  UpgradeTrial.run(t, { from: '0.4.0', servers: 1 }, async (trial) => {
+test('apps keep serving through the upgrade of their only machine', options, (t) =>
+  UpgradeTrial.run(t, { servers: 1 }, async (trial) => {
     await trial.install('current');
-    await trial.resubmit('0.4.0');
     await trial.resubmit('current');
     await trial.change('current', ['blog']);
-    await trial.confineNetwork();
-    await trial.install('0.4.0');
-    await trial.resubmit('0.4.0');
-    await trial.change('0.4.0', ['blog']);
   }),
 );

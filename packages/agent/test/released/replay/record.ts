@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
-// Records what a released version does: node packages/agent/test/released/replay/record.ts VERSION (root, Linux).
+// Records what the last release does: node packages/agent/test/released/replay/record.ts (root, Linux).
 
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { oldProgram, releasedVersions } from '../old-program.ts';
+import { lastRelease, oldProgram } from '../old-program.ts';
 import { documentSteps } from './documents.ts';
 import { play } from './play.ts';
 import { asLines, recordingPath } from './recording.ts';
 import { commandSteps } from './script.ts';
 
-const version = releasedVersions.find((each) => each === process.argv[2]);
-if (version === undefined) throw new Error(`name one of ${releasedVersions.join(', ')}`);
-const checkout = dirname(oldProgram(version));
+const checkout = dirname(oldProgram(lastRelease));
 const read = (...globs: string[]): { path: string; text: string }[] =>
   globSync(globs, { cwd: checkout })
     .sort()
@@ -24,6 +22,6 @@ const steps = [
 ];
 const outcomes = await play(checkout, steps);
 writeFileSync(
-  recordingPath(version),
+  recordingPath,
   asLines(steps.map((step, at) => ({ ...step, ...outcomes[at], error: outcomes[at]?.error?.slice(0, 160) }))),
 );

@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a release did with each command, and how another build's outcome is compared with that.
+// What the last release did with each command, and how another build's outcome is compared with that.
 
 import { existsSync, readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { lastRelease } from '../old-program.ts';
 
 /** One command of a recording. */
 export interface Step {
-  /**
-   * The command line, in the syntax of script.ts. It identifies the step, together with `input`, so a step that several
-   * releases recorded runs once.
-   */
+  /** The command line, in the syntax of script.ts. */
   readonly line: string;
   /** Standard input, and the content of the file `$input`. */
   readonly input?: string;
@@ -31,18 +29,7 @@ export interface Outcome {
 
 export type Recorded = Step & Outcome;
 
-/** Adds to each step of a recording a key that is the same in other recordings. A repeated command gets its own. */
-export function withKeys<T extends Step>(steps: readonly T[]): (T & { readonly key: string })[] {
-  const counts = new Map<string, number>();
-  return steps.map((step) => {
-    const text = `${step.line}\n${step.input ?? ''}`;
-    counts.set(text, (counts.get(text) ?? 0) + 1);
-    return { ...step, key: `${counts.get(text)} ${text}` };
-  });
-}
-
-export const recordingPath = (version: string): string =>
-  fileURLToPath(new URL(`../${version}/commands.jsonl`, import.meta.url));
+export const recordingPath: string = join(import.meta.dirname, '..', lastRelease, 'commands.jsonl');
 
 export function readLines<T>(path: string): T[] {
   const lines = existsSync(path) ? readFileSync(path, 'utf8').split('\n') : [];

@@ -1,17 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// Runs user scripts side by side on a laptop, against a server and a client that may be upgraded in between.
+// Runs user scripts side by side on a laptop, against a server and a client.
 
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { skipWithoutTutorialMachines } from '../../e2e/machines/stage/tutorial.ts';
-import { directoryOf, type Release, ReleaseCluster } from '../../e2e/machines/workloads/cluster.ts';
-import type { Cell } from './matrix.ts';
+import { type Release, ReleaseCluster } from '../../e2e/machines/workloads/cluster.ts';
 import type { Outcome, UserScript } from './scripts.ts';
 
 /** Maximum number of scripts that run at once. */
 const maxParallelScripts = 8;
-/** Time in seconds after which a part of a script counts as hanging. A release may take five minutes to fail. */
+/** Time in seconds after which a script counts as hanging. A release may take five minutes to fail. */
 const scriptTimeoutSeconds = 540;
 
 /** The policy of the Compose guide for each script's namespace, plus listing jobs and backing up volumes. */
@@ -35,16 +34,8 @@ retry-all-errors
 retry-delay = 2
 `;
 
-export interface ScriptRun {
-  readonly script: UserScript;
-  readonly cli: Release;
-  /** Whether the cluster's first release runs the script's setup, with its own CLI. */
-  readonly isUpgraded: boolean;
-  /** The setting applies to all runs on the cluster. */
-  readonly olderDefaults?: Cell['olderDefaults'];
-}
-
 export interface Played {
+  readonly name: string;
   readonly outcome: Outcome;
   /** All output, which explains an unexpected outcome. */
   readonly log: string;
@@ -52,59 +43,31 @@ export interface Played {
 
 export const skipWithoutUserScripts = (): string | false => skipWithoutTutorialMachines('dockerd', 'jq');
 
-const isDrain = ({ script }: ScriptRun): boolean => script.name.startsWith('drain-');
-const needsOperator = ({ script }: ScriptRun): boolean => /^(drain|offboard)-/.test(script.name);
+/** Runs a script in a directory and a namespace of its own. */
+async function runScript(
+  cluster: ReleaseCluster,
+  { name, path }: UserScript,
+  index: number,
+): Promise<Played> {
+  // No name may be a prefix of another, which commands would match once the first is deleted.
+  const namespace = `team-${String(index).padStart(3, '0')}`;
+  const directory = join(cluster.machines.visitor.home, 'team', namespace);
+  mkdirSync(join(directory, 'shop'), { recursive: true });
+  copyFileSync(join(import.meta.dirname, 'compose.yaml'), join(directory, 'shop/compose.yaml'));
+  await cluster.operator(`serai namespace apply ${namespace}`);
 
-/** The directory and the namespace of one run. */
-class Workspace<Run extends ScriptRun> {
-  readonly run: Run;
-  readonly #cluster: ReleaseCluster;
-  readonly #namespace: string;
-  readonly #directory: string;
-  #exitCode = 0;
+  const user = /^(drain|offboard)-/.test(name) ? 'operator' : 'deployer';
+  const exitCode = await cluster[user](`cd ${directory}/shop
+    export NOMAD_NAMESPACE=${namespace} SITE=${namespace}.test
+    timeout -k 10 ${scriptTimeoutSeconds} bash -ex ${path} >../stdout 2>../stderr && echo 0 || echo $?`);
 
-  constructor(cluster: ReleaseCluster, run: Run, index: number) {
-    this.run = run;
-    this.#cluster = cluster;
-    // No name may be a prefix of another, which commands would match once the first is deleted.
-    this.#namespace = `team-${String(index).padStart(3, '0')}`;
-    this.#directory = join(cluster.machines.visitor.home, 'team', this.#namespace);
-  }
+  // A later drain would otherwise have to move these jobs.
+  await cluster.operator(`export NOMAD_NAMESPACE=${namespace}
+    serai job status | awk '$2 == "service" { print $1 }' | xargs -r serai job stop -detach -yes`);
 
-  async setUp(cli: Release): Promise<void> {
-    mkdirSync(join(this.#directory, 'shop'), { recursive: true });
-    copyFileSync(join(import.meta.dirname, 'compose.yaml'), join(this.#directory, 'shop/compose.yaml'));
-    await this.#cluster.operator(`serai namespace apply ${this.#namespace}`);
-    await this.#execute(this.run.script.setup, cli);
-  }
-
-  async finish(): Promise<Run & Played> {
-    const { script, cli, isUpgraded } = this.run;
-    if (!isUpgraded) await this.setUp(cli);
-    if (this.#exitCode === 0) await this.#execute(script.main, cli);
-
-    // A later drain would otherwise have to move these jobs.
-    await this.#cluster.operator(`export NOMAD_NAMESPACE=${this.#namespace}
-      serai job status | awk '$2 == "service" { print $1 }' | xargs -r serai job stop -detach -yes`);
-
-    const read = (name: string): string => readFileSync(join(this.#directory, name), 'utf8');
-    const results = read('stdout').match(/(?<=^result: ).*/gm) ?? [];
-    return {
-      ...this.run,
-      outcome: [...results, `exit ${this.#exitCode}`],
-      log: read('stdout') + read('stderr'),
-    };
-  }
-
-  async #execute(part: string, cli: Release): Promise<void> {
-    writeFileSync(join(this.#directory, 'part.sh'), part);
-    const command = `cd ${this.#directory}/shop
-      export PATH=${directoryOf(cli)}:$PATH NOMAD_NAMESPACE=${this.#namespace} SITE=${this.#namespace}.test
-      export SERAI_COMPOSE_DEFAULTS=${this.run.olderDefaults === 'variable' ? '0.4.0' : ''}
-      timeout -k 10 ${scriptTimeoutSeconds} bash -ex ../part.sh >>../stdout 2>>../stderr && echo 0 || echo $?`;
-    const user = needsOperator(this.run) ? 'operator' : 'deployer';
-    this.#exitCode = Number(await this.#cluster[user](command));
-  }
+  const read = (file: string): string => readFileSync(join(directory, file), 'utf8');
+  const results = read('stdout').match(/(?<=^result: ).*/gm) ?? [];
+  return { name, outcome: [...results, `exit ${Number(exitCode)}`], log: read('stdout') + read('stderr') };
 }
 
 async function sideBySide<T>(items: readonly T[], action: (item: T) => Promise<void>): Promise<void> {
@@ -115,34 +78,27 @@ async function sideBySide<T>(items: readonly T[], action: (item: T) => Promise<v
   await Promise.all(Array.from({ length: maxParallelScripts }, work));
 }
 
-/** Runs scripts on a cluster that the release `from` sets up, and that then runs `to`. Reports each when it ends. */
-export async function play<Run extends ScriptRun>(
+/** Runs scripts with the CLI and the agents of a release, and reports each when it ends. */
+export async function play(
   t: TestContext,
-  { from, to, runs }: { readonly from: Release; readonly to: Release; readonly runs: readonly Run[] },
-  report: (played: Run & Played) => unknown,
+  release: Release,
+  scripts: readonly UserScript[],
+  report: (played: Played) => unknown,
 ): Promise<void> {
-  const cluster = await ReleaseCluster.start(t, from, { servers: 1, clients: 1, onlyBusybox: true });
-  const { visitor: laptop, nodes } = cluster.machines;
-  writeFileSync(join(laptop.home, '.curlrc'), curlSettings);
+  const cluster = await ReleaseCluster.start(t, release, { servers: 1, clients: 1, onlyBusybox: true });
+  const { home } = cluster.machines.visitor;
+  writeFileSync(join(home, '.curlrc'), curlSettings);
   await cluster.operator(`echo '${deployPolicy}' | serai acl policy apply deploy -
     mkdir backups
-    serai backup setup -interval=0 -first-backup=false ${laptop.home}/backups`);
+    serai backup setup -interval=0 -first-backup=false ${home}/backups`);
 
-  const workspaces = runs.map((run, index) => new Workspace(cluster, run, index));
-  const upgraded = workspaces.filter(({ run }) => run.isUpgraded);
-  await sideBySide(upgraded, (workspace) => workspace.setUp(from));
-
-  if (to !== from) for (const node of nodes) await cluster.install(node, to);
-  if (runs.some(({ olderDefaults }) => olderDefaults === 'setting'))
-    await cluster.operator('serai operator scheduler set-config -compose-defaults=0.4.0');
-
-  const finish = async (workspace: Workspace<Run>): Promise<void> => {
-    await report(await workspace.finish());
+  const run = async (script: UserScript): Promise<void> => {
+    await report(await runScript(cluster, script, scripts.indexOf(script)));
   };
   // A drain affects every project on its node, so those scripts run last, one at a time.
-  const { drains = [], others = [] } = Object.groupBy(workspaces, ({ run }) =>
-    isDrain(run) ? 'drains' : 'others',
+  const { drains = [], others = [] } = Object.groupBy(scripts, ({ name }) =>
+    name.startsWith('drain-') ? 'drains' : 'others',
   );
-  await sideBySide(others, finish);
-  for (const workspace of drains) await finish(workspace);
+  await sideBySide(others, run);
+  for (const script of drains) await run(script);
 }

@@ -56,13 +56,13 @@ async function shortened(
   options: Options,
   signal: AbortSignal,
 ): Promise<Failure & Run> {
-  const { track, release } = options;
+  const { track } = options;
   const { seed, promise } = failure;
   let { text } = failure;
   const stillFails = async (steps: readonly string[]): Promise<boolean> => {
     if (signal.aborted) return false;
     say(`\nShortening "${promise}": ${replayCommand(options, { seed, steps })}`);
-    const found = await runTrack(track, { seed, steps, release, signal, say });
+    const found = await runTrack(track, { seed, steps, signal, say });
     // A cluster that fails to start or is interrupted proves nothing about the steps.
     const same = found.find((each) => signatureOf(each) === signatureOf(failure) && each.steps.length > 0);
     if (!same || signal.aborted) return false;
@@ -74,7 +74,7 @@ async function shortened(
 }
 
 async function runAll(options: Options): Promise<number> {
-  const { track, release, runs } = options;
+  const { track, runs } = options;
   const commit = currentCommit();
   const signal = abortOnSignals();
   const results = new Results();
@@ -82,14 +82,14 @@ async function runAll(options: Options): Promise<number> {
   for (const { seed, steps } of runs) {
     if (signal.aborted) break;
     say(`${track.name}: seed ${seed}`);
-    const found = await runTrack(track, { seed, steps, release, results, signal, say });
+    const found = await runTrack(track, { seed, steps, results, signal, say });
     failures.push(...found.map((failure) => ({ ...failure, seed })));
   }
   const load = (loadavg()[2] ?? 0).toFixed(1);
   if (options.shortens && failures[0]) failures[0] = await shortened(failures[0], options, signal);
   const day = new Date().toISOString().slice(0, 10);
   const seeds = runs.length > 1 ? `seeds ${runs[0]?.seed} to ${runs.at(-1)?.seed}` : `seed ${runs[0]?.seed}`;
-  say(`\nResults of ${track.name}${release ? ` on ${release}` : ''}, ${seeds}:\n\n${results}\n`);
+  say(`\nResults of ${track.name}, ${seeds}:\n\n${results}\n`);
   say(`${day}, commit ${commit}, ${availableParallelism()} cores, load ${load} in the last 15 minutes.`);
   for (const failure of failures) {
     // A failure has no steps if its cluster did not start.

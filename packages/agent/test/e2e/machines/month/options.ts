@@ -12,7 +12,6 @@ export type Run = Pick<StageSetup, 'seed' | 'steps'>;
 export interface Options {
   readonly track: Track;
   readonly runs: readonly Run[];
-  readonly release: StageSetup['release'];
   readonly onlyPrints: boolean;
   readonly shortens: boolean;
 }
@@ -36,7 +35,6 @@ export function helpOf(tracks: readonly Track[]): string {
   --only A,B       keep only these kinds in the steps
   --steps 'A B,C'  take these steps instead of generated ones
   --print          only print the steps
-  --release 0.4.0  test that release instead of this checkout
   --shorten        reduce the first failure to the steps that it needs, in up to ${maxShortenAttempts} more runs
 ${described.join('\n')}`;
 }
@@ -54,7 +52,6 @@ export function readOptions(args: string[], tracks: readonly Track[]): Options {
       size: text,
       only: text,
       steps: text,
-      release: text,
       print: flag,
       shorten: flag,
     },
@@ -62,9 +59,6 @@ export function readOptions(args: string[], tracks: readonly Track[]): Options {
   const name = positionals.join(' ');
   const track = name === '' ? tracks[0] : tracks.find((each) => each.name === name);
   if (!track) throw new Error(`there is no track "${name}"`);
-  const { release } = values;
-  if (release !== undefined && release !== '0.4.0') throw new Error(`--release ${release}: expected 0.4.0`);
-  if (release && !track.testsReleases) throw new Error(`${track.name} does not take --release`);
   const given = values.steps?.split(/\s+/).filter((step) => step !== '');
   if (values.size !== undefined && (given || !track.size))
     throw new Error(`--size does not apply to ${given ? '--steps' : track.name}`);
@@ -79,12 +73,12 @@ export function readOptions(args: string[], tracks: readonly Track[]): Options {
     return { seed, steps: only ? keepParts(steps, (part) => only.includes(kindOf(track, part))) : steps };
   });
   if (runs.every(({ steps }) => steps.length === 0)) throw new Error('these options leave no step to take');
-  return { track, runs, release, onlyPrints: values.print, shortens: values.shorten };
+  return { track, runs, onlyPrints: values.print, shortens: values.shorten };
 }
 
-export function replayCommand({ track, release }: Options, { seed, steps }: Run): string {
+export function replayCommand({ track }: Options, { seed, steps }: Run): string {
   const quoted = `'${steps.join(' ').replaceAll("'", "'\\''")}'`;
-  return `npm run scenario month -- ${track.name} --seed ${seed}${release ? ` --release ${release}` : ''} --steps ${quoted}`;
+  return `npm run scenario month -- ${track.name} --seed ${seed} --steps ${quoted}`;
 }
 
 function integer(option: string, text: string | undefined, least: number, most: number): number | undefined {

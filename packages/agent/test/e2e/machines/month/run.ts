@@ -9,7 +9,6 @@ import { Results } from './results.ts';
 import type { Finding, Stage, StageSetup, Track } from './track.ts';
 
 export interface Plan extends Pick<StageSetup, 'seed' | 'steps' | 'say'> {
-  readonly release?: StageSetup['release'];
   readonly results?: Results;
   /** Ends the run after the current step. */
   readonly signal?: AbortSignal;
@@ -75,10 +74,9 @@ class StageRun {
   }
 
   #setup(): StageSetup {
-    const { seed, steps, release, results = new Results() } = this.#plan;
+    const { seed, steps, results = new Results() } = this.#plan;
     return {
       seed,
-      release,
       steps: steps.slice(this.#start),
       after: (cleanup) => void this.#cleanups.push(cleanup),
       say: (line) => this.#say(line),

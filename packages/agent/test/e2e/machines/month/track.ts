@@ -17,8 +17,6 @@ export interface StageSetup {
   readonly seed: number;
   /** The steps that remain, starting with the stage's first. */
   readonly steps: readonly string[];
-  /** The release to test instead of this checkout. */
-  readonly release: '0.4.0' | undefined;
   /** Prints a line of progress. */
   readonly say: (line: string) => void;
   /** Adds a line to the run's log file only. */
@@ -54,8 +52,6 @@ export interface Track {
   readonly summary: string;
   /** What `--size` counts, and its default. Without it, the track has a fixed length. */
   readonly size?: { readonly unit: string; readonly usual: number };
-  /** Whether it can test `StageSetup.release`. */
-  readonly testsReleases?: true;
   /** Whether each step is only the name of a kind, without parts or arguments. */
   readonly hasPlainSteps?: true;
   /** The description of each kind of step or part, by its name. */

@@ -19,7 +19,7 @@ export function skipWithoutOldestNode(): string | false {
 }
 
 /** Edits a copy of a bundle so that it takes the branches that a Mac takes. */
-export function editForMac(dist: string): void {
+function editForMac(dist: string): void {
   for (const file of globSync(join(dist, '**/*.mjs')))
     writeFileSync(file, readFileSync(file, 'utf8').replaceAll('process.platform', '"darwin"'));
 }

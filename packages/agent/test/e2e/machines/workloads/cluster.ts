@@ -1,20 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
-// Servers that an earlier release has set up, and a laptop with an operator's context and a deploy token.
+// Servers that a release has set up, and a laptop with an operator's context and a deploy token.
 
 import assert from 'node:assert/strict';
 import { realpathSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { TestContext } from 'node:test';
-import { oldProgram } from '../../../released/old-program.ts';
+import { type lastRelease, oldProgram } from '../../../released/old-program.ts';
 import { root } from '../../stage/program.ts';
-import { useDistributionEtcd } from '../../stage/shipped.ts';
 import type { MachineUser } from '../stage/machine-user.ts';
 import { holds } from '../stage/mesh.ts';
 import { TutorialMachines } from '../stage/tutorial.ts';
 import { images, startDocker } from '../stage/tutorial-docker.ts';
 
-export type OldRelease = '0.3.0' | '0.4.0';
-export type Release = OldRelease | '0.5.0' | 'current';
+export type Release = typeof lastRelease | 'current';
 
 /** Returns the directory with a release's `serai`, manual and examples. */
 export const directoryOf = (release: Release): string =>
@@ -54,7 +52,6 @@ export class ReleaseCluster {
 
   static async start(t: TestContext, release: Release, layout: ClusterLayout): Promise<ReleaseCluster> {
     const { servers, clients = 0, onlyBusybox } = layout;
-    if (release === '0.3.0') useDistributionEtcd(t);
     const machines = await TutorialMachines.boot(t, {
       nodes: servers + clients,
       hasBackupTarget: servers > 1,

@@ -25,7 +25,6 @@ job "site" {
         destination = "secrets/index.html"
         data        = "{{ with nomadVar \"nomad/jobs/site\" }}{{ .key }}{{ end }}"
       }
-      # Only releases after 0.4.0 set this variable.
       template {
         destination = "local/catalog"
         data        = "address={{ env \"CONSUL_HTTP_ADDR\" }}"

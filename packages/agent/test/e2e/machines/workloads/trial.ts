@@ -4,26 +4,28 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { lastRelease } from '../../../released/old-program.ts';
 import { holds } from '../stage/mesh.ts';
 import { skipWithoutTutorialMachines } from '../stage/tutorial.ts';
 import { deployApps } from './apps.ts';
-import { type OldRelease, type Release, ReleaseCluster } from './cluster.ts';
+import { type Release, ReleaseCluster } from './cluster.ts';
 import { ingressCaFile, Visitors } from './visitors.ts';
 
 /** Returns the reason to skip a trial, or false. */
 export const skipWithoutWorkloads = (): string | false =>
   skipWithoutTutorialMachines('dockerd', 'redis-server', 'redis-cli', 'python3');
 
+/** How many allowed failures a step may have. Each app gets up to five requests per second. */
+const maxFailures = 200;
+
 /** What a step may disturb. */
 interface Allowance {
   readonly processes?: RegExp;
   readonly failures?: RegExp | undefined;
-  /** How many of those may occur. Each app gets up to five requests per second. */
-  readonly maxFailures?: number;
 }
 
 /** Matches the failures of apps whose tasks are replaced. A page may lack its store's part, but not its secret or version. */
-export const outageOf = (...apps: string[]): RegExp =>
+const outageOf = (...apps: string[]): RegExp =>
   new RegExp(`^(${apps.join('|')}): (?!blog(?! secret-\\d)|relay(?! \\d))`);
 
 export class UpgradeTrial {
@@ -38,15 +40,15 @@ export class UpgradeTrial {
     this.#visitors = visitors;
   }
 
-  /** Deploys the apps with a release, runs `steps` under load, and checks the acknowledged rows. */
+  /** Deploys the apps with the last release, runs `steps` under load, and checks the acknowledged rows. */
   static async run(
     t: TestContext,
-    { from, servers }: { readonly from: OldRelease; readonly servers: number },
+    { servers }: { readonly servers: number },
     steps: (trial: UpgradeTrial) => Promise<void>,
   ): Promise<void> {
-    const cluster = await ReleaseCluster.start(t, from, { servers });
+    const cluster = await ReleaseCluster.start(t, lastRelease, { servers });
     await cluster.machines.withLogs(t, async () => {
-      const apps = await deployApps(cluster, from);
+      const apps = await deployApps(cluster);
       await cluster.operator(`serai ingress ca >${ingressCaFile}; serai operator snapshot save before.snap`);
       const visitors = Object.values(apps).map((app) => new Visitors(cluster.machines, app));
       const trial = new UpgradeTrial(t, cluster, visitors);
@@ -73,30 +75,17 @@ export class UpgradeTrial {
     const disturbed = [
       ...changed.filter((line) => !allowed.processes?.test(line)),
       ...failures.filter((line) => !allowed.failures?.test(line)),
-      ...(failures.length > (allowed.maxFailures ?? 200) ? [`${failures.length} failed requests`] : []),
+      ...(failures.length > maxFailures ? [`${failures.length} failed requests`] : []),
     ];
     await this.#t.test(name, (t) =>
       this.#cluster.machines.withLogs(t, async () => assert.deepEqual(disturbed, [])),
     );
   }
 
-  /** Replaces the agents one at a time. */
-  async install(release: Release): Promise<void> {
-    // The ingress of 0.4.0 starts to serve a moment before it has its certificate for the mesh.
-    const failures = release === '0.4.0' ? /^site: 502 / : undefined;
-    for (const node of this.#cluster.machines.nodes)
-      await this.#step(`${node.name} changes to ${release}`, () => this.#cluster.install(node, release), {
-        failures,
-        maxFailures: 50,
-      });
-  }
-
-  /** Turns on the filter of new clusters, which adds routing rules that 0.4.0 doesn't know. */
-  confineNetwork(): Promise<void> {
-    return this.#step('the network is confined', async () => {
-      await this.#cluster.machines.shell('serai operator scheduler set-config -confine-network=true');
-      await holds('the node filters', () => this.#cluster.machines.shell('ip rule | grep uidrange'));
-    });
+  /** Replaces the agents of these machines, or of all, one at a time. */
+  async install(release: Release, names?: readonly string[]): Promise<void> {
+    for (const node of this.#cluster.machines.nodes.filter(({ name }) => names?.includes(name) ?? true))
+      await this.#step(`${node.name} changes to ${release}`, () => this.#cluster.install(node, release));
   }
 
   /** Leaves time for late effects, such as those of checks, templates and repairs. */
@@ -117,12 +106,9 @@ export class UpgradeTrial {
   change(cli: Release, names: readonly string[]): Promise<void> {
     const chosen = this.#visitors.filter(({ app }) => names.includes(app.name));
     for (const each of chosen) each.version += 1;
-    // 0.3.0 runs a project's services in one group.
-    const services = cli === '0.3.0' ? 'web|store' : 'web|worker';
     return this.#step(`the ${cli} CLI changes ${names.join(', ')}`, () => this.#submit(cli, chosen), {
-      processes: new RegExp(`/(${services}|serai-network)-|:8080|-p 8089`),
-      // Only the current release's projects keep a published port open while its task is replaced.
-      failures: cli === 'current' ? outageOf('relay') : outageOf('relay', 'blog'),
+      processes: /\/(web|worker|serai-network)-|:8080|-p 8089/,
+      failures: outageOf('relay'),
     });
   }
 

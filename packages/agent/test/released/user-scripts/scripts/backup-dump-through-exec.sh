@@ -4,7 +4,6 @@ echo '{services: {web: {volumes: ["data:/data"]}}, volumes: {data: {}}}' >compos
 serai compose up
 serai compose exec -T web sh -c 'echo intact >/data/orders'
 
-# Later:
 serai compose exec -T web busybox tar -c -C /data orders >dump.tar
 serai compose exec -T web busybox rm /data/orders
 serai compose exec -T web busybox tar -x -C /data <dump.tar

@@ -4,6 +4,5 @@ echo '{services: {web: {volumes: ["data:/data"]}}, volumes: {data: {name: postgr
 serai compose up
 serai compose exec -T web sh -c 'echo intact >/data/orders'
 
-# Later:
-serai backup run shop--name.postgres_data
+serai backup run shared.postgres_data
 echo "result: backed up"

@@ -4,7 +4,6 @@ echo '{services: {web: {volumes: ["data:/data"]}}, volumes: {data: {}}}' >compos
 serai compose up
 serai compose exec -T web sh -c 'echo intact >/data/orders'
 
-# Later:
 serai backup run shop--data
 serai backup verify shop--data
 echo "result: verified"

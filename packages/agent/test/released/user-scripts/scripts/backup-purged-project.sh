@@ -6,7 +6,6 @@ serai compose exec -T web sh -c 'echo intact >/data/orders'
 serai backup run shop--data
 serai compose down -purge
 
-# Later:
 serai volume restore shop--data
 serai compose up
 echo "result: the orders are $(serai compose exec -T web cat /data/orders)"

@@ -5,7 +5,6 @@ serai compose up
 serai compose exec -T web sh -c 'echo intact >/data/orders'
 serai backup run shop--data
 
-# Later:
 serai compose exec -T web sh -c 'echo damaged >/data/orders'
 serai volume restore shop--data
 until orders=$(serai compose exec -T web cat /data/orders); do sleep 2; done

@@ -5,7 +5,6 @@ echo 'services: {web: {build: ., init: true, command: sleep 9999}}' >compose.yam
 echo first >code
 serai compose up --build
 
-# Later:
 echo second >code
 serai compose up --build
 echo "result: runs the $(serai compose exec -T web cat /code) code"

@@ -4,7 +4,6 @@ echo '{services: {web: {volumes: ["data:/data"]}}, volumes: {data: {}}}' >compos
 serai compose up
 serai compose exec -T web sh -c 'echo intact >/data/orders'
 
-# Later:
 serai compose down
 serai compose up
 echo "result: the orders are $(serai compose exec -T web cat /data/orders)"

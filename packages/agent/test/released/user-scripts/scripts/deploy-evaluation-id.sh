@@ -2,7 +2,6 @@
 # Reads the evaluation's ID from a detached release, to look it up.
 serai compose up
 
-# Later:
 VERSION=2 serai compose up -d >release.log
 id=$(awk '/Evaluation ID:/ { print $NF }' release.log)
 test -n "$id"

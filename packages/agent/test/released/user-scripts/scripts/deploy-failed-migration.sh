@@ -11,6 +11,5 @@ services:
 E
 serai compose up
 
-# Later:
 VERSION=2 serai compose up || echo "result: the release exits with $?"
 echo "result: the site serves $(curl --retry 30 "https://$SITE")"

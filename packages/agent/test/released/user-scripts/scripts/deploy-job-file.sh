@@ -17,7 +17,6 @@ job "api" {
 E
 serai job run -var version=1 api.nomad.hcl
 
-# Later:
 serai job plan -var version=2 api.nomad.hcl >plan.txt || echo "result: the plan exits with $?"
 index=$(awk '/^Job Modify Index:/ { print $NF }' plan.txt)
 serai job run -check-index "$index" -var version=2 api.nomad.hcl

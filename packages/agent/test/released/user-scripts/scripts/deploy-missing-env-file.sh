@@ -4,6 +4,5 @@ echo 'services: {web: {environment: {API_KEY: "${API_KEY}"}}}' >compose.override
 echo API_KEY=first-key >production.env
 serai compose up --env-file production.env
 
-# Later:
 serai compose up || echo "result: the release exits with $?"
 echo "result: $(serai compose exec -T web env | grep ^API_KEY=)"

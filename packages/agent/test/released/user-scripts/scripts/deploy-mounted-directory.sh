@@ -11,7 +11,6 @@ services:
 E
 serai compose up
 
-# Later:
 echo "result: before the release: $(curl --retry 30 "https://$SITE")"
 VERSION=2 serai compose up &
 until serai compose logs web | grep 'started 2'; do sleep 2; done

@@ -2,8 +2,7 @@
 # Pipes its steps to a shell, as `ssh host bash <<E` does.
 serai compose up
 
-# Later:
 cat <<'E' | bash -e
-serai compose run --rm web echo "result: migrated"
+serai compose run --rm -interactive=false web echo "result: migrated"
 echo "result: deployed"
 E

@@ -3,6 +3,5 @@
 serai compose up
 VERSION=2 serai compose up
 
-# Later:
 serai compose rollback
 echo "result: the site serves $(curl --retry 30 "https://$SITE")"

@@ -7,7 +7,6 @@ E
 echo old-password >password.txt
 serai compose up
 
-# Later:
 echo new-password >password.txt
 serai compose up
 echo "result: the service reads $(serai compose exec -T web cat /run/secrets/password)"

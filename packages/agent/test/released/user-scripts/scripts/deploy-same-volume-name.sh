@@ -9,7 +9,6 @@ E
   serai compose up -f $app.yaml
 done
 
-# Later:
 for app in shop blog; do
   serai compose up -f $app.yaml
   serai compose exec -f $app.yaml -T $app-db touch /data/$app

@@ -5,7 +5,6 @@ echo welcome >site/index.html
 echo 'services: {web: {volumes: ["./site:/site"]}}' >compose.override.yaml
 serai compose up
 
-# Later:
 first=$(serai compose ps -json | jq -r '.[0].Allocation')
 serai compose scale web=2
 serai alloc status -t 'result: the first instance is to {{.DesiredStatus}}' "$first"

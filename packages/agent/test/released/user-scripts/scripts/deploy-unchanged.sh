@@ -3,6 +3,5 @@
 serai compose up
 serai compose exec -T web sh -c 'echo warm >/tmp/cache'
 
-# Later:
 serai compose up
 echo "result: the cache is $(serai compose exec -T web cat /tmp/cache)"

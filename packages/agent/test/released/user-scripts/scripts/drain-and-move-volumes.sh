@@ -4,7 +4,6 @@ echo '{services: {web: {volumes: ["data:/data"]}}, volumes: {data: {}}}' >compos
 serai compose up
 serai compose exec -T web sh -c 'echo intact >/data/orders'
 
-# Later:
 node=$(serai job allocs -json shop | jq -r 'max_by(.CreateIndex).NodeID')
 trap 'serai node drain -disable -yes "$node"' EXIT
 serai node drain -enable -move-volumes -yes "$node"

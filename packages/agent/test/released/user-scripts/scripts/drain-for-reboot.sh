@@ -2,7 +2,6 @@
 # Drains the site's node before a reboot.
 serai compose up
 
-# Later:
 node=$(serai job allocs -json shop | jq -r 'max_by(.CreateIndex).NodeID')
 trap 'serai node drain -disable -yes "$node"' EXIT
 serai node drain -enable -yes -deadline 10m -m 'kernel update' "$node"

@@ -2,7 +2,6 @@
 # Starts a drain, polls until it is over, and makes the node eligible again.
 serai compose up
 
-# Later:
 node=$(serai job allocs -json shop | jq -r 'max_by(.CreateIndex).NodeID')
 trap 'serai node drain -disable -yes "$node"' EXIT
 serai node drain -enable -yes -detach "$node"

@@ -3,7 +3,6 @@
 echo "namespace \"$NOMAD_NAMESPACE\" { policy = \"read\" }" | serai acl policy apply "$NOMAD_NAMESPACE" -
 serai acl token create -name="ci.$SITE" -policy="$NOMAD_NAMESPACE" -json | jq -r .SecretID >old
 
-# Later:
 accessor=$(serai acl token list -json | jq -r --arg name "ci.$SITE" '.[] | select(.Name == $name).AccessorID')
 serai acl token create -name="ci.$SITE" -policy="$NOMAD_NAMESPACE" | awk '/^Secret ID/ { print $NF }' >new
 serai acl token delete "$accessor"

@@ -5,7 +5,6 @@ echo welcome >site/index.html
 echo 'services: {web: {volumes: ["./site:/site"]}}' >compose.override.yaml
 serai compose up
 
-# Later:
 serai compose down -purge
 serai namespace delete -cascade "$NOMAD_NAMESPACE"
 echo "result: deleted"

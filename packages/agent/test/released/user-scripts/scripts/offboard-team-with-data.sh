@@ -4,7 +4,6 @@ echo '{services: {web: {volumes: ["data:/data"]}}, volumes: {data: {}}}' >compos
 serai compose up
 serai compose exec -T web sh -c 'echo intact >/data/orders'
 
-# Later:
 serai compose down
 serai namespace delete -cascade "$NOMAD_NAMESPACE" || echo "result: with a volume, it exits with $?"
 serai volume status -json | jq -r '.[].ID' | xargs -n 1 serai volume delete -type=host

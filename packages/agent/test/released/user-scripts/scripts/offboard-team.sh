@@ -4,7 +4,6 @@ echo "namespace \"$NOMAD_NAMESPACE\" { policy = \"read\" }" | serai acl policy a
 serai acl token create -policy="$NOMAD_NAMESPACE" -t '{{.SecretID}}' >token
 serai compose up
 
-# Later:
 serai namespace delete "$NOMAD_NAMESPACE" || echo "result: without -cascade, it exits with $?"
 serai namespace delete -cascade "$NOMAD_NAMESPACE"
 serai namespace status "$NOMAD_NAMESPACE" || echo "result: the namespace is gone"

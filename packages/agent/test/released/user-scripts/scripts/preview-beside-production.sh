@@ -2,7 +2,6 @@
 # Releases a pull request beside production, tests it, and removes it.
 serai compose up
 
-# Later:
 SITE=pr-7.$SITE VERSION=pr-7 serai compose up -p pr-7
 echo "result: the preview serves $(curl --retry 30 "https://pr-7.$SITE")"
 serai compose down -p pr-7 -purge

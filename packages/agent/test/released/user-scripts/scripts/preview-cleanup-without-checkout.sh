@@ -3,7 +3,6 @@
 echo '{services: {web: {volumes: ["data:/data"]}}, volumes: {data: {}}}' >compose.override.yaml
 serai compose up -p pr-7
 
-# Later:
 rm compose*.yaml
 for project in $(serai job status | awk '/^pr-/ { print $1 }'); do
   serai compose down -p "$project" -purge

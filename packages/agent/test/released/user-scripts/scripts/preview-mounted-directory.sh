@@ -5,6 +5,5 @@ echo welcome >site/index.html
 echo 'services: {web: {volumes: ["./site:/site"]}}' >compose.override.yaml
 serai compose up -p pr-7
 
-# Later:
 serai compose down -p pr-7 -purge
 echo "result: volumes left: $(serai volume status -json | jq length)"

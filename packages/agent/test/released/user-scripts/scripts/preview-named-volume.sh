@@ -4,7 +4,6 @@ echo '{services: {web: {volumes: ["data:/data"]}}, volumes: {data: {name: postgr
 serai compose up
 serai compose exec -T web sh -c 'echo intact >/data/orders'
 
-# Later:
 SITE=pr-7.$SITE serai compose up -p pr-7
 serai compose exec -p pr-7 -T web sh -c 'echo test >/data/orders'
 serai compose down -p pr-7 -purge

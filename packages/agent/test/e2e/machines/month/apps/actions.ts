@@ -30,8 +30,6 @@ export async function prepareAction(
     return drain(scene, await machineOf(scene, part.argument), interruptionOf(part, step));
   if (part.kind === 'upgrade') return upgrade(scene);
   if (part.kind === 'credential') return prepareRotation(scene, part.argument);
-  // The CLI of 0.4.0 registers the job directly, which judges all services.
-  if (part.laptop === 'old' && part.team && scene.teams[part.team].files.mail === 'broken') return undefined;
   return new TeamActions(scene, part, step)[part.kind]();
 }
 
@@ -57,8 +55,7 @@ async function drain(
   };
 }
 
-function upgrade({ site, setup }: Scene): Prepared | undefined {
-  if (setup.release) return undefined;
+function upgrade({ site }: Scene): Prepared {
   const run = async (): Promise<Exit> => {
     const from = Date.now();
     await site.upgrade();
@@ -138,37 +135,24 @@ class TeamActions {
         /Not all services .*(healthy|but mail is (unhealthy|crashing|degraded))$/m.test(exit.output);
       return onlyReportsMail ? { ...exit, code: 0 } : exit;
     };
-    const { site, setup, exposed } = this.#scene;
-    // The CLI of 0.4.0 uploads a binary secret like any file, and takes each build for a new image.
-    const isOldCli =
-      !setup.release && (this.#user.laptop === 'old' || site.releaseOn('laptop') !== 'current');
-    if (isOldCli) exposed.add(keystoreOf(files.secrets));
     const mustFail = fatalFlaws[files.flaw];
     // A failed first start has nothing to go back to, and leaves some services running.
     if (mustFail)
       return this.#team.contents && !this.#isBeside('down', 'purge') ? { run, mustFail } : undefined;
     this.#team.files = files;
     const { code, secrets } = files;
-    const version = { code, key: keyOf(secrets), keystore: keystoreOf(secrets), isByOldCli: isOldCli };
+    const version = { code, key: keyOf(secrets), keystore: keystoreOf(secrets) };
     const current = this.#team.apps.map(({ releases }) => releases.at(-1));
-    const isUnchanged = !isOldCli && current.every((each) => isSameBuild(version, each));
+    const isUnchanged = current.every((each) => isSameBuild(version, each));
     return {
       run,
       effect: { kind: 'release', version },
-      replaces: isUnchanged ? () => false : this.#built(isOldCli),
+      replaces: isUnchanged ? () => false : this.#own('web'),
     };
   }
 
-  #built(includesFront: boolean): (container: Container) => boolean {
-    return (each) =>
-      this.#own('web')(each) || (includesFront && ['front', 'mail'].some((name) => this.#own(name)(each)));
-  }
-
   release(secrets = this.#team.files.secrets): Prepared | undefined {
-    // A project from 0.4.0 keeps that release's rules for unhealthy instances.
-    const isAdopted = this.#team.apps.some(({ releases }) => releases[0]?.isByOldCli);
-    const flaw = isAdopted && this.#argument.startsWith('unhealthy') ? 'crash' : this.#argument;
-    return this.#up({ ...this.#team.files, code: this.#scene.nextNumber(), flaw, secrets });
+    return this.#up({ ...this.#team.files, code: this.#scene.nextNumber(), flaw: this.#argument, secrets });
   }
 
   rotate(): Prepared | undefined {
@@ -197,11 +181,10 @@ class TeamActions {
   }
 
   rollback(): Prepared {
-    const hasOldBuild = this.#team.apps.some(({ releases }) => releases.some(({ isByOldCli }) => isByOldCli));
     return {
       run: this.#command('compose rollback'),
       effect: { kind: 'rollback' },
-      replaces: this.#built(hasOldBuild),
+      replaces: this.#own('web'),
     };
   }
 

@@ -59,15 +59,13 @@ const disturbances: Weights = {
   hiccup: 2,
 };
 const credentials = ['gossip', 'sealing', 'network', 'token', 'ca'];
-/** A pipeline with a pinned CLI runs these. */
-const byOldCli = /^(release(=slow-\w+)?|scale=\d|secret|down|backup|restore|move=\d)$/;
 
 /** Returns steps with at least this many actions. One month in three starts with the upgrade. */
 export function generate(random: Random, actions: number): string[] {
   const month = new Month(random);
   const steps =
     random.int(3) === 0
-      ? ['red.backup,blue.backup', `upgrade,${month.pick(teams)}.release@old+${random.int(20)}`]
+      ? ['red.backup,blue.backup', `upgrade,${month.pick(teams)}.release+${random.int(20)}`]
       : [];
   while (steps.flatMap(parseStep).filter(isAction).length < actions) steps.push(month.step().join(','));
   return steps;
@@ -110,10 +108,7 @@ class Month {
 
   #action(team: Team): string {
     const action = this.#choose(team, this.#next[team]);
-    const laptop = byOldCli.test(action) && this.#chance(0.15) ? '@old' : this.pick(['', '', '@second']);
-    // 0.4.0 doesn't know the key for red's dumps.
-    const needsNewCli = team === 'red' && action.startsWith('release');
-    return `${team}.${action}${needsNewCli && laptop === '@old' ? '' : laptop}`;
+    return `${team}.${action}${this.pick(['', '', '@second'])}`;
   }
 
   #disturbance(team: Team): string[] {

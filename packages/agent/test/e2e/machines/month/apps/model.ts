@@ -9,8 +9,6 @@ export interface Version {
   readonly code: number;
   readonly key: string;
   readonly keystore: string;
-  /** The CLI of 0.4.0 makes another job of the same files. */
-  readonly isByOldCli?: boolean;
 }
 
 export interface App {
@@ -54,8 +52,7 @@ export interface Change {
   readonly isCertain: boolean;
 }
 
-export const isSameBuild = (one: Version, other: Version | undefined): boolean =>
-  one.code === other?.code && !one.isByOldCli === !other.isByOldCli;
+export const isSameBuild = (one: Version, other: Version | undefined): boolean => one.code === other?.code;
 
 /** Returns the states that a command can lead to. There is none if it must be refused. */
 export function apply(app: App, effect: Effect, span: Span): App[] {

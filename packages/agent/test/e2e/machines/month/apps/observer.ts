@@ -141,10 +141,7 @@ export class Observer {
   /** Lists what the cluster says that it is still doing. */
   async unfinished(): Promise<string[]> {
     const all = <T>(name: string): Promise<T> => this.api(`/v1/${name}?namespace=*`);
-    const operations =
-      this.#site.releaseOn('m3') === 'current'
-        ? await all<Operation[]>('operations')
-        : ((await all<BackupOverview>('backups')).Operations ?? []);
+    const operations = await all<Operation[]>('operations');
     const open = operations.filter(isOperationOpen);
     if (open.length > 0) return open.map(({ Kind, ID, Status }) => `${Kind} ${ID} is ${Status}`);
     const deployments = await all<Rows<'ID' | 'Status'>>('deployments');

@@ -22,8 +22,7 @@ const contexts: readonly User[] = [
   ...teams.flatMap((context) => [{ context }, { context, laptop: 'second' as const }]),
 ];
 
-export async function prepareRotation({ site }: Scene, credential: string): Promise<Prepared | undefined> {
-  if (site.releaseOn('m1') !== 'current') return undefined;
+export async function prepareRotation({ site }: Scene, credential: string): Promise<Prepared> {
   if (credential === 'ca') return rootCa(site);
   if (credential === 'token') return token(site);
   const [command, script] = keys[credential] ?? assert.fail(`there is no credential "${credential}"`);

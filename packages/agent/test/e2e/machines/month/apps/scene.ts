@@ -51,7 +51,7 @@ export interface Scene {
   readonly site: Site;
   readonly observer: Observer;
   readonly teams: Readonly<Record<Team, TeamRecord>>;
-  /** The secrets that are known to be on a disk. */
+  /** The secrets that are already reported as being on a disk. */
   readonly exposed: Set<string>;
   /** Returns a number that has not been used. */
   readonly nextNumber: () => number;

@@ -121,8 +121,11 @@ export class Site {
   }
 
   /** Runs a script as root on a machine. Rejects if it fails. */
-  on(name: string, script: string, release: Release = this.releaseOn(name)): Promise<string> {
-    return this.machines.shell(`PATH=${directoryOf(release)}:$PATH; exec </dev/null; ${script}`, name);
+  on(name: string, script: string): Promise<string> {
+    return this.machines.shell(
+      `PATH=${directoryOf(this.releaseOn(name))}:$PATH; exec </dev/null; ${script}`,
+      name,
+    );
   }
 
   /** Runs a user's command, and logs it. */
@@ -134,10 +137,7 @@ export class Site {
       `timeout --preserve-status -k ${commandSeconds} -s ${signal} ${seconds} ${command} 2>&1; printf '\\n%s' $?`,
     ];
     const from = Date.now();
-    const release = laptop === 'old' ? '0.4.0' : this.releaseOn('laptop');
-    const lines = (await this.on(laptop === 'first' ? 'laptop' : 'second', script.join('; '), release)).split(
-      '\n',
-    );
+    const lines = (await this.on(laptop === 'first' ? 'laptop' : 'second', script.join('; '))).split('\n');
     const exit = { from, to: Date.now(), code: Number(lines.pop()), output: lines.join('\n').trim() };
     this.#setup.log(
       `${context}@${laptop}$ ${command}\n${exit.output}\nexit ${exit.code} after ${exit.to - from} ms`,
@@ -151,7 +151,7 @@ export class Site {
     return output;
   }
 
-  /** Follows the upgrade guide, and then takes the setting that `audit posture` advises. */
+  /** Follows the upgrade guide. */
   async upgrade(): Promise<void> {
     for (const name of machineNames) {
       await this.on(name, 'serai down');
@@ -161,8 +161,7 @@ export class Site {
         assert.match(await this.must(operator, 'serai operator autopilot health'), /^Healthy\W+true/m),
       );
     }
-    this.#installed.set('laptop', 'current');
-    await this.must(operator, 'serai operator scheduler set-config -confine-network=true');
+    for (const name of ['laptop', 'second']) this.#installed.set(name, 'current');
   }
 
   node(name: string): MachineUser {

@@ -26,7 +26,7 @@ const teamActions = {
 const clusterActions = {
   drain: 'drains =MACHINE with its volumes',
   credential: 'rotates the =gossip, =sealing or =network key, a =token or the root =ca',
-  upgrade: 'replaces the agents one at a time. A run with this step starts with 0.4.0',
+  upgrade: 'replaces the agents one at a time. A run with this step starts with the last release',
 };
 const teamDisturbances = {
   'kill-cli': "sends =KILL or =INT to the team's commands, and to a drain's",
@@ -51,15 +51,14 @@ export interface Part<Kind = keyof typeof kinds> {
   readonly kind: Kind;
   readonly team: Team | undefined;
   readonly argument: string;
-  /** `old` is the second laptop with the CLI of 0.4.0. */
-  readonly laptop: 'first' | 'second' | 'old';
+  readonly laptop: 'first' | 'second';
   readonly delayMs: number;
   readonly durationMs: number;
 }
 
 export function parsePart(text: string): Part {
   const [, team, kind = '', argument = '', laptop = 'first', delay = 0, duration = 0] =
-    /^(?:(red|blue)\.)?([a-z-]+)(?:=([\w-]+))?(?:@(second|old))?(?:\+(\d+))?(?:\/(\d+))?$/.exec(text) ?? [];
+    /^(?:(red|blue)\.)?([a-z-]+)(?:=([\w-]+))?(?:@(second))?(?:\+(\d+))?(?:\/(\d+))?$/.exec(text) ?? [];
   if (!Object.hasOwn(kinds, kind))
     throw new Error(`"${text}" is not [team.]kind[=argument][@laptop][+delay][/duration] with a known kind`);
   if ((kind in teamActions || kind in teamDisturbances) !== (team !== undefined))

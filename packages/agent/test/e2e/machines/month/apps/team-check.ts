@@ -199,7 +199,7 @@ export class TeamCheck {
     for (const { run } of fresh) this.#judged.add(run);
     const stops = step.filter((each) => each.stops?.includes(name));
     if (stops.some(({ effect }) => effect?.kind === 'restore' || effect?.kind === 'purge')) return;
-    const mayEnd = stops.some(({ exit, part }) => !exit || (part.kind === 'down' && part.laptop === 'old'));
+    const mayEnd = stops.some(({ exit }) => !exit);
     for (const { effect, exit, part } of step) {
       if (part.team !== name || part.kind === 'up' || effect?.kind !== 'release') continue;
       const runs = fresh.filter(({ code }) => code === effect.version.code);

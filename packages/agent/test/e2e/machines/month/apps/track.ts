@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { lastRelease } from '../../../../released/old-program.ts';
 import { eventually } from '../../../stage/program.ts';
 import { holds } from '../../stage/mesh.ts';
 import { skipWithoutTutorialMachines } from '../../stage/tutorial.ts';
@@ -40,14 +41,13 @@ export const appsTrack: Track = {
   name: 'apps',
   summary: "two teams' releases, backups and moves, with faults in between",
   size: { unit: 'actions', usual: 70 },
-  testsReleases: true,
   kinds,
   kindOf: (part) => parsePart(part).kind,
   missing: () => skipWithoutTutorialMachines('dockerd', 'python3', 'nginx', 'sshd', 'nft') || undefined,
   generate,
   open: async (setup) => {
     const upgrades = setup.steps.flatMap(parseStep).some(({ kind }) => kind === 'upgrade');
-    return new AppsStage(await Site.open(setup, upgrades ? '0.4.0' : (setup.release ?? 'current')), setup);
+    return new AppsStage(await Site.open(setup, upgrades ? lastRelease : 'current'), setup);
   },
 };
 
@@ -56,14 +56,11 @@ class AppsStage implements Stage {
   readonly #checks: readonly TeamCheck[];
   readonly #attention: AttentionCheck;
   #steps = 0;
-  #hasHired = false;
 
   constructor(site: Site, setup: StageSetup) {
     const observer = new Observer(site);
     let number = 0;
-    // Servers of 0.4.0 judge all services in each release.
-    const mail =
-      site.releaseOn('m1') === 'current' && ([false, 'broken', 'healthy'] as const)[setup.seed % 3];
+    const mail = ([false, 'broken', 'healthy'] as const)[setup.seed % 3];
     const record = (name: Team): TeamRecord => ({
       name,
       ledger: new Ledger(observer, name),
@@ -90,15 +87,10 @@ class AppsStage implements Stage {
     for (const name of teams) setup.after(() => records[name].ledger.stop());
   }
 
-  get #runsTestedRelease(): boolean {
-    return this.#scene.site.releaseOn('m1') === (this.#scene.setup.release ?? 'current');
-  }
-
   async take(step: string): Promise<void> {
     const { setup } = this.#scene;
-    if (this.#steps === 0) await this.#deploy();
-    if (this.#runsTestedRelease && !this.#hasHired) {
-      this.#hasHired = true;
+    if (this.#steps === 0) {
+      await this.#deploy();
       await hireContractors(this.#scene, setup.steps.flatMap(parseStep));
     }
     const events = await this.#play(step);
@@ -109,10 +101,7 @@ class AppsStage implements Stage {
 
   async #deploy(): Promise<void> {
     const { site, observer } = this.#scene;
-    let events = await this.#play('red.up,blue.up');
-    // On a busy host, the first uploads can cost 0.4.0 its leader.
-    if (site.releaseOn('m1') === '0.4.0' && events.some(({ exit }) => exit?.code !== 0))
-      events = [...(await this.#play('red.up')), ...(await this.#play('blue.up'))];
+    const events = await this.#play('red.up,blue.up');
     for (const { exit } of events) assert.equal(exit?.code, 0, exit?.output);
     observer.ingressCa = await site.must(operator, 'serai ingress ca');
     await this.#check(events);
@@ -164,9 +153,7 @@ class AppsStage implements Stage {
     } finally {
       await this.#attention.checkOutages();
     }
-    // The CLI of 0.4.0 can interrupt another command halfway, or be interrupted by one.
-    const hasOldCli = Boolean(setup.release) || step.some(({ part }) => part.laptop === 'old');
-    await this.#checkRestarts(step.filter((event) => hasOldCli || !isRefused(event, step)));
+    await this.#checkRestarts(step.filter((event) => !isRefused(event, step)));
     for (const { part, exit, verify, cleanUp } of step) {
       const wrong = exit?.code === 0 && (await verify?.(exit));
       if (wrong) setup.find({ promise: 'effect', text: `${part.text} exited with 0, but ${wrong}` });

@@ -41,11 +41,11 @@ const lostAgentErrors = [
 const nothingToChangeError = /has no earlier release|there is no project "shop"|Error reading variable/;
 
 /** Whether a command has failed in a way that this fault causes. */
-function isSymptom({ kind, argument }: Part, { laptop }: Part, { code, output }: Exit): boolean {
+function isSymptom({ kind, argument }: Part, { code, output }: Exit): boolean {
   // After SIGINT, a command may exit without a message.
   if (kind === 'kill-cli') return argument === 'INT' || code === 137;
-  // The lines before the last heading are progress, except in 0.4.0.
-  const error = laptop === 'old' ? output : (output.split(/^==> /m).at(-1) ?? '');
+  // The lines before the last heading are progress.
+  const error = output.split(/^==> /m).at(-1) ?? '';
   if (kind === 'forwarding')
     return error.includes('"migrate" did not complete') && output.includes('no connection to the server');
   if (kind === 'target') return error.includes('the backup target');
@@ -73,13 +73,6 @@ const conflicts: readonly (readonly [string, string, RegExp])[] = [
   ['secret', 'purge', /Error reading variable/],
   ['secret', 'secret release rotate rollback up', /Check-and-Set conflict/],
   ['release rotate up', 'purge', /a layer of the image was deleted during the push/],
-  // The CLI of 0.4.0 changes the job directly, so it can't wait for its turn.
-  [
-    '@old',
-    'any',
-    /is running the migration|scaling blocked due to active deployment|due to newer version of job|job is stopped/,
-  ],
-  ['any', '@old', /its job was (changed|stopped) by another command/],
 ];
 
 function isConflict(event: Event, step: readonly Event[]): boolean {
@@ -87,8 +80,7 @@ function isConflict(event: Event, step: readonly Event[]): boolean {
   const others = step.filter(
     (other) => other !== event && other.exit && (other.part.team ?? part.team) === part.team,
   );
-  const names = (list: string, { kind, laptop }: Part): boolean =>
-    list.split(' ').some((name) => ['any', kind, `@${laptop}`].includes(name));
+  const names = (list: string, { kind }: Part): boolean => list.split(' ').includes(kind);
   return conflicts.some(
     ([failed, beside, output]) =>
       names(failed, part) &&
@@ -119,16 +111,15 @@ const sparesOperations = ({ kind, argument, durationMs }: Part): boolean =>
 /** Returns what the commands of a step did to a team's app. One that failed without a disturbance did nothing. */
 export function changesOf(team: string, step: readonly Event[], settledAt: number): Change[] {
   const own = step.filter(({ part }) => part.team === team);
-  const hasOldCli = own.some(({ part }) => part.laptop === 'old');
   return own.flatMap((event) => {
     const { effect, exit } = event;
     if (!effect || !exit || isPrecededRollback(event, own)) return [];
     if (exit.code === 0) return { effect, span: { from: exit.from, to: exit.to }, isCertain: true };
     const upsets = upsetsOf(event, step);
-    if (upsets.length === 0 && !(hasOldCli && isConflict(event, step))) return [];
+    if (upsets.length === 0) return [];
     // Once the servers have begun, they need neither the command nor the same leader.
     const hasBegun = /^ +(web|migrate): (starting|running)|^==> Started the/m.test(exit.output);
-    const isCertain = hasBegun && !hasOldCli && upsets.every(({ part }) => sparesOperations(part));
+    const isCertain = hasBegun && upsets.every(({ part }) => sparesOperations(part));
     const change: Change = { effect, span: { from: exit.from, to: settledAt }, isCertain };
     // A purge that can't reach the volume's machine has stopped the project.
     return effect.kind === 'purge' ? [change, { ...change, effect: { kind: 'down' } }] : change;
@@ -146,7 +137,7 @@ export function wrongExit(event: Event, step: readonly Event[], before: readonly
     return mustFail ? { promise: 'effect', text: `${part.text} exited with 0` } : undefined;
   const isExplained =
     mustFail?.test(exit.output) ||
-    upsetsOf(event, step).some((fault) => isSymptom(fault.part, part, exit)) ||
+    upsetsOf(event, step).some((fault) => isSymptom(fault.part, exit)) ||
     (effect &&
       nothingToChangeError.test(exit.output) &&
       before.some((app) => apply(app, effect, exit).length === 0)) ||

@@ -2,4 +2,14 @@
 // The intended differences from the recording of the last release. Each has an entry in the changelog.
 
 /** `pattern` matches the replay's report: `command line: difference`. */
-export const changes: readonly { readonly pattern: RegExp; readonly reason: string }[] = [];
+export const changes: readonly { readonly pattern: RegExp; readonly reason: string }[] = [
+  {
+    pattern:
+      /^(var (put|patch) .*: no longer prints Items|consul acl token update .*: no longer prints SecretID)$/,
+    reason: 'Security: a write prints no secret.',
+  },
+  {
+    pattern: /^(var put replaced b=3: exits with 1|= var get .* replaced: output is "map\[a:1 b:2\])/,
+    reason: 'A script needs -force to delete the other items of a variable.',
+  },
+];

@@ -1,0 +1,3 @@
+FROM scratch
+COPY serve /serve
+CMD ["sh", "/serve"]

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// The data directory, CLI context and snapshot written by 0.2.0 to 0.5.0 load without data loss. Their agents listen
-// on the default ports, so each test needs its own machine. CI loads only 0.5.0 here: ../released.test.ts loads
-// 0.1.0.
+// The policies, tokens, mesh settings and projects of machines that 0.2.0 to 0.5.0 had stopped load without data loss.
+// Their agents listen on the default ports, so each test needs its own machine. CI opens the machines of
+// stored-machines.test.ts instead.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -94,7 +94,7 @@ const projects = {
 // The archives have neither the backup repository nor the image's base layer, which are too large.
 for (const [version, own] of Object.entries(projects))
   test(`the Compose project of a ${version} machine loads with its secret, image, volume and backups`, {
-    skip: (version === '0.4.0' && skipUnlessNightly()) || skipWithoutMachines(),
+    skip: skipUnlessNightly() || skipWithoutMachines(),
   }, async (t) => {
     const guide = await GuideMachine.boot(t);
     unpack(guide, version);

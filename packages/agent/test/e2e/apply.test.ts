@@ -289,7 +289,7 @@ test('a Git source deploys signed commits with its own token, and holds a versio
   const create = `git create -namespace=shop -policy=shop -prune -path=jobs -interval=1h -url=http://${host}:8418/site -username=ci -password-file=password -signers=trusted.pub site`;
   assert.match(await exits(1, create, tenant), /Permission denied/);
   const { stdout, stderr } = await run(create);
-  assert.match(stdout + stderr, /Status += synced.*the password is sent unencrypted/s);
+  assert.match(stdout + stderr, /Status += synced/);
   await eventually(
     'the first version is stable',
     waitTimeoutMs,

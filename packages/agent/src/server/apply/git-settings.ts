@@ -2,6 +2,7 @@
 // Validates a Git source's settings, and encrypts its secrets.
 
 import type { GitSourceSpec } from '@serai/api';
+import { isLoopbackHost } from '#base';
 import { rejectInvalidObject } from './kind.ts';
 
 /** Maximum size in characters of a Git source's settings together, as JSON. */
@@ -13,6 +14,12 @@ const httpUrl = /^https?:\/\/[^\s/@?#]+(\/[^\s/?#]+)+\/?$/;
 const sshUrl =
   /^(ssh:\/\/(\w[\w.-]*@)?[\w[][\w.:[\]-]*\/|\w[\w.-]*@\w[\w.-]*:\/?)[^\s/?#]+(\/[^\s/?#]+)*\/?$/;
 const publicKey = /(?:ssh|ecdsa|sk)-\S{1,64} AAAA|-----BEGIN PGP PUBLIC KEY BLOCK-----/;
+
+/** Throws if a Git source's password would cross the network unencrypted. */
+export function requireProtectedPassword(url: string, password: string): void {
+  if (password !== '' && url.startsWith('http://') && !isLoopbackHost(URL.parse(url)?.hostname ?? ''))
+    rejectInvalidObject(['the password would be sent unencrypted: use an https:// or ssh:// URL']);
+}
 
 /** Returns a Git source's settings with their defaults. @throws AppError `invalid` */
 export function checkGitSourceSpec(name: string, given: GitSourceSpec, hasAcls: boolean): GitSourceSpec {
@@ -71,5 +78,6 @@ export function checkGitSourceSpec(name: string, given: GitSourceSpec, hasAcls: 
     [hasAcls || !hasPolicies, 'ACLs are disabled, so policies would not limit the source'],
   ];
   rejectInvalidObject(rules.filter(([holds]) => !holds).map(([, message]) => message));
+  requireProtectedPassword(URL, Password);
   return spec;
 }

@@ -7,6 +7,7 @@ import { equalObjects } from '#model';
 import { aclToken, appliedObjectId, type GitSourceRow } from '#state';
 import { openGitSecrets } from '../keyring/git-secrets.ts';
 import type { ApplyContext, CommitObjects } from './context.ts';
+import { requireProtectedPassword } from './git-settings.ts';
 
 /** Maximum number of Git sources that are synced at once. */
 const maxConcurrentSyncs = 4;
@@ -84,6 +85,7 @@ export class GitSourceSync {
   async #apply(source: GitSourceRow, signal: AbortSignal): Promise<SyncStatus> {
     const { keyring, readGitSource, store, options, clock, self } = this.#context;
     const { Password, SSHKey, Token, Seed } = openGitSecrets(keyring, source);
+    requireProtectedPassword(source.URL, Password);
     const progress = this.#progressOf(source);
     const request = {
       url: source.URL,

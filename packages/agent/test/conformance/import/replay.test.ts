@@ -321,7 +321,7 @@ test("intentions keep Consul's default, and those with HTTP permissions deny", a
 test("the checks compare Consul's ACLs with those of the catalog, not with those of the servers", async () => {
   for (const acls of [false, true]) {
     const open = await replay({}, { acls, catalogDenies: false });
-    assert.match(JSON.stringify(open.consul.findings), /"warn".+anyone who reaches the catalog/);
+    assert.match(JSON.stringify(open.consul.findings), /"stop".+anyone who reaches the catalog/);
     const closed = JSON.stringify((await replay({}, { acls, catalogDenies: true })).consul.findings);
     assert.doesNotMatch(closed, /"warn"/);
     assert.match(closed, /NXDOMAIN/);

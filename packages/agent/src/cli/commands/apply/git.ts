@@ -111,8 +111,6 @@ async function save(
 ): Promise<number> {
   await client.value(routes.gitSources.put, input);
   context.ui.output(`Saved Git source "${input.params.name}"`);
-  if (input.body.URL.startsWith('http://') && input.body.Password !== '')
-    context.ui.warn('Warning: the password is sent unencrypted; use an https:// URL');
   return input.body.Paused
     ? 0
     : show(context, await client.value(routes.gitSources.sync, { params: input.params }));

@@ -32,7 +32,7 @@ interface ClusterMigrationOptions {
 }
 
 const steps = 6;
-const signs = { ok: 'ok  ', note: 'note', warn: 'WARN', stop: 'STOP' } as const;
+const signs = { ok: 'ok  ', note: 'note', stop: 'STOP' } as const;
 
 /** Migrates a live Nomad cluster: checks it, freezes it, imports its state and switches its clients. Resumable. */
 export class ClusterMigration {
@@ -95,8 +95,6 @@ export class ClusterMigration {
     else if (await this.#isImported())
       for (const change of await this.#changesSinceCopy())
         found.push(stop(`${change} on the old cluster after it was copied: run -undo, and migrate again`));
-    // Warnings come last, so that they are not lost among the notes.
-    found.sort((a, b) => Number(a.level === 'warn') - Number(b.level === 'warn'));
     for (const { level, text } of found) say(`  ${signs[level]} ${text}`);
     const stops = found.filter(({ level }) => level === 'stop').length;
     if (stops === 0) return true;

@@ -5,7 +5,7 @@ import { ApiError, type ApiReason, hasApiReason, type ImportKind } from '@serai/
 import { AppError, counted } from '#base';
 import type { TargetSettings } from './checks.ts';
 import { catalogSettings } from './consul-agent-settings.ts';
-import { note, noteOn, ok, type PreflightFinding, warn } from './finding.ts';
+import { note, noteOn, ok, type PreflightFinding, stop } from './finding.ts';
 import type { NomadInventory } from './inventory.ts';
 import { meshNamespaces } from './job-checks.ts';
 import { inParallel, type Json, listOf, memberOf, type NomadApi, stringOf, urlSegment } from './nomad-api.ts';
@@ -108,8 +108,8 @@ function aclFindings(consulAllows: boolean, catalogDenies: boolean): PreflightFi
     ];
   if (consulAllows) return [];
   return [
-    warn(
-      'Consul denies requests without a token, but anyone who reaches the catalog can read and change all copied keys and services: set catalog { acl { enabled = true, default_policy = "deny" } } on the new servers',
+    stop(
+      'Consul denies requests without a token, but anyone who reaches the catalog could read and change all copied keys and services: set catalog { acl { enabled = true, default_policy = "deny" } } on the new servers',
     ),
   ];
 }

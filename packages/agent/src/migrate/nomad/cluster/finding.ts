@@ -3,15 +3,13 @@
 
 /** The result of one check that runs before a Nomad cluster is migrated to Serai. */
 export interface PreflightFinding {
-  /** `stop` blocks the migration. `warn` does not, but exposes data. */
-  readonly level: 'ok' | 'note' | 'warn' | 'stop';
+  /** `stop` blocks the migration. */
+  readonly level: 'ok' | 'note' | 'stop';
   readonly text: string;
 }
 
 /** Creates a preflight finding that blocks a migration. */
 export const stop = (text: string): PreflightFinding => ({ level: 'stop', text });
-/** Creates a preflight finding about data that a migration exposes. */
-export const warn = (text: string): PreflightFinding => ({ level: 'warn', text });
 /** Creates a preflight finding about something that behaves differently after a migration. */
 export const note = (text: string): PreflightFinding => ({ level: 'note', text });
 /** Creates a preflight finding for a check that passed. */

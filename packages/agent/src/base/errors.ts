@@ -49,6 +49,7 @@ const reasonCodes = [
   'server-silent',
   'server-stopping',
   'unencodable',
+  'unnamed-loss',
   'write-refused',
   'write-too-large',
 ] as const;

@@ -23,8 +23,6 @@ export interface CommandContext {
   readonly stdinIsPiped: boolean;
   /** Asks the person who typed the command. Undefined in a script, also one that runs on a terminal. */
   readonly ask?: ((question: string, warning?: string) => Promise<string>) | undefined;
-  /** Whether nothing tells a person from a script here. `confirmNewLoss` then asks no question. */
-  readonly mayBeScript?: boolean;
   /** Prompts on any terminal, for input that the command line calls for, as `-batch-wait=ask` does. */
   readonly prompt?: ((question: string) => Promise<string>) | undefined;
   /** Absolute path of the `serai` executable, for shell completion. */

@@ -2,7 +2,7 @@
 // What each destructive command destroys. Its guard follows from this table, and `test/arch/destructive.test.ts` fails
 // for a command that is neither here nor declared harmless there.
 
-/** The loss that a command causes. */
+/** The loss that a command names. */
 export interface Loss {
   /** Follows "This". */
   readonly effect: string;
@@ -54,7 +54,9 @@ export const destructiveCommands: Readonly<Record<string, Loss | 'computed'>> = 
   'git update': named('lets each sync delete the objects whose files are removed', 'prune'),
   'image delete': named('permanently deletes the image'),
   'ingress certificate delete': named('deletes the certificate and its key'),
+  'ingress configure': 'computed',
   'ingress release': named('removes the reservation'),
+  'ingress reserve': 'computed',
   'job scale': 'computed',
   'job stop': 'computed',
   'machine reboot': 'computed',
@@ -67,6 +69,7 @@ export const destructiveCommands: Readonly<Record<string, Loss | 'computed'>> = 
   'node remove': 'computed',
   'node revoke': 'computed',
   'notify delete': named('deletes the notification target with its credentials'),
+  'operator gossip keyring rotate': 'computed',
   'operator raft remove-peer': named('removes the server from the cluster'),
   'operator rebalance': 'computed',
   'operator root keyring remove': named('permanently deletes the root key'),

@@ -59,7 +59,7 @@ async function run(
   return { deletes, err: ui.err };
 }
 
-for (const command of ['acl policy delete', 'var purge', 'sentinel delete'])
+for (const command of ['var purge', 'sentinel delete'])
   test(`${command} needs a person's consent even without a preview, and a script goes on`, async (t) => {
     const declined = await run(t, `${command} a`, 'n');
     assert.match(declined.err, /Canceled/);
@@ -71,5 +71,20 @@ for (const command of ['acl policy delete', 'var purge', 'sentinel delete'])
     assert.deepEqual(
       [declined, ...others].map(({ deletes }) => deletes),
       [false, true, true, true],
+    );
+  });
+
+for (const command of ['acl policy delete', 'namespace delete'])
+  test(`${command} needs consent if its preview fails, in a script too`, async (t) => {
+    const refused = await run(t, `${command} a`);
+    assert.match(refused.err, /Could not determine.*pass -yes/s);
+    const others = [
+      await run(t, `${command} a`, 'n'),
+      await run(t, `${command} a`, 'y'),
+      await run(t, `${command} -yes a`),
+    ];
+    assert.deepEqual(
+      [refused, ...others].map(({ deletes }) => deletes),
+      [false, false, true, true],
     );
   });

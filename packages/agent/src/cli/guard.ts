@@ -1,7 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
-// The guard for destructive changes: it shows the loss, and asks the person who typed the command. A script goes on.
+// The guard for losses and weakenings. A person who typed the command is asked. A script goes on if the command line names
+// the loss, and is otherwise refused unless a flag accepts it.
 
-import { ApiError, type ChangeImpact, type Impact, type ProposedChange, routes } from '@serai/api';
+import {
+  ApiError,
+  type ChangeImpact,
+  hasApiReason,
+  type Impact,
+  needsConsent,
+  type ProposedChange,
+  routes,
+  unlessStatus,
+} from '@serai/api';
 import { AppError } from '#base';
 import type { Command, CommandContext } from './command.ts';
 import type { Api } from './connection/api.ts';
@@ -12,27 +22,37 @@ import type { FlagSpecs } from './flags.ts';
 export const guardFlags = {
   yes: {
     kind: 'bool',
-    help: 'Do not ask before a change that destroys something or lifts a restriction.',
+    help: 'Accept what this destroys or which restrictions it lifts, without being asked.',
   },
 } as const satisfies FlagSpecs;
 
+type Asking = Pick<CommandContext, 'ui' | 'ask'>;
+
 /** What the guard needs of a command. */
-export interface Guarded extends Pick<CommandContext, 'ui' | 'ask'> {
+export interface Guarded extends Asking {
   readonly api: Api;
   readonly flags: { bool(name: 'yes'): boolean };
 }
 
-/** Prints a loss to standard error, and asks a person unless `isConfirmed`. @throws Error if the answer is no */
-export async function confirmLoss(
-  { ui, ask }: Pick<CommandContext, 'ui' | 'ask'>,
+/**
+ * Guards a loss that the command line names: it is printed, and a person is asked unless `isAccepted`. A script goes on.
+ * @throws Error if the answer is no
+ */
+export async function confirmNamedLoss(
+  { ui, ask }: Asking,
   lines: readonly string[],
-  isConfirmed: boolean,
+  isAccepted: boolean,
 ): Promise<void> {
   if (lines.length === 0) return;
   const warning = lines.join('\n');
   ui.warn(warning);
-  if (ask && !isConfirmed && !/^y(es)?$/i.test((await ask('Continue? [y/N] ', warning)).trim()))
+  if (ask && !isAccepted && !/^y(es)?$/i.test((await ask('Continue? [y/N] ', warning)).trim()))
     throw new Error('Canceled: nothing was changed');
+}
+
+/** Guards a named loss whose description adds nothing to the command line, so that it is printed only with the question. */
+export async function confirmEvidentLoss(context: Asking, line: string, isAccepted: boolean): Promise<void> {
+  if (context.ask && !isAccepted) await confirmNamedLoss(context, [line], false);
 }
 
 /**
@@ -40,33 +60,17 @@ export async function confirmLoss(
  * `isAccepted`. `flag` is the flag that accepts it. @throws Error without consent
  */
 export async function confirmUnnamedLoss(
-  context: Pick<CommandContext, 'ui' | 'ask'>,
+  context: Asking,
   lines: readonly string[],
   isAccepted: boolean,
   flag = '-yes',
 ): Promise<void> {
-  await confirmLoss(context, lines, isAccepted);
+  await confirmNamedLoss(context, lines, isAccepted);
   if (lines.length > 0 && !isAccepted && !context.ask)
     throw new Error(`Nothing was changed. To accept this, pass ${flag}.`);
 }
 
-/** The same for a question that Serai 0.4.0 did not ask, and that must not stop what may be a script. */
-export const confirmNewLoss = (
-  context: Pick<CommandContext, 'ui' | 'ask' | 'mayBeScript'>,
-  lines: readonly string[],
-  isConfirmed: boolean,
-): Promise<void> => confirmLoss(context, lines, isConfirmed || context.mayBeScript === true);
-
-/** Asks a person about a loss that the command line already states. A script prints nothing. */
-export async function confirmEvidentLoss(
-  context: Pick<CommandContext, 'ui' | 'ask' | 'mayBeScript'>,
-  line: string,
-  isConfirmed: boolean,
-): Promise<void> {
-  if (context.ask && !context.mayBeScript && !isConfirmed) await confirmLoss(context, [line], false);
-}
-
-/** Adds `-yes` and the question to a command whose loss is always the same. */
+/** Adds `-yes` and the question to a command that names its loss, which is always the same. */
 export function withGuard(command: Command, { effect, flag, isEvident }: Loss): Command {
   return {
     ...command,
@@ -76,31 +80,42 @@ export function withGuard(command: Command, { effect, flag, isEvident }: Loss): 
       if (flag === undefined || flags.bool(flag))
         await (isEvident
           ? confirmEvidentLoss(context, line, flags.bool('yes'))
-          : confirmNewLoss(context, [line], flags.bool('yes')));
+          : confirmNamedLoss(context, [line], flags.bool('yes')));
       return await command.run(context, flags, args);
     },
   };
 }
 
-/**
- * Returns a preview of a loss. If that fails, a person is asked whether to go on without it. A script goes on, as it does
- * after any preview, and is warned unless only its token or the servers' release rules the preview out.
- */
+/** Returns a preview of a loss. One that fails may hide an unnamed loss, and is guarded like one. */
 export async function previewLoss<T>(
-  context: Pick<CommandContext, 'ui' | 'ask'>,
+  context: Asking,
   reading: Promise<T>,
-  isConfirmed: boolean,
+  isAccepted: boolean,
 ): Promise<T | undefined> {
   try {
     return await reading;
   } catch (error) {
     const { code, message } = AppError.from(error);
-    if (code === 'canceled') throw error;
+    // Without a response, the change itself would fail, and the connection's error has the better advice.
+    if (code === 'canceled' || (!(error instanceof ApiError) && !isAccepted)) throw error;
     const line = `Could not determine what this deletes or changes: ${message}`;
-    await (error instanceof ApiError && error.status < 500
-      ? confirmEvidentLoss(context, line, isConfirmed)
-      : confirmNewLoss(context, [line], isConfirmed));
+    await confirmUnnamedLoss(context, [line], isAccepted);
     return undefined;
+  }
+}
+
+/** Sends a request that the servers refuse if it has an unnamed loss, and repeats it unguarded once that is accepted. */
+export async function sendGuarded<T>(
+  context: Asking,
+  send: (isGuarded: boolean) => Promise<T>,
+  isAccepted: boolean,
+): Promise<T> {
+  try {
+    return await send(true);
+  } catch (error) {
+    if (!(error instanceof ApiError && hasApiReason(error, 'unnamed-loss'))) throw error;
+    await confirmUnnamedLoss(context, [error.text], isAccepted);
+    return await send(false);
   }
 }
 
@@ -127,9 +142,7 @@ const exposedLines = ({ Exposed }: ChangeImpact): string[] =>
 export function impactLines(impact: ChangeImpact, { Kind, Spec, Cascade }: ProposedChange): string[] {
   const { Removed, Kept, InUse, Weakened, Restarts } = impact;
   const hint =
-    !Cascade && ['namespace', 'policy', 'token', 'user'].includes(Kind)
-      ? ' (-cascade removes them, also afterwards)'
-      : '';
+    !Cascade && ['token', 'user'].includes(Kind) ? ' (-cascade removes them, also afterwards)' : '';
   const stopped = (InUse ?? []).filter((line) => Cascade && line.startsWith('running '));
   return [
     ...section('This stops:', stopped),
@@ -153,8 +166,8 @@ export function impactLines(impact: ChangeImpact, { Kind, Spec, Cascade }: Propo
 
 function preview(call: Guarded, body: ProposedChange): Promise<ChangeImpact | undefined> {
   const reading = call.api.client.value(routes.overview.changeImpact, { body });
-  // A server without previews would ignore the cascade.
-  return body.Cascade ? reading : previewLoss(call, reading, call.flags.bool('yes'));
+  // A cascade needs its preview. A token that may not preview a change can't lose anything unnamed by it.
+  return body.Cascade ? reading : previewLoss(call, unlessStatus([403], reading), call.flags.bool('yes'));
 }
 
 /** Guards the deletion of an object, and returns its impact. */
@@ -168,11 +181,12 @@ export async function guardDeletion(
   const change = { Kind, Name, Cascade, Spec: '', ...(cascade === 'full-access' && { FullAccess: true }) };
   const impact = await preview(call, change);
   // The deletion is about to be rejected.
-  const isRejected = !Cascade && Boolean(impact?.InUse?.length);
-  if (!impact || isRejected) return impact;
-  const lines = impactLines(impact, change);
+  if (!Cascade && impact?.InUse?.length) return impact;
+
+  const lines = impact ? impactLines(impact, change) : [];
   const yes = call.flags.bool('yes');
-  if (lines.length > 0 || Cascade || Kind === 'user') await confirmLoss(call, lines, yes);
+  if (impact && needsConsent(impact, change)) await confirmUnnamedLoss(call, lines, yes);
+  else if (lines.length > 0 || Cascade || Kind === 'user') await confirmNamedLoss(call, lines, yes);
   else
     await confirmEvidentLoss(
       call,
@@ -182,26 +196,17 @@ export async function guardDeletion(
   return impact;
 }
 
-/**
- * Guards the creation or replacement of an object. The servers' preview needs a management token, so `compare` lists the
- * lifted restrictions for a token that may only write the object.
- */
+/** Guards the creation or replacement of an object. `isNamed` says that flags name the restrictions that it lifts. */
 export async function guardWrite(
   call: Guarded,
   Kind: string,
   object: { readonly Name: string },
-  compare?: () => Promise<string[]>,
+  isNamed = false,
 ): Promise<void> {
-  const yes = call.flags.bool('yes');
-  const body = { Kind, Name: object.Name, Cascade: false, Spec: JSON.stringify(object) };
-  const reading = call.api.client
-    .value(routes.overview.changeImpact, { body })
-    .catch(async (error: unknown): Promise<ChangeImpact> => {
-      if (!compare || !(error instanceof ApiError) || error.status !== 403) throw error;
-      return { Removed: null, Kept: null, InUse: null, Weakened: await compare(), IsNewWarning: true };
-    });
-
-  const impact = await previewLoss(call, reading, yes);
-  if (impact)
-    await (impact.IsNewWarning ? confirmNewLoss : confirmLoss)(call, impactLines(impact, body), yes);
+  const change = { Kind, Name: object.Name, Cascade: false, Spec: JSON.stringify(object) };
+  const impact = await preview(call, change);
+  if (!impact) return;
+  const isUnnamed = needsConsent(isNamed ? { ...impact, Weakened: null } : impact, change);
+  const confirm = isUnnamed ? confirmUnnamedLoss : confirmNamedLoss;
+  await confirm(call, impactLines(impact, change), call.flags.bool('yes'));
 }

@@ -478,7 +478,11 @@ test('status resolves an ID and runs the command for its type, passing the flags
 test('job stop applies its flags', async () => {
   const { code, transport, ui } = await run(
     'job stop -detach -purge -no-shutdown-delay -eval-priority 70 web',
-    { ...webAnswers, 'DELETE /v1/job/web': { body: { EvalID: 'e1' } } },
+    {
+      ...webAnswers,
+      'GET /v1/operator/impact': { body: {} },
+      'DELETE /v1/job/web': { body: { EvalID: 'e1' } },
+    },
   );
   assert.equal(code, 0);
   assert.equal(ui.out, 'e1\n');
@@ -555,7 +559,7 @@ test('top lists the namespaces of a job that exists in several', async () => {
   assert.match(ui.err, /matched multiple jobs.*web +a .*web +b /s);
 });
 
-test('the namespace and region of a job come from a flag, then its file, then the environment', async () => {
+test('the namespace and region of a job come from its file, then a flag, then the environment', async () => {
   const env = { NOMAD_NAMESPACE: 'env', NOMAD_REGION: 'env' };
   for (const command of ['run', 'plan', 'validate'])
     for (const key of ['namespace', 'region'])
@@ -563,7 +567,8 @@ test('the namespace and region of a job come from a flag, then its file, then th
         ['', '', 'env', false],
         ['', `${key} = "env"`, 'env', false],
         ['', `${key} = "file"`, 'file', true],
-        [`-${key}=flag`, `${key} = "file"`, 'flag', true],
+        [`-${key}=flag`, '', 'flag', false],
+        [`-${key}=file`, `${key} = "file"`, 'file', false],
       ] as const) {
         const readInput = async (): Promise<string> => `job "web" {\n${line}\n}`;
         const { ui, transport } = await run(`job ${command} ${flag} -`, {}, { env, readInput });
@@ -572,15 +577,25 @@ test('the namespace and region of a job come from a flag, then its file, then th
       }
 });
 
-test('job run -output prints the namespace and region of the flags, or else those of the file', async () => {
+test('a flag that contradicts the namespace or region of a job file is rejected', async () => {
   const readInput = async (): Promise<string> => 'job "web" {\nnamespace = "file"\nregion = "east"\n}';
-  for (const [flags, expected] of [
-    ['', ['file', 'east']],
-    ['-namespace=flag -region=west', ['flag', 'west']],
-  ] as const) {
+  for (const command of ['run', 'run -output', 'plan', 'validate'])
+    for (const flag of ['-namespace=flag', '-region=west']) {
+      const { ui, transport } = await run(`job ${command} ${flag} -`, {}, { readInput });
+      assert.match(ui.err, /contradicts the job file's/);
+      assert.deepEqual([ui.out, transport.requests], ['', []]);
+    }
+});
+
+test('job run -output prints the namespace and region of the file, or else those of the flags', async () => {
+  for (const [flags, keys] of [
+    ['', 'namespace = "a"\nregion = "east"'],
+    ['-namespace=a -region=east', ''],
+  ]) {
+    const readInput = async (): Promise<string> => `job "web" {\n${keys}\n}`;
     const { ui } = await run(`job run -output ${flags} -`, {}, { readInput });
     const { Job } = JSON.parse(ui.out);
-    assert.deepEqual([Job.Namespace, Job.Region], expected);
+    assert.deepEqual([Job.Namespace, Job.Region], ['a', 'east']);
   }
 });
 

@@ -50,7 +50,6 @@ export async function runCli(argv: readonly string[]): Promise<number> {
     stdinIsPiped: stdinIsPiped(),
     program: installPaths.launcher,
     ask: (isTyped ?? hasTerminal) ? ask : undefined,
-    mayBeScript: hasTerminal && isTyped === undefined,
     prompt: hasTerminal ? ask : undefined,
   });
   process.off('SIGINT', interrupt);

@@ -38,7 +38,6 @@ const exceptions = {
   ],
   'a few lines of current code depend on what exactly it did': [
     'agent/src/bootstrap/layout.ts',
-    'agent/src/cli/guard.ts',
     'agent/src/config/address/stored-addresses.ts',
     'agent/src/network/cluster/cluster-host.ts',
     'agent/src/network/firewall/iptables-rules.ts',

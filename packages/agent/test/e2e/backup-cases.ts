@@ -367,7 +367,7 @@ async function restoreCluster({ id, results }: Scene): Promise<void> {
   daemon.docker('rm', '-f', ...daemon.docker('ps', '-aq').split('\n'));
   daemon.docker('volume', 'rm', 'results', postgresVolume);
   const fresh = join(directory, 'new');
-  await machine.ok(`restore -data-dir=${fresh} -key-file=recovery.key ${directory}/disk/elsewhere`);
+  await machine.ok(`restore -yes -data-dir=${fresh} -key-file=recovery.key ${directory}/disk/elsewhere`);
   assert.ok(fs.existsSync(join(fresh, 'host_volumes', id, 'loaded')));
   assertPostgresRestored(machine);
   await untilWriting(results);

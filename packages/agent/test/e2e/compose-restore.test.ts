@@ -39,7 +39,7 @@ if (isInDockerBox(import.meta.filename))
     await machine.ok('down');
     daemon.docker('rm', '-f', ...daemon.docker('ps', '-aq').split('\n'));
     daemon.docker('volume', 'rm', 'shop_rows');
-    await machine.ok(`restore -name=new -data-dir=${directory}/new -key-file=recovery.key ${target}`);
+    await machine.ok(`restore -yes -name=new -data-dir=${directory}/new -key-file=recovery.key ${target}`);
 
     const advice = await machine.until('attention', /can't be placed/);
     assert.match(advice, /tied to a node that has left the cluster/);

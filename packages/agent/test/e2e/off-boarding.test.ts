@@ -135,7 +135,9 @@ test('off-boarding', { skip: program === undefined && 'Vault is not installed he
 
   await t.test('a reused name and a lifted restriction are reported, and var patch keeps items', async () => {
     await admin.ok(`acl policy apply -job=web old ${file('p.hcl', 'node { policy = "deny" }')}`);
-    const weakened = await admin.ok(`acl policy apply old ${file('p.hcl', 'node { policy = "read" }')}`);
+    const weakened = await admin.ok(
+      `acl policy apply -yes -job= old ${file('p.hcl', 'node { policy = "read" }')}`,
+    );
     assert.match(weakened.stderr, /no longer applies to job "web"[\s\S]*no longer denies node/);
     const holder = await create('-policy=old -name=holder');
     await admin.ok([
@@ -148,14 +150,24 @@ test('off-boarding', { skip: program === undefined && 'Vault is not installed he
       '-name=serai-policy-old',
       '-rules=key_prefix "" { policy = "write" }',
     ]);
+    const manager = `-token=${await create('-type=management')}`;
+    const catalogToken = async (...args: string[]) =>
+      JSON.parse(
+        (await admin.ok(['consul', 'acl', 'token', ...args, catalog, manager, '-format=json'])).stdout,
+      );
+    const { AccessorID } = await catalogToken('create', '-policy-name=serai-policy-old');
+    const renamed = await catalogToken('update', `-id=${AccessorID}`, '-description=renamed');
+    assert.deepEqual([renamed.Policies.length, renamed.SecretID], [1, undefined]);
+    assert.ok(!(await catalogToken('update', `-id=${AccessorID}`, '-merge-policies=false')).Policies?.length);
+
     const writes = async (): Promise<boolean> =>
       (await admin.serai(['consul', 'kv', 'put', catalog, `-token=${holder}`, 'k', 'v'])).code === 0;
     assert.equal(await writes(), true);
-    assert.match((await admin.ok('acl policy delete old')).stderr, /These remain[\s\S]*"holder"/);
+    await admin.ok('operator api -X DELETE /v1/acl/policy/old');
     assert.equal(await writes(), false);
     assert.match((await admin.serai(['audit', 'posture'])).stdout, /deleted policy old/);
     assert.match(
-      (await admin.ok('acl policy apply old p.hcl')).stderr,
+      (await admin.ok('acl policy apply -yes old p.hcl')).stderr,
       /will apply to the new one[\s\S]*"holder"/,
     );
     const patched = await admin.ok('var patch -out=json -remove=level nomad/jobs/web user=app');

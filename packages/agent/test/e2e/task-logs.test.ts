@@ -89,7 +89,7 @@ test('logs outlive their allocation and job, and only their own namespace can se
     assert.deepEqual([code, stdout], [1, ''], flags);
     assert.match(stderr, message);
   }
-  await ok('namespace delete shop');
-  await ok('namespace apply shop');
+  await ok('operator api -X DELETE /v1/namespace/shop');
+  await ok('namespace apply -yes shop');
   assert.equal(await ok('job logs -namespace=shop -since=1h report', reader), '');
 });

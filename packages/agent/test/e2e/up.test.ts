@@ -428,7 +428,8 @@ test('after a region is renamed, its stopped jobs start in it and its join token
   await user.ok('down');
   const config = join(user.data, 'serai.hcl');
   writeFileSync(config, readFileSync(config, 'utf8').replace('"east"', '"west"'));
-  assert.match((await user.ok('up')).stderr, /renames the region "east" to "west", which lifts any quota/);
+  assert.match((await user.serai(['up'])).stderr, /renames the region "east" to "west".*pass -yes/s);
+  await user.ok('up -yes');
 
   await user.ok('job start -detach proof');
   assert.equal((await user.ok('job inspect -t {{.Region}},{{.Stop}} proof')).stdout.trim(), 'west,false');

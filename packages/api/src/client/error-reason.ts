@@ -41,7 +41,7 @@ const reasonTexts = {
 /**
  * A specific cause of an HTTP API error, which API clients need to recognize when the status code alone is ambiguous.
  */
-export type ApiReason = keyof typeof reasonTexts | keyof typeof legacyReasonTexts;
+export type ApiReason = keyof typeof reasonTexts | keyof typeof legacyReasonTexts | 'unnamed-loss';
 
 /** Whether the error is an error response of the HTTP API with the given reason. */
 export function hasApiReason(error: unknown, reason: ApiReason): boolean {

@@ -57,7 +57,10 @@ export const changeFields = {
   Name: str,
   /** The object to write, as JSON. '' for a deletion. */
   Spec: str,
-  /** Whether the deletion also removes what it would otherwise keep. */
+  /**
+   * Whether the deletion also removes what it would otherwise keep. Without it, a namespace, policy, role or auth method is
+   * still previewed as the CLI and the web UI delete it: with its references.
+   */
   Cascade: bool,
   /** For a person's cascade: whether full access is assumed, whatever the servers have on record. */
   FullAccess: opt(bool),
@@ -78,8 +81,8 @@ export const ChangeImpact = struct('ChangeImpact', {
   InUse: list(str),
   /** The restrictions that the write lifts. */
   Weakened: list(str),
-  /** Set if older releases reported none of these, so a question about them must not stop what may be a script. */
-  IsNewWarning: opt(bool),
+  /** Set if a deletion removes more than its request names: not only the object's contents, and links to it. */
+  RemovesOthers: opt(bool),
   /** For a person: the secrets that they could read, which only the operator can replace. */
   Exposed: opt(list(str)),
   /** For a person: the namespaces whose tasks' credentials they could copy. */
@@ -99,3 +102,7 @@ export const ChangeImpact = struct('ChangeImpact', {
 });
 /** What a deletion or a write would do besides the obvious. */
 export interface ChangeImpact extends Static<typeof ChangeImpact> {}
+
+/** Whether a change loses or weakens something that its request doesn't name, so that a script must accept that too. */
+export const needsConsent = (impact: ChangeImpact, { Spec }: Pick<ProposedChange, 'Spec'>): boolean =>
+  Spec === '' ? impact.RemovesOthers === true : Boolean(impact.Weakened?.length || impact.Kept?.length);

@@ -187,6 +187,8 @@ export const IngressSettingsChange = struct('IngressSettingsChange', {
   Nodes: opt(ptr(str)),
   /** Applies the change even if it closes routes that are being served. */
   Force: opt(bool),
+  /** Whether to refuse a change that takes routes offline in any other way, with the reason `unnamed-loss`. */
+  Guarded: opt(bool),
 });
 export interface IngressSettingsChange extends Static<typeof IngressSettingsChange> {}
 

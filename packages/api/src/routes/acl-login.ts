@@ -25,6 +25,7 @@ import {
 import { list, str, struct } from '../schema.ts';
 import { route, routeGroup } from './declare.ts';
 import { forward, found, listed } from './forward.ts';
+import { flag } from './query.ts';
 import { body, json, remove, type Security, smallBodyBytes } from './route.ts';
 
 /** Request body that exchanges a JWT for an ACL token. */
@@ -86,8 +87,9 @@ export const aclAuthMethodRoutes = routeGroup('acl-auth-methods', {
     by: ACL_DeleteAuthMethods,
     methods: remove,
     path: '/v1/acl/auth-method/:name',
+    query: { cascade: flag },
     security: { audit: 'critical' },
-    args: ({ params }) => ({ Names: [params.name] }),
+    args: ({ params, query }) => ({ Names: [params.name], Cascade: query.cascade }),
   }),
 });
 

@@ -315,7 +315,8 @@ export const aclRoleRoutes = routeGroup('acl-roles', {
     by: ACL_DeleteRolesByID,
     methods: remove,
     path: '/v1/acl/role/:id',
+    query: { cascade: flag },
     security: { audit: 'critical' },
-    args: ({ params }) => ({ ACLRoleIDs: [params.id] }),
+    args: ({ params, query }) => ({ ACLRoleIDs: [params.id], Cascade: query.cascade }),
   }),
 });

@@ -197,8 +197,12 @@ export const namespaceRoutes = routeGroup('namespaces', {
     by: Namespace_DeleteNamespaces,
     methods: remove,
     path: '/v1/namespace/:name',
-    query: { cascade: flag },
+    query: { cascade: flag, references: flag },
     security: { audit: 'critical' },
-    args: ({ params, query }) => ({ Namespaces: [params.name], Cascade: query.cascade }),
+    args: ({ params, query }) => ({
+      Namespaces: [params.name],
+      Cascade: query.cascade,
+      References: query.references,
+    }),
   }),
 });

@@ -21,6 +21,8 @@ export const JobScaleBody = struct('', {
   PolicyOverride: bool,
   /** Unless 0, the job is scaled only if it has this modify index. */
   JobModifyIndex: opt(uint),
+  /** Whether to refuse a count that gives a volume its second writer, with the reason `unnamed-loss`. Not in Nomad. */
+  Guarded: opt(bool),
 });
 
 /** HTTP route declarations for job scaling and scaling policies. */

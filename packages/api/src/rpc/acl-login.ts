@@ -9,7 +9,7 @@ import {
   ACLToken,
 } from '../objects/acl.ts';
 import { globalManagementWrite, open, openWrites, readsShared } from '../permissions/access.ts';
-import { list, ptr, str, struct } from '../schema.ts';
+import { bool, list, opt, ptr, str, struct } from '../schema.ts';
 import {
   GenericRequest,
   GenericResponse,
@@ -41,7 +41,7 @@ export const ACL_UpsertAuthMethods = method('ACL.UpsertAuthMethods', globalManag
 });
 /** RPC that deletes ACL auth methods. */
 export const ACL_DeleteAuthMethods = method('ACL.DeleteAuthMethods', globalManagementWrite, {
-  request: struct('ACLAuthMethodDeleteRequest', { Names: list(str), ...writeRequest }),
+  request: struct('ACLAuthMethodDeleteRequest', { Names: list(str), Cascade: opt(bool), ...writeRequest }),
   reply: GenericResponse,
 });
 

@@ -193,6 +193,10 @@ export const ACL_UpsertRoles = method('ACL.UpsertRoles', globalManagementWrite, 
 });
 /** RPC that deletes ACL roles by ID. */
 export const ACL_DeleteRolesByID = method('ACL.DeleteRolesByID', globalManagementWrite, {
-  request: struct('ACLRolesDeleteByIDRequest', { ACLRoleIDs: list(str), ...writeRequest }),
+  request: struct('ACLRolesDeleteByIDRequest', {
+    ACLRoleIDs: list(str),
+    Cascade: opt(bool),
+    ...writeRequest,
+  }),
   reply: GenericResponse,
 });

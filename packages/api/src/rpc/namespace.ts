@@ -43,7 +43,13 @@ export const Namespace_UpsertNamespaces = method('Namespace.UpsertNamespaces', g
 });
 /** Deletes namespaces by name. */
 export const Namespace_DeleteNamespaces = method('Namespace.DeleteNamespaces', globalManagementWrite, {
-  request: struct('NamespaceDeleteRequest', { Namespaces: list(str), Cascade: opt(bool), ...writeRequest }),
+  request: struct('NamespaceDeleteRequest', {
+    Namespaces: list(str),
+    Cascade: opt(bool),
+    /** Whether to remove what refers to an unused namespace, as a cascade does. */
+    References: opt(bool),
+    ...writeRequest,
+  }),
   reply: GenericResponse,
 });
 /** RPC that lists node pools. */

@@ -8,6 +8,7 @@ import { ChangeImpact, changeFields, Impact } from '../objects/impact.ts';
 import { JobLaunchTimes, JobOverviewPage } from '../objects/job-overview.ts';
 import { DriverOffer, GroupPlacement } from '../objects/placement.ts';
 import { betweenServers, here, lists, reads, readsShared, rescues } from '../permissions/access.ts';
+import { anyOf } from '../permissions/requirement.ts';
 import { bool, int, list, opt, ptr, str, struct, uint } from '../schema.ts';
 import { GenericRequest, method, queryMeta, queryOptions } from './method.ts';
 
@@ -120,7 +121,11 @@ export const Overview_ServerCalls = method('Overview.ServerCalls', here(betweenS
 });
 
 /** RPC that previews what deleting or writing an object would remove, leave behind or weaken. */
-export const Overview_ChangeImpact = method('Overview.ChangeImpact', readsShared('management', 'list'), {
-  request: struct('ChangeImpactRequest', { ...changeFields, ...queryOptions }),
-  reply: struct('ChangeImpactResponse', { Impact: ptr(ChangeImpact), ...queryMeta }),
-});
+export const Overview_ChangeImpact = method(
+  'Overview.ChangeImpact',
+  readsShared(anyOf('management', 'sentinel:write'), 'list'),
+  {
+    request: struct('ChangeImpactRequest', { ...changeFields, ...queryOptions }),
+    reply: struct('ChangeImpactResponse', { Impact: ptr(ChangeImpact), ...queryMeta }),
+  },
+);

@@ -24,6 +24,8 @@ export const Job_Scale = method('Job.Scale', writes(anyOf('scale-job', 'submit-j
     PolicyOverride: bool,
     /** Unless 0, the job is scaled only if it has this modify index. */
     JobModifyIndex: opt(uint),
+    /** Whether to refuse a count that gives a volume its second writer, with the reason `unnamed-loss`. Not in Nomad. */
+    Guarded: opt(bool),
     ...writeRequest,
   }),
   reply: JobRegisterResponse,

@@ -2,7 +2,7 @@
 // Components and actions for API objects that several pages share. Imports the application shell but no page.
 
 export { AllocationTable, shortId } from './allocation-table.tsx';
-export { ChangeImpact } from './change-impact.tsx';
+export { ConfirmDeletion, useWriteGuard } from './change-impact.tsx';
 export { ChangeLine, changeKey, isNamespacedKind } from './change-line.tsx';
 export { changeCount, diffSummary } from './diff-lines.ts';
 export { evaluationColumns } from './evaluation-columns.tsx';

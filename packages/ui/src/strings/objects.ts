@@ -180,4 +180,8 @@ export const changeImpactStrings = {
   kept: 'These remain',
   inherited: 'These name a deleted object of that name, and will apply to the new one',
   weakened: 'Saving lifts restrictions',
+  unknown: 'Could not determine what this deletes',
+  save: (name: string): string => `Save ${name}?`,
+  saveAnyway: 'Save anyway',
+  canceled: 'Canceled: nothing was changed',
 } as const;

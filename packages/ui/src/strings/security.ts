@@ -102,7 +102,7 @@ export const accessStrings = {
     `Someone else changed role ${name}. Discard your changes, then reopen this dialog.`,
   deleteRoleHint: 'Tokens with this role lose its permissions.',
   deletePolicy: (name: string): string => `Delete policy ${name}?`,
-  deletePolicyHint: 'Tokens and roles with this policy lose its permissions.',
+  deletePolicyHint: 'Tokens and roles lose this policy. A new policy of the same name won’t apply to them.',
   deleted: (name: string): string => `Deleted ${name}`,
   saved: (name: string): string => `Saved ${name}`,
   own: 'yours',

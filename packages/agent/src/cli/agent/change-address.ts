@@ -24,7 +24,7 @@ import { readTlsFileContents, TlsStore, tlsMaterial } from '#pki';
 import { ConnectionPool, secureDial, serverPool } from '#rpc';
 import type { CommandContext } from '../command.ts';
 import { agentTransport } from '../connection/agent-transport.ts';
-import { confirmLoss } from '../guard.ts';
+import { confirmUnnamedLoss } from '../guard.ts';
 import { reportPendingChanges } from './pending-changes.ts';
 import { requireListener } from './setup-flags.ts';
 import { stopAgent } from './stop-agent.ts';
@@ -118,7 +118,7 @@ async function tryAddress(
   const { Obstacles, Untested } = await lastVerdict(context, agent, { host, forMs: trialMs });
   if (Obstacles?.length) throw unchanged(host, `${Obstacles.join('; ')}\n${forceAdvice}`);
   if (Untested?.length)
-    await confirmLoss(
+    await confirmUnnamedLoss(
       context,
       [
         `==> WARNING: these clients are down or too old to try the address, and lose this server if they cannot reach it: ${Untested.join(', ')}`,

@@ -10,7 +10,7 @@ import { connect } from '../connection/api.ts';
 import { apiSettings } from '../connection/settings.ts';
 import { attempting } from '../failure.ts';
 import type { Flags } from '../flags.ts';
-import { confirmNewLoss, guardFlags } from '../guard.ts';
+import { confirmUnnamedLoss, guardFlags, previewLoss } from '../guard.ts';
 import { dataFlags, printData, schemaOf } from '../output/data.ts';
 import { formatDuration, formatUntil } from '../output/format.ts';
 import { formatKeyValue, formatList } from '../output/ui.ts';
@@ -133,9 +133,9 @@ chain with -cert.`,
     const { client } = connect(context, flags);
     if (body.Finish && !body.Force) {
       await checkFederatedRoots(client);
-      const status = await client.value(routes.pki.status, {}).catch(() => undefined);
+      const status = await previewLoss(context, client.value(routes.pki.status, {}), flags.bool('yes'));
       if (status?.Absent?.length)
-        await confirmNewLoss(context, [absentText(status.Absent)], flags.bool('yes'));
+        await confirmUnnamedLoss(context, [absentText(status.Absent)], flags.bool('yes'));
     }
     const reply = await attempting('Error rotating the CA', client.value(routes.pki.rotate, { body }));
     if (body.Request) context.ui.output(reply.RequestPEM.trimEnd());

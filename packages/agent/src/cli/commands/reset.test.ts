@@ -69,7 +69,7 @@ test('a reset deletes the identity and state, and keeps every host volume wherev
 
   const unconfirmed = await serai('reset');
   assert.equal(unconfirmed.code, 1);
-  assert.match(unconfirmed.err, /ONLY copy of the cluster's state.*confirm with -yes/s);
+  assert.match(unconfirmed.err, /ONLY copy of the cluster's state.*pass -yes/s);
   assert.deepEqual(deleted.filter(has), deleted);
 
   const { code, out, err } = await serai('reset', '-yes');

@@ -17,7 +17,7 @@ import { dataDirFlag } from '../agent/setup-flags.ts';
 import { disableService, ownAgentLayout, stopAgent } from '../agent/stop-agent.ts';
 import { type CommandContext, defineCommand } from '../command.ts';
 import { agentTransport } from '../connection/agent-transport.ts';
-import { confirmLoss, guardFlags } from '../guard.ts';
+import { confirmUnnamedLoss, guardFlags } from '../guard.ts';
 
 /** The `serai reset` command. */
 export const command = defineCommand({
@@ -58,8 +58,7 @@ The command asks first. Without a terminal, it needs -yes.`,
       const obstacle = running ? await whyServerMustStay(asking, layout) : 'it is not running';
       if (obstacle !== undefined) throw cannotLeave(obstacle);
     }
-    await confirmLoss(context, lossLines(layout), flags.bool('yes'));
-    if (!context.ask && !flags.bool('yes')) throw new UsageError('nothing was changed: confirm with -yes');
+    await confirmUnnamedLoss(context, lossLines(layout), flags.bool('yes'));
     if (running) {
       ui.output('==> Stopping the agent and its tasks');
       await writeFileAtomic(layout.leaveFile, 'reset');

@@ -30,7 +30,7 @@ import { type CommandContext, defineCommand, type FlagsOf } from '../command.ts'
 import { exactArgs } from '../common-flags.ts';
 import { type Api, connect } from '../connection/api.ts';
 import { parseFlags } from '../flags.ts';
-import { confirmNewLoss } from '../guard.ts';
+import { confirmUnnamedLoss } from '../guard.ts';
 import { followOperation, outcomeOf } from '../operations/follow.ts';
 import { ProgressDisplay } from '../operations/progress.ts';
 import { formatAge, formatTime } from '../output/format.ts';
@@ -183,7 +183,7 @@ async function download(
     if (flags.bool('list')) return void ui.output(snapshotTable(snapshots, clock.nowMs()));
     const snapshot = chooseStateSnapshot(snapshots, flags.text('backup'));
     if (!flags.bool('trial'))
-      await confirmNewLoss(context, takeOverLines(snapshots, clock.nowMs()), flags.bool('yes'));
+      await confirmUnnamedLoss(context, takeOverLines(snapshots, clock.nowMs()), flags.bool('yes'));
     ui.output(`==> Restoring backup ${snapshot.id}, made ${formatAge(snapshot.timeMs, clock.nowMs())}`);
     await makeDataDirectory(layout);
     await clearServer(layout);

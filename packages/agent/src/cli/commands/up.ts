@@ -51,7 +51,7 @@ import { connect } from '../connection/api.ts';
 import { readContextIfValid } from '../context/saved-context.ts';
 import type { Flags } from '../flags.ts';
 import { newGossipKey } from '../gossip-key.ts';
-import { confirmNewLoss, guardFlags } from '../guard.ts';
+import { confirmUnnamedLoss, guardFlags } from '../guard.ts';
 import { withHangupAsInterrupt } from '../hangup.ts';
 import { formatKeyValue } from '../output/ui.ts';
 import { nodeCapabilityRows } from '../sections/node-capabilities.ts';
@@ -198,7 +198,7 @@ async function applyAddress(
     if (advertisesHost(agent.config, host)) return;
     throw new UsageError('to change the address of an existing agent, omit -foreground and -systemd');
   }
-  await confirmNewLoss(context, renamedRegionLines(agent, layout), flags.bool('yes'));
+  await confirmUnnamedLoss(context, renamedRegionLines(agent, layout), flags.bool('yes'));
   const change = { host, isForced: flags.bool('force'), isConfirmed: flags.bool('yes') };
   await withHangupAsInterrupt(context.signal, (signal) =>
     changeAddress({ ...context, signal }, layout, change),
@@ -220,7 +220,9 @@ async function start(
     ui.output(systemdUnit(layout, context.program ?? 'serai').trimEnd());
     return 0;
   }
-  if (!status) await confirmNewLoss(context, renamedRegionLines(agent, layout), flags.bool('yes'));
+  // A service manager can't be asked, and must start the agent.
+  const isAccepted = flags.bool('yes') || (flags.bool('foreground') && !context.ask);
+  if (!status) await confirmUnnamedLoss(context, renamedRegionLines(agent, layout), isAccepted);
   if (flags.bool('foreground')) return await runInForeground(context, layout, { agent });
   const running = await startAgent({ ...context, connect: agentTransport }, layout, agent).catch(
     async (error: unknown) => {
@@ -272,7 +274,7 @@ async function printSummary(
     ...(api ? await nodeCapabilityRows(api, running.readiness.nodeId) : []),
     ...(await hostReportRows(agent.config)),
   ];
-  const isTyped = ui.interactive && context.ask !== undefined && !context.mayBeScript;
+  const isTyped = ui.interactive && context.ask !== undefined;
   const isShort = isTyped && !flags.bool('verbose');
   ui.output(formatKeyValue(isShort ? shortSummary(rows) : rows));
   if (api) ui.output(`\n${isShort ? nextSteps.short : nextSteps.full}`);

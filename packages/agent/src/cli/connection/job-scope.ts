@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Selects the namespace and region for a job file: a flag, then the file, then the environment.
+// Selects the namespace and region for a job file: the file, then a flag, then the environment.
 
 import type { Input, JobSpec } from '@serai/api';
 import type { ApiFlag } from '../api-flags.ts';
@@ -8,12 +8,12 @@ import { readContextIfValid } from '../context/saved-context.ts';
 import type { Flags } from '../flags.ts';
 import { type Api, connect } from './api.ts';
 
-/** Creates the API client for requests about a job file, and warns if a flag or the environment contradicts the file. */
+/** Creates the API client for requests about a job file. @throws Error if a flag contradicts the file */
 export function connectForJob(context: CommandContext, flags: Flags<ApiFlag>, job: Input<JobSpec>): Api {
   return connect({ ...context, env: jobEnvironment(context, flags, job) }, flags);
 }
 
-/** Returns the environment with the job file's namespace and region, and warns about each conflict. */
+/** Returns the environment with the job file's namespace and region, and warns if they replace other values. @throws Error if a flag contradicts the file */
 export function jobEnvironment(
   context: CommandContext,
   flags: Flags<ApiFlag>,
@@ -32,12 +32,12 @@ export function jobEnvironment(
     if (name === 'namespace' && inFile && !selected && readContextIfValid(env)?.namespace)
       env[variable] = inFile;
     if (!inFile || !selected || selected === inFile) continue;
-    if (flags.has(name)) {
-      context.ui.warn(`-${name}=${selected} overrides the job file's ${name} "${inFile}".`);
-    } else {
-      context.ui.warn(`The job file's ${name} "${inFile}" overrides ${variable}=${selected}.`);
-      env[variable] = inFile;
-    }
+    if (flags.has(name))
+      throw new Error(
+        `-${name}=${selected} contradicts the job file's ${name} "${inFile}": remove one of them`,
+      );
+    context.ui.warn(`The job file's ${name} "${inFile}" overrides ${variable}=${selected}.`);
+    env[variable] = inFile;
   }
   return env;
 }

@@ -24,7 +24,7 @@ const turnPollMs = 3_000;
  * @throws AppError that names the program or the ports
  */
 export async function preflight(
-  context: Pick<CommandContext, 'ui' | 'env' | 'clock' | 'signal' | 'ask' | 'mayBeScript'>,
+  context: Pick<CommandContext, 'ui' | 'env' | 'clock' | 'signal' | 'ask'>,
   config: CompiledConfig,
   { token, server }: { readonly token: string; readonly server: string },
 ): Promise<Pick<Findings, 'address' | 'natAddress' | 'serverHost'>> {
@@ -34,7 +34,7 @@ export async function preflight(
   await checkHttpPort(config);
   const calls = new JoinCalls({ token: parseJoinToken(token), region: config.region, etcdVersions }, context);
   const trial = { server, config, calls, clock, signal, testsTunnel: await canTestTunnel(config) };
-  const isTyped = context.ask !== undefined && !context.mayBeScript;
+  const isTyped = context.ask !== undefined;
   const warn = (text: string): void => ui.warn(text);
 
   const printed = new Set<string>();

@@ -112,6 +112,7 @@ test('a search includes launched jobs, but no other namespace, deleted namespace
   writeFileSync(join(stateDir, 'outside'), 'outside\n');
   symlinkSync(join(stateDir, 'outside'), join(own.path, 'app.stderr.0'));
   assert.deepEqual(await texts(), ['own']);
+  assert.deepEqual(await texts({ NamespaceCreateIndex: 6 }), []);
   for (const alloc of [own, ...others]) await alloc.collect();
   assert.deepEqual(await texts(), ['own']);
   assert.deepEqual(await texts({ NamespaceCreateIndex: 6 }), []);

@@ -129,7 +129,10 @@ export class TaskLogs {
     const current = this.#deps
       .runners()
       .filter(
-        ({ alloc }) => alloc.Namespace === Namespace && [alloc.JobID, alloc.Job?.ParentID].includes(JobID),
+        ({ alloc }) =>
+          alloc.Namespace === Namespace &&
+          alloc.CreateIndex >= NamespaceCreateIndex &&
+          [alloc.JobID, alloc.Job?.ParentID].includes(JobID),
       );
     const retained = (await this.#archive?.ofJob(Namespace, JobID)) ?? [];
     return [

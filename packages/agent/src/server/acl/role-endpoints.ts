@@ -13,6 +13,7 @@ import {
 import { AppError } from '#base';
 import { validateAclRole } from '#model';
 import { aclRole, aclRoleByName, deleteAclRoles, type StateReader, upsertAclRoles } from '#state';
+import { cascadeOf } from '../core/cascade.ts';
 import { contentHash } from '../core/content-hash.ts';
 import type { CoreContext } from '../core/context.ts';
 import type { Args, Endpoint, ServerCall } from '../core/endpoint.ts';
@@ -33,9 +34,11 @@ export function aclRoleEndpoints(context: CoreContext): readonly Endpoint[] {
       const snapshot = context.store.snapshot();
       return { ACLRoles: roles.flatMap(({ ID }) => aclRole(snapshot, ID) ?? []), Index: index };
     }),
-    aclEndpoint(context, ACL_DeleteRolesByID, async (args) => {
+    aclEndpoint(context, ACL_DeleteRolesByID, async (args, { guard }) => {
       const ids = requireAclObjects(args.ACLRoleIDs, 'role');
-      const { index } = await context.writes.write('delete ACL roles', (tx) => deleteAclRoles(tx, ids));
+      const { index } = await context.writes.write('delete ACL roles', (tx) =>
+        deleteAclRoles(tx, ids, cascadeOf(context, args, guard)),
+      );
       return { Index: index };
     }),
   ];

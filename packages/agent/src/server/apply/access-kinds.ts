@@ -84,7 +84,9 @@ export const policyKind: ObjectKind = {
       },
     };
   },
-  remove: ({ ID }) => ({ run: (call) => call(ACL_DeletePolicies, { Names: [ID] }).then(() => ({})) }),
+  remove: ({ ID }) => ({
+    run: (call) => call(ACL_DeletePolicies, { Names: [ID], Cascade: true }).then(() => ({})),
+  }),
 };
 
 /** Returns the lines of a text between the beginning and the end that it shares with another. */

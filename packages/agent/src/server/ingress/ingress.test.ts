@@ -165,6 +165,12 @@ test('a host belongs to one namespace until its job is purged or an operator res
   await eventually(() => cluster.state.count('ingressHosts') === 0);
   await submit(blue);
   await serves('blue a.test');
+  await assert.rejects(
+    configure({ Reservations: { test: 'default' }, Guarded: true }),
+    /routes offline:.*reserved/s,
+  );
+  assert.equal((await status()).Routes?.[0]?.Problem, '');
+  await configure({ Reservations: { 'unused.example': 'default' }, Guarded: true });
   await configure({ Reservations: { test: 'default' } });
   assert.match((await status()).Routes?.[0]?.Problem ?? '', /reserved for another namespace/);
   await submit(jobWith('host=a.test'));

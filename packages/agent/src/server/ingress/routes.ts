@@ -90,7 +90,8 @@ function ownershipProblem(
   );
 }
 
-function deriveRoutes(state: StateReader, watch: WatchSet): IngressRoute[] {
+/** Returns all ingress routes without the cache, as is needed for a transaction that is still changing. */
+export function deriveRoutes(state: StateReader, watch = new WatchSet()): IngressRoute[] {
   watchIngress(watch);
   const settings = ingressSettingsRow(state).Settings;
   const routes = new Map<string, GrowingRoute>();

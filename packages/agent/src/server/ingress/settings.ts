@@ -18,6 +18,8 @@ import { ingressPurpose } from '../keyring/sealed-fields.ts';
 import { changedChallengeSettings, checkChallengeSettings } from './acme-settings.ts';
 import { ingressSecretNames } from './certificates.ts';
 import type { IngressContext } from './context.ts';
+import { offlineRoutesText } from './offline-routes.ts';
+import { deriveRoutes } from './routes.ts';
 import { checkOperatorRoutes, routingSettingsOf } from './routing-settings.ts';
 
 /** Maximum number of domains and TCP ports that are reserved for namespaces in the ingress. More are rejected. */
@@ -131,7 +133,13 @@ export async function configureIngress(
   await keyring.settled();
   const routing = routingSettingsOf(change);
   const challenges = await changedChallengeSettings(context, change, signal);
-  const { TraefikEntrypoints: _entrypoints, DefinitionsYAML: _definitions, Force, ...others } = change;
+  const {
+    TraefikEntrypoints: _entrypoints,
+    DefinitionsYAML: _definitions,
+    Force,
+    Guarded,
+    ...others
+  } = change;
   const { ACMEMacKey, DNSHook, DNSCredentials, Nodes, UIAllow, Reservations: _, ...plain } = others;
   const given = Object.entries({ ...plain, ...challenges }).filter(([, value]) => !isKept(value));
   const { DNSProvider: provider } = ingressSettingsRow(store.snapshot()).Settings;
@@ -159,7 +167,10 @@ export async function configureIngress(
     checkOperatorRoutes(tx, Settings);
     // A reservation is meant to take names from their namespace.
     if (!Force) checkServedRoutes(context, tx, { ...Settings, Reservations: before.Reservations });
+    const served = Guarded ? deriveRoutes(tx) : [];
     updateIngressSettings(tx, { Settings });
+    const loss = Guarded && offlineRoutesText(served, deriveRoutes(tx));
+    if (loss) throw new AppError('conflict', loss, { reason: 'unnamed-loss' });
     for (const secret of sealed) {
       if (secret.Sealed === '') tx.delete('ingressSecrets', secret.Name);
       else putIngressSecret(tx, secret);

@@ -152,6 +152,11 @@ function scaleGroup(
     const deployment = tx.latestDeployment(job.Namespace, job.ID);
     if (deployment && !isTerminalDeployment(deployment))
       throw invalid('job scaling blocked due to active deployment');
+    const risks =
+      args.Guarded && group.Count < 2 && args.Count > 1
+        ? volumeWriterWarnings(job, { ...group, Count: args.Count })
+        : [];
+    if (risks.length > 0) throw new AppError('conflict', risks.join('\n'), { reason: 'unnamed-loss' });
     const evals = jobNeedsEvaluation(job)
       ? [jobEvaluation(scaled, { triggeredBy: 'job-scaling' }, stamp)]
       : [];

@@ -154,7 +154,7 @@ const isInUse = (state: StateReader, name: string): boolean =>
 export async function emptyNamespace(
   { writes }: CoreContext,
   name: string,
-  { cascade, check }: { readonly cascade?: Cascade; readonly check: (state: StateReader) => void },
+  { cascade, check }: { readonly cascade: Cascade | undefined; readonly check: (state: StateReader) => void },
 ): Promise<void> {
   for (let isLeft = true; isLeft; )
     ({ result: isLeft } = await writes.write('empty namespace', (tx) => {

@@ -103,7 +103,9 @@ async function remove(
   const check = (state: StateReader): void => {
     for (const name of names) requireDeletableNamespace(state, name, region);
   };
-  for (const name of names) await emptyNamespace(context, name, { check });
+  // Since the namespace is checked to be unused, this cascade removes only what refers to it.
+  const ofReferences = cascadeOf(context, { Cascade: args.References === true }, guard);
+  for (const name of names) await emptyNamespace(context, name, { check, cascade: ofReferences });
   const { index } = await context.writes.write('delete namespaces', (tx) =>
     deleteNamespaces(tx, names, region),
   );

@@ -96,7 +96,7 @@ async function scenario(t: TestContext, machines: TutorialMachines): Promise<voi
   const secrets = Object.entries({ ...s3Credentials, SERAI_RECOVERY_KEY: machines.recoveryKey });
   const startMs = performance.now();
   await machines.shell(
-    `${secrets.map((pair) => pair.join('=')).join(' ')} serai restore ${machines.target}`,
+    `${secrets.map((pair) => pair.join('=')).join(' ')} serai restore -yes ${machines.target}`,
     fresh.name,
   );
   // The app reaches its database only with the password from the restored variable.

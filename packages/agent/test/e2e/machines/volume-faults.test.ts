@@ -288,7 +288,7 @@ async function restoreCluster(
   backedUp: readonly string[],
 ): Promise<void> {
   await Promise.all([server, client].map(({ machine }) => machine.off()));
-  const line = `restore -key-file=${at('key')} ${fresh.place().join(' ')} ${at('target')}`;
+  const line = `restore -yes -key-file=${at('key')} ${fresh.place().join(' ')} ${at('target')}`;
   // The REST server is lost too, so the volume fails. The command is repeated after the agent has stopped.
   assert.match(await run(line, { on: fresh, code: 1 }), /may still be running.*some volumes are missing/s);
   await run('backup setup -node-target=none', { on: fresh });

@@ -79,7 +79,8 @@ test('servers join, are listed and rotate keys together, and another cluster can
     await here.run(`operator keyring -remove=${next}`),
     /^1\n.*removing the primary key is not allowed/s,
   );
-  assert.match(await here.run('operator gossip keyring rotate'), /^0\n/);
+  assert.match(await here.run('operator gossip keyring rotate'), /^1\n.*has the old key.*pass -yes/s);
+  assert.match(await here.run('operator gossip keyring rotate -yes'), /^0\n/);
   assert.match(await here.run('server force-leave nobody'), /^1\n.*No node found with name "nobody"/s);
   // This server has the same region and key, but separate state.
   const again = await machine(t, 'd', 'global');

@@ -12,4 +12,8 @@ export const changes: readonly { readonly pattern: RegExp; readonly reason: stri
     pattern: /^(var put replaced b=3: exits with 1|= var get .* replaced: output is "map\[a:1 b:2\])/,
     reason: 'A script needs -force to delete the other items of a variable.',
   },
+  {
+    pattern: /^= job run -output -namespace=staging -: exits with 1, not 0: .* contradicts/,
+    reason: "A flag that contradicts the job file could replace another namespace's job.",
+  },
 ];

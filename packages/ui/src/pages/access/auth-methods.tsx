@@ -87,7 +87,8 @@ const methodKind: RecordKind<Method> = {
       ? client().value(routes.aclAuthMethods.create, { body })
       : client().value(routes.aclAuthMethods.put, { params: { name: method.Name }, body });
   },
-  remove: (name) => client().value(routes.aclAuthMethods.delete, { params: { name } }),
+  remove: (name) =>
+    client().value(routes.aclAuthMethods.delete, { params: { name }, query: { cascade: true } }),
 };
 
 const ruleKind = (methods: readonly string[]): RecordKind<ACLBindingRule> => ({

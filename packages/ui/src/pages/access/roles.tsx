@@ -24,7 +24,7 @@ import {
   Table,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { ChangeImpact } from '../../objects/index.ts';
+import { ConfirmDeletion, useWriteGuard } from '../../objects/index.ts';
 import { accessStrings as strings } from '../../strings/security.ts';
 
 const detailColumns: readonly Column<ACLRole>[] = [
@@ -115,24 +115,24 @@ export function Roles(): JSX.Element {
         />
       )}
       {pending && (
-        <ConfirmDialog
+        <ConfirmDeletion
+          kind="role"
+          name={pending.ID}
           title={strings.deleteRole(pending.Name)}
           action={strings.delete}
-          danger
           revision={revisionOf(pending)}
           onClose={() => setPending(undefined)}
           run={async () => {
             const params = { id: pending.ID };
             await change(
-              () => client().value(routes.aclRoles.delete, { params }),
+              () => client().value(routes.aclRoles.delete, { params, query: { cascade: true } }),
               strings.deleted(pending.Name),
             );
             retry();
           }}
         >
           <p>{strings.deleteRoleHint}</p>
-          <ChangeImpact kind="role" name={pending.ID} />
-        </ConfirmDialog>
+        </ConfirmDeletion>
       )}
     </>
   );
@@ -157,8 +157,10 @@ function EditRole(props: {
     ...new Set([...stored, ...(role.Policies ?? []), ...(form.Policies ?? [])].map(({ Name }) => Name)),
   ];
   const { change } = useClusterActions();
+  const guard = useWriteGuard();
   const run = async (): Promise<void> => {
     const body = { ...form, Name: form.Name.trim() };
+    await guard.confirm('role', body.Name, body);
     const save = async (): Promise<unknown> => {
       if (role.ID === '') return await client().value(routes.aclRoles.create, { body });
       const params = { id: role.ID };
@@ -201,6 +203,7 @@ function EditRole(props: {
         ))}
       </fieldset>
       <DiscardDraft draft={draft} />
+      {guard.dialog}
     </ConfirmDialog>
   );
 }

@@ -18,7 +18,7 @@ import {
 } from '../../app/index.ts';
 import { ConfirmDialog, Field, PageHeader, Select } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { ChangeImpact, Loaded } from '../../objects/index.ts';
+import { Loaded, useWriteGuard } from '../../objects/index.ts';
 import { recordStrings } from '../../strings/records.ts';
 import { sentinelStrings as strings } from '../../strings/sentinel.ts';
 import { Editor } from '../../widgets/editor/index.ts';
@@ -52,10 +52,12 @@ function PolicyForm({ stored }: { readonly stored: SentinelPolicy }): JSX.Elemen
     text: value || strings.everywhere,
   }));
   const { act } = useClusterActions();
+  const guard = useWriteGuard();
   const save = (): Promise<void> =>
     act(
       async () => {
         const params = { name };
+        await guard.confirm('sentinel', name, policy);
         const current = await findExisting(client().value(routes.sentinel.get, { params }));
         if ((current?.ModifyIndex ?? 0) !== policy.ModifyIndex)
           throw new Error(
@@ -87,7 +89,7 @@ function PolicyForm({ stored }: { readonly stored: SentinelPolicy }): JSX.Elemen
           </>
         }
       />
-      {draft.value && <ChangeImpact kind="sentinel" name={name} saved={policy} />}
+      {guard.dialog}
       <div class="row">
         {isNew && (
           <Field

@@ -64,7 +64,8 @@ const kindWith = (quotas: readonly string[]): RecordKind<Namespace> => ({
   ],
   read: (name) => client().value(routes.namespaces.get, { params: { name } }),
   save: (body) => client().value(routes.namespaces.put, { params: { name: body.Name }, body }),
-  remove: (name) => client().value(routes.namespaces.delete, { params: { name } }),
+  remove: (name) =>
+    client().value(routes.namespaces.delete, { params: { name }, query: { references: true } }),
 });
 
 function driversOf({ Capabilities }: Namespace): string {

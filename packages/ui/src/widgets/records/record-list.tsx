@@ -6,7 +6,7 @@ import { useState } from 'preact/hooks';
 import { DiscardDraft, findExisting, GuardedButton, useClusterActions, useDraft } from '../../app/index.ts';
 import { type Column, ConfirmDialog, EmptyState, Field, Select, Table } from '../../design/index.ts';
 import type { LiveResult } from '../../live/index.ts';
-import { ChangeImpact, Loaded } from '../../objects/index.ts';
+import { ConfirmDeletion, Loaded, useWriteGuard } from '../../objects/index.ts';
 import { recordStrings as strings } from '../../strings/records.ts';
 import type { RecordKind } from './record-kind.ts';
 
@@ -37,6 +37,7 @@ export function RecordList<T extends Stored, Row>({
   const [doomed, setDoomed] = useState<string>();
   const { act, change } = useClusterActions();
   const { noun, none, noneHint, deleteHint } = kind.strings;
+  const Deletion = kind.impact ? ConfirmDeletion : ConfirmDialog;
   const buttons = (id: string): JSX.Element => (
     <span class="row-buttons">
       <GuardedButton
@@ -90,8 +91,10 @@ export function RecordList<T extends Stored, Row>({
       </Loaded>
       {edited && <EditRecord kind={kind} record={edited} onClose={() => setEdited(undefined)} />}
       {doomed !== undefined && (
-        <ConfirmDialog
+        <Deletion
           danger
+          kind={kind.impact ?? ''}
+          name={doomed}
           title={`${strings.delete(noun, doomed)}?`}
           action={strings.deleteAction}
           revision={JSON.stringify(result.value?.filter((row) => idOf(row) === doomed).map(modifyIndexOf))}
@@ -99,8 +102,7 @@ export function RecordList<T extends Stored, Row>({
           onClose={() => setDoomed(undefined)}
         >
           <p>{deleteHint}</p>
-          {kind.impact && <ChangeImpact kind={kind.impact} name={doomed} />}
-        </ConfirmDialog>
+        </Deletion>
       )}
     </>
   );
@@ -127,10 +129,12 @@ function EditRecord<T extends Stored>({
   const draft = useDraft<Form<T>>(`${noun} ${kind.idOf(record)}`);
   const form = draft.value ?? { base: record, texts: kind.fields.map(({ get }) => get(record)) };
   const { change } = useClusterActions();
+  const guard = useWriteGuard();
   const save = async (): Promise<void> => {
     const next = applyForm(kind, form);
     const id = kind.idOf(next);
     if (id === '' && !kind.hasAssignedId) throw new Error(strings.needsName);
+    if (kind.impact) await guard.confirm(kind.impact, id, next);
     await change(
       async () => {
         // The API replaces whatever has the name, so check that it is what the edit began with.
@@ -170,26 +174,10 @@ function EditRecord<T extends Stored>({
           />
         );
       })}
-      {draft.value && <EditImpact kind={kind} form={form} />}
+      {guard.dialog}
       <DiscardDraft draft={draft} />
     </ConfirmDialog>
   );
-}
-
-function EditImpact<T extends Stored>({
-  kind,
-  form,
-}: {
-  readonly kind: RecordKind<T>;
-  readonly form: Form<T>;
-}): JSX.Element | null {
-  try {
-    const saved = applyForm(kind, form);
-    return kind.impact ? <ChangeImpact kind={kind.impact} name={kind.idOf(saved)} saved={saved} /> : null;
-  } catch {
-    // Saving reports the invalid field.
-    return null;
-  }
 }
 
 /** Applies the fields that were changed, so that everything else in the object stays as it is. */

@@ -199,10 +199,10 @@ test('replacing a policy that is attached to another workload causes a warning',
   assert.equal(await apply('-namespace prod -job web'), '');
   assert.equal(await apply('-namespace prod -job web'), '');
   assert.match(
-    await apply('-namespace dev -job web'),
+    await apply('-yes -namespace dev -job web'),
     /was attached to job "web" of namespace "prod" and is now attached to job "web" of namespace "dev"/,
   );
-  assert.match(await apply(''), /is now attached to no workload/);
+  assert.match(await apply('-yes -job='), /is now attached to no workload/);
 });
 
 test('deleting an unknown policy causes a warning instead of a success message', async (t) => {

@@ -90,16 +90,14 @@ Creates an auth method for logging in through an identity provider (OIDC) or wit
 /** The `serai acl auth-method delete` command. */
 export const remove = changeCommand({
   usage: 'acl auth-method delete [options] <name>',
-  help: `
-Deletes an auth method and the tokens of its logins. Its binding rules
-remain, and apply again if you create a method with the same name.`,
+  help: 'Deletes an auth method with its binding rules and the tokens of its logins.',
   flags: guardFlags,
   argument: 'the name of the auth method',
   attempt: 'Error deleting ACL auth method',
   change: async (call) => {
     const { api, argument: name } = call;
     await guardDeletion(call, 'auth-method', name);
-    await api.client.value(routes.aclAuthMethods.delete, { params: { name } });
+    await api.client.value(routes.aclAuthMethods.delete, { params: { name }, query: { cascade: true } });
     return `ACL auth method ${name} successfully deleted`;
   },
 });

@@ -40,7 +40,7 @@ export const create = showCommand({
 /** The `serai acl role delete` command. */
 export const remove = changeCommand({
   usage: 'acl role delete [options] <id>',
-  help: 'Deletes an ACL role. Tokens that have the role remain, but lose its permissions.',
+  help: 'Deletes an ACL role with its binding rules. Tokens that have the role remain, but lose its permissions.',
   flags: guardFlags,
   argument: 'the id of the role',
   attempt: 'Error deleting ACL role',
@@ -48,7 +48,7 @@ export const remove = changeCommand({
     const { api, argument } = call;
     const id = await findRoleId(api, argument);
     await guardDeletion(call, 'role', id);
-    await api.client.value(routes.aclRoles.delete, { params: { id } });
+    await api.client.value(routes.aclRoles.delete, { params: { id }, query: { cascade: true } });
     return `ACL role ${id} successfully deleted`;
   },
 });

@@ -11,7 +11,7 @@ import { apiSettings } from '../../connection/settings.ts';
 import { readContextFile, replaceSavedToken } from '../../context/saved-context.ts';
 import { withTokenLock } from '../../context/token-lock.ts';
 import { attempting } from '../../failure.ts';
-import { confirmLoss, guardFlags } from '../../guard.ts';
+import { confirmNamedLoss, guardFlags } from '../../guard.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatTime } from '../../output/format.ts';
 import { tokenText } from './show.ts';
@@ -62,7 +62,7 @@ after that, so an interrupted rotation locks nobody out: run it again.`,
       'Error rotating token',
       api.client.value(routes.aclTokens.rotate, { params: { accessor }, query }),
     );
-    await confirmLoss(context, Warnings ?? [], flags.bool('yes') || flags.bool('force'));
+    await confirmNamedLoss(context, Warnings ?? [], flags.bool('yes') || flags.bool('force'));
 
     for (const [path, old] of files) {
       await withTokenLock(path, clock, async () => {

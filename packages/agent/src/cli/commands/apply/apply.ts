@@ -3,12 +3,13 @@
 import { realpathSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
-import { type ApplyChange, type ApplyRequest, type ApplyResult, routes } from '@serai/api';
+import { type ApplyChange, type ApplyObject, type ApplyRequest, type ApplyResult, routes } from '@serai/api';
 import { counted, systemRandom, UsageError } from '#base';
 import { localFiles, readDeclaredObjects } from '#jobspec';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { exactArgs, verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
+import { type Guarded, guardFlags, guardWrite } from '../../guard.ts';
 import { formatJobDiff, withoutSecrets } from '../../output/job-diff.ts';
 import { type Color, paint } from '../../output/ui.ts';
 import type { Ui } from '../../terminal.ts';
@@ -44,7 +45,7 @@ has failed.`,
       hint: 'name',
       help: "Name under which created objects are recorded for -prune. Defaults to this machine's name and the directory's path.",
     },
-    yes: { kind: 'bool', help: 'Do not ask for confirmation.' },
+    ...guardFlags,
     ...verboseFlag,
   },
   usesApi: true,
@@ -92,6 +93,7 @@ has failed.`,
       await api.client.value(routes.apply.run, { body, signal });
       return await awaitUnchanged();
     }
+    await guardAccessChanges({ ...context, api, flags }, plan, objects);
     const summary = `The plan in this command's output changes ${counted(plan.Changes.length, 'object')}.`;
     if (
       ask &&
@@ -135,6 +137,26 @@ async function removePostponed(
   const last = await client.value(routes.apply.run, { body: { ...body, PlanID: plan.PlanID }, signal });
   if (last.Error !== '') throw new Error(last.Error);
   return (last.Changes ?? []).filter(({ Done }) => Done).map(nameOf);
+}
+
+/** Guards the namespaces and policies that a plan writes, as their own commands do. */
+async function guardAccessChanges(
+  call: Guarded,
+  { Changes }: ApplyResult,
+  objects: readonly ApplyObject[],
+): Promise<void> {
+  for (const { Kind, Path, Spec } of objects.filter(
+    ({ Kind }) => Kind === 'namespace' || Kind === 'policy',
+  )) {
+    const change = Changes?.find((each) => each.Path === Path);
+    if (!change) continue;
+    // A policy's file holds only its rules.
+    const stored =
+      Kind === 'policy' &&
+      change.Action === 'update' &&
+      (await call.api.client.value(routes.aclPolicies.get, { params: { name: change.ID } }));
+    await guardWrite(call, Kind, { ...stored, ...(Spec as object), Name: change.ID });
+  }
 }
 
 const colors: Readonly<Record<string, Color>> = { create: 'green', update: 'yellow', remove: 'red' };

@@ -16,7 +16,7 @@ import { type CommandContext, defineCommand, type FlagsOf } from '../../command.
 import { exactArgs } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import type { Flags } from '../../flags.ts';
-import { confirmLoss, confirmNewLoss } from '../../guard.ts';
+import { confirmNamedLoss } from '../../guard.ts';
 import { scheduleText, trialText } from './list.ts';
 import { detachFlag, findSource, followBackup, readOverview, sourceName } from './operations.ts';
 import {
@@ -85,8 +85,8 @@ Without a target, the command changes only the schedule, the retention and -node
     if (NodeTarget && !CanDrain)
       throw new Error(`-node-target needs servers that are newer than ${releaseBefore('volumeDrain')}`);
     if (flags.bool('take-over'))
-      await confirmNewLoss(context, takeOverLines(Target, Trial), flags.bool('yes'));
-    await confirmNewLoss(context, retentionWarnings(Settings, flags), flags.bool('yes'));
+      await confirmNamedLoss(context, takeOverLines(Target, Trial), flags.bool('yes'));
+    await confirmNamedLoss(context, retentionWarnings(Settings, flags), flags.bool('yes'));
 
     const settings = await saveSettings(api, flags, { Target, ...(NodeTarget && { NodeTarget }), key });
     const isTrial = Trial && !flags.bool('take-over');
@@ -281,7 +281,7 @@ can then no longer be undone.`,
     const source = findSource(await readOverview(api), args[0] ?? '', { mayBeLost: true });
     const Item = flags.text('item');
     if (flags.bool('delete')) {
-      await confirmLoss(context, [deletionText(source, Item)], flags.bool('yes'));
+      await confirmNamedLoss(context, [deletionText(source, Item)], flags.bool('yes'));
       await api.client.value(routes.backup.dismiss, { body: { VolumeID: source.ID, Item, Delete: true } });
       context.ui.output(
         `==> Copy ${Item} of volume ${sourceName(source)} is deleted as soon as its node is ready`,
@@ -301,7 +301,7 @@ can then no longer be undone.`,
       );
 
     const effects = chosen.map(({ effect }) => effect);
-    await confirmLoss(context, effects, flags.bool('yes'));
+    await confirmNamedLoss(context, effects, flags.bool('yes'));
     await api.client.value(routes.backup.dismiss, { body: { VolumeID: source.ID, Item } });
     context.ui.output(
       `==> Dismissed ${Item === '' || Item === 'all' ? 'the kept data' : `item ${Item}`} of volume ${sourceName(source)}`,

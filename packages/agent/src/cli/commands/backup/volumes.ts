@@ -2,11 +2,10 @@
 // The `volume restore` and `volume move` commands.
 
 import { type BackupSource, routes } from '@serai/api';
-import { UsageError } from '#base';
 import { defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
-import { confirmLoss } from '../../guard.ts';
+import { confirmNamedLoss, confirmUnnamedLoss } from '../../guard.ts';
 import { formatAge } from '../../output/format.ts';
 import {
   detachFlag,
@@ -70,9 +69,7 @@ All members of a replicated volume go back together. Only -backup=empty applies 
         ...(wanted === '' ? shrinkLines(source) : []),
         ...sameNameLines(source, overview.Sources ?? []),
       ];
-      await confirmLoss(context, losses, flags.bool('yes'));
-      if (!found && !context.ask && !flags.bool('yes'))
-        throw new UsageError('nothing was changed: confirm with -yes');
+      await (found ? confirmNamedLoss : confirmUnnamedLoss)(context, losses, flags.bool('yes'));
     }
 
     const body = { VolumeID: source.ID, Node: flags.text('node'), Backup: wanted || (found?.ID ?? '') };

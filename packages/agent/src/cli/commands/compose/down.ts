@@ -4,7 +4,7 @@ import { UsageError } from '#base';
 import { composeDown } from '#compose';
 import { defineCommand } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
-import { confirmNewLoss, guardFlags } from '../../guard.ts';
+import { confirmNamedLoss, guardFlags } from '../../guard.ts';
 import {
   composeGlobalFlags,
   composeProfileFlag,
@@ -62,7 +62,7 @@ of directories that no service has written to, except uploads that are declared 
       purge: flags.bool('purge'),
       volumes: flags.bool('volumes'),
       rollback: flags.bool('rollback'),
-      confirm: (lines) => confirmNewLoss(context, lines, flags.bool('yes')),
+      confirm: (lines) => confirmNamedLoss(context, lines, flags.bool('yes')),
       read: async () =>
         (await hasComposeFile(context, flags)) ? readWithProfiles(context, flags) : undefined,
     });

@@ -20,7 +20,7 @@ import { verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { contextDirectory } from '../../context/saved-context.ts';
 import type { Flags } from '../../flags.ts';
-import { confirmNewLoss } from '../../guard.ts';
+import { confirmNamedLoss } from '../../guard.ts';
 import { withHangupAsInterrupt } from '../../hangup.ts';
 import { monitorExit } from '../../monitor/evaluation-monitor.ts';
 import { withPushProgress } from '../../output/push-progress.ts';
@@ -150,7 +150,7 @@ async function releaseOrPreview(
   const source = { ...files, names: composeNames(files) };
   const id = source.names.job;
   const session = upSession(api, context, { id, verbose: flags.bool('verbose') });
-  await confirmNewLoss(
+  await confirmNamedLoss(
     context,
     secondWriterLines(source, flags.list('scale')),
     flags.bool('share-data') || flags.bool('dry-run'),

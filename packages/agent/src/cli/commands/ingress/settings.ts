@@ -7,6 +7,7 @@ import { type CommandContext, defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import type { Flags } from '../../flags.ts';
+import { guardFlags } from '../../guard.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatList } from '../../output/ui.ts';
 import { changeCommand } from '../../verbs.ts';
@@ -178,6 +179,7 @@ their values, and an empty value clears one. Setting -acme accepts that CA's ter
       help: 'Restart the instances of a published group one at a time when a template changes. On in new clusters.',
     },
     ...routingFlags,
+    ...guardFlags,
     ...dataFlags,
   },
   usesApi: true,
@@ -185,7 +187,7 @@ their values, and an empty value clears one. Setting -acme accepts that CA's ter
     exactArgs(args, 0, '');
     const body = { ...(await changeOf(context, flags)), ...(await routingChangeOf(context, flags)) };
     const api = connect(context, flags);
-    if (Object.keys(body).length > 0) await applyIngressChange(context, api, body);
+    if (Object.keys(body).length > 0) await applyIngressChange({ ...context, api, flags }, body);
     const value = await api.client.value(routes.ingress.settings, {});
     const isIgnored =
       (body.DNSProvider && !value.DNSProvider) ||
@@ -218,7 +220,7 @@ export const reserve = defineCommand({
   help: `
 Reserves a domain with all its subdomains, or a TCP port, for one namespace. Other namespaces lose those names at once.
 Wildcard hosts and TCP ports can be published only with a reservation. It needs a management token.`,
-  flags: {},
+  flags: guardFlags,
   usesApi: true,
   flagsAnywhere: true,
   run: async (context, flags, args) => {
@@ -226,7 +228,10 @@ Wildcard hosts and TCP ports can be published only with a reservation. It needs 
     const name = args[0]?.toLowerCase() ?? '';
     const namespace = flags.has('namespace') ? flags.text('namespace') : '';
     if (namespace === '') throw new UsageError('this command needs -namespace');
-    await applyIngressChange(context, connect(context, flags), { Reservations: { [name]: namespace } });
+    await applyIngressChange(
+      { ...context, api: connect(context, flags), flags },
+      { Reservations: { [name]: namespace } },
+    );
     context.ui.output(`Reserved ${name} for namespace "${namespace}"`);
     const warning = reservationWarning(name);
     if (warning) context.ui.warn(warning);
@@ -239,9 +244,10 @@ export const release = changeCommand({
   usage: 'ingress release [options] <domain | tcp:port>',
   help: 'Removes a reservation. Wildcard hosts and TCP ports that depend on it are no longer served.',
   argument: 'a domain, or tcp:<port>',
-  change: async ({ api, ui, argument }) => {
-    const name = argument.toLowerCase();
-    await applyIngressChange({ ui }, api, { Reservations: { [name]: '' } });
+  flags: guardFlags,
+  change: async (call) => {
+    const name = call.argument.toLowerCase();
+    await applyIngressChange(call, { Reservations: { [name]: '' } });
     return `Released ${name}`;
   },
 });

@@ -7,7 +7,7 @@ import { detachFlag, verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { findJobId, type JobId, jobTarget } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
-import { closedRouteLines, confirmEvidentLoss, confirmLoss, previewLoss } from '../../guard.ts';
+import { closedRouteLines, confirmEvidentLoss, confirmUnnamedLoss, previewLoss } from '../../guard.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
 
 /** The `serai job stop` command. */
@@ -43,7 +43,7 @@ Stops jobs and their allocations. A stopped job remains visible and can be start
       const job = await findJobId(api, input);
       if (job.ID !== input && !flags.bool('yes')) await confirmStop(context, job.ID);
       const yes = flags.bool('yes');
-      await confirmLoss(
+      await confirmUnnamedLoss(
         context,
         closedRouteLines(await previewLoss(context, previewStop(api, job), yes)),
         yes,

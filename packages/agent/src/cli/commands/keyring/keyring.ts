@@ -10,6 +10,7 @@ import { type Api, connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import type { FlagSpec, FlagSpecs, Flags } from '../../flags.ts';
 import { newGossipKey } from '../../gossip-key.ts';
+import { confirmUnnamedLoss, guardFlags } from '../../guard.ts';
 import { formatList } from '../../output/ui.ts';
 
 /** The hidden `-type` flag of the gossip keyring commands, accepted because some tutorials use it. */
@@ -196,8 +197,8 @@ export const rotate = defineCommand({
 Rotates the gossip key: generates a key, installs it on all servers, makes it primary and removes all others. It is
 safe to interrupt and rerun, because it first cleans up an unfinished rotation. Servers that are offline get the new
 key from the others when they return. With a management token and only this region's servers in the pool, the key travels
-over mTLS, which locks out whoever has the old one.`,
-  flags: {},
+over mTLS, which locks out whoever has the old one. Otherwise you are asked first, and a script needs -yes.`,
+  flags: guardFlags,
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
@@ -209,9 +210,10 @@ over mTLS, which locks out whoever has the old one.`,
       }
     };
     const done = 'All servers use the new key. If their configuration sets "encrypt", update it.';
-    const direct = await client.value(routes.pki.replaceGossipKey, {}).catch((error: unknown) => {
+    const direct = await client.value(routes.pki.replaceGossipKey, {}).catch(async (error: unknown) => {
       if (!(error instanceof ApiError)) throw error;
-      context.ui.warn(`The new key is sent under the old one instead of over mTLS: ${error.text}`);
+      const loss = `Whoever has the old key can read the new one, because it can't be sent over mTLS: ${error.text}`;
+      await confirmUnnamedLoss(context, [loss], flags.bool('yes'));
     });
     if (direct) {
       context.ui.output(

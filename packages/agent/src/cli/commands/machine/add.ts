@@ -10,7 +10,7 @@ import { type CommandContext, defineCommand, type FlagsOf } from '../../command.
 import { apiSettings } from '../../connection/settings.ts';
 import { readSavedHosts } from '../../context/saved-hosts.ts';
 import { parseFlags } from '../../flags.ts';
-import { confirmLoss } from '../../guard.ts';
+import { confirmNamedLoss } from '../../guard.ts';
 import { tryConnect } from '../../join/ports.ts';
 import { command as contextJoin } from '../context/join.ts';
 import { allMembers, clientFor, clusterOf, clusterOverSsh, isConnected } from './cluster.ts';
@@ -66,7 +66,7 @@ command again.`,
     const approve = async (lines: readonly string[]): Promise<boolean> => {
       ui.output(['==> Plan', ...lines].join('\n    '));
       const notice = connected ? [`This changes the cluster at ${connected.address}.`] : [];
-      await confirmLoss(context, notice, flags.bool('yes') || flags.bool('dry-run'));
+      await confirmNamedLoss(context, notice, flags.bool('yes') || flags.bool('dry-run'));
       ui.output(flags.bool('dry-run') ? '==> Dry run: nothing was changed' : '==> Setting up');
       return !flags.bool('dry-run');
     };

@@ -3,7 +3,7 @@
 import { routes } from '@serai/api';
 import { defineCommand } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
-import { confirmLoss } from '../../guard.ts';
+import { confirmNamedLoss } from '../../guard.ts';
 import { followOperation, outcomeOf } from '../../operations/follow.ts';
 import { shortId } from '../../output/format.ts';
 import { explainRefusal } from './list.ts';
@@ -42,7 +42,7 @@ in the systemd unit serai.service.`,
       ui.output([machines.length === 0 ? nothingToDo : order, ...warnings].join('\n'));
       return 0;
     }
-    await confirmLoss(context, [order, ...warnings], flags.bool('yes'));
+    await confirmNamedLoss(context, [order, ...warnings], flags.bool('yes'));
 
     const { Operation: operation, Warnings } = await request(
       machines.map(({ ID }) => ID),

@@ -36,7 +36,7 @@ or a name. With a name, only the fields given as flags are changed.`,
     const path = resolve(context.cwd, input);
     const isFile = input === '-' || (existsSync(path) && !statSync(path).isDirectory());
     const namespace = isFile ? await fromFile(context, flags, input) : await fromFlags(api, flags, input);
-    await guardWrite({ ...context, api, flags }, 'namespace', namespace);
+    await guardWrite({ ...context, api, flags }, 'namespace', namespace, !isFile);
     await attempting(
       'Error applying namespace',
       api.client.value(routes.namespaces.put, { params: { name: namespace.Name }, body: namespace }),

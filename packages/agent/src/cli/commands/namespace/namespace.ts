@@ -99,10 +99,10 @@ export const remove = changeCommand({
   usage: 'namespace delete [options] <namespace>',
   help: `
 Deletes a namespace with its stopped jobs and their files. It must have no running jobs or allocations, no volumes and no
-variables. What else names it is listed. The "default" namespace cannot be deleted.
+variables. Its KV keys, and the policies and tokens that are for this namespace alone, are deleted too, for which a script
+needs -yes. The "default" namespace cannot be deleted.
 
--cascade off-boards a team: it also stops the jobs, and deletes the variables, KV keys, and the policies and tokens that are for
-this namespace alone. It invalidates its workload identities, and revokes its Vault tokens with your VAULT_ADDR and
+-cascade off-boards a team: it also stops the jobs, and deletes the variables. It invalidates its workload identities, and revokes its Vault tokens with your VAULT_ADDR and
 VAULT_TOKEN. Volumes are never deleted: delete them yourself, and run it again.`,
   flags: {
     cascade: {
@@ -117,7 +117,7 @@ VAULT_TOKEN. Volumes are never deleted: delete them yourself, and run it again.`
     const { api, argument: name, clock, signal, ui } = call;
     const cascade = call.flags.bool('cascade');
     const impact = await guardDeletion(call, 'namespace', name, cascade);
-    const input = { params: { name }, query: { ...(cascade && { cascade }) } };
+    const input = { params: { name }, query: cascade ? { cascade } : { references: true } };
     let failure: unknown;
     let isWaiting = false;
     // The last request returns the outcome. Servers without the capability `operations` continue only on each request.

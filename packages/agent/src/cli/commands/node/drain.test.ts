@@ -53,12 +53,13 @@ test('a drain names the lone instances that stop first, without a question', asy
   assert.doesNotMatch(ui.err, /pair/);
 });
 
-test('a drain without capacity elsewhere names the job, and is canceled on a terminal', async (t) => {
+test('a drain without capacity elsewhere names the job, and needs consent', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();
   await cluster.run(mockJob({ ID: 'web', TaskGroups: [mockTaskGroup({ Count: 1 })] }));
   const http = await testHttp(t, { dependencies: { rpc: cluster.rpc } });
-  for (const ask of [async () => 'n', undefined]) {
+  for (const answer of ['n', undefined, 'y']) {
+    const ask = answer === undefined ? undefined : async () => answer;
     const ui = new FakeTerminal();
     const code = await dispatch(
       ['node', 'drain', '-enable', '-detach', cluster.live('web')[0]?.NodeID ?? ''],
@@ -75,6 +76,6 @@ test('a drain without capacity elsewhere names the job, and is canceled on a ter
       },
     );
     assert.match(ui.err, /No other node can run these.*job web/s);
-    assert.deepEqual([code, /drain strategy set/.test(ui.out)], ask ? [1, false] : [0, true]);
+    assert.deepEqual([code, /drain strategy set/.test(ui.out)], answer === 'y' ? [0, true] : [1, false]);
   }
 });

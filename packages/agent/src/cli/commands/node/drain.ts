@@ -7,7 +7,7 @@ import { type Api, connect } from '../../connection/api.ts';
 import { findNode } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
-import { confirmLoss, previewLoss } from '../../guard.ts';
+import { confirmNamedLoss, confirmUnnamedLoss, previewLoss } from '../../guard.ts';
 import { DrainMonitor, failingGroups } from '../../monitor/drain-monitor.ts';
 import { drainWithVolumes, volumesToDrain } from '../backup/drain.ts';
 import { localNodeId } from './target.ts';
@@ -63,11 +63,9 @@ The command monitors the drain until it ends. Interrupting it does not cancel th
       const impact = await previewLoss(context, reading, flags.bool('yes'));
       const following = volumes.flatMap(({ AllocIDs }) => AllocIDs ?? []);
       for (const line of [...soleRoles(impact), ...interrupted(impact)]) context.ui.warn(line);
-      await confirmLoss(
-        context,
-        [...stranded(impact, following), ...weakened(impact, flags)],
-        flags.bool('yes'),
-      );
+      const outages = stranded(impact, following);
+      const guard = outages.length > 0 ? confirmUnnamedLoss : confirmNamedLoss;
+      await guard(context, [...outages, ...weakened(impact, flags)], flags.bool('yes'));
     }
     if (!flags.bool('monitor') || flags.bool('enable') || flags.bool('disable')) {
       if (volumes.length === 0) await change(api, node, flags);

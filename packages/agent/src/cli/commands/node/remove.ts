@@ -5,7 +5,7 @@ import { defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting, CommandFailure, describeFailure } from '../../failure.ts';
-import { confirmLoss, guardFlags } from '../../guard.ts';
+import { confirmNamedLoss, guardFlags } from '../../guard.ts';
 
 /** The `serai node remove` command. */
 export const command = defineCommand({
@@ -30,7 +30,7 @@ machine, drain it and run "serai reset" on it.`,
       );
     const { ID, Name, Effects } = await call(args[0] ?? '', true);
     const effects = (Effects ?? []).map((effect) => `  ${effect}`);
-    await confirmLoss(context, [`Removing ${Name} (${ID}):`, ...effects], flags.bool('yes'));
+    await confirmNamedLoss(context, [`Removing ${Name} (${ID}):`, ...effects], flags.bool('yes'));
     await call(ID, false).catch((error: unknown) => {
       const cause = error instanceof CommandFailure ? error.cause : undefined;
       if (!(cause instanceof ApiError) || cause.status < 500) throw error;

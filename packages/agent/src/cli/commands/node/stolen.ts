@@ -9,7 +9,7 @@ import { connect } from '../../connection/api.ts';
 import { renewContext } from '../../connection/renewal.ts';
 import { apiSettings } from '../../connection/settings.ts';
 import type { Flags } from '../../flags.ts';
-import { confirmLoss, restartLines } from '../../guard.ts';
+import { confirmNamedLoss, restartLines } from '../../guard.ts';
 import { followLockout, takeVaultStep } from '../../operations/lockout.ts';
 
 /** Time in milliseconds for which the leader is asked for the next step. After it, the command fails. */
@@ -40,7 +40,7 @@ export async function revokeStolen(
     why.push(
       'If you interrupt this command, run it again: otherwise this CLI context misses the new CA too, and needs "serai up" on a server, or a new invitation.',
     );
-  await confirmLoss(
+  await confirmNamedLoss(
     context,
     plan.length > 0 ? [`To lock out ${status.Name} (${status.Holder}):`, ...plan, ...restarts, ...why] : [],
     flags.bool('yes'),

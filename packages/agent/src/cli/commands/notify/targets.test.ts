@@ -10,7 +10,7 @@ import { systemClock } from '#base';
 import { FakeTerminal, TestCluster, testHttp } from '#testing';
 import { dispatch } from '../../run.ts';
 
-test('a replacement warns of each setting that it dropped or widened', async (t) => {
+test('a replacement keeps the settings that it omits', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.server.context.keyring.settled();
   const receiver = createServer((_, response) => response.end());
@@ -18,9 +18,9 @@ test('a replacement warns of each setting that it dropped or widened', async (t)
   t.after(() => receiver.close());
   const url = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`;
   const http = await testHttp(t, { dependencies: { rpc: cluster.rpc } });
-  const replace = async (...flags: string[]): Promise<string> => {
+  const notify = async (...args: string[]): Promise<string> => {
     const ui = new FakeTerminal();
-    const code = await dispatch(['notify', 'create', '-replace', '-name=ops', `-url=${url}`, ...flags], {
+    const code = await dispatch(['notify', ...args], {
       ui,
       env: { NOMAD_ADDR: `http://127.0.0.1:${http.port}` },
       cwd: '/',
@@ -30,16 +30,14 @@ test('a replacement warns of each setting that it dropped or widened', async (t)
       readBytes: (from) => readFile(from),
       stdinIsPiped: false,
     });
-    assert.equal(code, 0, ui.err);
-    return ui.err;
+    return `${code} ${ui.err}${ui.out}`;
   };
-  const narrow = ['-namespaces=default', '-format=slack', '-severity=high'];
-  assert.equal(await replace(...narrow), '');
-  assert.equal(await replace(...narrow), '');
-  const warnings = await replace();
-  assert.match(warnings, /-namespaces was default.*all namespaces/);
-  assert.match(warnings, /-format was slack, and is now webhook/);
-  assert.match(warnings, /-severity was high, and is now medium/);
-  assert.equal(await replace(...narrow), '');
-  assert.match(await replace(...narrow.slice(0, 2), '-severity=low'), /-severity was high, and is now low/);
+  const replace = async (...flags: string[]): Promise<string> =>
+    (await notify('create', '-replace', '-name=ops', `-url=${url}`, ...flags)) + (await notify('list'));
+  const narrow = /ops +slack +\S+ +default +high/;
+  assert.match(await replace('-namespaces=default', '-format=slack', '-severity=high'), narrow);
+  assert.match(await replace(), narrow);
+  assert.match(await replace('-namespaces='), /^1 -namespaces is empty/);
+  assert.match(await replace('-severity=low'), /ops +slack +\S+ +default +low/);
+  assert.match(await replace('-namespaces=*'), /ops +slack +\S+ +\* +low/);
 });

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type NotifyTarget, routes } from '@serai/api';
+import { type NotifyTarget, routes, unlessStatus } from '@serai/api';
 import { UsageError } from '#base';
 import { maxPemBytes } from '#pki';
 import { defineCommand } from '../../command.ts';
@@ -10,13 +10,15 @@ import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatAge } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 import { changeCommand } from '../../verbs.ts';
-import { replacementWarnings } from './replacement.ts';
 
 /** Maximum size in bytes of a notification URL on standard input. */
 const maxUrlInputBytes = 4_096;
 
 const splitCommas = (values: readonly string[]): string[] =>
-  values.flatMap((value) => value.split(',')).map((value) => value.trim());
+  values
+    .flatMap((value) => value.split(','))
+    .map((value) => value.trim())
+    .filter(Boolean);
 
 /** The `serai notify create` command. */
 export const create = defineCommand({
@@ -51,7 +53,7 @@ requests, once.`,
     namespaces: {
       kind: 'list',
       hint: 'names',
-      help: 'Send only the problems of jobs in these namespaces, separated by commas.',
+      help: 'Send only the problems of jobs in these namespaces, separated by commas, or "*" for all.',
     },
     from: { kind: 'text', hint: 'address', help: 'Sender of an email.' },
     to: { kind: 'list', hint: 'address', help: 'Recipient of an email.' },
@@ -62,7 +64,7 @@ requests, once.`,
     },
     replace: {
       kind: 'bool',
-      help: 'Replace all settings of an existing target. It keeps its signing secret, the queued alerts of the namespaces that it still covers and, without -url, its URL.',
+      help: 'Change an existing target. It keeps the settings that you omit, its signing secret, and the queued alerts of the namespaces that it still covers.',
     },
   },
   usesApi: true,
@@ -73,30 +75,34 @@ requests, once.`,
     const ca = flags.text('receiver-ca');
     if (name === '' || (url === '' && !flags.bool('replace')))
       throw new UsageError('-name and -url are required');
+    // An unset shell variable must not give a target the problems of all namespaces.
+    if (flags.has('namespaces') && splitCommas(flags.list('namespaces')).length === 0)
+      throw new UsageError('-namespaces is empty: name them, or pass "*" for all');
     // The general flag would be ignored, and the target would get the problems of all namespaces.
     if (flags.has('namespace')) throw new UsageError('use -namespaces to limit a target to namespaces');
     if (flags.text('format') === 'ping' && flags.has('severity'))
       throw new UsageError('-severity does not apply to a ping, which reports no problems');
+    const { client } = connect(context, flags);
+    const params = { name };
+    const Replace = flags.bool('replace');
+    const stored = Replace
+      ? await unlessStatus([404], client.value(routes.notify.get, { params }))
+      : undefined;
+    const list = (flag: 'namespaces' | 'to', kept: readonly string[] | null = null) =>
+      flags.has(flag) ? splitCommas(flags.list(flag)) : kept;
     const body = {
       URL: url === '-' ? (await context.readInput('-', maxUrlInputBytes)).trim() : url,
-      Format: flags.text('format'),
-      Severity: flags.text('severity'),
-      Namespaces: splitCommas(flags.list('namespaces')),
-      From: flags.text('from'),
-      To: splitCommas(flags.list('to')),
-      CACertPEM: ca === '' ? '' : await context.readInput(ca, maxPemBytes),
-      Replace: flags.bool('replace'),
+      Format: flags.textOr('format', stored?.Format ?? ''),
+      Severity: flags.textOr('severity', stored?.Severity ?? ''),
+      Namespaces: flags.list('namespaces').join() === '*' ? null : list('namespaces', stored?.Namespaces),
+      From: flags.textOr('from', stored?.From ?? ''),
+      To: list('to', stored?.To),
+      CACertPEM: flags.has('receiver-ca')
+        ? ca && (await context.readInput(ca, maxPemBytes))
+        : (stored?.CACertPEM ?? ''),
+      Replace,
     };
-    const { client } = connect(context, flags);
-    // The target may be new, and a failed comparison must not hide the signing secret.
-    const stored = (): Promise<NotifyTarget | undefined> =>
-      client.value(routes.notify.get, { params: { name } }).catch(() => undefined);
-    const before = body.Replace ? await stored() : undefined;
-    const { SigningSecret } = await client.value(routes.notify.put, { params: { name }, body });
-    const after = before && (await stored());
-    if (before && after)
-      for (const warning of replacementWarnings(before, after, (flag) => flags.has(flag)))
-        context.ui.warn(warning);
+    const { SigningSecret } = await client.value(routes.notify.put, { params, body });
     context.ui.output(`Saved notification target "${name}". Try it with "serai notify test ${name}".`);
     if (SigningSecret !== '') context.ui.output(`Signing secret (shown only once): ${SigningSecret}`);
     return 0;

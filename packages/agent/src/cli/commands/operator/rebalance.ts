@@ -5,7 +5,7 @@ import { counted, UsageError } from '#base';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
-import { confirmLoss } from '../../guard.ts';
+import { confirmNamedLoss } from '../../guard.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { shortId } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
@@ -45,7 +45,7 @@ Without -namespace and -job, it covers all namespaces that your token can read.`
     if (await printData(context, flags, { value: first, schema: schemaOf(routes.rebalance.plan) })) return 0;
     context.ui.output(planText(first));
     if (flags.bool('dry-run') || !first.some(isOpen)) return 0;
-    await confirmLoss(context, ['Each move replaces an allocation with a new one.'], flags.bool('yes'));
+    await confirmNamedLoss(context, ['Each move replaces an allocation with a new one.'], flags.bool('yes'));
     return await follow(context, first, { plan, step });
   },
 });

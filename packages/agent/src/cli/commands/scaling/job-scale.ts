@@ -2,13 +2,12 @@
 
 import { routes } from '@serai/api';
 import { UsageError } from '#base';
-import { findTaskGroup, volumeWriterWarnings } from '#model';
 import { defineCommand } from '../../command.ts';
 import { detachFlag, policyOverrideFlag, verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { findJobId, type JobId, jobTarget } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
-import { confirmLoss, previewLoss } from '../../guard.ts';
+import { sendGuarded } from '../../guard.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
 
 /** The `serai job scale` command. */
@@ -22,7 +21,7 @@ active deployment.`,
     ...verboseFlag,
     ...policyOverrideFlag,
     'check-index': { kind: 'int', help: 'Scale only if the job has this modify index. 0 skips the check.' },
-    yes: { kind: 'bool', help: 'Do not ask before a second allocation can write to a volume.' },
+    yes: { kind: 'bool', help: 'Accept that a second allocation can write to a volume.' },
   },
   usesApi: true,
   finishesWithoutReader: true,
@@ -31,9 +30,6 @@ active deployment.`,
     const api = connect(context, flags);
     const job = await findJobId(api, input);
     const group = named ?? (await onlyGroup(api, job));
-    const risks =
-      (await previewLoss(context, newWriterWarnings(api, job, { group, count }), flags.bool('yes'))) ?? [];
-    await confirmLoss(context, risks, flags.bool('yes'));
     const body = {
       Count: count,
       Target: { Group: group },
@@ -43,12 +39,13 @@ active deployment.`,
       PolicyOverride: flags.bool('policy-override'),
       ...(flags.int('check-index') > 0 && { JobModifyIndex: flags.int('check-index') }),
     };
+    const send = (Guarded: boolean) =>
+      api.client.value(routes.scaling.scaleJob, { ...jobTarget(api, job), body: { ...body, Guarded } });
     const response = await attempting(
       'Error submitting scaling request',
-      api.client.value(routes.scaling.scaleJob, { ...jobTarget(api, job), body }),
+      sendGuarded(context, send, flags.bool('yes')),
     );
-    if (response.Warnings !== '' && risks.length === 0)
-      context.ui.warn(`Job Warnings:\n${response.Warnings}\n`);
+    if (response.Warnings !== '') context.ui.warn(`Job Warnings:\n${response.Warnings}\n`);
     const done = `Group ${JSON.stringify(group)} of job ${JSON.stringify(job.ID)} scaled to ${count}`;
     return followUnlessDetached(api, context, { flags, evalId: response.EvalID, done });
   },
@@ -65,18 +62,6 @@ function parseArguments(args: readonly string[]): {
   const count = /^\d{1,15}$/.test(text) ? Number(text) : Number.NaN;
   if (Number.isNaN(count)) throw new UsageError(`the count ${JSON.stringify(text)} is not a whole number`);
   return { input: args[0] ?? '', named: args.length === 3 ? args[1] : undefined, count };
-}
-
-/** Returns a warning for each volume that a group's only writer would then share. The servers decide the other cases. */
-async function newWriterWarnings(
-  api: Api,
-  id: JobId,
-  to: { group: string; count: number },
-): Promise<string[]> {
-  if (to.count < 2) return [];
-  const job = await api.client.value(routes.jobs.get, jobTarget(api, id));
-  const group = findTaskGroup(job, to.group);
-  return job && group && group.Count < 2 ? volumeWriterWarnings(job, { ...group, Count: to.count }) : [];
 }
 
 async function onlyGroup(api: Api, job: JobId): Promise<string> {

@@ -2,10 +2,10 @@
 
 import { make, routes, SentinelPolicy, unlessStatus } from '@serai/api';
 import { AppError } from '#base';
-import { builtinPolicies, nomadImport, nomadImportWarning, Policy, sentinelWeakenings } from '#sentinel';
+import { builtinPolicies, nomadImport, nomadImportWarning, Policy } from '#sentinel';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { readDocument } from '../../common-flags.ts';
-import { type Api, connect } from '../../connection/api.ts';
+import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import { guardFlags, guardWrite } from '../../guard.ts';
 
@@ -50,16 +50,6 @@ function builtinPolicySource(
   };
 }
 
-const storedPolicy = ({ client }: Api, name: string): Promise<SentinelPolicy | undefined> =>
-  unlessStatus([404], client.value(routes.sentinel.get, { params: { name } }));
-
-/** Returns the level of a policy that is applied without one. Without a terminal, it is Nomad's default even for an existing policy. */
-async function defaultLevel({ ask, prompt = ask }: CommandContext, api: Api, name: string): Promise<string> {
-  if (!prompt) return 'advisory';
-  const reading = storedPolicy(api, name);
-  return (await attempting('Error reading Sentinel policy', reading))?.EnforcementLevel ?? 'advisory';
-}
-
 /** The `serai sentinel apply` command. */
 export const command = defineCommand({
   usage: 'sentinel apply [options] <name> [<file>]',
@@ -75,7 +65,7 @@ file is needed; "sentinel list -builtin" lists the built-in policies.`,
     level: {
       kind: 'text',
       hint: 'level',
-      help: 'Enforcement level: "advisory" warns, "soft-mandatory" rejects the job unless -policy-override is set, and "hard-mandatory" always rejects it. Default: advisory, but on a terminal an existing policy keeps its level.',
+      help: 'Enforcement level: "advisory" warns, "soft-mandatory" rejects the job unless -policy-override is set, and "hard-mandatory" always rejects it. Default: that of the existing policy, or advisory.',
     },
     'enforcement-level': { kind: 'text', hint: 'level', help: 'Alias of -level.' },
     scope: { kind: 'text', help: 'Scope of the policy: "submit-job".' },
@@ -101,17 +91,18 @@ file is needed; "sentinel list -builtin" lists the built-in policies.`,
     const api = connect(context, flags);
     const { client } = api;
     const level = flags.text('level') || flags.text('enforcement-level');
+    const reading = unlessStatus([404], client.value(routes.sentinel.get, { params: { name: stored } }));
+    const before = await attempting('Error reading Sentinel policy', reading);
     const policy = make(SentinelPolicy, {
       Name: stored,
       Namespace: namespace,
-      Description: flags.text('description') || found.description,
-      Scope: flags.text('scope') || 'submit-job',
-      EnforcementLevel: level || (await defaultLevel(context, api, stored)),
+      Description: flags.textOr('description', before?.Description || found.description),
+      Scope: flags.text('scope') || before?.Scope || 'submit-job',
+      EnforcementLevel: level || before?.EnforcementLevel || 'advisory',
       Policy: found.text,
     });
-    await guardWrite({ ...context, api, flags }, 'sentinel', policy, async () =>
-      sentinelWeakenings(await storedPolicy(api, stored), policy),
-    );
+    // Only -level can lower the level, but a name can also collide with that of another namespace's policy.
+    await guardWrite({ ...context, api, flags }, 'sentinel', policy, (before?.Namespace ?? '') === namespace);
     await attempting(
       'Error writing Sentinel policy',
       client.value(routes.sentinel.put, { params: { name: stored }, body: policy }),

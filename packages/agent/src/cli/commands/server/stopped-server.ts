@@ -10,7 +10,7 @@ import { type CommandContext, defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { readContextIfValid } from '../../context/saved-context.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
-import { confirmLoss, guardFlags } from '../../guard.ts';
+import { confirmNamedLoss, guardFlags } from '../../guard.ts';
 
 /** The `-config` and `-data-dir` flags that locate a stopped server's state. */
 const stoppedServerFlags = {
@@ -135,7 +135,7 @@ certificates come from files and verify_server_hostname is off, they cannot do t
         `the state of this server has index ${index}. Pass -alone if the other servers are permanently lost: they cannot rejoin with their current state`,
       );
     }
-    const confirm = (): Promise<void> => confirmLoss(context, recoveryLossLines, flags.bool('yes'));
+    const confirm = (): Promise<void> => confirmNamedLoss(context, recoveryLossLines, flags.bool('yes'));
     const { index, kept, isLogReadable } = await recoverState(await options(), dependencies, confirm);
     if (!isLogReadable) {
       context.ui.output(

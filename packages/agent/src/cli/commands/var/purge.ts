@@ -5,7 +5,7 @@ import { defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
-import { confirmEvidentLoss, confirmLoss, guardFlags } from '../../guard.ts';
+import { confirmEvidentLoss, confirmNamedLoss, guardFlags } from '../../guard.ts';
 import { printCasConflict, variableCasIndex } from './put.ts';
 
 /** The `serai var purge` command. */
@@ -39,7 +39,7 @@ export const command = defineCommand({
       .sort()
       .map((key) => JSON.stringify(key))
       .join(', ');
-    await confirmLoss(
+    await confirmNamedLoss(
       context,
       names ? [`This permanently deletes the items ${names}.`] : [],
       flags.bool('yes'),

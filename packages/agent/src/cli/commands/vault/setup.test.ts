@@ -10,25 +10,21 @@ import { Keyring_ListPublic } from '@serai/api';
 import { systemClock } from '#base';
 import { FakeTerminal, TestCluster, testHttp } from '#testing';
 import { vaultPublicKeys } from '#vault';
+import { parseFlags } from '../../flags.ts';
 import { dispatch } from '../../run.ts';
-import { connectionKeys } from './setup.ts';
+import { command, connectionKeys, setupNames } from './setup.ts';
 
 test("vault setup asks before it changes or deletes an auth method with another cluster's keys", async (t) => {
   const cluster = await TestCluster.start(t);
   const http = await testHttp(t, { dependencies: { rpc: cluster.rpc } });
   let keys: readonly string[] = ['the key of another cluster'];
   let jwksUrl = '';
-  let role = '';
   const requests: string[] = [];
   const vault = createServer(({ method, url }, response) => {
     requests.push(`${method} ${url}`);
-    if (url === '/v1/sys/policies/acl/east')
-      return void response.end(
-        JSON.stringify({ data: { policy: 'path "east/data/{{identity.entity.name}}" {}' } }),
-      );
     const isConfig = method === 'GET' && url === '/v1/auth/jwt-nomad/config';
     const body = isConfig
-      ? { data: { jwt_validation_pubkeys: keys, jwks_url: jwksUrl, default_role: role } }
+      ? { data: { jwt_validation_pubkeys: keys, jwks_url: jwksUrl } }
       : { errors: ['permission denied'] };
     response.writeHead(isConfig ? 200 : 403).end(JSON.stringify(body));
   });
@@ -74,15 +70,26 @@ test("vault setup asks before it changes or deletes an auth method with another 
 
   assert.match(await setUp('-auth-path=unreadable'), /Could not determine.*Canceled/s);
 
-  role = 'east';
-  assert.match(await setUp(), /also lets them read those below secret.*Canceled/s);
-  assert.doesNotMatch(await setUp('-kv-path=east'), /also lets|Canceled/);
-
   isTyped = false;
-  assert.match(await setUp(), /also lets them(?!.*Canceled)/s);
   requests.length = 0;
-  assert.match(await setUp('-auth-path=unreadable'), /Could not determine/);
-  assert.ok(requests.length > 1, 'a script goes on');
+  assert.match(await setUp('-auth-path=unreadable'), /^1 Could not determine.*pass -yes/s);
+  assert.equal(requests.length, 1);
+});
+
+test('a repeated vault setup keeps the role and the KV path that it omits', async () => {
+  const stored: Record<string, Record<string, string>> = {
+    'auth/jwt-nomad/config': { default_role: 'east' },
+    'sys/policies/acl/east': { policy: 'path "kv/east/data/{{identity.entity.name}}" {}' },
+  };
+  const names = (...args: string[]) =>
+    setupNames(parseFlags(command.flags, args).flags, async (path) => ({ data: stored[path] ?? {} }));
+  assert.deepEqual(await names(), { mount: 'jwt-nomad', role: 'east', keyValue: 'kv/east' });
+  assert.deepEqual(await names('-role=a', '-kv-path=b'), { mount: 'jwt-nomad', role: 'a', keyValue: 'b' });
+  assert.deepEqual(await names('-auth-path=new'), {
+    mount: 'new',
+    role: 'nomad-workloads',
+    keyValue: 'secret',
+  });
 });
 
 test('the printed block names the certificate settings if the command has used a certificate', () => {

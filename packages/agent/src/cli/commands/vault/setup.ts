@@ -9,7 +9,7 @@ import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { apiSettings } from '../../connection/settings.ts';
 import type { Flags } from '../../flags.ts';
-import { confirmLoss, confirmNewLoss, guardFlags } from '../../guard.ts';
+import { confirmUnnamedLoss, guardFlags } from '../../guard.ts';
 import { performSetup } from '../../setup-steps.ts';
 
 /** Maximum size in bytes of the CA file that `vault setup` reads. Larger files are rejected. */
@@ -21,7 +21,7 @@ export const command = defineCommand({
   help: `
 Configures Vault or OpenBao for workload identity: a JWT auth method, a role, and a policy that lets each job read the secrets
 under its namespace and job ID. Running it again repairs the role and adds missing rules. It removes no rule from the policy
-unless you pass -remove-read.
+unless you pass -remove-read, and keeps the earlier -role and -kv-path.
 
 The cluster's public keys are copied into Vault, and the servers keep them current across root key rotations, so Vault needs no
 access to the cluster. They replace the keys that the auth method has, so give each cluster and region its own -auth-path. An auth
@@ -86,13 +86,14 @@ Exits with 1 if -check finds a problem, or if a problem remains that you have to
           const { code, message } = AppError.from(error);
           const line = `Could not determine whether ${path} is another cluster's: ${message}`;
           if (code !== 'not-found' && code !== 'invalid')
-            await confirmNewLoss(context, [line], flags.bool('yes'));
+            await confirmUnnamedLoss(context, [line], flags.bool('yes'));
           return undefined;
         });
       if (!sign) return;
       const loss = `${path} ${sign}. If it is another cluster's, its tasks can no longer log in: pass this cluster's -auth-path.`;
-      await confirmLoss(context, [loss], flags.bool('yes'));
+      await confirmUnnamedLoss(context, [loss], flags.bool('yes'));
     };
+    const names = (): Promise<SetupNames> => setupNames(flags, (path) => caller.call({ path, token }));
     if (flags.bool('destroy')) {
       if (legacy) throw new UsageError('-destroy removes only the workload identity setup: omit -legacy');
       if (changes && !flags.bool('y'))
@@ -100,14 +101,13 @@ Exits with 1 if -check finds a problem, or if a problem remains that you have to
           '-destroy revokes the Vault tokens of running tasks: pass -y to confirm, or -check to see what it deletes',
         );
       await guard();
-      const names = { mount: plain(flags, 'auth-path'), role: plain(flags, 'role') };
-      return (await performSetup(context, identityRemoval(caller, token, names), changes)) > 0 ? 1 : 0;
+      return (await performSetup(context, identityRemoval(caller, token, await names()), changes)) > 0
+        ? 1
+        : 0;
     }
     if (!legacy) await guard();
-    if (!legacy && changes) await guardKvPath(context, flags, (path) => caller.call({ path, token }));
-    const steps = legacy
-      ? tokenSetup(caller, token, 'nomad-cluster')
-      : identitySetup(caller, token, await setupOf(context, flags));
+    const setup = legacy ? undefined : await setupOf(context, flags, await names());
+    const steps = setup ? identitySetup(caller, token, setup) : tokenSetup(caller, token, 'nomad-cluster');
     const remaining = await performSetup(context, steps, changes);
     if (remaining > 0) {
       const fix = changes ? 'run the commands shown above' : 'run the command without -check and -dry-run';
@@ -115,7 +115,7 @@ Exits with 1 if -check finds a problem, or if a problem remains that you have to
       return 1;
     }
     context.ui.output(
-      legacy ? tokenAdvice(address, context.env) : identityAdvice(address, flags, context.env),
+      setup ? identityAdvice(address, setup, context.env) : tokenAdvice(address, context.env),
     );
     return 0;
   },
@@ -128,23 +128,25 @@ const jwksUrl = ({ env }: CommandContext, flags: FlagsOf<typeof command>): strin
   flags.text('jwks-url') ||
   `${apiSettings(flags, env).address.replace(/(?<!\/)\/+$/, '')}/.well-known/jwks.json`;
 
-/** Guards a repeated setup that omits its `-kv-path`. If Vault can't be read, the setup's steps report that. */
-async function guardKvPath(
-  context: CommandContext,
+type SetupNames = Pick<VaultSetup, 'mount' | 'role' | 'keyValue'>;
+
+/** Returns the names that the flags give, or else those of the earlier setup. If Vault can't be read, the steps report that. */
+export async function setupNames(
   flags: FlagsOf<typeof command>,
   read: (path: string) => Promise<{ readonly data: Readonly<Record<string, unknown>> }>,
-): Promise<void> {
-  if (flags.has('kv-path')) return;
+): Promise<SetupNames> {
   const field = async (path: string, name: string): Promise<string> =>
     String((await read(path).catch(() => undefined))?.data[name] ?? '');
-  const role = await field(`auth/${plain(flags, 'auth-path')}/config`, 'default_role');
+  const mount = plain(flags, 'auth-path');
+  const role = await field(`auth/${mount}/config`, 'default_role');
   const policy = role && (await field(`sys/policies/acl/${role}`, 'policy'));
+  const keyValue = /path "([^"{]+?)\/(data\/|metadata\/)?\{\{identity\./.exec(policy)?.[1];
 
-  const engine = `${flags.text('kv-path')}/`;
-  const paths: readonly string[] = policy.match(/(?<=path ")[^"{]+(?=\{\{identity\.)/g) ?? [];
-  if (paths.length === 0 || paths.some((path) => path.startsWith(engine))) return;
-  const loss = `Jobs read their secrets below ${paths[0]}. This also lets them read those below ${engine}, which may be another cluster's: pass this cluster's -kv-path.`;
-  await confirmNewLoss(context, [loss], flags.bool('yes'));
+  return {
+    mount,
+    role: (!flags.has('role') && role) || plain(flags, 'role'),
+    keyValue: (!flags.has('kv-path') && keyValue) || plain(flags, 'kv-path'),
+  };
 }
 
 /** Describes what in an auth method's configuration suggests that it belongs to another cluster, if anything. */
@@ -170,7 +172,11 @@ async function signOfOtherCluster(
   return "has none of this cluster's keys";
 }
 
-async function setupOf(context: CommandContext, flags: FlagsOf<typeof command>): Promise<VaultSetup> {
+async function setupOf(
+  context: CommandContext,
+  flags: FlagsOf<typeof command>,
+  names: SetupNames,
+): Promise<VaultSetup> {
   const api = connect(context, flags);
   const caFile = flags.text('jwks-ca-file');
   const url = jwksUrl(context, flags);
@@ -188,10 +194,8 @@ async function setupOf(context: CommandContext, flags: FlagsOf<typeof command>):
       }
     : { kind: 'url', url, caPem: caFile === '' ? '' : await context.readInput(caFile, maxCaBytes) };
   return {
-    mount: plain(flags, 'auth-path'),
-    role: plain(flags, 'role'),
+    ...names,
     audience: flags.text('audience'),
-    keyValue: plain(flags, 'kv-path'),
     reads: flags.list('read').map((path) => path.replace(/^\/+/, '')),
     removedReads: flags.list('remove-read').map((path) => path.replace(/^\/+/, '')),
     keys,
@@ -216,7 +220,7 @@ export function connectionKeys(env: CommandContext['env']): string {
 
 const identityAdvice = (
   address: string,
-  flags: Flags<'auth-path' | 'audience' | 'kv-path'>,
+  { mount, audience, keyValue }: VaultSetup,
   env: CommandContext['env'],
 ): string => `
 Add this to the configuration of the servers, and reload them:
@@ -224,19 +228,17 @@ Add this to the configuration of the servers, and reload them:
 vault {
   enabled = true
   address = ${JSON.stringify(address)}${connectionKeys(env)}${
-    flags.text('auth-path') === 'jwt-nomad'
-      ? ''
-      : `\n  jwt_auth_backend_path = ${JSON.stringify(flags.text('auth-path'))}`
+    mount === 'jwt-nomad' ? '' : `\n  jwt_auth_backend_path = ${JSON.stringify(mount)}`
   }
   default_identity {
-    aud = [${JSON.stringify(flags.text('audience'))}]
+    aud = [${JSON.stringify(audience)}]
     ttl = "1h"
   }
 }
 
-A job "web" reads its secrets below ${flags.text('kv-path')}/default/web:
+A job "web" reads its secrets below ${keyValue}/default/web:
 
-  vault kv put ${flags.text('kv-path')}/default/web/database password=…`;
+  vault kv put ${keyValue}/default/web/database password=…`;
 
 const tokenAdvice = (address: string, env: CommandContext['env']): string => `
 Token of the servers, for their environment as VAULT_TOKEN:

@@ -7,7 +7,7 @@ import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { nodePrefixOf } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
-import { confirmNewLoss, guardFlags } from '../../guard.ts';
+import { confirmNamedLoss, guardFlags } from '../../guard.ts';
 import { shortId } from '../../output/format.ts';
 import { csiSecretFlag, csiSecretHeaders, findCsiVolume, requireCsiVolume } from './csi.ts';
 import { findHostVolume, ignoreCsiDenial, volumeType } from './find.ts';
@@ -41,7 +41,7 @@ Deletes a volume and its data. The directory of a registered host volume is pres
       type === 'host' ? undefined : await findCsiVolume(client, arg).catch(ignoreCsiDenial(type));
     if (volume && (type === 'csi' || volume.ID === arg)) {
       const { ID, Namespace } = volume;
-      await confirmNewLoss(
+      await confirmNamedLoss(
         context,
         [`This permanently deletes CSI volume ${ID} in namespace ${Namespace} with its data.`],
         flags.bool('yes'),
@@ -59,7 +59,7 @@ Deletes a volume and its data. The directory of a registered host volume is pres
 
     const { ID, Namespace, Name, NodeID, PluginID } = await findHostVolume(client, arg);
     const data = PluginID === '' ? 'Its directory remains' : 'Its data is permanently deleted';
-    await confirmNewLoss(
+    await confirmNamedLoss(
       context,
       [`This deletes volume ${Name} in namespace ${Namespace} on node ${shortId(NodeID)}. ${data}.`],
       flags.bool('yes'),

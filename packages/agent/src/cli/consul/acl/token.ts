@@ -99,6 +99,8 @@ export const list = consulCommand({
   },
 });
 
+type MergedKind = 'policies' | 'roles' | 'service-identities' | 'node-identities';
+
 const mergeFlag = (what: string): FlagSpec => ({
   kind: 'bool',
   help: `Keep the ${what} that the token has.`,
@@ -108,8 +110,8 @@ const mergeFlag = (what: string): FlagSpec => ({
 export const update = consulCommand({
   usage: 'acl token update -id=<id> [options]',
   help: `
-Updates a token. As in Consul, policies, roles and identities that are not specified are removed. Use -merge-policies and the
-other -merge flags to keep them.`,
+Updates a token. Policies, roles and identities replace those of their kind, unless -merge-policies or another -merge flag is
+set. A kind that is not specified is kept, unless its -merge flag is false.`,
   flags: {
     ...place,
     ...description,
@@ -122,24 +124,26 @@ other -merge flags to keep them.`,
     'merge-node-identities': mergeFlag('node identities'),
   },
   run: async (call) => {
-    const { api, flags, context } = call;
+    const { api, flags } = call;
     const id = await tokenId(api, flags);
     const before = await attempting(
       'Error when retrieving current token',
       api.read(Token, `acl/token/${id}`),
     );
+    const keeps = (
+      kind: MergedKind,
+      ...given: (keyof typeof grantFlags | keyof typeof roleFlags)[]
+    ): boolean =>
+      flags.has(`merge-${kind}`) ? flags.bool(`merge-${kind}`) : !given.some((name) => flags.has(name));
     const kept = {
-      Policies: flags.bool('merge-policies') ? (before.Policies ?? []) : [],
-      Roles: flags.bool('merge-roles') ? (before.Roles ?? []) : [],
-      ServiceIdentities: flags.bool('merge-service-identities') ? (before.ServiceIdentities ?? []) : [],
-      NodeIdentities: flags.bool('merge-node-identities') ? (before.NodeIdentities ?? []) : [],
+      Policies: keeps('policies', 'policy-id', 'policy-name') ? (before.Policies ?? []) : [],
+      Roles: keeps('roles', 'role-id', 'role-name') ? (before.Roles ?? []) : [],
+      ServiceIdentities: keeps('service-identities', 'service-identity')
+        ? (before.ServiceIdentities ?? [])
+        : [],
+      NodeIdentities: keeps('node-identities', 'node-identity') ? (before.NodeIdentities ?? []) : [],
     };
     const grants = await attempting('Error updating token', grantsOf(api, flags, kept));
-    const lost = (before.Policies ?? []).filter(({ ID }) => !grants.Policies?.some((each) => each.ID === ID));
-    if (lost.length > 0 && !flags.has('policy-id') && !flags.has('policy-name'))
-      context.ui.warn(
-        `==> WARNING: the token loses ${lost.map(({ Name }) => Name).join(', ')}: -merge-policies keeps its policies.`,
-      );
     const body = {
       AccessorID: id,
       Description: flags.textOr('description', before.Description),

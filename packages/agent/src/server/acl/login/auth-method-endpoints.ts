@@ -10,6 +10,7 @@ import {
 } from '@serai/api';
 import { validateAuthMethod } from '#model';
 import { authMethod, deleteAuthMethods, upsertAuthMethods } from '#state';
+import { cascadeOf } from '../../core/cascade.ts';
 import { contentHash } from '../../core/content-hash.ts';
 import type { Endpoint } from '../../core/endpoint.ts';
 import { query } from '../../core/query.ts';
@@ -32,10 +33,10 @@ export function authMethodEndpoints(context: AclContext): readonly Endpoint[] {
       );
       return { AuthMethods: result.map(withoutClientSecret), Index: index };
     }),
-    aclEndpoint(context, ACL_DeleteAuthMethods, async (args) => {
+    aclEndpoint(context, ACL_DeleteAuthMethods, async (args, { guard }) => {
       const names = requireAclObjects(args.Names, 'auth method');
       const { index } = await context.writes.write('delete auth methods', (tx) =>
-        deleteAuthMethods(tx, names),
+        deleteAuthMethods(tx, names, cascadeOf(context, args, guard)),
       );
       return { Index: index };
     }),

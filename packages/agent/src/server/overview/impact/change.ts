@@ -14,6 +14,7 @@ import { parsePolicy } from '#acl';
 import { AppError } from '#base';
 import { sentinelWeakenings } from '#sentinel';
 import {
+  type Affected,
   affectedBy,
   type Cascade,
   defaultNamespace,
@@ -42,10 +43,15 @@ type Context = KeyringContext & OffBoardingContext;
 
 const withdrawal = 'workload identities: the signing key is replaced, and all other tasks get new ones';
 
+/** The kinds whose references the CLI and the web UI always remove, so that a namesake inherits nothing. */
+const deletedWithReferences = ['namespace', 'policy', 'role', 'auth-method'];
+
 /** Returns the Overview.ChangeImpact endpoint. */
 export function changeImpactEndpoint(context: Context): Endpoint {
   return endpoint(Overview_ChangeImpact, (args, { guard }) => {
-    const impact = impactOf(context, args, cascadeOf(context, args, guard));
+    if (args.Kind !== 'sentinel') guard.require('management');
+    const hasCascade = args.Cascade || deletedWithReferences.includes(args.Kind);
+    const impact = impactOf(context, args, cascadeOf(context, { Cascade: hasCascade }, guard));
     const operation = args.Cascade && latestOperation(context.store.snapshot(), `${args.Kind}/${args.Name}`);
     return {
       Impact: operation ? { ...impact, OperationID: operation.ID } : impact,
@@ -62,7 +68,11 @@ function impactOf(context: Context, change: ProposedChange, cascade: Cascade | u
   if (Kind !== 'token' && Kind !== 'user') return impact;
   if (Kind === 'token') requireOtherTokens([name], cascade);
   const lost = lostManagement(context, { kind: Kind, name }, cascade);
-  const ofTokens = { ...impact, Removed: [...(impact.Removed ?? []), ...lost] };
+  const ofTokens = {
+    ...impact,
+    Removed: [...(impact.Removed ?? []), ...lost],
+    ...(lost.length > 0 && { RemovesOthers: true }),
+  };
   return Kind === 'user' && cascade
     ? ofPersonCascade(context, { name, hadFullAccess: change.FullAccess, cascade }, ofTokens)
     : ofTokens;
@@ -163,32 +173,37 @@ function changeImpact(state: StateReader, change: ProposedChange, cascade?: Casc
       Removed: null,
       InUse: null,
       Kept: kind ? leftovers(state, { kind, name }) : null,
-      ...weakened(state, change),
+      Weakened: weakened(state, change),
     };
-  const all = kind ? affectedBy(state, { kind, name }, cascade) : [];
+  const plain = kind && !change.Cascade ? affectedBy(state, { kind, name }) : undefined;
+  const isRejected = plain?.some(({ fate }) => fate === 'in use');
+  const all = kind ? affectedBy(state, { kind, name }, isRejected ? undefined : cascade) : [];
+  const losses = (list: readonly Affected[]): number =>
+    list.filter(({ fate, isLink }) => fate === 'removed' && !isLink).length;
   // Evaluations are the scheduler's bookkeeping, so their removal is no loss to ask about.
   const affected = all.filter(({ what }) => what !== 'evaluation');
   const having = (wanted: string): string[] =>
     describeAffected(affected.filter(({ fate }) => fate === wanted));
-  return { Removed: having('removed'), Kept: having('kept'), InUse: having('in use'), Weakened: null };
+  return {
+    Removed: having('removed'),
+    Kept: having('kept'),
+    InUse: having('in use'),
+    Weakened: null,
+    ...(plain && losses(all) > losses(plain) && { RemovesOthers: true }),
+  };
 }
 
-type Weakening = Pick<ChangeImpact, 'Weakened' | 'IsNewWarning'>;
-
-function weakened(state: StateReader, { Kind, Name, Spec }: ProposedChange): Weakening {
+function weakened(state: StateReader, { Kind, Name, Spec }: ProposedChange): string[] {
   try {
     const given: unknown = JSON.parse(Spec);
     if (Kind === 'namespace') return ofNamespace(state.namespace(Name), decode(Namespace, given));
-    if (Kind === 'policy')
-      return { Weakened: ofPolicy(state.get('aclPolicies', Name), decode(ACLPolicy, given)) };
+    if (Kind === 'policy') return ofPolicy(state.get('aclPolicies', Name), decode(ACLPolicy, given));
     if (Kind === 'sentinel')
-      return {
-        Weakened: sentinelWeakenings(state.get('sentinelPolicies', Name), decode(SentinelPolicy, given)),
-      };
+      return sentinelWeakenings(state.get('sentinelPolicies', Name), decode(SentinelPolicy, given));
   } catch {
     // The write itself reports what is invalid.
   }
-  return { Weakened: [] };
+  return [];
 }
 
 function ofPolicy(before: ACLPolicy | undefined, after: ACLPolicy): string[] {
@@ -209,8 +224,8 @@ function ofPolicy(before: ACLPolicy | undefined, after: ACLPolicy): string[] {
 
 type Names = readonly string[] | null | undefined;
 
-function ofNamespace(before: Namespace | undefined, after: Namespace): Weakening {
-  if (!before) return { Weakened: [] };
+function ofNamespace(before: Namespace | undefined, after: Namespace): string[] {
+  if (!before) return [];
   const lists = ({
     Capabilities: can,
     NodePoolConfiguration: pools,
@@ -233,10 +248,7 @@ function ofNamespace(before: Namespace | undefined, after: Namespace): Weakening
     ];
   });
   if (before.Quota && !after.Quota) lifted.unshift(`it loses the quota ${before.Quota}`);
-
-  const ofPool = ofDefaultPool(before.NodePoolConfiguration, after.NodePoolConfiguration);
-  const isNew = lifted.length === 0 && ofPool.length > 0;
-  return { Weakened: [...lifted, ...ofPool], ...(isNew && { IsNewWarning: true }) };
+  return [...lifted, ...ofDefaultPool(before.NodePoolConfiguration, after.NodePoolConfiguration)];
 }
 
 type Pools = Namespace['NodePoolConfiguration'];

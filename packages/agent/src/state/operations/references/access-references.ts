@@ -125,6 +125,7 @@ export const policyReferences: readonly Reference[] = [
   {
     what: 'reference in token',
     fate: 'kept',
+    isLink: true,
     find: (state, name) =>
       [...state.list('aclTokens').filter(({ Policies }) => Policies?.includes(name))].map(
         ({ AccessorID: id, Name }) => ({
@@ -140,6 +141,7 @@ export const policyReferences: readonly Reference[] = [
   {
     what: 'reference in role',
     fate: 'kept',
+    isLink: true,
     find: (state, name) =>
       [...state.list('aclRoles')]
         .filter(({ Policies }) => Policies?.some(({ Name }) => Name === name))
@@ -152,15 +154,22 @@ export const policyReferences: readonly Reference[] = [
           },
         })),
   },
-  { what: 'binding rule', fate: 'kept', find: (state, name) => bindingRulesTo('policy', state, name) },
+  {
+    what: 'binding rule',
+    fate: 'kept',
+    isLink: true,
+    find: (state, name) => bindingRulesTo('policy', state, name),
+  },
   {
     what: 'open invitation',
     fate: 'kept',
+    isLink: true,
     find: (state, name) => joinTokensWhere(state, ({ Grant }) => Grant?.Policies?.includes(name)),
   },
   {
     what: 'catalog policy',
     fate: 'kept',
+    isLink: true,
     find: (state, name) => catalogPolicyNamed(state, `serai-policy-${name}`),
   },
 ];
@@ -173,6 +182,7 @@ export const roleReferences: readonly Reference[] = [
   {
     what: 'binding rule',
     fate: 'kept',
+    isLink: true,
     find: (state, id) => bindingRulesTo('role', state, roleName(state, id)),
   },
   {
@@ -192,6 +202,7 @@ export const authMethodReferences: readonly Reference[] = [
   {
     what: 'binding rule',
     fate: 'kept',
+    isLink: true,
     find: (state, method) =>
       bindingRulesOf(state, method).map(({ ID: name, BindName }) => ({
         label: labelOf(name, BindName),

@@ -53,7 +53,9 @@ export interface Cascade {
 }
 
 /** A dependent, and what a deletion does to it. */
-export interface Affected extends Dependent, Pick<Reference, 'what' | 'fate'> {}
+export interface Affected extends Dependent, Pick<Reference, 'what' | 'fate'> {
+  readonly isLink: boolean;
+}
 
 /**
  * Lists what deleting an object affects, including the dependents of what is deleted with it. `only` skips the references
@@ -67,7 +69,7 @@ export function affectedBy(
 ): Affected[] {
   const found = new Map<string, Affected>();
   const visit = (of: Referenced, isDerived: boolean): void => {
-    for (const { what, fate: usual, find, findsDerived = false } of references[of.kind]) {
+    for (const { what, fate: usual, find, findsDerived = false, isLink = false } of references[of.kind]) {
       if (only && !cascade && usual !== only) continue;
       // A credential lists all of its issuers, so the first search has found these.
       if (isDerived && findsDerived) continue;
@@ -79,7 +81,7 @@ export function affectedBy(
             ? `${each.is.kind}/${each.is.name}`
             : `${what}/${each.label}/${of.kind === 'policy' ? of.name : ''}`;
         if (found.has(key)) continue;
-        found.set(key, { ...each, what, fate });
+        found.set(key, { ...each, what, fate, isLink });
         if (fate === 'removed' && each.is) visit(each.is, findsDerived);
       }
     }
@@ -195,20 +197,21 @@ export function deleteAclPolicies(tx: Tx, names: readonly string[], cascade?: Ca
   for (const name of names) deleteReferenced(tx, { kind: 'policy', name }, cascade);
 }
 
-function deleteExisting(tx: Tx, kind: ReferencedKind, names: readonly string[]): void {
+function deleteExisting(tx: Tx, kind: ReferencedKind, names: readonly string[], cascade?: Cascade): void {
   for (const name of names) {
     if (!isStored(tx, { kind, name }))
       throw new AppError('not-found', `ACL ${kind.replace('-', ' ')} not found`);
-    deleteReferenced(tx, { kind, name });
+    deleteReferenced(tx, { kind, name }, cascade);
   }
 }
 
 /** Deletes ACL roles. @throws AppError `not-found` */
-export const deleteAclRoles = (tx: Tx, ids: readonly string[]): void => deleteExisting(tx, 'role', ids);
+export const deleteAclRoles = (tx: Tx, ids: readonly string[], cascade?: Cascade): void =>
+  deleteExisting(tx, 'role', ids, cascade);
 
 /** Deletes auth methods and the tokens of their logins. @throws AppError `not-found` */
-export const deleteAuthMethods = (tx: Tx, names: readonly string[]): void =>
-  deleteExisting(tx, 'auth-method', names);
+export const deleteAuthMethods = (tx: Tx, names: readonly string[], cascade?: Cascade): void =>
+  deleteExisting(tx, 'auth-method', names, cascade);
 
 /** Deletes binding rules and the tokens of the logins that they matched. @throws AppError `not-found` */
 export const deleteBindingRules = (tx: Tx, ids: readonly string[]): void =>

@@ -45,6 +45,8 @@ export interface Reference {
   readonly fate: 'removed' | 'kept' | 'in use';
   /** For those in use: their name in Nomad's error, such as `non-terminal jobs`. */
   readonly error?: string;
+  /** Set if the dependents only link something to the object, so that removing them with it is no further loss. */
+  readonly isLink?: true;
   /** Set if the dependents are credentials that were created through the object, directly or not. */
   readonly findsDerived?: true;
   readonly find: (state: StateReader, name: string) => readonly Dependent[];

@@ -245,6 +245,7 @@ const grants: readonly Reference[] = [
   {
     what: 'catalog policy',
     fate: 'kept',
+    isLink: true,
     find: (state, name) => catalogPolicyNamed(state, `serai-tasks-${name}`),
   },
   {
@@ -259,6 +260,7 @@ const grants: readonly Reference[] = [
   {
     what: 'ingress reservation',
     fate: 'kept',
+    isLink: true,
     find: (state, name) =>
       Object.entries(ingressSettingsRow(state).Settings.Reservations ?? {})
         .filter(([, namespace]) => namespace === name)

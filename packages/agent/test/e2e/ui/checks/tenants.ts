@@ -204,6 +204,39 @@ export const tenantChecks: readonly UiCheck[] = [
     },
   },
   {
+    name: 'lifting a denial needs consent, and a deleted policy leaves no reference',
+    run: async (stage) => {
+      await put(
+        api(stage, 'acl/policy/strict'),
+        { Name: 'strict', Rules: 'node { policy = "deny" }' },
+        stage.admin,
+      );
+      const holder = { Type: 'client', Policies: ['strict'] };
+      const { AccessorID } = await put<{ AccessorID: string }>(api(stage, 'acl/token'), holder, stage.admin);
+      const rules = async (): Promise<string> =>
+        (await read<{ Rules: string }>(stage, 'acl/policy/strict')).Rules;
+
+      await using opened = await open(stage, 'access-control/policies/strict');
+      const { page } = opened;
+      await fill(page, 'Rules', 'node { policy = "read" }');
+      await press(page, 'Save');
+      await sees(page, 'it no longer denies node');
+      await press(page.getByRole('dialog'), 'Cancel');
+      await sees(page, 'nothing was changed');
+      assert.match(await rules(), /deny/);
+      await press(page, 'Save');
+      await press(page.getByRole('dialog'), 'Save anyway');
+      await sees(page, 'Saved strict');
+      assert.match(await rules(), /read/);
+
+      await press(page, 'Delete');
+      await sees(page, 'reference in token');
+      await press(page.getByRole('dialog'), 'Delete');
+      await sees(page, 'Deleted strict');
+      assert.deepEqual((await read<typeof holder>(stage, `acl/token/${AccessorID}`)).Policies ?? [], []);
+    },
+  },
+  {
     name: 'a new policy, namespace or key never replaces one of that name',
     run: async (stage) => {
       await using opened = await open(stage, 'access-control/policies/new');

@@ -17,18 +17,9 @@ import {
   usePermissions,
   useTitle,
 } from '../../../app/index.ts';
-import {
-  Button,
-  ConfirmDialog,
-  CopyButton,
-  Dialog,
-  Field,
-  Loading,
-  Notice,
-  PageHeader,
-} from '../../../design/index.ts';
+import { Button, CopyButton, Dialog, Field, Loading, Notice, PageHeader } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { ChangeImpact } from '../../../objects/index.ts';
+import { ConfirmDeletion, useWriteGuard } from '../../../objects/index.ts';
 import { accessStrings, policyStrings as strings } from '../../../strings/security.ts';
 import { Editor } from '../../../widgets/editor/index.ts';
 import { Explanation, policyDiagnostics, usePolicyCheck } from './explanation.tsx';
@@ -53,11 +44,13 @@ function Policy({ policy, isNew }: { readonly policy: ACLPolicy; readonly isNew:
   const check = usePolicyCheck(rules, action);
   const disabledReason = usePermissions(['management']).deniedReason('management');
   const { act } = useClusterActions();
+  const guard = useWriteGuard();
   const problem = name.trim() === '' ? strings.noName : check?.Problem || undefined;
   const save = (): Promise<void> =>
     act(async () => {
       const body = { ...edited, Name: name.trim() };
       const params = { name: body.Name };
+      await guard.confirm('policy', body.Name, body);
       const stored = await findExisting(client().value(routes.aclPolicies.get, { params }));
       if ((stored?.ModifyIndex ?? 0) !== edited.ModifyIndex)
         throw new Error(isNew ? strings.exists(body.Name) : strings.conflict(body.Name));
@@ -81,7 +74,7 @@ function Policy({ policy, isNew }: { readonly policy: ACLPolicy; readonly isNew:
         }
       />
       <Workload scope={policy.JobACL} />
-      {draft.value && !disabledReason && <ChangeImpact kind="policy" name={name.trim()} saved={edited} />}
+      {guard.dialog}
       <div class="row">
         {isNew && (
           <Field
@@ -158,23 +151,23 @@ function PolicyActions({
         </Dialog>
       )}
       {open && (
-        <ConfirmDialog
+        <ConfirmDeletion
+          kind="policy"
+          name={name}
           title={accessStrings.deletePolicy(name)}
           action={accessStrings.delete}
-          danger
           revision={ModifyIndex}
           onClose={() => setOpen(false)}
           run={async () => {
             await change(
-              () => client().value(routes.aclPolicies.delete, { params: { name } }),
+              () => client().value(routes.aclPolicies.delete, { params: { name }, query: { cascade: true } }),
               accessStrings.deleted(name),
             );
             navigate(to('access-control/policies'));
           }}
         >
           <p>{accessStrings.deletePolicyHint}</p>
-          <ChangeImpact kind="policy" name={name} />
-        </ConfirmDialog>
+        </ConfirmDeletion>
       )}
     </>
   );

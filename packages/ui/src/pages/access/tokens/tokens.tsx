@@ -12,17 +12,9 @@ import {
   useFrame,
   usePermissions,
 } from '../../../app/index.ts';
-import {
-  Button,
-  ConfirmDialog,
-  EmptyState,
-  Loading,
-  parseTimestamp,
-  Table,
-  Time,
-} from '../../../design/index.ts';
+import { Button, EmptyState, Loading, parseTimestamp, Table, Time } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { ChangeImpact, shortId } from '../../../objects/index.ts';
+import { ConfirmDeletion, shortId } from '../../../objects/index.ts';
 import { inviteStrings, accessStrings as strings } from '../../../strings/security.ts';
 import { Invite } from './invite.tsx';
 import { NewToken } from './new-token.tsx';
@@ -152,15 +144,15 @@ function DeleteToken(props: {
     onDone();
   };
   return (
-    <ConfirmDialog
+    <ConfirmDeletion
+      kind="token"
+      name={token.AccessorID}
       title={strings.deleteToken(nameOf(token))}
       action={strings.delete}
-      danger
       run={run}
       onClose={onClose}
     >
       <p>{strings.deleteTokenHint}</p>
-      <ChangeImpact kind="token" name={token.AccessorID} />
-    </ConfirmDialog>
+    </ConfirmDeletion>
   );
 }

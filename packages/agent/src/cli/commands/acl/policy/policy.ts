@@ -2,7 +2,7 @@
 // The `acl policy` commands that read and write the cluster's policies.
 
 import { basename } from 'node:path';
-import { ACLPolicy, ApiError, JobACL, make, routes } from '@serai/api';
+import { ACLPolicy, ApiError, JobACL, make, routes, unlessStatus } from '@serai/api';
 import { UsageError } from '#base';
 import type { ApiFlag } from '../../../api-flags.ts';
 import { type CommandContext, defineCommand } from '../../../command.ts';
@@ -17,21 +17,25 @@ import { policyText } from '../show.ts';
 /** The flags of `acl policy apply` and `create`. */
 const policyFlags = {
   description: { kind: 'text', help: 'Description of the policy.' },
-  job: { kind: 'text', hint: 'id', help: 'Attach the policy to this job of the namespace.' },
+  job: {
+    kind: 'text',
+    hint: 'id',
+    help: 'Attach the policy to this job of the namespace. An empty value detaches it.',
+  },
   group: { kind: 'text', help: 'Attach the policy to this group of the job only.' },
   task: { kind: 'text', help: 'Attach the policy to this task of the group only.' },
   ...guardFlags,
 } satisfies FlagSpecs;
 
 /**
- * Returns the job, group and task that the `-job`, `-group` and `-task` flags attach an ACL policy to, or null if
- * `attach` is false.
+ * Returns the job, group and task that the `-job`, `-group` and `-task` flags attach an ACL policy to: null
+ * to detach it, and undefined to keep its attachment.
  */
 function policyWorkload(
   context: CommandContext,
   flags: Flags<'job' | 'group' | 'task' | ApiFlag>,
   options: { readonly attach: boolean },
-): JobACL | null {
+): JobACL | null | undefined {
   const JobID = flags.text('job');
   const Group = flags.text('group');
   const Task = flags.text('task');
@@ -41,9 +45,10 @@ function policyWorkload(
     context.ui.warn(
       '-job "*" is ignored: a policy applies to every token that references it. -job attaches it to the tasks of one job.',
     );
-    return null;
+    return undefined;
   }
-  if (!options.attach) return null;
+  if (!options.attach) return undefined;
+  if (JobID === '' && !flags.has('namespace')) return null;
   const Namespace = connect(context, flags).namespace;
   return make(JobACL, { Namespace, JobID, Group, Task });
 }
@@ -51,8 +56,9 @@ function policyWorkload(
 interface PolicyFile {
   readonly name: string;
   readonly path: string;
-  readonly description: string;
-  readonly workload: JobACL | null;
+  /** Undefined keeps the stored one, as for `workload`. */
+  readonly description: string | undefined;
+  readonly workload: JobACL | null | undefined;
 }
 
 /** Reads an ACL policy file, writes the policy to the servers, and prints warnings and the result. */
@@ -61,7 +67,14 @@ async function applyPolicy(
   { name, path, description, workload }: PolicyFile,
 ): Promise<void> {
   const Rules = await readDocument(context, path, 'policy');
-  const body = make(ACLPolicy, { Name: name, Description: description, Rules, JobACL: workload });
+  const reading = unlessStatus([404], api.client.value(routes.aclPolicies.get, { params: { name } }));
+  const stored = await attempting('Error writing ACL policy', reading);
+  const body = make(ACLPolicy, {
+    Name: name,
+    Description: description ?? stored?.Description ?? '',
+    Rules,
+    JobACL: workload === undefined ? (stored?.JobACL ?? null) : workload,
+  });
   await guardWrite({ ...context, api, flags }, 'policy', body);
   const response = await attempting(
     'Error writing ACL policy',
@@ -79,7 +92,7 @@ Creates or updates an ACL policy from an HCL or JSON file. Use "-" for standard 
 
 -namespace, -job, -group and -task attach the policy to workloads, whose tasks then have its permissions without a
 token. Each takes an exact name. -namespace alone attaches it to every job in that namespace. -group requires -job, and
--task requires -group. An update without these flags detaches the policy.`,
+-task requires -group. An update without these flags keeps the attachment.`,
   flags: policyFlags,
   usesApi: true,
   run: async (context, flags, args) => {
@@ -89,7 +102,7 @@ token. Each takes an exact name. -namespace alone attaches it to every job in th
     const workload = policyWorkload(context, flags, { attach: flags.has('namespace') || flags.has('job') });
     await applyPolicy(
       { context, api, flags },
-      { name, path, description: flags.text('description'), workload },
+      { name, path, description: flags.has('description') ? flags.text('description') : undefined, workload },
     );
     return 0;
   },
@@ -121,7 +134,12 @@ namespace of the job whose tasks get the permissions.`,
     const workload = policyWorkload(context, flags, { attach: flags.has('job') });
     await applyPolicy(
       { context, api, flags },
-      { name, path: last, description: flags.text('description'), workload },
+      {
+        name,
+        path: last,
+        description: flags.has('description') ? flags.text('description') : undefined,
+        workload,
+      },
     );
     return 0;
   },
@@ -135,11 +153,13 @@ function nameOf(path: string): string {
 /** The `serai acl policy delete` command. */
 export const remove = defineCommand({
   usage: 'acl policy delete [options] <name>',
-  help: 'Deletes an ACL policy. Tokens and roles that reference it remain, but lose its permissions.',
+  help: `
+Deletes an ACL policy, removes it from tokens and roles, and deletes its binding rules, invitations and catalog policy. So a
+new policy of the same name inherits nothing.`,
   flags: {
     cascade: {
       kind: 'bool',
-      help: 'Also remove it from tokens and roles, and delete its binding rules, invitations and catalog policy.',
+      help: 'Accept that the logins through its binding rules are revoked.',
     },
     ...guardFlags,
   },
@@ -158,7 +178,7 @@ export const remove = defineCommand({
     );
     await attempting(
       'Error deleting ACL policy',
-      client.value(routes.aclPolicies.delete, { params: { name }, query: { ...(cascade && { cascade }) } }),
+      client.value(routes.aclPolicies.delete, { params: { name }, query: { cascade: true } }),
     );
     if (isMissing)
       context.ui.warn(

@@ -7,7 +7,7 @@ import { UsageError } from '#base';
 import { defineCommand } from '../../../command.ts';
 import { exactArgs, jsonFlag } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
-import { confirmNewLoss, guardFlags } from '../../../guard.ts';
+import { confirmNamedLoss, guardFlags } from '../../../guard.ts';
 import { formatBytes, formatJson, formatTime } from '../../../output/format.ts';
 import { formatKeyValue, formatList } from '../../../output/ui.ts';
 import { keyFileFlag, snapshotKeyOf } from '../../../snapshot-key.ts';
@@ -97,7 +97,7 @@ export const restore = defineCommand({
     const { inspectSnapshotFile, openSnapshotFile } = await import('#storage');
     await inspectSnapshotFile(path, key);
     const { client } = connect(context, flags);
-    await confirmNewLoss(
+    await confirmNamedLoss(
       context,
       [
         'This discards the changes to jobs, variables, policies and all other state since the snapshot was saved.',

@@ -3,7 +3,6 @@
 
 import {
   type Allocation,
-  crashRestarts,
   type Job,
   minute,
   type ServiceCheck,
@@ -12,6 +11,7 @@ import {
   type Task,
   type TaskState,
 } from '@serai/api';
+import { crashHistory, isCrashLoop } from './crash-series.ts';
 import { records } from './drivers/request-values.ts';
 
 /** How long a new instance of a Compose service must run to count as healthy, unless its file sets a time. */
@@ -24,7 +24,8 @@ export const composeStopNs = 10 * second;
 const maxStartRestarts = 8;
 
 /** Whether a task has crashed too often for its Compose release to succeed. */
-export const keepsCrashing = (state: TaskState): boolean => crashRestarts(state) > maxStartRestarts;
+export const keepsCrashing = (state: TaskState): boolean =>
+  isCrashLoop(crashHistory(state), { minCrashes: maxStartRestarts + 1 });
 
 /** Whether a job was converted from a Compose file, by any release. */
 export const isComposeJob = (job: Job | null | undefined): boolean =>

@@ -3,12 +3,15 @@
 
 import { type Allocation, crashRestarts, type Job, rootCauseEvent, type TaskGroup } from '@serai/api';
 import {
+  crashHistory,
   groupRelease,
   groupSurge,
   handsOver,
   isComposeJob,
+  isCrashLoop,
   isPlacedForVersion,
   keepsCrashing,
+  loopCrashes,
   steadyRunMs,
 } from '#model';
 import type { CheckHealth } from '../checks/check-runner.ts';
@@ -18,8 +21,10 @@ import type { HookedTask } from './alloc-hook.ts';
 const outageGraceMs = 2_000;
 /** Time in milliseconds that an unhealthy container gets to recover if waiting takes nothing down. */
 const recoveryGraceMs = 30_000;
-/** Number of crashes from which a container that is not healthy counts as being in a crash loop. */
-const loopCrashes = 2;
+
+/** Whether a container is in a crash loop. During a deployment, the length of its runs does not matter. */
+const isLooping = ({ state }: HookedTask): boolean =>
+  isCrashLoop(crashHistory(state), { minCrashes: loopCrashes });
 
 /** When an allocation fails its deployment early. */
 export interface FailurePolicy {
@@ -51,7 +56,7 @@ function crashReason({ name, state }: HookedTask): string {
 
 /** Describes a task's crashes if it has not run steadily since. They explain more than the output of its check. */
 export function crashLoopReason(task: HookedTask | undefined, nowMs: number): string | undefined {
-  if (!task || crashRestarts(task.state) < loopCrashes) return undefined;
+  if (!task || !isLooping(task)) return undefined;
   const isSteady = task.state.State === 'running' && nowMs - Date.parse(task.state.StartedAt) >= steadyRunMs;
   return isSteady ? undefined : crashReason(task);
 }
@@ -74,10 +79,10 @@ export function comingFailure(
     const { name, state } = task;
     if (keepsCrashing(state)) return { reason: crashReason(task), atMs: 0 };
     // Each crash starts the check over, so it would never reach a verdict.
-    const isLooping = crashRestarts(state) >= loopCrashes && state.Healthcheck?.Status !== 'passing';
+    const neverPasses = isLooping(task) && state.Healthcheck?.Status !== 'passing';
     const allowedMs = checks.find(({ container }) => container?.task === name)?.container?.allowedMs;
     const atMs = beganMs + (allowedMs ?? Infinity) + graceMs;
-    return isLooping && isOutage && !keepsDeadline ? { reason: crashReason(task), atMs } : [];
+    return neverPasses && isOutage && !keepsDeadline ? { reason: crashReason(task), atMs } : [];
   });
   return checks
     .flatMap(({ container }) => {

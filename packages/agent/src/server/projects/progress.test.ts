@@ -20,7 +20,11 @@ test('stopping warns about a lost allocation only while its tasks may be running
 
 test('without a deployment, a service that may exit and has failed is a line, and a failed allocation a failure', () => {
   const job = { Version: 0, JobModifyIndex: 1, TaskGroups: [{ Name: 'seed' }] } as never;
-  const seed = { State: 'dead', Events: [{ Type: 'Started' }, { Type: 'Terminated', ExitCode: 3 }] };
+  const seed = {
+    State: 'dead',
+    Restarts: 0,
+    Events: [{ Type: 'Started' }, { Type: 'Terminated', ExitCode: 3 }],
+  };
   const alloc = {
     Job: job,
     TaskGroup: 'seed',

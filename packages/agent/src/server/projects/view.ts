@@ -109,7 +109,7 @@ function serviceView(report: ServiceReport, observed: Observations): ProjectServ
     : [];
 
   const { status, reason, sinceMs = 0 } = statusAt(report, observed);
-  const recent = report.crashes.filter(({ goneMs }) => goneMs > observed.nowMs);
+  const recent = report.crashes.filter(({ endMs }) => endMs > observed.nowMs);
   const Restarts = recent.reduce((sum, { restarts }) => sum + Math.max(1, restarts), 0);
   return {
     Name,

@@ -111,7 +111,7 @@ function crashIssue(service: Service, problem: CrashProblem): Issue {
   const advice = adviceFor(job, failure);
   return {
     ...issueOf(service, problem),
-    ...(problem.isRelapse && { severity: 'high' }),
+    ...(problem.loopsAfterBeingHealthy && { severity: 'high' }),
     kind: 'task-crashing',
     what: `${subject} ${isLoop ? often : once}`,
     why: `${failure.text}; ${outcome}`,

@@ -54,7 +54,7 @@ export function jobHealth(state: StateReader, job: Job): JobHealth {
   const running = live.filter(
     (alloc) =>
       (alloc.ClientStatus === 'running' && (crashingUntilMs(alloc) > 0 || !awaitsChecks(state, alloc))) ||
-      (alloc.ClientStatus === 'pending' && restartedCrashes(alloc).some(({ waits }) => waits)),
+      (alloc.ClientStatus === 'pending' && restartedCrashes(alloc).some(({ awaitsStart }) => awaitsStart)),
   );
   const completed = allocs.filter(({ ClientStatus }) => ClientStatus === 'complete').length;
   const count = (job.TaskGroups ?? []).reduce((sum, group) => sum + wantedInstances(group, allocs), 0);
@@ -144,7 +144,12 @@ const isGivenUp = ({ ClientStatus, DesiredStatus, NextAllocation }: Allocation):
 
 /** Returns until when an allocation counts as crashing, or 0. */
 const crashingUntilMs = (alloc: Allocation): number =>
-  Math.max(0, ...restartedCrashes(alloc).map(({ isLoop, waits, goneMs }) => (isLoop || waits ? goneMs : 0)));
+  Math.max(
+    0,
+    ...restartedCrashes(alloc).map(({ kind, awaitsStart, endMs }) =>
+      kind === 'loop' || awaitsStart ? endMs : 0,
+    ),
+  );
 
 function lastLaunchFailed(state: StateReader, job: Job): boolean {
   let last: Job | undefined;

@@ -1,22 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // Derives a readable failure reason from a task's events.
 
-import {
-  type Allocation,
-  isRequestedRestart,
-  rootCauseEvent,
-  type TaskEvent,
-  type TaskState,
-} from '@serai/api';
-import { findTaskGroup, taskMemoryLimitMb } from '#model';
+import type { Allocation, TaskEvent, TaskState } from '@serai/api';
+import { type CrashHistory, crashHistory, findTaskGroup, taskMemoryLimitMb } from '#model';
 import { formatMebibytes } from '../placement/messages.ts';
 
 /** Maximum displayed length of a task failure message, in characters. */
 const maxMessage = 240;
-/** Number of crashes from which a task is in a crash loop. */
-export const loopCrashes = 2;
-/** A task that exits with 0 after this many milliseconds has done its work, as one that sleeps between rounds does. */
-const workingRunMs = 10_000;
 
 /** Why and when a task last failed. */
 export interface TaskFailure {
@@ -27,10 +17,7 @@ export interface TaskFailure {
   readonly isStartFailure: boolean;
   /** Set if it was killed for lack of memory: its limit in MiB, or 0 if it has none. */
   readonly memoryLimitMb?: number;
-  /** How long it had run, in milliseconds. */
-  readonly runMs: number;
-  /** How long it had run before each earlier crash that is known, in milliseconds. */
-  readonly recentRunsMs: readonly number[];
+  readonly history: CrashHistory;
   /** When it was started again, if it was. */
   readonly restartedMs: number | undefined;
 }
@@ -47,35 +34,9 @@ export function lastFailure(alloc: Allocation, only?: string): TaskFailure | und
 
 const isStart = ({ Type }: TaskEvent): boolean => Type === 'Started';
 
-/** Returns how long a task had run at one of its events, in milliseconds, if that is known. */
-function runMsAt(events: readonly TaskEvent[], event: TaskEvent): number | undefined {
-  const began = events
-    .slice(0, events.indexOf(event))
-    .findLast((each) => isStart(each) || each.Type === 'Restarting');
-  return began && isStart(began) ? (event.Time - began.Time) / 1e6 : undefined;
-}
-
-/** Returns the exits after which a task was restarted, although nobody had stopped it. */
-const restartedExits = (events: readonly TaskEvent[]): TaskEvent[] =>
-  events.filter(({ Type }, at) => {
-    const before = events[at - 1];
-    const next = events[at + 1];
-    const wasStopped = before?.Type === 'Killing' || before?.Type === 'Restart Signaled';
-    return Type === 'Terminated' && !wasStopped && next?.Type === 'Restarting' && !isRequestedRestart(next);
-  });
-
-/** Returns the event of a task's last failure. Exit code 0 is one if it ends the second short run in a row. */
-function failureEvent(state: TaskState): TaskEvent | undefined {
-  const events = state.Events ?? [];
-  const cause = rootCauseEvent(state);
-  const isShort = (exit: TaskEvent | undefined): boolean =>
-    exit !== undefined && (runMsAt(events, exit) ?? Infinity) < workingRunMs;
-  const exit = restartedExits(events).findLast((each, at, all) => isShort(each) && isShort(all[at - 1]));
-  return events.findLast((each) => each === cause || each === exit);
-}
-
 function failureOf(alloc: Allocation, task: string, state: TaskState): TaskFailure | undefined {
-  const event = failureEvent(state);
+  const history = crashHistory(state);
+  const event = history.lastFailure;
   if (!event) return undefined;
   const events = state.Events ?? [];
   const restarted = events.slice(events.indexOf(event)).find(isStart);
@@ -84,10 +45,7 @@ function failureOf(alloc: Allocation, task: string, state: TaskState): TaskFailu
     ...(event.Details?.['oom_killed'] === 'true' ? outOfMemory(alloc, task) : { text: failureText(event) }),
     atMs: event.Time / 1e6,
     isStartFailure: event.Type !== 'Terminated' && !events.some(isStart),
-    runMs: runMsAt(events, event) ?? 0,
-    recentRunsMs: restartedExits(events)
-      .filter(({ Time }) => Time < event.Time)
-      .flatMap((exit) => runMsAt(events, exit) ?? []),
+    history,
     restartedMs: restarted && restarted.Time / 1e6,
   };
 }

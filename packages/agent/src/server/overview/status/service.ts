@@ -79,7 +79,7 @@ export interface CrashProblem extends Problem {
   readonly replaced: number;
   readonly isLoop: boolean;
   /** Whether an instance that has been healthy is restarted again and again. */
-  readonly isRelapse: boolean;
+  readonly loopsAfterBeingHealthy: boolean;
   /** Whether only instances that their deployment has not found healthy are affected. */
   readonly isNotYetHealthy: boolean;
 }

@@ -20,7 +20,6 @@ import { checkRegistrationAllowed } from '../admission/requests.ts';
 import type { Stamp } from '../core/stamp.ts';
 import type { OperationKind } from '../operations/kind.ts';
 import type { ProjectContext, ProjectName } from './context.ts';
-import { downGroups } from './group-problems.ts';
 import {
   awaitOldInstances,
   awaitStopped,
@@ -33,6 +32,7 @@ import {
 import { checkNotChangedByLegacyLeader } from './legacy.ts';
 import { awaitMigration } from './migrations.ts';
 import { rolloutStatus, staleIngressWarnings } from './progress.ts';
+import { downGroups } from './release-verdict.ts';
 import { hasStoppedFirst, type Rollout, type RolloutData } from './rollout-data.ts';
 import { reportSkippedServices } from './skipped-services.ts';
 import { undoRollout } from './undo.ts';

@@ -8,11 +8,11 @@ import { openOperations, upsertEvals } from '#state';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import { forceReschedule } from '../jobs/job-writes.ts';
 import { jobView } from '../overview/status/service.ts';
-import { serviceReports, statusAt } from '../overview/status/status.ts';
+import { type ServiceReport, serviceReports, statusAt } from '../overview/status/status.ts';
 import type { ProjectName } from './context.ts';
-import { type GroupProblem, groupProblems } from './group-problems.ts';
 import { untilJob } from './job-steps.ts';
 import { currentObservations } from './observations.ts';
+import { releaseVerdicts, verdicts } from './release-verdict.ts';
 import type { Rollout, RolloutData } from './rollout-data.ts';
 
 /** Milliseconds for which a release waits for another service to start or recover. Then that counts as unhealthy. */
@@ -20,24 +20,14 @@ const skippedStartTimeoutMs = 300_000;
 /** Milliseconds between two checks of a skipped service. */
 const pollIntervalMs = 250;
 
-const descriptions = {
-  unhealthy: 'is unhealthy',
-  missing: 'is not running all of its instances',
-  starting: 'is still starting',
-  incomplete: 'has not completed',
-  outdated: 'still runs an earlier release',
-} as const;
-
 type Run = Rollout<ProjectName>;
 
-/** Whether a rollout has left a group as it was, because it skipped the group or changed nothing at all. */
-const isUntouched = (run: Run, job: Job, name: string): boolean =>
-  run.stored().Data.Written === undefined || isSkippedGroup(job, name);
-
-/** Returns the problems of the groups that a rollout has left as they were. */
-function skippedGroupProblems(run: Run, job: Job): [string, GroupProblem][] {
-  const problems = groupProblems(run.context.store.snapshot(), job, run.context.clock.nowMs());
-  return [...problems].filter(([name]) => isUntouched(run, job, name));
+/** Examines the services that a rollout has left as they were, because it skipped them or changed nothing at all. */
+function untouchedServices(run: Run, job: Job): ServiceReport[] {
+  const hasChangedNothing = run.stored().Data.Written === undefined;
+  return serviceReports(jobView(run.context.store.snapshot(), job)).filter(
+    ({ service }) => hasChangedNothing || isSkippedGroup(job, service.group.Name),
+  );
 }
 
 /** Has the failed allocations of these groups replaced, outside any deployment, and waits for the scheduler. */
@@ -66,7 +56,8 @@ async function awaitNamedServices(
   const restarted = new Set<string>();
 
   for (let waitedMs = 0; waitedMs < skippedStartTimeoutMs; waitedMs += pollIntervalMs) {
-    const problems = new Map(skippedGroupProblems(run, job).filter(([name]) => !kept.includes(name)));
+    const named = untouchedServices(run, job).filter(({ service }) => !kept.includes(service.group.Name));
+    const problems = releaseVerdicts(named, clock.nowMs());
     const missing = [...problems.keys()].filter(
       (name) => problems.get(name) === 'missing' && !restarted.has(name),
     );
@@ -100,18 +91,6 @@ interface Finding {
   readonly text: string;
 }
 
-/** Returns the untouched services for which `compose ps` shows a problem, with that status. */
-function statusFindings(run: Run, job: Job): Finding[] {
-  const state = run.context.store.snapshot();
-  const observed = currentObservations(run.context, state);
-  return serviceReports(jobView(state, job)).flatMap((report) => {
-    const { name, group } = report.service;
-    const { status, reason } = statusAt(report, observed);
-    if (reason === undefined || !isUntouched(run, job, group.Name)) return [];
-    return { group: group.Name, service: name, text: `is ${status}` };
-  });
-}
-
 /** Warns about each skipped service that has a problem. Throws if a release that changed something has selected one. */
 export async function reportSkippedServices(run: Run, target: RolloutData['Target']): Promise<void> {
   const job = run.context.store.snapshot().job(run.args.Namespace, run.args.ID);
@@ -119,11 +98,17 @@ export async function reportSkippedServices(run: Run, target: RolloutData['Targe
   const { kept } = target;
   const restarted = kept && (await awaitNamedServices(run, job, target));
 
-  const problems = new Map(skippedGroupProblems(run, job));
-  const statuses = statusFindings(run, job);
+  const reports = untouchedServices(run, job);
+  const observed = currentObservations(run.context, run.context.store.snapshot());
+  const problems = releaseVerdicts(reports, observed.nowMs);
+  const statuses = reports.flatMap((report): Finding[] => {
+    const { name, group } = report.service;
+    const { status, reason } = statusAt(report, observed);
+    return reason === undefined ? [] : [{ group: group.Name, service: name, text: `is ${status}` }];
+  });
   const serious = [...problems].flatMap(([group, problem]): Finding[] => {
     const own = problem === 'unhealthy' ? statuses.filter((each) => each.group === group) : [];
-    return own.length > 0 ? own : [{ group, service: group, text: descriptions[problem] }];
+    return own.length > 0 ? own : [{ group, service: group, text: verdicts[problem] }];
   });
   // The status of a service that has just been restarted still shows its last crash.
   const minor = statuses.filter(({ group }) => !problems.has(group) && !restarted?.has(group));

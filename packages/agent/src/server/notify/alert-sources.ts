@@ -11,6 +11,7 @@ import {
 import { type Alert, isFailedDeploymentAlert, isFailingKind, isRequestKind, withOverflow } from '#notify';
 import { deploymentOfVersion, isJobHeldByGitSource, isTerminalDeployment, type StateSnapshot } from '#state';
 import { type Issue, isIssueActive, onlyService, toAttentionItem } from '../overview/attention/issue.ts';
+import type { IssueKind } from '../overview/attention/kinds.ts';
 import { oneIssuePerMachine } from '../overview/attention/machines.ts';
 import { nodeIssuesOneByOne } from '../overview/attention/nodes.ts';
 import { isOwnFault } from '../overview/attention/services.ts';
@@ -199,7 +200,7 @@ function servicePart(issues: readonly Issue[]): (issue: Issue) => string {
 }
 
 /** The kinds of issues that are a stage of another kind's problem. */
-const sameProblemAs: Readonly<Record<string, string>> = {
+const sameProblemAs: Readonly<Partial<Record<IssueKind, IssueKind>>> = {
   'node-silent': 'node-down',
   'requests-failing': 'ingress-route-unreachable',
   'backup-pause-too-long': 'backup-late',

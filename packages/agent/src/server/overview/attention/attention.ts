@@ -3,14 +3,8 @@
 
 import type { Attention, AttentionItem } from '@serai/api';
 import { zeroTime } from '@serai/api';
-import {
-  compareIssues,
-  type DetailSource,
-  type Issue,
-  isIssueActive,
-  severities,
-  toAttentionItem,
-} from './issue.ts';
+import { compareIssues, type DetailSource, type Issue, isIssueActive, toAttentionItem } from './issue.ts';
+import { severities } from './kinds.ts';
 
 /** Maximum number of issues in the attention list. The totals count all of them. */
 const maxItems = 100;

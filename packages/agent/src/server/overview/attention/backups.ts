@@ -31,6 +31,7 @@ import {
 } from '../../volumes/sources.ts';
 import type { Issue } from './issue.ts';
 import { keptDataIssues, strandedVolumeIssues } from './kept-data.ts';
+import { ofKind } from './kinds.ts';
 import { emptyStartIssues, vanishedVolumeIssues } from './missing-data.ts';
 import { replicaIssues } from './replicas.ts';
 import { volumeSubject } from './volume-subject.ts';
@@ -86,8 +87,7 @@ function rehearsalIssues({ row, policy }: Source, { RehearsalInterval }: BackupS
   const label = labelOf(withBackupName(row));
   const argument = `-namespace=${row.Namespace} ${shellQuote(row.ID.slice(0, 8))}`;
   const failed: Issue = {
-    kind: 'backup-unrestorable',
-    severity: 'high',
+    ...ofKind('backup-unrestorable'),
     ...volumeSubject(row),
     what: `The backup of ${label} could not be restored in a rehearsal`,
     why: `"serai backup list ${argument}" shows the error`,
@@ -103,7 +103,7 @@ function rehearsalIssues({ row, policy }: Source, { RehearsalInterval }: BackupS
   const next = 'remove the obstacle and rehearse again, or set skip_rehearsal in its backup policy';
   const sinceMs = row.FirstTriedMs ?? 0;
   const lastingMs = sinceMs + (unrehearsedIntervals * RehearsalInterval) / 1e6;
-  const issue = { ...failed, kind: 'backup-unrehearsed', what, next, sinceMs };
+  const issue = { ...failed, kind: 'backup-unrehearsed' as const, what, next, sinceMs };
   return [
     { ...issue, severity: 'low', why: row.RehearsalObstacle, goneMs: lastingMs },
     { ...issue, severity: 'medium', fromMs: lastingMs },
@@ -111,8 +111,7 @@ function rehearsalIssues({ row, policy }: Source, { RehearsalInterval }: BackupS
 }
 
 const wrongRecipe = ({ row }: Source): Issue => ({
-  kind: 'backup-wrong-recipe',
-  severity: 'medium',
+  ...ofKind('backup-wrong-recipe'),
   ...volumeSubject(row),
   what: `The recipe of ${labelOf(withBackupName(row))} does not suit its database`,
   why: row.RecipeProblem ?? '',
@@ -121,8 +120,7 @@ const wrongRecipe = ({ row }: Source): Issue => ({
 });
 
 const superseded = (sinceMs: number): Issue => ({
-  kind: 'cluster-superseded',
-  severity: 'high',
+  ...ofKind('cluster-superseded'),
   ...targetSubject,
   what: 'A cluster that was restored from its backups has taken over',
   why: 'both may run the same jobs and accept writes, and this one can no longer back them up',
@@ -131,8 +129,7 @@ const superseded = (sinceMs: number): Issue => ({
 });
 
 const trialIssue: Issue = {
-  kind: 'backup-trial',
-  severity: 'low',
+  ...ofKind('backup-trial'),
   ...targetSubject,
   what: 'This cluster is a trial restore, and makes no backups',
   why: 'the backup target, alerts, pings, log sinks, certificate orders and CSI volumes belong to the source cluster',
@@ -234,8 +231,7 @@ function withoutBlock(state: StateReader, all: readonly Source[]): Issue[] {
   return [...Map.groupBy(found, ({ row }) => `${row.Namespace}/${row.Name}`)].flatMap(([id, same]) =>
     same.slice(0, 1).map(
       (first): Issue => ({
-        kind: 'backup-undecided',
-        severity: 'medium',
+        ...ofKind('backup-undecided'),
         object: 'backup',
         namespace: first.row.Namespace,
         id,
@@ -291,8 +287,7 @@ function issuesOf(state: StateReader, source: Source, settings: BackupSettingsRo
 
   const unverified: Issue = {
     ...common,
-    kind: 'backup-unverified',
-    severity: 'high',
+    ...ofKind('backup-unverified'),
     what: `The backups of ${label} could not be verified or cleaned up`,
     why: row.RepositoryError,
     next: row.IsDamaged
@@ -310,7 +305,7 @@ function issuesOf(state: StateReader, source: Source, settings: BackupSettingsRo
   const lateMs = overdueMs - 60_000 + hourMs;
   const issue = {
     ...common,
-    kind: 'backup-late',
+    kind: 'backup-late' as const,
     what: last
       ? `The backup of ${label} ${row.Error === '' ? 'is overdue' : 'has failed since its last success'}`
       : `There is no backup of ${label} yet`,
@@ -327,7 +322,7 @@ function issuesOf(state: StateReader, source: Source, settings: BackupSettingsRo
   if (backoff) {
     const what = `The backup of ${label} pauses its tasks for too long, so it is not tried again before ${new Date(backoff.UntilMs).toISOString().replace(/\.\d+/, '')}`;
     const next = 'change its backup policy, then back it up';
-    return [...damaged, { ...issue, kind: 'backup-pause-too-long', severity: 'high', what, next }];
+    return [...damaged, { ...issue, ...ofKind('backup-pause-too-long'), what, next }];
   }
 
   const isReportedAtOnce = row.Error !== '' || (!last && intervalMs === 0);

@@ -8,6 +8,7 @@ import type { RouteHealth } from '../../ingress/route-health.ts';
 import { routeGraceMs } from '../status/requests.ts';
 import { isMain, jobView, type Service, servicesOf } from '../status/service.ts';
 import type { Issue } from './issue.ts';
+import { ofKind } from './kinds.ts';
 import { requestTexts } from './services.ts';
 
 /** Names a route, and counts the `more` that share its problem. */
@@ -56,8 +57,7 @@ export function closedRouteIssues(state: StateReader, routes: readonly RouteHeal
         ...(JobID === ''
           ? ({ object: 'ingress', id: Service, name: Service } as const)
           : ({ object: 'job', namespace, id: JobID, name: JobID } as const)),
-        kind: Closed ? 'ingress-route-closed' : 'ingress-route-unreachable',
-        severity: 'high',
+        ...ofKind(Closed ? 'ingress-route-closed' : 'ingress-route-unreachable'),
         what: Closed
           ? `The ingress denies all requests for ${address}`
           : Failing

@@ -11,6 +11,7 @@ import { lastFailure } from '../status/failures.ts';
 import type { JobView } from '../status/service.ts';
 import type { Issue } from './issue.ts';
 import { jobCommand, jobIssueSubject, statusCommand } from './job-words.ts';
+import { ofKind } from './kinds.ts';
 import { rollbackTarget } from './releases.ts';
 
 /**
@@ -71,8 +72,7 @@ function rolledBack(view: JobView): readonly Issue[] {
   return [
     {
       ...jobIssueSubject(job),
-      kind: 'deployment-rolled-back',
-      severity: 'medium',
+      ...ofKind('deployment-rolled-back'),
       part,
       what: project
         ? `${titleOf(view, previous.JobVersion)} failed and was rolled back to release ${project.Current}`
@@ -95,7 +95,7 @@ function currentDeploymentIssues(view: JobView): readonly Issue[] {
     case 'failed':
       return [failed(view, latest, groups)];
     case 'paused':
-      return [waiting(view, latest, { kind: 'deployment-paused', verb: 'resume' })];
+      return [waiting(view, latest, 'resume')];
     case 'running':
       if (groups.some((group) => awaitsPromotion(state, group))) return [unpromoted(view, latest)];
       return groups.some(({ UnhealthyAllocs }) => UnhealthyAllocs > 0)
@@ -146,17 +146,12 @@ function reason(view: JobView, { ID, StatusDescription }: Deployment): string {
     : withReleaseNumber(projectOf(view), StatusDescription);
 }
 
-function waiting(
-  view: JobView,
-  { ID }: Deployment,
-  { kind, verb }: { readonly kind: string; readonly verb: 'promote' | 'resume' },
-): Issue {
+function waiting(view: JobView, { ID }: Deployment, verb: 'promote' | 'resume'): Issue {
   const { job } = view;
   const isPromotion = verb === 'promote';
   return {
     ...jobIssueSubject(job),
-    kind,
-    severity: isPromotion ? 'medium' : 'low',
+    ...ofKind(isPromotion ? 'deployment-promote' : 'deployment-paused'),
     what: `${titleOf(view)} ${isPromotion ? 'needs promotion' : 'is paused'}`,
     why: isPromotion ? 'its canaries pass their health checks' : 'a user paused it',
     next: isPromotion ? 'promote or fail the deployment' : 'resume or fail the deployment',
@@ -167,7 +162,7 @@ function waiting(
 
 /** Whoever deployed the job gets time to try its canaries before others are notified. */
 function unpromoted(view: JobView, latest: Deployment): Issue {
-  const issue = waiting(view, latest, { kind: 'deployment-promote', verb: 'promote' });
+  const issue = waiting(view, latest, 'promote');
   const healthyMs = view.allocs
     .filter(({ DeploymentID, DeploymentStatus }) => DeploymentID === latest.ID && DeploymentStatus?.Canary)
     .map(({ DeploymentStatus }) => Date.parse(DeploymentStatus?.Timestamp ?? '') || 0);
@@ -179,8 +174,7 @@ function unhealthy(view: JobView, latest: Deployment, groups: readonly Deploymen
   const due = groups.map(({ RequireProgressBy }) => Date.parse(RequireProgressBy)).filter((ms) => ms > 0);
   return {
     ...jobIssueSubject(job),
-    kind: 'deployment-unhealthy',
-    severity: 'medium',
+    ...ofKind('deployment-unhealthy'),
     what: `${titleOf(view)} is unhealthy`,
     why: `${progressText(job, groups)}; ${reason(view, latest)}`,
     next: isProjectJob(job) ? 'check the logs' : 'check the task logs, or fail the deployment',

@@ -5,6 +5,7 @@ import type { PkiCertificate } from '@serai/api';
 import { dayMs, shellQuote } from '#base';
 import type { StateReader } from '#state';
 import type { Issue } from './issue.ts';
+import { ofKind } from './kinds.ts';
 
 /** Tokens with a shorter lifetime are meant to expire and are not reported. */
 const longLivedMs = 14 * dayMs;
@@ -24,9 +25,8 @@ export function tokenIssues(state: StateReader): readonly Issue[] {
     if (!(untilMs - createdMs > longLivedMs)) return [];
     const name = token.Name || token.AccessorID.slice(0, 8);
     const issue: Issue = {
-      kind: 'token-expires',
+      ...ofKind('token-expires'),
       object: 'token',
-      severity: 'low',
       id: token.AccessorID,
       name,
       what: `Token ${name} expires soon`,

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
+
 import type { StateReader } from '#state';
 import type { Issue } from './issue.ts';
+import { ofKind } from './kinds.ts';
 
 /** Returns the problems of Git sources: a failing sync, or objects that are left different from their files. */
 export function gitSourceIssues(state: StateReader): readonly Issue[] {
@@ -18,8 +20,7 @@ export function gitSourceIssues(state: StateReader): readonly Issue[] {
       return [
         {
           ...subject,
-          kind: 'git-source-failing',
-          severity: 'medium',
+          ...ofKind('git-source-failing'),
           what: `Git source ${Name} cannot be applied`,
           why: source.Error.split('\n').slice(0, 3).join(' ').slice(0, 400),
           next: "push a fix, or correct the source's settings",
@@ -29,8 +30,7 @@ export function gitSourceIssues(state: StateReader): readonly Issue[] {
     // Low, because the rollback itself is announced.
     return (Held ?? []).slice(0, 1).map((why) => ({
       ...subject,
-      kind: 'git-source-held',
-      severity: 'low',
+      ...ofKind('git-source-held'),
       what: `The cluster differs from Git source ${Name}`,
       why,
       next: 'push a fix',

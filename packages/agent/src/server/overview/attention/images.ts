@@ -5,6 +5,7 @@ import { shortDigest } from '#model';
 import { imageKey, type StateReader } from '#state';
 import type { MissingBlob } from '../../images/replica.ts';
 import type { Issue } from './issue.ts';
+import { ofKind } from './kinds.ts';
 
 /** Returns the pushed images of which this server lacks a layer that it has failed to copy from the others. */
 export function imageIssues(state: StateReader, missing: ReadonlyMap<string, MissingBlob>): readonly Issue[] {
@@ -16,8 +17,7 @@ export function imageIssues(state: StateReader, missing: ReadonlyMap<string, Mis
     const name = Names[0] ?? `${LastName} (${shortDigest(ID)})`;
     return [
       {
-        kind: 'image-incomplete',
-        severity: 'high',
+        ...ofKind('image-incomplete'),
         object: 'image',
         namespace: Namespace,
         id: ID,

@@ -14,6 +14,7 @@ import {
 import { activeIngressNodes, type IngressNodes } from '../../ingress/nodes.ts';
 import { ingressRoutes } from '../../ingress/routes.ts';
 import type { Issue } from './issue.ts';
+import { ofKind } from './kinds.ts';
 
 /** How long an ingress node may have a problem before it is reported, in milliseconds. A restart of its agent takes less. */
 const ingressGraceMs = 20_000;
@@ -25,9 +26,8 @@ export function ingressNodeIssues(state: StateReader, reports: Pick<IngressNodes
     if (!report?.problem) return [];
     return [
       {
-        kind: 'ingress-failing',
+        ...ofKind('ingress-failing'),
         object: 'node',
-        severity: 'high',
         id: ID,
         name: Name,
         what: `The ingress on ${Name} has a problem`,
@@ -100,11 +100,10 @@ export function dnsProviderIssues(provider: string, rows: readonly IngressCertif
   const more = failing.length > 1 ? ` and ${failing.length - 1} more` : '';
   return [
     {
-      kind: 'ingress-dns-provider',
+      ...ofKind('ingress-dns-provider'),
       id: provider,
       name: provider,
       object: 'ingress',
-      severity: 'medium',
       what: `The DNS provider ${provider} fails, so no certificate is issued for ${first.ID}${more}`,
       why: providerProblem(first) ?? '',
       next: "check the provider's credentials, and that they may change the zone of these names",
@@ -131,7 +130,7 @@ export function ingressHostIssues(state: StateReader, nowMs: number): readonly I
       orderBudgetFreeAtMs(state, name, { host, nowMs }) > nowMs;
     const why = shared ?? (isWaiting ? "its order is waiting, to stay within the CA's rate limits" : failure);
     const issue = {
-      kind: 'ingress-certificate',
+      kind: 'ingress-certificate' as const,
       ...(claim
         ? ({ object: 'job', namespace: claim.Namespace, id: claim.JobID, name: claim.JobID } as const)
         : ({ object: 'certificate', id: row.Serial, name } as const)),

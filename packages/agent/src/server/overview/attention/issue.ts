@@ -3,15 +3,11 @@
 
 import { type AttentionItem, make, AttentionItem as Schema, zeroTime } from '@serai/api';
 import { shellQuote } from '#base';
-
-/** The severities of the cluster problems that are reported to operators as needing attention, highest first. */
-export const severities = ['high', 'medium', 'low'] as const;
-/** How urgently a cluster problem needs an operator's attention. */
-export type Severity = (typeof severities)[number];
+import { type IssueKind, type Severity, severities, suppressionOf } from './kinds.ts';
 
 /** A problem that needs an operator's attention: what is wrong, why, and the next step. */
 export interface Issue {
-  readonly kind: string;
+  readonly kind: IssueKind;
   readonly severity: Severity;
   readonly object:
     | 'job'
@@ -75,6 +71,24 @@ export const onlyService = (names: readonly (string | undefined)[]): string | un
 /** Whether a cluster problem should be listed as needing an operator's attention at this time. */
 export function isIssueActive({ fromMs = 0, goneMs = Infinity }: Issue, nowMs: number): boolean {
   return fromMs <= nowMs && nowMs < goneMs;
+}
+
+/** Whether one of `causes`, which are issues of the same job, suppresses an issue by the table of kinds. */
+export function isSuppressed(
+  { kind, service }: Pick<Issue, 'kind' | 'service'>,
+  causes: readonly Issue[],
+): boolean {
+  const rule = suppressionOf(kind);
+  if (!rule) return false;
+  return causes.some((cause) => {
+    if (!rule.kinds.includes(cause.kind) || (rule.onlyHigh && cause.severity !== 'high')) return false;
+    const isAbout = {
+      service: cause.service === service,
+      group: service !== undefined && cause.group === service,
+      job: cause.service === undefined,
+    };
+    return rule.about?.some((subject) => isAbout[subject]) ?? true;
+  });
 }
 
 /** Sorts the problems that need an operator's attention by severity, then by nearest deadline, then newest first. */

@@ -12,8 +12,9 @@ import { truncateMessage } from '../status/failures.ts';
 import { type JobView, jobView } from '../status/service.ts';
 import { type ServiceReport, serviceReports } from '../status/status.ts';
 import { deploymentIssues } from './deployments.ts';
-import { type Issue, onlyService } from './issue.ts';
+import { type Issue, isSuppressed, onlyService } from './issue.ts';
 import { instancesText, jobCommand, jobIssueSubject } from './job-words.ts';
+import { ofKind } from './kinds.ts';
 import { serviceIssues } from './services.ts';
 
 /** How long a failed batch job is reported, in milliseconds. */
@@ -41,10 +42,7 @@ export function jobIssues(
     evaluationIssue(view),
     ...deploymentIssues(view),
   ].filter((issue) => issue !== undefined);
-  const hasCause = found.some(({ kind }) =>
-    ['job-unplaced', 'task-crashing', 'job-incomplete'].includes(kind),
-  );
-  return found.filter(({ kind }) => kind !== 'deployment-unhealthy' || !hasCause);
+  return found.filter((issue) => !isSuppressed(issue, found));
 }
 
 /** All of a job's unplaced services are one issue, since they often have one cause, such as a lost machine. */
@@ -89,8 +87,7 @@ function failedBatchIssue(job: Job, reports: readonly ServiceReport[]): Issue | 
   const { detail, sinceMs } = failed[0];
   return {
     ...jobIssueSubject(job),
-    kind: 'job-failed',
-    severity: 'medium',
+    ...ofKind('job-failed'),
     what: `${job.ParentID === '' ? job.ID : `A launch of ${job.ParentID}`} failed`,
     why: detail,
     next: 'fix the error, then run the job again',
@@ -153,8 +150,7 @@ export function evaluationIssue({ state, job }: Pick<JobView, 'state' | 'job'>):
   if (!failed) return undefined;
   return {
     ...jobIssueSubject(job),
-    kind: 'evaluation-failed',
-    severity: 'medium',
+    ...ofKind('evaluation-failed'),
     what: `An evaluation of ${job.ID} failed`,
     why: failed.StatusDescription || 'no reason was reported',
     next: 'evaluate the job again',
@@ -174,8 +170,7 @@ function failedRestartIssue({ job, live }: Pick<JobView, 'job' | 'live'>): Issue
     if (!Restart || !isFailing) continue;
     return {
       ...jobIssueSubject(job),
-      kind: 'restart-failed',
-      severity: 'medium',
+      ...ofKind('restart-failed'),
       what: `${job.ID} still runs with the old values of a changed template`,
       why: `the rolling restart of an allocation failed: ${Restart.Description || 'it is being retried'}`,
       next: 'fix the error, then wait for the next retry or restart the job',

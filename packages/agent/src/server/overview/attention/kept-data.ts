@@ -9,6 +9,7 @@ import { shrinksOf } from '../../backup/records.ts';
 import { hasIntactSibling } from '../../volumes/replicas/replica-set.ts';
 import { groupsUsing, hasSameName, labelOf, type Source } from '../../volumes/sources.ts';
 import type { Issue } from './issue.ts';
+import { ofKind } from './kinds.ts';
 import { volumeSubject } from './volume-subject.ts';
 
 /** Milliseconds after which a volume's unconfirmed deletion is reported. */
@@ -33,8 +34,7 @@ export function keptDataIssues(
   ).map(
     (copy): Issue => ({
       ...common,
-      kind: 'volume-diverged',
-      severity: 'high',
+      ...ofKind('volume-diverged'),
       part: copy.ID,
       what: `Node ${copy.NodeName} has a diverged copy of ${label}`,
       why: 'the volume was restored or moved from other data, so the copy may have writes that the volume lacks',
@@ -47,8 +47,7 @@ export function keptDataIssues(
   for (const shrink of nodeId === '' ? [] : shrinksOf(row))
     issues.push({
       ...common,
-      kind: 'backup-shrank',
-      severity: 'medium',
+      ...ofKind('backup-shrank'),
       part: shrink.Backup,
       what: `The backup of ${label} shrank to ${shrink.Percent}% of its size`,
       why: `data may have been deleted by mistake, so the earlier backup ${shrink.Backup} is kept`,

@@ -7,12 +7,13 @@ import { nodeOfServer, serverIdOf } from '../../nodes/node-server.ts';
 import { hasIntactSibling } from '../../volumes/replicas/replica-set.ts';
 import { labelOf, type Source, volumeSources } from '../../volumes/sources.ts';
 import type { DetailSource, Issue } from './issue.ts';
+import type { IssueKind } from './kinds.ts';
 
 /** Maximum number of volumes that the issue of a machine names. */
 const maxNamedVolumes = 5;
 
 /** The kinds that say that a machine doesn't respond, from the most to the least informative. */
-const downKinds = ['node-down', 'node-disconnected', 'server-failed', 'node-silent'];
+const downKinds: readonly IssueKind[] = ['node-down', 'node-disconnected', 'server-failed', 'node-silent'];
 /** The conditions that cause others. */
 const diskConditions = ['disk', 'alloc-disk'];
 

@@ -5,6 +5,7 @@ import { shellQuote } from '#base';
 import { labelOf, type Source } from '../../volumes/sources.ts';
 import { cacheAdvice } from '../placement/unavailable-volume.ts';
 import type { Issue } from './issue.ts';
+import { ofKind } from './kinds.ts';
 import { volumeSubject } from './volume-subject.ts';
 
 /** Milliseconds that a restarted agent has to offer a volume again. */
@@ -19,8 +20,7 @@ export function emptyStartIssues({ row, nodeId, mode }: Source): Issue[] {
   return [
     {
       ...volumeSubject(row),
-      severity: 'high',
-      kind: 'volume-left-behind',
+      ...ofKind('volume-left-behind'),
       what: `Job ${JobID} has started without the data of ${labelOf(row)}`,
       why: `what was written before ${FormerNodeID ? `stayed on node ${FormerNodeID.slice(0, 8)}` : 'was deleted'}`,
       next: `restore an earlier backup, or stop the job and copy that data over. Once it has the data that it needs, run "serai backup dismiss -namespace=${row.Namespace} -item=empty ${row.ID.slice(0, 8)}". ${cacheAdvice}`,

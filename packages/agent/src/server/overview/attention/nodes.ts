@@ -8,6 +8,7 @@ import { nodeDescriptions } from '../../nodes/node-descriptions.ts';
 import { truncateMessage } from '../status/failures.ts';
 import { conditionIssue } from './conditions.ts';
 import { downMachineAdvice, type Issue } from './issue.ts';
+import { type IssueKind, ofKind } from './kinds.ts';
 
 /** Maximum number of a datacenter's nodes in the same state that are reported individually. */
 const maxSingle = 3;
@@ -45,8 +46,7 @@ export function nodeIssuesOneByOne(nodes: Iterable<Node>, find = issuesOf): read
 export function silentNodeIssue(node: Node, sinceMs: number): Issue {
   return {
     ...ofNode(node),
-    kind: 'node-silent',
-    severity: 'medium',
+    ...ofKind('node-silent'),
     what: `Node ${node.Name} sends no heartbeats`,
     why: 'the servers still wait for it, so its allocations have not been replaced',
     ...downMachineAdvice(node.Name),
@@ -103,8 +103,7 @@ function standing(node: Node): Issue | undefined {
   if (node.Status === 'down')
     return {
       ...ofNode(node),
-      kind: 'node-down',
-      severity: 'high',
+      ...ofKind('node-down'),
       what: `Node ${node.Name} is down`,
       why: node.StatusDescription || 'it stopped sending heartbeats',
       ...downMachineAdvice(node.Name),
@@ -113,8 +112,7 @@ function standing(node: Node): Issue | undefined {
   if (node.Status === 'disconnected')
     return {
       ...ofNode(node),
-      kind: 'node-disconnected',
-      severity: 'high',
+      ...ofKind('node-disconnected'),
       what: `Node ${node.Name} is unreachable`,
       why: 'its allocations may still be running, but their status is unknown',
       next: 'check the network between the node and the servers',
@@ -130,8 +128,7 @@ function eligibility(node: Node): Issue | undefined {
     const untilMs = Date.parse(drain.ForceDeadline);
     return {
       ...ofNode(node),
-      kind: 'node-draining',
-      severity: 'low',
+      ...ofKind('node-draining'),
       what: `Node ${node.Name} is being drained`,
       why: 'its allocations are migrating to other nodes',
       next: 'check the remaining allocations',
@@ -143,8 +140,7 @@ function eligibility(node: Node): Issue | undefined {
   const changed = node.Events?.findLast(({ Message }) => /eligib|drain/i.test(Message));
   return {
     ...ofNode(node),
-    kind: 'node-ineligible',
-    severity: 'low',
+    ...ofKind('node-ineligible'),
     what: `Node ${node.Name} is ineligible for scheduling`,
     why:
       last?.Status === 'complete'
@@ -163,8 +159,7 @@ function drivers(node: Node): Issue[] {
     .filter(([, { Detected, Healthy }]) => Detected && !Healthy)
     .map(([name, { HealthDescription, UpdateTime }]) => ({
       ...ofNode(node),
-      kind: 'node-driver',
-      severity: 'medium',
+      ...ofKind('node-driver'),
       what: `Driver ${name} on node ${node.Name} is unhealthy`,
       why: truncateMessage(HealthDescription || 'no reason was reported'),
       next: `check ${name} on that machine`,
@@ -185,7 +180,7 @@ function conditions(node: Node): Issue[] {
     .map((each) => conditionIssue({ ...ofNode(node), kind: 'node-condition' }, each, effects[each.kind]));
 }
 
-const manyAre: Readonly<Record<string, string>> = {
+const manyAre: Readonly<Partial<Record<IssueKind, string>>> = {
   'node-down': 'are down',
   'node-silent': 'send no heartbeats',
   'node-revoked': 'are revoked',

@@ -14,6 +14,7 @@ import {
 import type { Unfinished } from '../../keyring/unfinished-lockouts.ts';
 import { isUnseenFailure, unseenFailureMs } from '../../operations/unseen.ts';
 import type { Issue } from './issue.ts';
+import { ofKind } from './kinds.ts';
 
 /** Milliseconds for which a project's operation may be queued before the one that it waits for is an issue. */
 const queuedNoticeMs = 300_000;
@@ -60,8 +61,7 @@ function isUnreported(row: OperationRow): boolean {
 
 const notUndoneIssue = (row: OperationRow): Issue => ({
   ...subjectOf(row),
-  kind: 'operation-not-undone',
-  severity: 'high',
+  ...ofKind('operation-not-undone'),
   what: `The ${row.Description} ended half way, and could not be undone`,
   why: row.UndoError,
   next: 'see how far it got, fix the cause, and start it again',
@@ -71,8 +71,7 @@ const notUndoneIssue = (row: OperationRow): Issue => ({
 
 const unseenIssue = (row: OperationRow): Issue => ({
   ...subjectOf(row),
-  kind: 'operation-failed',
-  severity: 'medium',
+  ...ofKind('operation-failed'),
   what: `The ${row.Description} failed while nobody was following it`,
   why: detailOf(row, row.Error),
   next: `fix the cause and start it again, or dismiss this with "serai operation resolve ${row.ID.slice(0, 8)}"`,
@@ -90,8 +89,7 @@ function waitingIssues(state: StateReader): Issue[] {
       Date.parse(row.Created) + (row === head ? openNoticeMs : queuedNoticeMs);
     return {
       ...subjectOf(head),
-      kind: 'operation-waiting',
-      severity: 'medium',
+      ...ofKind('operation-waiting'),
       what: `The ${head.Description} ${queued.length > 0 ? `holds up ${counted(queued.length, 'command')}` : 'has not ended'}`,
       why: detailOf(head, head.Log?.at(-1)?.Text),
       next: `see what it waits for. If that hangs, run "serai operation cancel ${head.ID.slice(0, 8)}"`,
@@ -107,9 +105,8 @@ const lockoutNoticeMs = 900_000;
 /** Reports a lockout or a CA rotation that is unfinished. */
 export const unfinishedIssue = (found: Unfinished): Issue => ({
   ...found,
-  kind: `${found.kind}-unfinished`,
+  ...ofKind(`${found.kind}-unfinished`),
   object: 'operation',
-  severity: 'high',
   what: `The ${found.name} is not finished`,
   notifyFromMs: found.sinceMs + lockoutNoticeMs,
 });

@@ -6,6 +6,7 @@ import type { StateReader } from '#state';
 import { rebuildObstacle } from '../../volumes/replicas/replica-health.ts';
 import { labelOf, type Source } from '../../volumes/sources.ts';
 import type { Issue } from './issue.ts';
+import { ofKind } from './kinds.ts';
 import { volumeSubject } from './volume-subject.ts';
 
 /** Milliseconds for which a member may start or catch up before it is reported, whatever its deployment allows. */
@@ -17,8 +18,7 @@ export function replicaIssues(state: StateReader, { row, users }: Source): Issue
   if (!row.ReplicaOf || !row.BehindSinceMs || !alloc) return [];
   return [
     {
-      kind: 'replica-behind',
-      severity: 'medium',
+      ...ofKind('replica-behind'),
       ...volumeSubject(row),
       what: `Job ${alloc.JobID} lacks a working copy in ${labelOf(row)}`,
       why: 'its instance is not healthy, so drains and updates of the others may wait for it',

@@ -8,6 +8,7 @@ import { composeCommand } from '../compose-command.ts';
 import { failedRun } from '../status/absence.ts';
 import type { Issue } from './issue.ts';
 import { jobCommand, jobIssueSubject } from './job-words.ts';
+import { ofKind } from './kinds.ts';
 
 /** How long a scheduled run may wait, or run, in any case before it is reported, in milliseconds. */
 const graceMs = 10 * 60_000;
@@ -18,7 +19,6 @@ const subjectOf = (job: Job, part: string) => ({
   ...jobIssueSubject(job),
   part,
   service: part,
-  severity: 'medium' as const,
 });
 
 /** Reports the services whose last run has failed, or whose next one is late. */
@@ -35,7 +35,7 @@ function* failed(state: StateReader, job: Job, { Service }: NextRun): Generator<
 
   yield {
     ...subjectOf(job, Service),
-    kind: 'scheduled-run-failed',
+    ...ofKind('scheduled-run-failed'),
     what: `The scheduled run of ${Service} in ${job.ID} failed`,
     why: failure.cause,
     next: 'check its logs and fix the error; the next successful scheduled run resolves this',
@@ -48,7 +48,7 @@ function* late(job: Job, { Service, DueMs, Waiting }: NextRun): Generator<Issue>
   if (DueMs === null) return;
   yield {
     ...subjectOf(job, Service),
-    kind: 'scheduled-run-late',
+    ...ofKind('scheduled-run-late'),
     what: `The scheduled run of ${Service} in ${job.ID} has not started`,
     why:
       Waiting || `the leader has not started it, and may run a release before ${firstRelease('schedules')}`,
@@ -68,7 +68,7 @@ export function* hangingRunIssues(state: StateReader, run: Job): Generator<Issue
   const nextMs = nextRunMs(scheduleOfGroup(group), sinceMs) ?? Infinity;
   yield {
     ...subjectOf(run, group.Name),
-    kind: 'scheduled-run-hanging',
+    ...ofKind('scheduled-run-hanging'),
     what: `The scheduled run of ${group.Name} in ${run.ParentID} has not ended`,
     why: 'further runs are skipped until it does',
     next: 'check its logs, and stop it if it hangs',

@@ -8,6 +8,7 @@ import type { Peer } from '../../cluster/peers.ts';
 import type { ServerReport } from '../../cluster/server-reports.ts';
 import { conditionIssue } from './conditions.ts';
 import { downMachineAdvice, type Issue } from './issue.ts';
+import { ofKind } from './kinds.ts';
 
 /** How long ACL replication may fail before it is reported, in milliseconds. An election in the other region takes less. */
 const replicationGraceMs = 30_000;
@@ -86,9 +87,8 @@ function lostServerIssue(
   why: string,
 ): Issue {
   return {
-    kind: 'server-failed',
+    ...ofKind('server-failed'),
     object: 'server',
-    severity: 'high',
     id,
     name,
     what: `Server ${name} ${isRevoked ? 'was revoked' : 'is not responding'}`,
@@ -122,9 +122,8 @@ function unreachableIssues({ id, name, unreachableFrom = [] }: ServerReport, tol
 function noQuorumIssue([self, ...others]: readonly ServerReport[], sinceMs: number): Issue {
   const down = others.filter(({ downSinceMs }) => downSinceMs !== undefined).map(({ name }) => name);
   return {
-    kind: 'no-quorum',
+    ...ofKind('no-quorum'),
     object: 'server',
-    severity: 'high',
     id: self?.id ?? '',
     name: self?.name ?? '',
     what: `Server ${self?.name} has no quorum`,
@@ -136,9 +135,8 @@ function noQuorumIssue([self, ...others]: readonly ServerReport[], sinceMs: numb
 }
 
 const twoServersIssue: Issue = {
-  kind: 'server-redundancy',
+  ...ofKind('server-redundancy'),
   object: 'server',
-  severity: 'low',
   id: '',
   name: '',
   what: 'The cluster has two servers, and tolerates no failure',
@@ -164,9 +162,8 @@ export function leaderChangeIssues(
   if (firstMs === undefined || lastMs - firstMs > leaderChangeWindowMs) return [];
   return [
     {
-      kind: 'leader-flapping',
+      ...ofKind('leader-flapping'),
       object: 'server',
-      severity: 'high',
       id: '',
       name: '',
       what: 'The leader keeps changing',
@@ -188,9 +185,8 @@ export function replicationIssues(
   const { region, reason, sinceMs } = failure;
   return [
     {
-      kind: 'acl-replication-failing',
+      ...ofKind('acl-replication-failing'),
       object: 'server',
-      severity: 'high',
       ...self,
       what: `Server ${self.name} cannot replicate ACLs from region ${region}`,
       why: `${reason}. Tokens that were deleted there still work here`,
@@ -214,9 +210,8 @@ export function unreplicatingServerIssues(
   return servers
     .filter(({ authoritativeRegion }) => authoritativeRegion === region)
     .map(({ id, name }) => ({
-      kind: 'acl-replication-unconfigured',
+      ...ofKind('acl-replication-unconfigured'),
       object: 'server',
-      severity: 'high',
       id,
       name,
       what: `Server ${name} is not configured to replicate ACLs from region ${source}`,

@@ -12,6 +12,7 @@ import type { CrashProblem, InstanceProblem, JobView, Problem, Service } from '.
 import { isOutage, type ServiceReport, serviceReports } from '../status/status.ts';
 import { compareIssues, type Issue, isIssueActive } from './issue.ts';
 import { instancesText, jobCommand, jobIssueSubject, statusCommand } from './job-words.ts';
+import { ofKind } from './kinds.ts';
 import { rollbackTarget } from './releases.ts';
 
 /** How long a check must fail before a notification is sent, in milliseconds. Restarts and reloads cause shorter gaps. */
@@ -135,7 +136,7 @@ function givenUpIssue(service: Service, problem: InstanceProblem): Issue | undef
 
   const issue = {
     ...issueOf(service, problem),
-    kind: 'job-incomplete',
+    kind: 'job-incomplete' as const,
     what: `${instancesText(job, instances)} of ${nameOf(service)} failed and won't be replaced`,
     count: instances,
   };
@@ -205,7 +206,7 @@ export function requestIssues(view: JobView, failures: RequestFailures): Issue[]
     if (problem?.status !== 'degraded') return [];
     return {
       ...issueOf(service, problem),
-      kind: 'requests-failing',
+      ...ofKind('requests-failing'),
       why: problem.reason,
       ...requestTexts(service),
       notifyFromMs: problem.sinceMs + errorAlertDelayMs,

@@ -8,7 +8,7 @@ import type { StateReader } from '#state';
 import { shouldServe } from '../status/absence.ts';
 import type { JobView } from '../status/service.ts';
 import type { ServiceReport } from '../status/status.ts';
-import { type Issue, onlyService } from './issue.ts';
+import { type Issue, isSuppressed, onlyService } from './issue.ts';
 import { jobIssueSubject, servicesTitle, statusCommand } from './job-words.ts';
 
 /** Number of a group's nodes that are remembered. Only if all of these are unreachable are the others looked up. */
@@ -42,11 +42,8 @@ export function notServingIssues(
   others: readonly Issue[],
 ): Issue[] {
   const lasting = others.filter(({ fromMs, goneMs }) => fromMs === undefined && goneMs === undefined);
-  const explained = new Set(
-    lasting.filter(({ severity }) => severity === 'high').map(({ service }) => service),
-  );
   const found = reports.flatMap(({ service: { name }, outage }) => {
-    if (!outage || explained.has(name) || explained.has(undefined)) return [];
+    if (!outage || isSuppressed({ kind: 'job-down', service: name }, lasting)) return [];
     return outage.status === 'starting' && lasting.length > 0 ? [] : { name, ...outage };
   });
   return [...Map.groupBy(found, ({ status }) => status).values()].flatMap((same): Issue[] => {

@@ -4,6 +4,7 @@
 import { implicitlySharedVolumes, isProjectJob, sharedWriteAdvice } from '#model';
 import type { Issue } from './issue.ts';
 import { jobIssueSubject } from './job-words.ts';
+import { ofKind } from './kinds.ts';
 import type { RunningGroup } from './serving.ts';
 
 /** Returns one issue for each such volume, under the project that was created last. */
@@ -17,9 +18,8 @@ export function sharedWriteIssues(groups: readonly RunningGroup[]): Issue[] {
     if (!last || !other) return [];
     return {
       ...jobIssueSubject(last.job),
-      kind: 'volume-shared',
+      ...ofKind('volume-shared'),
       part: last.volume,
-      severity: 'low',
       what: `The projects ${other.job.ID} and ${last.job.ID} both write to the volume ${last.volume}`,
       why: 'their files give it the same name, and two writers can corrupt its data',
       next: sharedWriteAdvice,

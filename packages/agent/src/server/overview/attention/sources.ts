@@ -2,7 +2,7 @@
 // Finds everything that needs an operator's attention, regardless of who asks.
 
 import type { Job, Node, Requirement } from '@serai/api';
-import { activeCa, findCertSubject, lastLeader, replicationSource, type StateSnapshot } from '#state';
+import { activeCa, findCertSubject, jobKey, lastLeader, replicationSource, type StateSnapshot } from '#state';
 import { ingressRouteHealth } from '../../ingress/route-health.ts';
 import { ingressRoutes } from '../../ingress/routes.ts';
 import { unfinishedCaRotation, unfinishedLockouts } from '../../keyring/unfinished-lockouts.ts';
@@ -21,7 +21,7 @@ import { certificateIssues, tokenIssues } from './expiry.ts';
 import { gitSourceIssues } from './git-sources.ts';
 import { imageIssues } from './images.ts';
 import { ingressHostIssues, ingressNodeIssues, suppliedCertificateIssues } from './ingress.ts';
-import { type DetailSource, type Issue, isIssueActive } from './issue.ts';
+import { type DetailSource, type Issue, isIssueActive, isSuppressed } from './issue.ts';
 import { evaluationIssue, jobIssues } from './jobs.ts';
 import { heldVolumes } from './machines.ts';
 import { brokenLinkIssues, silentNodeIssue } from './nodes.ts';
@@ -141,29 +141,23 @@ export class IssueSources {
       ...found.flatMap(({ issues }) => withServiceLimit(issues, nowMs)),
       ...unreachableGroupIssues(state, groups, unreachable),
     ];
-    const subjectOf = ({ namespace, id, service }: Issue): string => JSON.stringify([namespace, id, service]);
-    const isOutage = (issue: Issue): boolean =>
-      issue.severity === 'high' && !issue.kind.startsWith('deployment-') && isIssueActive(issue, nowMs);
-    const explained = new Set(
-      causes
-        .filter(isOutage)
-        .flatMap((issue) => [issue, { ...issue, service: issue.group ?? issue.service }])
-        .map(subjectOf),
+    const jobOf = ({ namespace = '', id }: Issue): string => jobKey(namespace, id);
+    const active = Map.groupBy(
+      causes.filter((issue) => isIssueActive(issue, nowMs)),
+      jobOf,
     );
-    const isExplained = (issue: Issue): boolean =>
-      explained.has(subjectOf(issue)) || explained.has(subjectOf({ ...issue, service: undefined }));
     const failures = requestFailures(this.#context, state);
     const ofRequests = [...jobsWithFailures(state, failures)].flatMap((job) =>
       requestIssues(jobView(state, job), failures),
     );
-    return [
-      ...causes,
+    const others = [
       ...this.#ofSchedules(state),
-      ...ofRequests.filter((issue) => !explained.has(subjectOf(issue))),
-      ...this.#ofNames(state).filter((issue) => !isExplained(issue)),
+      ...ofRequests,
+      ...this.#ofNames(state),
       ...this.#concentration.issues(state, groups),
       ...sharedWriteIssues(groups),
     ];
+    return [...causes, ...others.filter((issue) => !isSuppressed(issue, active.get(jobOf(issue)) ?? []))];
   }
 
   all(state: StateSnapshot): readonly Issue[] {

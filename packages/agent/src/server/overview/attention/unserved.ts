@@ -33,6 +33,7 @@ import { type JobView, jobView } from '../status/service.ts';
 import { routesText } from './closed-routes.ts';
 import { type Issue, onlyService } from './issue.ts';
 import { jobIssueSubject, statusCommand } from './job-words.ts';
+import { ofKind } from './kinds.ts';
 
 /** How long a route or name may have no backend before it is listed, in milliseconds. A quick restart takes less. */
 const unservedGraceMs = 10_000;
@@ -214,7 +215,9 @@ function nameIssuesOf(view: JobView, empty: readonly string[]): Issue[] {
     const [name] = down.toSorted((a, b) => a.length - b.length);
     const outage = name === undefined ? undefined : outageOf(view, name);
     if (outage?.severity !== 'high') return [];
-    return [{ ...outage, kind: 'name-down', what: `The name ${name} of ${job.ID} has no ready instance` }];
+    return [
+      { ...outage, ...ofKind('name-down'), what: `The name ${name} of ${job.ID} has no ready instance` },
+    ];
   });
 }
 

@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// Keeps a group with its data: away from a volume that is being moved or restored, and from the copy that this left behind.
+// Keeps an instance with its data. Its volumes restrict its nodes in three cases:
+//
+// replicated   an instance whose copy is empty or outdated is not placed until it can't take the lead with that copy
+// relocated    after a move or restore, only the node that now has the volume is allowed, and none while that is under way
+// backed up    a single instance stays on the node of its Docker volume, since Docker would create an empty one elsewhere
+//
+// Example: `db` has moved from node a to node b. Node a keeps its old copy under the same name, but is refused with
+// "volume db is on another node".
 
-import type { Job, Node, TaskGroup } from '@serai/api';
+import type { Allocation, Job, Node, TaskGroup } from '@serai/api';
 import {
   allocIndex,
   backupBlockOf,
@@ -30,6 +37,15 @@ type LocationState = Pick<
   'node' | 'allocsIncludingPurged' | 'reportedChecks' | 'hostVolume' | 'volumeRecords'
 >;
 
+/** Returns why an instance must not run on a node, or undefined if it may. */
+type NodeCheck = (node: Node) => string | undefined;
+
+/** Whether a volume has ever been moved or restored. Other nodes may then have an outdated copy. */
+const isRelocated = (record: VolumeRecord): boolean => record.Generation > 0;
+
+/** Whether a move or restore is under way, and keeps all tasks away from a volume. */
+const isHeld = (record: VolumeRecord): boolean => volumeState(record).heldBy !== '';
+
 /**
  * Whether a group expects a volume of its own on every node that it runs on. The scheduler doesn't place by static and
  * Docker volumes, so only other groups can follow one of those to another node.
@@ -38,10 +54,7 @@ export const wantsVolumePerNode = (job: Job, group: TaskGroup): boolean =>
   isSystemLike(job.Type) || group.Count > 1;
 
 /** Returns a check for why an allocation's volumes keep it off a node, or undefined if they allow every node. */
-export function volumeLocationRule(
-  state: LocationState,
-  user: VolumeUser,
-): ((node: Node) => string | undefined) | undefined {
+export function volumeLocationRule(state: LocationState, user: VolumeUser): NodeCheck | undefined {
   const wait = replicaWait(state, user);
   if (wait !== undefined) return () => wait;
   const checks = volumeUses(user.job, user.group, user.name).flatMap(
@@ -51,28 +64,80 @@ export function volumeLocationRule(
   return (node) => checks.map((check) => check(node)).find((reason) => reason !== undefined);
 }
 
-/** A member with outdated data, or with none, could take the lead before the one that has the right data. */
+/** Returns the check for one volume of an instance, or undefined if that volume allows every node. */
+function locationCheck(state: LocationState, user: VolumeUser, use: VolumeUse): NodeCheck | undefined {
+  const records = (state.volumeRecords?.(user.job.Namespace, use.name) ?? []).filter(
+    (record) =>
+      isUseOf(use, { Kind: record.Kind, Name: use.name }) && (isHeld(record) || !isDeleted(state, record)),
+  );
+  if (records.some(isRelocated)) return relocatedVolumeCheck(state, user, use, records);
+
+  const backedUp = awaitedDockerVolume(state, user, use);
+  if (!backedUp) return undefined;
+  // A machine that was removed and has joined again has a new ID.
+  const hasVolume = ({ ID, Name }: Node): boolean =>
+    state.node(backedUp.NodeID) ? ID === backedUp.NodeID : Name === backedUp.NodeName;
+  return (node) => (hasVolume(node) ? undefined : volumeRefusal(use.name, 'elsewhere'));
+}
+
+/** Whether a record is that of a dynamic host volume which no longer exists. */
+const isDeleted = (state: LocationState, { ID, Kind }: VolumeRecord): boolean =>
+  Kind === 'host' && !state.hostVolume?.(ID);
+
+/** Returns why an instance of a replicated volume must wait for another one, which has the right data. */
 function replicaWait(state: LocationState, { job, group, name }: VolumeUser): string | undefined {
   const source = replicatedVolume(group)?.Source;
   if (source === undefined) return undefined;
-  const memberAt = (index: number) =>
+  const copyAt = (index: number) =>
     state.volumeRecords?.(job.Namespace, `${source}[${index}]`).find(({ ID }) => state.hostVolume?.(ID));
-  const members = Array.from({ length: group.Count }, (_, index) => memberAt(index));
+  const copies = Array.from({ length: group.Count }, (_, index) => copyAt(index));
   // Those beyond the count may be the only ones with data.
-  while (memberAt(members.length)) members.push(memberAt(members.length));
-  const own = members[allocIndex(name)];
-  const hasOrigin = (): boolean =>
-    state
-      .allocsIncludingPurged(job.Namespace, job.ID)
-      .some(
-        (alloc) =>
-          alloc.TaskGroup === group.Name &&
-          members[allocIndex(alloc.Name)]?.HasData &&
-          isHealthyReplica(state, alloc),
-      );
-  const isFirst = !own?.HasData && members.some((member) => member?.HasData) && !hasOrigin();
-  const mustWait = isFirst || (own && hasOutdatedFiles(own));
-  return mustWait ? volumeRefusal(`${source}[${allocIndex(name)}]`, 'replica-waiting') : undefined;
+  while (copyAt(copies.length)) copies.push(copyAt(copies.length));
+
+  const own = copies[allocIndex(name)];
+  const refusal = volumeRefusal(`${source}[${allocIndex(name)}]`, 'replica-waiting');
+  if (own && hasOutdatedFiles(own)) return refusal;
+  if (own?.HasData || !copies.some((copy) => copy?.HasData)) return undefined;
+
+  // Its own copy is empty, so it needs a running instance to copy the data from.
+  const servesData = (alloc: Allocation): boolean =>
+    alloc.TaskGroup === group.Name &&
+    Boolean(copies[allocIndex(alloc.Name)]?.HasData) &&
+    isHealthyReplica(state, alloc);
+  return state.allocsIncludingPurged(job.Namespace, job.ID).some(servesData) ? undefined : refusal;
+}
+
+/** Returns the check for a volume that was moved or restored. `records` are those of all volumes with its name. */
+function relocatedVolumeCheck(
+  state: LocationState,
+  user: VolumeUser,
+  use: VolumeUse,
+  records: readonly VolumeRecord[],
+): NodeCheck {
+  const { name } = use;
+  const isBeingRecreated = records.some((record) => isDeleted(state, record));
+  const elsewhere = volumeRefusal(name, isBeingRecreated ? 'held' : 'elsewhere');
+  const isSingle = !wantsVolumePerNode(user.job, user.group);
+  const mayStartEmpty = !isSingle && !records.some(isHeld);
+  const lastUsed = lastUsedBy(user, records);
+  const needsRelocatedVolume = isSingle && lastUsed !== undefined && isRelocated(lastUsed);
+
+  return (node) => {
+    const dynamicId = (use.kind === 'host' && node.HostVolumes?.[name]?.ID) || undefined;
+    const here = records.find(({ ID, Kind, NodeID }) =>
+      dynamicId ? ID === dynamicId : Kind !== 'host' && NodeID === node.ID,
+    );
+    // A dynamic host volume without a record has never been moved or restored.
+    if (!here) return dynamicId || mayStartEmpty ? undefined : elsewhere;
+    if (isHeld(here)) return volumeRefusal(name, 'held');
+    if (isReservedForDump(here) && writesWithoutLoader(user, use))
+      return `volume ${name} waits for a dump that this job cannot load: run its task with the backup recipe or restore_command, or restore the volume with -backup=empty`;
+
+    // A node may still report a dynamic host volume that has moved away.
+    if (dynamicId) return state.hostVolume?.(dynamicId)?.NodeID === node.ID ? undefined : elsewhere;
+    // A leftover, or another job's volume of that name, must not stand in for the one that was moved or restored.
+    return needsRelocatedVolume && !isRelocated(here) ? elsewhere : undefined;
+  };
 }
 
 /** Whether a task would write to a volume into which no task of its job can load a dump. */
@@ -94,7 +159,7 @@ export function awaitedDockerVolume(
     ({ Kind }) => Kind === 'docker',
   );
   const backedUp = records.filter(({ NodeID, Backups }) => NodeID !== '' && Backups.length > 0);
-  if (backedUp.length === 0 || records.some((record) => record.Generation > 0)) return undefined;
+  if (backedUp.length === 0 || records.some(isRelocated)) return undefined;
   const uses = volumeUses(job, group, name).filter((each) => isUseOf(each, volume));
   if (backupPolicyOf(uses).Mode === 'off') return undefined;
 
@@ -103,26 +168,28 @@ export function awaitedDockerVolume(
     .allocsIncludingPurged(job.Namespace, job.ID)
     .filter((alloc) => alloc.Name === name && hasWrittenTo(alloc, volume))
     .sort((a, b) => Number(isTerminal(a)) - Number(isTerminal(b)) || b.CreateIndex - a.CreateIndex);
-  const home = writer
+  const lastUsed = writer
     ? backedUp.find(({ NodeID }) => NodeID === writer.NodeID)
     : lastUsedBy({ job, group, name }, backedUp);
-  return home && mayReturn(state, { job, group, name }, home) ? home : undefined;
+  return lastUsed && mayRunAtVolume(state, { job, group, name }, lastUsed) ? lastUsed : undefined;
 }
 
 /** Whether a group's own constraints let it run on a volume's machine. Otherwise it would wait forever. */
-function mayReturn(state: LocationState, { job, group }: VolumeUser, home: VolumeRecord): boolean {
+function mayRunAtVolume(state: LocationState, { job, group }: VolumeUser, volume: VolumeRecord): boolean {
   const constraints = [...(job.Constraints ?? []), ...groupConstraints(group)];
-  const node = state.node(home.NodeID);
+  const node = state.node(volume.NodeID);
   // A removed machine is known only by its name, and a group that names its machine needs no other rule.
   if (!node)
-    return Boolean(home.NodeName) && !constraints.some((each) => isUnique(each) && each.Operand !== '!=');
+    return Boolean(volume.NodeName) && !constraints.some((each) => isUnique(each) && each.Operand !== '!=');
 
   // A node lacks some attributes while a daemon is down.
   const context = { region: job.Region };
-  const lasting = constraints.filter(
+  const decidable = constraints.filter(
     ({ LTarget }) => !LTarget.startsWith('${attr.') || targetReader(LTarget, context)(node) !== undefined,
   );
-  return jobTargetsNode(job, node) && !constraintChecks(lasting, context).some((check) => check.refuse(node));
+  return (
+    jobTargetsNode(job, node) && !constraintChecks(decidable, context).some((check) => check.refuse(node))
+  );
 }
 
 /** Returns the existing volume that a group used last. */
@@ -133,45 +200,4 @@ function lastUsedBy({ job, group }: VolumeUser, records: readonly VolumeRecord[]
         NodeID !== '' && LastUser?.JobID === job.ID && LastUser.TaskGroup === group.Name,
     )
     .sort((a, b) => (b.LastUser?.CreateIndex ?? 0) - (a.LastUser?.CreateIndex ?? 0))[0];
-}
-
-const isHeld = (record: VolumeRecord): boolean => volumeState(record).heldBy !== '';
-
-function locationCheck(
-  state: LocationState,
-  user: VolumeUser,
-  use: VolumeUse,
-): ((node: Node) => string | undefined) | undefined {
-  const { job, group } = user;
-  const { name } = use;
-  const records = (state.volumeRecords?.(job.Namespace, name) ?? []).filter(
-    (record) =>
-      isUseOf(use, { Kind: record.Kind, Name: name }) &&
-      (record.Kind !== 'host' || isHeld(record) || state.hostVolume?.(record.ID)),
-  );
-  if (!records.some((record) => record.Generation > 0)) {
-    const home = awaitedDockerVolume(state, user, use);
-    if (!home) return undefined;
-    const isHome = ({ ID, Name }: Node): boolean =>
-      state.node(home.NodeID) ? ID === home.NodeID : Name === home.NodeName;
-    return (node) => (isHome(node) ? undefined : volumeRefusal(name, 'elsewhere'));
-  }
-  const isReturning = records.some(({ ID, Kind }) => Kind === 'host' && !state.hostVolume?.(ID));
-  const elsewhere = volumeRefusal(name, isReturning ? 'held' : 'elsewhere');
-  const mustFollow = !wantsVolumePerNode(job, group) || records.some(isHeld);
-  const own = lastUsedBy(user, records);
-  // A leftover, or another job's volume of that name, must not stand in for one that is moved or awaits its restore.
-  const needsOwn = own !== undefined && own.Generation > 0 && !wantsVolumePerNode(job, group);
-  return (node) => {
-    const id = (use.kind === 'host' && node.HostVolumes?.[name]?.ID) || '';
-    const here = records.find((record) =>
-      id === '' ? record.Kind !== 'host' && record.NodeID === node.ID : record.ID === id,
-    );
-    if (here && isHeld(here)) return volumeRefusal(name, 'held');
-    if (here && isReservedForDump(here) && writesWithoutLoader(user, use))
-      return `volume ${name} waits for a dump that this job cannot load: run its task with the backup recipe or restore_command, or restore the volume with -backup=empty`;
-    if (id !== '') return here && state.hostVolume?.(id)?.NodeID !== node.ID ? elsewhere : undefined;
-    if (here && needsOwn && here.Generation === 0) return elsewhere;
-    return !here && mustFollow ? elsewhere : undefined;
-  };
 }

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { make, ServiceRun, TaskBackup, VolumeRequest } from '@serai/api';
 import { mockJob, mockTask, mockTaskGroup } from '#testing';
-import { volumeAccessAdvice, withVolumeAccess, writableVolumeScope } from './run-volumes.ts';
+import { volumeAccessAdvice, volumeSharingOf, withVolumeAccess } from './run-volumes.ts';
 
 const Config = {
   command: 'postgres',
@@ -21,7 +21,7 @@ const run = (command: string, VolumeAccess = '') =>
 test("a run's volume access overrides the guess both ways, and the guess names it", () => {
   const runs = [run('postgres'), run('postgres', 'rw'), run('start.sh'), run('start.sh', 'ro')];
   const outcomes = runs.map((each) => {
-    const SharesVolumes = writableVolumeScope(job, each, true);
+    const SharesVolumes = volumeSharingOf(job, each, true);
     const [advice] = volumeAccessAdvice(job, each, { SharesVolumes, IsAttached: false });
     return [SharesVolumes, advice?.match(/-volume-access=(..)/)?.[1]];
   });
@@ -31,7 +31,7 @@ test("a run's volume access overrides the guess both ways, and the guess names i
     ['all', 'ro'],
     ['others', undefined],
   ]);
-  assert.throws(() => writableVolumeScope(job, run('psql', 'yes'), true), /"ro" or "rw"/);
+  assert.throws(() => volumeSharingOf(job, run('psql', 'yes'), true), /"ro" or "rw"/);
 });
 
 test('a read-only run can write to no host volume, Docker volume or path', () => {

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// Decides whether a one-off run of a Compose service may write to its volumes. Pure.
+// Decides whether a one-off run of a Compose service may write to the volumes that the service itself writes to. Pure.
+//
+// Example: `db` runs `postgres`. Then `compose run db psql` may write to its volume, but `compose run db postgres` gets
+// it read-only, because a second server would corrupt the data. `-volume-access` overrides either guess.
 
 import type { Job, ServiceRun, Static, Task } from '@serai/api';
 import { AppError } from '#base';
@@ -8,12 +11,30 @@ import { isOwnCommand } from './own-command.ts';
 
 type Run = Static<typeof ServiceRun>;
 
-/** Returns whose single-writer volumes a run may write to: those of `all` services, or only of the `others`. */
-export function writableVolumeScope(job: Job, run: Run, isRunning: boolean): 'all' | 'others' {
-  if (!run.VolumeAccess) return (isOwnCommand(job, run) ?? isRunning) ? 'others' : 'all';
-  if (!['ro', 'rw'].includes(run.VolumeAccess))
-    throw new AppError('invalid', 'VolumeAccess must be "ro" or "rw"');
-  return run.VolumeAccess === 'rw' ? 'all' : 'others';
+/** The values of `OneOffMode.SharesVolumes`. With either, a run may write to the volumes of the other services. */
+export const volumeSharing = {
+  /** It may also write to its own service's volumes while that runs. */
+  besideService: 'all',
+  /** It gets those read-only while its service runs, and otherwise is their only writer. */
+  notBesideService: 'others',
+} as const;
+
+/** Returns how a run shares volumes. `isRunning` is whether its service has an instance. @throws AppError */
+export function volumeSharingOf(job: Job, run: Run, isRunning: boolean): string {
+  return mayWriteBesideService(job, run, isRunning)
+    ? volumeSharing.besideService
+    : volumeSharing.notBesideService;
+}
+
+function mayWriteBesideService(job: Job, run: Run, isRunning: boolean): boolean {
+  if (run.VolumeAccess === 'rw') return true;
+  if (run.VolumeAccess === 'ro') return false;
+  if (run.VolumeAccess) throw new AppError('invalid', 'VolumeAccess must be "ro" or "rw"');
+
+  const startsServiceAgain = isOwnCommand(job, run);
+  // The service's command is unknown, so any run could be a second instance of it.
+  if (startsServiceAgain === undefined) return !isRunning;
+  return !startsServiceAgain;
 }
 
 /** Suggests `-volume-access` for a one-off run whose access to a running instance's volumes was guessed from its command. */
@@ -23,7 +44,7 @@ export function volumeAccessAdvice(
   mode: Job['OneOffMode'],
 ): string[] {
   if (VolumeAccess || !mode) return [];
-  if (mode.SharesVolumes !== 'all')
+  if (mode.SharesVolumes !== volumeSharing.besideService)
     return [`unless this command starts a second ${Service}, pass -volume-access=rw to let it write`];
 
   const backup = findServiceTask(job, Service)?.Backup;

@@ -36,7 +36,7 @@ import { admitConvertedFiles, checkJobBelongsToProject } from './converted-files
 import { mergeValues, type ValueSources } from './merge-values.ts';
 import { isOwnCommand } from './own-command.ts';
 import { projectJob } from './rollout.ts';
-import { volumeAccessAdvice, withVolumeAccess, writableVolumeScope } from './run-volumes.ts';
+import { volumeAccessAdvice, volumeSharing, volumeSharingOf, withVolumeAccess } from './run-volumes.ts';
 
 type Request = Args<typeof Project_Run>;
 
@@ -61,7 +61,7 @@ export async function runService(
     .activeAllocsIncludingPurged(Namespace, ID)
     .some((alloc) => alloc.TaskGroup === Run.Service && !isTerminal(alloc));
   const mode = supportedMode(state, parent, {
-    SharesVolumes: writableVolumeScope(parent, Run, isRunning),
+    SharesVolumes: volumeSharingOf(parent, Run, isRunning),
     IsAttached: Run.Attach && guard.has('alloc-exec'),
   });
   const IsAttached = mode?.IsAttached === true;
@@ -109,7 +109,10 @@ export function scheduledRunJob(
   { id, service }: Record<'id' | 'service', string>,
 ): Job {
   const run = make(ServiceRun, { Service: service });
-  const mode = supportedMode(state, parent, { SharesVolumes: 'others', IsAttached: false });
+  const mode = supportedMode(state, parent, {
+    SharesVolumes: volumeSharing.notBesideService,
+    IsAttached: false,
+  });
   const config = driverOverrides(parent, run, false);
   return oneOffJob(parent, id, { ...run, Group: '', Task: service, mode, config }).job;
 }

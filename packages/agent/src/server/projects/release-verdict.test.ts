@@ -11,6 +11,7 @@ import {
   type TaskGroup,
   TaskState,
 } from '@serai/api';
+import { must } from '#base';
 import { mockAlloc, mockJob, mockTaskGroup, TestState } from '#testing';
 import { serviceReports } from '../overview/status/status.ts';
 import { releaseVerdicts } from './release-verdict.ts';
@@ -45,6 +46,13 @@ test('a service between two crashes is unhealthy, unlike one that has recovered,
   assert.equal(verdictAt(106, [instance(100, 104, 105)]), undefined);
   assert.equal(verdictAt(907, [instance(100, 900, 901, 905, 906)]), undefined);
   assert.equal(verdictAt(705, [instance(100, 400, 401, 700, 701)]), undefined);
+});
+
+test('a service that keeps exiting with 0 at once is unhealthy, as in its status', () => {
+  const looping = instance(100, 104, 105, 109, 111);
+  const web = must(looping.TaskStates?.['web'], 'task');
+  const Events = (web.Events ?? []).map((event) => ({ ...event, ExitCode: 0 }));
+  assert.equal(verdictAt(114, [{ ...looping, TaskStates: { web: { ...web, Events } } }]), 'unhealthy');
 });
 
 test('an instance that does not work is starting until its first health report or crash, and unhealthy after that', () => {

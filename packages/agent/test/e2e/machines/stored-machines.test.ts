@@ -4,6 +4,7 @@
 
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
+import { skipUnlessNightly } from '#testing';
 import { ArchivedMachine } from '../../released/stored/machine.ts';
 import { type Recipe, recipes } from '../../released/stored/recipes.ts';
 import { archivePath } from '../../released/stored/state.ts';
@@ -49,7 +50,8 @@ async function openMachine(t: TestContext, archive: string, workloads: readonly 
     await assert.rejects(machine.shell('serai var get later'), /not found/i);
     await untilSameAllocations();
 
-    if (workloads.includes(backups))
+    // In CI, the restore of the cluster covers the volume's backup.
+    if (workloads.includes(backups) && !skipUnlessNightly())
       await keepsData(`echo damaged >$(grep -l shop--data-canary /var/lib/serai/host_volumes/*/file)
         serai volume restore -yes shop--data`);
 

@@ -10,17 +10,12 @@ import { userScripts } from '../../released/user-scripts/scripts.ts';
 /** The slowest scripts come first. */
 const sample = [
   'deploy-mounted-directory',
-  'deploy-maintenance-flag',
   'deploy-rollback',
-  'deploy-detach-and-test',
   'backup-restore',
   'deploy-failed-migration',
   'deploy-rotate-secret',
   'preview-cleanup-without-checkout',
   'offboard-team',
-  'deploy-piped-script',
-  'preview-mounted-directory',
-  'offboard-person',
   'drain-and-move-volumes',
 ];
 

@@ -12,6 +12,7 @@ test(`apps of ${lastRelease} keep serving on three servers`, { skip: skipWithout
   UpgradeTrial.run(t, { servers: 3 }, async (trial) => {
     await trial.backUp('setup');
     await trial.install('current', ['m1', 'm2']);
+    await trial.lead('m1');
     await trial.waitAMinute();
     await trial.change(lastRelease, apps);
     await trial.install(lastRelease, ['m1', 'm2']);
@@ -19,8 +20,8 @@ test(`apps of ${lastRelease} keep serving on three servers`, { skip: skipWithout
     await trial.scale(lastRelease);
     await trial.backUp('run');
 
-    // Once all servers are upgraded, there is no way back.
     await trial.install('current');
+    await trial.finishMigrations();
     await trial.waitAMinute();
     await trial.resubmit('current');
     await trial.change('current', apps);

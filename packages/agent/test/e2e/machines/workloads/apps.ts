@@ -36,13 +36,11 @@ async function composeShop(cluster: ReleaseCluster): Promise<App> {
   };
 }
 
-/** Deploys version 1 of each app. */
-export async function deployApps(
-  cluster: ReleaseCluster,
-): Promise<Record<'shop' | 'blog' | 'site' | 'relay', App>> {
+/** Deploys version 1 of each app. The shop needs the tutorial's images. */
+export async function deployApps(cluster: ReleaseCluster, hasShop: boolean): Promise<App[]> {
   const { machines } = cluster;
   cpSync(import.meta.dirname, join(machines.visitor.home, 'team'), { recursive: true });
-  const shop = await composeShop(cluster);
+  const shops = hasShop ? [await composeShop(cluster)] : [];
   const blog: App = {
     name: 'blog',
     port: 8088,
@@ -55,7 +53,7 @@ export async function deployApps(
     submit: (version) => cluster.deployer(`serai job run -var release=${version} site.nomad.hcl`),
   };
   await cluster.deployer('serai var put nomad/jobs/site key=hunter2');
-  await Promise.all([shop, blog, site].map((app) => app.submit(1)));
+  await Promise.all([...shops, blog, site].map((app) => app.submit(1)));
   const inStore = (script: string): Promise<string> =>
     machines.shell(`docker exec $(docker ps -qf name=store) sh -c '${script}'`);
   await inStore('echo post >/data/index.html');
@@ -69,5 +67,5 @@ export async function deployApps(
       cluster.deployer(`serai job run -var release=${version} -var 'command=${command}' relay.nomad.hcl`),
   };
   await relay.submit(1);
-  return { shop, blog, site, relay };
+  return [...shops, blog, site, relay];
 }

@@ -27,11 +27,11 @@ const deployPolicy = `namespace "team" {
 node { policy = "read" }
 host_volume "team*" { policy = "write" }`;
 
-interface ClusterLayout {
+export interface ClusterLayout {
   readonly servers: number;
   /** The number of further nodes, which are no servers. */
   readonly clients?: number;
-  /** Whether to leave out the tutorial's images, which take a while to make. */
+  /** Whether to leave out the tutorial's images and backup target, which take a while to make. */
   readonly onlyBusybox?: boolean;
 }
 
@@ -54,7 +54,7 @@ export class ReleaseCluster {
     const { servers, clients = 0, onlyBusybox } = layout;
     const machines = await TutorialMachines.boot(t, {
       nodes: servers + clients,
-      hasBackupTarget: servers > 1,
+      hasBackupTarget: servers > 1 && !onlyBusybox,
     });
     // The nodes don't get the first image of the list.
     await startDocker(t, machines, [...(onlyBusybox ? [busybox] : images()), busybox]);

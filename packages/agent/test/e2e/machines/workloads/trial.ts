@@ -8,7 +8,7 @@ import { lastRelease } from '../../../released/old-program.ts';
 import { holds } from '../stage/mesh.ts';
 import { skipWithoutTutorialMachines } from '../stage/tutorial.ts';
 import { deployApps } from './apps.ts';
-import { type Release, ReleaseCluster } from './cluster.ts';
+import { type ClusterLayout, type Release, ReleaseCluster } from './cluster.ts';
 import { ingressCaFile, Visitors } from './visitors.ts';
 
 /** Returns the reason to skip a trial, or false. */
@@ -43,18 +43,25 @@ export class UpgradeTrial {
   /** Deploys the apps with the last release, runs `steps` under load, and checks the acknowledged rows. */
   static async run(
     t: TestContext,
-    { servers }: { readonly servers: number },
+    layout: ClusterLayout,
     steps: (trial: UpgradeTrial) => Promise<void>,
   ): Promise<void> {
-    const cluster = await ReleaseCluster.start(t, lastRelease, { servers });
+    const cluster = await ReleaseCluster.start(t, lastRelease, layout);
     await cluster.machines.withLogs(t, async () => {
-      const apps = await deployApps(cluster);
-      await cluster.operator(`serai ingress ca >${ingressCaFile}; serai operator snapshot save before.snap`);
-      const visitors = Object.values(apps).map((app) => new Visitors(cluster.machines, app));
+      const apps = await deployApps(cluster, !layout.onlyBusybox);
+      await cluster.operator(`serai ingress ca >${ingressCaFile}`);
+      const visitors = apps.map((app) => new Visitors(cluster.machines, app));
       const trial = new UpgradeTrial(t, cluster, visitors);
       await Promise.all(visitors.map((each) => each.failures()));
       trial.#processes = await cluster.processes();
-      for (const task of ['postgres -h', '/store-', '/web-', ':9001', ':8080', '-p 8089'])
+      for (const task of [
+        ...(layout.onlyBusybox ? [] : ['postgres -h']),
+        '/store-',
+        '/web-',
+        ':9001',
+        ':8080',
+        '-p 8089',
+      ])
         assert.ok(trial.#processes.join().includes(task), `${task} is not among ${trial.#processes}`);
       await steps(trial);
       for (const each of visitors) t.diagnostic(`${each.app.name}: ${await each.leave()} good responses`);
@@ -84,8 +91,59 @@ export class UpgradeTrial {
 
   /** Replaces the agents of these machines, or of all, one at a time. */
   async install(release: Release, names?: readonly string[]): Promise<void> {
+    if (release === lastRelease)
+      assert.ok(!(await this.#hasNewSchema()), 'the schema version is already raised');
     for (const node of this.#cluster.machines.nodes.filter(({ name }) => names?.includes(name) ?? true))
       await this.#step(`${node.name} changes to ${release}`, () => this.#cluster.install(node, release));
+  }
+
+  /** Makes a server the leader. */
+  lead(name: string): Promise<void> {
+    const { address } = this.#cluster.machines.nodes.find((each) => each.name === name) ?? assert.fail(name);
+    return this.#step(`${name} leads`, () =>
+      holds(`${name} leads`, () =>
+        this.#cluster.operator(`serai operator raft transfer-leadership -peer-address=${address}:4647
+          serai operator raft list-peers | grep ' ${address}:4647 .* leader '
+          serai job status`),
+      ),
+    );
+  }
+
+  /** Waits until the leader has raised the schema version. There is then no way back. */
+  finishMigrations(): Promise<void> {
+    return this.#step('the schema version is raised', () =>
+      holds('the leader logs it', () => this.#hasNewSchema()),
+    );
+  }
+
+  async #hasNewSchema(): Promise<boolean> {
+    const { machines } = this.#cluster;
+    const logs = await Promise.all(
+      machines.nodes.map(({ name }) => machines.shell('cat /var/lib/serai/log/serai.log', name)),
+    );
+    return logs.some((log) => log.includes('the state has a new schema version'));
+  }
+
+  /** Starts a task on every node, reads its secret with `alloc exec`, and stops it. */
+  probe(cli: Release): Promise<void> {
+    const cluster = this.#cluster;
+    const running = `serai job allocs -t '{{range .}}{{if eq .ClientStatus "running"}}{{.ID}} {{end}}{{end}}' probe`;
+    return this.#step(`the ${cli} CLI runs a task on every node`, async () => {
+      cluster.cli = cli;
+      await cluster.deployer(
+        `serai var put -force nomad/jobs/probe key=${cli}; serai job run -detach probe.nomad.hcl`,
+      );
+      await holds('every node runs it', async () =>
+        assert.equal(
+          await cluster.deployer(
+            `for id in $(${running}); do serai alloc exec $id /bin/busybox cat /local/key; done`,
+          ),
+          `${cli}\n`.repeat(cluster.machines.nodes.length),
+        ),
+      );
+      await cluster.deployer('serai job stop -detach probe');
+      await holds('it has stopped', async () => assert.equal((await cluster.deployer(running)).trim(), ''));
+    });
   }
 
   /** Leaves time for late effects, such as those of checks, templates and repairs. */

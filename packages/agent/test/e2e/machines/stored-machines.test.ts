@@ -70,7 +70,7 @@ async function restoreCluster(
   ]);
   await machine.withLog(async () => {
     await machine.shell(
-      "grep -o 'serai-recovery-\\w*' backup-setup.txt | serai restore -key-file=- /var/lib/offsite/cluster",
+      "grep -o 'serai-recovery-\\w*' backup-setup.txt | serai restore -yes -key-file=- /var/lib/offsite/cluster",
     );
     await untilWhole(machine, workloads);
   });

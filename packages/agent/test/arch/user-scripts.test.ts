@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// CI runs only a sample of the users' scripts, so check here that all scripts, the recording and the intended differences agree.
+// CI doesn't run the users' scripts, so check here that they, the recording and the intended differences agree.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

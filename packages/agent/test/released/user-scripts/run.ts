@@ -10,7 +10,7 @@ import { writeFileSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { parseArgs } from 'node:util';
 import { lastRelease } from '../old-program.ts';
-import { compareWithRecording } from './compare.ts';
+import { differences } from './differences.ts';
 import { play, skipWithoutUserScripts } from './play.ts';
 import { outcomesPath, recordedOutcomes, userScripts } from './scripts.ts';
 
@@ -33,5 +33,16 @@ async function record(t: TestContext): Promise<void> {
   writeFileSync(outcomesPath, `${JSON.stringify(outcomes, names, 2)}\n`);
 }
 
+async function compare(t: TestContext): Promise<void> {
+  const recorded = recordedOutcomes();
+  await play(t, 'current', scripts, ({ name, outcome, log }) =>
+    t.test(name, () => {
+      const expected = differences[name]?.today ?? recorded[name];
+      const message = `expected ${JSON.stringify(expected)}, but got ${JSON.stringify(outcome)}\n${log}`;
+      assert.deepEqual(outcome, expected, message);
+    }),
+  );
+}
+
 if (values.record) test(`records the outcomes of ${lastRelease}`, options, record);
-else test('user scripts keep their outcomes', options, (t) => compareWithRecording(t, scripts));
+else test('user scripts keep their outcomes', options, compare);

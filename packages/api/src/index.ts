@@ -2,7 +2,6 @@
 // Nomad's API objects, each declared once, and a decoder that follows Go's rules. Runs in Node and in browsers, so it
 // must not depend on Node or the DOM.
 
-export * from './agent-capabilities.ts';
 export * from './client/index.ts';
 export * from './consul-names.ts';
 export * from './decode.ts';
@@ -10,6 +9,7 @@ export * from './diff-values.ts';
 export * from './duration.ts';
 export * from './exact-json.ts';
 export * from './invitations.ts';
+export * from './node-features.ts';
 export * from './objects/acl.ts';
 export * from './objects/acl-session.ts';
 export * from './objects/agent-tls.ts';
@@ -61,6 +61,7 @@ export * from './objects/variable.ts';
 export * from './objects/volume.ts';
 export * from './permissions/index.ts';
 export * from './plain-secret.ts';
+export * from './previous-release.ts';
 export * from './route-urls.ts';
 export * from './routes/index.ts';
 export * from './rpc/index.ts';

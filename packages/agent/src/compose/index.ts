@@ -24,7 +24,7 @@ export { commandWords, isCutCommand } from './read/values.ts';
 export { changedMountWarnings, remotePathWarnings } from './release/changed-mounts.ts';
 export { composeConfig } from './release/config.ts';
 export { composeJobOf } from './release/converted-job.ts';
-export { checkServersSupport, findComposeDefaults } from './release/defaults.ts';
+export { findComposeDefaults } from './release/defaults.ts';
 export { composeDown } from './release/down.ts';
 export type { UpRequest } from './release/existing-project.ts';
 export { hostSettingNotes } from './release/host-settings.ts';
@@ -35,7 +35,6 @@ export { selectServices, writesSharedData } from './release/selection.ts';
 export {
   type ComposeSession,
   checkComposeOwner,
-  checkServersSupportProjects,
   findComposeJob,
   groupOfService,
   requireComposeJob,

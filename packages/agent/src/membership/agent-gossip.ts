@@ -25,7 +25,7 @@ import {
   parseJoinAddress,
 } from '#gossip';
 import type { TlsStore } from '#pki';
-import type { Server, ServerGossip, ServerOptions } from '#server';
+import { type Server, type ServerGossip, type ServerOptions, versionProblem } from '#server';
 import { clusterMetadata, ensureCluster } from '#state';
 import { type JoinAttempts, joinWithRetry } from './joiner.ts';
 import { openKeyring } from './keyring-source.ts';
@@ -87,6 +87,8 @@ export class AgentGossip {
   #lineage = 0;
   /** A join is in progress. */
   #searching = false;
+  /** Describes a server that was refused for its version. */
+  #oldServer: string | undefined;
 
   constructor(options: AgentGossipOptions, deps: AgentGossipDependencies) {
     this.#options = options;
@@ -141,8 +143,7 @@ export class AgentGossip {
         log,
         metrics,
         keyring,
-        refuses: (_name, tags) =>
-          memberRejection(tags, { region: server.region, clusterId: this.#members.known.clusterId }),
+        refuses: (name, tags) => this.#rejection(name, tags),
         onTrial: lacksClusterId,
       },
     );
@@ -150,9 +151,10 @@ export class AgentGossip {
     this.#running = { gossip, keyring };
     gossip.onChange((change) => this.#remember(change));
     const { startJoin, retryJoin } = settings.join;
-    if (startJoin.length > 0) await gossip.join(startJoin);
     const before = known.left && !settings.rejoinAfterLeave ? [] : known.gossip;
-    this.#members.update({ left: false });
+    if (known.version !== server.version.serai) await this.#refuseOldPool([...retryJoin, ...before]);
+    if (startJoin.length > 0) await gossip.join(startJoin);
+    this.#members.update({ left: false, version: server.version.serai });
     if (retryJoin.length > 0) this.#joinOthers(retryJoin, { max: settings.join.retryMax });
     // The configured servers may be gone, while the last known ones are still there.
     // A server that is found at a new address makes the remembered ones obsolete.
@@ -160,6 +162,23 @@ export class AgentGossip {
     if (before.length > 0) this.#joinOthers(before, { max: 0, isDone });
     if (before.length > 0 && known.rpc.length > 0)
       this.#tasks.run('search the subnet', (signal) => this.#searchSubnet(signal));
+  }
+
+  #rejection(name: string, tags: Member['tags']): string | undefined {
+    const { clusterId } = this.#members.known;
+    const rejection = memberRejection(tags, { region: this.#options.server.region, clusterId });
+    if (versionProblem(tags['serai'])) this.#oldServer = `server ${name} ${rejection}`;
+    return rejection;
+  }
+
+  /**
+   * Ends the first start of a new version among servers that are too old, before it opens the state. Gossip would keep
+   * them apart, but etcd would not: as the leader, this server would refuse their nodes and replace all tasks.
+   */
+  async #refuseOldPool(addresses: readonly string[]): Promise<void> {
+    await this.gossip.join([...new Set(addresses)]).catch(() => {});
+    if (this.#oldServer)
+      throw new AppError('invalid', `${this.#oldServer}. This server has not changed the cluster state`);
   }
 
   /** Announces this server on its subnet until it meets another, since all of them may have new addresses. */

@@ -22,9 +22,11 @@ interface KnownMembers {
   readonly gossip: readonly string[];
   /** The RPC addresses of the servers in the same region, as `host:port`. */
   readonly rpc: readonly string[];
+  /** The version of Serai with which this server last started. */
+  readonly version: string;
 }
 
-const nobody: KnownMembers = { clusterId: '', left: false, gossip: [], rpc: [] };
+const nobody: KnownMembers = { clusterId: '', left: false, gossip: [], rpc: [], version: '' };
 
 /** The file in which a server stores its peers' addresses and its cluster ID. */
 export class MembersFile {
@@ -80,6 +82,7 @@ const StoredMembers = struct('KnownMembers', {
   left: bool,
   gossip: list(str),
   rpc: list(str),
+  version: str,
 });
 
 /**
@@ -87,11 +90,12 @@ const StoredMembers = struct('KnownMembers', {
  * @throws if it is not JSON or a field has the wrong type
  */
 export function parseKnownMembers(json: string): KnownMembers {
-  const { clusterId, left, gossip, rpc } = decode(StoredMembers, JSON.parse(json));
+  const { clusterId, left, gossip, rpc, version } = decode(StoredMembers, JSON.parse(json));
   return {
     clusterId,
     left,
     gossip: gossip?.slice(0, maxAddresses) ?? [],
     rpc: rpc?.slice(0, maxAddresses) ?? [],
+    version,
   };
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The Nomad-compatible gossip tags that servers publish, and the rules for admitting a member by its tags.
 
-import type { ServerOptions } from '#server';
+import { type ServerOptions, upgradeAdvice, versionProblem } from '#server';
 import { currentSchemaVersion } from '#state';
 
 type Tags = Readonly<Record<string, string>>;
@@ -73,7 +73,8 @@ export function memberRejection(tags: Tags, own: ClusterIdentity): string | unde
   if (region === own.region && cluster !== '' && own.clusterId !== '' && cluster !== own.clusterId) {
     return `belongs to another cluster that also calls itself region ${JSON.stringify(region)} (${cluster}, not ${own.clusterId})`;
   }
-  return undefined;
+  const problem = versionProblem(serai);
+  return problem && `${problem}: ${upgradeAdvice}`;
 }
 
 /**

@@ -5,8 +5,9 @@
 import { createHash } from 'node:crypto';
 import { type Node, seraiVersion } from '@serai/api';
 
-/** Whether a node runs Nomad's client rather than Serai's, which sets the `serai.version` attribute. */
-export const isNomadNode = (node: Pick<Node, 'Attributes'>): boolean => seraiVersion(node) === undefined;
+/** Whether a node runs Nomad's client rather than Serai's, which sets `serai.version`. A missing node counts too. */
+export const isNomadNode = (node: Pick<Node, 'Attributes'> | undefined): boolean =>
+  seraiVersion(node) === undefined;
 
 /** Prefix of node attributes and meta keys that are unique to a node, and so are left out of its computed class. */
 export const uniquePrefix = 'unique.';

@@ -2,7 +2,7 @@
 // Takes bare hosts into a cluster, and creates the cluster if there is none. It never resets or upgrades an agent.
 
 import { isIPv4 } from 'node:net';
-import { ApiError, networkNoteLabels, predates } from '@serai/api';
+import { ApiError, networkNoteLabels } from '@serai/api';
 import { retry, shellQuote, UsageError } from '#base';
 import { chooseAddress, privateNetworkWarnings, probe, targetsOf } from './addresses.ts';
 import type { Cluster, Machine, Members, Session } from './dependencies.ts';
@@ -68,8 +68,8 @@ export async function addMachines(
   const members = request.connected || seed ? await patiently(session, () => cluster.members()) : undefined;
   const { steps, warnings } = await planSteps(session, machines, request, members);
   refuseProblems(steps, ({ action, facts }) =>
-    action === 'readdress' && (facts.version === '' || predates(facts.version, 'addressChange'))
-      ? ['it needs another address, which its release cannot change: first run "serai machine upgrade"']
+    action === 'readdress' && facts.version === ''
+      ? ['it needs another address, but has no Debian package: run "serai up -advertise=<address>" there']
       : [],
   );
 

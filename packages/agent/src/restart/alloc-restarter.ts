@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Restarts one allocation and waits for the result: through the leader's restart queue, or directly for batch jobs and
-// older agents.
+// Nomad's agents.
 
 import {
   type Allocation,
@@ -106,7 +106,7 @@ export class AllocRestarter {
     });
   }
 
-  /** Queues a rolling restart on the servers and returns its ID. Undefined for batch jobs and older agents. */
+  /** Queues a rolling restart on the servers and returns its ID. Undefined for batch jobs and Nomad's agents. */
   async #queue(
     alloc: AllocListStub,
     of: { names: readonly string[]; batchSize: number },
@@ -127,7 +127,7 @@ export class AllocRestarter {
     } catch (error) {
       if (!isUnsupported(error)) throw error;
       if (!this.#hasWarned)
-        this.#restart.progress.line('Not waiting for health: an agent is too old for rolling restarts');
+        this.#restart.progress.line("Not waiting for health: Nomad's agents have no rolling restarts");
       this.#hasWarned = true;
       return undefined;
     }
@@ -230,7 +230,7 @@ export class AllocRestarter {
   }
 }
 
-/** An older agent lacks the route and takes the request for a job registration without a job. An older server lacks the RPC. */
+/** Nomad's agent lacks the route and takes the request for a job registration without a job. Its server lacks the RPC. */
 function isUnsupported(error: unknown): boolean {
   if (!(error instanceof ApiError)) return false;
   return (

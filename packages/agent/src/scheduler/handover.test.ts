@@ -2,10 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { AllocDeploymentStatus, capabilityAttributes, type Job, make, type Node } from '@serai/api';
+import { AllocDeploymentStatus, type Job, make, type Node } from '@serai/api';
 import { must } from '#base';
 import { canonicalizeJob, validateJob } from '#model';
-import { mockNode, mockTask, SchedulerHarness } from '#testing';
+import { mockAlloc, mockNode, mockTask, SchedulerHarness, seraiAttributes } from '#testing';
+import { hostVolumeError } from './feasible/host-volumes.ts';
 import { evaluateNodePlan } from './node-plan.ts';
 
 function jobOf(
@@ -24,13 +25,13 @@ function jobOf(
   return canonicalizeJob({ ID, Name: ID, TaskGroups: [group] });
 }
 
-function nodeOf(ID: string, isUpgraded: boolean): Node {
+function nodeOf(ID: string, runsSerai: boolean): Node {
   const node = mockNode({ ID });
   const resources = must(node.NodeResources, 'resources');
   const networks = resources.Networks ?? [];
   return {
     ...node,
-    Attributes: { ...node.Attributes, ...(isUpgraded && capabilityAttributes('handover')) },
+    Attributes: { ...node.Attributes, ...(runsSerai && seraiAttributes) },
     NodeResources: {
       ...resources,
       Networks: networks.flatMap((each) => [each, { ...each, Mode: 'cluster' }]),
@@ -40,7 +41,7 @@ function nodeOf(ID: string, isUpgraded: boolean): Node {
 }
 
 /** Runs a job on node `a`, and then adds the empty node `b`. */
-function start(first: Job, { isUpgraded = true } = {}) {
+function start(first: Job, { runsSerai = true } = {}) {
   const harness = new SchedulerHarness();
   const live = () => harness.allocs.filter(({ DesiredStatus }) => DesiredStatus === 'run');
   const list = (): string[] =>
@@ -60,7 +61,7 @@ function start(first: Job, { isUpgraded = true } = {}) {
     harness.evaluate(current);
     return list();
   };
-  harness.putNodes(nodeOf('a', isUpgraded));
+  harness.putNodes(nodeOf('a', runsSerai));
   run(first);
   assert.deepEqual(report(true), ['one@a']);
   harness.putNodes(nodeOf('b', true));
@@ -86,9 +87,9 @@ test('adding a handover, and going back from one that failed, keeps the allocati
   assert.deepEqual(ids(), before);
 });
 
-test('the old allocation stops first without the setting, on an older node, or without capacity for both', () => {
+test('the old allocation stops first without the setting, on a Nomad client, or without capacity for both', () => {
   assert.equal(start(jobOf('one')).run(jobOf('two', { Handover: '' })).length, 1);
-  assert.deepEqual(start(jobOf('one'), { isUpgraded: false }).run(jobOf('two')), ['two@a']);
+  assert.deepEqual(start(jobOf('one'), { runsSerai: false }).run(jobOf('two')), ['two@a']);
   const large = { MemoryMB: 5_000 };
   assert.deepEqual(start(jobOf('one', large)).run(jobOf('two', large)), ['two@a']);
 });
@@ -98,6 +99,17 @@ test('a single-writer volume is shared only on request', () => {
     start(jobOf('one', { hasVolume: true })).run(jobOf('two', { hasVolume: true, Handover }));
   assert.deepEqual(after('ports'), ['two@a']);
   assert.deepEqual(after('ports_and_volumes'), ['one@a', 'two@a']);
+});
+
+test("Nomad's client never has two writers of a single-writer volume", () => {
+  const job = jobOf('one', { hasVolume: true, Handover: 'ports_and_volumes' });
+  const { TaskGroups } = job;
+  const user = { job, group: must(TaskGroups?.[0], 'group'), name: 'shop.web[0]' };
+  const others = [mockAlloc({ Job: job, TaskGroup: 'web', Name: user.name, NodeID: 'a' })];
+  const errorOn = (runsSerai: boolean) =>
+    hostVolumeError(new SchedulerHarness(), user, { node: nodeOf('a', runsSerai), others });
+  assert.equal(errorOn(true), undefined);
+  assert.ok(errorOn(false));
 });
 
 test('no other job, namespace or replica gets the port', () => {

@@ -52,6 +52,7 @@ export {
   hostVolumeError,
   writesDockerVolume,
 } from './feasible/host-volumes.ts';
+export { clusterNetworkProblem } from './feasible/network.ts';
 export { targetReader } from './feasible/target.ts';
 export {
   awaitedDockerVolume,

@@ -12,6 +12,7 @@ export { gossipPeers, noPeers, type Peer, type Peers } from './cluster/peers.ts'
 export { selfMember } from './cluster/self.ts';
 export { ServerCalls } from './cluster/server-calls.ts';
 export type { StateMember, StateMembers } from './cluster/state-members.ts';
+export { upgradeAdvice, versionProblem } from './cluster/version-floor.ts';
 export type { ServerContext } from './context.ts';
 export { type AclOptions, type GcOptions, noAcls } from './core/options.ts';
 export { stampNow } from './core/stamp.ts';

@@ -6,25 +6,24 @@
 // A purged job's allocations and deployments stay until garbage collection. Lookups by job leave them out, unless their
 // name ends in `IncludingPurged`.
 
-import {
-  type Allocation,
-  type AutopilotConfig,
-  type Deployment,
-  type Evaluation,
-  type HostVolume,
-  type Job,
-  type JobSubmission,
-  type JobSummary,
-  type Namespace,
-  type Node,
-  type NodePool,
-  nodeSupports,
-  type QuotaSpec,
-  type ScalingPolicy,
-  type SchedulerConfiguration,
-  type ServiceCheckState,
-  type ServiceRegistration,
-  type TaskGroupHostVolumeClaim,
+import type {
+  Allocation,
+  AutopilotConfig,
+  Deployment,
+  Evaluation,
+  HostVolume,
+  Job,
+  JobSubmission,
+  JobSummary,
+  Namespace,
+  Node,
+  NodePool,
+  QuotaSpec,
+  ScalingPolicy,
+  SchedulerConfiguration,
+  ServiceCheckState,
+  ServiceRegistration,
+  TaskGroupHostVolumeClaim,
 } from '@serai/api';
 import {
   type CsiClaimRow,
@@ -34,6 +33,7 @@ import {
   hasCsiController,
   isAgentSilent,
   isClientTerminal,
+  isNomadNode,
   isOfJob,
   noQuotaUsage,
   type QuotaUsage,
@@ -268,7 +268,7 @@ export abstract class StateReader {
       services.length > 0
         ? services.map((service) => this.get('serviceChecks', service.ID)?.Checks ?? [])
         : this.checksOfAlloc(ID).map(({ check }) => [check]);
-    const isComplete = nodeSupports(node, 'completeCheckReports');
+    const isComplete = !isNomadNode(node);
     return { byService, isComplete, isStale: isAgentSilent(node) };
   }
   /** Returns an allocation's health checks with their services. Without a service, a container's goes by its task. */

@@ -8,7 +8,7 @@ import { clientDefaults } from '#client';
 import { defaultEvalBrokerOptions, noAcls, type ServerOptions } from '#server';
 import { testKeyring } from './memory-server.ts';
 
-const version = { serai: '0.0.0-test', nomad: '1.6.5' };
+const version = { serai: '1.0.0-test', nomad: '1.6.5' };
 
 /** Returns server options for tests, on a free loopback port and without ACLs. */
 export function testServerOptions(overrides: Partial<ServerOptions> = {}): ServerOptions {

@@ -135,7 +135,7 @@ export class ClientHarness {
     const client = new Client(
       {
         ...clientDefaults,
-        version: '0.0.0',
+        version: '1.0.0',
         devMode: true,
         stateDir: join(this.dir, 'client'),
         allocDir: join(this.dir, 'alloc'),

@@ -34,7 +34,7 @@ export const memoryServerOptions: ServerOptions = {
   rpcBind: { host: '127.0.0.1', port: 0 },
   rpcAdvertise: { host: '127.0.0.1', port: 0 },
   serfAdvertise: { host: '127.0.0.1', port: 4648 },
-  version: { serai: '0.1.0', nomad: '1.6.5' },
+  version: { serai: '1.0.0', nomad: '1.6.5' },
   numSchedulers: 1,
   enabledSchedulers: ['service', 'batch', 'system', 'sysbatch', '_core'],
   jobMaxPriority: 100,

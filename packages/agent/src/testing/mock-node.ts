@@ -33,6 +33,9 @@ export function mockNode(overrides: Partial<Node> = {}): Node {
   return overrides.ComputedClass === undefined ? { ...node, ComputedClass: computeNodeClass(node) } : node;
 }
 
+/** The attribute that makes a mock node one of Serai. Without it, it counts as Nomad's client. */
+export const seraiAttributes = { 'serai.version': '1.0.0' } as const;
+
 function mockAttributes(): Record<string, string> {
   return {
     'cpu.arch': 'amd64',

@@ -5,7 +5,6 @@ import assert from 'node:assert/strict';
 import {
   Alloc_SignIdentities,
   type Allocation,
-  capabilityAttributes,
   decode,
   isOperationOpen,
   type Job,
@@ -14,6 +13,7 @@ import {
   type Project,
   Project_Get,
   Project_Release,
+  QuotaSpec,
   type ReleaseOptions,
   Variable,
   Variables_Apply,
@@ -24,7 +24,7 @@ import { bindingsOf, canonicalizeJob } from '#model';
 import { type OperationRow, openOperations } from '#state';
 import { type FakeOutcome, healthyOutcome } from './fake-node.ts';
 import { mockJob } from './mock-job.ts';
-import { mockNode } from './mock-node.ts';
+import { mockNode, seraiAttributes } from './mock-node.ts';
 import type { TestCluster } from './test-cluster.ts';
 
 const Path = 'nomad/jobs/shop';
@@ -72,7 +72,7 @@ export class TestProject {
 
   async addNode(attributes: Readonly<Record<string, string>> = {}): Promise<this> {
     const node = await this.cluster.addNode({
-      Attributes: { ...mockNode().Attributes, ...capabilityAttributes('releases'), ...attributes },
+      Attributes: { ...mockNode().Attributes, ...seraiAttributes, ...attributes },
     });
     node.outcome = (alloc): FakeOutcome => {
       if (!alloc.TaskGroup.startsWith('migrate'))
@@ -148,6 +148,16 @@ export class TestProject {
       .filter(({ TaskGroup }) => TaskGroup === 'web')
       .map((alloc) => `${codeOf(alloc)}:${items[bindingsOf(alloc.Job ?? undefined).get('web__KEY') ?? '']}`)
       .join();
+  }
+
+  /** Sets or lifts a quota that allows no variable, so that a release leaves its routes' secrets in their tags. */
+  async allowVariables(isAllowed: boolean): Promise<void> {
+    const RegionLimit = { Storage: { VariablesMB: isAllowed ? 0 : -1 } };
+    const spec = decode(QuotaSpec, { Name: 'q', Limits: [{ Region: 'global', RegionLimit }] });
+    await this.cluster.server.context.writes.write('set quota', (tx) => {
+      tx.put('quotaSpecs', spec);
+      tx.put('namespaces', { ...must(tx.namespace('default'), 'namespace'), Quota: spec.Name });
+    });
   }
 }
 

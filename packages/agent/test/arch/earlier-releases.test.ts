@@ -7,8 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { root } from './sources.ts';
 
-const skipped =
-  /\/state\/migrations\/|\/agent-capabilities\.ts$|\/legacy(-[\w-]+)?\.ts$|\.test\.ts$|\/testing\//;
+const skipped = /\/state\/migrations\/|\/version-floor\.ts$|\/legacy(-[\w-]+)?\.ts$|\.test\.ts$|\/testing\//;
 /** These files name versions of the CNI specification, which look the same. */
 const cniFiles = /\/network\/(cni\/|bridge-network\.ts)/;
 

@@ -67,7 +67,7 @@ class Region {
     });
     const onBug = (method: string, error: unknown): void => assert.fail(`${method}: ${String(error)}`);
     this.#network = new SimNetwork({ time: this.time, random, onReply: () => {}, onBug });
-    const Attributes = { ...mockNode().Attributes, 'serai.version': '0.4.0' };
+    const Attributes = { ...mockNode().Attributes, 'serai.version': '0.6.0' };
     this.nodes = Array.from({ length: size }, (_, at) =>
       mockNode({
         ID: random.uuid(),

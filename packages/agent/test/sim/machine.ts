@@ -174,7 +174,7 @@ export class Machine {
       Memory: { MemoryMB: 1024 * (2 + random.int(8)) },
     });
     return mockNode({
-      Attributes: { ...mockNode().Attributes, 'serai.version': '0.4.0' },
+      Attributes: { ...mockNode().Attributes, 'serai.version': '0.6.0' },
       ID: random.uuid(),
       SecretID: random.uuid(),
       Name: this.name,

@@ -225,7 +225,7 @@ export const BackupOverview = struct('BackupOverview', {
   Sources: list(BackupSource),
   /** Recent operations, newest first. */
   Operations: list(BackupOperation),
-  /** Whether the servers offer `/v1/backup/drain`: the capability `volumeDrain`. */
+  /** Always true. */
   CanDrain: opt(bool),
 });
 export interface BackupOverview extends Static<typeof BackupOverview> {}

@@ -39,7 +39,7 @@ export interface CatalogTask extends Static<typeof CatalogTask> {}
 
 /** The fields of a read that a client may make for a task. */
 const taskQuery = { Task: opt(CatalogTask), ...queryOptions } as const;
-/** The metadata of such a read. TaskScoped confirms that the server has applied the request's Task. */
+/** The metadata of such a read. TaskScoped is in `forPreviousRelease`. */
 const taskMeta = { TaskScoped: opt(bool), ...queryMeta } as const;
 
 /** RPC that registers a node, service or check in the Consul catalog. */

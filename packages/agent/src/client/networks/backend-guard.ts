@@ -16,13 +16,11 @@ import { AppError, backoffMs, type Clock, type Logger, TaskSet } from '#base';
 import { isGuardedIngressPolicy, publishedServices } from '#ingress';
 import { usesClusterNetwork } from '#model';
 import type { AllocNetworks, NodeAddressFeed } from '#network';
-import { hasReason, type RpcCaller } from '#rpc';
+import type { RpcCaller } from '#rpc';
 
 /** Maximum wait in milliseconds of a client's blocking query for the nodes' addresses. */
 const maxAddressesWaitMs = 300_000;
 const retryBackoff = { minMs: 200, maxMs: 3_000 };
-/** Pause in milliseconds before servers of an older release are asked again. */
-const oldServersMs = 30_000;
 
 /** Returns an allocation's dynamic ports that are behind a route with a guard, whichever tags define it. */
 function guardedPorts(
@@ -193,8 +191,7 @@ export class NodeAddresses implements NodeAddressFeed {
         if (signal.aborted) throw error;
         onAttempt();
         log.debug('failed to get the addresses of the nodes', { error });
-        const isOld = hasReason(error, 'unknown-method');
-        await clock.sleep(isOld ? oldServersMs : backoffMs(retryBackoff, failures++), signal);
+        await clock.sleep(backoffMs(retryBackoff, failures++), signal);
       }
     }
     this.#first = undefined;

@@ -4,7 +4,6 @@
 import { isIP, isIPv4 } from 'node:net';
 import { join } from 'node:path';
 import {
-  firstRelease,
   make,
   Network_Attach,
   Network_AwaitKnown,
@@ -43,7 +42,7 @@ import {
   serverConflict,
   type TunnelKey,
 } from '#network';
-import { hasReason, isOutage, type RpcCaller } from '#rpc';
+import { isOutage, type RpcCaller } from '#rpc';
 import type { ClientOptions } from '../options.ts';
 import type { TaskResolvers } from '../task/task-resolvers.ts';
 import { ChangeGate, type HostChanges } from './host-changes.ts';
@@ -63,8 +62,6 @@ const idleRoundMs = 15_000;
 const retryBackoff = { minMs: 200, maxMs: 3_000 };
 /** Pauses before a node that could not apply its view requests the whole view again. */
 const reapplyBackoff = { minMs: 200, maxMs: 10_000 };
-/** Pause in milliseconds before servers of an older release are asked again. */
-const oldServersMs = 30_000;
 
 /** What a client's part of the cluster network needs from the rest of the agent. */
 export interface NodeClusterNetworkDependencies {
@@ -203,11 +200,6 @@ export class NodeClusterNetwork implements ClusterLink {
             await this.#viewChanged.next(signal);
           return Address;
         } catch (error) {
-          if (hasReason(error, 'unknown-method'))
-            throw new AppError(
-              'unsupported',
-              `the network mode "cluster" needs servers of Serai ${firstRelease('clusterNetwork')} or later`,
-            );
           if (signal.aborted || !isOutage(error)) throw signal.aborted ? signal.reason : error;
           await clock.sleep(backoffMs(retryBackoff, failures), signal);
         }
@@ -329,10 +321,7 @@ export class NodeClusterNetwork implements ClusterLink {
         this.#member.isCurrent = false;
         this.#followProblem = AppError.from(error).message;
         this.#member.expectReconnection();
-        await clock.sleep(
-          hasReason(error, 'unknown-method') ? oldServersMs : backoffMs(retryBackoff, failures++),
-          signal,
-        );
+        await clock.sleep(backoffMs(retryBackoff, failures++), signal);
       }
     }
   }

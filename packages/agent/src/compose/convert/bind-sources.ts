@@ -206,7 +206,7 @@ function newSource(mount: ComposeMount, context: ServiceContext): BindSource {
       );
     return { kind: 'volume' };
   }
-  if (context.withoutSeeds || context.job.includes('--')) return { kind: 'copy' };
+  if (context.job.includes('--')) return { kind: 'copy' };
   // Each replica then needs a node of its own, and a volume is on one.
   if (services.some((each) => each.name === serviceName && each.count > 1 && hasStaticPorts(each)))
     return { kind: 'copy' };

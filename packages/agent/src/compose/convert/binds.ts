@@ -57,12 +57,7 @@ function addEmptyVolume(mount: ComposeMount, { context, user, uploads, templates
   const found = context.localFile(mount.source);
   if (context.earlier?.get(context.serviceName)?.task?.VolumeMounts?.some(({ Seed }) => Seed === seed))
     uploads.set(destination, []);
-  else if (
-    found &&
-    isOwnerChosen(found, user) &&
-    !context.withoutSeeds &&
-    !hasPathVolume('path', mount, context)
-  )
+  else if (found && isOwnerChosen(found, user) && !hasPathVolume('path', mount, context))
     uploads.set(destination, [{ source: context.absolute(mount.source), target: 'seed' }]);
   templates.push(pathVolumeMount(mount, uploads.has(destination) ? seed : undefined, context));
 }

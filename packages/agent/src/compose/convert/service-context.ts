@@ -99,8 +99,6 @@ export interface StackOptions {
   readonly defaults?: ComposeDefaults & { readonly recorded: string };
   /** The services of the namespace's other projects that write to shared volumes. */
   readonly otherWriters?: readonly SharedWriter[] | undefined;
-  /** Set if the nodes can't fill a volume with files. */
-  readonly withoutSeeds?: boolean | undefined;
   /** The anonymous Docker volumes to keep using. */
   readonly anonymousVolumes?: readonly AnonymousVolume[];
   /** Lets other jobs and replicas write to the project's Docker volumes. */

@@ -2,10 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ApiError, routes } from '@serai/api';
+import { routes } from '@serai/api';
 import { applyRelease, checkAdmission } from './apply.ts';
 import { readableNodes } from './nodes.ts';
-import { checkServersSupportProjects } from './session.ts';
 
 const plan = {
   job: { ID: 'shop' },
@@ -33,16 +32,6 @@ test('a taken host name is rejected before the build, but not the image that is 
 test('nodes are not requested with a token that may not read them', async () => {
   const session = sessionWith([[routes.aclExplain.may, { Answers: [{ Allowed: false }] }]]);
   assert.equal(await readableNodes(session), undefined);
-});
-
-test('a release asks for an upgrade of an earlier agent or leader, but passes other errors on', async () => {
-  const check = (status: number, text: string): Promise<void> =>
-    checkServersSupportProjects({
-      client: { value: () => Promise.reject(new ApiError(status, text)) },
-    } as never);
-  await assert.rejects(check(404, 'not found'), /upgrade the servers first/);
-  await assert.rejects(check(500, "rpc: can't find service Operation.List"), /upgrade the servers first/);
-  await assert.rejects(check(403, 'Permission denied'), /Permission denied/);
 });
 
 test('a release is submitted although a move holds its volume', async () => {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Validates the job converted from a Compose project, and lists the node settings that it needs.
 
-import { capabilityAttributes, type Input, type Job, type JobSpec } from '@serai/api';
+import { featureAttribute, type Input, type Job, type JobSpec } from '@serai/api';
 import { AppError, systemRandom } from '#base';
 import { formatHcl, localFiles, parseJob } from '#jobspec';
 import {
@@ -51,7 +51,7 @@ const defaultCapabilities = [...rootCapabilities, 'net_bind_service'];
 const strictNode = {
   'driver.docker.allow_memory_hard_limit': 'false',
   'driver.docker.caps': defaultCapabilities.join(),
-  ...capabilityAttributes('timeZoneMounts'),
+  ...featureAttribute('timeZoneMounts'),
   'driver.docker.log_drivers': safeLogDrivers.join(),
 };
 

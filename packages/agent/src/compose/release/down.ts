@@ -19,12 +19,7 @@ import { composeJobOf } from './converted-job.ts';
 import { dockerVolumesOf } from './data-mounts.ts';
 import { otherJobContainers } from './other-jobs.ts';
 import { conflictingContainer, containersToRestart } from './restart-containers.ts';
-import {
-  type ComposeSession,
-  checkComposeOwner,
-  checkServersSupportProjects,
-  findComposeJob,
-} from './session.ts';
+import { type ComposeSession, checkComposeOwner, findComposeJob } from './session.ts';
 import { checkNoTaskRuns, stopComposeJob } from './stop.ts';
 import { listHostVolumes, purgedHostVolumes } from './volumes.ts';
 
@@ -56,7 +51,6 @@ export async function composeDown(session: ComposeSession, request: DownRequest)
   const job = await findComposeJob(session, id);
   if (!request.isNamed) checkComposeOwner(job, project);
   if (local) await checkRollback(session, id, job, local);
-  await checkServersSupportProjects(session);
 
   const { volumes, kept } = purge ? await confirmPurge(session, request, job) : { volumes: [], kept: [] };
   const KeptVolumes = kept.map(({ Name }) => Name);

@@ -34,8 +34,6 @@ export interface UpRequest {
   readonly commit: string;
   readonly sharesData: boolean;
   readonly allowEgress: boolean;
-  /** Set once the nodes have turned out to be too old to fill a volume with files. */
-  readonly withoutSeeds?: boolean;
   /** Whether the user has chosen the project's name. */
   readonly isNamed: boolean;
   /** Set for a release of only some services. */

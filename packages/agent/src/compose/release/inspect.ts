@@ -22,12 +22,7 @@ import { type CommandDefaults, findComposeDefaults } from './defaults.ts';
 import { type ExistingProject, isMigrated, type UpRequest, volumeMode } from './existing-project.ts';
 import { findTargetNode, type TargetNode } from './nodes.ts';
 import { otherSharedWriters } from './other-jobs.ts';
-import {
-  type ComposeSession,
-  checkComposeOwner,
-  checkServersSupportProjects,
-  findComposeJob,
-} from './session.ts';
+import { type ComposeSession, checkComposeOwner, findComposeJob } from './session.ts';
 import { withSwarmVariables } from './swarm-files.ts';
 import { listHostVolumes } from './volumes.ts';
 
@@ -65,7 +60,6 @@ export async function inspectProject(
     throw new UsageError('-migrate takes over containers of this machine, so -hostname cannot name another');
   const names = composeNames(given);
   const { project, job: id } = names;
-  await checkServersSupportProjects(session);
 
   // Read before the job, so that the servers notice any change in between.
   const record = await unlessStatus([404], client.value(routes.project.get, { params: { id } }));

@@ -251,8 +251,7 @@ test('writable files have one writer until their service is scaled', () => {
 test('writable files that can have no volume are a copy, with a warning', () => {
   const web = { image: 'a:1', volumes: ['./data:/data'] };
   const source = { files, text: JSON.stringify({ name: 'pr--12', services: { web } }) };
-  for (const inspection of [{ source }, requesting({ withoutSeeds: true })])
-    assert.match(notes(plan(web, inspection)), /is lost with its instance/);
+  assert.match(notes(plan(web, { source })), /is lost with its instance/);
 });
 
 test('a warning says that a volume starts empty without its subpath', () => {

@@ -12,17 +12,11 @@ import { localImages } from './local-images.ts';
 import { findTargetNode } from './nodes.ts';
 import { type PushSession, pushProject } from './push.ts';
 import { selectServices } from './selection.ts';
-import {
-  type ComposeSession,
-  checkComposeOwner,
-  checkServersSupportProjects,
-  findComposeJob,
-} from './session.ts';
+import { type ComposeSession, checkComposeOwner, findComposeJob } from './session.ts';
 
 /** Converts the files for `compose build` or `pull`. Returns the selected services, and `mark` to record their new images. */
 async function loadProject(session: ComposeSession, source: ComposeProject, named: readonly string[]) {
   selectServices(source, named);
-  await checkServersSupportProjects(session);
   const { project, job: id } = composeNames(source);
   const job = await findComposeJob(session, id);
   checkComposeOwner(job, project);

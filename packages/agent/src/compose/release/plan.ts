@@ -222,7 +222,6 @@ function optionsOf(inspection: Inspection): ComposeProject {
       ...(inspection.record?.SharedVolumes ?? []),
     ],
     otherWriters: inspection.otherWriters,
-    withoutSeeds: request.withoutSeeds,
     namespaceVolumes: inspection.namespaceVolumes,
     withoutVariable: inspection.isVariableDenied,
     stored: new Map(Object.entries(inspection.variable?.Items ?? {})),

@@ -1,17 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // What the commands of a Compose project work with: a client of the cluster, and somebody to tell about progress.
 
-import {
-  type ApiClient,
-  ApiError,
-  hasApiReason,
-  type Job,
-  type Operation,
-  releaseBefore,
-  routes,
-  type TaskGroup,
-  unlessStatus,
-} from '@serai/api';
+import { type ApiClient, type Job, type Operation, routes, type TaskGroup, unlessStatus } from '@serai/api';
 import { AppError, type Clock, UsageError } from '#base';
 import { findServiceGroup, serviceNames } from '#model';
 
@@ -67,19 +57,6 @@ export async function requireComposeJob(session: ComposeSession, id: string): Pr
     'not-found',
     `there is no project "${id}" in namespace "${session.namespace}": start it with "serai compose up"`,
   );
-}
-
-/** Throws if the agent or the leader is from before the servers carried out releases. */
-export async function checkServersSupportProjects({ client }: ComposeSession): Promise<void> {
-  // Only the leader answers this, and no ID has this prefix.
-  await client.value(routes.operation.list, { options: { prefix: '-' } }).catch((error: unknown) => {
-    if (!(error instanceof ApiError) || !(error.status === 404 || hasApiReason(error, 'unknown-method')))
-      throw error;
-    throw new AppError(
-      'unsupported',
-      `the cluster runs Serai ${releaseBefore('operations')} or earlier: upgrade the servers first, or change the project with the CLI of their version`,
-    );
-  });
 }
 
 /** Returns the group that runs a service. @throws UsageError if the project has no such service */

@@ -1,15 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // `compose up`: inspects a project, plans its release, checks that no data is at stake, builds, and applies the plan.
 
-import { allowListAttribute, firstRelease, routes, unlessStatus } from '@serai/api';
-import {
-  type ComposeDefaults,
-  hasSeedMode,
-  mountModeKey,
-  noSeedsReason,
-  scheduledGroups,
-  tasksOf,
-} from '#model';
+import { allowListAttribute, routes, unlessStatus } from '@serai/api';
+import { type ComposeDefaults, tasksOf } from '#model';
 import type { ComposeProject } from '../convert/convert.ts';
 import { type Finding, findingsOf, rankedFindings } from '../convert/findings.ts';
 import { localCertificatesNote } from '../convert/traefik.ts';
@@ -18,7 +11,6 @@ import { applyRelease, checkAdmission, type ReleaseOutcome } from './apply.ts';
 
 import { saveBuildArgs, withSavedBuildArgs } from './checkout.ts';
 import { checkJobType, checkProjectData } from './data-checks.ts';
-import { checkServersSupport } from './defaults.ts';
 import { checkSameProject, type UpRequest } from './existing-project.ts';
 import { checkDockerFirewall, hostSettingNotes } from './host-settings.ts';
 import { chooseImageSources, type ImageSources, isPullRequested } from './image-sources.ts';
@@ -81,8 +73,6 @@ export async function draftRelease(session: UpSession, source: ComposeProject, r
 
   const findings = [...(await checkRelease(session, inspection, draft)), ...draft.findings];
   session.report(rankedFindings(await findingsForIngress(session, findings)));
-  if (scheduledGroups(draft.job).length > 0) checkServersSupport('x-serai-schedule', inspection.defaults);
-  if (draft.job.TaskGroups?.some(hasSeedMode)) checkServersSupport(mountModeKey, inspection.defaults);
   await checkAdmission(session, inspection, draft);
   return { inspection, draft };
 }
@@ -101,10 +91,7 @@ export async function prepareRelease(session: UpSession, source: ComposeProject,
   };
 }
 
-/**
- * Builds and submits a release. If it can't be placed, tries again without seeded volumes, or with old instances
- * stopped first.
- */
+/** Builds and submits a release. If it can't be placed, tries again with old instances stopped first. */
 export async function composeUp(
   session: UpSession,
   source: ComposeProject,
@@ -118,16 +105,6 @@ export async function composeUp(
   const outcome = await applyRelease(session, inspection, plan);
 
   const unplaced = Object.entries('unplaced' in outcome ? outcome.unplaced : {});
-  if (
-    !request.withoutSeeds &&
-    unplaced.some(([, { ConstraintFiltered }]) => ConstraintFiltered?.[noSeedsReason])
-  ) {
-    session.note(
-      `nodes before Serai ${firstRelease('volumeSeeds')} cannot fill a volume with files, so new mounts are copies instead`,
-    );
-    return await composeUp(session, source, { ...request, withoutSeeds: true });
-  }
-
   const stopsFirst = unplaced.flatMap(([name, { Surge, NodesExhausted }]) =>
     Surge && NodesExhausted > 0 ? name : [],
   );

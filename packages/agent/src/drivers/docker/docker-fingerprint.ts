@@ -2,7 +2,7 @@
 // Fingerprints Docker: its version, runtimes and what the operator allows, so that jobs that need more are rejected
 // before placement.
 
-import { capabilityAttributes, conditionAttributes, type NodeCondition } from '@serai/api';
+import { conditionAttributes, featureAttribute, type NodeCondition } from '@serai/api';
 import { AppError, formatIp, parseCidr } from '#base';
 import { allowedPathsAttribute, safeLogDrivers } from '#model';
 import type { DriverFingerprint } from '../contract.ts';
@@ -72,7 +72,7 @@ export function dockerAllowances(plugin: DockerPluginConfig): Readonly<Record<st
     ...(plugin.volumes.allow_paths.length > 0
       ? { [allowedPathsAttribute]: plugin.volumes.allow_paths.join(',') }
       : {}),
-    ...capabilityAttributes('timeZoneMounts'),
+    ...featureAttribute('timeZoneMounts'),
     'driver.docker.networks': allowed(plugin, ['bridge', 'none', ...plugin.allow_networks]),
     'driver.docker.log_drivers': allowed(plugin, [...safeLogDrivers, ...plugin.allow_log_drivers]),
     'driver.docker.caps': plugin.allow_caps.join(','),

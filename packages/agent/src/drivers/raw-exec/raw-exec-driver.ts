@@ -2,7 +2,7 @@
 // The raw_exec driver: runs a command under a supervisor, without isolation. It is opt-in, since a job can then do
 // anything that the task's user can.
 
-import { capabilityAttributes } from '@serai/api';
+import { featureAttribute } from '@serai/api';
 import { matchesAnyGlob } from '#base';
 import {
   boolField,
@@ -59,7 +59,7 @@ export class RawExecDriver extends SupervisedDriver {
   }
 
   protected override async detect(): Promise<Readonly<Record<string, string>>> {
-    return process.getuid?.() === 0 ? capabilityAttributes('confinedRawExec') : {};
+    return process.getuid?.() === 0 ? featureAttribute('confinedRawExec') : {};
   }
 
   override checkAllowed(task: TaskStart, options: { readonly withoutHostAccess: boolean }): void {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
 import {
-  firstRelease,
   Job_GetServiceRegistrations,
   type routes,
   ServiceRegistration_GetService,
@@ -27,12 +26,9 @@ export const serviceHandlers: HandlersOf<typeof routes.services> = {
       ...(call.query.passing ? { Passing: true } : {}),
     };
     const reply = await call.services.rpc.call(ServiceRegistration_GetService, args, call);
-    // An older server ignores the parameter, and its unchecked instances must not be taken for healthy ones.
+    // Nomad's servers ignore the parameter, and their unchecked instances must not be taken for healthy ones.
     if (call.query.passing && reply.Services?.some(({ Status }) => Status === undefined))
-      throw new AppError(
-        'unsupported',
-        `the servers cannot filter services by health: upgrade them to Serai ${firstRelease('serviceHealth')} or later`,
-      );
+      throw new AppError('unsupported', "Nomad's servers cannot filter services by health");
     return listed(reply.Services, reply);
   },
 

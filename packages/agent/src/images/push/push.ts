@@ -4,7 +4,7 @@
 
 import { createHash } from 'node:crypto';
 import { createGzip } from 'node:zlib';
-import { type ApiClient, ApiError, firstRelease, type PushedImage, routes } from '@serai/api';
+import { type ApiClient, type PushedImage, routes } from '@serai/api';
 import { AppError } from '#base';
 import { pushedReference } from '#model';
 import { decoderFor, isGzip, through } from '../archive/layer-digests.ts';
@@ -74,15 +74,7 @@ export async function nodePlatforms(
   { client, signal }: Pick<PushOptions, 'client' | 'signal'>,
   nodePool = '',
 ): Promise<readonly string[]> {
-  try {
-    return (await client.value(routes.images.platforms, { query: { node_pool: nodePool }, signal })) ?? [];
-  } catch (error) {
-    if (!(error instanceof ApiError) || ![404, 501].includes(error.status)) throw error;
-    throw new AppError(
-      'unsupported',
-      `the cluster cannot store images: its servers need Serai ${firstRelease('pushedImages')} or later`,
-    );
-  }
+  return (await client.value(routes.images.platforms, { query: { node_pool: nodePool }, signal })) ?? [];
 }
 
 /** Returns the blobs that the namespace lacks. */

@@ -1,16 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Which allocations may run side by side on one node, with the same static ports or single-writer volumes. Pure.
 
-import {
-  type Allocation,
-  type Node,
-  nodeSupports,
-  type TaskGroup,
-  type WrittenVolume,
-  writtenVolumes,
-} from '@serai/api';
+import { type Allocation, type Node, type TaskGroup, type WrittenVolume, writtenVolumes } from '@serai/api';
 import { findTaskGroup } from '../alloc.ts';
 import { usesClusterNetwork } from '../cluster-network.ts';
+import { isNomadNode } from '../node-class.ts';
 import { hasImageVolume } from './created-volumes.ts';
 import { runsOnce } from './release.ts';
 import { multiWriterMode } from './volume-writers.ts';
@@ -40,7 +34,7 @@ const isSameInstance = (a: Instance, b: Instance): boolean =>
 /** Whether `next` may start beside `old` on its node, with the same ports. Only the cluster network can move ports. */
 export function takesOverFrom(next: Instance, old: Instance, node: Node | undefined): boolean {
   return (
-    nodeSupports(node, 'handover') &&
+    !isNomadNode(node) &&
     isSameInstance(next, old) &&
     handsOver(groupOf(next)) &&
     [next, old].every((each) => usesClusterNetwork(groupOf(each)))

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // What clients report about the `seed` of a `volume_mount`.
 
-import { firstRelease, type TaskGroup } from '@serai/api';
+import type { TaskGroup } from '@serai/api';
 
 /** The type of the task event that names the changes of a seed that a volume did not get. */
 export const unseededEventType = 'Volume not updated';
@@ -15,15 +15,8 @@ export type SeedMode = 'files' | 'data';
 /** Whether a value is a `seed_mode`. */
 export const isSeedMode = (value: unknown): value is SeedMode => value === 'files' || value === 'data';
 
-/** Whether a group has a mount with a `seed_mode`, which needs the capability `seedModes`. */
-export const hasSeedMode = ({ Tasks }: TaskGroup): boolean =>
-  (Tasks ?? []).some(({ VolumeMounts }) => VolumeMounts?.some(({ SeedMode }) => SeedMode));
-
 /** The key of a Compose bind mount that declares its `SeedMode`. */
 export const mountModeKey = 'x-serai-mount';
-
-/** Why the scheduler rejects a node without the capability `volumeSeeds`. */
-export const noSeedsReason = `client can't fill a volume with files: upgrade it to Serai ${firstRelease('volumeSeeds')}, or mount them read-only`;
 
 /** Returns what identifies the seeds of a group's volumes, or '' if it has none. */
 export const seedSourcesOf = (group: TaskGroup | undefined): string =>

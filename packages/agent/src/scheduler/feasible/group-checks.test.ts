@@ -5,13 +5,16 @@ import { test } from 'node:test';
 import {
   type Job,
   make,
+  NetworkResource,
   type Node,
   type Port,
   Resources,
   type TaskGroup,
-  type VolumeRequest,
+  UpdateStrategy,
+  VolumeMount,
+  VolumeRequest,
 } from '@serai/api';
-import { mockJob, mockNode, mockNodeResources, mockTask, mockTaskGroup } from '#testing';
+import { mockJob, mockNode, mockNodeResources, mockTask, mockTaskGroup, seraiAttributes } from '#testing';
 import { groupChecks, groupConstraints, hasHostVolume } from './group-checks.ts';
 
 function refusal(node: Node, group: TaskGroup, job: Job = mockJob()): string | undefined {
@@ -165,27 +168,17 @@ test('ports may require a host network', () => {
   assert.equal(refusal(mockNode(), group('${meta.net}')), 'missing host network "" for port "http"');
 });
 
-test("a confined job's raw_exec tasks stay off clients that would run them as root", () => {
-  const on = (version: string, Driver: string, ConfinedAs: number): string | undefined =>
-    refusal(
-      mockNode({ Attributes: { ...mockNode().Attributes, 'serai.version': version } }),
-      mockTaskGroup({ Tasks: [mockTask({ Driver })] }),
-      mockJob({ ConfinedAs }),
-    );
-  assert.match(on('0.3.0', 'raw_exec', 7) ?? '', /can't confine the job: upgrade it/);
-  assert.deepEqual(
-    [on('0.4.0', 'raw_exec', 7), on('0.3.0', 'raw_exec', 0), on('0.3.0', 'mock_driver', 7)],
-    [undefined, undefined, undefined],
-  );
-});
-
-test('a task with an allowed user stays off clients that would run it as another', () => {
-  const on = (version: string): string | undefined =>
-    refusal(
-      mockNode({ Attributes: { ...mockNode().Attributes, 'serai.version': version } }),
-      mockTaskGroup({ Tasks: [mockTask({ Driver: 'raw_exec', User: 'app' })] }),
-      mockJob({ ConfinedAs: 7, ConfinedUsers: ['app'] }),
-    );
-  assert.match(on('0.4.0') ?? '', /upgrade it to Serai 0.5.0/);
-  assert.equal(on('0.5.0'), undefined);
+test("Nomad's client gets no group with a feature that it would ignore", () => {
+  const serai = mockNode({ Attributes: { ...mockNode().Attributes, ...seraiAttributes } });
+  const VolumeMounts = [make(VolumeMount, { Volume: 'a', Seed: 'local/a' })];
+  for (const group of [
+    mockTaskGroup({ Update: make(UpdateStrategy, { PinImages: true }) }),
+    mockTaskGroup({ Volumes: { a: make(VolumeRequest, { Type: 'host', Source: 'a', Create: true }) } }),
+    mockTaskGroup({ Tasks: [mockTask({ VolumeMounts })] }),
+  ]) {
+    assert.match(refusal(mockNode(), group) ?? '', /the node runs Nomad/);
+    assert.equal(refusal(serai, group), undefined);
+  }
+  const Networks = [make(NetworkResource, { Mode: 'cluster' })];
+  assert.equal(refusal(mockNode(), mockTaskGroup({ Networks })), 'missing network cluster: it runs Nomad');
 });

@@ -4,27 +4,21 @@
 import {
   type Constraint,
   dockerMountsOf,
-  firstRelease,
   type Job,
   mountAccessMode,
   type Node,
   nodeSupports,
-  predates,
-  seraiVersion,
   type TaskGroup,
   type VolumeRequest,
 } from '@serai/api';
 import { matchesAnyGlob } from '#base';
 import {
   deniedPrivilegeRequest,
-  hasSeedMode,
   isDriverUsable,
-  keepsUser,
+  isNomadNode,
   mayFinish,
   missingDrivers,
-  noSeedsReason,
   privilegeRequests,
-  usesNodeAccess,
 } from '#model';
 import { loopbackHostNetwork } from '../fleet/port-use.ts';
 import { constraintChecks, type NodeCheck } from './constraint.ts';
@@ -49,8 +43,8 @@ export function groupChecks(job: Job, group: TaskGroup, { isRunning = false } = 
     job: constraintChecks(job.Constraints ?? [], context),
     group: [
       driverCheck(group),
-      ...capabilityChecks(job, group),
-      ...(isRunning ? [] : [...privilegeChecks(job, group), ...confinementChecks(job, group)]),
+      ...featureChecks(job, group),
+      ...(isRunning ? [] : privilegeChecks(job, group)),
       ...constraintChecks(groupConstraints(group), context),
       ...volumeChecks(group),
       ...deviceChecks(group),
@@ -81,30 +75,30 @@ function driverCheck(group: TaskGroup): NodeCheck {
   };
 }
 
-const unsupportedReasons = {
-  releases: `missing support for run, pin_images or volumes: upgrade the node to Serai ${firstRelease('releases')} or later`,
-  volumeSeeds: noSeedsReason,
-  seedModes: `missing support for x-serai-mount or seed_mode: upgrade the node to Serai ${firstRelease('seedModes')}, or remove the key`,
-  attach: 'missing support for the input of a run: upgrade the node, or pass -interactive=false',
+const notOnNomad: NodeCheck = {
+  unique: false,
+  refuse: (node) =>
+    isNomadNode(node) ? 'missing support for run, pin_images or volumes: the node runs Nomad' : undefined,
 };
 
-/** Returns checks that a node's agent knows the features that a group uses. It would silently ignore any others. */
-function capabilityChecks({ OneOffMode }: Job, group: TaskGroup): readonly NodeCheck[] {
-  const needed: (keyof typeof unsupportedReasons)[] = [];
-  const usesReleases =
+const attaches: NodeCheck = {
+  unique: false,
+  refuse: (node) =>
+    nodeSupports(node, 'attach')
+      ? undefined
+      : 'missing support for the input of a run: allow remote exec on the node, or pass -interactive=false',
+};
+
+/** Returns checks that a node's agent has the features that a group uses. Nomad's would silently ignore them. */
+function featureChecks({ OneOffMode }: Job, group: TaskGroup): readonly NodeCheck[] {
+  const tasks = group.Tasks ?? [];
+  const needsSerai =
     mayFinish(group) ||
     group.Update?.PinImages ||
     Object.values(group.Volumes ?? {}).some(({ Create }) => Create) ||
-    (group.Tasks ?? []).flatMap(dockerMountsOf).some((mount) => mountAccessMode(mount) !== '');
-  if (usesReleases) needed.push('releases');
-  if (group.Tasks?.some(({ VolumeMounts }) => VolumeMounts?.some(({ Seed }) => Seed)))
-    needed.push(hasSeedMode(group) ? 'seedModes' : 'volumeSeeds');
-  if (OneOffMode?.IsAttached) needed.push('attach');
-
-  return needed.map((name) => ({
-    unique: false,
-    refuse: (node) => (nodeSupports(node, name) ? undefined : unsupportedReasons[name]),
-  }));
+    tasks.flatMap(dockerMountsOf).some((mount) => mountAccessMode(mount) !== '') ||
+    tasks.some(({ VolumeMounts }) => VolumeMounts?.some(({ Seed }) => Seed));
+  return [...(needsSerai ? [notOnNomad] : []), ...(OneOffMode?.IsAttached ? [attaches] : [])];
 }
 
 /** Returns why a node can't run a group, regardless of its free resources, or undefined if it can. */
@@ -131,14 +125,6 @@ function privilegeChecks(job: Job, group: TaskGroup): readonly NodeCheck[] {
       },
     },
   ];
-}
-
-function confinementChecks(job: Job, group: TaskGroup): readonly NodeCheck[] {
-  if (!job.ConfinedAs || !usesNodeAccess({ TaskGroups: [group] })) return [];
-  const hasUser = group.Tasks?.some((task) => task.Driver === 'raw_exec' && keepsUser(job, task));
-  const needed = hasUser ? 'allowedUsers' : 'confinement';
-  const reason = `client can't confine the job: upgrade it to Serai ${firstRelease(needed)}`;
-  return [{ unique: false, refuse: (node) => (predates(seraiVersion(node), needed) ? reason : undefined) }];
 }
 
 function volumeChecks(group: TaskGroup): readonly NodeCheck[] {

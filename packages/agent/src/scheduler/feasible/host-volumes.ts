@@ -6,7 +6,6 @@ import {
   type Allocation,
   type Job,
   type Node,
-  nodeSupports,
   type TaskGroup,
   type VolumeRequest,
   writtenVolumes,
@@ -19,6 +18,7 @@ import {
   findTaskGroup,
   isBeingDeleted,
   isClientTerminal,
+  isNomadNode,
   isTerminal,
   sharesVolumesWith,
   singleWriterMode,
@@ -86,9 +86,7 @@ export function hostVolumeError(
   { node, others: all }: { readonly node: Node; readonly others: readonly Allocation[] },
 ): string | undefined {
   const self = { Job: user.job, TaskGroup: user.group.Name, Name: user.name };
-  const others = nodeSupports(node, 'handover')
-    ? all.filter((other) => !sharesVolumesWith(self, other))
-    : all;
+  const others = isNomadNode(node) ? all : all.filter((other) => !sharesVolumesWith(self, other));
   for (const [name, request] of hostRequests(user.group, user.name)) {
     const isCreatedLater = request.Create === true && !node.HostVolumes?.[name];
     if (!isCreatedLater && !hasHostVolume(node, name, request)) return missingVolumes;

@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Network modes and host networks that a node offers.
 
-import {
-  bridgeProblemAttribute,
-  clusterNetworkProblemAttribute,
-  firstRelease,
-  type Node,
-  type Port,
-} from '@serai/api';
+import { bridgeProblemAttribute, clusterNetworkProblemAttribute, type Node, type Port } from '@serai/api';
+import { isNomadNode } from '#model';
 import { defaultHostNetwork } from '../fleet/port-use.ts';
 import { type TargetContext, targetReader } from './target.ts';
 
@@ -23,13 +18,17 @@ export function hasNetworkMode(node: Node, mode: string): boolean {
   );
 }
 
+/** Returns why a node without the network mode `cluster` lacks it. */
+export const clusterNetworkProblem = (node: Node): string =>
+  node.Attributes?.[clusterNetworkProblemAttribute] ??
+  (isNomadNode(node) ? 'it runs Nomad' : 'it has not reported that mode');
+
 /**
  * Returns why a node lacks a network mode, with a fix if the node reports one, or undefined if it supports the mode.
  */
 export function missingNetwork(node: Node, mode: string): string | undefined {
   if (hasNetworkMode(node, mode)) return undefined;
-  if (mode === 'cluster')
-    return `missing network cluster: ${node.Attributes?.[clusterNetworkProblemAttribute] ?? `upgrade the node to Serai ${firstRelease('clusterNetwork')} or later`}`;
+  if (mode === 'cluster') return `missing network cluster: ${clusterNetworkProblem(node)}`;
   const problem = mode === 'bridge' ? node.Attributes?.[bridgeProblemAttribute] : undefined;
   if (problem !== undefined) return `missing network bridge: ${problem}`;
   return mode === 'bridge' ? 'missing network' : `missing network ${mode}`;

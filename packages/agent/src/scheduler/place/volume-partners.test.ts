@@ -2,9 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { capabilityAttributes } from '@serai/api';
 import { canonicalizeJob } from '#model';
-import { mockNode, mockTask, SchedulerHarness } from '#testing';
+import { mockNode, mockTask, SchedulerHarness, seraiAttributes } from '#testing';
 
 const { Driver, Config } = mockTask();
 const port = { Networks: [{ ReservedPorts: [{ Label: 'http', Value: 80 }] }] };
@@ -23,14 +22,11 @@ const group = (Name: string, volumes: readonly string[], more: object = {}): obj
   ...more,
 });
 
-/** Returns the nodes of the groups. Bin packing prefers `busy`, where port 80 is taken, and which can't seed volumes. */
+/** Returns the nodes of the groups. Bin packing prefers `busy`, where port 80 is taken. */
 function nodesOf(...TaskGroups: object[]): string[] {
   const harness = new SchedulerHarness();
-  const Attributes = { ...mockNode().Attributes, ...capabilityAttributes('releases') };
-  harness.putNodes(
-    mockNode({ ID: 'busy', Attributes }),
-    mockNode({ ID: 'free', Attributes: { ...Attributes, ...capabilityAttributes('volumeSeeds') } }),
-  );
+  const Attributes = { ...mockNode().Attributes, ...seraiAttributes };
+  harness.putNodes(mockNode({ ID: 'busy', Attributes }), mockNode({ ID: 'free', Attributes }));
   const proxy = group('proxy', [], { ...port, ...on('busy') });
   harness.evaluate(harness.putJob(canonicalizeJob({ ID: 'proxy', TaskGroups: [proxy] })));
   harness.evaluate(harness.putJob(canonicalizeJob({ ID: 'shop', TaskGroups })));
@@ -48,19 +44,9 @@ test('a new volume goes to a node that suits all groups that share it', () => {
   assert.deepEqual(nodesOf(group('app', ['a']), group('web', ['a'], on('none'))), ['busy']);
 });
 
-test('a client that would ignore a seed does not get its group', () => {
-  const Tasks = [
-    { Name: 'app', Driver, Config, VolumeMounts: [{ Volume: 'a', Destination: '/a', Seed: 'local/a' }] },
-  ];
-  assert.deepEqual(nodesOf(group('app', ['a'], { Tasks })), ['free']);
-});
-
-test('a mount that becomes files needs a client that knows modes, and starts beside its single writer', () => {
+test('a mount that becomes files starts beside its single writer', () => {
   const harness = new SchedulerHarness();
-  const putNode = (...more: 'seedModes'[]): void => {
-    const offered = capabilityAttributes('releases', 'volumeSeeds', 'handover', ...more);
-    harness.putNodes(mockNode({ ID: 'one', Attributes: { ...mockNode().Attributes, ...offered } }));
-  };
+  harness.putNodes(mockNode({ Attributes: { ...mockNode().Attributes, ...seraiAttributes } }));
   const release = (SeedMode: string, more: object): string[] => {
     const VolumeMounts = [{ Volume: 'a', Destination: '/a', Seed: 'local/a', SeedMode }];
     const app = group('app', ['a'], { Tasks: [{ Name: 'app', Driver, Config, VolumeMounts }], ...more });
@@ -68,8 +54,6 @@ test('a mount that becomes files needs a client that knows modes, and starts bes
     return harness.allocsByJob('default', 'shop').map(({ DesiredStatus }) => DesiredStatus);
   };
 
-  putNode();
-  assert.deepEqual(release('data', {}), []);
   const a = { Type: 'host', Source: 'default/a', Create: true, AccessMode: 'single-node-single-writer' };
   assert.deepEqual(release('', { Volumes: { a } }), ['run']);
   for (const { ID } of harness.allocsByJob('default', 'shop')) {
@@ -77,6 +61,5 @@ test('a mount that becomes files needs a client that knows modes, and starts bes
     harness.setHealth(ID, true);
   }
 
-  putNode('seedModes');
   assert.deepEqual(release('files', { Update: { Surge: 1 } }), ['run', 'run']);
 });

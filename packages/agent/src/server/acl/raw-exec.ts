@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds who can run raw_exec tasks, and thereby control a node, without a management token.
 
-import { type ContextGrant, type Job, nodeSupports, predates, seraiVersion } from '@serai/api';
+import { type ContextGrant, type Job, nodeSupports } from '@serai/api';
 import type { Acl } from '#acl';
 import { allowsDriver, allowsPool, isDriverUsable, usesRawExec } from '#model';
 import {
@@ -20,12 +20,7 @@ type Reach = Omit<RawExecExposure, 'submitters'>;
 function reachingNamespaces(state: StateReader): Reach[] {
   const { ConfineTenants } = state.schedulerConfig();
   const nodes = [...state.nodes()].filter(
-    (node) =>
-      isDriverUsable('raw_exec', node) &&
-      !(
-        ConfineTenants &&
-        (nodeSupports(node, 'confinedRawExec') || predates(seraiVersion(node), 'confinement'))
-      ),
+    (node) => isDriverUsable('raw_exec', node) && !(ConfineTenants && nodeSupports(node, 'confinedRawExec')),
   );
   if (nodes.length === 0) return [];
   const pools = [...new Set(nodes.map(({ NodePool }) => NodePool))];

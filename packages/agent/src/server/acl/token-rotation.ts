@@ -36,7 +36,6 @@ export function tokenRotationEndpoints(context: Context): readonly Endpoint[] {
       const state = store.snapshot();
       const nowMs = clock.nowMs();
       const token = liveToken(state, args.AccessorID, nowMs);
-      requireRotationSupport(context, token);
       const losses = lossesOf(context, token, args);
       if (losses.length > 0 && !args.Force)
         throw new AppError('conflict', `${losses.join(' ')} To rotate it anyway, pass -force`);
@@ -72,16 +71,6 @@ export function tokenRotationEndpoints(context: Context): readonly Endpoint[] {
   ];
 }
 
-/** Older servers know only one secret per token. @throws AppError `conflict` */
-export function requireRotationSupport({ servers }: Context, { Global }: Pick<AclTokenRow, 'Global'>): void {
-  const older = servers.serverWithout('tokenRotation', Global ? 'any region' : 'this region');
-  if (older)
-    throw new AppError(
-      'conflict',
-      `server ${older.name} runs Serai ${older.version}, which can't rotate tokens: upgrade it`,
-    );
-}
-
 /**
  * Prepares the rotation of an invited context's token, if the invitation asked for that. The write returns the new secret.
  * A context that missed the response gets the same secret again, also after the overlap.
@@ -92,7 +81,6 @@ export function rotationOnRenewal(
   presented: string | undefined,
 ): (tx: Tx) => string | undefined {
   if (!known?.RotatesOnRenewal || !presented) return () => undefined;
-  const isSupported = !context.servers.serverWithout('tokenRotation', 'this region');
   const inUse = secretHash(presented);
   const secret = context.random.uuid();
   const hash = secretHash(secret);
@@ -104,7 +92,7 @@ export function rotationOnRenewal(
     const token = liveToken(tx, known.AccessorID, nowMs);
     const successor = token.OtherSecrets?.find(({ SecretHash }) => SecretHash === inUse)?.SealedSuccessor;
     if (successor) return openWithSecret(successor, presented);
-    if (token.SecretHash !== inUse || !isSupported) return undefined;
+    if (token.SecretHash !== inUse) return undefined;
 
     const begun = updateCopies(tx, addTokenSecret(tx, token, { hash, inUse }));
     promoteTokenSecret(tx, begun, { hash, nowMs, endsMs: nowMs + renewalOverlapMs, SealedSuccessor });

@@ -16,7 +16,7 @@ async function stage(t: Parameters<typeof TestCluster.start>[0], fields: Paramet
   const own = mockNode({
     ID: 'n2',
     SecretID: secret('2'),
-    Attributes: { ...nomad.Attributes, 'serai.version': '0.2.0' },
+    Attributes: { ...nomad.Attributes, 'serai.version': '0.6.0' },
   });
   const job = mockJob({
     ID: 'web',

@@ -32,12 +32,12 @@ import {
   NodeIdentity_Renew,
   NodeMeta_Apply,
   NodeMeta_Read,
-  nodeSupports,
   type RequestOf,
   type RpcMethod,
   type StreamMethod,
 } from '@serai/api';
 import { AppError, must } from '#base';
+import { isNomadNode } from '#model';
 import type { AccessGuard } from '../authz/guard.ts';
 import { pipeStreams } from '../cluster/pipe.ts';
 import { callNode, streamNode } from '../cluster/to-node.ts';
@@ -134,8 +134,11 @@ function streamToAlloc(context: AllocContext, method: StreamMethod): StreamEndpo
       const node = must(context.store.snapshot().node(alloc.NodeID), 'node of the allocation');
       requireExecPermissions(rpc.guard, { alloc, node, taskName: String(request['Task'] ?? '') });
       const { Task: taskName, Container } = args as RequestOf<typeof Allocations_Exec>;
-      if (Container && !nodeSupports(node, 'handover'))
-        throw new AppError('unsupported', 'upgrade the node to choose the user or directory of a command');
+      if (Container && isNomadNode(node))
+        throw new AppError(
+          'unsupported',
+          "the node runs Nomad, which can't choose a command's user or directory",
+        );
       if (Container?.User)
         requireUserPermissions(
           rpc.guard,

@@ -6,15 +6,14 @@ import {
   BackupOrder,
   type BackupOrderResult,
   ClientBackup_Run,
-  firstRelease,
   make,
   type Node,
-  nodeSupports,
   type OperationProgress,
   OrderedVolume,
 } from '@serai/api';
 import { repositoryAt } from '#backup';
 import { AppError, Notifier, retry } from '#base';
+import { isNomadNode } from '#model';
 import { frameError, type RpcStream } from '#rpc';
 import type { BackupSourceRow } from '#state';
 import { streamNode } from '../cluster/to-node.ts';
@@ -74,9 +73,7 @@ export function orderedVolume(row: BackupSourceRow, secrets?: TargetSecrets): Or
 }
 
 function unreachableError(node: Node, cause: unknown): AppError {
-  const what = nodeSupports(node, 'releases')
-    ? 'does not respond'
-    : `needs Serai ${firstRelease('releases')} or later`;
+  const what = isNomadNode(node) ? 'runs Nomad, which has no backups' : 'does not respond';
   return new AppError('unavailable', `node ${node.Name} ${what}: ${AppError.from(cause).message}`, { cause });
 }
 
@@ -129,8 +126,7 @@ export class NodeOrder {
         const request = { nodeId: node.ID, from: method, to: method, args, rpc: { signal } };
         return new NodeOrder(await streamNode(context, request), node.Name, call, args);
       } catch (cause) {
-        if (!nodeSupports(node, 'releases') || waitedMs >= nodeSilenceTimeoutMs)
-          throw unreachableError(node, cause);
+        if (isNomadNode(node) || waitedMs >= nodeSilenceTimeoutMs) throw unreachableError(node, cause);
         onProgress?.({ Step: `waiting until node ${node.Name} responds or is marked down` });
       }
       await context.clock.sleep(reconnectMs, signal);

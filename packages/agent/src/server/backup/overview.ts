@@ -6,6 +6,7 @@ import {
   type BackupOverview,
   type BackupSource,
   backupPermissions,
+  forPreviousRelease,
   isOperationOpen,
   zeroTime,
 } from '@serai/api';
@@ -69,7 +70,7 @@ export function overviewOf(
       .filter(({ row }) => isVisible(row))
       .map((source) => viewOf(state, source, clock.nowMs())),
     Operations: recentOperations([...listed.filter(isVisible)]),
-    CanDrain: true,
+    ...forPreviousRelease.backupOverview,
   };
 }
 

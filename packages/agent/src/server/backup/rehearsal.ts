@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The operation that has a volume's node restore its newest backup on the side, and records the outcome.
 
-import { firstRelease, type Operation } from '@serai/api';
+import type { Operation } from '@serai/api';
 import { backupFaultOf } from '#backup';
 import { AppError } from '#base';
 import {
@@ -120,7 +120,7 @@ async function rehearse(run: Run): Promise<void> {
 
   const beganMs = clock.monotonicMs();
   const notes = await restoreOnNode(run, source, backup).catch(async (error: unknown) => {
-    const { code, message } = AppError.from(error);
+    const { message } = AppError.from(error);
     if (backupFaultOf(error) === 'not-restorable') {
       const RehearsalError = `backup ${backup.ID} could not be restored: ${message}`;
       const isSuspect = source.row.VerifiedMs < (source.row.RehearsedMs ?? 0) - recentCheckMs;
@@ -131,10 +131,8 @@ async function rehearse(run: Run): Promise<void> {
       });
       throw new AppError('invalid', `${label}: ${RehearsalError}`);
     }
-    const RehearsalObstacle =
-      code === 'unsupported' ? `${message} (rehearsals need Serai ${firstRelease('rehearsals')})` : message;
-    await record({ RehearsalObstacle });
-    throw new AppError('unavailable', `${label} was not rehearsed: ${RehearsalObstacle}`);
+    await record({ RehearsalObstacle: message });
+    throw new AppError('unavailable', `${label} was not rehearsed: ${message}`);
   });
 
   const Duration = Math.round(clock.monotonicMs() - beganMs) * 1e6;

@@ -3,9 +3,7 @@
 // certificate, and the handling server checks the token again.
 
 import {
-  type CapabilityShownBy,
   make,
-  predates,
   type QueryMeta,
   type ReplyOf,
   type RequestOf,
@@ -113,16 +111,6 @@ export class RegionServers {
   /** The servers of this region that left or were forced to leave. */
   get left(): readonly Peer[] {
     return this.#ofRegion((status) => status === 'left');
-  }
-
-  /** Finds a live or failed server that runs a release of Serai without a capability. */
-  serverWithout(name: CapabilityShownBy<'version'>, where: 'this region' | 'any region'): Peer | undefined {
-    const elsewhere = this.#deps.peers
-      .others()
-      .filter(
-        ({ region, status }) => where === 'any region' && region !== this.#self.region && status !== 'left',
-      );
-    return [...this.members, ...elsewhere].find(({ version }) => predates(version, name));
   }
 
   forget(name: string): Promise<void> {

@@ -46,7 +46,7 @@ export async function streamNode(context: Context, call: NodeCall<StreamMethod>)
  * keep it because they check it again.
  */
 function withoutToken(context: Context, nodeId: string, args: object): Record<string, unknown> {
-  const isNomad = isNomadNode(context.store.snapshot().node(nodeId) ?? { Attributes: null });
+  const isNomad = isNomadNode(context.store.snapshot().node(nodeId));
   return isNomad || !('AuthToken' in args) ? { ...args } : { ...args, AuthToken: '' };
 }
 

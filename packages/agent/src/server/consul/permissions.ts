@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Resolves the principal of a catalog RPC, and keeps its permissions current while the call waits.
 
-import type { CatalogTask, QueryMeta, QueryOptions } from '@serai/api';
+import { type CatalogTask, forPreviousRelease, type QueryMeta, type QueryOptions } from '@serai/api';
 import { AppError } from '#base';
 import type { Authorizer } from '#consul';
 import type { RpcContext } from '#rpc';
@@ -86,7 +86,7 @@ export async function catalogQuery<T extends object>(
   context: CatalogContext,
   call: CatalogCall,
   run: (snapshot: StateSnapshot, watch: WatchSet, access: CatalogAccess) => { index: number; value: T },
-): Promise<T & QueryMeta & { readonly TaskScoped?: boolean }> {
+): Promise<T & QueryMeta> {
   const { args, rpc } = call;
   if (!args.Task) {
     const permissions = context.catalogTokenResolver.permissions(args.AuthToken);
@@ -112,7 +112,7 @@ export async function catalogQuery<T extends object>(
   });
   // The allocation may have stopped since the last periodic check.
   if (args.MinQueryIndex > 0) rpc.guard.recheck();
-  return { ...reply, TaskScoped: true };
+  return { ...reply, ...forPreviousRelease.catalogReply };
 }
 
 /** A default token that was deleted or has expired grants nothing, and takes nothing from the task's own permissions. */

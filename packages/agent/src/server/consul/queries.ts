@@ -3,6 +3,7 @@
 
 import {
   type CatalogInstance,
+  forPreviousRelease,
   type PreparedQuery,
   PreparedQuery_Apply,
   PreparedQuery_Execute,
@@ -111,7 +112,7 @@ function executes(context: CatalogContext): Endpoint {
     const found = Result.Nodes?.length
       ? Result
       : await failOver(context, { query: rendered, args, empty: Result }, rpc.signal);
-    return { Query: null, Result: found, ...meta, ...(Task && { TaskScoped: true }) };
+    return { Query: null, Result: found, ...meta, ...(Task && forPreviousRelease.catalogReply) };
   });
 }
 

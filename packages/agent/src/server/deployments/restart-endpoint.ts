@@ -9,7 +9,6 @@ import {
   type Job,
   Job_Restart,
   make,
-  nodeSupports,
 } from '@serai/api';
 import { AppError } from '#base';
 import {
@@ -17,6 +16,7 @@ import {
   isAllocRestarting,
   isAllocRestartQueued,
   isAllocRestartRetried,
+  isNomadNode,
   isTerminal,
   updateSurge,
 } from '#model';
@@ -112,10 +112,10 @@ function queuing(
       `allocation ${alloc.ID} is already restarting; try again when it has finished`,
       { status: 409 },
     );
-  if (!nodeSupports(state.node(alloc.NodeID), 'rollingRestarts'))
+  if (isNomadNode(state.node(alloc.NodeID)))
     throw new AppError(
       'unsupported',
-      `node ${JSON.stringify(alloc.NodeName)} must be upgraded to take part in rolling restarts`,
+      `node ${JSON.stringify(alloc.NodeName)} runs Nomad, which takes no part in rolling restarts`,
       { status: 501 },
     );
   const prefersSurge = Mode === '' && !AllTasks && Tasks.length === 0 && updateSurge(group) > 0;

@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import {
-  capabilityAttributes,
   DrainStrategy,
   make,
   minute,
@@ -14,7 +13,7 @@ import {
 } from '@serai/api';
 import { must } from '#base';
 import { canonicalizeJob } from '#model';
-import { type FakeOutcome, mockNode, mockTask, TestCluster } from '#testing';
+import { type FakeOutcome, mockNode, mockTask, seraiAttributes, TestCluster } from '#testing';
 
 const healthy = { status: 'running', healthy: true } as const;
 const unhealthy = { status: 'running', healthy: false } as const;
@@ -46,7 +45,7 @@ async function start(
   const cluster = await TestCluster.start(t);
   const resources = must(mockNode().NodeResources, 'resources');
   const Networks = (resources.Networks ?? []).flatMap((each) => [each, { ...each, Mode: 'cluster' }]);
-  const Attributes = { ...mockNode().Attributes, ...capabilityAttributes('handover', 'releases') };
+  const Attributes = { ...mockNode().Attributes, ...seraiAttributes };
   const addNode = (Name: string) =>
     cluster.addNode(
       { Name, Attributes, NodeResources: { ...resources, Networks } },

@@ -41,6 +41,7 @@ import {
   mockRegistration,
   mockService,
   mockTaskGroup,
+  seraiAttributes,
   TestCluster,
   until,
 } from '#testing';
@@ -502,9 +503,10 @@ const perNode = `\${meta.site}.a.test`;
 async function startWithSite(t: TestContext) {
   const started = await start(t);
   const { cluster, NodeID, view, status } = started;
-  const setSite = async (site: string, version = '0.5.0') => {
+  const setSite = async (site: string, runs = 'Serai') => {
     const node = must(cluster.state.get('nodes', NodeID), 'node');
-    const Attributes = { ...node.Attributes, 'serai.version': version, 'unique.hostname': 'Box' };
+    const { 'serai.version': _, ...common } = node.Attributes ?? {};
+    const Attributes = { ...common, ...(runs === 'Serai' && seraiAttributes), 'unique.hostname': 'Box' };
     await cluster.call(Node_Register, { Node: { ...node, Name: 'n1', Attributes, Meta: { site } } });
     await cluster.advance(500, 100);
   };
@@ -534,22 +536,22 @@ test("a Host rule with a node's variables is served under the host of each insta
     assert.match(await plan(jobWith('other', router(host))), /is not served/, host);
 });
 
-test("a node can't inject a rule or take a host, and an old one gets none", async (t) => {
+test("a node can't inject a rule or take a host, and Nomad's gets none", async (t) => {
   const { run, route, setSite, served, problem } = await startWithSite(t);
   await run('web', [...router(perNode, 'lan'), lanTag]);
   await run('shop', router('shop.a.test'));
   await run('bank', router('bank.a.test'), 'blue');
   await route('bank.a.test');
-  for (const [site, version, why] of [
-    ['x.test`) || Host(`y', '0.5.0', /one DNS label/],
-    ['*', '0.5.0', /one DNS label/],
-    ['www.bank', '0.5.0', /one DNS label/],
-    ['', '0.5.0', /one DNS label/],
-    ['shop', '0.5.0', /another rule or tag/],
-    ['bank', '0.5.0', /another namespace/],
-    ['one', '0.4.0', /upgrade the node/],
+  for (const [site, runs, why] of [
+    ['x.test`) || Host(`y', 'Serai', /one DNS label/],
+    ['*', 'Serai', /one DNS label/],
+    ['www.bank', 'Serai', /one DNS label/],
+    ['', 'Serai', /one DNS label/],
+    ['shop', 'Serai', /another rule or tag/],
+    ['bank', 'Serai', /another namespace/],
+    ['one', 'Nomad', /the node runs Nomad/],
   ] as const) {
-    await setSite(site, version);
+    await setSite(site, runs);
     assert.match(await problem(), why);
     assert.deepEqual(await Promise.all(['web', 'shop', 'bank'].map(served)), [
       [],
@@ -576,11 +578,11 @@ test("a node's host keeps a stopped job's guard and its namespace, and is no aut
   ]);
 });
 
-test('an old node does not serve the literal host of a rule with node variables either', async (t) => {
+test("Nomad's client does not serve the literal host of a rule with node variables either", async (t) => {
   const { run, route, setSite } = await startWithSite(t);
   await run('web', [...router(`${perNode}\`) || Host(\`all.test`, 'lan'), lanTag]);
   assert.equal((await route('all.test')).Backends?.length, 1);
-  await setSite('one', '0.4.0');
+  await setSite('one', 'Nomad');
   assert.deepEqual((await route('all.test')).Backends ?? [], []);
 });
 

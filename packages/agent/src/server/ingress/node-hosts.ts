@@ -1,15 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Resolves the host templates of Traefik rules for each node, and decides which of the resulting hosts a job gets.
 
-import {
-  firstRelease,
-  IngressRoute,
-  type Job,
-  make,
-  type Node,
-  nodeSupports,
-  type ServiceRegistration,
-} from '@serai/api';
+import { IngressRoute, type Job, make, type Node, type ServiceRegistration } from '@serai/api';
 import { must } from '#base';
 import {
   allRoutesOfJob,
@@ -25,6 +17,7 @@ import {
   templateRoutesOfPublication,
   wildcardOfHost,
 } from '#ingress';
+import { isNomadNode } from '#model';
 import { targetReader } from '#scheduler';
 import { type IngressHostRow, ingressSettingsRow, type StateReader, type WatchSet } from '#state';
 
@@ -115,8 +108,8 @@ export class NodeHosts {
     JobID: string,
   ): Generator<[DeclaredIngressRoute, DeclaredIngressRoute]> {
     const node = publication.hostTemplates && this.#state.get('nodes', service.NodeID);
-    // An old client can't read the rule at all, including its literal hosts.
-    if (node && !nodeSupports(node, 'hostTemplates')) return;
+    // Nomad's client can't read the rule at all, including its literal hosts.
+    if (node && isNomadNode(node)) return;
     const owner = { Namespace: service.Namespace, JobID, Service: service.ServiceName };
     for (const route of routesOfPublication(publication, owner))
       if (!this.#state.get('ingressHosts', route.Host)?.Template) yield [route, route];
@@ -190,8 +183,7 @@ export class NodeHosts {
     { Name, Template, job, node }: TemplateUse,
     claimOf: (host: string) => HostClaim | undefined,
   ): string | undefined {
-    if (!nodeSupports(node, 'hostTemplates'))
-      return `node variables in a host need Serai ${firstRelease('hostTemplates')}: upgrade the node`;
+    if (isNomadNode(node)) return 'node variables in a host need Serai, but the node runs Nomad';
     if (Name === undefined) return 'each variable must be set to one DNS label';
     const settings = ingressSettingsRow(this.#state).Settings;
     const claim = claimOf(Name);

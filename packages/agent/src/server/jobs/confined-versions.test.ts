@@ -7,8 +7,8 @@ import {
   Apply_Run,
   ApplyObject,
   ApplyRequest,
-  capabilityAttributes,
   DriverInfo,
+  featureAttribute,
   make,
   Project_Release,
 } from '@serai/api';
@@ -61,7 +61,7 @@ test("an operator's apply of an unchanged file keeps it confined after an accoun
 test('an unconfined version that a deployer can revert to is reported until it is purged', async (t) => {
   const { cluster, root, value, run, deployer } = await start(t);
   const Drivers = { raw_exec: make(DriverInfo, { Detected: true, Healthy: true }) };
-  const node = mockNode({ Drivers, Status: 'down', Attributes: capabilityAttributes('confinedRawExec') });
+  const node = mockNode({ Drivers, Status: 'down', Attributes: featureAttribute('confinedRawExec') });
   await cluster.server.context.writes.write('setup', (tx) => tx.put('nodes', node));
   const reported = () => rawExecExposures(cluster.state, 0).map(({ remainingJobs }) => remainingJobs);
   await run(root, specOf('raw_exec'));

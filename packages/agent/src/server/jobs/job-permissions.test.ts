@@ -46,7 +46,7 @@ test("exec into a Nomad client's containers needs no alloc-node-exec, although i
   for (const driver of ['docker', 'exec', 'java', 'podman']) assert.equal(isDemanded(driver, linux), false);
   assert.equal(isDemanded('raw_exec', linux), true);
   assert.equal(isDemanded('java', { 'kernel.name': 'darwin' }), true);
-  assert.equal(isDemanded('exec', { ...linux, 'serai.version': '0.3.0' }), true);
+  assert.equal(isDemanded('exec', { ...linux, 'serai.version': '0.6.0' }), true);
 });
 
 test('exec into a raw_exec task needs no alloc-node-exec only if its job is confined and its node confines', () => {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // The leader-only services. Each commit's changed rows are passed to the interested queues, so writes need not know them.
 
-import { type Allocation, type Evaluation, type Node, nodeSupports } from '@serai/api';
+import type { Allocation, Evaluation, Node } from '@serai/api';
 import { minuteMs, TaskSet, type Timer } from '#base';
-import { hasQuotaUsageDropped, isClientTerminal } from '#model';
+import { hasQuotaUsageDropped, isClientTerminal, isNomadNode } from '#model';
 import {
   type CommitListener,
   endSession,
@@ -485,6 +485,6 @@ function* liveNodes(snapshot: StateSnapshot): Generator<LiveNode> {
 
 function kindOf(state: StateSnapshot, node: Node): NodeKind {
   if (node.StatusDescription === nodeDescriptions.restarting) return 'restarting';
-  if (!nodeSupports(node, 'fastFailover')) return 'legacy';
+  if (isNomadNode(node)) return 'nomad';
   return serverIdOf(state, node) === undefined ? 'client' : 'server';
 }

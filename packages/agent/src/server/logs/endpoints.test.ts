@@ -8,7 +8,7 @@ import { FakeRpc, mockNode, TestCluster } from '#testing';
 
 test('a log search merges the newest lines of all nodes, and reports an unresponsive node', async (t) => {
   const cluster = await TestCluster.start(t);
-  const Attributes = { ...mockNode().Attributes, 'serai.version': '0.3.0' };
+  const Attributes = { ...mockNode().Attributes, 'serai.version': '0.6.0' };
   await cluster.addNode({ Attributes });
   for (const [Name, seconds] of [
     ['a', [1, 3]],

@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import {
-  capabilityAttributes,
   HostVolume,
   HostVolume_Delete,
   KeptHostVolume,
@@ -40,6 +39,7 @@ import {
   mockNode,
   mockNodeResources,
   mockTaskGroup,
+  seraiAttributes,
   TestCluster,
 } from '#testing';
 
@@ -47,7 +47,7 @@ const heartbeat = { ...memoryServerOptions.heartbeat, failoverTtlMs: 0 };
 const start = (t: TestContext, probeHost = async (): Promise<boolean> => true): Promise<TestCluster> =>
   TestCluster.start(t, { options: { heartbeat }, dependencies: { probeHost } });
 const current = (more: Record<string, string> = {}): Partial<Node> => ({
-  Attributes: { ...mockNode().Attributes, 'serai.version': '0.4.0', ...more },
+  Attributes: { ...mockNode().Attributes, 'serai.version': '0.6.0', ...more },
 });
 const job = (ID: string, Count = 1) => mockJob({ ID, TaskGroups: [mockTaskGroup({ Count })] });
 const nodesOf = (cluster: TestCluster, jobId: string): string[] =>
@@ -207,12 +207,12 @@ test('a machine that was reset is removed by itself, and only then can another n
 
 test("a job doesn't create a removed machine's volume again until the operator deletes it", async (t) => {
   const cluster = await start(t);
-  const node = await cluster.addNode(current(capabilityAttributes('releases')));
+  const node = await cluster.addNode(current(seraiAttributes));
   const data = make(VolumeRequest, { Name: 'data', Type: 'host', Source: 'data', Create: true });
   await cluster.run(mockJob({ ID: 'db', TaskGroups: [mockTaskGroup({ Count: 1, Volumes: { data } })] }));
   const [volume] = cluster.state.hostVolumesOf('default');
   assert.equal(volume?.NodeID, node.id);
-  const other = await cluster.addNode(current(capabilityAttributes('releases')));
+  const other = await cluster.addNode(current(seraiAttributes));
   node.goSilent();
   await cluster.call(Node_Remove, { Machine: node.id });
   await cluster.advance(2_000, 1_000);

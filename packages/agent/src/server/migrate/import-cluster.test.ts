@@ -236,7 +236,7 @@ test('a client that ran tasks for another cluster cannot register in an empty re
 test('a replaced client with allocations is rejected until its cluster is imported', async (t) => {
   const own = await TestCluster.start(t);
   const plain = mockNode({ SecretID: secret });
-  const Node = { ...plain, Attributes: { ...plain.Attributes, 'serai.version': '0.3.0' } };
+  const Node = { ...plain, Attributes: { ...plain.Attributes, 'serai.version': '0.6.0' } };
   const register = (node: typeof plain, AuthToken: string) =>
     own.call(Node_Register, make(Node_Register.request, { Node: node, AuthToken, Region: 'global' }));
   for (const token of [secret, ''])

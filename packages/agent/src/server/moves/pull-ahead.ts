@@ -6,7 +6,6 @@ import {
   type Job,
   make,
   type Node,
-  nodeSupports,
   type ReplyOf,
   type Task,
   type TaskGroup,
@@ -50,7 +49,7 @@ export async function pullAhead(run: RelocationRun): Promise<void> {
   const state = run.context.store.snapshot();
   const { Kind, VolumeIDs } = run.args.Listing;
   const node = state.node(must(run.stored().Data.Node, 'destination').NodeID);
-  if (!node || !nodeSupports(node, 'releases')) return;
+  if (!node) return;
 
   const versions = servicesOn(state, VolumeIDs ?? [])
     .filter(({ allocs }) => !allocs.some(({ NodeID }) => NodeID === node.ID))

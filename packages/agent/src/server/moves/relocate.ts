@@ -2,14 +2,7 @@
 // The operations that restore and move volumes. The new contents are staged on the destination while the tasks run, so
 // any failure before the switch leaves the volume as it was.
 
-import {
-  backupOperationText,
-  type Node,
-  nodeConditions,
-  type Operation,
-  releaseBefore,
-  serverAttribute,
-} from '@serai/api';
+import { backupOperationText, type Node, nodeConditions, type Operation, serverAttribute } from '@serai/api';
 import { AppError, backoffMs, must } from '#base';
 import { deferredDump, volumeState, withoutReplicaIndex } from '#model';
 import {
@@ -297,10 +290,7 @@ async function stageAhead(run: RelocationRun): Promise<void> {
   const all = ordersOf(run);
   const HasStages = await must(all[0], 'transfer').haveStages();
   if (!HasStages && run.args.CloneOf !== '')
-    throw new AppError(
-      'unsupported',
-      `a node that runs Serai ${releaseBefore('volumeStages')} cannot restore under another name: upgrade it`,
-    );
+    throw new AppError('unsupported', 'the node cannot restore under another name');
   await run.save(() => ({ HasStages }));
   if (HasStages && !run.args.IsReturn) await checkSpace(run, all);
 

@@ -1,13 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Derives the items of a node's view of the cluster network from the cluster state. Pure.
 
-import {
-  type Allocation,
-  type NetworkEndpoint,
-  type NetworkEntry,
-  type NetworkPeer,
-  nodeSupports,
-} from '@serai/api';
+import type { Allocation, NetworkEndpoint, NetworkEntry, NetworkPeer } from '@serai/api';
 import { compileSources, type MeshSources } from '#mesh';
 import {
   allocIndex,
@@ -15,6 +9,7 @@ import {
   findTaskGroup,
   isClientTerminal,
   isFinishingAfterFailure,
+  isNomadNode,
   usesClusterNetwork,
 } from '#model';
 import {
@@ -166,7 +161,7 @@ export function isGuest(alloc: Allocation | undefined): boolean {
 
 /** Returns the namespaces whose addresses a node must know for its allocations in other network modes. */
 export function guestTopicsOf(state: StateReader, nodeId: string): string[] {
-  if (!nodeSupports(state.node(nodeId), 'guestFiltering')) return [];
+  if (isNomadNode(state.node(nodeId))) return [];
   const guests = state.allocsByNode(nodeId).filter(isGuest);
   return withLinkedNamespaces(state, new Set(guests.map(({ Namespace }) => Namespace)));
 }

@@ -1,14 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Network.Explain: has an allocation's node try a connection, and explains the result from the cluster state.
 
-import {
-  ClientNetwork_Try,
-  make,
-  Network_Explain,
-  NetworkTrial,
-  type ReplyOf,
-  releaseBefore,
-} from '@serai/api';
+import { ClientNetwork_Try, make, Network_Explain, NetworkTrial, type ReplyOf } from '@serai/api';
 import { AppError } from '#base';
 import { type AskNodesContext, askNodes } from '../cluster/ask-nodes.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
@@ -29,7 +22,7 @@ export function explainEndpoint(context: AskNodesContext): Endpoint {
       mayRead: (namespace) => guard.has('read-job', namespace),
     });
     const plan = planTrial(state, expected, { mayExec: guard.has('alloc-exec', alloc.Namespace) });
-    const silent = `the allocation's node did not respond in time, or runs Serai ${releaseBefore('connectionTests')} or earlier`;
+    const silent = "the allocation's node did not respond in time, or runs Nomad";
     let Trial = make(NetworkTrial, { Skipped: plan.request ? silent : plan.limit });
     const request = make(ClientNetwork_Try.request, {
       ...plan.request,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds how an allocation in another network mode enters the cluster network, as its node's rules do. Pure.
 
-import { type Allocation, firstRelease, nodeConditions, nodeSupports } from '@serai/api';
+import { type Allocation, nodeConditions } from '@serai/api';
 import { confinesNetwork, findTaskGroup, sharedAccountCondition } from '#model';
 import type { StateReader } from '#state';
 import { isGuest, peerOf } from './entries.ts';
@@ -39,10 +39,5 @@ export function guestAccess(
     ];
   if (isOnHost && !confinesNetwork(state.schedulerConfig()))
     return ['everything', 'reaches every namespace, since the scheduler setting -confine-network is off'];
-  if (nodeSupports(node, 'guestFiltering'))
-    return ['namespace', `connects through its node, as a member of namespace "${alloc.Namespace}"${caveat}`];
-  const untilUpgrade = `until ${node.Name} is upgraded to Serai ${firstRelease('guestFiltering')}`;
-  return isOnHost
-    ? ['everything', `reaches every namespace ${untilUpgrade}`]
-    : ['nothing', `does not reach the cluster network ${untilUpgrade}`];
+  return ['namespace', `connects through its node, as a member of namespace "${alloc.Namespace}"${caveat}`];
 }

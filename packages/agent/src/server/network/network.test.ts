@@ -27,7 +27,7 @@ import {
   upsertJob,
   upsertPlanResults,
 } from '#state';
-import { mockAlloc, mockNode, NetworkState, VirtualClock } from '#testing';
+import { mockAlloc, mockNode, NetworkState, seraiAttributes, VirtualClock } from '#testing';
 import { isGuest } from './entries.ts';
 import { expectConnection } from './explain.ts';
 import { NetworkFeed } from './feed.ts';
@@ -238,17 +238,14 @@ test('no name leads to an allocation whose dump is not loaded', async () => {
   assert.ok([...zones.values()].every((names) => ![...names.values()].includes(address)));
 });
 
-test('the status names a node of an older release', () => {
+test('the status names a node that runs Nomad', () => {
   const state = new NetworkState();
   state.join('n1');
   state.run('n1', 'red', 'db');
   state.write((tx) =>
     tx.put('nodes', mockNode({ ID: 'old', Name: 'old', SecretID: 'old', Status: 'ready' })),
   );
-  assert.match(
-    networkStatus(state.snapshot).Problems?.join() ?? '',
-    /Node old can't join.*upgrade it to Serai 0.4.0/,
-  );
+  assert.match(networkStatus(state.snapshot).Problems?.join() ?? '', /Node old can't join.*it runs Nomad/);
 });
 
 test('the status has the default range before a node has joined', () => {
@@ -294,20 +291,20 @@ test('aliases change in place, unless a node must interpolate one', async () => 
   assert.equal(await backendsWith(['db']), undefined);
 });
 
-test("a node learns its guests' namespace, and is needed once that has an address, unless it runs 0.4.0", async () => {
-  for (const version of ['0.5.0', '0.4.0']) {
+test("a node learns its guests' namespace, and is needed once that has an address, unless it runs Nomad", async () => {
+  for (const runsSerai of [true, false]) {
     const state = new NetworkState();
     for (const id of ['n1', 'n2']) state.join(id);
     state.run('n1', 'blue', 'db');
     state.write((tx) => {
-      tx.put('nodes', { ...(tx.node('n2') ?? assert.fail()), Attributes: { 'serai.version': version } });
+      tx.put('nodes', { ...(tx.node('n2') ?? assert.fail()), Attributes: runsSerai ? seraiAttributes : {} });
       tx.put('allocs', mockAlloc({ NodeID: 'n2', Namespace: 'red' }));
     });
     const { next } = follower(state, 'n2');
-    const Topics = version === '0.5.0' ? ['red'] : [];
+    const Topics = runsSerai ? ['red'] : [];
     assert.deepEqual((await next()).Guests, { Topics, HasCallees: false });
     state.run('n1', 'red', 'db');
-    assert.deepEqual((await next()).Guests, { Topics, HasCallees: version === '0.5.0' });
+    assert.deepEqual((await next()).Guests, { Topics, HasCallees: runsSerai });
   }
 });
 

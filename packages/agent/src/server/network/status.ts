@@ -3,13 +3,13 @@
 
 import {
   clusterNetworkProblemAttribute,
-  firstRelease,
   type NetworkPeer,
   type NetworkStatus,
   nodeConditions,
 } from '@serai/api';
 import { nodeAddressesOf } from '#model';
 import { describePath } from '#network';
+import { clusterNetworkProblem } from '#scheduler';
 import { isAddressInUse, isNetworkInUse, plannedNetworkRange, type StateReader } from '#state';
 import { peerOf } from './entries.ts';
 
@@ -83,13 +83,13 @@ export function networkStatus(state: StateReader): NetworkStatus {
 
 function nodeProblems(state: StateReader): string[] {
   const isInUse = isNetworkInUse(state);
-  return [...state.nodes()].flatMap(({ Name, Status, Attributes, NodeResources }) => {
+  return [...state.nodes()].flatMap((node) => {
+    const { Name, Status, Attributes, NodeResources } = node;
     if (Status !== 'ready') return [];
     const own = nodeConditions(Attributes).filter(({ id }) => id === 'cluster-network');
     if (own.length > 0) return own.map(({ what, fix }) => `Node ${Name}: ${what}: ${fix}`);
     if (NodeResources?.Networks?.some(({ Mode }) => Mode === 'cluster')) return [];
-    const problem = Attributes?.[clusterNetworkProblemAttribute];
-    if (problem === undefined && !isInUse) return [];
-    return `Node ${Name} can't join the cluster network: ${problem ?? `upgrade it to Serai ${firstRelease('clusterNetwork')} or later`}`;
+    if (Attributes?.[clusterNetworkProblemAttribute] === undefined && !isInUse) return [];
+    return `Node ${Name} can't join the cluster network: ${clusterNetworkProblem(node)}`;
   });
 }

@@ -97,7 +97,7 @@ test('time without heartbeats under earlier leaders counts, but leaves a live no
   assert.match(expired.join(), /n1/);
 });
 
-const everyKind = (['client', 'server', 'restarting', 'legacy'] as const).map(
+const everyKind = (['client', 'server', 'restarting', 'nomad'] as const).map(
   (kind): LiveNode => ({ id: kind, silentMs: 0, kind }),
 );
 
@@ -115,11 +115,11 @@ async function waits(of: { upMs: number; isRestored?: boolean; failoverTtlMs?: n
 }
 
 test('a new leader waits for each node according to what it knows, unless the wait is configured', async () => {
-  assert.deepEqual(await waits({ upMs: 600_000 }), { client: 30, server: 120, restarting: 120, legacy: 300 });
-  assert.deepEqual(await waits({ upMs: 0 }), { client: 120, server: 120, restarting: 120, legacy: 300 });
+  assert.deepEqual(await waits({ upMs: 600_000 }), { client: 30, server: 120, restarting: 120, nomad: 300 });
+  assert.deepEqual(await waits({ upMs: 0 }), { client: 120, server: 120, restarting: 120, nomad: 300 });
   const restored = { upMs: 0, isRestored: true };
-  assert.deepEqual(await waits(restored), { client: 30, server: 30, restarting: 30, legacy: 300 });
-  const configured = { client: 45, server: 45, restarting: 45, legacy: 45 };
+  assert.deepEqual(await waits(restored), { client: 30, server: 30, restarting: 30, nomad: 300 });
+  const configured = { client: 45, server: 45, restarting: 45, nomad: 45 };
   assert.deepEqual(await waits({ ...restored, failoverTtlMs: 45_000 }), configured);
 });
 

@@ -19,8 +19,8 @@ export interface HeartbeatOptions {
 
 /** How long a node may be silent while its agent is probably restarting, in milliseconds. */
 export const restartGraceMs = 120_000;
-/** The failover TTL of clients without the capability `fastFailover`, such as Nomad's, in milliseconds. */
-const legacyFailoverMs = 300_000;
+/** The failover TTL of Nomad's clients, in milliseconds. */
+const nomadFailoverMs = 300_000;
 /** How long a new leader's schedulers wait to hear from all nodes, in milliseconds. */
 const rollCallMs = 3_000;
 /** How many heartbeats a server's own node sends in the time of a client's one. */
@@ -38,8 +38,8 @@ interface Awaited {
   readonly lastHeartbeatMs: number;
 }
 
-/** What decides how long a node may be silent. `server`: its agent is also a server. `legacy`: it is slow to reconnect. */
-export type NodeKind = 'client' | 'server' | 'restarting' | 'legacy';
+/** What decides how long a node may be silent. `server`: its agent is also a server. `nomad`: it is slow to reconnect. */
+export type NodeKind = 'client' | 'server' | 'restarting' | 'nomad';
 
 /** A node whose heartbeat a new leader must start tracking. */
 export interface LiveNode {
@@ -147,7 +147,7 @@ export class Heartbeats {
 
   /** Returns how long a new leader waits for a node if that is longer than for a regular heartbeat. */
   #patienceMs(kind: NodeKind, isRestored: boolean): number {
-    if (kind === 'legacy') return legacyFailoverMs;
+    if (kind === 'nomad') return nomadFailoverMs;
     if (isRestored) return 0;
     // If this server has just started, the machines may all be booting.
     if (kind === 'client') return restartGraceMs - (this.#deps.clock.monotonicMs() - this.#startedMs);
@@ -208,7 +208,7 @@ export class Heartbeats {
 
   /**
    * Records a heartbeat and returns the next TTL in milliseconds, between one and two times the base. A `server` gets a
-   * shorter one without an earlier deadline. A `legacy` node is one whose agent is about to be replaced.
+   * shorter one without an earlier deadline. A `nomad` node is one whose agent is about to be replaced.
    */
   reset(nodeId: string, kind: NodeKind = 'client'): number {
     const { graceMs, failoverTtlMs, minTtlMs } = this.#options;
@@ -216,7 +216,7 @@ export class Heartbeats {
     const factor = 1 + this.#deps.random.float();
     const ttlMs = base * factor;
     if (this.#enabled) {
-      const expectedMs = { client: 0, server: 0, restarting: restartGraceMs, legacy: legacyFailoverMs }[kind];
+      const expectedMs = { client: 0, server: 0, restarting: restartGraceMs, nomad: nomadFailoverMs }[kind];
       this.#arm(nodeId, Math.max(ttlMs + graceMs, expectedMs && (failoverTtlMs || expectedMs)), 0);
       this.#distrustProbes(nodeId);
       if (kind === 'restarting') this.#absent.set(nodeId, 'restarting');

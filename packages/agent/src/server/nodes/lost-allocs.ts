@@ -6,7 +6,7 @@
 // It is resumed in the commit that brings the node back, which voids any plan for its job that is under way. Until
 // then, the node gets no new list of allocations, so it never sees the stop.
 
-import { type Allocation, type Job, type Node, nodeSupports, type TaskGroup } from '@serai/api';
+import type { Allocation, Job, Node, TaskGroup } from '@serai/api';
 import {
   allocIndex,
   allocQuotaUsage,
@@ -54,7 +54,6 @@ export function awaitsItsNode(state: StateReader, alloc: Allocation): boolean {
   const node = state.node(alloc.NodeID);
   const group = findTaskGroup(job, alloc.TaskGroup);
   if (!node || !job || !group || !mayContinue(job, group) || !mayReturnTo(node, alloc)) return false;
-  if (group.Tasks?.some(({ Vault }) => Vault) && !nodeSupports(node, 'vaultTokenReplacement')) return false;
   if (!isStillWanted(state, alloc, job)) return false;
   if (isReplaced(state, alloc, unreadyReplacements(state, alloc))) return false;
   if (usesClusterNetwork(group) && state.countByIndex('networkAddresses', 'alloc', alloc.ID) === 0)

@@ -14,12 +14,14 @@ import { idToken, isNomadNode, paginate, sortedPage } from '#model';
 import type { RpcContext } from '#rpc';
 import { migrateToken } from '#secrets';
 import { credentialNotices, type StateReader, type StateSnapshot } from '#state';
+import { nodeVersionProblem } from '../cluster/version-floor.ts';
 import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { checkIdPrefix, query, ReplyCache, totalOf } from '../core/query.ts';
 import { idOf, nodeOrders } from '../lists/orders.ts';
 import { ClientAllocIndex } from './clients/client-alloc-index.ts';
 import { checkClientIndex, claimMigratedNode } from './clients/foreign-node.ts';
+import { rejectOldRegistration } from './clients/old-agent.ts';
 import { AllocUpdateBatcher } from './clients/update-batcher.ts';
 import type { NodeContext } from './context.ts';
 import { isNodeAwaited } from './lost-allocs.ts';
@@ -172,7 +174,8 @@ function clientAllocsEndpoint(context: NodeContext): Endpoint {
   return endpoint(Node_GetClientAllocs, async (args, rpc) => {
     if (args.NodeID === '') throw new AppError('invalid', 'missing node ID', { status: 500 });
     await claimMigratedNode(context, args.NodeID, args.SecretID);
-    if (context.store.snapshot().node(args.NodeID)?.SecretID === args.SecretID)
+    const known = context.store.snapshot().node(args.NodeID);
+    if (known?.SecretID === args.SecretID && !nodeVersionProblem(known))
       context.heartbeats.heard(args.NodeID);
     // A follower that only lags must not be taken for a restored state: the client would stop its newest allocations.
     if (args.MinQueryIndex > context.store.snapshot().index) await context.servers.caughtUp(rpc.signal);
@@ -191,6 +194,7 @@ function clientAllocsEndpoint(context: NodeContext): Endpoint {
       if (node.SecretID !== args.SecretID) {
         throw new AppError('denied', 'node secret ID does not match', { status: 500 });
       }
+      rejectOldRegistration(node);
       rpc.bindNode(args.NodeID);
       // The list would stop allocations that the node's next heartbeat resumes. A client ignores one with its own index.
       const isWithheld = isNodeAwaited(snapshot, node);

@@ -18,6 +18,7 @@ import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { isDifferentAgent, rejectDuplicateAgent } from './clients/duplicate-agent.ts';
 import { claimMigratedNode, rejectForeignNode, rejectForeignTasks } from './clients/foreign-node.ts';
+import { rejectOldAgent, rejectOldRegistration } from './clients/old-agent.ts';
 import type { NodeContext } from './context.ts';
 import { abandonIfExpelled, abandonIfRebooted, isNodeAwaited, resumeLostAllocs } from './lost-allocs.ts';
 import { replaceMovedAllocs } from './moved-allocs.ts';
@@ -76,6 +77,7 @@ async function register(
     checkIntroduction(context, { node: given, token: args.AuthToken }, rpc);
   }
   await rejectDuplicateAgent(context, given, rpc);
+  await rejectOldAgent(context, given);
   const { index, evals } = await context.heartbeats.whileServing(given.ID, () =>
     storeRegistration(context, given, args.HostAddresses ?? []),
   );
@@ -136,7 +138,7 @@ function resumeAtRegistration(tx: Tx, given: Node, region: string, stamp: Stamp)
 function resetHeartbeat({ store, heartbeats, engine }: NodeContext, nodeId: string): number {
   const state = store.snapshot();
   const node = state.node(nodeId);
-  if (node?.Imported === true && isNomadNode(node)) return heartbeats.reset(nodeId, 'legacy');
+  if (node?.Imported === true && isNomadNode(node)) return heartbeats.reset(nodeId, 'nomad');
   const isServer = engine.shared === true && node !== undefined && serverIdOf(state, node) !== undefined;
   return heartbeats.reset(nodeId, isServer ? 'server' : 'client');
 }
@@ -189,6 +191,7 @@ async function updateStatus(
     throw new AppError('conflict', heldByOther, { status: 500, reason: 'node-identity-in-use' });
   await claimMigratedNode(context, nodeId, args.AuthToken);
   if (args.Stopping) return await recordStop(context, nodeId, args.Stopping);
+  rejectOldRegistration(node);
   if (!args.Forwarded) rpc.bindNode(nodeId);
   // Most heartbeats change nothing and must cost no write.
   const changed =

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Links a node to the server that runs in the same agent.
 
-import { type Node, nodeSupports, serverAttribute } from '@serai/api';
+import { type Node, serverAttribute } from '@serai/api';
+import { isNomadNode } from '#model';
 import { findCertSubject, type StateReader } from '#state';
 
 /** A client in a server's agent uses the server's certificate, so one with its own cannot claim to be a server. */
@@ -14,7 +15,7 @@ export function serverIdOf(state: StateReader, node: Node): string | undefined {
   return id && !hasOwnCertificate(state, node) ? id : undefined;
 }
 
-/** Returns the node in a server's agent. One that can't name its server is found by its name. */
+/** Returns the node in a server's agent. Nomad's client on its machine is found by its name. */
 export function nodeOfServer(
   state: StateReader,
   server: { readonly id: string; readonly name: string },
@@ -22,9 +23,6 @@ export function nodeOfServer(
   const nodes = [...state.nodes()].sort((a, b) => b.CreateIndex - a.CreateIndex);
   return (
     nodes.find((node) => serverIdOf(state, node) === server.id) ??
-    nodes.find(
-      (node) =>
-        node.Name === server.name && !nodeSupports(node, 'fastFailover') && !hasOwnCertificate(state, node),
-    )
+    nodes.find((node) => node.Name === server.name && isNomadNode(node) && !hasOwnCertificate(state, node))
   );
 }

@@ -281,7 +281,7 @@ describe("a client's allocation list", () => {
     await assert.rejects(cluster.call(Node_GetClientAllocs, { NodeID: 'nope' }), /node not found/);
   });
 
-  const Attributes = { ...mockNode().Attributes, 'serai.version': '0.3.0' };
+  const Attributes = { ...mockNode().Attributes, 'serai.version': '0.6.0' };
 
   test('responds at once to a client that is ahead of a restored state', async (t) => {
     const cluster = await TestCluster.start(t);

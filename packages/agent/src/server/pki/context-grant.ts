@@ -6,7 +6,6 @@ import { AppError } from '#base';
 import { aclRoleByName } from '#state';
 import { grantedPolicies, rawExecWarnings } from '../acl/raw-exec.ts';
 import { admitToken } from '../acl/token.ts';
-import { requireRotationSupport } from '../acl/token-rotation.ts';
 import type { PkiContext } from './context.ts';
 
 /** Valid names of an invitation. They become part of a certificate's identity. */
@@ -44,7 +43,6 @@ export function checkContextGrant(context: PkiContext, grant: ContextGrant): rea
     ...roles.filter((name) => !aclRoleByName(state, name)).map((name) => `role ${JSON.stringify(name)}`),
   ];
   if (missing.length > 0) throw new AppError('invalid', `there is no ACL ${missing.join(', ')}`);
-  if (grant.RotateToken) requireRotationSupport(context, { Global: false });
   contextToken(context, { id: '', grant });
   return rawExecWarnings(state, 'This invitation', grantedPolicies(state, grant));
 }

@@ -19,7 +19,6 @@ import { servedIngressRoutes } from '#ingress';
 import { concealRoutes, itemUses } from '#model';
 import { postureReport } from '#posture';
 import { aclCluster, mockProjectJob, TestCluster, TestProject, until } from '#testing';
-import { noPeers, type Peer } from '../cluster/peers.ts';
 import { auditInputFromState } from '../posture/cluster-facts.ts';
 import { exposedValues } from '../posture/exposed-values.ts';
 
@@ -37,10 +36,8 @@ function published(login: string, host = 'shop.test'): Job {
   return mockProjectJob('one', { web: { Services, Networks: [{ DynamicPorts: [{ Label: 'http' }] }] } });
 }
 
-async function start(t: TestContext, others: readonly Peer[] = []) {
-  const cluster = await TestCluster.start(t, {
-    dependencies: { peers: { ...noPeers, others: () => others } },
-  });
+async function start(t: TestContext) {
+  const cluster = await TestCluster.start(t);
   const project = await new TestProject(cluster).addNode({ 'serai.ingress': 'true' });
 
   /** Returns the users that an ingress node gets for a host, or why its route is closed. */
@@ -58,11 +55,11 @@ async function start(t: TestContext, others: readonly Peer[] = []) {
   return { cluster, project, login, release };
 }
 
-test("a route's users leave its tags once all servers are upgraded, and no instance restarts", async (t) => {
-  const peer = { id: 'b', name: 'b', region: 'global', datacenter: '', address: '', build: '' };
-  const others: Peer[] = [{ ...peer, status: 'failed', version: '0.5.0' }];
-  const { cluster, login, release } = await start(t, others);
-  assert.match(await release('HUSH'), /all who may read jobs can see .* runs Serai 0\.5\.0/);
+test("a route's users leave its tags once its variable can be stored, and no instance restarts", async (t) => {
+  const { cluster, project, login, release } = await start(t);
+  await project.release('one');
+  await project.allowVariables(false);
+  assert.match(await release('HUSH'), /all who may read jobs can see .* is exhausted/);
   assert.match(JSON.stringify(cluster.state.job('default', JobID)), /HUSH/);
   const before = cluster.live(JobID).map(({ ID }) => ID);
 
@@ -77,7 +74,7 @@ test("a route's users leave its tags once all servers are upgraded, and no insta
   assert.equal(exposure()?.Severity, 'low', 'an upgrade must not fail the audit');
   assert.equal(exposure()?.What, 'its tags show login.basicauth.users');
 
-  others.pop();
+  await project.allowVariables(true);
   await release('HUSH');
   assert.equal(exposure()?.What, 'its earlier versions show login.basicauth.users');
 

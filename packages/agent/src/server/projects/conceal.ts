@@ -48,12 +48,6 @@ function storageProblem(
   return environmentSizeError(items);
 }
 
-/** Returns a message that names a server without a capability that a release needs, or undefined. */
-export function olderServerProblem({ servers }: ProjectContext, name: 'schedules' | 'routeSecrets') {
-  const older = servers.serverWithout(name, 'this region');
-  return older && `the server ${older.name} runs Serai ${older.version}: upgrade it, and release again`;
-}
-
 /** A job that was converted from a project's files, with its job file and its values. */
 interface Conversion {
   readonly job: Job;
@@ -71,10 +65,7 @@ export function withConcealedRoutes(
   if (items.size === 0) return { ...given, warnings: [] };
 
   const all = new Map([...given.items, ...items]);
-  const why =
-    olderServerProblem(context, 'routeSecrets') ??
-    storageProblem(context, guard, job, items) ??
-    environmentSizeError(all);
+  const why = storageProblem(context, guard, job, items) ?? environmentSizeError(all);
   if (why)
     return { ...given, warnings: [exposureWarning("the routes' password hashes and request headers", why)] };
   return { job, source, items: all, warnings: [] };

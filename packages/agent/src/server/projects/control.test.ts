@@ -3,10 +3,11 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import {
-  capabilityAttributes,
   DrainStrategy,
+  featureAttribute,
   type Job,
   make,
+  Node_Register,
   Node_UpdateDrain,
   Project_Control,
   Project_Down,
@@ -22,7 +23,7 @@ import {
 } from '@serai/api';
 import { must } from '#base';
 import { bindingsOf, sharesVolumesWith, tasksOf } from '#model';
-import { mockProjectJob, TestCluster, TestProject } from '#testing';
+import { mockNode, mockProjectJob, TestCluster, TestProject } from '#testing';
 import { projectStopTimeoutMs } from './job-steps.ts';
 
 const JobID = 'shop';
@@ -151,9 +152,11 @@ test("a run from the files has their values, and leaves the release's and the us
   assert.deepEqual(await project.items(), { web__KEY: 'c', external: 'mine' });
 });
 
-test("a run shares its service's volumes only for another command, and on upgraded nodes", async (t) => {
-  const { cluster, project, run } = await start(t, capabilityAttributes('handover', 'attach'));
+test("a run shares its service's volumes only for another command, and not on Nomad's clients", async (t) => {
+  const { cluster, project, run } = await start(t, featureAttribute('attach'));
   await project.release('one');
+  // With a Nomad client, the mock driver's unknown key "command" is only a warning.
+  await cluster.addNode({ SchedulingEligibility: 'ineligible' });
   const live = must(cluster.live(JobID)[0], 'allocation');
   const shares = async (Command: string[], other = live) =>
     sharesVolumesWith({ Job: await run({ Command }), TaskGroup: 'web', Name: 'run' }, other);
@@ -174,11 +177,14 @@ test("a run shares its service's volumes only for another command, and on upgrad
   );
   for (const change of [{ ID: 'other' }, { Namespace: 'other' }])
     assert.equal(await shares(['psql'], { ...live, Job: { ...must(live.Job, 'job'), ...change } }), false);
-  const earlier = await start(t);
-  await earlier.project.release('one');
-  assert.equal((await earlier.run({ Command: ['psql'], Attach: true })).OneOffMode, undefined);
+  const other = await start(t);
+  await other.project.release('one');
   const Run = make(ServiceRun, { Service: 'web', Attach: true, MustAttach: true });
-  assert.equal((await earlier.cluster.call(Project_Run, { JobID, Run })).JobID, '');
+  assert.equal((await other.cluster.call(Project_Run, { JobID, Run })).JobID, '', 'it allows no exec');
+  await other.cluster.call(Node_Register, {
+    Node: { ...must(other.cluster.nodes[0], 'node').node, Attributes: mockNode().Attributes },
+  });
+  assert.equal((await other.run({ Command: ['psql'], Attach: true })).OneOffMode, undefined);
 });
 
 test('an unhealthy service does not undo the start of another', async (t) => {

@@ -2,23 +2,17 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import {
-  ClientHostVolume_CheckSeed,
-  ClientHostVolume_Delete,
-  capabilityAttributes,
-  Node_Register,
-  Project_Down,
-} from '@serai/api';
+import { ClientHostVolume_CheckSeed, ClientHostVolume_Delete, Node_Register, Project_Down } from '@serai/api';
 import { must } from '#base';
 import { tasksOf } from '#model';
 import { connectionError } from '#rpc';
 import { deleteHostVolume } from '#state';
-import { FakeRpc, mockProjectJob, TestCluster, TestProject } from '#testing';
+import { FakeRpc, mockProjectJob, seraiAttributes, TestCluster, TestProject } from '#testing';
 
 /** Runs a project with a volume, on a node that the server can't call yet. */
 async function start(t: TestContext, Source = 'shop--data', SeedMode = '') {
   const cluster = await TestCluster.start(t);
-  const project = await new TestProject(cluster).addNode(capabilityAttributes('seedModes'));
+  const project = await new TestProject(cluster).addNode(seraiAttributes);
   const data = { Name: 'data', Type: 'host', Source, Create: true };
   const VolumeMounts = SeedMode ? [{ Volume: 'data', Destination: '/data', Seed: 'local/a', SeedMode }] : [];
   const Tasks = tasksOf(mockProjectJob('one')).map((task) => ({ ...task, VolumeMounts }));

@@ -3,7 +3,6 @@
 
 import {
   anyOf,
-  firstRelease,
   JobSubmission,
   make,
   type Operation,
@@ -20,7 +19,7 @@ import {
   Project_Scale,
 } from '@serai/api';
 import { AppError } from '#base';
-import { admittedSpans, interpolatedItems, isProjectJob, projectVariablePath, scheduledGroups } from '#model';
+import { admittedSpans, interpolatedItems, isProjectJob, projectVariablePath } from '#model';
 import { findProject, findVariable, knownServices, type StateSnapshot, type Tx, updateProject } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
@@ -32,7 +31,7 @@ import { keptSubmission } from '../jobs/job-writes.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { releaseDraftPurpose } from '../keyring/sealed-fields.ts';
 import { startOperation } from '../operations/start.ts';
-import { olderServerProblem, withConcealedRoutes } from './conceal.ts';
+import { withConcealedRoutes } from './conceal.ts';
 import { onProject, type ProjectContext, type ProjectName } from './context.ts';
 import { controlActions, controlKind } from './control.ts';
 import { admitConvertedFiles } from './converted-files.ts';
@@ -160,12 +159,6 @@ async function startRelease(
 ): Started {
   const { Options } = request;
   const admitted = await admitConvertedFiles(context, request, guard);
-  const obstacle = scheduledGroups(admitted).length > 0 && olderServerProblem(context, 'schedules');
-  if (obstacle)
-    throw new AppError(
-      'invalid',
-      `"x-serai-schedule" needs Serai ${firstRelease('schedules')} on all servers, but ${obstacle}`,
-    );
 
   const recorded = JSON.stringify([Options.Commit, Options.Profiles, Options.Variables]);
   if (Buffer.byteLength(recorded) > maxReleaseNoteBytes)

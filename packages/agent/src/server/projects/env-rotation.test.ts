@@ -8,7 +8,6 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import {
   ClientAllocations_PullImage,
-  capabilityAttributes,
   Job_Revert,
   make,
   Node_UpdateStatus,
@@ -24,7 +23,6 @@ import { convertCompose, projectFiles, readProjectEnv, releaseOptionsOf } from '
 import { localFiles, parseJob } from '#jobspec';
 import { bindingsOf, canonicalizeJob } from '#model';
 import { FakeRpc, mockNode, mockNodeResources, TestCluster, TestProject } from '#testing';
-import { noPeers, type Peer } from '../cluster/peers.ts';
 
 const JobID = 'shop';
 
@@ -38,17 +36,14 @@ function dockerNode() {
       'serai.ingress': 'true',
       'driver.docker': '1',
       'driver.docker.volumes.enabled': 'true',
-      ...capabilityAttributes('releases'),
     },
     Drivers: { docker: must(Drivers?.['raw_exec'], 'driver') },
     NodeResources: mockNodeResources({ Networks: [network, { ...network, Mode: 'cluster' }] }),
   };
 }
 
-async function start(t: TestContext, env: string, others: readonly Peer[] = []) {
-  const cluster = await TestCluster.start(t, {
-    dependencies: { peers: { ...noPeers, others: () => others } },
-  });
+async function start(t: TestContext, env: string) {
+  const cluster = await TestCluster.start(t);
   const node = await cluster.addNode(dockerNode());
   const pulled = { References: [`sha256:${'1'.repeat(64)}`], Volumes: null, Error: '' };
   const caller = cluster.server.localCaller({
@@ -259,9 +254,12 @@ test('a value that .env has copied into another is only set together with that',
 });
 
 test('a value that has stayed in the tags of a route is refused', async (t) => {
-  const peer = { id: 'b', name: 'b', region: 'global', datacenter: '', address: '', build: '' };
-  const { up, set } = await start(t, 'PW=leaked', [{ ...peer, status: 'failed', version: '0.5.0' }]);
-  await up({ web: guarded('headers.customrequestheaders.X-Token') }, { traces: false });
+  const { project, up, set } = await start(t, 'PW=leaked');
+  const web = guarded('headers.customrequestheaders.X-Token');
+  await up({ web: { ...web, labels: {} } }, { traces: false });
+  await project.allowVariables(false);
+  await up({ web }, { traces: false });
+  await project.allowVariables(true);
   await assert.rejects(set({ PW: 'rotated' }), /only a release/);
 });
 
@@ -348,15 +346,14 @@ test('a run from the files gets the rotated value, also in a variable that no re
 
 for (const how of ['rollback', 'revert'])
   test(`a ${how} to a release with a secret in its tags conceals it, and keeps a rotated one`, async (t) => {
-    const peer = { id: 'b', name: 'b', region: 'global', datacenter: '', address: '', build: '' };
-    const others: Peer[] = [{ ...peer, status: 'failed', version: '0.5.0' }];
-    const { cluster, project, write, convert, up, set, rollback, reads } = await start(t, 'PW=older', others);
+    const { cluster, project, write, convert, up, set, rollback, reads } = await start(t, 'PW=older');
+    await project.allowVariables(false);
     const web = { ...guarded('headers.customrequestheaders.X-Token'), environment: {} };
     await project.ends(cluster.call(Project_Release, { ...convert({ web }), Options: { Source: 'older' } }));
     assert.equal(cluster.state.jobSubmission('default', JobID, 0)?.Source, 'older');
     write('.env', 'PW=leaked');
     await up({ web }, { traces: false });
-    others.pop();
+    await project.allowVariables(true);
     await up({ web });
 
     const back = async (JobVersion: number): Promise<string> => {

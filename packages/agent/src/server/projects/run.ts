@@ -1,12 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
 // Project.Run: runs a Compose service once, as its release or the caller's files define it.
 
-import { allocAddressKeyword, type Job, make, nodeSupports, Project_Run, ServiceRun } from '@serai/api';
+import {
+  allocAddressKeyword,
+  type Job,
+  make,
+  type Node,
+  nodeSupports,
+  Project_Run,
+  ServiceRun,
+} from '@serai/api';
 import { AppError } from '#base';
 import {
   admittedSpans,
   bindingsOf,
   findServiceTask,
+  isNomadNode,
   isTerminal,
   oneOffJob,
   withCounts,
@@ -117,7 +126,7 @@ export function scheduledRunJob(
   return oneOffJob(parent, id, { ...run, Group: '', Task: service, mode, config }).job;
 }
 
-/** Limits the mode of `compose run` to what the project's nodes support. Undefined for nodes that can't share volumes. */
+/** Limits the mode of `compose run` to what the project's nodes support. Undefined for Nomad's, which can't share volumes. */
 function supportedMode(
   state: StateReader,
   { Namespace, ID }: Job,
@@ -125,11 +134,10 @@ function supportedMode(
 ): Job['OneOffMode'] {
   const ready = [...state.nodes()].filter(({ Status }) => Status === 'ready');
   const used = new Set(state.allocsByJob(Namespace, ID).map(({ NodeID }) => NodeID));
-  const isSupported = (name: 'handover' | 'attach'): boolean =>
-    ready.some((node) => nodeSupports(node, name)) &&
-    ready.every((node) => !used.has(node.ID) || nodeSupports(node, name));
-  if (!isSupported('handover')) return undefined;
-  return { ...wanted, IsAttached: wanted.IsAttached && isSupported('attach') };
+  const isSupported = (by: (node: Node) => boolean): boolean =>
+    ready.some(by) && ready.every((node) => !used.has(node.ID) || by(node));
+  if (!isSupported((node) => !isNomadNode(node))) return undefined;
+  return { ...wanted, IsAttached: wanted.IsAttached && isSupported((node) => nodeSupports(node, 'attach')) };
 }
 
 function driverOverrides(

@@ -18,7 +18,6 @@ import {
 import { must } from '#base';
 import { isScheduledRun, scheduleMeta, tasksOf } from '#model';
 import { mockProjectJob, TestCluster, TestProject } from '#testing';
-import { noPeers, type Peer } from '../cluster/peers.ts';
 
 const JobID = 'shop';
 const minuteMs = 60_000;
@@ -38,10 +37,7 @@ function jobOf(code: string, cron = '*/5 * * * *', timeZone = 'UTC'): Job {
 }
 
 async function start(t: TestContext, first = jobOf('one')) {
-  const peers: Peer[] = [];
-  const cluster = await TestCluster.start(t, {
-    dependencies: { peers: { ...noPeers, others: () => peers } },
-  });
+  const cluster = await TestCluster.start(t);
   const project = await new TestProject(cluster).addNode();
   const release = (job: Job, status?: string) => project.ends(project.submit(job), status);
   await release(first);
@@ -55,7 +51,6 @@ async function start(t: TestContext, first = jobOf('one')) {
   return {
     cluster,
     project,
-    peers,
     release,
     runs,
     live,
@@ -183,25 +178,13 @@ test('a service has instances exactly while it has no schedule', async (t) => {
   assert.deepEqual([instances(), runs().length], [1, 0]);
 });
 
-test('a schedule follows its time zone, and needs a valid one and upgraded servers', async (t) => {
-  const { cluster, project, peers, schedule } = await start(t, jobOf('one', '30 3 * * *', 'Asia/Tokyo'));
+test('a schedule follows its time zone, and needs a valid one', async (t) => {
+  const { cluster, schedule } = await start(t, jobOf('one', '30 3 * * *', 'Asia/Tokyo'));
   assert.match(new Date(must(await schedule(), 'schedule').NextRun / 1e6).toISOString(), /T18:30:00/);
   assert.match(
     (await cluster.call(Job_Validate, { Job: jobOf('one', '@daily', 'Mars') })).Error,
     /time zone "Mars"/,
   );
-
-  peers.push({
-    id: 'b',
-    name: 'b',
-    region: 'global',
-    datacenter: '',
-    address: '',
-    build: '',
-    status: 'failed',
-    version: '0.5.0',
-  });
-  await assert.rejects(project.submit(jobOf('two')), /the server b runs Serai 0\.5\.0/);
 });
 
 test("another service's hung migration blocks no schedule", async (t) => {

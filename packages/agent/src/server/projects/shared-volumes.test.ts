@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import {
-  capabilityAttributes,
   type Job,
   Job_Register,
   make,
@@ -15,11 +14,11 @@ import {
   ServiceRun,
 } from '@serai/api';
 import { tasksOf, whyVolumeOutlastsDown, withRevertedRelease } from '#model';
-import { mockProjectJob, TestCluster, TestProject } from '#testing';
+import { mockProjectJob, seraiAttributes, TestCluster, TestProject } from '#testing';
 
 async function start(t: TestContext) {
   const cluster = await TestCluster.start(t);
-  const project = await new TestProject(cluster).addNode(capabilityAttributes('volumeSeeds'));
+  const project = await new TestProject(cluster).addNode(seraiAttributes);
   return {
     cluster,
     project,

@@ -29,7 +29,7 @@ export function rebootEndpoints(context: RebootContext): readonly Endpoint[] {
       ...queryMetaAt(store.index),
     })),
     endpoint(Machine_Reboot, async (args, { guard, signal }) => {
-      requireNoConflict(context, store.snapshot());
+      requireNoConflict(store.snapshot());
       const { machines, warnings, outages } = await planReboot(context, args, signal);
       const plan = { Machines: machines, Warnings: warnings };
       if (args.DryRun || machines.length === 0) return { ...plan, Operation: null, Index: store.index };
@@ -45,7 +45,7 @@ export function rebootEndpoints(context: RebootContext): readonly Endpoint[] {
       };
       const stamp = stampFor(context);
       const { index, result } = await writes.write('reboot machines', (tx) => {
-        requireNoConflict(context, tx);
+        requireNoConflict(tx);
         return startOperation(tx, request, stamp());
       });
       return { ...plan, Operation: result, Index: index };
@@ -69,7 +69,7 @@ export function rebootEndpoints(context: RebootContext): readonly Endpoint[] {
   ];
 }
 
-function requireNoConflict({ servers }: RebootContext, state: StateReader): void {
+function requireNoConflict(state: StateReader): void {
   const other = openReboot(state);
   if (other)
     throw new AppError(
@@ -78,11 +78,4 @@ function requireNoConflict({ servers }: RebootContext, state: StateReader): void
     );
   if (findVariable(state, { namespace: 'default', path: machineUpgradeLockPath })?.Lock)
     throw new AppError('conflict', '"serai machine upgrade" is running: let it finish');
-  // As the next leader, it would not continue the operation.
-  const older = servers.serverWithout('reboots', 'this region');
-  if (older)
-    throw new AppError(
-      'conflict',
-      `the server ${older.name} runs Serai ${older.version}: upgrade all servers first`,
-    );
 }

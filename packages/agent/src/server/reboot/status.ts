@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The status of machines, from the cluster state and from their agents.
 
-import { type AgentFacts, firstRelease, type MachineStatus, type Node, seraiVersion } from '@serai/api';
+import { type AgentFacts, type MachineStatus, type Node, seraiVersion } from '@serai/api';
 import { AppError } from '#base';
 import { serverEntries } from '../cluster/server-list.ts';
 import { isRebooting, type MachineRef } from '../core/reboot-turn.ts';
@@ -78,8 +78,7 @@ async function askAgent(
 ): Promise<{ readonly facts?: AgentFacts | null; readonly obstacle: string }> {
   try {
     const facts = await queryAgentAsServer(context, agentOf(machine), signal);
-    if (!facts?.BootID)
-      return { facts, obstacle: `its agent is older than Serai ${firstRelease('reboots')}: upgrade it` };
+    if (!facts?.BootID) return { facts, obstacle: 'its agent reports no boot ID' };
     return { facts, obstacle: facts.RebootObstacle ?? '' };
   } catch (error) {
     return { obstacle: `its agent does not respond: ${AppError.from(error).message}` };

@@ -62,7 +62,7 @@ async function start(
   });
   const nodes = await Promise.all(
     states.map(() =>
-      cluster.addNode({ NodeResources, Attributes: { ...Attributes, 'serai.version': '0.5.0' } }),
+      cluster.addNode({ NodeResources, Attributes: { ...Attributes, 'serai.version': '0.6.0' } }),
     ),
   );
   await cluster.run(mockJob({ ID: 'app', TaskGroups: [group(states.length)] }));

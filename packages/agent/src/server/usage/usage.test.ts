@@ -35,7 +35,7 @@ test('a size is suggested from the largest instance, once one has run for ten mi
 // maxUsageRows
 test('usage is summed over nodes, an unresponsive node is reported, and a node reports only its own usage', async (t) => {
   const cluster = await TestCluster.start(t);
-  const Attributes = { ...mockNode().Attributes, 'serai.version': '0.3.0' };
+  const Attributes = { ...mockNode().Attributes, 'serai.version': '0.6.0' };
   const nodes = [];
   for (let count = 0; count < 3; count++) nodes.push(await cluster.addNode({ Attributes }));
   await cluster.run(

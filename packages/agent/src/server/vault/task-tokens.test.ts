@@ -77,7 +77,7 @@ test('the upgrade check lists jobs, tokens and nodes without workload identity',
   await cluster.run(mockJob({ ID: 'without-vault' }));
   for (const alloc of cluster.live('shop')) await derive(alloc);
   await cluster.addNode({ Name: 'old', Attributes: { 'nomad.version': '1.6.5' } });
-  await cluster.addNode({ Attributes: { 'nomad.version': '1.6.5', 'serai.version': '0.2.0' } });
+  await cluster.addNode({ Attributes: { 'nomad.version': '1.6.5', 'serai.version': '0.6.0' } });
   const reply = await cluster.call(Operator_UpgradeCheckVaultWorkloadIdentity, {});
   assert.deepEqual(
     [

@@ -30,7 +30,7 @@ export function simulatedNode(index: number, random: Random = seededRandom(index
     ID: random.uuid(),
     SecretID: random.uuid(),
     Name: `node-${index}`,
-    Attributes: { ...mockNode().Attributes, 'nomad.version': '1.11.3', 'serai.version': '0.2.0' },
+    Attributes: { ...mockNode().Attributes, 'nomad.version': '1.11.3', 'serai.version': '0.6.0' },
     Datacenter: `dc${(index % 3) + 1}`,
     NodeResources: {
       ...resources,

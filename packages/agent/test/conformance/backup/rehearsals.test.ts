@@ -26,8 +26,8 @@ test('rehearsals follow their schedule, let backups pass, and count only if they
     };
   };
   const rehearse = () => scene.errorsOf(scene.cluster.call(api.Backup_Rehearse, {}));
-  const ofOldNode = new AppError('unsupported', 'this node does not know the backup action');
-  failWith(ofOldNode);
+  const obstacle = new AppError('unsupported', 'the disk is full');
+  failWith(obstacle);
   await assert.rejects(scene.setUp({ RehearsalInterval: api.second }), /between 1h/);
   await scene.setUp({ RehearsalInterval: 3_600 * api.second, Interval: 0 });
   await scene.pass(20_000);
@@ -40,8 +40,8 @@ test('rehearsals follow their schedule, let backups pass, and count only if they
   scene.cluster.clock.set(3_600_000);
   await scene.pass(70_000);
   assert.deepEqual(await scene.attention(), ['high backup-unrestorable data']);
-  failWith(ofOldNode);
-  assert.match(await rehearse(), /was not rehearsed.*need Serai 0.6.0/);
+  failWith(obstacle);
+  assert.match(await rehearse(), /was not rehearsed.*the disk is full/);
   assert.deepEqual(await scene.attention(), ['high backup-unrestorable data']);
   assert.ok(!(await scene.source(id)).LastRestore);
 

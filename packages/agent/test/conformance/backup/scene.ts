@@ -8,7 +8,6 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import type { TestContext } from 'node:test';
 import * as api from '@serai/api';
-import { capabilityAttributes } from '@serai/api';
 import { backupFaultOf, newRecoveryKey, type Repository, type Snapshot } from '#backup';
 import { AppError, type Clock, must, seededRandom, systemClock, unlessAborted } from '#base';
 import type { RpcCaller } from '#rpc';
@@ -319,10 +318,9 @@ export async function addMachine(
 ): Promise<Machine> {
   const Attributes = {
     ...mockNode().Attributes,
-    'serai.version': '0.4.0',
+    'serai.version': '0.6.0',
     'driver.docker': '1',
     'driver.docker.volumes.enabled': 'true',
-    ...capabilityAttributes('releases'),
     'plugins.host_volume.mkdir.version': '1',
   };
   const machine = new Machine(await cluster.addNode({ Attributes }), cluster, restic);

@@ -7,10 +7,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import type { TestContext } from 'node:test';
-import { ApiClient, capabilityAttributes, type Job, routes, type Task } from '@serai/api';
+import { ApiClient, type Job, routes, type Task } from '@serai/api';
 import { type DiskSpace, must, nullLogger } from '#base';
 import { BlobFiles, type PushResult, pushArchive } from '#images';
-import { aclCluster, type MockImage, mockJob, mockNode, mockTask, mockTaskGroup } from '#testing';
+import {
+  aclCluster,
+  type MockImage,
+  mockJob,
+  mockNode,
+  mockTask,
+  mockTaskGroup,
+  seraiAttributes,
+} from '#testing';
 import { NodeTransport } from '../../../src/cli/connection/node-transport.ts';
 import { NodeImages } from '../../../src/client/images/node-images.ts';
 
@@ -27,7 +35,7 @@ export function webJob(image: string, task: Partial<Task> = {}, Namespace = 'sho
 export const dockerNode = (architecture: string): Record<string, string> => ({
   ...mockNode().Attributes,
   'driver.docker': '1',
-  ...capabilityAttributes('releases'),
+  ...seraiAttributes,
   'serai.image_platform': `linux/${architecture}`,
 });
 

@@ -367,7 +367,7 @@ test('an imported client may miss heartbeats for five minutes, until its agent i
   const cluster = await imported(t);
   const node = [...cluster.state.nodes()].find(({ Name }) => Name === 'n2') ?? assert.fail();
   const { Imported: _, ...reported } = { ...node, SecretID: n2.secret };
-  const replaced = { ...reported, Attributes: { ...node.Attributes, 'serai.version': '0.3.0' } };
+  const replaced = { ...reported, Attributes: { ...node.Attributes, 'serai.version': '0.6.0' } };
   const statusAfterSilence = async (Node: typeof node, silentMs: number): Promise<string | undefined> => {
     await cluster.call(Node_Register, { Node });
     await cluster.call(Node_UpdateStatus, { NodeID: Node.ID, Status: 'ready', AuthToken: Node.SecretID });

@@ -93,10 +93,10 @@ test('nothing starts while a machine, a service or an upgrade is in the way', as
   agents[2].facts = { BootID: '' };
   assert.match(
     String((await request({ IfNeeded: true, DryRun: true })).Warnings),
-    /node-2 is left out, because its agent is older/,
+    /node-2 is left out, because its agent reports no boot ID/,
   );
   agents[1].facts = {};
-  await assert.rejects(request({ IfNeeded: true }), /node-2 can't be rebooted: its agent is older/);
+  await assert.rejects(request({ IfNeeded: true }), /node-2 can't be rebooted: its agent reports no boot ID/);
   agents[2].facts = { RebootObstacle: 'not root' };
   await assert.rejects(request({ Machines: ['node-1', 'node-2'] }), /node-2 can't be rebooted: not root/);
   agents[2].facts = {};
@@ -109,10 +109,6 @@ test('nothing starts while a machine, a service or an upgrade is in the way', as
   const Var = api.make(api.Variable, { Namespace: 'default', Path: api.machineUpgradeLockPath });
   await call(api.Variables_Apply, { Op: 'lock-acquire', Var });
   await assert.rejects(request(), /"serai machine upgrade" is running/);
-
-  t.mock.method(cluster.server.context.servers, 'serverWithout', () => ({ name: 'old', version: '0.5.0' }));
-  await cluster.advance(120_000);
-  await assert.rejects(request(), /old runs Serai 0.5.0/);
   assert.deepEqual([...cluster.state.list('operations')], []);
 });
 

@@ -50,7 +50,7 @@ export function largeNode(datacenter: string, name: string, more: Partial<Node> 
       Disk: { DiskMB: 10_000_000 },
     }),
     ...more,
-    Attributes: { ...Attributes, 'nomad.version': '1.11.3', 'serai.version': '0.4.0', ...more.Attributes },
+    Attributes: { ...Attributes, 'nomad.version': '1.11.3', 'serai.version': '0.6.0', ...more.Attributes },
   });
 }
 

@@ -37,7 +37,7 @@ function optionsOf(directory: string): AgentOptions {
   const files = { kind: () => 'file' as const, list: () => [], read: () => Buffer.from(config(directory)) };
   const network = { hostName: 'host', addresses: [], defaultInterface: '' };
   const raw = loadConfig({ paths: ['a.hcl'], flags: {}, environment: {} }, files);
-  const version = { serai: '0.0.0-test', nomad: '1.6.5' };
+  const version = { serai: '1.0.0-test', nomad: '1.6.5' };
   return agentOptions(compileConfig(raw, { network }).config, { version, random: systemRandom, cpus: 1 });
 }
 

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as api from '@serai/api';
-import { capabilityAttributes } from '@serai/api';
+import { featureAttribute } from '@serai/api';
 import type { LoggedCall } from '#audit';
 import { AppError, must } from '#base';
 import { parseIngressDefinitions } from '#ingress';
@@ -27,6 +27,7 @@ import {
   mockService,
   mockTask,
   mockTaskGroup,
+  seraiAttributes,
 } from '#testing';
 import { AccessGuard } from '../../../src/server/authz/guard.ts';
 import { managementPolicy, tokenById } from '../../../src/server/consul/acl/built-in.ts';
@@ -469,7 +470,7 @@ test("a project, its volumes and a run's streams each need their own permission"
       TaskGroups: [mockTaskGroup({ Tasks, Volumes })],
     });
     tx.put('hostVolumes', api.make(api.HostVolume, { Namespace: 'other', ID: other.ID, Name: 'data' }));
-    tx.put('nodes', mockNode({ Attributes: capabilityAttributes('handover', 'attach') }));
+    tx.put('nodes', mockNode({ Attributes: { ...seraiAttributes, ...featureAttribute('attach') } }));
   });
   const submitterWith = (capability: string): Rules => [
     may('own', 'read-job', 'submit-job') + may('other', capability),

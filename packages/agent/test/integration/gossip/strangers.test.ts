@@ -11,7 +11,7 @@ import { memberRejection } from '../../../src/membership/server-tags.ts';
 const key = GossipKey.generate(systemRandom);
 const local = { host: '127.0.0.1', port: 0 };
 const nomad = { role: 'nomad', region: 'global', dc: 'dc1', port: '4647', build: '1.6.3', raft_vsn: '3' };
-const serai = { ...nomad, build: '1.6.5', serai: '0.2.0', cluster: 'c1' };
+const serai = { ...nomad, build: '1.6.5', serai: '0.6.0', cluster: 'c1' };
 
 async function member(
   t: TestContext,

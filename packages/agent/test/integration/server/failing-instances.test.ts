@@ -62,7 +62,7 @@ async function start(t: TestContext, group: Partial<TaskGroup> = {}) {
   const cluster = await TestCluster.start(t);
   const Attributes = {
     ...mockNode().Attributes,
-    'serai.version': '0.4.0',
+    'serai.version': '0.6.0',
     'serai.rolling_restart': 'true',
     'driver.docker': '1',
     'driver.docker.volumes.enabled': 'true',

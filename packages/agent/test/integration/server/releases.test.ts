@@ -7,7 +7,6 @@ import {
   type Allocation,
   ClientAllocations_PullImage,
   ClientHostVolume_Create,
-  capabilityAttributes,
   decode,
   type Job,
   Job_Revert,
@@ -28,7 +27,15 @@ import {
 import { must, seededRandom } from '#base';
 import { parseJob } from '#jobspec';
 import { canonicalizeJob, findTaskGroup, pinnedReference } from '#model';
-import { type FakeNode, type FakeOutcome, FakeRpc, healthyOutcome, mockNode, TestCluster } from '#testing';
+import {
+  type FakeNode,
+  type FakeOutcome,
+  FakeRpc,
+  healthyOutcome,
+  mockNode,
+  seraiAttributes,
+  TestCluster,
+} from '#testing';
 
 const finished: FakeOutcome = { status: 'complete', event: 'Terminated' };
 const digest = (digit: number): string => `app@sha256:${String(digit).repeat(64)}`;
@@ -94,7 +101,7 @@ async function scene(t: TestContext) {
     const own = {
       'driver.docker': '1',
       'driver.docker.volumes.enabled': 'true',
-      ...capabilityAttributes('releases'),
+      ...seraiAttributes,
     };
     const node = await cluster.addNode({ Attributes: { ...mockNode().Attributes, ...own } });
     node.outcome = (alloc) => {
@@ -464,10 +471,10 @@ test('a one-off run is a batch job with another command, and does not become a s
   assert.equal(run.Job?.OneOff, true);
 });
 
-test('a node of an earlier release gets no group that may finish', async (t) => {
+test("Nomad's client gets no group that may finish", async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode({ Attributes: { ...mockNode().Attributes, 'driver.docker': '1' } });
   await cluster.run(jobOf([group('seed', 'app:1', 'run = "once"')]));
   assert.deepEqual(cluster.allocs('shop'), []);
-  assert.match(JSON.stringify(cluster.blockedEvals()), /upgrade the node to Serai 0\.4\.0/);
+  assert.match(JSON.stringify(cluster.blockedEvals()), /the node runs Nomad/);
 });

@@ -6,7 +6,6 @@ import { type TestContext, test } from 'node:test';
 import {
   Alloc_Stop,
   type Allocation,
-  capabilityAttributes,
   DrainStrategy,
   type Job,
   Job_Restart,
@@ -15,7 +14,16 @@ import {
   Node_UpdateDrain,
 } from '@serai/api';
 import { must } from '#base';
-import { mockJob, mockNode, mockSystemJob, mockTask, mockTaskGroup, mockUpdate, TestCluster } from '#testing';
+import {
+  mockJob,
+  mockNode,
+  mockSystemJob,
+  mockTask,
+  mockTaskGroup,
+  mockUpdate,
+  seraiAttributes,
+  TestCluster,
+} from '#testing';
 
 type JobType = 'service' | 'system';
 
@@ -34,7 +42,7 @@ async function start(t: TestContext, type: JobType = 'service') {
   const Attributes = {
     ...mockNode().Attributes,
     'nomad.version': '1.11.3',
-    ...capabilityAttributes('rollingRestarts'),
+    ...seraiAttributes,
   };
   await cluster.addNodes(2, { Attributes });
   await cluster.run(web(type, 'one', 2));

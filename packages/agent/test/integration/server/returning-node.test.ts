@@ -26,7 +26,7 @@ import { stampNow } from '../../../src/server/core/stamp.ts';
 import { awaitsItsNode } from '../../../src/server/nodes/lost-allocs.ts';
 import { holdVolumes, releaseVolumes } from '../../../src/server/volumes/holds.ts';
 
-const Attributes = { ...mockNode().Attributes, 'serai.version': '0.4.0', 'unique.serai.boot_id': 'first' };
+const Attributes = { ...mockNode().Attributes, 'serai.version': '0.6.0', 'unique.serai.boot_id': 'first' };
 const db = (group: Partial<TaskGroup> = {}) =>
   mockJob({ ID: 'db', TaskGroups: [mockTaskGroup({ Count: 1, ...group })] });
 
@@ -186,18 +186,11 @@ test('a lost allocation stays stopped if a restore has taken its volume', async 
   assert.equal(cluster.allocs('db')[0]?.DesiredStatus, 'stop');
 });
 
-test('a task with a Vault token continues only on a client that replaces the revoked token', async (t) => {
-  const { cluster, node, alloc } = await lose(t);
+test('a task with a Vault token continues, since its client replaces the revoked token', async (t) => {
+  const { cluster, alloc } = await lose(t);
   const lost = must(cluster.state.alloc(alloc.ID), 'allocation');
   const { TaskGroups } = db({ Tasks: [mockTask({ Vault: make(Vault, {}) })] });
   const withVault = { ...lost, Job: { ...must(lost.Job, 'job'), TaskGroups } };
-  assert.equal(awaitsItsNode(cluster.state, withVault), false);
-  await cluster.server.context.writes.write('upgrade', (tx) =>
-    tx.put('nodes', {
-      ...must(tx.node(node.id), 'node'),
-      Attributes: { ...Attributes, 'serai.version': '0.5.0' },
-    }),
-  );
   assert.equal(awaitsItsNode(cluster.state, withVault), true);
 });
 

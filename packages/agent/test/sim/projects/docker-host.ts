@@ -3,7 +3,6 @@
 // the servers. It holds the truth about what runs on which data.
 
 import * as api from '@serai/api';
-import { capabilityAttributes } from '@serai/api';
 import { AppError, must } from '#base';
 import {
   allocVolumeUses,
@@ -56,9 +55,8 @@ export class DockerHost implements ContainerRuntime {
       ...machine.node,
       Attributes: {
         ...Attributes,
-        'serai.version': '0.5.0',
+        'serai.version': '0.6.0',
         'driver.docker': '1',
-        ...capabilityAttributes('releases'),
         'plugins.host_volume.mkdir.version': '1',
       },
       Drivers: { docker: must(Drivers?.['raw_exec'], 'driver') },

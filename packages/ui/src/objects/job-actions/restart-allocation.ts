@@ -33,7 +33,7 @@ export async function restartAllocation(target: Target, isCanceled: () => boolea
     };
     await client().value(routes.jobs.restart, { params: { id: target.JobID }, options, body });
   } catch (error) {
-    // Batch jobs and older clients don't take part in rolling restarts.
+    // Batch jobs and Nomad's clients don't take part in rolling restarts.
     if (error instanceof ApiError && [400, 501].includes(error.status))
       return await restartDirectly(target, isCanceled);
     throw error;

@@ -6,7 +6,6 @@ import {
   type BackupSetup,
   type BackupSource,
   BackupTargetSpec,
-  releaseBefore,
   routes,
   zero,
 } from '@serai/api';
@@ -71,7 +70,7 @@ Without a target, the command changes only the schedule, the retention and -node
     const [url, ...more] = args;
     if (more.length > 0) throw new UsageError('this command takes at most one argument: the target');
     const api = connect(context, flags);
-    const { Configured, Trial, CanDrain, Settings } = await readOverview(api);
+    const { Configured, Trial, Settings } = await readOverview(api);
     const needsTarget = (['new-key', 'take-over', 'ssh-key', 'known-hosts', 's3-ca-file'] as const).some(
       (name) => flags.has(name),
     );
@@ -81,9 +80,6 @@ Without a target, the command changes only the schedule, the retention and -node
     const Target = url === undefined ? zero(BackupTargetSpec) : await readTarget(context, flags, url);
     const key = !Configured || flags.bool('new-key') ? newRecoveryKey(systemRandom) : undefined;
     const NodeTarget = await readNodeTarget(context, flags);
-    // Older servers would ignore it, and give nodes the target's credentials.
-    if (NodeTarget && !CanDrain)
-      throw new Error(`-node-target needs servers that are newer than ${releaseBefore('volumeDrain')}`);
     if (flags.bool('take-over'))
       await confirmNamedLoss(context, takeOverLines(Target, Trial), flags.bool('yes'));
     await confirmNamedLoss(context, retentionWarnings(Settings, flags), flags.bool('yes'));
@@ -93,10 +89,6 @@ Without a target, the command changes only the schedule, the retention and -node
     context.ui.output(isTrial ? trialText : `Backups go to ${settings.URL}: ${scheduleText(settings)}.`);
     if (settings.NodeURL) context.ui.output(`Nodes reach the target through ${settings.NodeURL}.`);
     if (key) context.ui.output(keyText(key, settings));
-    if (flags.durationMs('rehearse') > 0 && !settings.RehearsalInterval)
-      throw new Error(
-        `-rehearse had no effect: it needs servers that are newer than ${releaseBefore('rehearsals')}`,
-      );
 
     if (url === undefined || !flags.bool('first-backup')) return 0;
     const operation = await api.client.value(routes.backup.run, { body: { VolumeIDs: [] } });

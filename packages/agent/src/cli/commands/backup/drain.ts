@@ -6,29 +6,17 @@ import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import { followOperation } from '../../operations/follow.ts';
-import { followBackup, readOverview, sourceName } from './operations.ts';
+import { readOverview } from './operations.ts';
 
 const notAllCanMove = 'The drain was not started, because not all volumes can move';
 
-/** Returns the volumes that the servers must take along in a drain. If they lack the capability `volumeDrain`, it moves them itself. */
-export async function volumesToDrain(
-  context: CommandContext,
-  api: Api,
-  nodeId: string,
-): Promise<BackupSource[]> {
-  for (;;) {
-    const { Sources, CanDrain } = await readOverview({ ...api, namespaceGiven: false });
-    const leaving = (Sources ?? []).filter(
-      ({ NodeID, Kind, PerNode, Replicated }) =>
-        NodeID === nodeId && Kind !== 'static' && !PerNode && !Replicated,
-    );
-    const [next] = leaving;
-    if (CanDrain || !next) return leaving;
-    const body = { VolumeID: next.ID, Node: '', Drain: true };
-    const operation = await attempting(notAllCanMove, api.client.value(routes.backup.move, { body }));
-    if (!(await followBackup(context, api, { operation })))
-      throw new Error(`The drain was not started, because volume ${sourceName(next)} is still on the node`);
-  }
+/** Returns the volumes that the servers must take along in a drain. */
+export async function volumesToDrain(api: Api, nodeId: string): Promise<BackupSource[]> {
+  const { Sources } = await readOverview({ ...api, namespaceGiven: false });
+  return (Sources ?? []).filter(
+    ({ NodeID, Kind, PerNode, Replicated }) =>
+      NodeID === nodeId && Kind !== 'static' && !PerNode && !Replicated,
+  );
 }
 
 /** Has the servers move a node's volumes and start its drain. @throws Error if that fails */

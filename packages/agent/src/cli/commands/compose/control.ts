@@ -3,7 +3,7 @@
 
 import { routes } from '@serai/api';
 import { AppError, UsageError } from '#base';
-import { checkServersSupportProjects, findComposeJob, groupOfService } from '#compose';
+import { findComposeJob, groupOfService } from '#compose';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { warnAboutChangedMounts } from './changed-mounts.ts';
@@ -60,7 +60,6 @@ const controlCommand = (verb: keyof typeof results, help: string) =>
       const { job: id } = await selectedComposeNames(context, flags);
       const api = connect(context, flags);
       const session = composeSession(api, context);
-      await checkServersSupportProjects(session);
       const job = await findComposeJob(session, id);
       if (job && verb !== 'stop') await warnAboutChangedMounts(context, flags, { job, services });
       const waitSeconds = flags.int('wait-timeout');

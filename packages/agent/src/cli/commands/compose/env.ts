@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { firstRelease, type Project, routes } from '@serai/api';
-import { AppError, UsageError } from '#base';
-import { checkServersSupportProjects, parseEnvFile } from '#compose';
+import { type Project, routes } from '@serai/api';
+import { UsageError } from '#base';
+import { parseEnvFile } from '#compose';
 import { maxProjectEnvironmentBytes } from '#model';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { formatList } from '../../output/ui.ts';
@@ -11,16 +11,8 @@ import { composeGlobalFlags, selectedComposeJob } from './project.ts';
 
 type Selected = Awaited<ReturnType<typeof selectedComposeJob>>;
 
-async function readProject({ api, session, job }: Selected): Promise<Project> {
-  await checkServersSupportProjects(session);
-  const project = await api.client.value(routes.project.get, { params: { id: job.ID } });
-  if (!project.EnvNames?.length && project.Environment?.length)
-    throw new AppError(
-      'invalid',
-      `this command needs Serai ${firstRelease('projectDetails')} on the servers: upgrade them, or use "var patch -out=none"`,
-    );
-  return project;
-}
+const readProject = ({ api, job }: Selected): Promise<Project> =>
+  api.client.value(routes.project.get, { params: { id: job.ID } });
 
 /** The `serai compose env list` command. */
 export const list = defineCommand({

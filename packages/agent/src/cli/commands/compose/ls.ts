@@ -2,11 +2,10 @@
 
 import { type ProjectStub, routes } from '@serai/api';
 import { UsageError } from '#base';
-import { checkServersSupportProjects } from '#compose';
 import { defineCommand } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import { formatList } from '../../output/ui.ts';
-import { composeGlobalFlags, composeSession } from './project.ts';
+import { composeGlobalFlags } from './project.ts';
 
 /** The `serai compose ls` command. */
 export const command = defineCommand({
@@ -24,7 +23,6 @@ export const command = defineCommand({
     if (!['table', 'json'].includes(flags.text('format')))
       throw new UsageError('-format takes table or json');
     const api = connect(context, flags);
-    await checkServersSupportProjects(composeSession(api, context));
     const all = (await api.client.value(routes.project.list, {})) ?? [];
     const rows = all.filter(({ Status }) => flags.bool('all') || Status !== 'stopped').map(rowOf);
     if (flags.bool('quiet')) for (const { Name } of rows) context.ui.output(Name);

@@ -2,7 +2,6 @@
 
 import { type Project, routes } from '@serai/api';
 import { UsageError } from '#base';
-import { checkServersSupportProjects } from '#compose';
 import { defineCommand } from '../../command.ts';
 import { detachFlag, verboseFlag } from '../../common-flags.ts';
 import { formatUnixNano } from '../../output/format.ts';
@@ -32,7 +31,6 @@ A second rollback undoes the first.`,
     if (flags.has('to') && !/^[1-9]\d{0,8}$/.test(flags.text('to')))
       throw new UsageError('-to takes the number of a release: see -list');
     const { api, session, job } = await selectedComposeJob(context, flags);
-    await checkServersSupportProjects(session);
     const { ID: id } = job;
     if (flags.bool('list')) {
       context.ui.output(releaseTable(await api.client.value(routes.project.get, { params: { id } })));

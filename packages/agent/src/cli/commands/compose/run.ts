@@ -1,16 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { releaseBefore, routes, type ServiceRun, type Static } from '@serai/api';
-import { AppError, UsageError } from '#base';
-import {
-  checkServersSupport,
-  checkServersSupportProjects,
-  commandWords,
-  findComposeDefaults,
-  isCutCommand,
-} from '#compose';
+import { routes, type ServiceRun, type Static } from '@serai/api';
+import { UsageError } from '#base';
+import { commandWords, findComposeDefaults, isCutCommand } from '#compose';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
-import { type Api, connect } from '../../connection/api.ts';
+import { connect } from '../../connection/api.ts';
 import { attachToRun, NoSessionError } from '../../exec/attach.ts';
 import { processTerminal } from '../../exec/local-terminal.ts';
 import { sessionTarget } from '../alloc/exec.ts';
@@ -78,15 +72,13 @@ Exits with the command's exit code, or with 125 if it could not be run or follow
     const { job: id } = await selectedComposeNames(context, flags);
     const api = connect(context, flags);
     const wanted = runRequestFromFlags(context, flags, { service, words, isTty: terminal.isTty });
-    const isUpgraded = await runsServices(context, api, flags);
-    if (wanted.VolumeAccess)
-      checkServersSupport('-volume-access', await findComposeDefaults(composeSession(api, context), id));
-
-    const { files, pulls = false } = isUpgraded
-      ? await prepareRun(withOutputOnStderr(context), flags, { api, id, service })
-      : {};
+    const { files, pulls = false } = await prepareRun(withOutputOnStderr(context), flags, {
+      api,
+      id,
+      service,
+    });
     const readsPipe = async (): Promise<boolean> =>
-      isUpgraded && (await findComposeDefaults(composeSession(api, context), id)).readsPipe;
+      (await findComposeDefaults(composeSession(api, context), id)).readsPipe;
     const attaches = wanted.Attach && !(await leavesInput(context, { isAsked: flags.has('i'), readsPipe }));
     const Run = { ...wanted, Attach: attaches, Pull: pulls };
 
@@ -102,11 +94,8 @@ Exits with the command's exit code, or with 125 if it could not be run or follow
     };
 
     const run = async (Attach: boolean): Promise<number> => {
-      if (Attach && !isUpgraded) throw new NoSessionError(sessionNeeds);
       const body = { ...files, Run: { ...Run, Attach, MustAttach: Attach } };
-      const request = isUpgraded
-        ? api.client.value(routes.project.run, { params: { id }, body })
-        : runOnEarlierServers(api, id, Run);
+      const request = api.client.value(routes.project.run, { params: { id }, body });
       // `runOneOff` explains a request that fails.
       if ((await request.catch(() => undefined))?.JobID === '') throw new NoSessionError(sessionNeeds);
       return await runOneOff(api, context, {
@@ -121,7 +110,7 @@ Exits with the command's exit code, or with 125 if it could not be run or follow
   },
 });
 
-const sessionNeeds = `that needs "alloc-exec", and servers and nodes newer than ${releaseBefore('attach')} that allow exec`;
+const sessionNeeds = 'that needs "alloc-exec", and nodes that allow exec';
 
 type Request = Omit<Static<typeof ServiceRun>, 'MustAttach'>;
 
@@ -158,32 +147,4 @@ function entrypointWords(given: readonly string[], literal: (word: string) => st
       `-entrypoint runs without a shell, so it would end at its first ; & | < or >. Write -entrypoint "sh -c '…'"`,
     );
   return commandWords(line).map(literal);
-}
-
-/** Whether the servers have the capability `operations`. Throws if they don't, and would ignore part of the request. */
-async function runsServices(
-  context: CommandContext,
-  api: Api,
-  flags: FlagsOf<typeof command>,
-): Promise<boolean> {
-  try {
-    await checkServersSupportProjects(composeSession(api, context));
-    return true;
-  } catch (error) {
-    const needsThem = (['workdir', 'pull', 'build', 'volume', 'volume-access'] as const).some((name) =>
-      flags.has(name),
-    );
-    if (AppError.from(error).code !== 'unsupported' || needsThem) throw error;
-    return false;
-  }
-}
-
-async function runOnEarlierServers(
-  { client }: Api,
-  id: string,
-  { Service, Command, Entrypoint, Env, User }: Request,
-) {
-  const command = { Command, Entrypoint, Env, User };
-  const body = { ...command, Group: '', Task: Service, PolicyOverride: false, VaultToken: '' };
-  return { ...(await client.value(routes.jobs.runTask, { params: { id }, body })), IsAttached: false };
 }

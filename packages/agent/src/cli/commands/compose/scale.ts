@@ -2,13 +2,7 @@
 
 import { routes } from '@serai/api';
 import { UsageError } from '#base';
-import {
-  type ComposeProject,
-  checkServersSupportProjects,
-  groupOfService,
-  selectServices,
-  writesSharedData,
-} from '#compose';
+import { type ComposeProject, groupOfService, selectServices, writesSharedData } from '#compose';
 import { defineCommand } from '../../command.ts';
 import { verboseFlag } from '../../common-flags.ts';
 import { awaitProject } from './follow.ts';
@@ -60,7 +54,6 @@ export const command = defineCommand({
     const counts = parseReplicaCounts(args, 'this command');
     const { api, session, job } = await selectedComposeJob(context, flags);
     for (const [service] of counts) groupOfService(job, service);
-    await checkServersSupportProjects(session);
     const { ID: id } = job;
     const body = { Counts: Object.fromEntries(counts) };
     const operation = await api.client.value(routes.project.scale, { params: { id }, body });

@@ -5,7 +5,6 @@ import { type TestContext, test } from 'node:test';
 import {
   Allocations_Signal,
   ClientAllocations_PullImage,
-  capabilityAttributes,
   make,
   Node_UpdateStatus,
   Operator_SchedulerSetConfiguration,
@@ -13,7 +12,15 @@ import {
 } from '@serai/api';
 import { groupRelease } from '#model';
 import { jobKey } from '#state';
-import { FakeRpc, FakeTerminal, healthyOutcome, mockNode, TestCluster, testHttp } from '#testing';
+import {
+  FakeRpc,
+  FakeTerminal,
+  healthyOutcome,
+  mockNode,
+  seraiAttributes,
+  TestCluster,
+  testHttp,
+} from '#testing';
 import { apiFlags } from '../../api-flags.ts';
 import { parseFlags } from '../../flags.ts';
 import { kill, rm, start } from './control.ts';
@@ -30,7 +37,7 @@ async function scene(t: TestContext, keys = '') {
   const own = {
     'driver.docker': '1',
     'driver.docker.volumes.enabled': 'true',
-    ...capabilityAttributes('releases'),
+    ...seraiAttributes,
   };
   const node = await cluster.addNode({
     Attributes: { ...mockNode().Attributes, ...own, 'unique.hostname': 'm1' },

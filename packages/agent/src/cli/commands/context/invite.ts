@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { contextJoinCommand, ensureRolePolicy, firstRelease, namespaceRoles, routes } from '@serai/api';
+import { contextJoinCommand, ensureRolePolicy, namespaceRoles, routes } from '@serai/api';
 import { AppError, UsageError } from '#base';
 import { defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
@@ -90,11 +90,6 @@ join-token delete" withdraws it. To end a context's access later, delete its ACL
       'Error creating the invitation',
       client.value(routes.pki.createJoinToken, { body }),
     );
-    if (Grant.RotateToken && !Stub?.Grant?.RotateToken)
-      throw new AppError(
-        'unsupported',
-        `-rotate-token needs Serai ${firstRelease('tokenRotation')} on all servers`,
-      );
     const namespace = flags.list('deployer')[0] ?? flags.list('viewer')[0];
     const expires = formatUntil(Date.parse(Stub?.Expires ?? ''), context.clock.nowMs());
     for (const warning of Warnings ?? []) context.ui.warn(`==> WARNING: ${warning}`);

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { capabilityAttributes, Job_Restart } from '@serai/api';
+import { Job_Restart } from '@serai/api';
 import { systemClock } from '#base';
 import {
   FakeTerminal,
@@ -12,6 +12,7 @@ import {
   mockTask,
   mockTaskGroup,
   mockUpdate,
+  seraiAttributes,
   TestCluster,
   testHttp,
 } from '#testing';
@@ -32,7 +33,7 @@ async function restartDuring(
 ): Promise<string> {
   const cluster = await TestCluster.start(t);
   const node = await cluster.addNode({
-    Attributes: { ...mockNode().Attributes, ...capabilityAttributes('rollingRestarts') },
+    Attributes: { ...mockNode().Attributes, ...seraiAttributes },
   });
   await cluster.run(web('one'));
   const old = cluster.live('web')[0]?.ID;

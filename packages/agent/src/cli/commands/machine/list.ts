@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { ApiError, firstRelease, type MachineStatus, routes } from '@serai/api';
+import { type MachineStatus, routes } from '@serai/api';
 import { defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
@@ -19,7 +19,7 @@ or updated packages. It needs a token with node:read and agent:read.`,
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
     const { client } = connect(context, flags);
-    const machines = (await client.value(routes.machine.list, {}).catch(explainRefusal)) ?? [];
+    const machines = (await client.value(routes.machine.list, {})) ?? [];
     if (await printData(context, flags, { value: machines, schema: schemaOf(routes.machine.list) })) return 0;
 
     const header = ['ID', 'Name', 'Roles', 'State', 'Version', 'Build', 'Pending Reboot'];
@@ -34,13 +34,4 @@ function rowOf(machine: MachineStatus): string[] {
   const reason = PendingReboot === 'kernel' ? 'new kernel' : 'updates';
   const pending = (PendingReboot && `yes (${reason})`) || (BootID ? 'no' : 'unknown');
   return [shortId(ID), Name, roles, State, Version, Commit.slice(0, 9), pending];
-}
-
-/** Rethrows the error of a request about machines, as a sentence if the servers refuse it or lack the route. */
-export function explainRefusal(error: unknown): never {
-  if (error instanceof ApiError && [400, 409].includes(error.status))
-    throw new Error(error.text.trim(), { cause: error });
-  if (!(error instanceof ApiError) || ![404, 501].includes(error.status)) throw error;
-  const message = `This command needs Serai ${firstRelease('machines')} or later on the cluster: upgrade it first`;
-  throw new Error(message, { cause: error });
 }

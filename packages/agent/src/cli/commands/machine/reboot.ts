@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { routes } from '@serai/api';
+import { ApiError, routes } from '@serai/api';
 import { defineCommand } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import { confirmNamedLoss } from '../../guard.ts';
 import { followOperation, outcomeOf } from '../../operations/follow.ts';
 import { shortId } from '../../output/format.ts';
-import { explainRefusal } from './list.ts';
 
 /** The `serai machine reboot` command. */
 export const command = defineCommand({
@@ -65,3 +64,10 @@ in the systemd unit serai.service.`,
 });
 
 const nothingToDo = 'No machine needs a reboot';
+
+/** Rethrows the error of a request, as a sentence if the servers refuse it. */
+function explainRefusal(error: unknown): never {
+  if (error instanceof ApiError && [400, 409].includes(error.status))
+    throw new Error(error.text.trim(), { cause: error });
+  throw error;
+}

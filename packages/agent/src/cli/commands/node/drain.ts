@@ -57,7 +57,7 @@ The command monitors the drain until it ends. Interrupting it does not cancel th
     const node = await findNode(api, input);
     if (node.ID !== input && !flags.bool('yes') && !flags.bool('monitor'))
       await confirm(context, node, flags.bool('enable') ? 'enable' : 'disable');
-    const volumes = flags.bool('move-volumes') ? await volumesToDrain(context, api, node.ID) : [];
+    const volumes = flags.bool('move-volumes') ? await volumesToDrain(api, node.ID) : [];
     if (flags.bool('enable')) {
       const reading = api.client.value(routes.overview.impact, { query: { action: 'drain', node: node.ID } });
       const impact = await previewLoss(context, reading, flags.bool('yes'));

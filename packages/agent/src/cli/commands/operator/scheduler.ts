@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The `operator scheduler` commands.
 
-import { firstRelease, routes, type SchedulerConfiguration } from '@serai/api';
+import { routes, type SchedulerConfiguration } from '@serai/api';
 import { UsageError } from '#base';
 import { confinesNetwork } from '#model';
 import { defineCommand, type FlagsOf } from '../../command.ts';
@@ -43,12 +43,6 @@ function text(config: SchedulerConfiguration): string {
 
 /** Declares a boolean flag that requires a value, as in Nomad: `-pause-eval-broker=true`. */
 const setting = (help: string): FlagSpec => ({ kind: 'text', hint: 'true|false', help });
-
-/** The settings that older agents drop without an error. */
-const newerSettings = [
-  { flag: 'confine-network', field: 'ConfineNetwork', since: firstRelease('guestFiltering') },
-  { flag: 'compose-defaults', field: 'ComposeDefaults', since: firstRelease('composeDefaults') },
-] as const;
 
 /** The `serai operator scheduler set-config` command. */
 export const setConfig = defineCommand({
@@ -101,14 +95,6 @@ export const setConfig = defineCommand({
     );
     if (!response.Updated) {
       context.ui.error('Scheduler configuration could not be atomically updated, please try again');
-      return 1;
-    }
-    for (const { flag, field, since } of newerSettings.filter((each) => flags.has(each.flag))) {
-      const { SchedulerConfig: stored } = await client.value(routes.operator.schedulerConfiguration, {});
-      if (String(stored?.[field] ?? '') === flags.text(flag)) continue;
-      context.ui.error(
-        `-${flag} was not stored: upgrade this agent and all servers to Serai ${since} or later, and run the command again`,
-      );
       return 1;
     }
     context.ui.output('Scheduler configuration updated!');

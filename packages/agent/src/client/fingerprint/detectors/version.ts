@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Fingerprints this client's own version, and the Nomad version that it is compatible with.
 
-import { capabilityAttributes } from '@serai/api';
+import { featureAttribute, forPreviousRelease } from '@serai/api';
 import { bootIdAttribute, secretPluginAttribute } from '#model';
 import { readBootId } from '#supervisor';
 import type { Fingerprinter } from '../fingerprinter.ts';
@@ -24,8 +24,8 @@ export const versionFingerprinter: Fingerprinter = {
       [secretPluginAttribute('vault')]: '1.0.0',
       'serai.version': options.version,
       [bootIdAttribute]: readBootId(),
-      ...capabilityAttributes('rollingRestarts', 'releases', 'volumeSeeds', 'seedModes', 'handover'),
-      ...(!options.disableRemoteExec && capabilityAttributes('attach')),
+      ...forPreviousRelease.nodeAttributes,
+      ...(!options.disableRemoteExec && featureAttribute('attach')),
     },
   }),
 };

@@ -6,7 +6,6 @@ import {
   Catalog_ListServices,
   Catalog_NodeServices,
   Catalog_ServiceInstances,
-  CatalogACL_Rights,
   CatalogCheck,
   CatalogInstance,
   CatalogNode,
@@ -134,8 +133,8 @@ test('a denial and an unsupported query produce errors with the fix', async () =
 
 test("a query carries the task's identity and the namespace that it names", async () => {
   const { rpc, first } = scene();
-  rpc.on(Catalog_ServiceInstances, () => make(Catalog_ServiceInstances.reply, { TaskScoped: true }));
-  rpc.on(Catalog_ListServices, () => make(Catalog_ListServices.reply, { TaskScoped: true }));
+  rpc.on(Catalog_ServiceInstances, () => make(Catalog_ServiceInstances.reply, {}));
+  rpc.on(Catalog_ListServices, () => make(Catalog_ListServices.reply, {}));
   const sent = async (query: string): Promise<unknown> => {
     await first('consul.service', query);
     return (rpc.last(Catalog_ServiceInstances) as { Task: unknown }).Task;
@@ -159,7 +158,7 @@ test("a rejected identity is renewed once, and the server's denial reaches the t
   rpc.on(KVS_Read, ({ Key, Task }) => {
     if (Key === 'x') throw new AppError('denied', message);
     if (Task?.Identity !== 'renewed') throw new AppError('denied', 'ACL token not found');
-    return make(KVS_Read.reply, { Index: 2, TaskScoped: true });
+    return make(KVS_Read.reply, { Index: 2 });
   });
   assert.deepEqual(await first('consul.key', 'a'), { index: 2, value: null });
   await assert.rejects(first('consul.key', 'x'), { code: 'denied', message });
@@ -171,7 +170,7 @@ test('a task without a valid identity reads only what the default token allows',
     rpc.on(KVS_Read, ({ Key, Task }) => {
       if (Task?.Identity !== '') throw new AppError('denied', 'ACL token not found');
       if (Key !== 'shared') throw new AppError('denied', "Permission denied: the task lacks 'key:read'");
-      return make(KVS_Read.reply, { Index: 2, TaskScoped: true });
+      return make(KVS_Read.reply, { Index: 2 });
     });
     assert.deepEqual(await first('consul.key', 'shared'), { index: 2, value: null });
     await assert.rejects(first('consul.key', 'own'), {
@@ -185,7 +184,7 @@ test('a new index with the same instances is not a change', async () => {
   const { rpc, source } = scene();
   rpc.on(Catalog_ServiceInstances, ({ MinQueryIndex }) => {
     const Instances = [instance(MinQueryIndex < 3 ? 'a' : 'b', 'passing')];
-    return make(Catalog_ServiceInstances.reply, { Instances, Index: MinQueryIndex + 1, TaskScoped: true });
+    return make(Catalog_ServiceInstances.reply, { Instances, Index: MinQueryIndex + 1 });
   });
   const indexes: number[] = [];
   for await (const { index } of source.watch(
@@ -194,27 +193,4 @@ test('a new index with the same instances is not a change', async () => {
   ))
     if (indexes.push(index) === 2) break;
   assert.deepEqual(indexes, [1, 4]);
-});
-
-test('an older server is read with the default token, but a denial or an ignored namespace is an error', async () => {
-  const older = (token: string, anonymous: object) => {
-    const { rpc, first } = scene(token);
-    rpc.on(Catalog_ServiceInstances, () => make(Catalog_ServiceInstances.reply, { Index: 1 }));
-    rpc.on(CatalogACL_Rights, () =>
-      make(CatalogACL_Rights.reply, { Enabled: true, DefaultPolicy: 'deny', ...anonymous }),
-    );
-    return async (query: string) => (await first('consul.service', query)).value;
-  };
-  assert.deepEqual(await older('agent', {})('db'), []);
-  for (const anonymous of [
-    { Enabled: false },
-    { DefaultPolicy: 'allow' },
-    { Rights: [{ name: 'dns', rules: [] }] },
-  ])
-    assert.deepEqual(await older('', anonymous)('db'), []);
-  await assert.rejects(older('', {})('db'), { code: 'denied', message: /upgrade the servers/ });
-  await assert.rejects(older('agent', {})('db?ns=blue'), {
-    code: 'unsupported',
-    message: /upgrade the servers/,
-  });
 });

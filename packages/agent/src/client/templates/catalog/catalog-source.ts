@@ -8,9 +8,7 @@ import {
   Catalog_ListServices,
   Catalog_NodeServices,
   Catalog_ServiceInstances,
-  CatalogACL_Rights,
   type CatalogTask,
-  firstRelease,
   KVS_Read,
   type MeshTrust,
   make,
@@ -139,8 +137,8 @@ interface Attempt {
   readonly signal: AbortSignal;
 }
 
-const upgradeHint = `upgrade the servers to Serai ${firstRelease('catalogIdentities')} or later`;
-const defaultTokenHint = `give this agent a token with read access (\`serai consul acl set-agent-token default <SecretID>\`), or ${upgradeHint}`;
+const defaultTokenHint =
+  'give this agent a token with read access (`serai consul acl set-agent-token default <SecretID>`)';
 
 /** Watches catalog services, nodes and keys for one task's templates. */
 export class CatalogSource implements TemplateSource {
@@ -184,7 +182,7 @@ export class CatalogSource implements TemplateSource {
         this.#result(of.kind, of.query, { index, identity, signal }),
       );
     } catch (error) {
-      // These denials name no fix. They come from an older server, or from one that has only the default token to go by.
+      // These denials name no fix. They come from a server that has only the default token to go by.
       if (!hasReason(error, 'consul-token-denied', 'consul-acl-not-found')) throw error;
       const cause = AppError.from(error);
       throw new AppError('denied', `the catalog denied this agent's default token: ${defaultTokenHint}`, {
@@ -231,22 +229,18 @@ export class CatalogSource implements TemplateSource {
         const wanted = readServiceQuery(query);
         const own = { ServiceName: wanted.name, Connect: kind === 'consul.connect' };
         const args = make(Catalog_ServiceInstances.request, { ...this.#query(wanted, attempt), ...own });
-        const { Index, Instances, TaskScoped } = await rpc.call(Catalog_ServiceInstances, args, options);
-        if (!TaskScoped) await this.#checkFallback(args, !Instances?.length, signal);
+        const { Index, Instances } = await rpc.call(Catalog_ServiceInstances, args, options);
         return { index: Index, value: instancesView(Instances ?? [], wanted) };
       }
       case 'consul.services': {
         const args = make(Catalog_ListServices.request, this.#query(readServicesQuery(query), attempt));
-        const { Index, Services, TaskScoped } = await rpc.call(Catalog_ListServices, args, options);
-        const value = servicesView(Services ?? {});
-        if (!TaskScoped) await this.#checkFallback(args, value.length === 0, signal);
-        return { index: Index, value };
+        const { Index, Services } = await rpc.call(Catalog_ListServices, args, options);
+        return { index: Index, value: servicesView(Services ?? {}) };
       }
       case 'consul.nodes': {
         const datacenter = query.replace(/^@/, '');
         const args = make(Catalog_ListNodes.request, this.#query({ datacenter }, attempt));
-        const { Index, Nodes, TaskScoped } = await rpc.call(Catalog_ListNodes, args, options);
-        if (!TaskScoped) await this.#checkFallback(args, !Nodes?.length, signal);
+        const { Index, Nodes } = await rpc.call(Catalog_ListNodes, args, options);
         return { index: Index, value: (Nodes ?? []).map(nodeView) };
       }
       case 'consul.node': {
@@ -254,7 +248,6 @@ export class CatalogSource implements TemplateSource {
         const Node = path || this.#options.node();
         const args = make(Catalog_NodeServices.request, { ...this.#query({ datacenter }, attempt), Node });
         const reply = await rpc.call(Catalog_NodeServices, args, options);
-        if (!reply.TaskScoped) await this.#checkFallback(args, !reply.Node, signal);
         const value = reply.Node && nodeServicesView(reply.Node, reply.Services ?? []);
         return { index: reply.Index, value };
       }
@@ -263,8 +256,7 @@ export class CatalogSource implements TemplateSource {
         const { path: Key, datacenter } = withDatacenter(query);
         const Recurse = kind === 'consul.keys';
         const args = make(KVS_Read.request, { ...this.#query({ datacenter }, attempt), Key, Recurse });
-        const { Index, Pairs, TaskScoped } = await rpc.call(KVS_Read, args, options);
-        if (!TaskScoped) await this.#checkFallback(args, !Pairs?.length, signal);
+        const { Index, Pairs } = await rpc.call(KVS_Read, args, options);
         return { index: Index, value: Recurse ? keysView(Pairs ?? [], Key) : keyView(Pairs ?? []) };
       }
       case 'consul.ca-roots':
@@ -290,28 +282,6 @@ export class CatalogSource implements TemplateSource {
       default:
         throw new AppError('unsupported', `the catalog of this region does not support "${kind}"`);
     }
-  }
-
-  /**
-   * Checks the response of a server without the capability `catalogIdentities`, which uses only the agent's default token.
-   * @throws AppError if the lookup named a namespace, or is empty because nothing can be read without a token
-   */
-  async #checkFallback(
-    { Region, AuthToken, Task }: Omit<Query, 'Task'> & { readonly Task?: CatalogTask | undefined },
-    isEmpty: boolean,
-    signal: AbortSignal,
-  ): Promise<void> {
-    if (Task?.ServiceNamespace)
-      throw new AppError('unsupported', `the server can't look up services by namespace: ${upgradeHint}`);
-    if (!isEmpty || AuthToken !== '') return;
-    const args = make(CatalogACL_Rights.request, { Region });
-    const anonymous = await this.#deps.rpc.call(CatalogACL_Rights, args, { signal, timeoutMs: callMarginMs });
-    const hasRules = Array.isArray(anonymous.Rights) && anonymous.Rights.length > 0;
-    if (anonymous.Enabled && anonymous.DefaultPolicy !== 'allow' && !hasRules)
-      throw new AppError(
-        'denied',
-        `the server's catalog does not accept workload identities: ${defaultTokenHint}`,
-      );
   }
 
   #query(

@@ -2,7 +2,7 @@
 // Answers one task's DNS queries for catalog names. It reads the catalog with the task's workload identity, like the task's
 // templates.
 
-import { type CatalogTask, firstRelease, type RpcMethod } from '@serai/api';
+import type { CatalogTask, RpcMethod } from '@serai/api';
 import { AppError } from '#base';
 import { type CallOptions, hasReason, type RpcCaller } from '#rpc';
 import { type RpcSourceOptions, rpcSource } from '../../catalog/rpc-source.ts';
@@ -52,15 +52,10 @@ export function taskResponder(
 /** Adds the task to each catalog read. Without a valid identity, the agent's default token is all that it has. */
 function callerFor(task: DnsTask, rpc: RpcCaller): Pick<RpcCaller, 'call'> {
   const call = async (method: RpcMethod, args: Record<string, string>, options: CallOptions = {}) => {
-    const { Namespace: ServiceNamespace = '', AuthToken } = args;
+    const { Namespace: ServiceNamespace = '' } = args;
     const read = async (Identity: string): Promise<unknown> => {
       const Task: CatalogTask = { Identity, Namespace: task.namespace, ServiceNamespace };
-      const reply = await rpc.call(method, { ...args, Task } as never, options);
-      if ((reply as { TaskScoped?: boolean }).TaskScoped || (AuthToken && !ServiceNamespace)) return reply;
-      throw new AppError(
-        'denied',
-        `the server's catalog does not accept workload identities: upgrade the servers to Serai ${firstRelease('catalogIdentities')} or later`,
-      );
+      return await rpc.call(method, { ...args, Task } as never, options);
     };
     for (const refresh of [false, true]) {
       try {

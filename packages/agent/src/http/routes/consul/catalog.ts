@@ -14,7 +14,6 @@ import {
   type CatalogInstance,
   CatalogNode,
   type CatalogService,
-  firstRelease,
   int,
   list,
   make,
@@ -240,13 +239,8 @@ async function services(call: Call): Promise<Outcome> {
   const query = matches ? { NodeMeta, Instances: true } : { NodeMeta };
   const found = await read(call, Catalog_ListServices, query, { cacheable: true });
   const { Services, Instances } = found.reply;
-  if (!matches || Object.keys(Services ?? {}).length === 0) return readResponse(Services ?? {}, found);
-  if (!Instances)
-    throw new AppError(
-      'unavailable',
-      `the servers cannot filter services: upgrade them to Serai ${firstRelease('catalogFilters')} or later`,
-    );
-  const selected = Instances.filter((each) => hasMeta(NodeMeta, each.Node) && matches(flatOf(each)));
+  if (!matches) return readResponse(Services ?? {}, found);
+  const selected = (Instances ?? []).filter((each) => hasMeta(NodeMeta, each.Node) && matches(flatOf(each)));
   const tags = [...Map.groupBy(selected, ({ Service }) => Service.Service)]
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([name, all]) => [name, [...new Set(all.flatMap(({ Service }) => Service.Tags ?? []))]]);

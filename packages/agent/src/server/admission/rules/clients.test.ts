@@ -68,7 +68,7 @@ test('max_run_duration and lifecycle.after get a warning if a Nomad client, whic
   const group = mockTaskGroup({ MaxRunDuration: 60e9, Update: null, Migrate: null });
   const job = mockJob({ Type: 'batch', TaskGroups: [group] });
   const nomad = { Name: 'old', Attributes: { 'nomad.version': '1.11.3' } };
-  const serai = { Attributes: { ...nomad.Attributes, 'serai.version': '0.3.0' } };
+  const serai = { Attributes: { ...nomad.Attributes, 'serai.version': '0.6.0' } };
   const warnings = async (nodes: readonly Partial<Node>[], submitted: Job): Promise<string> =>
     (await check(t, nodes, submitted)).warnings.join('\n');
   assert.match(await warnings([serai, nomad], job), /max_run_duration, which Nomad clients such as "old"/);

@@ -121,6 +121,6 @@ test('a config error is only a warning if a Nomad client has the driver', async 
     await context.writes.write('test', (tx) => upsertNode(tx, { node, nowIso: context.clock.nowIso() }));
     return await checkJob(context, jobWith(misspelled));
   };
-  assert.deepEqual(await check({ 'serai.version': '0.2.0' }), { errors: [misspelling], warnings: [] });
+  assert.deepEqual(await check({ 'serai.version': '0.6.0' }), { errors: [misspelling], warnings: [] });
   assert.deepEqual(await check({ 'nomad.version': '1.11.3' }), { errors: [], warnings: [misspelling] });
 });

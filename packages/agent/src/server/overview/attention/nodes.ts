@@ -4,6 +4,7 @@
 import { type Node, type NodeCondition, nodeConditions, serverAttribute } from '@serai/api';
 import { shellQuote } from '#base';
 import type { StateReader } from '#state';
+import { nodeVersionProblem } from '../../cluster/version-floor.ts';
 import { nodeDescriptions } from '../../nodes/node-descriptions.ts';
 import { truncateMessage } from '../status/failures.ts';
 import { conditionIssue } from './conditions.ts';
@@ -50,6 +51,7 @@ export function silentNodeIssue(node: Node, sinceMs: number): Issue {
     what: `Node ${node.Name} sends no heartbeats`,
     why: 'the servers still wait for it, so its allocations have not been replaced',
     ...downMachineAdvice(node.Name),
+    ...oldAgentCause(node),
     sinceMs,
   };
 }
@@ -86,6 +88,17 @@ const ofNode = (node: Node) => ({
   command: `serai node status ${node.ID.slice(0, 8)}`,
 });
 
+/** Returns the cause and the fix for a node whose heartbeats the servers refuse. */
+function oldAgentCause(node: Node): Pick<Issue, 'why' | 'next' | 'command'> | undefined {
+  const problem = nodeVersionProblem(node);
+  if (!problem) return undefined;
+  return {
+    why: `it ${problem}`,
+    next: `upgrade Serai on the machine and restart its agent. Only if it is gone for good, run "serai node remove ${shellQuote(node.Name)}"`,
+    command: ofNode(node).command,
+  };
+}
+
 function standing(node: Node): Issue | undefined {
   const sinceMs = node.StatusUpdatedAt * 1000;
   const wasServer = node.Attributes?.[serverAttribute] !== undefined;
@@ -107,6 +120,7 @@ function standing(node: Node): Issue | undefined {
       what: `Node ${node.Name} is down`,
       why: node.StatusDescription || 'it stopped sending heartbeats',
       ...downMachineAdvice(node.Name),
+      ...oldAgentCause(node),
       sinceMs,
     };
   if (node.Status === 'disconnected')
@@ -116,6 +130,7 @@ function standing(node: Node): Issue | undefined {
       what: `Node ${node.Name} is unreachable`,
       why: 'its allocations may still be running, but their status is unknown',
       next: 'check the network between the node and the servers',
+      ...oldAgentCause(node),
       sinceMs,
     };
   return undefined;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Attention issues for the runs of scheduled Compose services: those that fail, don't start or don't end.
 
-import { firstRelease, type Job } from '@serai/api';
+import type { Job } from '@serai/api';
 import { isScheduledRun, nextRunMs, scheduleOfGroup } from '#model';
 import { isRunLive, type NextRun, nextRuns, type StateReader } from '#state';
 import { composeCommand } from '../compose-command.ts';
@@ -50,8 +50,7 @@ function* late(job: Job, { Service, DueMs, Waiting }: NextRun): Generator<Issue>
     ...subjectOf(job, Service),
     ...ofKind('scheduled-run-late'),
     what: `The scheduled run of ${Service} in ${job.ID} has not started`,
-    why:
-      Waiting || `the leader has not started it, and may run a release before ${firstRelease('schedules')}`,
+    why: Waiting || 'the leader has not started it',
     next: 'fix the cause; the run then starts by itself',
     command: composeCommand(job, 'ps'),
     sinceMs: DueMs,

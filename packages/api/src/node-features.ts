@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: MPL-2.0
+// What a Serai client can do only with certain settings or drivers, and the node attributes that show it.
+
+import type { Node } from './objects/node.ts';
+
+const attributes = {
+  /** Connects a session to a one-off run. A node that disables remote exec can't. */
+  attach: 'serai.attach',
+  /** Runs confined `raw_exec` tasks as their namespace's account. Only an agent that runs as root can. */
+  confinedRawExec: 'driver.raw_exec.confines',
+  /** Lets Docker tasks mount the host's time zone files. */
+  timeZoneMounts: 'driver.docker.volumes.time_zone',
+} as const;
+
+type NodeFeature = keyof typeof attributes;
+type MaybeNode = Pick<Node, 'Attributes'> | undefined;
+
+/** Returns the version of Serai that a node runs, or undefined for Nomad's client. */
+export const seraiVersion = (node: MaybeNode): string | undefined => node?.Attributes?.['serai.version'];
+
+/** Whether a node has a feature. Nomad's clients have none. */
+export const nodeSupports = (node: MaybeNode, name: NodeFeature): boolean =>
+  node?.Attributes?.[attributes[name]] === 'true';
+
+/** Returns the node attribute with which a client shows a feature. */
+export const featureAttribute = (name: NodeFeature): Record<string, string> => ({
+  [attributes[name]]: 'true',
+});

@@ -106,7 +106,7 @@ export const projectRoutes = routeGroup('project', {
   down: forward({
     by: Project_Down,
     path: '/v1/project/:id/down',
-    request: body(struct('', { Purge: bool, Volumes: bool, KeptVolumes: list(str), DeleteUnwritten: bool })),
+    request: body(struct('', { Purge: bool, Volumes: bool, KeptVolumes: list(str) })),
     response: json(Operation),
     security: { bodyLimitBytes: smallBodyBytes },
     args: ({ params, body }) => ({ ...body, JobID: params.id }),

@@ -116,10 +116,8 @@ export const Project_Down = method(
       JobID: str,
       Purge: bool,
       Volumes: bool,
-      /** The names of host volumes that stay. */
+      /** The names of host volumes that stay. A purge still deletes those that hold only uploaded files. */
       KeptVolumes: list(str),
-      /** Whether those of them are deleted after all that hold only the project's uploaded files. */
-      DeleteUnwritten: bool,
       ...writeRequest,
     }),
     reply: OperationResponse,

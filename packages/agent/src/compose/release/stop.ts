@@ -12,7 +12,7 @@ export async function stopComposeJob(
   id: string,
   { Purge = false, Volumes = false, KeptVolumes = [] as readonly string[] } = {},
 ): Promise<void> {
-  const body = { Purge, Volumes, KeptVolumes, DeleteUnwritten: Purge };
+  const body = { Purge, Volumes, KeptVolumes };
   const ended = await follow(
     await client.value(routes.project.down, { params: { id }, body, signal }),
     signal,

@@ -17,9 +17,6 @@ export const hasSharedGroups = (job: Job | undefined): boolean =>
 export const restartsAllServices = (job: Job | undefined): boolean =>
   hasSharedGroups(job) && job?.Type === 'service';
 
-/** Starts the comment in a job's source in which the CLI of Serai 0.4.0 keeps the names of the variables with a value. */
-export const variablesComment = '# Compose variables with a value: ';
-
 /** Returns how the names of a project's host volumes begin: those that its job creates, and those of Serai 0.3.0. */
 export const hostVolumePrefixes = (
   namespace: string,

@@ -22,7 +22,7 @@ import { anonymousId } from '../authz/principal.ts';
 import type { CoreContext } from '../core/context.ts';
 import type { Keyring } from '../keyring/keyring.ts';
 import { withConfinement } from './confinement.ts';
-import { withProjectValues } from './legacy-project-jobs.ts';
+import { withProjectValues } from './project-jobs.ts';
 import type { AdmissionResult, Submitter } from './rule.ts';
 import { admissionRules } from './rules.ts';
 import { lookUpVaultTokens, type VaultTokenLookups } from './vault-token-lookup.ts';

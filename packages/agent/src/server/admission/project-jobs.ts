@@ -1,34 +1,54 @@
 // SPDX-License-Identifier: MPL-2.0
-// What applies when the job of a Compose project is changed directly, as by `job run` or the CLI of an earlier release.
+// What applies when the job of a Compose project is changed directly, as by `job run` or the web UI.
 
 import type { Job } from '@serai/api';
 import { AppError } from '#base';
 import {
+  bindingsOf,
   findTaskGroup,
   groupRelease,
+  isComposeJob,
   isProjectJob,
+  leftVolumeWarnings,
   projectLock,
-  projectVariablePath,
   runningMigration,
+  unversionedKey,
+  withBindings,
 } from '#model';
 import {
+  clusterKeys,
   currentRelease,
   deploymentOfVersion,
   findProject,
   isTerminalDeployment,
   openOperations,
   type StateReader,
+  visibleKeys,
 } from '#state';
 
-/** Says that a release has not applied the files' value of an item. */
-export const keptEditWarning = (
-  { Namespace, ID }: Job,
-  name: string,
-  envNames: readonly string[] = [],
-): string =>
-  envNames.length > 0
-    ? `${envNames.join(', ')} keeps the value that was set in the cluster: update your files, or discard that value with "serai compose env unset -namespace=${Namespace} -p ${ID} ${envNames.join(' ')}"`
-    : `${name} keeps the value that was set in the cluster, which differs from the files. To reset it: serai var patch -out=none -namespace=${Namespace} ${projectVariablePath(ID)} ${name}=VALUE`;
+/** Makes a submitted job read the values that its submitter saw in the project's variable, including the cluster's edits. */
+export function withProjectValues(state: StateReader, job: Job): Job {
+  const project = isComposeJob(job) ? findProject(state, job.Namespace, job.ID) : undefined;
+  if (!project) return job;
+  const visible = visibleKeys(state, project);
+  const ofFiles = new Map(project.FileKeys);
+  const bound = bindingsOf(state.job(job.Namespace, job.ID));
+  const set = clusterKeys(project);
+  return withBindings(job, (given) => {
+    const name = unversionedKey(given);
+    const key = visible.get(given) ?? given;
+    return [ofFiles.get(name), bound.get(name)].includes(key) ? (set.get(name) ?? key) : key;
+  });
+}
+
+/** @throws AppError `conflict` if a job takes a service off a volume that only a release gives it */
+export function checkKeepsVolumes(state: StateReader, next: Job): void {
+  const current = state.job(next.Namespace, next.ID);
+  const moves =
+    current && isProjectJob(current) && isComposeJob(next) ? leftVolumeWarnings(current, next) : [];
+  if (moves.length > 0)
+    throw new AppError('conflict', `${moves.join('; ')}: release the project with "compose up"`);
+}
 
 /** @throws AppError `conflict` if a project's migration is running, unless `next` lets that run go on */
 export function checkMigrationSurvives(state: StateReader, current: Job | undefined, next?: Job): void {
@@ -49,7 +69,7 @@ export function checkMigrationSurvives(state: StateReader, current: Job | undefi
   const command = cancelCommand(state, current);
   throw new AppError(
     'conflict',
-    `the project "${current.ID}" is running the migration "${name}"${release?.By ? ` for ${release.By}` : ''}, which this change would interrupt: try again when it has ended${command ? `, or interrupt it with "${command}"` : ''}. The current "serai compose up" and "down" wait for it`,
+    `the project "${current.ID}" is running the migration "${name}"${release?.By ? ` for ${release.By}` : ''}, which this change would interrupt: try again when it has ended${command ? `, or interrupt it with "${command}"` : ''}. "compose up" and "down" wait for it`,
   );
 }
 

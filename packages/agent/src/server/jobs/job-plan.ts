@@ -3,19 +3,10 @@
 
 import { type Job, Job_Plan, type PlanAnnotations, zeroTime } from '@serai/api';
 import { AppError, runCooperatively } from '#base';
-import {
-  annotateDiff,
-  diffInSlices,
-  formatWarnings,
-  isProjectJob,
-  jobSpecChanged,
-  mustStopBetween,
-  skippedGroups,
-} from '#model';
+import { annotateDiff, diffInSlices, formatWarnings, jobSpecChanged, skippedGroups } from '#model';
 import { acceptPlan, type EvalOutcome, overlayState, processEval, type StateView } from '#scheduler';
 import type { StateSnapshot } from '#state';
 import { admitSpecification } from '../admission/admission.ts';
-import { checkMigrationSurvives } from '../admission/project-jobs.ts';
 import { withServerFields } from '../admission/requests.ts';
 import type { Submitter } from '../admission/rule.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
@@ -49,9 +40,6 @@ async function plan(
   });
   const snapshot = context.store.snapshot();
   const existing = snapshot.job(submitted.Namespace, submitted.ID);
-  // An earlier CLI stops such a project right after this plan.
-  if (existing && isProjectJob(existing) && mustStopBetween(existing, submitted))
-    checkMigrationSurvives(snapshot, existing);
   const planned = plannedVersion(existing, submitted, snapshot.index + 1);
   const evaluation = newEvaluation(
     {

@@ -41,8 +41,7 @@ import {
   withScope,
 } from '#state';
 import { admitSpecification, checkJob } from '../admission/admission.ts';
-import { checkKeepsVolumes, dropAddedItems } from '../admission/legacy-project-jobs.ts';
-import { checkMayStop, checkMigrationSurvives } from '../admission/project-jobs.ts';
+import { checkKeepsVolumes, checkMayStop, checkMigrationSurvives } from '../admission/project-jobs.ts';
 import { checkEvalPriority, checkRegistrationAllowed, withServerFields } from '../admission/requests.ts';
 import type { Submitter } from '../admission/rule.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
@@ -104,7 +103,7 @@ async function register(
     checkKeepsVolumes(tx, job);
     if (isProjectJob(tx.job(job.Namespace, job.ID)) && !isComposeJob(job))
       new ProjectValues(context, tx, job).flatten(tx);
-    const registered = registerJob(
+    return registerJob(
       tx,
       {
         job: { ...job, NomadTokenID: tokenIdOf(submitter) },
@@ -119,14 +118,8 @@ async function register(
       },
       stamp(),
     );
-    return { ...registered, notes: dropAddedItems(tx, { submitted: must(args.Job, 'Job'), job }) };
   });
-  const all = [
-    ...warnings,
-    ...result.notes,
-    ...submission.warnings,
-    ...pullWarnings(result.job, args.PullGroups ?? []),
-  ];
+  const all = [...warnings, ...submission.warnings, ...pullWarnings(result.job, args.PullGroups ?? [])];
   return jobRegisterResponse({ ...result, index, warnings: all });
 }
 

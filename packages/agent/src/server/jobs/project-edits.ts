@@ -25,7 +25,6 @@ import {
   updateProject,
   withCurrentRelease,
 } from '#state';
-import { leftoverWarnings } from './legacy-values.ts';
 import type { ProjectValues } from './project-values.ts';
 
 /** A value that was set by its name. */
@@ -121,7 +120,6 @@ export function keptValueNotes(state: StateReader, job: Job, values: ProjectValu
   return [
     ...kept.map(([name]) => `${name} keeps the value that was set in the cluster`),
     ...fixed.map((name) => `${name} has its earlier value where only a release can change it`),
-    ...leftoverWarnings(bindingsOf(job).values(), values, edits),
   ];
 }
 

@@ -30,7 +30,6 @@ import {
 import { storageCheck } from '../admission/storage-quota.ts';
 import { variablePurpose } from '../keyring/sealed-fields.ts';
 import type { JobContext } from './context.ts';
-import { validSpans } from './legacy-values.ts';
 
 /** Maximum size in bytes of the values that a Compose project keeps. Beyond it, its oldest releases can't be rolled back to. */
 const maxProjectValueBytes = 768 * 1024;
@@ -62,10 +61,10 @@ export class ProjectValues {
     this.#job = job;
     this.#text = row ? context.keyring.open(row.Sealed, variablePurpose(row)) : '{}';
     this.stored = new Map(Object.entries<string>(JSON.parse(this.#text)));
-    this.spans = validSpans(project, this.stored);
+    const spans = project?.Spans?.filter(([key, length]) => this.stored.get(key)?.length === length);
+    this.spans = new Map(spans?.map(([key, , own]) => [key, own]));
 
-    // Edits of names apply only if all their values are stored, and an older leader drops those values.
-    // Each edited item is then overridden as a whole.
+    // Edits of names apply only if all their values are stored. Otherwise each edited item is overridden as a whole.
     const named = project?.NameEdits?.flatMap(keysOfEdit) ?? [];
     const intact = named.every((key) => this.stored.has(key)) ? project : undefined;
     this.nameEdits = intact?.NameEdits ?? [];
@@ -211,7 +210,7 @@ function keysInUse(
   state: StateReader,
   project: ProjectRow,
 ): { readonly needed: Set<string>; readonly earlier: Set<string> } {
-  const { Namespace, ID, Edits, Kept = [], Unread = [], FileKeys = [], OutdatedAliases = [] } = project;
+  const { Namespace, ID, Edits, Kept = [], Unread = [], FileKeys = [] } = project;
   const keysOf = (job: Job | null | undefined): string[] => [...bindingsOf(job ?? undefined).values()];
   const versions = state.jobVersions(Namespace, ID);
   const active = new Set([
@@ -229,7 +228,7 @@ function keysInUse(
   const overridden = [...FileKeys, ...(currentRelease(project)?.Files?.Keys ?? [])].filter(
     ([name]) => set.has(name) || refillable.has(name),
   );
-  const named = [...Edits, ...Kept, ...Unread, ...overridden, ...OutdatedAliases].map(([, key]) => key);
+  const named = [...Edits, ...Kept, ...Unread, ...overridden].map(([, key]) => key);
   return {
     needed: new Set([...named, ...ofNames, ...[...active].flatMap(keysOf)]),
     earlier: new Set(versions.flatMap(keysOf)),

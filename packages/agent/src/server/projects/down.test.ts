@@ -64,8 +64,8 @@ test('a purge waits until the node stops offering a volume that an earlier leade
   assert.doesNotMatch(await purge.ends(), /has not reported/);
 });
 
-test('a purge deletes a kept volume only on request, and if its node confirms that it is unwritten, unless it is data', async (t) => {
-  for (const [DeleteUnwritten, IsUnwritten, left, kind = 'files', mode = ''] of [
+test('a purge deletes a kept volume only if its node confirms that it is unwritten, unless it is data', async (t) => {
+  for (const [Purge, IsUnwritten, left, kind = 'files', mode = ''] of [
     [true, true, 0],
     [true, false, 1],
     [true, undefined, 1],
@@ -85,7 +85,7 @@ test('a purge deletes a kept volume only on request, and if its node confirms th
     cluster.server.context.nodes.bind(volume.NodeID, client, () => true);
 
     await project.ends(
-      cluster.call(Project_Down, { JobID: 'shop', Purge: true, KeptVolumes: [volume.Name], DeleteUnwritten }),
+      cluster.call(Project_Down, { JobID: 'shop', Purge, Volumes: true, KeptVolumes: [volume.Name] }),
     );
     assert.equal(cluster.state.hostVolumesOf('default').length, left);
   }

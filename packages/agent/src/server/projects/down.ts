@@ -40,7 +40,6 @@ import type { Reply } from '../core/endpoint.ts';
 import type { OperationKind, OperationRun } from '../operations/kind.ts';
 import type { ProjectContext, ProjectName } from './context.ts';
 import { awaitStopped, projectStopTimeoutMs, untilJob } from './job-steps.ts';
-import { checkNotChangedByLegacyLeader } from './legacy.ts';
 import { awaitMigration } from './migrations.ts';
 import { otherJobUsingVolume } from './shared-volumes.ts';
 
@@ -54,9 +53,8 @@ const seedCheckTimeoutMs = 30_000;
 interface DownArgs extends ProjectName {
   /** Whether the data that Docker Compose would keep outside the project's volumes remains. */
   readonly OnlyVolumes?: boolean;
+  /** A purge deletes those of them that hold only the project's uploaded files. */
   readonly KeptVolumes?: readonly string[];
-  /** Whether `KeptVolumes` are deleted after all if they hold only the project's uploaded files. */
-  readonly DeleteUnwritten?: boolean;
 }
 
 type Run = OperationRun<ProjectContext, DownArgs, unknown>;
@@ -80,7 +78,7 @@ export const downKind: OperationKind<ProjectContext, DownArgs> = {
 };
 
 /**
- * Returns a project's job, if any. Older servers collected stopped jobs, so volumes may remain without one.
+ * Returns a project's job, if any.
  * @throws AppError `conflict` if the job of that name is not a Compose project
  */
 function findProjectJob(state: StateReader, { Namespace, ID }: ProjectName): Job | undefined {
@@ -96,7 +94,6 @@ function requireJobStoppedIfAny(state: StateReader, name: ProjectName): Job | un
 }
 
 async function stopProject(run: Run): Promise<void> {
-  checkNotChangedByLegacyLeader(run.context.store.snapshot(), run);
   if (findProjectJob(run.context.store.snapshot(), run.args))
     await run.call(Job_Deregister, { JobID: run.args.ID });
   await awaitStopped(run);
@@ -110,7 +107,6 @@ async function stopProject(run: Run): Promise<void> {
 async function deleteVolumes(run: Run): Promise<void> {
   const { context, args, log } = run;
   const state = context.store.snapshot();
-  checkNotChangedByLegacyLeader(state, run);
   const project = findProject(state, args.Namespace, args.ID);
   const job = state.job(args.Namespace, args.ID);
   if (!project) return;
@@ -120,7 +116,7 @@ async function deleteVolumes(run: Run): Promise<void> {
   for (const volume of state.hostVolumesOf(args.Namespace)) {
     const { ID, Name } = volume;
     const isKept = args.KeptVolumes?.includes(Name);
-    if (isKept && !(args.DeleteUnwritten && isPurgedIfUnwritten(Name, versions))) continue;
+    if (isKept && (args.OnlyVolumes || !isPurgedIfUnwritten(Name, versions))) continue;
     if (!isPurgedVolume(Name, own)) {
       if (isProjectVolume(Name, args, job))
         await log(`Kept host volume ${Name}, which the project is not known to have created`);
@@ -208,7 +204,6 @@ async function purgeProject(run: Run): Promise<void> {
   const path = projectVariablePath(ID);
   // Without the job, nothing shows that the variable belongs to a Compose project.
   if (!requireJobStoppedIfAny(state, args)) return;
-  checkNotChangedByLegacyLeader(state, run);
 
   if (findVariable(state, { namespace, path })) {
     const { Result } = await call(Variables_Apply, {

@@ -37,7 +37,6 @@ import { controlActions, controlKind } from './control.ts';
 import { admitConvertedFiles } from './converted-files.ts';
 import { downKind } from './down.ts';
 import { editNames } from './env-edit.ts';
-import { deleteOrphanedRecord } from './legacy.ts';
 import { currentObservations } from './observations.ts';
 import { pullImages } from './pull.ts';
 import { releaseKind } from './release.ts';
@@ -127,16 +126,9 @@ export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
 }
 
 /** Commits the `write` that queues an operation on a project, and returns the RPC response. */
-async function commitOperation(
-  context: ProjectContext,
-  { Namespace, ID }: ProjectName,
-  write: (tx: Tx, stamp: Stamp) => Operation,
-): Started {
+async function commitOperation(context: ProjectContext, write: (tx: Tx, stamp: Stamp) => Operation): Started {
   const stamp = stampFor(context);
-  const { index, result } = await context.writes.write('start project operation', (tx) => {
-    deleteOrphanedRecord(tx, { Namespace, ID });
-    return write(tx, stamp());
-  });
+  const { index, result } = await context.writes.write('start project operation', (tx) => write(tx, stamp()));
   return { Operation: result, Index: index };
 }
 
@@ -146,7 +138,7 @@ function startRollout<A extends ProjectName>(
   what: string,
   request: { readonly kind: RolloutKind<A>; readonly args: NoInfer<A>; readonly by: AccessGuard['caller'] },
 ): Started {
-  return commitOperation(context, request.args, (tx, stamp) =>
+  return commitOperation(context, (tx, stamp) =>
     startOperation(tx, { ...onProject(tx, projectJob(tx, request.args), what), ...request }, stamp),
   );
 }
@@ -178,7 +170,7 @@ async function startRelease(
   const values = Object.fromEntries([...items, ...parts]);
 
   const args = { Namespace: Job.Namespace, ID: Job.ID };
-  return await commitOperation(context, args, (tx, stamp) => {
+  return await commitOperation(context, (tx, stamp) => {
     const common = onProject(tx, args, 'release', Job);
     const operation = startOperation(tx, { ...common, kind: releaseKind, args, by: guard.caller }, stamp);
     const Sealed = context.keyring.seal(JSON.stringify(values), releaseDraftPurpose);
@@ -243,9 +235,9 @@ function startDown(context: ProjectContext, request: Args<typeof Project_Down>, 
   }
 
   const what = request.Purge ? 'purge' : 'shutdown';
-  const options = { OnlyVolumes: !request.Purge, KeptVolumes, DeleteUnwritten: request.DeleteUnwritten };
+  const options = { OnlyVolumes: !request.Purge, KeptVolumes };
   const operation = { kind: downKind, args: { ...args, ...options }, steps, by: guard.caller };
-  return commitOperation(context, args, (tx, stamp) =>
+  return commitOperation(context, (tx, stamp) =>
     startOperation(tx, { ...onProject(tx, args, what), ...operation }, stamp),
   );
 }

@@ -37,10 +37,6 @@ test('a purge of several jobs leaves the live values', async (t) => {
 });
 
 const starts: Record<string, (project: TestProject) => Promise<unknown>> = {
-  'the CLI of 0.4.0': async (project) => {
-    await project.patch({ web__KEY__v2: 'leaked' });
-    await project.cluster.register(mockProjectJob('one', { key: 'web__KEY__v2' }));
-  },
   'its stored job': ({ cluster }) => cluster.register({ ...cluster.job(JobID), Stop: false }),
   'a revert': ({ cluster }) => cluster.call(Job_Revert, { JobID, JobVersion: 1 }),
   'a release after one that failed': (project) =>
@@ -172,7 +168,7 @@ test('a release says that its files bring back a replaced value', async (t) => {
   assert.match(await project.release('two', 'a'), /web__KEY returns to a value that release 2 /);
 });
 
-test("a value that the CLI of 0.3.0 stores starts no rollout, which would collide with that CLI's own", async (t) => {
+test('an edit of a project of 0.3.0 reaches its tasks without a rollout', async (t) => {
   const { cluster, project } = await start(t);
   await project.patch({ web__KEY: 'a' });
   await cluster.register(mockProjectJob('one', { isOldLayout: true }));
@@ -184,18 +180,4 @@ test("a value that the CLI of 0.3.0 stores starts no rollout, which would collid
   }
   await project.release('two', 'a');
   assert.equal(await project.running(), 'two:c', 'the conversion keeps it like any edit');
-});
-
-test('a value that the CLI of 0.3.0 has released counts as that of the files', async (t) => {
-  const { cluster, project } = await start(t);
-  const job = mockProjectJob('one', { isOldLayout: true });
-  await project.patch({ web__KEY: 'a' });
-  await cluster.register(job);
-  await project.idle();
-  await project.patch({ web__KEY: 'b' });
-  const Tasks = job.TaskGroups?.[0]?.Tasks?.map((task) => ({ ...task, Meta: { compose_secrets: '1' } }));
-  await cluster.register(mockProjectJob('one', { isOldLayout: true, web: { Tasks } }));
-  await project.idle();
-  await project.release('two', 'a');
-  assert.equal(await project.running(), 'two:a');
 });

@@ -34,7 +34,6 @@ import { ProjectValues } from '../jobs/project-values.ts';
 import { callerName, operationView, startOperation } from '../operations/start.ts';
 import { onProject, type ProjectName } from './context.ts';
 import { storeVersion } from './job-steps.ts';
-import { withoutAliases } from './legacy.ts';
 import { type Change, isPaused, projectJob, type RolloutKind, rolloutKind } from './rollout.ts';
 import type { Rollout } from './rollout-data.ts';
 
@@ -148,9 +147,8 @@ export function editEnvironment(
   const job = projectJob(tx, project);
   const before = values.view();
   const bound = bindingsOf(job);
-  const written = new Map(Object.entries(variable.Items ?? {}));
-  const resolved = withoutAliases(project, { live: before, stored: values.stored }, written);
-  const items = new Map([...[...before].filter(([name]) => bound.has(name)), ...resolved.items]);
+  const written = Object.entries(variable.Items ?? {}).filter((item) => !isStoredKey(item, before, values));
+  const items = new Map([...[...before].filter(([name]) => bound.has(name)), ...written]);
   const tooLarge = environmentSizeError(items);
   if (tooLarge) throw new AppError('invalid', tooLarge);
 
@@ -165,7 +163,7 @@ export function editEnvironment(
     // The job was registered before its variable was written.
     if (awaited && !values.stored.has(awaited)) values.stored.set(awaited, value);
     else if (!values.owns(name)) values.stored.set(name, value);
-    else changed.set(name, values.add(unversionedKey(name), value));
+    else changed.set(name, values.add(name, value));
   }
   for (const [name, key] of changed)
     if (refilled?.has(name) && values.spans.has(key)) values.refilled.add(key);
@@ -180,10 +178,6 @@ export function editEnvironment(
     Kept: [
       ...new Map([...(project.Kept ?? []).filter(stays), ...[...changed].filter((edit) => !isPending(edit))]),
     ],
-    OutdatedAliases: [...resolved.outdated].flatMap(([alias, value]) => {
-      const name = unversionedKey(alias);
-      return items.has(name) ? [[alias, values.add(name, value)] as const] : [];
-    }),
     Unread: (project.Unread ?? []).filter(stays),
     FileKeys: [...ofFiles].filter(([name]) => known.has(name) || changed.has(name)),
   });
@@ -191,6 +185,21 @@ export function editEnvironment(
 
   const Edits = [...changed].filter((edit) => bound.has(edit[0]) && isPending(edit));
   return Edits.length > 0 ? startEdits(tx, { Namespace, ID, Edits }, callerName(caller), stamp) : null;
+}
+
+/**
+ * Whether a written item repeats a live value under a stored key, such as `web__KEY__v2`.
+ * @throws AppError `invalid` if it has another value, which no service would get
+ */
+function isStoredKey(
+  [key, value]: readonly [string, string],
+  live: ReadonlyMap<string, string>,
+  values: ProjectValues,
+): boolean {
+  const name = unversionedKey(key);
+  if (name === key || !values.owns(key) || live.has(key)) return false;
+  if (value === live.get(name)) return true;
+  throw new AppError('invalid', `no service of the project would get ${key}: leave it out, and set ${name}`);
 }
 
 /**

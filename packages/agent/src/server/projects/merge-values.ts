@@ -3,7 +3,14 @@
 
 import type { Job, ReleaseOptions } from '@serai/api';
 import { AppError } from '#base';
-import { bindingsOf, itemUses, missingSecretError, refilled, unversionedKey } from '#model';
+import {
+  bindingsOf,
+  itemUses,
+  missingSecretError,
+  projectVariablePath,
+  refilled,
+  unversionedKey,
+} from '#model';
 import {
   clusterKeys,
   currentRelease,
@@ -13,11 +20,8 @@ import {
   type ProjectRow,
   type StateReader,
 } from '#state';
-import { keptEditWarning } from '../admission/project-jobs.ts';
-import { leftoverWarnings } from '../jobs/legacy-values.ts';
 import { editedKey, type NameEdit, nameEdits } from '../jobs/project-edits.ts';
 import type { ProjectValues } from '../jobs/project-values.ts';
-import { mayHaveUnrecordedEdits, unrecordedEditNote } from './legacy.ts';
 
 /** The values that a project's files have, those that the cluster stores, and how the files' were interpolated. */
 export interface ValueSources {
@@ -76,8 +80,6 @@ export function mergeValues(state: StateReader, job: Job, { files, values, optio
     else if (live === undefined || live === key || values.refilled.has(live)) continue;
     else if (live !== base && (setInCluster.has(name) || external.has(name) || !values.owns(name)))
       notes.push(replacedNote(name));
-    else if (!setInCluster.has(name) && mayHaveUnrecordedEdits(state, project))
-      notes.push(unrecordedEditNote(name));
     else notes.push(...outdatedFileNotes(state, project, [name, key]));
   }
 
@@ -87,9 +89,15 @@ export function mergeValues(state: StateReader, job: Job, { files, values, optio
     keys,
     Files: { Keys: [...ofFiles], Replaced, ReplacedNames },
     notes: [...notes, ...unreadItemNotes(values, keys)],
-    warnings: [...new Set(warnings), ...leftoverWarnings(keys.values(), values, edits)],
+    warnings: [...new Set(warnings)],
   };
 }
+
+/** Says that a release has not applied the files' value of an item. */
+const keptEditWarning = ({ Namespace, ID }: Job, name: string, envNames: readonly string[]): string =>
+  envNames.length > 0
+    ? `${envNames.join(', ')} keeps the value that was set in the cluster: update your files, or discard that value with "serai compose env unset -namespace=${Namespace} -p ${ID} ${envNames.join(' ')}"`
+    : `${name} keeps the value that was set in the cluster, which differs from the files. To reset it: serai var patch -out=none -namespace=${Namespace} ${projectVariablePath(ID)} ${name}=VALUE`;
 
 const replacedNote = (name: string): string =>
   `${name} was changed both in the cluster and in the files: the files' value replaces the other`;

@@ -187,87 +187,26 @@ test('a scaling that no node has capacity for says so, and does not block the pr
   await down();
 });
 
-test('an outdated alias in an exported variable does not bring its value back', async (t) => {
-  const { cluster, project } = await start(t);
-  await project.patch({ web__KEY: 'a', web__KEY__v2: 'b' });
-  for (const key of ['web__KEY', 'web__KEY__v2'])
-    await cluster.run(mockProjectJob('one', { key })).then(() => project.idle());
-  await cluster.server.context.writes.write('forget project', (tx) =>
-    tx.delete('projects', jobKey('default', JobID)),
-  );
-  for (const [plain, alias, live] of [
-    ['c', 'b', 'c'],
-    ['c', 'b', 'c'],
-    ['d', 'b', 'd'],
-    ['e', 'f', 'e'],
-    ['e', 'f', 'e'],
-    ['e', 'g', 'g'],
-    ['b', 'g', 'b'],
-    ['b', 'c', 'c'],
-    ['c', 'b', 'b'],
-  ] as const) {
-    await project.patch({ web__KEY: plain, web__KEY__v2: alias });
-    await project.idle();
-    assert.equal(await project.running(), `one:${live}`, `${plain} ${alias}`);
-  }
-});
-
-test("a project of 0.4.0 is adopted without a restart, and that release's CLI keeps working", async (t) => {
+test("another job's template still reads a stored key of 0.4.0, and a user gets only the plain name", async (t) => {
   const { cluster, project, history } = await start(t);
-  const shown = (value: string) => ({ web__KEY: value, web__KEY__v2: value });
   await project.patch({ web__KEY: 'a', web__KEY__v2: 'b' });
   for (const key of ['web__KEY', 'web__KEY__v2'])
     await cluster.run(mockProjectJob('one', { key })).then(() => project.idle());
-  for (const { Release } of cluster.state.jobVersions('default', JobID)) assert.ok(Release?.ChecksImages);
-  await cluster.server.context.writes.write('forget project', (tx) =>
+  await cluster.run({ ...mockProjectJob('one'), ID: 'report', Meta: null });
+  assert.deepEqual(await project.items('task', 'report'), { web__KEY: 'b' });
+
+  await cluster.server.context.writes.write('as 0.4.0 left it', (tx) =>
     tx.delete('projects', jobKey('default', JobID)),
   );
-  assert.deepEqual(
-    [await project.items(), await history()],
-    [shown('b'), ['release successful', 'release successful']],
-  );
+  assert.deepEqual(await history(), ['release successful', 'release successful']);
   await project.release('one', 'b');
-  await cluster.run(mockProjectJob('one'));
   assert.equal(cluster.job(JobID).Version, 1);
-  const oldUp = async (code: string, value: string): Promise<string> => {
-    // It takes the first suffix that the variable does not show.
-    await project.patch({ web__KEY__v3: value });
-    await cluster.run(mockProjectJob(code, { key: 'web__KEY__v3' }));
-    await project.idle();
-    return await project.running();
-  };
-  assert.deepEqual([await oldUp('two', 'c'), await project.items()], ['two:c', shown('c')]);
-  assert.equal(cluster.job(JobID).Release?.KeepsDeadline, true);
-  assert.ok(!cluster.job(JobID).Release?.ChecksImages);
-  await project.patch({ web__KEY: 'rotated' });
-  await project.idle();
-  assert.equal(await oldUp('three', 'c'), 'three:rotated');
-  assert.deepEqual(await project.items(), shown('rotated'));
-  await project.patch({ web__KEY__v2: 'by alias' });
-  await project.idle();
-  assert.deepEqual([await project.running(), await project.items()], ['three:by alias', shown('by alias')]);
-});
 
-test('an earlier CLI cannot move a service to an empty volume under its own name', async (t) => {
-  const { cluster } = await start(t);
-  const Tasks = mockProjectJob('one').TaskGroups?.[0]?.Tasks?.map((task) => ({
-    ...task,
-    VolumeMounts: [{ Volume: 'data', Destination: '/data' }],
-  }));
-  const on = (Source: string, Create: boolean) =>
-    mockProjectJob('one', {
-      web: { Tasks, Volumes: { data: { Name: 'data', Type: 'host', Source, Create } } },
-    });
-  await cluster.register(on('shop--data', true));
-  await assert.rejects(
-    cluster.register(on('default--shop--data', false)),
-    /has its data for \/data in the volume default\/shop--data/,
-  );
-  await assert.rejects(
-    cluster.register(mockProjectJob('one', { isOldLayout: true })),
-    /would start without it/,
-  );
-  await cluster.register(on('shop--other', true));
+  await assert.rejects(project.patch({ web__KEY__v2: 'c' }), /leave it out, and set web__KEY$/);
+  await project.patch({ web__KEY: 'c', web__KEY__v2: 'b' });
+  await project.idle();
+  assert.deepEqual([await project.running(), await project.items()], ['one:c', { web__KEY: 'c' }]);
+  assert.deepEqual(await project.items('task', 'report'), { web__KEY: 'c', web__KEY__v2: 'c' });
 });
 
 test('a service with a published port returns to its node after a crash and after a stop', async (t) => {
@@ -318,19 +257,3 @@ test('values, volumes and a purge each need their own permission', async (t) => 
   assert.doesNotMatch(JSON.stringify(await value(submitter, 'GET /v1/project/shop')), /hunter2|hidden/);
   assert.match((await ask(root, 'GET /v1/project/shop')).text, /hidden/);
 });
-
-for (const isEdited of [true, false])
-  test(`the first release of an adopted project ${isEdited ? 'warns about a value that may be an edit' : 'takes a changed value'}`, async (t) => {
-    const { cluster, project } = await start(t);
-    await project.patch({ web__KEY: 'live' });
-    await cluster.run(mockProjectJob('one')).then(() => project.idle());
-    await cluster.server.context.writes.write('as 0.4.0 left it', (tx) => {
-      tx.delete('projects', jobKey('default', JobID));
-      for (const row of isEdited ? [...tx.list('variables')] : [])
-        tx.put('variables', { ...row, ModifyIndex: tx.index });
-    });
-    assert.equal(/may have been edited/.test(await project.release('two', 'files')), isEdited);
-    assert.equal(await project.running(), 'two:files');
-    await project.ends(cluster.call(Project_Rollback, { JobID }));
-    assert.equal(await project.running(), 'one:live');
-  });

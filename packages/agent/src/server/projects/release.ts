@@ -12,8 +12,6 @@ import {
   restartsAllServices,
   serviceNames,
   skippedGroups,
-  unversionedKey,
-  variablesComment,
   withKeys,
   withoutGroups,
   withoutStops,
@@ -141,7 +139,6 @@ function planRelease(
   const External = [...bindingsOf(job).keys()].filter((name) =>
     keys.has(name) ? !files.has(name) : earlier?.External?.includes(name),
   );
-  // An older CLI lists no fixed names. Its unchanged values keep their spans, so the earlier list stays too.
   const Fixed = Options.FixedVariables ?? earlier?.Fixed;
   const Inputs = {
     Profiles: Options.Profiles ?? [],
@@ -151,12 +148,9 @@ function planRelease(
     ...pathSourcesOf(project, { current, job }, Options.PathSources),
   };
 
-  const comment = Inputs.Variables.length > 0 ? `${variablesComment}${Inputs.Variables.join(' ')}\n` : '';
   const registration = {
     job,
-    submission: Options.Source
-      ? make(JobSubmission, { Source: comment + Options.Source, Format: 'hcl2' })
-      : null,
+    submission: Options.Source ? make(JobSubmission, { Source: Options.Source, Format: 'hcl2' }) : null,
     origin: null,
     evalPriority: 0,
     preserveCounts: false,
@@ -172,11 +166,10 @@ function planRelease(
   const store: Change['store'] = (tx, stamp) => {
     const stored = registerJob(tx, registration, stamp).job;
     updateProject(tx, stored, (now) => {
-      const Edits = now.Edits.filter(([name]) => name === unversionedKey(name));
       const release = currentRelease(now);
       const isNew = now.Current !== project?.Current && release?.JobVersion === stored.Version;
       const next = withCurrentRelease(
-        { ...now, Edits, ...(restartsAllServices(current) && { RestartsByDefault: true }) },
+        { ...now, ...(restartsAllServices(current) && { RestartsByDefault: true }) },
         isNew ? { Inputs, Commit: Options.Commit ?? '' } : { Inputs },
       );
       return release && isSuccessfulRelease(release)

@@ -14,8 +14,8 @@ import {
   Project_Scale,
 } from '@serai/api';
 import { must } from '#base';
-import { deleteJob, jobKey, openOperations, upsertJob } from '#state';
-import { mockEvalOf, mockProjectJob, TestCluster, TestProject } from '#testing';
+import { openOperations } from '#state';
+import { mockProjectJob, TestCluster, TestProject } from '#testing';
 
 const JobID = 'shop';
 
@@ -142,29 +142,6 @@ test('neither a scaling nor an edit rolls a paused deployment out', async (t) =>
   await project.idle();
   assert.equal(await project.running(), 'two:b');
 });
-
-for (const change of ['changed', 'purged'])
-  test(`waiting operations leave a job alone that a leader of 0.4.0 has ${change}`, async (t) => {
-    const { cluster, project } = await start(t);
-    project.holdsMigrations = true;
-    await cluster.run(migrating('one'));
-    const waiting = [
-      project.submit(mockProjectJob('stale')),
-      cluster.call(Project_Down, { JobID, Purge: true }),
-    ];
-    await Promise.all(waiting);
-    await cluster.server.context.writes.write('write as 0.4.0 does', (tx) => {
-      const record = must(tx.get('projects', jobKey('default', JobID)), 'record');
-      if (change === 'purged')
-        deleteJob(tx, { namespace: 'default', jobId: JobID, evals: [mockEvalOf(cluster.job(JobID))] });
-      else upsertJob(tx, { job: mockProjectJob('newer') });
-      tx.put('projects', record);
-    });
-    project.holdsMigrations = false;
-    for (const each of waiting)
-      assert.match(await project.ends(each, 'failed'), /earlier release was the leader/);
-    await project.release('again');
-  });
 
 test('the record keeps the count of a service that was left out, and the restarts of 0.3.0', async (t) => {
   const { cluster, project } = await start(t);

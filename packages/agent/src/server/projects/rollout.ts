@@ -29,7 +29,6 @@ import {
   storeVersion,
   untilJob,
 } from './job-steps.ts';
-import { checkNotChangedByLegacyLeader } from './legacy.ts';
 import { awaitMigration } from './migrations.ts';
 import { rolloutStatus, staleIngressWarnings } from './progress.ts';
 import { downGroups } from './release-verdict.ts';
@@ -152,7 +151,6 @@ async function stopFirst<Args extends ProjectName>(run: Rollout<Args>, plan: Pla
   if (run.stored().Data.From === undefined)
     await run.save((tx, stamp) => {
       checkRegistrationAllowed(tx);
-      checkNotChangedByLegacyLeader(tx, run);
       const current = tx.job(run.args.Namespace, run.args.ID);
       const next = plan(tx, run)?.job;
       const From = current?.Version ?? -1;
@@ -171,7 +169,6 @@ async function storeJob<Args extends ProjectName>(run: Rollout<Args>, plan: Plan
   if (!Data.Target)
     await run.save((tx, stamp) => {
       const current = tx.job(run.args.Namespace, run.args.ID);
-      checkNotChangedByLegacyLeader(tx, run);
       const change = plan(tx, run);
       if (!change) return undefined;
       if ((current?.Version ?? -1) !== (Data.Written ?? Data.From))

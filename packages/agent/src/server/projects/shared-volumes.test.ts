@@ -74,7 +74,7 @@ test('a purge deletes neither an external volume nor one that a stopped job uses
   assert.deepEqual(await purged(), []);
 });
 
-test('a service on a seeded volume can be scaled, an older CLI cannot take it off, and a rollback warns', async (t) => {
+test('a service on a seeded volume can be scaled, a direct registration cannot take it off, and a rollback warns', async (t) => {
   const { cluster, project, release } = await start(t);
   await project.release('zero');
   await release(mounting('files.data', 'shop--files.data', 'seeds/data'));
@@ -82,7 +82,7 @@ test('a service on a seeded volume can be scaled, an older CLI cannot take it of
     await project.ends(cluster.call(Project_Scale, { JobID: 'shop', Counts: { web: 3 } })),
     /share its writable files/,
   );
-  await assert.rejects(cluster.call(Job_Register, { Job: mockProjectJob('two') }), /current Serai CLI/);
+  await assert.rejects(cluster.call(Job_Register, { Job: mockProjectJob('two') }), /release the project with "compose up"/);
   assert.match(
     await project.ends(cluster.call(Project_Rollback, { JobID: 'shop', Release: 1 })),
     /web has its data for \/data/,

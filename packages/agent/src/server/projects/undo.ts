@@ -16,7 +16,6 @@ import { rerunErrors } from '../admission/rerun.ts';
 import type { Stamp } from '../core/stamp.ts';
 import type { ProjectName } from './context.ts';
 import { awaitStopped, followVersion, markStable, storeVersion } from './job-steps.ts';
-import { wasChangedByLegacyLeader } from './legacy.ts';
 import { awaitCanceledMigrations, awaitMigrationDeadline, interruptMigrations } from './migrations.ts';
 import type { Rollout, RolloutData } from './rollout-data.ts';
 import { decideUndo, type UndoDecision } from './undo-decision.ts';
@@ -42,7 +41,7 @@ export async function undoRollout(run: Run): Promise<void> {
   const { Data, IsCanceled } = run.stored();
   const state = run.context.store.snapshot();
   const decision = undoDecisionFor(state, run);
-  if (decision === 'untouched' || decision === 'keep-change' || wasChangedByLegacyLeader(state, run)) return;
+  if (decision === 'untouched' || decision === 'keep-change') return;
 
   if (!Data.Back) {
     if (!IsCanceled && decision !== 'superseded') {

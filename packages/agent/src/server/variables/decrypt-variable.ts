@@ -2,11 +2,10 @@
 // Converts stored variables to their API form.
 
 import { make, Variable, VariableMetadata } from '@serai/api';
-import type { StateReader, VariableRow } from '#state';
+import { aliasItems, type StateReader, type VariableRow } from '#state';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { variablePurpose } from '../keyring/sealed-fields.ts';
 import { projectOfVariable } from '../projects/environment.ts';
-import { aliasItems } from '../projects/legacy.ts';
 import type { VariableContext } from './context.ts';
 
 /** Returns a variable's metadata without the lock ID, which only the lock's owner may know. */
@@ -27,13 +26,13 @@ export function visibleVariable(
   context: VariableContext,
   state: StateReader,
   row: VariableRow,
-  { Unedited }: { readonly Unedited?: boolean } = {},
+  { Unedited, isTask }: { readonly Unedited?: boolean; readonly isTask?: boolean } = {},
 ): Variable {
   const project = projectOfVariable(state, row);
   if (!project) return decryptVariable(context, row);
   const values = new ProjectValues(context, state, project);
   const items = values.view();
-  if (!Unedited) for (const [alias, value] of aliasItems(project, items)) items.set(alias, value);
+  if (isTask) for (const [alias, value] of aliasItems(project, items)) items.set(alias, value);
   for (const [name, key] of Unedited ? (project.FileKeys ?? []) : []) {
     const value = values.stored.get(key);
     // A conversion needs only the items that stand for arguments.

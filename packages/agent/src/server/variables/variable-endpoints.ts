@@ -44,11 +44,14 @@ export function variableEndpoints(context: VariableContext): readonly Endpoint[]
       // After a rotation, a follower can see the re-encrypted variable before it has loaded the new key.
       await context.keyring.settled();
       if (!row) return { ...meta, Data: null };
+      const isTask = rpc.guard.caller.jobId !== undefined || args.AuthToken.includes('.');
       const isStoredForm =
-        !projectOfVariable(state, row) || isOwnTask(context, row, args.AuthToken, rpc.guard);
+        !projectOfVariable(state, row) || (isTask && isOwnTask(context, row, args.AuthToken, rpc.guard));
       return {
         ...meta,
-        Data: isStoredForm ? decryptVariable(context, row) : visibleVariable(context, state, row, args),
+        Data: isStoredForm
+          ? decryptVariable(context, row)
+          : visibleVariable(context, state, row, { ...args, isTask }),
       };
     }),
     endpoint(Variables_Apply, (args, { guard }) => applyVariable(context, args, guard)),
@@ -63,7 +66,6 @@ function isOwnTask(
   token: string,
   { caller }: AccessGuard,
 ): boolean {
-  if (caller.jobId === undefined && !token.includes('.')) return false;
   const task = caller.jobId === undefined ? authenticateWorkload(context, token)?.claims : caller;
   // A follower may not know a new allocation yet, whose task would fail without its keys.
   return !task || (task.namespace === Namespace && projectVariablePath(task.jobId ?? '') === Path);

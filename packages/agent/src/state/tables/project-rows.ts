@@ -64,12 +64,10 @@ export interface ProjectRow {
   readonly JobCreateIndex: number;
   /** The newest job version that the record accounts for. */
   readonly JobVersion: number;
-  /** Whether its job is from a release without the capability `operations`. */
+  /** Whether its job is older than the record. */
   readonly IsAdopted: boolean;
-  /** The keys such as `web__KEY__v2` under which that release showed its values. They stay as further names. */
+  /** The stored keys, such as `web__KEY__v2`, that such a job read. Other jobs' templates may read them too. */
   readonly Aliases?: readonly string[];
-  /** The value that each alias had in the last write that changed its name. */
-  readonly OutdatedAliases?: ItemKeys;
   /** The oldest first. */
   readonly Releases: readonly ReleaseRow[];
   /** The number of the release that the job has. */
@@ -101,8 +99,6 @@ export interface ProjectRow {
     readonly Checkout: string;
     readonly Index: number;
   }[];
-  /** The index of the newest job version that a leader without the capability `operations` has stored. */
-  readonly UnrecordedIndex?: number;
   /** The newest job version for which the servers have started an operation by themselves. */
   readonly FollowedUp?: number;
 }

@@ -30,7 +30,7 @@ export async function readInstances(
       continue;
     }
 
-    // It may run an earlier version of the job, and older servers don't list its ports.
+    // It may run an earlier version of the job.
     const input = { params: { id: alloc.ID } };
     const isComplete = versions.has(alloc.JobVersion) && alloc.AllocatedResources;
     const details = isComplete ? undefined : await client.value(routes.allocations.get, input);

@@ -114,9 +114,8 @@ export const command = defineCommand({
   },
 });
 
-/** Returns a project's services. Their statuses need servers with the capability `projectDetails`. */
 async function serviceStatuses({ client }: Api, id: string): Promise<readonly ProjectService[]> {
-  const project = await unlessStatus([403, 404, 501], client.value(routes.project.get, { params: { id } }));
+  const project = await unlessStatus([403, 404], client.value(routes.project.get, { params: { id } }));
   return project?.Services ?? [];
 }
 

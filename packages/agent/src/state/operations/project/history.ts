@@ -15,7 +15,7 @@ import type { StateReader } from '../../reader.ts';
 import { jobKey } from '../../tables/keys.ts';
 import type { ProjectRow, ReleaseInputs, ReleaseRow } from '../../tables/project-rows.ts';
 import { deploymentOfVersion } from '../deployment-row.ts';
-import { legacyAliases, variablesInSource, withOverwrittenValues } from './legacy.ts';
+import { legacyAliases } from './legacy.ts';
 import { withServicesOf } from './services.ts';
 import { assumedFileValues, clusterKeys, editedIn, unreadAfter, withSettledValues } from './values.ts';
 
@@ -78,9 +78,8 @@ export function findProject(state: StateReader, Namespace: string, ID: string): 
     const previous =
       state.jobVersion(Namespace, ID, project.JobVersion) ?? jobOfRelease(state, project, release);
     project = withOutcome(state, {
-      ...withVersion(state, withOverwrittenValues(project, previous, version), version),
+      ...withVersion(state, project, version),
       JobVersion: version.Version,
-      ...(version.JobModifyIndex < state.index && { UnrecordedIndex: version.JobModifyIndex }),
       Services: withServicesOf(project.Services, previous, release && isSuccessfulRelease(release)),
       Unread: unreadAfter(project, { previous, job: version, ofFiles: namesInFiles(state, project) }),
       Keys: [...new Set([...project.Keys, ...bindingsOf(version).values()])],
@@ -129,7 +128,7 @@ function withVersion(state: StateReader, project: ProjectRow, job: Job): Project
     Changes: releaseChanges(jobOfRelease(state, project, successful.at(-1)), job),
     JobVersion: job.Version,
     OperationID: '',
-    Inputs: restored?.Inputs ?? inputsOf(state, project, job),
+    Inputs: restored?.Inputs ?? inputsOf(project),
     Edited: editedIn(project, job),
     Files: assumedFileValues(project, jobOfRelease(state, project, successful.at(-1)), job),
   };
@@ -141,16 +140,10 @@ function withVersion(state: StateReader, project: ProjectRow, job: Job): Project
   });
 }
 
-/** Infers the release inputs, such as `.env` names, of a job that was registered without `Project.Release`. */
-function inputsOf(state: StateReader, project: ProjectRow, job: Job): ReleaseInputs {
-  const current = currentRelease(project);
-
-  return {
-    Profiles: null,
-    ...(current?.Inputs.Fixed && { Fixed: current.Inputs.Fixed }),
-    ...(current?.Inputs.PathSources && { PathSources: current.Inputs.PathSources }),
-    Variables: variablesInSource(state, job) ?? current?.Inputs.Variables ?? [],
-  };
+/** Returns the release inputs, such as `.env` names, that a job inherits if it is registered without `Project.Release`. */
+function inputsOf(project: ProjectRow): ReleaseInputs {
+  const { External: _, ...inputs } = currentRelease(project)?.Inputs ?? { Variables: [] };
+  return { ...inputs, Profiles: null };
 }
 
 /** Returns the names of the current release's variable items whose values are known to come from its files. */

@@ -2,23 +2,9 @@
 // Derives what Serai 0.3.0 to 0.5.0 did not record about a Compose project, and what their nodes need. Pure.
 
 import type { Allocation, GroupRelease, Job, Task } from '@serai/api';
-import {
-  bindingsOf,
-  findServiceTask,
-  hasSharedGroups,
-  itemUses,
-  unversionedKey,
-  variablesComment,
-  writableSources,
-} from '#model';
+import { bindingsOf, hasSharedGroups, unversionedKey, writableSources } from '#model';
 import type { StateReader } from '../../reader.ts';
 import type { ProjectRow } from '../../tables/project-rows.ts';
-/** Returns the variable names that the CLI of Serai 0.4.0 lists in the first line of a job version's source. */
-export function variablesInSource(state: StateReader, job: Job): string[] | undefined {
-  const [first = ''] = state.jobSubmission(job.Namespace, job.ID, job.Version)?.Source.split('\n', 1) ?? [];
-  return first.startsWith(variablesComment) ? first.slice(variablesComment.length).split(' ') : undefined;
-}
-
 /** Whether a mounted path may be missing on its node. Serai 0.3.0 mounted a laptop's read-only files from there. */
 export const mayBeLaptopPath = (job: Job, task: Task, source: string): boolean =>
   hasSharedGroups(job) && !writableSources(task).includes(source);
@@ -42,19 +28,12 @@ export function legacyAliases(state: StateReader, { Namespace, ID }: Job): strin
 }
 
 /**
- * Records the values that the CLI of Serai 0.3.0 has released as those of the files, not as edits. That CLI writes them
- * like an edit, and then raises `compose_secrets` of their tasks.
+ * Returns the live value of each such key. Only other jobs' tasks get them: a template that reads one would otherwise
+ * render an empty value, and restart its task with that.
  */
-export function withOverwrittenValues(project: ProjectRow, previous: Job | undefined, job: Job): ProjectRow {
-  if (!previous || !hasSharedGroups(previous) || !hasSharedGroups(job) || job.Release?.IsRollback)
-    return project;
-  const revision = (of: Job, service: string): number =>
-    Number(findServiceTask(of, service)?.Meta?.['compose_secrets'] ?? 0);
-  const uses = itemUses(job).filter(({ service }) => revision(job, service) > revision(previous, service));
-  const keys = new Map(uses.map(({ name, key }) => [name, key]));
-  return {
-    ...project,
-    Kept: (project.Kept ?? []).filter(([name]) => !keys.has(name)),
-    FileKeys: [...new Map([...(project.FileKeys ?? []), ...keys])],
-  };
+export function aliasItems({ IsAdopted, Aliases = [] }: ProjectRow, live: ReadonlyMap<string, string>) {
+  return (IsAdopted ? Aliases : []).flatMap((alias) => {
+    const value = live.get(unversionedKey(alias));
+    return value === undefined ? [] : [[alias, value] as const];
+  });
 }

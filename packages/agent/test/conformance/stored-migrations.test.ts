@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: MPL-2.0
+// Runs all migrations on the server state in every release's archives.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { must } from '#base';
+import { isProjectJob, projectMounts, tasksUpdatedReason } from '#model';
+import { findProject, jobKey, migrate, ownVolumes, type StateReader } from '#state';
+import { TestState } from '#testing';
+import { archives, storedState } from '../released/stored/state.ts';
+
+async function load(archive: string): Promise<TestState> {
+  const state = new TestState();
+  await state.store.load(await (await storedState(archive)).engine.open());
+  return state;
+}
+
+/** Lists the names of all volumes, and what each job version mounts and each project owns. */
+const volumeNames = (state: StateReader) => ({
+  volumes: [...state.list('hostVolumes'), ...state.list('backupSources')].map(({ ID, Name }) => [ID, Name]),
+  mounts: [...state.list('jobVersions')].map(({ Job }) => projectMounts(Job)),
+  owned: [...state.jobs()].map((job) => {
+    const project = findProject(state, job.Namespace, job.ID);
+    return project && ownVolumes(project, job);
+  }),
+});
+
+for (const archive of archives)
+  test(`the migrations of ${archive} run once, restart no task and rename no volume`, async () => {
+    const state = await load(archive);
+    const before = state.snapshot;
+    state.write(migrate);
+    const after = state.snapshot;
+
+    assert.deepEqual([...state.dryRun(migrate).keys()], []);
+    assert.deepEqual(volumeNames(after), volumeNames(before));
+    for (const { ID, Namespace, JobID, TaskGroup } of after.list('allocs')) {
+      // The scheduler compares these two. An allocation of an earlier version differed before, too.
+      const [was, is] = [before, after].map((each) => ({
+        ran: must(each.alloc(ID)?.Job, 'job'),
+        wanted: each.job(Namespace, JobID),
+      }));
+      const reasons = [was, is].map((each) => each?.wanted && tasksUpdatedReason(each.ran, each.wanted, TaskGroup));
+      assert.equal(reasons[1], reasons[0], ID);
+      assert.equal(was && is && tasksUpdatedReason(was.ran, is.ran, TaskGroup), undefined, ID);
+    }
+
+    for (const job of [...after.jobs()].filter(isProjectJob))
+      assert.equal(after.get('projects', jobKey(job.Namespace, job.ID))?.JobVersion, job.Version, job.ID);
+  });
+
+test('the record of a project of 0.4.0 gets the variables that its source lists', async () => {
+  const state = await load('0.4.0/running.tar.gz');
+  state.write(migrate);
+  assert.partialDeepStrictEqual(state.snapshot.get('projects', jobKey('default', 'shop')), {
+    Releases: [{ Inputs: { Variables: ['PASSWORD'] } }, { Inputs: { Variables: ['PASSWORD'] } }],
+    IsAdopted: true,
+    Aliases: ['db__PASSWORD__v2'],
+  });
+});
+
+test('a record loses the items of a failed release of 0.4.0, and is deleted if that purged its job', async () => {
+  const state = await load('0.6.0/adopted.tar.gz');
+  const shop = must(state.snapshot.get('projects', jobKey('default', 'shop')), 'record');
+  const edit = ['db__PASSWORD', 'db__PASSWORD__v8'] as const;
+  state.write((tx) => {
+    tx.put('projects', { ...shop, ID: 'purged' });
+    tx.put('projects', { ...shop, Edits: [edit, ['db__PASSWORD__v9', 'db__PASSWORD__v9']] });
+  });
+  state.write(migrate);
+  assert.deepEqual([...state.snapshot.list('projects')], [{ ...shop, Edits: [edit] }]);
+});

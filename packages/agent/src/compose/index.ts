@@ -24,7 +24,6 @@ export { commandWords, isCutCommand } from './read/values.ts';
 export { changedMountWarnings, remotePathWarnings } from './release/changed-mounts.ts';
 export { composeConfig } from './release/config.ts';
 export { composeJobOf } from './release/converted-job.ts';
-export { findComposeDefaults } from './release/defaults.ts';
 export { composeDown } from './release/down.ts';
 export type { UpRequest } from './release/existing-project.ts';
 export { hostSettingNotes } from './release/host-settings.ts';

@@ -17,7 +17,6 @@ export {
 export * from './canonicalize/job.ts';
 export { defaultReschedulePolicy, defaultRestartPolicy, defaultUpdate } from './canonicalize/policies.ts';
 export * from './cluster-network.ts';
-export * from './compose-defaults.ts';
 export {
   confinedGid,
   confinedUid,

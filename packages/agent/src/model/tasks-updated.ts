@@ -3,10 +3,8 @@
 
 import type { Job, NetworkResource, Resources, Service, Task, TaskGroup } from '@serai/api';
 import { clusterNamesOf, literalAliasesOf, usesClusterNetwork } from './cluster-network.ts';
-import { composeDefaultsKey } from './compose-defaults.ts';
 import { keepsUser } from './confinement.ts';
 import { equalObjects } from './equality.ts';
-import { isComposeJob } from './healthcheck.ts';
 import { combinedMeta } from './meta.ts';
 import { pinnedReference } from './release/release.ts';
 import { updateSurge } from './rollout.ts';
@@ -79,14 +77,8 @@ export function taskUpdatedReason(
     taskReason(before, after) ??
     (pinnedReference(a, group, task) === pinnedReference(b, group, task) ? undefined : 'pinned image') ??
     (after.Driver === 'raw_exec' && !isSameAccount ? 'account' : undefined) ??
-    (equalObjects(fixedMeta(a, group, task), fixedMeta(b, group, task)) ? undefined : 'meta');
+    (equalObjects(combinedMeta(a, group, task), combinedMeta(b, group, task)) ? undefined : 'meta');
   return reason && `${reason} of task "${task}"`;
-}
-
-/** Returns the metadata whose change replaces a task. Selecting other Compose defaults restarts nothing. */
-function fixedMeta(job: Job, group: string, task: string): Readonly<Record<string, string>> {
-  const meta = combinedMeta(job, group, task);
-  return isComposeJob(job) ? { ...meta, [composeDefaultsKey]: '' } : meta;
 }
 
 /** Fields of a task that are fixed once it has started. */

@@ -23,13 +23,6 @@ const maxExceptions = 15;
 
 /** The other files that may name a release, by reason. */
 const exceptions = {
-  'users select Compose defaults by the name of a release': [
-    'agent/src/cli/commands/compose/run-input.ts',
-    'agent/src/cli/commands/compose/run.ts',
-    'agent/src/cli/commands/compose/up.ts',
-    'agent/src/cli/commands/operator/scheduler.ts',
-    'agent/src/model/compose-defaults.ts',
-  ],
   'text for users names it in a form that the table lacks': [
     'agent/src/cli/commands/acl/token.ts',
     'agent/src/client/node/identity-token.ts',

@@ -4,9 +4,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { must } from '#base';
-import { isProjectJob, projectMounts, tasksUpdatedReason } from '#model';
+import { groupRelease, isProjectJob, projectMounts, tasksUpdatedReason, withoutComposeDefaults } from '#model';
 import { findProject, jobKey, migrate, ownVolumes, type StateReader } from '#state';
-import { TestState } from '#testing';
+import { snapshotRows, TestState } from '#testing';
 import { archives, storedState } from '../released/stored/state.ts';
 
 async function load(archive: string): Promise<TestState> {
@@ -34,15 +34,14 @@ for (const archive of archives)
 
     assert.deepEqual([...state.dryRun(migrate).keys()], []);
     assert.deepEqual(volumeNames(after), volumeNames(before));
-    for (const { ID, Namespace, JobID, TaskGroup } of after.list('allocs')) {
-      // The scheduler compares these two. An allocation of an earlier version differed before, too.
-      const [was, is] = [before, after].map((each) => ({
-        ran: must(each.alloc(ID)?.Job, 'job'),
-        wanted: each.job(Namespace, JobID),
-      }));
-      const reasons = [was, is].map((each) => each?.wanted && tasksUpdatedReason(each.ran, each.wanted, TaskGroup));
-      assert.equal(reasons[1], reasons[0], ID);
-      assert.equal(was && is && tasksUpdatedReason(was.ran, is.ran, TaskGroup), undefined, ID);
+    for (const { ID, Namespace, JobID, TaskGroup, Job } of before.list('allocs')) {
+      const ran = must(after.alloc(ID)?.Job, 'job');
+      assert.equal(tasksUpdatedReason(withoutComposeDefaults(must(Job, 'job')), ran, TaskGroup), undefined, ID);
+
+      // The scheduler compares it with the current version, from which a replaced allocation differed before, too.
+      const [was, is] = [before, after].map((each) => each.job(Namespace, JobID));
+      const expected = Job && was && tasksUpdatedReason(Job, was, TaskGroup);
+      assert.equal(is && tasksUpdatedReason(ran, is, TaskGroup), expected, ID);
     }
 
     for (const job of [...after.jobs()].filter(isProjectJob))
@@ -70,3 +69,30 @@ test('a record loses the items of a failed release of 0.4.0, and is deleted if t
   state.write(migrate);
   assert.deepEqual([...state.snapshot.list('projects')], [{ ...shop, Edits: [edit] }]);
 });
+
+test('no row keeps the Compose defaults of 0.6.0', async () => {
+  const state = await load('0.6.0/running.tar.gz');
+  const Job = must(state.snapshot.job('default', 'preview'), 'job');
+  const { Source } = must(state.snapshot.jobSubmission('default', 'preview', 0), 'source');
+  state.write((tx) => {
+    tx.put('releaseDrafts', { OperationID: 'queued', Job, Options: { Source }, Sealed: '' });
+    tx.put('schedulerConfig', { ...tx.schedulerConfig(), ComposeDefaults: '0.4.0' });
+  });
+  state.write(migrate);
+
+  assert.ok(!/compose_?defaults/i.test(JSON.stringify(snapshotRows(state.snapshot))));
+  const migrated = state.snapshot.jobSubmission('default', 'preview', 0)?.Source;
+  assert.equal(migrated?.split('\n').length, Source.split('\n').length - 1);
+});
+
+for (const [release, expected] of [
+  ['0.4.0', { db: false, web: false }],
+  ['0.5.0', { db: true, web: false }],
+] as const)
+  test(`a service of ${release} ${expected.db ? 'has started in time if it passed a check' : 'may be slow to start'}`, async () => {
+    const state = await load(`${release}/running.tar.gz`);
+    state.write(migrate);
+    const job = state.snapshot.job('default', 'shop');
+    const [db, web] = ['db', 'web'].map((name) => groupRelease(job, name)?.StartsInTime);
+    assert.deepEqual({ db, web }, expected);
+  });

@@ -793,8 +793,6 @@ export const JobRelease = struct('JobRelease', {
   StartVersion: uint,
   /** Set if this version brings back one that was stable. */
   IsRollback: opt(bool),
-  /** Whether checks may fail until the healthy deadline. Nodes that know a group's `StartsInTime` prefer that. */
-  KeepsDeadline: opt(bool),
   /** Set for a Compose project whose services must pass the `HEALTHCHECK` of their images. */
   ChecksImages: opt(bool),
   /** Set if this version only stops Compose services. It has no deployment, since others may fail without them. */

@@ -306,7 +306,7 @@ export const SchedulerConfiguration = struct('SchedulerConfiguration', {
   ConfineNetwork: opt(ptr(bool)),
   /** Whether the leader moves allocations onto nodes that return or join. Kept if a change omits it. */
   AutoRebalance: opt(ptr(bool)),
-  /** The release of Serai whose defaults all Compose projects have, or ''. Kept if a change omits it. */
+  /** The previous release's setting. A value that would change how Compose projects behave is rejected. */
   ComposeDefaults: opt(ptr(str)),
   CreateIndex: uint,
   ModifyIndex: uint,

@@ -174,13 +174,9 @@ export const Project = struct('Project', {
   Volumes: list(ProjectVolume),
   /** The host volumes that it has created or adopted and shares with no other job, without the index of a replica. A purge deletes them. */
   OwnVolumes: list(str),
-  /** The namespace's shared volumes that it has mounted, other than external ones. */
-  SharedVolumes: opt(list(str)),
   Places: list(ProjectPlace),
-  /** Whether services without `restart` are restarted after a crash, as they are in the oldest projects. */
+  /** Whether services without `restart` have been restarted after a crash, as in the oldest projects. */
   RestartsByDefault: bool,
-  /** Whether commands have the earlier Compose defaults: by the cluster's setting, or else because an older release created it. */
-  IsAdopted: opt(bool),
   /** The variable that has the values of `Environment`. A write to it rolls the changed ones out. */
   VariablePath: str,
   Environment: list(ProjectItem),

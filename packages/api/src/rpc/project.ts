@@ -20,7 +20,7 @@ export const Project_Get = method('Project.Get', reads('read-job'), {
   request: struct('ProjectRequest', { JobID: str, ...queryOptions }),
   reply: struct('SingleProjectResponse', { Project: ptr(Project), ...queryMeta }),
 });
-/** RPC that returns the scheduler setting `ComposeDefaults`, which deployers need before a project exists. */
+/** RPC without which the previous release's CLI rejects `x-serai-mount`. `ComposeDefaults` is always ''. */
 export const Project_Defaults = method('Project.Defaults', reads('read-job'), {
   request: GenericRequest,
   reply: struct('ProjectDefaultsResponse', { ComposeDefaults: str, ...queryMeta }),

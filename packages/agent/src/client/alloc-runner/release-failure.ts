@@ -41,7 +41,7 @@ export function failurePolicyOf(alloc: Allocation, job: Job, group: TaskGroup): 
   const isUpdate = isPlacedForVersion(alloc) && job.Version > (job.Release?.StartVersion ?? 0);
   const isOutage =
     isUpdate && alloc.PreviousAllocation !== '' && (groupSurge(group) === 0 || handsOver(group));
-  const startsInTime = groupRelease(job, group.Name)?.StartsInTime ?? !job.Release?.KeepsDeadline;
+  const startsInTime = groupRelease(job, group.Name)?.StartsInTime ?? true;
   return {
     limitsCrashes: isUpdate && isComposeJob(job),
     isOutage,

@@ -23,7 +23,7 @@ function convert(data: string, { logs = '', more = '', volumes = 'host' as 'host
   db: { image: "postgres:17", volumes: ["data:/data", "logs:/logs"] }
   ${more}
 volumes: { data: { ${data} }, logs: { ${logs} } }`;
-  const { hcl, findings } = convertCompose({
+  const { hcl } = convertCompose({
     text,
     directoryName: 'shop',
     volumes,
@@ -70,12 +70,12 @@ test('a backup policy that would have no effect is rejected', () => {
   assert.throws(() => convert('', { more: 'a: { image: a, x-serai-backup: off }' }), /belongs on a volume/);
 });
 
-test("a dump command's password stays out of the job, and the dump is in the outer block", () => {
+test("a dump command's password stays out of the job", () => {
   const job = convert('x-serai-backup: off', {
     logs: `x-serai-backup: { dump_command: "dump -p \${PASSWORD}", restore_command: load }`,
   });
   assert.doesNotMatch(JSON.stringify(job), /hunter2/);
-  assert.equal(job.TaskGroups?.[0]?.Tasks?.[0]?.Backup?.DumpCommand?.length, 3);
+  assert.equal(job.TaskGroups?.[0]?.Tasks?.[0]?.Backup?.ForVolumes?.[0]?.DumpCommand?.length, 3);
 });
 
 test("a dump command reads a password from the service's environment, and restarts nothing", () => {
@@ -119,32 +119,14 @@ test('a dump or restore string that needs a shell is rejected, without quoting i
 });
 
 test('a password with characters that split a command stays out of the job and of errors', () => {
-  const convertWith = (PW: string, more = {}) => {
+  const convertWith = (PW: string) => {
     const text = `services: { db: { image: "db:1", volumes: ["data:/data"] } }
 volumes: { data: { x-serai-backup: { dump_command: "dump -p\${PW} db", restore_command: load } } }`;
-    return convertCompose({ text, directoryName: 'shop', volumes: 'host', variables: { PW }, ...more });
+    return convertCompose({ text, directoryName: 'shop', volumes: 'host', variables: { PW } });
   };
   assert.doesNotMatch(convertWith('longprefix123\\x').hcl, /longprefix/);
   assert.throws(() => convertWith('longprefix123&x'), /^(?!.*longprefix).*list of its arguments/);
   assert.throws(() => convertWith("longprefix123'x"), /^(?!.*longprefix).*"dump" has no closing '/);
-
-  // Concealing what an earlier release has exposed would restart the service.
-  const task = { Backup: { DumpCommand: ['dump', '-plongprefix123x'] } };
-  const earlier = new Map([['db', { task, node: undefined, binds: new Map() }]]);
-  const { hcl, findings } = convertWith('longprefix123\\x', { earlier });
-  assert.match(hcl, /longprefix/);
-  assert.match(JSON.stringify(findings), /all who may read jobs can see part of/);
-});
-
-test('an unchanged dump command of an earlier release gets no new variable, which would restart its service', () => {
-  const text = `services: { db: { image: "db:1", volumes: ["data:/data"], environment: { PW: "\${PW}" } } }
-volumes: { data: { x-serai-backup: { dump_command: [dump, "\${URL}"], restore_command: load } } }`;
-  const variables = { PW: 's3cretpw', URL: 'db://app:s3cretpw@localhost/app?ssl=off&timeout=10' };
-  const DumpCommand = ['dump', variables.URL.replace('s3cretpw', '${PW}')];
-  const task = { Backup: { DumpCommand } } as never;
-  const earlier = new Map([['db', { task, node: undefined, binds: new Map() }]]);
-  const { hcl } = convertCompose({ text, directoryName: 'shop', volumes: 'host', variables, earlier });
-  assert.doesNotMatch(hcl, /COMPOSE_SECRET/);
 });
 
 /** Converts a project whose volume has these commands. `earlier` is the `backup` block that its task has so far. */
@@ -156,15 +138,14 @@ function convertDump(policy: object, variables: Record<string, string>, earlier?
     volumes: { data: { 'x-serai-backup': { restore_command: 'load', ...policy } } },
   });
   const service = { task: { Backup: earlier } as never, node: undefined, binds: new Map() };
-  const { hcl, findings } = convertCompose({
+  const { hcl } = convertCompose({
     text,
     directoryName: 'shop',
     volumes: 'host',
     variables,
     ...(earlier && { earlier: new Map([['db', service]]) }),
   });
-  const isWarned = JSON.stringify(findings).includes('all who may read jobs');
-  return { hcl, isWarned, backup: parse(hcl).TaskGroups?.[0]?.Tasks?.[0]?.Backup ?? assert.fail() };
+  return { hcl, backup: parse(hcl).TaskGroups?.[0]?.Tasks?.[0]?.Backup ?? assert.fail() };
 }
 
 test("a URL's password stays out of the job if its user name is in the service's environment", () => {
@@ -177,15 +158,10 @@ test("a URL's password stays out of the job if its user name is in the service's
   }
 });
 
-test('a URL that an earlier release has exposed is reported until it changes, and is then concealed', () => {
-  const policy = { dump_command: ['dump', '${URL}'] };
+test('a URL that an earlier release has exposed is concealed', () => {
   const DumpCommand = ['dump', 'db://${USER}:S3cretPass@localhost/app'];
-  const same = convertDump(policy, { URL: 'db://backup:S3cretPass@localhost/app' }, { DumpCommand });
-  assert.deepEqual([same.backup.DumpCommand, same.isWarned], [DumpCommand, true]);
-
-  const changed = convertDump(policy, { URL: 'db://backup:An0therOne@localhost/app' }, same.backup);
-  assert.doesNotMatch(changed.hcl, /An0ther/);
-  assert.equal(changed.isWarned, false);
+  const URL = 'db://backup:S3cretPass@localhost/app';
+  assert.doesNotMatch(convertDump({ dump_command: ['dump', '${URL}'] }, { URL }, { DumpCommand }).hcl, /S3cret/);
 });
 
 test('a concealed text stays so if it is also in plain text elsewhere', () => {

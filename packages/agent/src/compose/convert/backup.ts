@@ -14,7 +14,6 @@ import {
 } from '../read/values.ts';
 import type { ServiceEnvironment } from './environment.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
-import { dumpsFirst } from './legacy.ts';
 import type { ServiceContext } from './service-context.ts';
 import { declaredMounts, volumeLabelOf } from './volumes.ts';
 
@@ -28,11 +27,7 @@ const scalarKeys = [
   'may_shrink',
   'skip_rehearsal',
 ];
-const commandFields = [
-  ['dump_command', 'DumpCommand'],
-  ['restore_command', 'RestoreCommand'],
-] as const;
-const commandKeys: readonly string[] = commandFields.map(([key]) => key);
+const commandKeys = ['dump_command', 'restore_command'];
 const knownKeys = [...scalarKeys, ...commandKeys, 'service'];
 
 const invalid = (volume: string, problem: string): AppError =>
@@ -45,24 +40,19 @@ export function backupBlock(context: ServiceContext, environment: ServiceEnviron
   const { file, serviceName } = context;
   if (Object.hasOwn(file.services[serviceName] ?? {}, extension))
     throw new AppError('invalid', `"${extension}" belongs on a volume in the top-level "volumes"`);
-  const earlier = context.earlier?.get(serviceName)?.task?.Backup;
   const policies = Object.entries(file.volumes).flatMap(([volume, declared]) => {
     const policy = policyOf(volume, mappingOf(declared));
     if (!policy || !servicesOf(volume, policy, context).includes(serviceName)) return [];
     const label = volumeLabelOf(volume, context);
-    const released = earlier?.ForVolumes?.find(({ Volume }) => Volume === label) ?? earlier;
     const body = [
       ...scalarKeys.flatMap((key) => attribute(key, scalarString(policy[key]))),
-      ...commandFields.flatMap(([key, field]) =>
-        attribute(
-          key,
-          environment.concealBeside(commandWords(policy[key]), policy[key], released?.[field] ?? []),
-        ),
+      ...commandKeys.flatMap((key) =>
+        attribute(key, environment.concealBeside(commandWords(policy[key]), policy[key])),
       ),
     ];
-    return [{ label, body, isDump: isDump(policy) }];
+    return [{ label, body }];
   });
-  const [first, ...others] = dumpsFirst(policies);
+  const [first, ...others] = policies;
   if (!first) return [];
   const nested = others.map(({ label, body }) => block('for_volume', [label], body));
   return [block('backup', [], [...attribute('volume', first.label), ...first.body, ...nested])];

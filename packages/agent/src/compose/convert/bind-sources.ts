@@ -7,7 +7,7 @@ import { isSystemPath, isTimeZonePath, legacyFilesDirectory, mountModeKey } from
 import type { LocalFile } from '../read/file-access.ts';
 import { type ComposeMount, normalizedTarget } from '../read/values.ts';
 import { hasStaticPorts } from './host-constraint.ts';
-import { isLegacyCopy, matchesUnrecordedSource } from './legacy.ts';
+import { matchesUnrecordedSource } from './legacy.ts';
 import { earlierSourceOf, type ServiceContext } from './service-context.ts';
 import { seedsDirectory } from './task-mounts.ts';
 import { dataKeyOf, declaredMounts, hasPathVolume, pathLabel } from './volumes.ts';
@@ -17,12 +17,11 @@ const maxImportedFileBytes = 16 * 1024;
 
 /**
  * A `path` of the node, a `volume` that starts empty, one that is `seeded` with the project's files, one that started
- * empty and gets them `late`, a `copy` that is pushed, a `legacy` copy that is always read-only, an `empty` directory, or
- * an `item` of the job's variable.
+ * empty and gets them `late`, a `copy` that is pushed, an `empty` directory, or an `item` of the job's variable.
  */
 type BindSource =
   | { readonly kind: 'path'; readonly path: string }
-  | { readonly kind: 'volume' | 'seeded' | 'late' | 'copy' | 'legacy' | 'empty' | 'item' };
+  | { readonly kind: 'volume' | 'seeded' | 'late' | 'copy' | 'empty' | 'item' };
 
 /** The directory of a task into which the project's files are unpacked. */
 export const filesDirectory = 'local/project';
@@ -96,9 +95,6 @@ export function bindSourceOf(mount: ComposeMount, context: ServiceContext): Bind
   const isOfNode = source.startsWith('/') && !slashed(source).startsWith(slashed(context.absolute('.')));
   if (isOfNode && !wasCopied) return { kind: 'path', path: source };
   const found = context.localFile(source);
-  const isDeclared = mount.holds && context.writers.has(dataKeyOf(mount, context));
-  if (found && !isDeclared && isLegacyCopy(target, context) && !hasPathVolume('path', mount, context))
-    return { kind: 'legacy' };
   const volume = existingVolume(mount, context);
   if (volume) return volume;
   if (isOfNode && !found) return { kind: 'path', path: source };
@@ -210,7 +206,6 @@ function newSource(mount: ComposeMount, context: ServiceContext): BindSource {
   // Each replica then needs a node of its own, and a volume is on one.
   if (services.some((each) => each.name === serviceName && each.count > 1 && hasStaticPorts(each)))
     return { kind: 'copy' };
-  if (context.defaults?.seedsPaths === false && !mount.holds) return { kind: 'legacy' };
   if (!readOnly && !mount.holds)
     remark(
       `${source} is writable, so it becomes a volume on one node, filled from this machine. If the service only reads it, add ":ro"`,

@@ -6,7 +6,7 @@ import { isSystemPath, isTimeZonePath, legacyFilesDirectory } from '#model';
 import type { ComposeMount } from '../read/values.ts';
 import { bindSourceOf, filesDirectory, filesSeedOf, isOwnerChosen, recordSource } from './bind-sources.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
-import { isPinnedByTimeZone, legacyCopyRemark } from './legacy.ts';
+import { checkMayBecomeVolume, isLegacyCopy } from './legacy.ts';
 import { type Mounts, mountItem, mountTaskFile, permissionsOf, seedsDirectory } from './task-mounts.ts';
 import { dataKeyOf, hasPathVolume, pathLabel, pathVolumeMount, seededVolumeMount } from './volumes.ts';
 
@@ -14,14 +14,14 @@ import { dataKeyOf, hasPathVolume, pathLabel, pathVolumeMount, seededVolumeMount
 export const bindOptions = /^(z|Z|r?(shared|slave|private))$/;
 
 /** Mounts a copy of a file or directory, which each instance has for itself. */
-export function addCopy({ source, target, readOnly }: ComposeMount, isLegacy: boolean, mounts: Mounts): void {
+export function addCopy({ source, target, readOnly }: ComposeMount, mounts: Mounts): void {
   const { absolute, remark } = mounts.context;
-  const directory = isLegacy ? legacyFilesDirectory : filesDirectory;
-  const path = mountTaskFile(directory, { target, readOnly: readOnly || isLegacy }, mounts);
+  // Another directory would restart the service.
+  const directory = isLegacyCopy(target, mounts.context) ? legacyFilesDirectory : filesDirectory;
+  const path = mountTaskFile(directory, { target, readOnly }, mounts);
   const upload = { source: absolute(source), target: path.slice(directory.length + 1) };
   mounts.uploads.set(directory, [...(mounts.uploads.get(directory) ?? []), upload]);
   if (readOnly) remark(`${source} is copied to the cluster`, 'detail');
-  else if (isLegacy) remark(legacyCopyRemark(source, mounts.context), 'risk');
   else
     remark(
       `what it writes to ${source} is lost with its instance, since it can't have a volume for that: if it only reads, add ":ro"`,
@@ -68,12 +68,13 @@ export function addBind(given: ComposeMount, mounts: Mounts): void {
   const mount = { ...given, holds: context.contents.get(dataKeyOf(given, context)) };
   const place = bindSourceOf(mount, context);
   recordSource(mount, place, context);
+  if (['volume', 'seeded', 'late'].includes(place.kind)) checkMayBecomeVolume(mount, context);
 
   if (place.kind === 'path') addHostPath({ ...mount, source: place.path }, mounts);
   else if (place.kind === 'volume') addEmptyVolume(mount, mounts);
   else if (place.kind === 'seeded') templates.push(seededVolumeMount(mount, addSeed(mount, mounts), context));
   else if (place.kind === 'late') templates.push(pathVolumeMount(mount, addSeed(mount, mounts), context));
-  else if (place.kind === 'copy' || place.kind === 'legacy') addCopy(mount, place.kind === 'legacy', mounts);
+  else if (place.kind === 'copy') addCopy(mount, mounts);
   else if (place.kind === 'empty') {
     mountTaskFile('local/empty', mount, mounts);
     context.remark(
@@ -105,7 +106,7 @@ function addHostPath(mount: ComposeMount, { context, binds, blocks }: Mounts): v
   }
   if (isTimeZonePath(source) && !readOnly)
     context.remark(`${source} is read-only, unless the node allows host paths`);
-  if (isSystemPath(source) || (isTimeZonePath(source) && !isPinnedByTimeZone(context))) return;
+  if (isSystemPath(source) || isTimeZonePath(source)) return;
   context.data.isLocal = true;
   context.data.isWritten ||= !readOnly && mount.holds !== 'files';
   context.data.hasOwnData ||= !readOnly && mount.holds !== 'files';

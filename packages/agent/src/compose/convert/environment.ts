@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Converts a Compose service's environment. Its values reach the task from the job's variable, if the token may use that.
 
-import { isDeepStrictEqual } from 'node:util';
 import { AppError } from '#base';
 import { minSearchedLength } from '#model';
 import { uniqueItems } from '../read/merge.ts';
@@ -20,22 +19,6 @@ export const concealedPrefix = 'COMPOSE_SECRET';
 
 /** The variable that holds a literal `$` for fields without an escape, such as a health check's command. */
 const dollarVariable = 'COMPOSE_DOLLAR';
-
-/** Returns the JSON strings as which releases have stored a text in a job. */
-const storedForms = (text: string): string[] =>
-  ['$', `\${${dollarVariable}}`, '$$'].map((dollar) =>
-    JSON.stringify(text.replace(/\$(?=\{)/g, () => dollar)),
-  );
-
-/** Returns the texts between the variables of a stored word of a backup command. */
-const literalParts = (stored: string): string[] =>
-  stored
-    .split(new RegExp(`\\$\\{(?!${dollarVariable}\\})[\\w./-]+\\}`))
-    .filter(Boolean)
-    .map((part) => part.replaceAll(`\${${dollarVariable}}`, '$'));
-
-const releasedPieceText =
-  "all who may read jobs can see part of a variable's value, which an earlier release put into its arguments: if it is secret, change it in .env";
 
 /** The environment of one Compose service's task. */
 export class ServiceEnvironment {
@@ -82,25 +65,16 @@ export class ServiceEnvironment {
     const interpolated = this.#context.withoutVariable ? [] : this.#interpolatedIn(written);
     const pieces = interpolated.flatMap(searchedPieces);
     return words.map((word) => {
-      const hasPiece = pieces.some((piece) => word.includes(piece));
       // A value with spaces may have been split into several words.
       const hasValue =
         (word !== '' && interpolated.some((value) => word.includes(value) || value.includes(word))) ||
         this.#searched.some((value) => word.includes(value)) ||
-        (hasPiece && !this.#isReleased(word));
+        pieces.some((piece) => word.includes(piece));
       // HCL would normalize the text.
       if (hasValue || this.#concealedBefore.has(word) || !isNormalized(word)) return `\${${this.#add(word)}}`;
-      if (hasPiece) this.#context.remark(releasedPieceText, 'risk');
       if (escapes) return word.replaceAll('${', () => '$${');
       return this.#withLiteralDollars(word);
     });
-  }
-
-  /** Whether the running task has a word in plain text. Concealing it would restart the service. */
-  #isReleased(word: string): boolean {
-    const { earlier, serviceName } = this.#context;
-    const task = JSON.stringify(earlier?.get(serviceName)?.task ?? {});
-    return storedForms(word).some((each) => task.includes(each));
   }
 
   /** The client expands a check twice. Only the last pass has a template's variables, so the `$` must be one of those. */
@@ -113,9 +87,9 @@ export class ServiceEnvironment {
 
   /**
    * Does the same for a command that runs beside the task. It prefers existing variables, since a new one restarts the
-   * task. `released` is the command as the job has it so far.
+   * task.
    */
-  concealBeside(words: readonly string[], written: unknown, released: readonly string[]): string[] {
+  concealBeside(words: readonly string[], written: unknown): string[] {
     const interpolated = this.#context.withoutVariable ? [] : this.#interpolatedIn(written);
     const secrets = [...interpolated, ...this.#searched].filter(Boolean);
     const known = [...this.#items]
@@ -126,32 +100,21 @@ export class ServiceEnvironment {
     const needsVariable = ({ text }: WordPart): boolean =>
       secrets.some((each) => text.includes(each) || each.split(/\s+/).includes(text)) || !isNormalized(text);
 
-    const replaced = (word: string, earlier: string): string => {
+    const replaced = (word: string): string => {
       const pieces = interpolated
         .filter((value) => !(urls.includes(value) && word.includes(value)))
         .flatMap(searchedPieces);
-      const parts = splitAround(word, known);
-      const literal = parts.filter((part) => !part.variable && !needsVariable(part));
-      const withPiece = literal.filter((part) => pieces.some((each) => overlaps(part, word, each)));
-      // Concealing what the job already shows would restart the service.
-      const isReleased =
-        withPiece.length > 0 &&
-        isDeepStrictEqual(
-          literalParts(earlier),
-          literal.map(({ text }) => text),
-        );
-      if (isReleased) this.#context.remark(releasedPieceText, 'risk');
-      const concealed = new Set(isReleased ? [] : withPiece);
-      return parts
+      const hasPiece = (part: WordPart): boolean => pieces.some((each) => overlaps(part, word, each));
+      return splitAround(word, known)
         .map((part) =>
-          part.variable || needsVariable(part) || concealed.has(part)
+          part.variable || needsVariable(part) || hasPiece(part)
             ? `\${${part.variable ?? this.#add(part.text)}}`
             : this.#withLiteralDollars(part.text),
         )
         .join('');
     };
     const service = this.#context.serviceName;
-    const bound = words.map((word, at) => ({ service, word, text: replaced(word, released[at] ?? '') }));
+    const bound = words.map((word) => ({ service, word, text: replaced(word) }));
     this.#context.secrets.backupWords.push(...bound);
     return bound.map(({ text }) => text);
   }

@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
 // What a user should know about a Compose project's job, by importance. Pure.
 
+import { AppError } from '#base';
+
 /** A note about a Compose project. */
 export interface Finding {
   /**
-   * A `risk` can cost data or open access. `withheld` files are named again when the release ends. A `difference` behaves
-   * unlike Compose. A `detail` says how something is done.
+   * An `error` prevents the release of its service. A `risk` can cost data or open access. `withheld` files are named again
+   * when the release ends. A `difference` behaves unlike Compose. A `detail` says how something is done.
    */
-  readonly kind: 'risk' | 'withheld' | 'difference' | 'detail';
+  readonly kind: 'error' | 'risk' | 'withheld' | 'difference' | 'detail';
   readonly text: string;
 }
 
-const kinds: readonly Finding['kind'][] = ['risk', 'withheld', 'difference', 'detail'];
+const kinds: readonly Finding['kind'][] = ['error', 'risk', 'withheld', 'difference', 'detail'];
 
 /** Makes findings of one kind. */
 export const findingsOf = (kind: Finding['kind'], texts: readonly string[]): Finding[] =>
@@ -35,4 +37,11 @@ export function shownFindings(findings: readonly Finding[], { verbose = false } 
     kind: same[0]?.kind ?? 'risk',
     text: same.map(({ service }) => service).join(', ') + rest,
   }));
+}
+
+/** @throws AppError `invalid` with the findings that are errors, if there are any */
+export function checkNoErrors(findings: readonly Finding[]): void {
+  const errors = shownFindings(findings).flatMap(({ kind, text }) => (kind === 'error' ? text : []));
+  if (errors.length > 0)
+    throw new AppError('invalid', ['edit the Compose file first:', ...errors].join('\n  * '));
 }

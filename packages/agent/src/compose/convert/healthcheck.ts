@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 // Converts a Compose service's `healthcheck`: its command to a script check, and its timing to a `healthcheck` block. The
-// timing is not in the check, because a changed check would replace the instances that earlier releases started. Pure.
+// check repeats the interval and timeout, which servers and nodes require of every check. Pure.
 
 import { parseDuration } from '@serai/api';
 import { mappingOf, scalarString } from '../read/values.ts';
 import type { ServiceEnvironment } from './environment.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
-import { maxCheckIntervalMinutes } from './legacy.ts';
 import { healthTestOf } from './restart.ts';
 import type { ComposeService, ServiceContext } from './service-context.ts';
+
+/** Maximum interval in minutes of the script check. It only repeats the verdict, and the task's own timing has no limit. */
+const maxCheckIntervalMinutes = 1;
 
 /** Returns a health check's interval or timeout. Docker reads 0 as its default, and a check needs at least a second. */
 function checkDuration(value: unknown): string {

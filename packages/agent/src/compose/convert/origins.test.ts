@@ -106,14 +106,12 @@ test('an unset variable in an env file is not named, since it may be part of a p
   });
 });
 
-test('an argument that an earlier release has exposed stays, with a warning', () => {
+test('an argument that an earlier release has exposed is concealed', () => {
   const task = make(Task, { Config: { args: ['app', '--auth=hushhush'] } });
   const { hcl, findings } = convertCompose({
     text: 'services: { a: { image: a, command: app --auth=$AUTH } }',
     variables: { AUTH: 'hushhush&x' },
     earlier: new Map([['a', { task, node: undefined, binds: new Map() }]]),
   });
-  assert.match(hcl, /hushhush/);
-  assert.match(JSON.stringify(findings), /all who may read jobs can see part of/);
-  assert.doesNotMatch(JSON.stringify(findings), /hushhush/);
+  assert.doesNotMatch(JSON.stringify([hcl, findings]), /hushhush/);
 });

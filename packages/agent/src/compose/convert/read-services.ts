@@ -18,7 +18,7 @@ import { buildDefinitionOf } from './build-definition.ts';
 import { buildOf, isBuilt } from './builds.ts';
 import { serviceVariables } from './environment.ts';
 import { networkOwnerOf } from './network.ts';
-import { awaitedServices, composeRestart, restartWarnings } from './restart.ts';
+import { composeRestart, restartWarnings } from './restart.ts';
 import type { ComposeService, StackOptions } from './service-context.ts';
 
 /** Maximum number of services in a Compose project. Larger projects are rejected. */
@@ -45,13 +45,8 @@ export function readComposeServices(reading: Reading): ComposeService[] {
       build && section['image'] ? [[section['image'], build] as const] : [],
     ),
   );
-  const awaited = awaitedServices(services);
   return services.map((service) => ({
     ...service,
-    restart:
-      reading.restartsByDefault && !reading.swarm && !awaited.has(service.name)
-        ? composeRestart(service.section, 'on-failure')
-        : service.restart,
     build: service.build ?? builds.get(service.section['image'] ?? ''),
   }));
 }

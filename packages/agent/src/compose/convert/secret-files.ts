@@ -16,7 +16,6 @@ import {
 import { isDataOnThisNode, isOwnerChosen } from './bind-sources.ts';
 import { addBind, addCopy } from './binds.ts';
 import { isNormalized } from './hcl.ts';
-import { isLegacyCopy, legacySecretReason } from './legacy.ts';
 import { isObviousSecret, obviousSecrets } from './secrets.ts';
 import { earlierSourceOf, type ServiceContext } from './service-context.ts';
 import { type FileTarget, type Mounts, mountItem, mountText, permissionsOf } from './task-mounts.ts';
@@ -56,7 +55,7 @@ function addFile(source: string, target: string, mounts: Mounts): void {
   const mount: ComposeMount = { type: 'bind', source, target, readOnly: true, options: [] };
   const { context } = mounts;
   if (!context.pushed || isDataOnThisNode(context)) addBind(mount, mounts);
-  else addCopy(mount, isLegacyCopy(target, context), mounts);
+  else addCopy(mount, mounts);
 }
 
 /** Adds an item whose value the user must supply, and returns its key. */
@@ -142,9 +141,7 @@ function addBinarySecret(
     found.bytes !== undefined &&
     found.bytes.length <= (context.binarySecretBytes ?? Infinity) &&
     !context.withoutVariable;
-  const isLegacy =
-    isLegacyCopy(target.path, context) && !context.changedLegacyFiles?.has(context.serviceName);
-  if (fits && !isLegacy && context.pushed && !staysOnNode(target.path, context)) {
+  if (fits && context.pushed && !staysOnNode(target.path, context)) {
     const key = context.secrets.add('secrets', name, { value: found.bytes.toString('base64') });
     mountItem(
       `${key}.Value | base64Decode`,
@@ -161,8 +158,7 @@ function addBinarySecret(
   const lack = context.withoutVariable
     ? "the token can't use the job's variable"
     : "it is a directory, or too large for the job's variable";
-  const why = fits ? legacySecretReason : lack;
-  context.remark(`the secret ${name} is stored without encryption, since ${why}`, 'risk');
+  context.remark(`the secret ${name} is stored without encryption, since ${lack}`, 'risk');
 }
 
 /** A secret keeps its owner if that was chosen for the service. */

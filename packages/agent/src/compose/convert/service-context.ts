@@ -3,7 +3,7 @@
 
 import type { Task } from '@serai/api';
 import type { BuildDefinition, PushedPath } from '#images';
-import type { ComposeDefaults, SeedMode, SharedWriter } from '#model';
+import type { SeedMode, SharedWriter } from '#model';
 import type { ComposeFile } from '../read/document.ts';
 import type { ComposeFileAccess } from '../read/file-access.ts';
 import { normalizedTarget, type PortMapping, type YamlMapping } from '../read/values.ts';
@@ -93,10 +93,6 @@ export interface StackOptions {
   readonly existingVolumes?: ReadonlySet<string>;
   /** The names of all host volumes of the namespace. Without them, no volume is shared with other projects. */
   readonly namespaceVolumes?: readonly string[] | undefined;
-  /** The volumes that the project mounts, and the shared ones that it has mounted before. */
-  readonly usedVolumes?: readonly string[];
-  /** Without them, those of a new project apply. The job stores the `recorded` selection. */
-  readonly defaults?: ComposeDefaults & { readonly recorded: string };
   /** The services of the namespace's other projects that write to shared volumes. */
   readonly otherWriters?: readonly SharedWriter[] | undefined;
   /** The anonymous Docker volumes to keep using. */
@@ -118,10 +114,8 @@ export interface StackOptions {
   readonly earlier?: ReadonlyMap<string, EarlierService>;
   /** The `pathSources` of earlier releases. */
   readonly earlierPathSources?: Readonly<Record<string, readonly string[] | null>> | null | undefined;
-  /** Whether a service is replaced on request, so that it need not keep its legacy mounts (`legacy.ts`). */
+  /** Whether a service is replaced on request. */
   readonly isRecreated?: (service: string) => boolean;
-  /** The services whose files in `legacyFilesDirectory` have changed. */
-  readonly changedLegacyFiles?: ReadonlySet<string> | undefined;
   /** The size up to which the job's variable has space for a secret that is not text. */
   readonly binarySecretBytes?: number;
   /** The services for whose second instance no node has capacity. */
@@ -132,7 +126,7 @@ export interface StackOptions {
   readonly oversubscribes?: boolean;
   /** Whether the servers roll a failed release back. Default: true. */
   readonly reverts?: boolean;
-  /** Whether a service without `restart` is restarted after a crash. The job records it. */
+  /** Whether the project's services without `restart` have been restarted after a crash so far. */
   readonly restartsByDefault?: boolean;
   /** Whether the file is read as Swarm reads it. The job records it for later updates. */
   readonly swarm?: boolean;

@@ -21,7 +21,7 @@ import { ServiceEnvironment } from './environment.ts';
 import { mountedFiles } from './files.ts';
 import { attribute, block, type HclNode, type HclValue } from './hcl.ts';
 import { checkOf, healthcheckBlock } from './healthcheck.ts';
-import { legacyReservationMb } from './legacy.ts';
+import { checkKeepsRestarts } from './legacy.ts';
 import { extraHostsOf } from './network.ts';
 import { healthTestOf, restartBlock } from './restart.ts';
 import type { ComposeService, ProcessSettings, ServiceContext } from './service-context.ts';
@@ -46,6 +46,7 @@ interface ConvertedService {
 /** Converts a Compose service to the HCL of a Docker task. */
 export function convertService(service: ComposeService, conversion: ServiceContext): ConvertedService {
   const { name, section } = service;
+  checkKeepsRestarts(service, conversion);
   const environment = new ServiceEnvironment(service, conversion);
   const container = [...imageOf(service, conversion), ...containerOf(service, conversion, environment)];
   const labels = environment.concealValues(labelsOf(service), [
@@ -315,9 +316,7 @@ function resourcesOf(service: YamlMapping, context: ServiceContext): HclNode[] {
     if (limit === 0) limited.add(serviceName);
     return [...cpu, ...attribute('memory', limit || Math.max(fallbackMemoryMb, reserved))];
   }
-  // A limit reserves nothing in a new service.
-  const kept = legacyReservationMb(limit, context);
-  const memory = Math.min(reserved || kept || reservedMemoryMb, limit || Infinity);
+  const memory = Math.min(reserved || reservedMemoryMb, limit || Infinity);
   const most = limit === memory ? undefined : limit || noMemoryLimit;
   return [...cpu, ...attribute('memory', memory), ...attribute('memory_max', most)];
 }

@@ -2,7 +2,6 @@
 // A volume with a `name` is the same for all projects of a namespace, as it is for all projects of a Docker daemon. Pure.
 
 import { externalLabelPrefix, hostVolumePrefixes, mountSources, sharedVolumePrefix } from '#model';
-import { unsharedVolumeRemark } from './legacy.ts';
 import type { ServiceContext } from './service-context.ts';
 
 const exists = (name: string, { namespace, namespaceVolumes }: ServiceContext): boolean =>
@@ -47,12 +46,6 @@ export function sharedVolumeOf(
   }
 
   const isExternal = label.startsWith(externalLabelPrefix);
-  const isUsed = context.usedVolumes?.includes(`${namespace}/${sharedVolumePrefix}${name}`);
-  if (context.defaults?.sharesNames === false && !isUsed && !isExternal && !context.sharesData) {
-    if (exists(name, context)) remark(unsharedVolumeRemark(name), 'risk');
-    return undefined;
-  }
-
   const isNew = !hasMounted(`name.${name}`, context) && !hasMounted(externalLabelPrefix + name, context);
   const twin = otherWriters?.find(
     ({ service, source }) =>

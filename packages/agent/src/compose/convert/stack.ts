@@ -3,7 +3,6 @@
 
 import type { ReleaseOptions, ValueSpan } from '@serai/api';
 import { shellQuote } from '#base';
-import { composeDefaultsKey } from '#model';
 import type { ComposeFile } from '../read/document.ts';
 import { mergeCompose } from '../read/merge.ts';
 import { scalarString } from '../read/values.ts';
@@ -295,8 +294,6 @@ function jobMetaOf(context: ProjectContext): Record<string, string> {
     ...(context.prefersBuild && { compose_build: 'true' }),
     ...(context.swarm && { compose_swarm: 'true' }),
     ...(context.portHost && { compose_port_host: context.portHost }),
-    // Only this key replaces none.
-    ...(context.defaults?.recorded && { [composeDefaultsKey]: context.defaults.recorded }),
   };
 }
 

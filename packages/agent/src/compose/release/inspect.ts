@@ -5,6 +5,7 @@ import { hostname } from 'node:os';
 import { type AllocListStub, type Project, routes, unlessStatus, type Variable } from '@serai/api';
 import { UsageError } from '#base';
 import {
+  checkComposeDefaults,
   isProjectVolume,
   noOversubscriptionWarning,
   oversubscriptionProbe,
@@ -18,7 +19,6 @@ import { LocalComposeProject } from '../docker/local-docker.ts';
 import { composeNames } from '../read/names.ts';
 import { composeJobOf } from './converted-job.ts';
 import { dockerVolumesOf } from './data-mounts.ts';
-import { type CommandDefaults, findComposeDefaults } from './defaults.ts';
 import { type ExistingProject, isMigrated, type UpRequest, volumeMode } from './existing-project.ts';
 import { findTargetNode, type TargetNode } from './nodes.ts';
 import { otherSharedWriters } from './other-jobs.ts';
@@ -33,7 +33,6 @@ export interface Inspection extends ExistingProject {
   readonly project: string;
   readonly namespace: string;
   readonly record: Project | undefined;
-  readonly defaults: CommandDefaults;
   readonly allocs: readonly AllocListStub[];
   /** The project's variable with the values that the files had, by which the conversion recognizes passwords. */
   readonly variable: Pick<Variable, 'Items'> | undefined;
@@ -55,7 +54,8 @@ export async function inspectProject(
   given: ComposeProject,
   request: UpRequest,
 ): Promise<Inspection> {
-  const { client, namespace } = session;
+  const { client, namespace, env } = session;
+  checkComposeDefaults('SERAI_COMPOSE_DEFAULTS', env['SERAI_COMPOSE_DEFAULTS']);
   if (request.migrate && ![hostname(), ''].includes(request.hostname))
     throw new UsageError('-migrate takes over containers of this machine, so -hostname cannot name another');
   const names = composeNames(given);
@@ -98,7 +98,6 @@ export async function inspectProject(
     namespace,
     node,
     record,
-    defaults: await findComposeDefaults(session, id),
     namespaceVolumes: allVolumes?.map(({ Name }) => Name),
     otherWriters: await otherSharedWriters(session, id, allVolumes),
     allocs: (job && (await client.value(routes.jobs.allocations, { params: { id } }))) ?? [],

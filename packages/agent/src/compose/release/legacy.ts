@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// What `compose up` does differently for a project that Serai 0.3.0 or 0.4.0 released.
+// What `compose up` does differently for a project that Serai 0.3.0 released.
 
 import { type Job, routes, type Task } from '@serai/api';
 import { hasSharedGroups, legacyVolumeName, type Mount, projectMounts, tasksOf } from '#model';
-import type { ConvertedStack } from '../convert/stack.ts';
-import type { Inspection } from './inspect.ts';
 import type { ComposeSession } from './session.ts';
 import { stopComposeJob } from './stop.ts';
 /** Purges the batch job that Serai 0.3.0 made of services that all run once, since a job can't change its type. */
@@ -28,16 +26,3 @@ export function isLegacyReadOnlyBind(job: Job | undefined, task: Task, { source,
 export const hasLegacySecrets = (job: Job | undefined): boolean =>
   hasSharedGroups(job) &&
   tasksOf(job).some(({ Templates }) => Templates?.some(({ EmbeddedTmpl }) => /nomadVar/.test(EmbeddedTmpl)));
-
-/** Whether the name of pushed files is one of Serai 0.4.0, which stored them without their owners. */
-export const isUploadWithoutOwners = (name: string): boolean => name.endsWith(':files');
-
-/** Names the `build` keys that take effect for the first time. Serai 0.4.0 ignored them, and recorded no profiles. */
-export function newBuildKeyNotes({ job, record }: Inspection, { builds }: ConvertedStack): string[] {
-  return (record?.Profiles ? [] : tasksOf(job)).flatMap(({ Name }) => {
-    const keys = Object.keys(builds.get(Name)?.definition?.flags ?? {}).map((key) => `"build.${key}"`);
-    return keys.length > 0
-      ? `${Name}: is now built with ${keys.join(', ')}, which Serai 0.4.0 ignored, and restarts if that changes its image`
-      : [];
-  });
-}

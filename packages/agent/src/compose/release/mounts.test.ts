@@ -3,9 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { must } from '#base';
-import { composeDefaults, scalingProblem, tasksOf, withCounts } from '#model';
+import { scalingProblem, tasksOf, withCounts } from '#model';
 import { shownFindings } from '../convert/findings.ts';
-import { uploadedSecretNotes } from './legacy-uploads.ts';
 import { planRelease, type ReleasePlan } from './plan.ts';
 import { isDownWhileReplaced } from './preview.ts';
 import { withOwner } from './uploads.ts';
@@ -72,11 +71,7 @@ test('a binary secret goes into the variable, and a warning says when it does no
     /^web: the secret large is stored without encryption.*$/,
   );
   const older = mounting('local/files/run_secrets_small:/run/secrets/small:ro');
-  assert.match(notes(plan({ secrets: ['small'] }, older)), /without encryption, since Serai 0\.4\.0/);
-  assert.equal(
-    plan({ secrets: ['small'] }, { ...older, changedLegacyFiles: new Set(['web']) }).items.size,
-    1,
-  );
+  assert.equal(plan({ secrets: ['small'] }, older).items.size, 1);
 });
 
 test('the readers of a writable directory share its volume, and a writable configuration does not stop its service first', () => {
@@ -102,29 +97,6 @@ test('a new service shares the directory that another has on its node', () => {
     { mounts },
   );
   assert.deepEqual(tasksOf(job)[1]?.Config?.['volumes'], ['/old/data:/data']);
-});
-
-test('the defaults of 0.4.0 apply to new mounts, and switching moves no data', () => {
-  const web = { volumes: ['./data:/data', 'media:/media'] };
-  const defaults = composeDefaults('0.4.0', undefined);
-  const namespaceVolumes = ['a/shared.media'];
-  const older = plan(web, { defaults, namespaceVolumes });
-  assert.deepEqual(older.stack.hostVolumes, ['a/shop--name.media']);
-  assert.match(notes(older), /data is still read-only.*SERAI_COMPOSE_DEFAULTS/);
-  assert.match(notes(older), /media starts empty/);
-
-  const after = ({ job, stack }: ReleasePlan) => ({
-    job,
-    namespaceVolumes,
-    hostVolumes: stack.hostVolumes.map((Name) => ({ Name })),
-  });
-  const newer = plan(web);
-  const record = { SharedVolumes: namespaceVolumes };
-  assert.equal(plan(web, after(older)).hcl, older.hcl);
-  assert.equal(plan(web, { ...after(newer), record, defaults }).hcl, newer.hcl);
-
-  const external = plan({ volumes: ['theirs:/media'] }, { defaults, namespaceVolumes });
-  assert.deepEqual(external.stack.hostVolumes, namespaceVolumes);
 });
 
 test("a volume with a name is the namespace's, unless the project has its own already", () => {
@@ -204,13 +176,26 @@ test('unusual values that Docker Compose accepts need no change', () => {
   assert.match(notes(plan(web)), /"size=50%" of \/t is left out/);
 });
 
-test('a writable mount that 0.4.0 made read-only becomes writable when its service is recreated', () => {
-  const volumesWith = (recreated?: string[]): number =>
-    plan(
-      { volumes: ['./data:/data'] },
-      { ...mounting('local/files/data:/data:ro'), request: { profiles: [], hostname: '', recreated } },
-    ).stack.hostVolumes.length;
-  assert.deepEqual([undefined, ['db'], ['web'], []].map(volumesWith), [0, 0, 1, 1]);
+test('a copy that 0.4.0 made read-only becomes a volume only if the file asks for one', () => {
+  const older = mounting('local/files/data:/data:ro');
+  const outcome = (mount: unknown, others: object = {}) => {
+    const { findings, stack } = plan({ volumes: [mount] }, older, others);
+    return [findings.some(({ kind }) => kind === 'error'), stack.hostVolumes.length];
+  };
+  const long = { type: 'bind', source: './data', target: '/data' };
+  assert.deepEqual(outcome('./data:/data'), [true, 1]);
+  assert.deepEqual(outcome('./gone:/data'), [true, 1]);
+  assert.deepEqual(outcome('./data:/data:ro', { writer: { image: 'b:1', volumes: [long] } }), [true, 1]);
+  assert.deepEqual(outcome('./data:/data:ro'), [false, 0]);
+  for (const holds of ['files', 'data'])
+    assert.deepEqual(outcome({ ...long, 'x-serai-mount': holds }), [false, 1]);
+
+  assert.match(
+    notes(plan({ volumes: ['./data:/data'] }, older)),
+    /^web: .*add ":ro".*"x-serai-mount: files"/,
+  );
+  const kept = plan({ volumes: ['./data:/data:ro'] }, older);
+  assert.deepEqual(tasksOf(kept.job)[0]?.Config?.['volumes'], ['local/files/data:/data:ro']);
 });
 
 const requesting = (more: object) => ({ request: { profiles: [], hostname: '', ...more } });
@@ -260,23 +245,11 @@ test('a warning says that a volume starts empty without its subpath', () => {
   assert.match(notes(plan({ volumes: ['data:/a'] }, { hostVolumes: [{ Name }] })), /data starts empty/);
 });
 
-test('a build goes on without a missing secret, and a note names the keys that 0.4.0 ignored', () => {
+test('a build goes on without a missing secret', () => {
   const web = { image: undefined, build: { context: './data', secrets: ['gone', 'small'] } };
   const first = plan(web, mounting());
   assert.match(notes(first), /the build secret gone is left out/);
   assert.doesNotMatch(JSON.stringify(first.stack.builds.get('web')), /gone/);
-  assert.match(notes(first), /"build.secrets", which Serai 0\.4\.0 ignored, and restarts/);
-  assert.doesNotMatch(notes(plan(web, { ...mounting(), record: { Profiles: [] } })), /ignored/);
-});
-
-test('the warning about an uploaded secret lasts as long as its release', async () => {
-  const web = { secrets: ['small'] };
-  const older = plan(web, mounting('local/files/run_secrets_small:/run/secrets/small:ro'));
-  const { job } = plan(web);
-  const notesWith = (...Versions: object[]) =>
-    uploadedSecretNotes({ client: { value: async () => ({ Versions }) } } as never, job);
-  assert.match(String(await notesWith(job, older.job)), /unencrypted \/run\/secrets\/small/);
-  assert.deepEqual(await notesWith(job), []);
 });
 
 test('a tmpfs volume needs no Docker volume, unless the project has one', () => {

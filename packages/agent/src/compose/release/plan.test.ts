@@ -233,28 +233,23 @@ test('renaming a service says that the data of its own volumes stays behind', ()
   assert.ok(!plan({ redis }, before).findings.some(({ text }) => text.includes('stays behind')));
 });
 
-test('a project of 0.3.0 keeps restarting the services without "restart", except for its migrations', () => {
-  const services = {
+test('a service that 0.3.0 restarted by default is released only with a restart policy', () => {
+  const services = (restart?: string) => ({
     migrate: { image: 'a:1' },
-    web: { image: 'a:1', depends_on: { migrate: { condition: 'service_completed_successfully' } } },
-    seed: { image: 'a:1', restart: 'no' },
-  };
-  const restarted = ({ job }: ReleasePlan): string | undefined =>
-    job.TaskGroups?.flatMap(({ Name, Tasks }) => (Tasks?.[0]?.RestartPolicy?.Attempts ? Name : [])).join();
-  const converted = plan(services, { job: { Type: 'service', Meta: { compose_project: 'shop' } } });
-  assert.deepEqual(
-    converted.job.Meta,
-    { compose_project: 'shop', compose_volumes: 'host', compose_layout: 'group-per-service' },
-    'the CLI of 0.4.0 would drop any other key, which replaces all services',
-  );
-  assert.deepEqual(
-    [
-      plan(services),
-      converted,
-      plan(services, { ...after(converted), record: { RestartsByDefault: true } }),
-    ].map(restarted),
-    ['', 'web', 'web'],
-  );
+    web: { image: 'a:1', restart, depends_on: { migrate: { condition: 'service_completed_successfully' } } },
+  });
+  const refused = (now: object, inspection: object): string[] =>
+    plan(now, inspection).findings.flatMap(({ kind, text }) => (kind === 'error' ? text : []));
+  const { job } = plan(services('on-failure'));
+  const record = { RestartsByDefault: true };
+
+  for (const older of [{ job: { ...job, Meta: { compose_project: 'shop' } } }, { job, record }]) {
+    assert.match(refused(services(), older).join('\n'), /^web: .*"restart: on-failure".*restart: "no"$/);
+    for (const restart of ['no', 'on-failure'])
+      assert.deepEqual(refused({ ...services(restart), added: { image: 'a:1' } }, older), []);
+  }
+  assert.deepEqual(refused(services(), { job }), []);
+  assert.deepEqual(refused(services(), { job: plan(services('no')).job, record }), []);
 });
 
 test('a note says where a new directory goes, and the record then decides on every machine', () => {

@@ -14,7 +14,6 @@ import {
   pinnedHostOf,
   pinnedNodeOf,
   privilegeRequests,
-  projectMounts,
   restartsAllServices,
   tasksOf,
 } from '#model';
@@ -26,7 +25,7 @@ import { type ComposeJob, composeJobOf, securityRiskOf } from './converted-job.t
 import { dockerVolumesOf, forgottenVolumeNotes } from './data-mounts.ts';
 import { hasData, type ImageSources, isLatestTag, isPullRequested } from './image-sources.ts';
 import type { Inspection } from './inspect.ts';
-import { isLegacyReadOnlyBind, newBuildKeyNotes, strayVolumeNames } from './legacy.ts';
+import { isLegacyReadOnlyBind, strayVolumeNames } from './legacy.ts';
 import {
   privilegesLostByMigration,
   removedServiceNotes,
@@ -51,29 +50,22 @@ export interface ReleasePlan extends ComposeJob {
 }
 
 /** What the conversion of a release's files depends on, apart from the pushed content. */
-type ConversionInput = Inspection & Pick<ComposeProject, 'changedLegacyFiles' | 'stopsFirst'>;
+type ConversionInput = Inspection & Pick<ComposeProject, 'stopsFirst'>;
 /** A release's job, with all else that its conversion has found. */
 type ConvertedRelease = ComposeJob & Pick<ReleasePlan, 'stack'>;
 
 /**
  * Converts a release's Compose files to its job. Without `pushed`, the result lists the images and files to push.
- * Binary secrets that don't fit into the job's variable are uploaded as files. `changedLegacyFiles` names the services
- * whose files have changed since an earlier version of Serai uploaded them.
+ * Binary secrets that don't fit into the job's variable are uploaded as files.
  */
 export function convertRelease(
   inspection: ConversionInput,
   pushed: PushedContent = { images: new Map(), files: new Map() },
 ): ConvertedRelease {
-  const { changedLegacyFiles, stopsFirst } = inspection;
+  const { stopsFirst } = inspection;
   // A `-migrate` that fails returns to Docker Compose, not to an earlier release.
   const reverts = !inspection.isMigration;
-  const stack = convertWithinVariable({
-    ...optionsOf(inspection),
-    pushed,
-    changedLegacyFiles,
-    stopsFirst,
-    reverts,
-  });
+  const stack = convertWithinVariable({ ...optionsOf(inspection), pushed, stopsFirst, reverts });
   return { ...composeJobOf(stack, '.', inspection.namespace), stack };
 }
 
@@ -110,7 +102,6 @@ export function planRelease(
     ]),
     ...findingsOf('difference', [
       ...removedServiceNotes(previous?.Stop ? [] : tasksOf(previous), tasks),
-      ...newBuildKeyNotes(inspection, stack),
       ...notUpgraded.map(
         (task) =>
           `${task.Name}: has data, so it keeps the ${task.Config?.['image']} that it runs: upgrade it with -pull`,
@@ -206,7 +197,10 @@ function optionsOf(inspection: Inspection): ComposeProject {
     ingress: request.ingress ?? meta['compose_ingress'] !== 'false',
     // A project that runs from its `image` so far keeps doing so.
     prefersBuild: request.build ?? (job ? meta['compose_build'] === 'true' : !isMigration),
-    restartsByDefault: inspection.record?.RestartsByDefault || restartsAllServices(job),
+    // A one-off run changes no service's policy.
+    restartsByDefault:
+      request.selection?.keeps !== 'none' &&
+      (inspection.record?.RestartsByDefault || restartsAllServices(job)),
     node: isNodeChosen ? node.pin : (kept ?? node.pin),
     // Clients keep finding the ports of a migrated stack on this machine, also after later updates.
     portHost: isNodeChosen ? node.pin?.hostname : keptHost,
@@ -216,11 +210,6 @@ function optionsOf(inspection: Inspection): ComposeProject {
       strayVolumeNames(job),
     ),
     isRecreated: (name) => request.recreated?.length === 0 || Boolean(request.recreated?.includes(name)),
-    defaults: inspection.defaults,
-    usedVolumes: [
-      ...projectMounts(job).map(({ Source }) => Source),
-      ...(inspection.record?.SharedVolumes ?? []),
-    ],
     otherWriters: inspection.otherWriters,
     namespaceVolumes: inspection.namespaceVolumes,
     withoutVariable: inspection.isVariableDenied,

@@ -5,7 +5,6 @@ import type { Job, TaskGroup } from '@serai/api';
 import { AppError, UsageError } from '#base';
 import {
   bindingsOf,
-  composeDefaultsKey,
   findTaskGroup,
   isStoppedGroup,
   serviceNames,
@@ -77,15 +76,9 @@ export const releasedPart = ({ job, kept = [] }: ReleasePlan): Job => withoutGro
 /** Returns the job metadata for a release of some services. Throws if it changes, which would replace the others too. */
 function keptMeta(previous: Job, next: Job): Job['Meta'] {
   const changed = Object.keys({ ...previous.Meta, ...next.Meta }).find(
-    (key) =>
-      key !== 'compose_build' && key !== composeDefaultsKey && previous.Meta?.[key] !== next.Meta?.[key],
+    (key) => key !== 'compose_build' && previous.Meta?.[key] !== next.Meta?.[key],
   );
-  if (changed === undefined) {
-    // Selecting other defaults replaces nothing.
-    const { [composeDefaultsKey]: _, ...kept } = previous.Meta ?? {};
-    const defaults = next.Meta?.[composeDefaultsKey];
-    return { ...kept, ...(defaults && { [composeDefaultsKey]: defaults }) };
-  }
+  if (changed === undefined) return previous.Meta;
   throw new AppError(
     'conflict',
     `the setting ${changed} changes for all services: run "serai compose up" without naming any`,

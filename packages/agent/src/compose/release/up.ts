@@ -2,9 +2,9 @@
 // `compose up`: inspects a project, plans its release, checks that no data is at stake, builds, and applies the plan.
 
 import { allowListAttribute, routes, unlessStatus } from '@serai/api';
-import { type ComposeDefaults, tasksOf } from '#model';
+import { tasksOf } from '#model';
 import type { ComposeProject } from '../convert/convert.ts';
-import { type Finding, findingsOf, rankedFindings } from '../convert/findings.ts';
+import { checkNoErrors, type Finding, findingsOf, rankedFindings } from '../convert/findings.ts';
 import { localCertificatesNote } from '../convert/traefik.ts';
 import { readLocalDockerSettings } from '../docker/local-settings.ts';
 import { applyRelease, checkAdmission, type ReleaseOutcome } from './apply.ts';
@@ -15,7 +15,6 @@ import { checkSameProject, type UpRequest } from './existing-project.ts';
 import { checkDockerFirewall, hostSettingNotes } from './host-settings.ts';
 import { chooseImageSources, type ImageSources, isPullRequested } from './image-sources.ts';
 import { type Inspection, inspectProject } from './inspect.ts';
-import { changedLegacyUploads, uploadedSecretNotes } from './legacy-uploads.ts';
 import { localImages } from './local-images.ts';
 import { filesOmittedByMigration } from './migration-changes.ts';
 import { readableNodes } from './nodes.ts';
@@ -62,14 +61,11 @@ export async function draftRelease(session: UpSession, source: ComposeProject, r
   const found = await inspectProject(session, source, request);
   const converted = convertRelease(found);
   const first = planSelected(found, converted);
-  const imageSources = await imageSourcesOf(session, found, first);
-  const inspection = { ...found, imageSources, changedLegacyFiles: await changedLegacyUploads(first.stack) };
+  checkNoErrors(first.findings);
+  const inspection = { ...found, imageSources: await imageSourcesOf(session, found, first) };
   if (request.migrate && !inspection.isMigration)
     session.note('the project is already migrated, so this is an update');
-  const draft = planSelected(
-    inspection,
-    inspection.changedLegacyFiles.size > 0 ? convertRelease(inspection) : converted,
-  );
+  const draft = planSelected(inspection, converted);
 
   const findings = [...(await checkRelease(session, inspection, draft)), ...draft.findings];
   session.report(rankedFindings(await findingsForIngress(session, findings)));
@@ -99,7 +95,6 @@ export async function composeUp(
 ): Promise<{
   readonly plan: ReleasePlan;
   readonly outcome: ReleaseOutcome;
-  readonly defaults: ComposeDefaults;
 }> {
   const { inspection, pushed, plan } = await prepareRelease(session, source, request);
   const outcome = await applyRelease(session, inspection, plan);
@@ -112,15 +107,11 @@ export async function composeUp(
     stopsFirst.length > 0
       ? planSelected(inspection, convertRelease({ ...inspection, stopsFirst }, pushed))
       : plan;
-  if (stopFirstPlan.hcl === plan.hcl) return { plan, outcome, defaults: inspection.defaults };
+  if (stopFirstPlan.hcl === plan.hcl) return { plan, outcome };
   session.note(
     `${stopsFirst.join(', ')}: stops before it is replaced, since no node has capacity for a second instance`,
   );
-  return {
-    plan: stopFirstPlan,
-    outcome: await applyRelease(session, inspection, stopFirstPlan),
-    defaults: inspection.defaults,
-  };
+  return { plan: stopFirstPlan, outcome: await applyRelease(session, inspection, stopFirstPlan) };
 }
 
 /** Compares a plan with what Docker and other jobs do with the project's data. Throws if any could be lost. */
@@ -145,9 +136,7 @@ async function checkRelease(
   const risks = [
     ...filesOmittedByMigration(migrated, 1 + (inspection.source.overrides?.length ?? 0)),
     ...(await checkProjectData(session, inspection, { stack, job })),
-    ...(inspection.job
-      ? await uploadedSecretNotes(session, job)
-      : await renamedProjectNotes(session, job.ID, volumes)),
+    ...(inspection.job ? [] : await renamedProjectNotes(session, job.ID, volumes)),
     ...(local ? await checkWritableLayers(migrated, tasksOf(job), (each) => local.writtenPaths(each)) : []),
   ];
   const notes = settings ? hostSettingNotes(groups, settings, stack.environments) : [];

@@ -7,7 +7,6 @@ import { AppError, localPlatform } from '#base';
 import { filesId, listFiles, type PackedEntry, type PushResult } from '#images';
 import { mountModeKey, parsePushedReference, pushedReference, shortDigest } from '#model';
 import type { Upload } from '../convert/service-context.ts';
-import { isUploadWithoutOwners } from './legacy.ts';
 
 /** Gives an entry its owner and mode. Outside Linux, Docker lets every container use it, so the service's user gets it. */
 export function withOwner(
@@ -91,11 +90,7 @@ export async function listUpload(
       .slice(0, upload.isOwnerOnly ? 1 : undefined)
       .map((entry) => withOwner(entry, upload));
     const suffix = `-${shortDigest(await filesId(entries.map(comparable)))}`;
-    const before = parsePushedReference(earlier ?? '');
-    const isSame =
-      before && isUploadWithoutOwners(before.name)
-        ? before.id === (await filesId(plain))
-        : before?.name.endsWith(suffix);
+    const isSame = parsePushedReference(earlier ?? '')?.name.endsWith(suffix);
     return { entries, suffix, kept: isSame ? earlier : undefined };
   } catch (cause) {
     if (!isSeed) throw cause;

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// Recognizes the jobs, volumes and files of Compose projects that Serai 0.3.0 to 0.5.0 created. Pure.
+// Recognizes the jobs, volumes and files of Compose projects that Serai 0.3.0 to 0.6.0 created. Pure.
 
 import type { Job } from '@serai/api';
+import { AppError } from '#base';
+import { isComposeJob } from '../healthcheck.ts';
+
 /** Why a command can't address a single service of a job with shared groups. */
 export const sharedGroupsProblem =
   'the project is from Serai 0.3.0: convert it with "serai compose up" first';
@@ -32,3 +35,26 @@ export const legacyFilesDirectory = 'local/files';
  * login.
  */
 export const impossibleHash = `:{SHA}${'A'.repeat(27)}=`;
+
+/** The key of a job's metadata in which the CLI of Serai 0.6.0 sends its `SERAI_COMPOSE_DEFAULTS`. */
+export const composeDefaultsKey = 'compose_defaults';
+
+/** @throws AppError `invalid` unless a setting for the Compose defaults of a release selects today's behavior */
+export function checkComposeDefaults(setting: string, value: string | null | undefined): void {
+  if (!value || value === '0.5.0') return;
+  const lines = [
+    `${setting} is ${JSON.stringify(value)}, but Compose defaults can no longer be selected: remove it. To keep what Serai 0.4.0 did:`,
+    'for "up -d" to return at once, pass -wait=false',
+    'for "run" to leave piped input unread, pass -interactive=false',
+    `to tolerate an image's failing HEALTHCHECK, set "healthcheck: { disable: true }"`,
+    'for mounted files to be a copy, add ":ro"',
+    'for a new volume to be the project\'s own, remove its "name"',
+  ];
+  throw new AppError('invalid', lines.join('\n  * '));
+}
+
+/** Returns a job without the metadata that selects Compose defaults, whose removal would otherwise replace its tasks. */
+export function withoutComposeDefaults(job: Job): Job {
+  const { [composeDefaultsKey]: selected, ...Meta } = job.Meta ?? {};
+  return selected !== undefined && isComposeJob(job) ? { ...job, Meta } : job;
+}

@@ -6,13 +6,17 @@ import { AppError, runCooperatively, runToCompletion, type SlicedWork } from '#b
 import { withMeshDefaults } from '#mesh';
 import {
   canonicalizeInSlices,
+  checkComposeDefaults,
   checkJobSize,
+  composeDefaultsKey,
   formatErrors,
   groupCountError,
+  isComposeJob,
   type JobValidation,
   withConsulIdentities,
   withCreatedVolumes,
   withImpliedConstraints,
+  withoutComposeDefaults,
   withPinnedImages,
 } from '#model';
 import { findImage, type StateReader } from '#state';
@@ -129,7 +133,12 @@ export async function withJobDefaults(
   );
   const state = context.store.snapshot();
   const pinned = withPinnedImages(job, (reference) => findImage(state, job.Namespace, reference));
-  const filled = withProjectValues(state, withCreatedVolumes(pinned));
+  if (isComposeJob(job))
+    checkComposeDefaults(
+      `SERAI_COMPOSE_DEFAULTS (meta.${composeDefaultsKey})`,
+      job.Meta?.[composeDefaultsKey],
+    );
+  const filled = withProjectValues(state, withCreatedVolumes(withoutComposeDefaults(pinned)));
   const complete = withImpliedConstraints({
     ...withVaultLogins(
       context,

@@ -109,7 +109,7 @@ async function setConfiguration(
   if (!['', 'binpack', 'spread'].includes(algorithm)) {
     throw new AppError('invalid', `invalid scheduler algorithm: ${algorithm}: use binpack or spread`);
   }
-  checkComposeDefaults('the Compose defaults', args.Config.ComposeDefaults ?? '');
+  checkComposeDefaults('-compose-defaults', args.Config.ComposeDefaults);
   const config = { ...args.Config, SchedulerAlgorithm: algorithm === '' ? 'binpack' : algorithm };
   const check = args.CAS ? { checkIndex: args.Config.ModifyIndex } : {};
   const { index, result } = await context.writes.write('scheduler configuration', (tx) =>

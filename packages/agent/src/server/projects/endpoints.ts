@@ -71,10 +71,7 @@ const statusInputs = (context: ProjectContext, state: StateSnapshot): StatusInpu
 export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
   const { store, keyring } = context;
   return [
-    endpoint(Project_Defaults, () => ({
-      ...queryMetaAt(store.index),
-      ComposeDefaults: store.snapshot().schedulerConfig().ComposeDefaults ?? '',
-    })),
+    endpoint(Project_Defaults, () => ({ ...queryMetaAt(store.index), ComposeDefaults: '' })),
     endpoint(Project_List, (_, { guard }) => {
       const state = store.snapshot();
       const isListed = guard.listFilter();

@@ -51,7 +51,6 @@ test('two projects that write to one volume get a warning and an issue, unless o
   };
   const job = mounting('name.pg', 'shared.pg');
   assert.doesNotMatch(await release(job), /also writes/);
-  assert.deepEqual((await project.get()).SharedVolumes, ['default/shared.pg']);
 
   await cluster.run({ ...job, ID: 'blog', Name: 'blog' });
   await project.idle();
@@ -82,7 +81,10 @@ test('a service on a seeded volume can be scaled, a direct registration cannot t
     await project.ends(cluster.call(Project_Scale, { JobID: 'shop', Counts: { web: 3 } })),
     /share its writable files/,
   );
-  await assert.rejects(cluster.call(Job_Register, { Job: mockProjectJob('two') }), /release the project with "compose up"/);
+  await assert.rejects(
+    cluster.call(Job_Register, { Job: mockProjectJob('two') }),
+    /release the project with "compose up"/,
+  );
   assert.match(
     await project.ends(cluster.call(Project_Rollback, { JobID: 'shop', Release: 1 })),
     /web has its data for \/data/,

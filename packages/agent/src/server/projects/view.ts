@@ -15,12 +15,10 @@ import {
   type TaskGroup,
 } from '@serai/api';
 import {
-  composeDefaults,
   hasFinished,
   inProjectTerms,
   isScheduledGroup,
   isServerTerminal,
-  isSharedVolume,
   isStoppedGroup,
   itemUses,
   projectMounts,
@@ -177,7 +175,6 @@ export function projectView(state: StateReader, project: ProjectRow, viewInputs:
       ),
     })),
     OwnVolumes: ownVolumes(project, job).filter((name) => !otherJobUsingVolume(state, job, name)),
-    SharedVolumes: ownVolumes(project, job).filter(isSharedVolume),
     Places: knownServices(project, job).map(({ Service, Host, NodeID, Paths, AnonymousVolumes = null }) => ({
       Service,
       Host,
@@ -186,7 +183,6 @@ export function projectView(state: StateReader, project: ProjectRow, viewInputs:
       AnonymousVolumes,
     })),
     RestartsByDefault: project.RestartsByDefault === true,
-    IsAdopted: !composeDefaults(state.schedulerConfig().ComposeDefaults, project).detachWaits,
     VariablePath: projectVariablePath(job.ID),
     ...environmentOf(job, project, viewInputs),
     Profiles: inputs?.Profiles ?? null,

@@ -2,12 +2,18 @@
 // Migrations of Compose projects.
 
 import type { Job } from '@serai/api';
-import { isProjectJob, unversionedKey } from '#model';
+import {
+  containerChecksOf,
+  groupRelease,
+  isProjectJob,
+  unversionedKey,
+  withoutComposeDefaults,
+} from '#model';
 import { findProject } from '../operations/project/history.ts';
 import type { StateReader } from '../reader.ts';
 import { jobKey } from '../tables/keys.ts';
 import type { Tx } from '../tx.ts';
-import { type Migration, rowWrites } from './migration.ts';
+import { jobWrites, type Migration, rowWrites } from './migration.ts';
 
 /** The CLI of Serai 0.4.0 listed the variables with a value in the first line of a job version's source. */
 const variablesComment = /^# Compose variables with a value: (.*)/;
@@ -60,4 +66,64 @@ export const projectRecords: Migration = {
       storeRecord,
     ),
   ],
+};
+
+/** Matches the line of a converted job file in which the CLI of Serai 0.6.0 selects defaults. */
+const defaultsLine = /^ +compose_defaults += "0\.[45]\.0"\n/m;
+
+const selectsDefaults = (job: Job): boolean => withoutComposeDefaults(job) !== job;
+
+/** Removes the Compose defaults of Serai 0.6.0 everywhere. Metadata that one job version kept would restart its tasks. */
+export const composeDefaults: Migration = {
+  name: 'Compose defaults',
+  version: 2,
+  pending: (state) => [
+    ...jobWrites(state, selectsDefaults, withoutComposeDefaults),
+    ...rowWrites(
+      state,
+      'releaseDrafts',
+      (row) => selectsDefaults(row.Job),
+      (tx, row) => {
+        const Options = { ...row.Options, Source: row.Options.Source?.replace(defaultsLine, '') ?? '' };
+        tx.put('releaseDrafts', { ...row, Job: withoutComposeDefaults(row.Job), Options });
+      },
+    ),
+    ...rowWrites(
+      state,
+      'jobSubmissions',
+      (row) => defaultsLine.test(row.Source) && isProjectJob(state.job(row.Namespace, row.JobID)),
+      (tx, row) => tx.put('jobSubmissions', { ...row, Source: row.Source.replace(defaultsLine, '') }),
+    ),
+    ...rowWrites(
+      state,
+      'schedulerConfig',
+      (row) => row.ComposeDefaults === '0.4.0',
+      (tx, { ComposeDefaults: _, ...row }) => tx.put('schedulerConfig', row),
+    ),
+  ],
+};
+
+const lacksStartTimes = (job: Job): boolean =>
+  isProjectJob(job) &&
+  Boolean(job.Release && job.TaskGroups?.some(({ Name }) => groupRelease(job, Name)?.StartsInTime == null));
+
+/** Serai 0.5.0 let no late instance of its own projects become healthy. Of other projects, nothing is known. */
+function withStartTimes(state: StateReader, job: Job): Job {
+  if (!job.Release) return job;
+  const healthy = state
+    .allocsByJob(job.Namespace, job.ID)
+    .filter((alloc) => alloc.DeploymentStatus?.Healthy && containerChecksOf(alloc).length > 0);
+  const Groups = { ...job.Release.Groups };
+  for (const { Name } of job.TaskGroups ?? []) {
+    const inferred = job.Release.ChecksImages === true && healthy.some(({ TaskGroup }) => TaskGroup === Name);
+    Groups[Name] = { ...Groups[Name], StartsInTime: Groups[Name]?.StartsInTime ?? inferred };
+  }
+  return { ...job, Release: { ...job.Release, Groups } };
+}
+
+/** Stores `StartsInTime` for each service. */
+export const startTimes: Migration = {
+  name: 'start times of Compose services',
+  version: 2,
+  pending: (state) => jobWrites(state, lacksStartTimes, (job) => withStartTimes(state, job)),
 };

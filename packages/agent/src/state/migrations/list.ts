@@ -5,7 +5,7 @@ import type { StateReader } from '../reader.ts';
 import { currentSchemaVersion, firstSchemaVersion, schemaKey } from '../tables/schema.ts';
 import type { Tx } from '../tx.ts';
 import { backupHistory } from './backup-history.ts';
-import { projectRecords } from './compose-projects.ts';
+import { composeDefaults, projectRecords, startTimes } from './compose-projects.ts';
 import type { Migration } from './migration.ts';
 import { oneOffJobs } from './one-off-jobs.ts';
 import { serviceNameClaims } from './service-name-claims.ts';
@@ -17,6 +17,8 @@ const migrations: readonly Migration[] = [
   backupHistory,
   serviceNameClaims,
   oneOffJobs,
+  composeDefaults,
+  startTimes,
   projectRecords,
 ];
 

@@ -21,24 +21,16 @@ export function setSchedulerConfig(
   if (existing?.ModifyIndex === tx.index) tx.defer();
   if (options.checkIndex !== undefined && (existing?.ModifyIndex ?? 0) !== options.checkIndex) return false;
   // Nomad's clients don't know these settings, and would reset them.
-  const {
-    ConfineTenants: confines,
-    ConfineNetwork: network,
-    AutoRebalance: rebalances,
-    ComposeDefaults: defaults,
-    ...rest
-  } = config;
+  const { ConfineTenants: confines, ConfineNetwork: network, AutoRebalance: rebalances, ...rest } = config;
   const ConfineTenants = confines ?? existing?.ConfineTenants;
   const isFirst = typeof confines === 'boolean' && typeof existing?.ConfineTenants !== 'boolean';
   const ConfineNetwork = network ?? existing?.ConfineNetwork ?? (isFirst || undefined);
   const AutoRebalance = rebalances ?? existing?.AutoRebalance;
-  const ComposeDefaults = defaults ?? existing?.ComposeDefaults;
   tx.put('schedulerConfig', {
     ...rest,
     ...(typeof ConfineTenants === 'boolean' && { ConfineTenants }),
     ...(typeof ConfineNetwork === 'boolean' && { ConfineNetwork }),
     ...(AutoRebalance && { AutoRebalance }),
-    ...(ComposeDefaults && { ComposeDefaults }),
     CreateIndex: existing?.CreateIndex ?? tx.index,
     ModifyIndex: tx.index,
   });

@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
 import { skipUnlessNightly } from '#testing';
+import { lastRelease, oldProgram } from '../../released/old-program.ts';
 import { ArchivedMachine } from '../../released/stored/machine.ts';
 import { type Recipe, recipes } from '../../released/stored/recipes.ts';
 import { archivePath } from '../../released/stored/state.ts';
@@ -12,6 +13,7 @@ import {
   backups,
   blog,
   listRunning,
+  olderDefaults,
   shop,
   site,
   untilWhole,
@@ -20,16 +22,40 @@ import {
 import { holds } from './stage/mesh.ts';
 import { skipWithoutTutorialMachines } from './stage/tutorial.ts';
 
-/** Releases each project from its files, after the edits that keep what an earlier release did by default. */
-const nextReleases = new Map<Workload, string>([
-  [blog, `cd blog; sed -i 's/^  worker:$/&\\n    restart: on-failure/' compose.yaml; serai compose up`],
+/** How each project is released from its files: the edit that keeps what an earlier release did by default, and its advice. */
+const nextReleases = new Map<Workload, { directory: string; edit: string; advice: RegExp }>([
+  [
+    blog,
+    {
+      directory: 'blog',
+      edit: `sed -i 's/^  worker:$/&\\n    restart: on-failure/' compose.yaml`,
+      advice: /\* worker: has been restarted after a crash.*add "restart: on-failure"/,
+    },
+  ],
   [
     shop,
-    `cd shop; sed -i 's/^PASSWORD=.*/PASSWORD=edited-canary/' .env
-    serai volume status -type=host | grep -q site || sed -i 's#:/site"#:/site:ro"#' compose.yaml
-    serai compose up`,
+    {
+      directory: 'shop',
+      edit: `serai volume status -type=host | grep -q site || sed -i 's#:/site"#:/site:ro"#' compose.yaml`,
+      advice: /\* web: \.\/site has been a read-only copy.*add ":ro"/,
+    },
   ],
 ]);
+
+/** The archives whose project is refused without its edit. */
+const needEdits = ['0.3.0/running.tar.gz', '0.4.0/running.tar.gz', '0.6.0/adopted.tar.gz'];
+
+/** Releases the unchanged projects of the last release, with today's CLI and with its own. */
+async function releaseUnchanged(machine: ArchivedMachine): Promise<void> {
+  const preview = 'cd shop; export PORTS=803; serai compose up -p preview';
+  await machine.shell('cd shop; serai compose up');
+  await assert.rejects(machine.shell(preview), /site has been a read-only copy/);
+  await machine.shell(`sed 's#:/site"#:/site:ro"#' shop/compose.yaml >shop/ro.yaml; ${preview} -f ro.yaml`);
+
+  const old = `cd shop; ${oldProgram(lastRelease)} compose up`;
+  await machine.shell(`export SERAI_COMPOSE_DEFAULTS=0.5.0; ${old}`);
+  await assert.rejects(machine.shell(`export SERAI_COMPOSE_DEFAULTS=0.4.0; ${old}`), /pass -wait=false/);
+}
 
 async function openMachine(t: TestContext, archive: string, workloads: readonly Workload[]): Promise<void> {
   const machine = await ArchivedMachine.boot(t, archivePath(archive));
@@ -50,12 +76,22 @@ async function openMachine(t: TestContext, archive: string, workloads: readonly 
     await assert.rejects(machine.shell('serai var get later'), /not found/i);
     await untilSameAllocations();
 
+    if (workloads.includes(olderDefaults)) {
+      await releaseUnchanged(machine);
+      await untilSameAllocations();
+    }
+
     // In CI, the restore of the cluster covers the volume's backup.
     if (workloads.includes(backups) && !skipUnlessNightly())
       await keepsData(`echo damaged >$(grep -l shop--data-canary /var/lib/serai/host_volumes/*/file)
         serai volume restore -yes shop--data`);
 
-    for (const [project, script] of nextReleases) if (workloads.includes(project)) await keepsData(script);
+    for (const [project, { directory, edit, advice }] of nextReleases) {
+      if (!workloads.includes(project)) continue;
+      const enter = `cd ${directory}; echo PASSWORD=edited-canary >>.env`;
+      if (needEdits.includes(archive)) await assert.rejects(machine.shell(`${enter}; serai compose up`), advice);
+      await keepsData(`${enter}; ${edit}; serai compose up`);
+    }
   });
 }
 

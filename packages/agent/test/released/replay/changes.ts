@@ -16,4 +16,8 @@ export const changes: readonly { readonly pattern: RegExp; readonly reason: stri
     pattern: /^= job run -output -namespace=staging -: exits with 1, not 0: .* contradicts/,
     reason: "A flag that contradicts the job file could replace another namespace's job.",
   },
+  {
+    pattern: /^operator scheduler get-config: no longer prints Compose Defaults$/,
+    reason: 'All Compose projects have the same defaults.',
+  },
 ];

@@ -4,4 +4,9 @@
 import type { Outcome } from './scripts.ts';
 
 /** Today's outcome and the reason for it, by script. */
-export const differences: Readonly<Record<string, { readonly today: Outcome; readonly reason: string }>> = {};
+export const differences: Readonly<Record<string, { readonly today: Outcome; readonly reason: string }>> = {
+  'deploy-evaluation-id': {
+    today: ['exit 1'],
+    reason: "`compose up -d` prints its operation's ID. The evaluation's was never documented.",
+  },
+};

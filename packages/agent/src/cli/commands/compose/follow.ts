@@ -24,20 +24,10 @@ interface ProjectChange {
   readonly waitSeconds?: number | undefined;
   /** Whether a stored change that only waits for capacity counts as a success. */
   readonly mayLackCapacity?: boolean | undefined;
-  /** Whether the evaluation's ID is printed, which scripts read from a detached command. */
-  readonly showsEvaluation?: boolean | undefined;
 }
 
 /** Whether a rollout has reached its last step, which follows storing the job. */
 const hasStoredJob = ({ Position, Steps }: Operation): boolean => Position >= (Steps?.length ?? 0) - 1;
-
-async function evaluationLine({ client }: Api, { id, operation }: ProjectChange): Promise<string> {
-  const evals = await client.value(routes.jobs.evaluations, { params: { id } });
-  const own = evals?.find(
-    ({ TriggeredBy, CreateIndex }) => TriggeredBy === 'job-register' && CreateIndex > operation.ModifyIndex,
-  );
-  return `Evaluation ID: ${own?.ID ?? ''}`;
-}
 
 /** Returns a function that prints the problems and output of a job's unhealthy tasks since an index, each only once. */
 function taskReporter(api: Api, id: string, display: ProgressDisplay, signal: AbortSignal) {
@@ -97,7 +87,6 @@ export async function awaitProject(
 ): Promise<number> {
   const { id, operation, verb } = change;
   const ended = isOperationOpen(operation) ? await followProject(context, api, change) : operation;
-  if (change.showsEvaluation && hasStoredJob(ended)) context.ui.output(await evaluationLine(api, change));
 
   if (ended.Status === 'succeeded' || (ended.Status === 'failed' && ended.Cause === 'others-unhealthy')) {
     await change.onSuccess?.();
@@ -149,8 +138,7 @@ export async function detachFromProject(
   if (now.Error !== '' && now.Cause !== 'others-unhealthy') return await awaitProject(context, api, change);
 
   for (const { Text, IsWarning } of now.Log ?? []) context.ui[IsWarning ? 'warn' : 'output'](`    ${Text}`);
-  if (hasStoredJob(now))
-    context.ui.output(`==> Registered job "${id}"\n${await evaluationLine(api, change)}`);
+  if (hasStoredJob(now)) context.ui.output(`==> Registered job "${id}"`);
   else context.ui.output(`==> The ${now.Description} is waiting for ${now.WaitingFor}`);
   if (now.Advice) context.ui.warn(now.Advice);
   context.ui.warn(

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { FakeTerminal } from '#testing';
 import { NoSessionError } from '../../exec/attach.ts';
-import { leavesInput, runWithInput } from './run-input.ts';
+import { runWithInput } from './run-input.ts';
 
 test('a run does without a session only if it is given no input', async ({ signal }) => {
   let nowMs = 0;
@@ -29,17 +29,4 @@ test('a run does without a session only if it is given no input', async ({ signa
     run(slow, () => once(slow.end('dump'), 'end')),
     /did not get its input/,
   );
-});
-
-test('only a project of 0.4.0 leaves piped input unread, with a warning, unless it is asked for', async () => {
-  for (const [stdinIsPiped, isAsked, isOld, expected] of [
-    [true, false, true, true],
-    [true, true, true, false],
-    [true, false, false, false],
-    [false, false, true, false],
-  ] as const) {
-    const ui = new FakeTerminal();
-    const leaves = await leavesInput({ ui, stdinIsPiped }, { isAsked, readsPipe: async () => !isOld });
-    assert.deepEqual([leaves, /gets no input/.test(ui.all)], [expected, expected]);
-  }
 });

@@ -49,15 +49,3 @@ export async function runWithInput(
   checkNoInput(`the command exited with code ${code}, but did not get its input`);
   return code;
 }
-
-/** Whether a run leaves piped input unread, as Serai 0.4.0 did. It may belong to a `while read` loop around the command. */
-export async function leavesInput(
-  { ui, stdinIsPiped }: Pick<CommandContext, 'ui' | 'stdinIsPiped'>,
-  { isAsked, readsPipe }: { readonly isAsked: boolean; readonly readsPipe: () => Promise<boolean> },
-): Promise<boolean> {
-  if (!stdinIsPiped || isAsked || (await readsPipe())) return false;
-  ui.warn(
-    'The command gets no input, because its project has the defaults of Serai 0.4.0: pass -interactive to send it, or -interactive=false to hide this warning.',
-  );
-  return true;
-}

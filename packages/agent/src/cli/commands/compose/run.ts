@@ -2,7 +2,8 @@
 
 import { routes, type ServiceRun, type Static } from '@serai/api';
 import { UsageError } from '#base';
-import { commandWords, findComposeDefaults, isCutCommand } from '#compose';
+import { commandWords, isCutCommand } from '#compose';
+import { checkComposeDefaults } from '#model';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import { attachToRun, NoSessionError } from '../../exec/attach.ts';
@@ -13,13 +14,12 @@ import { containerFlags } from './instances.ts';
 import {
   composeEnvPairs,
   composeGlobalFlags,
-  composeSession,
   ignoredSwitch,
   pullFlag,
   selectedComposeNames,
   withOutputOnStderr,
 } from './project.ts';
-import { leavesInput, runWithInput } from './run-input.ts';
+import { runWithInput } from './run-input.ts';
 import { prepareRun } from './run-source.ts';
 
 const { env, entrypoint, detach } = runTask.flags;
@@ -31,7 +31,6 @@ export const command = defineCommand({
 Runs a command once in a new container of a service, connected to this terminal. Services that it depends on are started
 first. It has the image, environment, networks and volumes of the current release. It is taken from the files instead if
 it is in no release, or if "compose build" or "compose pull" has run in this directory since its release.
-With the Compose defaults of Serai 0.4.0, it reads piped input only with -interactive.
 
 Exits with the command's exit code, or with 125 if it could not be run or followed.`,
   flags: {
@@ -68,6 +67,7 @@ Exits with the command's exit code, or with 125 if it could not be run or follow
   run: async (context, flags, args): Promise<number> => {
     const [service, ...words] = args;
     if (service === undefined) throw new UsageError('this command takes a service, and optionally a command');
+    checkComposeDefaults('SERAI_COMPOSE_DEFAULTS', context.env['SERAI_COMPOSE_DEFAULTS']);
     const { terminal = processTerminal() } = context;
     const { job: id } = await selectedComposeNames(context, flags);
     const api = connect(context, flags);
@@ -77,10 +77,7 @@ Exits with the command's exit code, or with 125 if it could not be run or follow
       id,
       service,
     });
-    const readsPipe = async (): Promise<boolean> =>
-      (await findComposeDefaults(composeSession(api, context), id)).readsPipe;
-    const attaches = wanted.Attach && !(await leavesInput(context, { isAsked: flags.has('i'), readsPipe }));
-    const Run = { ...wanted, Attach: attaches, Pull: pulls };
+    const Run = { ...wanted, Pull: pulls };
 
     const attach = async (allocId: string): ReturnType<typeof attachToRun> => {
       const path = routes.client.allocContainer.path.replace(':id', allocId);

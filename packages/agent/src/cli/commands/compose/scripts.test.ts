@@ -5,13 +5,14 @@ import { type TestContext, test } from 'node:test';
 import {
   Allocations_Signal,
   ClientAllocations_PullImage,
+  Job_Register,
   make,
   Node_UpdateStatus,
   Operator_SchedulerSetConfiguration,
-  Project_Get,
+  Project_Release,
 } from '@serai/api';
 import { groupRelease } from '#model';
-import { jobKey } from '#state';
+import { jobVersionOf } from '#state';
 import {
   FakeRpc,
   FakeTerminal,
@@ -26,11 +27,12 @@ import { parseFlags } from '../../flags.ts';
 import { kill, rm, start } from './control.ts';
 import { command as down } from './down.ts';
 import { pull } from './images.ts';
+import { command as run } from './run.ts';
 import { command as scale } from './scale.ts';
 import { command as up } from './up.ts';
 import { command as version } from './version.ts';
 
-const commands = { up, pull, kill, rm, start, down, scale, version };
+const commands = { up, pull, kill, rm, start, down, run, scale, version };
 
 async function scene(t: TestContext, keys = '') {
   const cluster = await TestCluster.start(t);
@@ -130,53 +132,69 @@ test('up --scale names a second writer of a volume, also before the first releas
   assert.doesNotMatch(await compose('up --dry-run --scale web=1'), /same volume/);
 });
 
-test('up -d does not wait for the release of a project of 0.4.0, unless it is told to', async (t) => {
+test('up -d prints the ID of its operation, whether or not it waits', async (t) => {
   const { cluster, compose } = await scene(t);
-  assert.match(await compose('up -d'), /^0 .*Released/s);
-  await cluster.server.context.writes.write('as 0.4.0 left it', (tx) =>
-    tx.delete('projects', jobKey('default', 'shop')),
-  );
-  assert.match(await compose('up -d --wait', '2'), /^0 .*Released/s);
-  assert.match(await compose('up -d', '3', '0.5.0'), /^0 .*Released/s);
-  assert.equal(cluster.job('shop').Release?.ChecksImages, true);
-  assert.match(await compose('up -d', '4'), /^0 .*not known yet/s);
+  for (const [line, tag, end] of [
+    ['up -d', '1', /Released/],
+    ['up -d -wait=false', '2', /not known yet/],
+  ] as const) {
+    const output = await compose(line, tag);
+    const [, id = ''] = /^(?:0 )?Operation ID: (\S+)$/m.exec(output) ?? [];
+    assert.equal(cluster.state.get('operations', id)?.Kind, 'project-release');
+    assert.match(output, end);
+  }
 });
 
-test('up -d prints the ID of its evaluation also when it waits', async (t) => {
+test('the defaults of 0.4.0 are refused with the upgrade steps, and those of 0.5.0 change nothing', async (t) => {
   const { cluster, compose } = await scene(t);
-  const [, id] = /^Evaluation ID: (\S+)\n.*Released/ms.exec(await compose('up -d')) ?? [];
-  const own = cluster.state.evalsByJob('default', 'shop').find(({ ID }) => ID === id);
-  assert.equal(own?.TriggeredBy, 'job-register');
-});
+  const steps = /can no longer be selected.*-wait=false.*-interactive=false.*disable: true.*:ro.*"name"/s;
+  assert.match(await compose('up', '1', '0.4.0'), steps);
+  assert.match(await compose('run web', '1', '0.4.0'), steps);
+  assert.equal(cluster.state.job('default', 'shop'), undefined);
+  assert.match(await compose('up'), /^0 /);
+  assert.match(await compose('up', '1', '0.5.0'), /^0 .*Nothing has changed/s);
 
-test("the variable selects defaults before the cluster's setting, and switching restarts nothing", async (t) => {
-  const { cluster, compose } = await scene(t);
-  const configure = (ComposeDefaults: string | null) =>
+  const configure = (ComposeDefaults: string) =>
     cluster.call(Operator_SchedulerSetConfiguration, {
       Config: { ...cluster.state.schedulerConfig(), ComposeDefaults },
     });
-  const checksImages = () => cluster.job('shop').Release?.ChecksImages === true;
-  const isAdopted = async () => (await cluster.call(Project_Get, { JobID: 'shop' })).Project?.IsAdopted;
-  const instances = () => cluster.live('shop').map(({ ID }) => ID);
-  await assert.rejects(configure('0.4'), /must be 0.4.0, 0.5.0 or empty/);
-  assert.match(await compose('up', '1', 'old'), /^1 SERAI_COMPOSE_DEFAULTS must be/);
+  await assert.rejects(configure('0.4.0'), steps);
+  for (const value of ['0.5.0', '']) await configure(value);
 
-  await configure('0.4.0');
-  // A client that doesn't know the setting keeps it.
-  await configure(null);
-  assert.match(await compose('up -d'), /^0 .*not known yet/s);
+  // As the CLI of 0.6.0 sends its variable.
+  const job = cluster.job('shop');
+  const selecting = (compose_defaults: string) => ({
+    Job: { ...job, Meta: { ...job.Meta, compose_defaults } },
+  });
+  for (const method of [Job_Register, Project_Release]) {
+    await assert.rejects(cluster.call(method, selecting('0.4.0')), steps);
+    await cluster.call(method, selecting('0.5.0'));
+    await cluster.advance(5_000);
+  }
+  assert.deepEqual([cluster.job('shop').Version, cluster.job('shop').Meta], [job.Version, job.Meta]);
+});
+
+test("a release that tolerated its image's failing check does so when it is scaled or rolled back to", async (t) => {
+  const { cluster, node, compose } = await scene(t);
+  const checksImages = () => cluster.job('shop').Release?.ChecksImages;
   assert.match(await compose('up'), /^0 /);
-  assert.deepEqual([checksImages(), await isAdopted()], [false, true]);
+  assert.equal(checksImages(), true);
+  await cluster.server.context.writes.write('as 0.4.0 left it', (tx) => {
+    const { Release, ...rest } = cluster.job('shop');
+    const job = { ...rest, Release: { StartVersion: 0, Groups: Release?.Groups ?? {} } };
+    tx.put('jobs', job);
+    tx.put('jobVersions', jobVersionOf(job, { stable: true, tag: null }));
+  });
 
-  const before = instances();
-  assert.match(await compose('up -d', '1', '0.5.0'), /^0 .*Released/s);
-  assert.deepEqual([checksImages(), instances()], [true, before]);
-
-  await configure('');
-  assert.match(await compose('up', '1', '0.4.0'), /^0 /);
-  assert.match(await compose('rm -f -s'), /^0 /);
-  assert.match(await compose('start'), /^0 /);
-  assert.deepEqual([checksImages(), await isAdopted()], [false, false]);
+  assert.match(await compose('scale web=2'), /^0 /);
+  assert.equal(checksImages(), false);
+  node.outcome = ({ Job }) =>
+    Job?.Release?.ChecksImages ? { status: 'running', healthy: false } : healthyOutcome;
+  assert.match(await compose('up', '2'), /^1 /);
+  assert.equal(checksImages(), false);
+  node.outcome = () => healthyOutcome;
+  assert.match(await compose('up', '3'), /^0 /);
+  assert.equal(checksImages(), true);
 });
 
 test('a release shows a failing check, and may fail early only if the service last started in time', async (t) => {
@@ -197,13 +215,6 @@ test('a release shows a failing check, and may fail early only if the service la
   assert.deepEqual(results, [false, true, true, false]);
 });
 
-test('a release of one service may select other defaults', async (t) => {
-  const { cluster, compose } = await scene(t, '}, mail: { image: "mail:1", network_mode: none');
-  assert.match(await compose('up'), /^0 /);
-  assert.match(await compose('up web', '2', '0.4.0'), /^0 /);
-  assert.equal(cluster.job('shop').Release?.ChecksImages, undefined);
-});
-
 test('the start of a stopped project has its whole deadline', async (t) => {
   const { cluster, node, compose } = await scene(t);
   node.outcome = () => ({ ...healthyOutcome, check: { Status: 'passing', InTime: true } });
@@ -212,22 +223,6 @@ test('the start of a stopped project has its whole deadline', async (t) => {
   assert.match(await compose('up'), /^0 /);
   assert.equal(groupRelease(cluster.job('shop'), 'web')?.StartsInTime, false);
 });
-
-for (const [release, rules, expected] of [
-  ['0.4.0', {}, false],
-  ['0.5.0', { ChecksImages: true }, true],
-] as const)
-  test(`a healthy instance from ${release} ${expected ? 'has started in time' : 'may be slow to start'}`, async (t) => {
-    const { cluster, node, compose } = await scene(t);
-    node.outcome = () => ({ ...healthyOutcome, check: { Status: 'passing' } });
-    assert.match(await compose('up'), /^0 /);
-    await cluster.server.context.writes.write('as that release left it', (tx) =>
-      tx.put('jobs', { ...cluster.job('shop'), Release: { StartVersion: 0, Groups: {}, ...rules } }),
-    );
-
-    assert.match(await compose('up', '2'), /^0 /);
-    assert.equal(groupRelease(cluster.job('shop'), 'web')?.StartsInTime, expected);
-  });
 
 test("another service's missing image does not stop a named release", async (t) => {
   const { cluster, compose } = await scene(t, '}, mail: { image: "app:nope", network_mode: none');

@@ -14,7 +14,6 @@ import {
   type UpRequest,
   type UpSession,
 } from '#compose';
-import type { ComposeDefaults } from '#model';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
 import { verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
@@ -94,7 +93,7 @@ an option that no node allows.`,
     detach: {
       kind: 'bool',
       alias: 'd',
-      help: 'Exit with 0 if the job is registered and only waits for capacity, unless -wait is set. With the Compose defaults of Serai 0.4.0, the same as -wait=false.',
+      help: "Print the ID of the release's operation, and exit with 0 if the job is registered and only waits for capacity, unless -wait is set.",
     },
     wait: {
       kind: 'bool',
@@ -168,8 +167,8 @@ async function releaseOrPreview(
       session,
       source,
       request,
-      returnsAtOnce: ({ detachWaits }) => detaches(flags) && (flags.has('wait') || !detachWaits),
-      mayLackCapacity: detaches(flags),
+      returnsAtOnce: flags.has('wait') && !flags.bool('wait'),
+      isDetached: detaches(flags),
       waitSeconds: flags.int('wait-timeout'),
     });
 
@@ -210,8 +209,8 @@ interface Release {
   readonly session: UpSession;
   readonly source: ComposeProject;
   readonly request: UpRequest;
-  readonly returnsAtOnce?: (defaults: ComposeDefaults) => boolean;
-  readonly mayLackCapacity?: boolean;
+  readonly returnsAtOnce?: boolean;
+  readonly isDetached?: boolean;
   readonly waitSeconds?: number;
 }
 
@@ -219,10 +218,10 @@ interface Release {
 export async function release(
   context: CommandContext,
   api: Api,
-  { session, source, request, returnsAtOnce, mayLackCapacity, waitSeconds }: Release,
+  { session, source, request, returnsAtOnce, isDetached, waitSeconds }: Release,
 ): Promise<number> {
   const { ui } = context;
-  const { plan, outcome, defaults } = await composeUp(session, source, request);
+  const { plan, outcome } = await composeUp(session, source, request);
   const { ID: id } = plan.job;
   if ('unplaced' in outcome) {
     const groups = Object.keys(outcome.unplaced).join(', ');
@@ -236,14 +235,21 @@ export async function release(
     return monitorExit.placementFailure;
   }
 
-  const change = { id, operation: outcome.operation, verb: 'release', mayLackCapacity, waitSeconds };
-  if (returnsAtOnce?.(defaults)) return await detachFromProject(context, api, change);
+  const change = {
+    id,
+    operation: outcome.operation,
+    verb: 'release',
+    mayLackCapacity: isDetached,
+    waitSeconds,
+  };
+  if (isDetached) ui.output(`Operation ID: ${outcome.operation.ID}`);
+  if (returnsAtOnce) return await detachFromProject(context, api, change);
   if (isOperationOpen(change.operation)) session.step(`Releasing "${id}"`);
   const onSuccess = async (): Promise<void> => {
     session.report(plan.findings.filter(({ kind }) => kind === 'withheld'));
     ui.output([`==> Released "${id}"`, ...(await composeAddresses(session, id))].join('\n    '));
   };
-  return await awaitProject(context, api, { ...change, onSuccess, showsEvaluation: mayLackCapacity });
+  return await awaitProject(context, api, { ...change, onSuccess });
 }
 
 /** Milliseconds that Git has to name the project's commit. Then the release records none. */

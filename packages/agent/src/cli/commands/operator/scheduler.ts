@@ -36,7 +36,6 @@ function text(config: SchedulerConfiguration): string {
     ['Confine Tenants', formatBool(config.ConfineTenants === true)],
     ['Confine Network', formatBool(confinesNetwork(config))],
     ['Auto Rebalance', formatBool(config.AutoRebalance === true)],
-    ['Compose Defaults', config.ComposeDefaults ?? '<none>'],
     ['Modify Index', String(config.ModifyIndex)],
   ]);
 }
@@ -68,11 +67,7 @@ export const setConfig = defineCommand({
     'auto-rebalance': setting(
       'Move allocations onto a node that has returned or joined, as "operator rebalance" does.',
     ),
-    'compose-defaults': {
-      kind: 'text',
-      hint: '0.4.0|0.5.0',
-      help: 'Give all Compose projects the defaults of this release of Serai, unless SERAI_COMPOSE_DEFAULTS is set. An empty value removes the setting.',
-    },
+    'compose-defaults': { kind: 'text', hidden: true, help: 'Removed. The error names the upgrade steps.' },
     'pause-eval-broker': setting('Pause the processing of evaluations.'),
     'preempt-batch-scheduler': setting('Allow batch jobs to preempt allocations of lower priority.'),
     'preempt-service-scheduler': setting('Allow service jobs to preempt allocations of lower priority.'),

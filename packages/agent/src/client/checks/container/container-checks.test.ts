@@ -293,7 +293,9 @@ test("Docker keeps running the image's check only in a project of 0.4.0", async 
 
 test('a container reports whether it became healthy in time, also after a failure and an agent restart', async (t) => {
   for (const isInTime of [true, false]) {
-    const alloc = web('/check', { job: { Release: { StartVersion: 0, Groups: {}, KeepsDeadline: true } } });
+    const alloc = web('/check', {
+      job: { Release: { StartVersion: 0, Groups: { web: { StartsInTime: false } } } },
+    });
     const { bench, probes, until, shown, state, verdict } = await run(t, alloc);
     await until(() => shown() === (isInTime ? 'starting' : 'failing'));
     assert.equal(state().Healthcheck?.InTime, undefined);

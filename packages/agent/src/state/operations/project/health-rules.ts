@@ -2,10 +2,9 @@
 // Decides how nodes judge the health of a Compose project's next job version.
 
 import type { Allocation, Job } from '@serai/api';
-import { composeDefaults, composeDefaultsKey, containerChecksOf, groupRelease, isProjectJob } from '#model';
+import { containerChecksOf, groupRelease, isProjectJob } from '#model';
 import type { StateReader } from '../../reader.ts';
-import { findProject } from './history.ts';
-import { inferredStartsInTime, legacyKeepsDeadline } from './legacy.ts';
+import { toleratesImageChecks } from './legacy.ts';
 
 /** Whether a group's newest instance that passed its checks did so in time. Without one, the last verdict stands. */
 function startsInTime(group: string, allocs: readonly Allocation[], previous: Job | undefined): boolean {
@@ -15,23 +14,17 @@ function startsInTime(group: string, allocs: readonly Allocation[], previous: Jo
     .find((checks) => checks.every(({ InTime }) => typeof InTime === 'boolean'));
   if (passed) return passed.every(({ InTime }) => InTime);
 
-  return groupRelease(previous, group)?.StartsInTime ?? inferredStartsInTime(checked, previous);
+  return groupRelease(previous, group)?.StartsInTime ?? false;
 }
 
 /** Records whether a project's services must pass their images' checks, and which may fail before their deadline. */
 export function withHealthRules(state: StateReader, job: Job, previous: Job | undefined): Job {
   if (!job.Release || !isProjectJob(job)) return job;
-  const selected = job.Meta?.[composeDefaultsKey] ?? state.schedulerConfig().ComposeDefaults;
-  const { checksImages } = composeDefaults(selected, findProject(state, job.Namespace, job.ID));
-
   const allocs = state.allocsByJob(job.Namespace, job.ID).toSorted((a, b) => b.CreateIndex - a.CreateIndex);
   const Groups = { ...job.Release.Groups };
   // After a stop, a service may start on an empty volume, and no running release needs a quick rollback.
   for (const { Name } of job.TaskGroups ?? [])
     Groups[Name] = { ...Groups[Name], StartsInTime: !previous?.Stop && startsInTime(Name, allocs, previous) };
 
-  const KeepsDeadline = legacyKeepsDeadline(Object.values(Groups), checksImages);
-  const { ChecksImages: _images, KeepsDeadline: _deadline, ...rest } = job.Release;
-  const rules = { ...(checksImages && { ChecksImages: true }), ...(KeepsDeadline && { KeepsDeadline }) };
-  return { ...job, Release: { ...rest, ...rules, Groups } };
+  return { ...job, Release: { ...job.Release, ChecksImages: !toleratesImageChecks(state, job), Groups } };
 }

@@ -1,21 +1,23 @@
 // SPDX-License-Identifier: MPL-2.0
-// Derives what Serai 0.3.0 to 0.5.0 did not record about a Compose project, and what their nodes need. Pure.
+// Derives what Serai 0.3.0 to 0.5.0 did not record about a Compose project. Pure.
 
-import type { Allocation, GroupRelease, Job, Task } from '@serai/api';
-import { bindingsOf, hasSharedGroups, unversionedKey, writableSources } from '#model';
+import type { Job, Task } from '@serai/api';
+import { bindingsOf, hasSharedGroups, isSameRelease, unversionedKey, writableSources } from '#model';
 import type { StateReader } from '../../reader.ts';
 import type { ProjectRow } from '../../tables/project-rows.ts';
 /** Whether a mounted path may be missing on its node. Serai 0.3.0 mounted a laptop's read-only files from there. */
 export const mayBeLaptopPath = (job: Job, task: Task, source: string): boolean =>
   hasSharedGroups(job) && !writableSources(task).includes(source);
 
-/** Infers a group's `StartsInTime`. Serai 0.5.0 let no late instance of its own projects become healthy. */
-export const inferredStartsInTime = (allocs: readonly Allocation[], job: Job | undefined): boolean =>
-  job?.Release?.ChecksImages === true && allocs.some(({ DeploymentStatus }) => DeploymentStatus?.Healthy);
-
-/** Whether nodes of Serai 0.5.0, which have one rule for all groups, wait until the healthy deadline to fail one. */
-export const legacyKeepsDeadline = (groups: readonly GroupRelease[], checksImages: boolean): boolean =>
-  !checksImages || !groups.some(({ StartsInTime }) => StartsInTime);
+/**
+ * Whether a job version repeats a release that tolerated its images' failing checks, as Serai 0.4.0 did. A scaling must
+ * not start to enforce them, and the rollback of a release that they have failed must succeed.
+ */
+export function toleratesImageChecks(state: StateReader, job: Job): boolean {
+  const versions = state.jobVersions(job.Namespace, job.ID);
+  const tolerant = versions.filter(({ Release }) => Release && !Release.ChecksImages);
+  return tolerant.some((version) => isSameRelease(version, job));
+}
 
 /**
  * Returns the keys such as `web__KEY__v2` that a job of Serai 0.4.0 reads. A project gets its record at the latest with

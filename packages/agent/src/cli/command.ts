@@ -27,6 +27,8 @@ export interface CommandContext {
   readonly prompt?: ((question: string) => Promise<string>) | undefined;
   /** Absolute path of the `serai` executable, for shell completion. */
   readonly program?: string | undefined;
+  /** In a Compose command: the flags that have selected its project, as shell words. */
+  readonly composeFlags?: readonly string[];
   /** Replaces the process's terminal, for tests. */
   readonly terminal?: LocalTerminal;
   /** Replaces the operating system in the choice of the commands that can run, for tests. */

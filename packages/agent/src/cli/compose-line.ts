@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// Reads command lines that were written for Docker Compose. Pure.
+// Reads command lines that were written for Docker Compose, and builds those that messages suggest. Pure.
+
+import { shellQuote } from '#base';
+import type { Flags } from './flags.ts';
 
 /** What to use instead of the commands of Docker Compose that `serai compose` lacks. */
 const otherCommands: ReadonlyMap<string, string> = new Map([
@@ -78,3 +81,17 @@ export function withComposeCommandFirst(argv: readonly string[]): readonly strin
   const command = rest.splice(0, rest[0] === 'env' ? 2 : 1);
   return command.length === 0 ? argv : ['compose', ...command, ...flags, ...rest];
 }
+
+/** Returns the flags that have selected a Compose project, as shell words. */
+export const selectingFlags = ({ inOrder }: Flags<never>): string[] =>
+  inOrder
+    .filter(({ name }) =>
+      ['namespace', 'project-name', 'project-directory', 'file', 'env-file'].includes(name),
+    )
+    .map(({ name, value }) => `-${name}=${shellQuote(value)}`);
+
+/** Builds a `serai compose` command for the project of the running one. */
+export const suggested = (
+  { composeFlags = [] }: { readonly composeFlags?: readonly string[] },
+  words: string,
+): string => ['serai compose', ...composeFlags, words].join(' ');

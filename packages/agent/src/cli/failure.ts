@@ -37,14 +37,19 @@ interface Failure {
 }
 
 /** Returns the message that the CLI prints for a failed command's error, and a hint on how to fix it. */
-export function describeFailure(error: unknown, target: ConnectionTarget = 'given'): Failure {
+export function describeFailure(
+  error: unknown,
+  target: ConnectionTarget = 'given',
+  options = { showsStatus: true },
+): Failure {
   if (error instanceof CommandFailure) {
-    const { message, hint } = describeFailure(error.cause, target);
+    const { message, hint } = describeFailure(error.cause, target, options);
     return { message: `${error.message}: ${message}`, hint };
   }
   const problem = connectionProblem(error);
   const hint = problem && (savedAddressHint(error) ?? connectionHints[target][problem]);
-  if (error instanceof ApiError) return { message: apiErrorText(error), hint: hint ?? apiHint(error) };
+  if (error instanceof ApiError)
+    return { message: apiErrorText(error, options), hint: hint ?? apiHint(error) };
   if (error instanceof Error) return { message: plainText(error.message), hint: hint ?? '' };
   return { message: String(error), hint: '' };
 }
@@ -54,11 +59,14 @@ const plainText = (message: string): string => message.replace(/^E[A-Z]+: (.*), 
 
 /**
  * Formats an API error as Nomad does: "Unexpected response code: …". The items of a multi-error are printed on
- * separate lines below it.
+ * separate lines below it. Without `showsStatus`, only a denial has its status, by which scripts recognize it.
  */
-export function apiErrorText({ status, text }: ApiError): string {
+export function apiErrorText({ status, text }: ApiError, { showsStatus = true } = {}): string {
   const [first = '', ...rest] = text.trim().split('\n');
-  const head = `Unexpected response code: ${status} (${first.replace(/:$/, '').trim()})`;
+  const reason = first.replace(/:$/, '').trim();
+  const plain =
+    status === 403 || reason === '' ? `${reason || 'the request failed'} (HTTP ${status})` : reason;
+  const head = showsStatus ? `Unexpected response code: ${status} (${reason})` : plain;
   const lines = rest.map((line) => line.replaceAll('\t', '  ').trimEnd()).filter((line) => line !== '');
   const indented = lines.map((line) => (line.startsWith(' ') ? line : `  ${line}`));
   return [head, ...indented].join('\n');

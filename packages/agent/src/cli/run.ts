@@ -6,7 +6,7 @@ import { installPaths, localPlatform, stripEnvCarriageReturns, systemClock, Usag
 import { apiFlags } from './api-flags.ts';
 import type { Command, CommandContext } from './command.ts';
 import { type CommandEntry, commandTable, resolveCommand } from './command-table.ts';
-import { composeFlagEquivalent } from './compose-line.ts';
+import { composeFlagEquivalent, selectingFlags } from './compose-line.ts';
 import { FlagError, type FlagSpecs, type Flags, parseFlags } from './flags.ts';
 import { commandHelp, groupHelp, mainHelp } from './help.ts';
 import { ask, readBytes, readInput, stdinIsPiped } from './input.ts';
@@ -144,7 +144,6 @@ async function runCommand(
   if (entry.deprecated !== undefined) context.ui.warn(entry.deprecated);
   let positional: readonly string[] = [];
   let parsed: Flags<string> | undefined;
-  let scoped = context;
   let hasAddress = Boolean(context.env['NOMAD_ADDR']);
   try {
     const { flags, args } = parseFlags(specs, argv, {
@@ -154,16 +153,13 @@ async function runCommand(
     });
     positional = args;
     parsed = flags;
-    if (/^(compose|backup) /.test(entry.name)) {
-      const { withProjectMessages } = await import('./project-messages.ts');
-      scoped = { ...context, ui: withProjectMessages(context.ui, entry.name, flags) };
-    }
     hasAddress ||= flags.has('address');
     if (command.rejectsLateFlags) rejectLateFlags(argv, args);
     if (command.flags['t']?.kind === 'text') await checkDataFlags(flags);
-    return await command.run(scoped, flags, args);
+    const composeFlags = entry.name.startsWith('compose ') && selectingFlags(flags);
+    return await command.run(composeFlags ? { ...context, composeFlags } : context, flags, args);
   } catch (error) {
-    const at = { entry, command, args: positional, flags: parsed, hasAddress, context: scoped };
+    const at = { entry, command, args: positional, flags: parsed, hasAddress, context };
     return await reportError(error, at);
   }
 }
@@ -217,6 +213,7 @@ async function reportError(
       ? asQueryFailure(error, { usage: at.command.usage, hasArgument: at.args.length > 0 })
       : error,
     target,
+    { showsStatus: !/^(compose|backup) /.test(at.entry.name) },
   );
   ui.error(message);
   if (error instanceof UsageError) {

@@ -21,7 +21,7 @@ import {
   standardFunctions,
   type VariableSources,
 } from '#hcl';
-import { decodeApiJob, isApiJson, jobKeyProblems, taskConfigProblems } from '#model';
+import { decodeApiJob, isApiJson, isComposeJob, jobKeyProblems, taskConfigProblems } from '#model';
 import { jobSpec } from './blocks/job.ts';
 import { Decoder } from './decode/decoder.ts';
 import { type SensitiveValues, sensitiveValues } from './sensitive-variables.ts';
@@ -121,7 +121,7 @@ function configPositions(job: Input<JobSpec>, decoder: Decoder): Map<string, str
   const positions = new Map<string, string>();
   for (const group of job.TaskGroups ?? [])
     for (const task of group.Tasks ?? [])
-      for (const { path, message } of taskConfigProblems(task, group)) {
+      for (const { path, message } of taskConfigProblems(task, group, isComposeJob(job))) {
         const range = task.Config && decoder.rangeIn(task.Config, path);
         if (range && !positions.has(message)) positions.set(message, String(range));
       }

@@ -3,6 +3,7 @@
 
 import {
   type Allocation,
+  type Input,
   type Job,
   minute,
   type ServiceCheck,
@@ -28,7 +29,7 @@ export const keepsCrashing = (state: TaskState): boolean =>
   isCrashLoop(crashHistory(state), { minCrashes: maxStartRestarts + 1 });
 
 /** Whether a job was converted from a Compose file, by any release. */
-export const isComposeJob = (job: Job | null | undefined): boolean =>
+export const isComposeJob = (job: Pick<Input<Job>, 'Meta'> | null | undefined): boolean =>
   job?.Meta?.['compose_project'] !== undefined;
 
 /** Whether a task's script check, or else its image's `HEALTHCHECK`, decides its health by Docker's rules. */

@@ -5,6 +5,7 @@
 
 import type { Job, NetworkResource, Service, Task, TaskGroup } from '@serai/api';
 import type { SlicedWork } from '#base';
+import { groupLabel } from './job-terms.ts';
 import { lifecyclePhase } from './resources.ts';
 
 /**
@@ -66,7 +67,7 @@ export function* footprintError(job: Job): SlicedWork<string | undefined> {
 function groupError(job: Job, group: TaskGroup, jobMeta: Measured): string | undefined {
   const tasks = group.Tasks ?? [];
   if (tasks.length === 0) return undefined;
-  const name = JSON.stringify(group.Name);
+  const name = groupLabel(job, group.Name);
   const names = jsonBytes([job.ID, job.ID, job.Name, job.ParentID, group.Name, group.Name]);
   const inherited = merge(jobMeta, measure(group.Meta));
   const shared = baseEnvBytes + names + portBytes(group);
@@ -80,17 +81,17 @@ function groupError(job: Job, group: TaskGroup, jobMeta: Measured): string | und
     // Each meta entry becomes two variables.
     const written = shared + 2 * meta.bytes + own.bytes;
     if (written > maxTaskEnvBytes)
-      return `the environment of task ${JSON.stringify(task.Name)} in group ${name} has about ${kibibytes(written)}, and the limit is ${kibibytes(maxTaskEnvBytes)}; use fewer ports, or move meta and env values into a template file`;
+      return `the environment of task ${JSON.stringify(task.Name)} in ${name} has about ${kibibytes(written)}, and the limit is ${kibibytes(maxTaskEnvBytes)}; use fewer ports, or move meta and env values into a template file`;
     env += written + 2 * added(meta.references, longest) + added(own.references, longestMeta);
     services += addedToServices(task.Services, longestValue(own, longestMeta));
   }
   if (env > maxGroupEnvBytes)
-    return `the environments of the tasks in group ${name} have about ${kibibytes(env)} together, and the limit is ${kibibytes(maxGroupEnvBytes)}; each task gets variables for all ports and inherited meta, so split the group`;
+    return `the environments of the tasks in ${name} have about ${kibibytes(env)} together, and the limit is ${kibibytes(maxGroupEnvBytes)}; each task gets variables for all ports and inherited meta, so split the group`;
   const held = jobBytes(job) + env + services;
   const neededMb = Math.ceil((held * minMemoryPerJobByte) / mebibyte);
   const reservedMb = reservedMemoryMb(tasks);
   if (reservedMb >= neededMb) return undefined;
-  return `group ${name} reserves ${reservedMb} MiB of memory and must reserve at least ${neededMb} MiB, because a client holds about ${kibibytes(held)} of job and environment for each allocation; raise the memory of its tasks, split the job, or move large values into artifacts`;
+  return `${name} reserves ${reservedMb} MiB of memory and must reserve at least ${neededMb} MiB, because a client holds about ${kibibytes(held)} of job and environment for each allocation; raise the memory of its tasks, split the job, or move large values into artifacts`;
 }
 
 interface Measured {

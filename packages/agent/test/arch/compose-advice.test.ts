@@ -11,9 +11,7 @@ const places =
 
 /** Parts of the messages that have no row, by reason. */
 const exemptions: Readonly<Record<string, readonly string[]>> = {
-  'e2e/compose-migration.test.ts runs this command after a migration': ['serai compose down -rollback'],
-  'it needs a project of Serai 0.3.0': ['is from Serai 0.3.0'],
-  'server/projects/env-edit.test.ts releases the changed name': ['only a release can change'],
+  'e2e/compose-migration.test.ts runs this command after a migration': ["'down -rollback'"],
   'e2e/compose-secrets.ts runs this command': ['serai compose env unset'],
   'only "import compose" and the web UI print it': [
     "'serai var put'",
@@ -31,19 +29,13 @@ const exemptions: Readonly<Record<string, readonly string[]>> = {
     'serai ingress configure',
     'serai up -ingress',
   ],
-  'it only asks to repeat the command': ['another release has', 'try again when it has ended'],
   'it needs a broken node or restore, and the command only reads': [
     'check its Docker driver',
     'Old instances are still running',
     'waits for its dump',
   ],
-  'it needs a second machine, daemon or owner of the data': [
-    'is already running on',
-    'uses another Docker daemon',
-    'of another job or namespace',
-    'Docker Swarm is running',
-  ],
-  'it needs Vault, or data of Serai 0.4.0': ['its Vault policies', 'before the upgrade'],
+  'it needs a second machine, daemon or owner of the data': ['of another job or namespace'],
+  'it needs Vault': ['its Vault policies'],
 };
 
 const rows = Object.values(adviceByProject).flat();
@@ -51,7 +43,9 @@ const exempt = Object.values(exemptions).flat();
 const messages = sources()
   .filter(({ path, isTest }) => !isTest && places.test(path))
   .flatMap(({ path, code }) =>
-    (code.match(/^.*\bserai [a-z$].*$/gm) ?? []).map((line) => ({ path, line: line.trim() })),
+    (code.match(/^.*(\bserai [a-z$]|\$\{(session\.)?(suggested|composeCommand)\().*$/gm) ?? []).map(
+      (line) => ({ path, line: line.trim() }),
+    ),
   );
 
 test('each command that a Compose message suggests has a row in e2e/compose-advice', () => {

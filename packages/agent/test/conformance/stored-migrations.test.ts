@@ -4,7 +4,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { must } from '#base';
-import { groupRelease, isProjectJob, projectMounts, tasksUpdatedReason, withoutComposeDefaults } from '#model';
+import {
+  groupRelease,
+  isProjectJob,
+  projectMounts,
+  tasksUpdatedReason,
+  withoutComposeDefaults,
+} from '#model';
 import { findProject, jobKey, migrate, ownVolumes, type StateReader } from '#state';
 import { snapshotRows, TestState } from '#testing';
 import { archives, storedState } from '../released/stored/state.ts';
@@ -36,7 +42,11 @@ for (const archive of archives)
     assert.deepEqual(volumeNames(after), volumeNames(before));
     for (const { ID, Namespace, JobID, TaskGroup, Job } of before.list('allocs')) {
       const ran = must(after.alloc(ID)?.Job, 'job');
-      assert.equal(tasksUpdatedReason(withoutComposeDefaults(must(Job, 'job')), ran, TaskGroup), undefined, ID);
+      assert.equal(
+        tasksUpdatedReason(withoutComposeDefaults(must(Job, 'job')), ran, TaskGroup),
+        undefined,
+        ID,
+      );
 
       // The scheduler compares it with the current version, from which a replaced allocation differed before, too.
       const [was, is] = [before, after].map((each) => each.job(Namespace, JobID));

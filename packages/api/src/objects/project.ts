@@ -78,7 +78,7 @@ export const ProjectService = struct('ProjectService', {
   /**
    * `healthy`, `starting`, `degraded` (it serves, but some requests fail, or an instance fails or is missing), `crashing`,
    * `unhealthy` (a check fails, and no instance serves), `failing` (its checks pass, but all requests of a route fail),
-   * `down` (unplaced, lost or given up), `stopped`, `completed` or `scheduled`. Older servers leave it out.
+   * `down` (unplaced, lost or given up), `stopped`, `completed` or `scheduled`.
    */
   Status: opt(str),
   /** The cause of its problem in one phrase, such as `exit code 1`. */
@@ -180,13 +180,13 @@ export const Project = struct('Project', {
   /** The variable that has the values of `Environment`. A write to it rolls the changed ones out. */
   VariablePath: str,
   Environment: list(ProjectItem),
-  /** The same by name. Servers without the capability `projectDetails` leave it out. */
+  /** The same by name. */
   EnvNames: opt(list(ProjectEnvName)),
   /** Null if they are unknown, because the job was registered directly. */
   Profiles: list(str),
   /** The interpolated variables that have a value. */
   Variables: list(str),
-  /** The relative sources of bind mounts that each path of a node stands for. Null without the capability `projectDetails`. */
+  /** The relative sources of bind mounts that each path of a node stands for. */
   PathSources: map(list(str)),
   /** The `pull` and `build` commands since the last release of their services, and the checkouts that ran them. */
   NewImages: opt(list(struct('NewImage', { Service: str, Source: str, Checkout: str }))),

@@ -32,12 +32,16 @@ export interface ExplainedFailures {
  */
 export async function explainFailures(
   { api, signal }: { readonly api: Api; readonly signal: CommandContext['signal'] },
-  of: { readonly failed: FailedGroups; readonly job: () => Promise<JobDrivers> },
+  of: {
+    readonly failed: FailedGroups;
+    readonly job: () => Promise<JobDrivers>;
+    readonly isCompose?: boolean;
+  },
 ): Promise<ExplainedFailures> {
   const lacking = Object.entries(of.failed ?? {})
     .filter(([, metric]) => metric.ConstraintFiltered?.[missingDrivers])
     .map(([name]) => name);
-  if (lacking.length === 0) return { groups: failedGroups(of.failed), advice: [] };
+  if (lacking.length === 0) return { groups: failedGroups(of.failed, undefined, of.isCompose), advice: [] };
   const unless = (error: unknown): undefined => {
     if (isCanceled(error)) throw error;
   };
@@ -45,7 +49,7 @@ export async function explainFailures(
     of.job().catch(unless),
     api.client.value(routes.nodes.list, { signal }).catch(unless),
   ]);
-  const groups = failedGroups(of.failed, job);
+  const groups = failedGroups(of.failed, job, of.isCompose);
   return { groups, advice: job && nodes ? missingDriverAdvice(job, lacking, nodes) : [] };
 }
 
@@ -60,12 +64,12 @@ export function withoutRepeatedAdvice(advice: readonly string[], warnings: strin
  */
 export function explainEvaluation(
   api: Api,
-  { signal }: Pick<CommandContext, 'signal'>,
+  { signal, composeFlags }: Pick<CommandContext, 'signal' | 'composeFlags'>,
   { FailedTGAllocs: failed, JobID, Namespace }: Evaluation,
 ): Promise<ExplainedFailures> {
   const job = (): Promise<JobDrivers> =>
     api.client.value(routes.jobs.get, { params: { id: JobID }, options: { namespace: Namespace }, signal });
-  return explainFailures({ api, signal }, { failed, job });
+  return explainFailures({ api, signal }, { failed, job, isCompose: composeFlags !== undefined });
 }
 
 /** Returns installation advice for each driver that the groups need and no node has. */

@@ -65,6 +65,7 @@ export interface FailedGroup {
 export function failedGroups(
   failed: Readonly<Record<string, AllocMetric>> | null,
   job?: JobDrivers,
+  isCompose = false,
 ): readonly FailedGroup[] {
   return Object.entries(failed ?? {})
     .sort(([a], [b]) => (a < b ? -1 : 1))
@@ -72,7 +73,7 @@ export function failedGroups(
       const count = metric.CoalescedFailures + 1;
       const what = count === 1 ? '1 allocation' : `${count} allocations`;
       return {
-        title: `Task Group ${JSON.stringify(group)} (failed to place ${what}):`,
+        title: `${isCompose ? 'Service' : 'Task Group'} ${JSON.stringify(group)} (failed to place ${what}):`,
         reasons: placementFailures(metric, groupDrivers(job, group)),
       };
     });

@@ -23,7 +23,7 @@ function convert(data: string, { logs = '', more = '', volumes = 'host' as 'host
   db: { image: "postgres:17", volumes: ["data:/data", "logs:/logs"] }
   ${more}
 volumes: { data: { ${data} }, logs: { ${logs} } }`;
-  const { hcl } = convertCompose({
+  const { hcl, findings } = convertCompose({
     text,
     directoryName: 'shop',
     volumes,
@@ -161,7 +161,10 @@ test("a URL's password stays out of the job if its user name is in the service's
 test('a URL that an earlier release has exposed is concealed', () => {
   const DumpCommand = ['dump', 'db://${USER}:S3cretPass@localhost/app'];
   const URL = 'db://backup:S3cretPass@localhost/app';
-  assert.doesNotMatch(convertDump({ dump_command: ['dump', '${URL}'] }, { URL }, { DumpCommand }).hcl, /S3cret/);
+  assert.doesNotMatch(
+    convertDump({ dump_command: ['dump', '${URL}'] }, { URL }, { DumpCommand }).hcl,
+    /S3cret/,
+  );
 });
 
 test('a concealed text stays so if it is also in plain text elsewhere', () => {

@@ -191,7 +191,7 @@ async function migrateFromDockerCompose(
 ): Promise<Operation> {
   const running = local.containers.filter(({ isRunning }) => isRunning);
   session.step(
-    `Stopping ${counted(running.length, 'container')} of Docker Compose. To go back: serai compose down -rollback`,
+    `Stopping ${counted(running.length, 'container')} of Docker Compose. To go back: ${session.suggested('down -rollback')}`,
   );
 
   let isMigrated = false;
@@ -234,7 +234,7 @@ async function rollBackToDockerCompose(
     await checkNoTaskRuns(session, local, id);
   } catch (error) {
     session.warn(
-      'The containers of Docker Compose stay stopped, since the job may be running. Check "serai compose ps", or go back with "serai compose down -rollback".',
+      `The containers of Docker Compose stay stopped, since the job may be running. Check "${session.suggested('ps')}", or go back with "${session.suggested('down -rollback')}".`,
     );
     throw error;
   }
@@ -244,7 +244,7 @@ async function rollBackToDockerCompose(
   session.warn(
     running.length > 0
       ? '==> The migration failed. The containers of Docker Compose are running again.'
-      : '==> The migration failed. The containers of Docker Compose were not running: start them with "serai compose down -rollback".',
+      : `==> The migration failed. The containers of Docker Compose were not running: start them with "${session.suggested('down -rollback')}".`,
   );
   await local.restoreRestartPolicies();
 }

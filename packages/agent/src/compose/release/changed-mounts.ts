@@ -2,16 +2,17 @@
 // Tells the user of a running service where its bind mounts don't behave like the files on this machine.
 
 import type { Job } from '@serai/api';
-import { projectMounts, tasksOf } from '#model';
+import { composeCommand, projectMounts, tasksOf } from '#model';
 import { type ComposeProject, convertCompose } from '../convert/convert.ts';
 import { earlierServices } from './plan.ts';
+import type { ComposeSession } from './session.ts';
 import { lastEditOf } from './uploads.ts';
 
 /** Returns a warning for each upload of these services, or of all, that differs from the release. It makes no request. */
 export async function changedMountWarnings(
   job: Job,
   services: readonly string[],
-  read: () => Promise<ComposeProject>,
+  { read, suggested }: Pick<ComposeSession, 'suggested'> & { readonly read: () => Promise<ComposeProject> },
 ): Promise<string[]> {
   const named = tasksOf(job)
     .filter(({ Name, Artifacts }) => Artifacts?.length && (services.length === 0 || services.includes(Name)))
@@ -39,7 +40,7 @@ export async function changedMountWarnings(
       const file = await lastEditOf(upload);
       if (file)
         warnings.push(
-          `${service} has the files of its release, which differ from yours (last edited: ${file}). Apply yours with "serai compose up ${service}"`,
+          `${service} has the files of its release, which differ from yours (last edited: ${file}). Apply yours with "${suggested(`up ${service}`)}"`,
         );
     }
   return warnings;
@@ -53,6 +54,6 @@ export function remotePathWarnings(job: Job, service: string, words: readonly st
     .filter(({ Target }) => paths.some((path) => path.startsWith(`${Target}/`)))
     .map(
       ({ Target }) =>
-        `What is written to ${Target} stays in the cluster: fetch it with "serai compose cp ${service}:${Target}/FILE ."`,
+        `What is written to ${Target} stays in the cluster: fetch it with "${composeCommand(job, `cp ${service}:${Target}/FILE .`)}"`,
     );
 }

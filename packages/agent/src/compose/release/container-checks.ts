@@ -127,7 +127,7 @@ export async function checkSameDaemon(
     if (volume && running.length > 0 && !running.some(({ ID }) => localIds.has(ID)))
       throw new AppError(
         'conflict',
-        `${volume.service} started without its data: the agent uses another Docker daemon than the one with the volume ${volume.source}. Set "endpoint" in the config of plugin "docker" to the daemon in DOCKER_HOST, or copy the volumes to the agent's daemon and run "serai compose up" without -migrate`,
+        `${volume.service} started without its data: the agent uses another Docker daemon than the one with the volume ${volume.source}. Set "endpoint" in the config of plugin "docker" to the daemon in DOCKER_HOST, or copy the volumes to the agent's daemon and run this command without -migrate`,
       );
   }
 }

@@ -185,7 +185,7 @@ async function checkSwarmStacks(job: Job, { local }: Inspection): Promise<void> 
   if (found)
     throw new AppError(
       'conflict',
-      `Docker Swarm is running ${found.service} on the same data (${found.source}): run "docker stack rm ${found.project}", which keeps the volumes, wait until its containers have stopped, and run "serai compose up" without -migrate`,
+      `Docker Swarm is running ${found.service} on the same data (${found.source}): run "docker stack rm ${found.project}", which keeps the volumes, wait until its containers have stopped, and run this command without -migrate`,
     );
 }
 

@@ -196,6 +196,6 @@ async function checkRollback(
   if (conflict)
     throw new AppError(
       'conflict',
-      `allocation ${conflict.project.slice(0, 8)} of another job or namespace is running ${conflict.service} on the same data (${conflict.source}), so nothing was changed: check -namespace. If both can safely write there, run "serai compose down" and "docker compose start"`,
+      `allocation ${conflict.project.slice(0, 8)} of another job or namespace is running ${conflict.service} on the same data (${conflict.source}), so nothing was changed: check -namespace. If both can safely write there, run "${session.suggested('down')}" and "docker compose start"`,
     );
 }

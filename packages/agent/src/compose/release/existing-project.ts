@@ -77,7 +77,7 @@ export function checkSameProject(
   if (isUpdate && !request.migrate) return;
   throw new AppError(
     'conflict',
-    `a project named "${previous.ID}" is already running on ${[...hosts].join(', ')} (${[...services].join(', ')}), and this one would replace it. To run both, pass another -namespace. To replace it, run "serai compose down" first`,
+    `a project named "${previous.ID}" is already running on ${[...hosts].join(', ')} (${[...services].join(', ')}), and this one would replace it. To run both, pass another -namespace. To replace it, run "compose down" first`,
   );
 }
 

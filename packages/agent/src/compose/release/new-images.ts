@@ -68,7 +68,9 @@ export async function composeBuild(
   const { job, stack, services, mark, convert } = await loadProject(session, source, named);
   const wanted = [...convert(true).builds].filter(([name]) => services.includes(name));
   for (const [name] of wanted.filter(([each]) => !stack.builds.has(each)))
-    session.warn(`${name} keeps running its "image", and not this build, until "serai compose up -build"`);
+    session.warn(
+      `${name} keeps running its "image", and not this build, until "${session.suggested('up -build')}"`,
+    );
   const builds = new Map(
     wanted.map(([name, build]) => [name, { ...build, ...options, args: { ...build.args, ...args } }]),
   );

@@ -38,7 +38,12 @@ test('-no-build takes the last build from the servers, and fails without one', a
   const ID = `sha256:${'1'.repeat(64)}`;
   const stack = { job: 'shop', builds: new Map([['web', { name: 'shop/web' }]]), uploads: new Map() };
   const pushWith = (name: string) => {
-    const session = { client: { value: async () => [{ ID, Names: [name] }] }, signal, note() {} };
+    const session = {
+      client: { value: async () => [{ ID, Names: [name] }] },
+      signal,
+      note() {},
+      suggested: String,
+    };
     return pushProject(session as never, stack as never, { request: { noBuild: true } });
   };
   assert.ok((await pushWith('shop/web:latest')).images.get('web')?.endsWith(`shop/web:latest@${ID}`));

@@ -75,7 +75,10 @@ async function storedBuilds(session: PushSession, { builds }: ConvertedStack): P
     const name = pushedImageName(build.name) ?? build.name;
     const image = all?.find(({ Names }) => Names?.includes(name));
     if (!image)
-      throw new AppError('not-found', `${service} is not built: run "serai compose build". ${otherwise}`);
+      throw new AppError(
+        'not-found',
+        `${service} is not built: run "${session.suggested('build')}". ${otherwise}`,
+      );
     session.note(`${service}: runs the last build that the servers store. ${otherwise}`);
     references.set(service, pushedReference(name, image.ID));
   }
@@ -166,7 +169,7 @@ async function buildAndPush(
       if (source.kind !== 'push' || !node?.isThisMachine || storedId(service) || !(error instanceof ApiError))
         throw error;
       session.warn(
-        `${service} can run only on this node, since the servers did not store its image: ${error.message}`,
+        `${service} can run only on this node, since the servers did not store its image: ${error.text.trim()}`,
       );
       images.set(service, source.image.id);
     }

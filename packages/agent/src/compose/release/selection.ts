@@ -81,7 +81,7 @@ function keptMeta(previous: Job, next: Job): Job['Meta'] {
   if (changed === undefined) return previous.Meta;
   throw new AppError(
     'conflict',
-    `the setting ${changed} changes for all services: run "serai compose up" without naming any`,
+    `the setting ${changed} changes for all services: run this command without naming any`,
   );
 }
 

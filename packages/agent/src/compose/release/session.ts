@@ -15,6 +15,8 @@ export interface ComposeSession {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly clock: Clock;
   readonly signal: AbortSignal;
+  /** Builds a `serai compose` command with the flags that have selected the project. */
+  readonly suggested: (words: string) => string;
   /** Reports something that has been done, or is about to be. */
   readonly step: (text: string) => void;
   readonly note: (text: string) => void;
@@ -55,7 +57,7 @@ export async function requireComposeJob(session: ComposeSession, id: string): Pr
   if (job) return job;
   throw new AppError(
     'not-found',
-    `there is no project "${id}" in namespace "${session.namespace}": start it with "serai compose up"`,
+    `there is no project "${id}" in namespace "${session.namespace}": start it with "${session.suggested('up')}"`,
   );
 }
 

@@ -7,7 +7,11 @@ import { checkNoTaskRuns } from './stop.ts';
 const clock = { sleep: () => Promise.resolve() };
 
 test("a rollback waits for the node to remove the container of a group's network", async () => {
-  const api = { clock, client: { value: async () => [{ ID: 'own', ClientStatus: 'complete' }] } } as never;
+  const api = {
+    clock,
+    suggested: String,
+    client: { value: async () => [{ ID: 'own', ClientStatus: 'complete' }] },
+  } as never;
   const network = { project: 'own', service: 'serai-network' } as never;
   const listings = [[network], [network], []];
   await checkNoTaskRuns(api, { jobContainers: async () => listings.shift() ?? [] }, 'shop');
@@ -15,7 +19,11 @@ test("a rollback waits for the node to remove the container of a group's network
 });
 
 test("a rollback refuses while Docker runs a container of the job's lost allocation", async () => {
-  const api = { clock, client: { value: async () => [{ ID: 'own', ClientStatus: 'lost' }] } } as never;
+  const api = {
+    clock,
+    suggested: String,
+    client: { value: async () => [{ ID: 'own', ClientStatus: 'lost' }] },
+  } as never;
   const check = (project: string): Promise<void> =>
     checkNoTaskRuns(api, { jobContainers: async () => [{ project, service: 'db' } as never] }, 'shop');
   await check('other');

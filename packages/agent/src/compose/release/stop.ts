@@ -29,7 +29,7 @@ const teardownPoll = { everyMs: 250, retries: 80 };
  * and a healthy node removes the container that holds a group's network only after it has reported the tasks as dead.
  */
 export async function checkNoTaskRuns(
-  { client, clock }: Pick<ComposeSession, 'client' | 'clock'>,
+  { client, clock, suggested }: Pick<ComposeSession, 'client' | 'clock' | 'suggested'>,
   local: Pick<LocalComposeProject, 'jobContainers'>,
   id: string,
 ): Promise<void> {
@@ -42,6 +42,6 @@ export async function checkNoTaskRuns(
   if (running.length > 0)
     throw new AppError(
       'conflict',
-      `the job's containers of ${running.map(({ service }) => service).join(', ')} are still running, so those of Docker Compose were not started. Start this machine's agent with "serai up", wait until it has stopped them, and run "serai compose down -rollback"`,
+      `the job's containers of ${running.map(({ service }) => service).join(', ')} are still running, so those of Docker Compose were not started. Start this machine's agent with "serai up", wait until it has stopped them, and run "${suggested('down -rollback')}"`,
     );
 }

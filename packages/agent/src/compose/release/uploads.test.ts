@@ -54,7 +54,17 @@ async function released(t: TestContext) {
     const { stack } = planRelease({ ...inspection, job, request: { ...request, recreated } } as never);
     return [...(await comparePushed(stack, { job, imageSources: new Map() })).changed].join();
   };
-  return { cwd, job, edit, changed, warnings: () => changedMountWarnings(job, [], async () => source) };
+  return {
+    cwd,
+    job,
+    edit,
+    changed,
+    warnings: () =>
+      changedMountWarnings(job, [], {
+        read: async () => source,
+        suggested: (words) => `serai compose ${words}`,
+      }),
+  };
 }
 
 test('a change of the local database replaces nothing, unlike one of other binary files', async (t) => {
@@ -71,7 +81,7 @@ test('warnings name an edited file, and a directory that stays in the cluster', 
   assert.match(String(await warnings()), /^proxy .*nginx\.conf.*"serai compose up proxy"$/);
   assert.match(
     String(remotePathWarnings(job, 'db', ['dump', '--file=/backups/a'])),
-    /compose cp db:\/backups/,
+    /-p shop cp db:\/backups/,
   );
   assert.deepEqual(remotePathWarnings(job, 'db', ['dump', '/tmp/backups/a']), []);
 });

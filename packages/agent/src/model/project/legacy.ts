@@ -6,8 +6,7 @@ import { AppError } from '#base';
 import { isComposeJob } from '../healthcheck.ts';
 
 /** Why a command can't address a single service of a job with shared groups. */
-export const sharedGroupsProblem =
-  'the project is from Serai 0.3.0: convert it with "serai compose up" first';
+export const sharedGroupsProblem = 'the project is from Serai 0.3.0: convert it with "compose up" first';
 
 /** Returns the name that Serai 0.3.0 gave a host volume, with "--" instead of "/" after the namespace. */
 export const legacyVolumeName = (name: string): string => name.replace('/', '--');

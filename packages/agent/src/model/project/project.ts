@@ -5,6 +5,7 @@ import type { Allocation, Input, Job, JobSpec, TaskGroup, TaskState } from '@ser
 import { findTaskGroup, isTerminal } from '../alloc.ts';
 import { isComposeJob } from '../healthcheck.ts';
 import { findServiceGroup, mapGroups, tasksOf } from '../job-parts.ts';
+import { composeCommand } from '../job-terms.ts';
 import { runsOnce } from '../release/release.ts';
 import { noMemoryLimit } from '../resources.ts';
 import { isScheduledGroup } from '../service-schedule.ts';
@@ -44,7 +45,7 @@ export function scalingProblem(job: Job, service: string, count: number): string
   if (hasSharedGroups(job)) return sharedGroupsProblem;
   if (group.Name !== service) return `${service} shares the network of ${group.Name}: scale that service`;
   if (isScheduledGroup(group))
-    return `${service} runs on a schedule: pause that with "serai compose stop ${service}"`;
+    return `${service} runs on a schedule: pause that with "${composeCommand(job, `stop ${service}`)}"`;
   if (count > 1 && runsOnce(group)) return `${service} runs once per release`;
   return count > (group.Scaling?.Max ?? Infinity)
     ? `${service} writes to a volume, which a second instance could corrupt. If that is safe, set "deploy.replicas" in the Compose file`

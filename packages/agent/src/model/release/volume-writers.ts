@@ -13,7 +13,9 @@ import {
   writtenVolumes,
 } from '@serai/api';
 import { allocIndex, findTaskGroup } from '../alloc.ts';
+import { isComposeJob } from '../healthcheck.ts';
 import { tasksOf } from '../job-parts.ts';
+import { groupLabel } from '../job-terms.ts';
 import { runsOnce } from './release.ts';
 
 /** The access mode of a volume to which only one allocation writes at a time. */
@@ -72,15 +74,14 @@ export function volumeWriterErrors(job: Job): string[] {
       if (kind === 'host' && perNode) continue;
       const has = `volume ${JSON.stringify(name)} allows one writer, but`;
       const many = mode === singleWriterMode ? concurrencyReason(group, volume) : undefined;
-      if (many)
-        errors.push(`${has} group ${JSON.stringify(group.Name)} has ${many}: run one instance, ${fix}`);
+      if (many) errors.push(`${has} ${groupLabel(job, group.Name)} has ${many}: run one instance, ${fix}`);
 
       const key = `${kind} ${name}`;
       const other = first.get(key) ?? { group, mode };
       first.set(key, other);
       if (other.group !== group && [mode, other.mode].includes(singleWriterMode))
         errors.push(
-          `${has} groups ${JSON.stringify(other.group.Name)} and ${JSON.stringify(group.Name)} both write to it: mount it read-only in one, ${fix}`,
+          `${has} ${isComposeJob(job) ? 'services' : 'groups'} ${JSON.stringify(other.group.Name)} and ${JSON.stringify(group.Name)} both write to it: mount it read-only in one, ${fix}`,
         );
     }
   return errors;
@@ -91,6 +92,6 @@ export function volumeWriterWarnings(job: Job, group: TaskGroup): string[] {
   return unguardedVolumes(job, group).flatMap((volume) => {
     const many = concurrencyReason(group, volume);
     if (!many) return [];
-    return `group ${JSON.stringify(group.Name)} has ${many}, so several allocations may write to volume ${JSON.stringify(volume.name)} at once, which corrupts a database. Set its access_mode to "${singleWriterMode}" to prevent that, or to "${multiWriterMode}" if it is safe`;
+    return `${groupLabel(job, group.Name)} has ${many}, so several allocations may write to volume ${JSON.stringify(volume.name)} at once, which corrupts a database. Set its access_mode to "${singleWriterMode}" to prevent that, or to "${multiWriterMode}" if it is safe`;
   });
 }

@@ -4,6 +4,7 @@
 import { Job, TaskGroup } from '@serai/api';
 import { runToCompletion, type SlicedWork } from '#base';
 import { mapGroupsInSlices } from '../canonicalize/group-slices.ts';
+import { isComposeJob } from '../healthcheck.ts';
 import { isSystemLike, jobTypes } from '../job-status.ts';
 import { ErrorList, quote } from './error-list.ts';
 import { validateGroup } from './group.ts';
@@ -122,6 +123,7 @@ function validateWhere(errors: ErrorList, job: Job): void {
 function* validateGroups(errors: ErrorList, job: Job): SlicedWork<void> {
   const groups = job.TaskGroups ?? [];
   errors.addIf(groups.length === 0, 'Missing job task groups');
+  const noun = isComposeJob(job) ? 'Service' : 'Task group';
   const first = new Map<string, number>();
   yield* mapGroupsInSlices(groups, (group, i) => {
     const before = first.get(group.Name);
@@ -132,7 +134,7 @@ function* validateGroups(errors: ErrorList, job: Job): SlicedWork<void> {
       job.Type === 'system' && group.Count > 1,
       `Job task group ${group.Name} has count ${group.Count}. Count cannot exceed 1 with ${job.Type} scheduler`,
     );
-    errors.nest(`Task group ${group.Name} validation failed`, (inner) => validateGroup(inner, group, job));
+    errors.nest(`${noun} ${group.Name} validation failed`, (inner) => validateGroup(inner, group, job));
   });
 }
 

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // Validates namespaces and node pools, and checks jobs against their namespace's restrictions.
 
-import type { Job, Namespace, NodePool, TaskGroup } from '@serai/api';
+import type { Job, Namespace, NodePool } from '@serai/api';
 import { didYouMean, matchesGlob } from '#base';
 import { isAllowableUser } from '../confinement.ts';
 import { knownDrivers } from '../drivers/advice.ts';
+import { groupLabel } from '../job-terms.ts';
 import { ErrorList, quote } from './error-list.ts';
 import { hostNetworkUses } from './namespace-networks.ts';
 import { isInterpolated } from './path.ts';
@@ -127,13 +128,11 @@ export function checkJobInNamespace(job: Job, namespace: Namespace): readonly st
   const drivers = groups.flatMap((group) => (group.Tasks ?? []).map((task) => task.Driver));
   const badDrivers = refused(drivers, capabilities.EnabledTaskDrivers, capabilities.DisabledTaskDrivers);
   if (badDrivers.length > 0) errors.push(notAllowed('task driver', badDrivers, namespace.Name));
-  return [...errors, ...checkNetworks(groups, namespace)];
+  return [...errors, ...checkNetworks(job, namespace)];
 }
 
-function checkNetworks(
-  groups: readonly TaskGroup[],
-  { Name: name, Capabilities: rules }: Namespace,
-): string[] {
+function checkNetworks(job: Job, { Name: name, Capabilities: rules }: Namespace): string[] {
+  const groups = job.TaskGroups ?? [];
   const enabled = rules?.EnabledNetworkModes ?? null;
   const disabled = rules?.DisabledNetworkModes ?? null;
   if (!listed(enabled) && !listed(disabled)) return [];
@@ -156,7 +155,7 @@ function checkNetworks(
   const denial = `the host's network is not allowed in namespace ${quote(name)}`;
   return errors.concat(
     groups.flatMap((group) =>
-      hostNetworkUses(group, allowed).map((use) => `group ${quote(group.Name)}: ${denial}, and ${use}`),
+      hostNetworkUses(group, allowed).map((use) => `${groupLabel(job, group.Name)}: ${denial}, and ${use}`),
     ),
   );
 }

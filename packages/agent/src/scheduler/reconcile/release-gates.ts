@@ -8,6 +8,7 @@ import {
   deploysVersion,
   excludeEachOther,
   findTaskGroup,
+  groupLabel,
   groupsToPull,
   hasFinished,
   hasRunOnce,
@@ -130,7 +131,7 @@ export class ReleaseGates {
     const { job } = this.#of;
     if (isSkippedGroup(job, group.Name)) return undefined;
     const allocs = this.#allocsOf(group);
-    const waiting = `waiting for group ${JSON.stringify(group.Name)} to`;
+    const waiting = `waiting for ${groupLabel(job, group.Name)} to`;
     if (runsOnce(group)) {
       if (hasRunOnce(job, group, allocs)) return undefined;
       if (Condition !== 'started') return `${waiting} complete`;

@@ -4,7 +4,7 @@
 
 import { Alloc_CheckDependencies, type Allocation, ClientAllocations_Health, make } from '@serai/api';
 import { AppError } from '#base';
-import { findTaskGroup, lacksDump, volumeUses } from '#model';
+import { findTaskGroup, groupLabel, lacksDump, volumeUses } from '#model';
 import { hasReason } from '#rpc';
 import { dependencyWaitMessage, healthyAllocsByGroup, longRunningDependencies } from '#scheduler';
 import { type BackupSourceRow, dumpedVolumes, type StateReader, volumeNodeId } from '#state';
@@ -28,7 +28,7 @@ export function dependencyEndpoint(context: AllocContext): Endpoint {
     if (!alloc?.Job || alloc.NodeID !== node.ID) throw new AppError('not-found', 'allocation not found');
     const reply = (Message: string) => ({ Message, ...queryMetaAt(state.index) });
     const group = groupWithoutDump(state, alloc);
-    if (group !== undefined) return reply(`waiting for group ${JSON.stringify(group)} to load its dump`);
+    if (group !== undefined) return reply(`waiting for ${groupLabel(alloc.Job, group)} to load its dump`);
     for (const job of longRunningDependencies(state, alloc.Job)) {
       const message = dependencyWaitMessage(state, job.Namespace, job.ID);
       if (message !== undefined) return reply(message);

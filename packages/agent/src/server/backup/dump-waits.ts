@@ -99,7 +99,7 @@ export function requireNoDeferredDump(state: StateReader, run: Job): void {
 
   const advice =
     deferredDump(waiting) || activeRelocation(state, waiting.ID)
-      ? 'start its service with "serai compose up" or "serai job run", and try again when that is healthy'
+      ? 'start its service with "compose up" or "job run", and try again when that is healthy'
       : `fix why it failed to load, and run "${restoreAgainCommand(waiting)}"`;
   throw new AppError(
     'conflict',

@@ -5,6 +5,7 @@ import type { Allocation, Deployment, Evaluation, Job } from '@serai/api';
 import {
   deploysVersion,
   findTaskGroup,
+  groupLabel,
   hasEnoughHealthy,
   hasFinished,
   isComposeJob,
@@ -42,8 +43,9 @@ import { withFailureCause } from './failure-cause.ts';
 
 /** Status description of a deployment that missed its progress deadline. */
 export const failedByProgress = 'Failed due to progress deadline';
-/** Status description of a deployment that failed because of unhealthy allocations. */
-export const failedByAllocation = 'Failed due to unhealthy allocations';
+/** Returns the status description of a deployment that failed because of unhealthy allocations. */
+export const failedByAllocation = (job: Job | undefined): string =>
+  `Failed due to unhealthy ${isComposeJob(job) ? 'instances' : 'allocations'}`;
 /** Status description of a deployment that a user marked as failed. */
 export const failedByUser = 'Deployment marked as failed';
 
@@ -96,7 +98,7 @@ export function advanceDeployment(tx: Tx, deploymentId: string, options: Deploym
     unhealthy.find((alloc) => isFinal(alloc) || deadlineOf(deployment, alloc) === 0) ??
     failedForGood(tx, deployment, stamp.nowNs);
   if (fatal) {
-    fail(failedByAllocation, fatal);
+    fail(failedByAllocation(job), fatal);
     return;
   }
   const evals = [
@@ -116,8 +118,8 @@ export function isFailedRun(alloc: Allocation): boolean {
   return (isTerminal(alloc) || alloc.DeploymentStatus?.Healthy === false) && !hasFinished(alloc);
 }
 
-const failedRunDescription = ({ TaskGroup }: Allocation): string =>
-  `Failed because group ${JSON.stringify(TaskGroup)} did not complete`;
+const failedRunDescription = ({ Job, TaskGroup }: Allocation): string =>
+  `Failed because ${groupLabel(Job, TaskGroup)} did not complete`;
 
 /** Checks the counts first: a new leader steps every active deployment, and would otherwise decode all their rows. */
 function unhealthyAllocs(state: StateReader, { ID, TaskGroups }: Deployment): Allocation[] {
@@ -237,24 +239,21 @@ export function rollbackTarget(
     Object.keys(deployment.Waiting ?? {}).some((name) => findTaskGroup(job, name)?.Update?.AutoRevert);
   if (!wanted || !job) return { text: '' };
   const stable = lastStable(state, job);
-  if (!stable) return { text: ' - no stable job version to auto revert to' };
-  // The same tag may be pinned to another image.
-  if (!jobSpecChanged(stable, job) && isSameRelease(stable, job)) {
+  const isProject = isComposeJob(job);
+  if (!stable)
     return {
-      text: ` - not rolling back to stable job version ${stable.Version} as current job has same specification`,
+      text: isProject ? ' - no earlier release to go back to' : ' - no stable job version to auto revert to',
     };
-  }
+  const declined = ` - not rolling back to ${isProject ? 'the last successful release' : `stable job version ${stable.Version}`}`;
+  // The same tag may be pinned to another image.
+  if (!jobSpecChanged(stable, job) && isSameRelease(stable, job))
+    return { text: `${declined} as current job has same specification` };
   // An operation does that, with the stop.
-  if (isComposeJob(job) && mustStopBetween(job, stable))
+  if (isProject && mustStopBetween(job, stable))
     return { text: ' - the project must stop before it can go back', mustStop: true };
   if (isStartedByOperation(state, job)) return { text: '' };
   const errors = rerunErrors(state, { job: stable, accessorId: job.NomadTokenID, nowMs });
-  if (errors.length > 0) {
-    const reasons = errors.join('; ');
-    return {
-      text: ` - not rolling back to stable job version ${stable.Version}, which is no longer allowed: ${reasons}`,
-    };
-  }
+  if (errors.length > 0) return { text: `${declined}, which is no longer allowed: ${errors.join('; ')}` };
   return { to: stable, text: rollbackSuffix(stable.Version) };
 }
 

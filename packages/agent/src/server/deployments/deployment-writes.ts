@@ -26,7 +26,13 @@ import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
-import { failDeployment, failedByAllocation, failedByUser, promoteIfReady } from './deployment-steps.ts';
+import {
+  failDeployment,
+  failedByAllocation,
+  failedByUser,
+  jobOf,
+  promoteIfReady,
+} from './deployment-steps.ts';
 
 type UpdateResponse = Reply<typeof Deployment_Fail>;
 
@@ -215,7 +221,11 @@ function setHealth(
     // Read it again, since its counts have changed.
     const deployment = open(tx, guard, { id: deploymentId, doing: 'set health of allocations for a' });
     if (unhealthy.length > 0) {
-      return failNow(context, tx, { deployment, description: failedByAllocation, stamp });
+      return failNow(context, tx, {
+        deployment,
+        description: failedByAllocation(jobOf(tx, deployment)),
+        stamp,
+      });
     }
     const evals = nextStep(tx, deployment, stamp);
     upsertEvals(tx, evals);

@@ -17,10 +17,12 @@ import {
 import { AppError, Semaphore } from '#base';
 import {
   findTaskGroup,
+  groupLabel,
   groupRelease,
   groupsToPull,
   imageConfigOf,
   isTerminal,
+  parsePushedReference,
   pinnedReference,
 } from '#model';
 import { jobTargetsNode, mayRunGroup, nodeRefusal } from '#scheduler';
@@ -173,7 +175,7 @@ export class ImagePulls {
     }
     const node = [...store.snapshot().nodes()].find((each) => jobTargetsNode(this.#job, each));
     const reason = (node && nodeRefusal(this.#job, group)(node)) ?? 'none is ready';
-    throw failure(task, `because no node can run group ${JSON.stringify(group.Name)}: ${reason}`);
+    throw failure(task, `because no node can run ${groupLabel(this.#job, group.Name)}: ${reason}`);
   }
 
   #suitable(group: TaskGroup, nodes: Iterable<Node>): Node[] {
@@ -255,6 +257,7 @@ function volumesOf(task: Task, declared: readonly string[]): Pick<PinnedImage, '
 }
 
 function failure({ Config }: Task, detail: string): AppError {
-  const text = `Failed to pull image ${JSON.stringify(Config?.['image'])} ${detail}`;
+  const image = String(Config?.['image']);
+  const text = `Failed to pull image ${JSON.stringify(parsePushedReference(image)?.name ?? image)} ${detail}`;
   return new AppError('unavailable', text.slice(0, 1_024).replace(/\p{Cc}+/gu, ' '));
 }

@@ -50,7 +50,7 @@ function planControl(state: StateReader, run: Rollout<ControlArgs>): Change | un
   const base = resumes ? withStops({ ...current, Stop: false }, () => true) : current;
 
   const groups = groupsAffectedByAction(state, base, args);
-  if (base.Stop && !stops) throw new AppError('conflict', 'it is down: start it with "serai compose up"');
+  if (base.Stop && !stops) throw new AppError('conflict', 'it is down: start it with "compose up"');
   if (base.Stop || groups.length === 0) return undefined;
   if (!current.Release && args.Action === 'restart')
     throw new AppError(

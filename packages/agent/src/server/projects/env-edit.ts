@@ -150,7 +150,7 @@ function checkNamesAreEditable(
     if (value !== null && (isFixed || changed.some(hasUntracedUse)))
       throw new AppError(
         'invalid',
-        `only a release can change ${name} in all of its places, such as an image, a build, a route, a default or a backup command: change it in your files, and run "serai compose up"`,
+        `only a release can change ${name} in all of its places, such as an image, a build, a route, a default or a backup command: change it in your files, and run "compose up"`,
       );
     if (own.length === 0)
       throw new AppError('invalid', `no value has the name ${name}: list the names, or change your files`);

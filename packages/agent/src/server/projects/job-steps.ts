@@ -3,7 +3,14 @@
 
 import type { Allocation, Job } from '@serai/api';
 import { must } from '#base';
-import { findTaskGroup, handsOver, isServerTerminal, isStoppedGroup, runningMigration } from '#model';
+import {
+  composeCommand,
+  findTaskGroup,
+  handsOver,
+  isServerTerminal,
+  isStoppedGroup,
+  runningMigration,
+} from '#model';
 import {
   jobKey,
   type StateReader,
@@ -148,8 +155,7 @@ export async function awaitOldInstances(run: Run, sinceIndex: number): Promise<b
   });
 
   const warnings = await awaitExit(run, exited);
-  const timedOut =
-    'Old instances are still running: see "serai compose ps -all", and check Docker on their nodes.';
+  const timedOut = `Old instances are still running: see "${composeCommand(run.args, 'ps -all')}", and check Docker on their nodes.`;
   await run.warn(...(warnings ?? [timedOut]));
   return warnings !== undefined;
 }

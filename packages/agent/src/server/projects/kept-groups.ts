@@ -35,8 +35,7 @@ export function withKeptGroups(job: Job, current: Job | undefined, names: readon
     const { Name } = own;
     if (!names.includes(Name)) return own;
     const group = findTaskGroup(current, Name);
-    if (!group)
-      throw new AppError('conflict', `another release has removed ${Name}: run "serai compose up" again`);
+    if (!group) throw new AppError('conflict', `another release has removed ${Name}: run "compose up" again`);
     const { DependsOn: all, ...rest } = current?.Stop ? withStop(group, true) : group;
     const DependsOn = all?.filter((other) => groups.some((each) => each.Name === other.Name));
     return DependsOn?.length ? { ...rest, DependsOn } : rest;

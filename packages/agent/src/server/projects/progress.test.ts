@@ -19,7 +19,13 @@ test('stopping warns about a lost allocation only while its tasks may be running
 });
 
 test('without a deployment, a service that may exit and has failed is a line, and a failed allocation a failure', () => {
-  const job = { Version: 0, JobModifyIndex: 1, TaskGroups: [{ Name: 'seed' }] } as never;
+  const job = {
+    Namespace: 'default',
+    ID: 'shop',
+    Version: 0,
+    JobModifyIndex: 1,
+    TaskGroups: [{ Name: 'seed' }],
+  } as never;
   const seed = {
     State: 'dead',
     Restarts: 0,
@@ -46,7 +52,7 @@ test('without a deployment, a service that may exit and has failed is a line, an
   );
   assert.deepEqual(rolloutLines(stateWith('running'), job), [
     'seed: starting',
-    'seed: exited with code 3: see "serai compose logs seed"',
+    'seed: exited with code 3: see "serai compose -namespace=default -p shop logs seed"',
   ]);
 });
 

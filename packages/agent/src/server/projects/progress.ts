@@ -4,6 +4,7 @@
 import type { Allocation, AllocMetric, Deployment, Job, TaskGroup, TaskState } from '@serai/api';
 import { allRoutesOfJob } from '#ingress';
 import {
+  composeCommand,
   errorExitCode,
   groupRelease,
   groupsToPull,
@@ -21,8 +22,8 @@ import {
   ingressSettingsRow,
   isNodeAlive,
   isTerminalDeployment,
+  releaseFailure,
   type StateReader,
-  withReleaseNumber,
 } from '#state';
 import { dumpFailure, undoneLoad } from '../backup/dump-waits.ts';
 import { withFailureCause } from '../deployments/failure-cause.ts';
@@ -66,7 +67,7 @@ export function rolloutStatus(state: StateReader, job: Job, sinceIndex = 0): Rol
   if (deployment?.Status === 'failed')
     return {
       kind: 'failed',
-      reason: withReleaseNumber(findProject(state, job.Namespace, job.ID), deployment.StatusDescription),
+      reason: releaseFailure(findProject(state, job.Namespace, job.ID), deployment),
     };
   if (job.Stop || (deployment?.Status === 'successful' && deployment.ModifyIndex > sinceIndex))
     return { kind: 'done' };
@@ -161,7 +162,7 @@ function* progressMessages(
     for (const { Type, Message } of task.Events ?? []) if (Type === unseededEventType) yield Message;
     yield* failingCheckLines(group, name, task);
     const code = errorExitCode(task);
-    if (code !== undefined) yield `exited with code ${code}: see "serai compose logs ${name}"`;
+    if (code !== undefined) yield `exited with code ${code}: see "${composeCommand(job, `logs ${name}`)}"`;
   }
 
   const counts = deployment?.TaskGroups?.[group.Name];

@@ -257,3 +257,12 @@ test('values, volumes and a purge each need their own permission', async (t) => 
   assert.doesNotMatch(JSON.stringify(await value(submitter, 'GET /v1/project/shop')), /hunter2|hidden/);
   assert.match((await ask(root, 'GET /v1/project/shop')).text, /hidden/);
 });
+
+test("a failed release names instances and releases, and its deployment keeps Nomad's record of the rollback", async (t) => {
+  const { cluster, project } = await start(t);
+  assert.match(await project.release('bad'), /unhealthy instances.* - no earlier release to go back to$/);
+  await project.release('one');
+  assert.match(await project.release('bad'), /unhealthy instances.* - rolling back to release 2$/);
+  const statuses = [...cluster.state.list('deployments')].map(({ StatusDescription }) => StatusDescription);
+  assert.ok(statuses.some((text) => text.endsWith(' - rolling back to job version 1')));
+});

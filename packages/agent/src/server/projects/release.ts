@@ -228,7 +228,7 @@ function checkDraftIsCurrent(
       throw new AppError(
         'conflict',
         Options.Basis
-          ? `another release has set ${what}, which this one would undo: run "serai compose up" again`
-          : `another release has set ${what}, which this one would undo: release the project with "serai compose up"`,
+          ? `another release has set ${what}, which this one would undo: run "compose up" again`
+          : `another release has set ${what}, which this one would undo: release the project with "compose up"`,
       );
 }

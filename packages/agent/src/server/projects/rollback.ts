@@ -5,6 +5,7 @@ import { isOperationOpen, type Job, Project_Rollback } from '@serai/api';
 import { type Action, describeAction } from '#acl';
 import { AppError, must } from '#base';
 import {
+  composeCommand,
   findTaskGroup,
   hasSharedGroups,
   isSameRelease,
@@ -131,7 +132,7 @@ function planRollback(state: StateReader, run: Rollout<RollbackArgs>): Change {
   if (!target)
     throw new AppError(
       'not-found',
-      `the project "${args.ID}" has no earlier release ${args.Release ? `${args.Release} ` : ''}that succeeded and differs from the current one: see "serai compose rollback -list". A rollback keeps the values that were set in the cluster, so set those again instead`,
+      `the project "${args.ID}" has no earlier release ${args.Release ? `${args.Release} ` : ''}that succeeded and differs from the current one: see "${composeCommand(args, 'rollback -list')}". A rollback keeps the values that were set in the cluster, so set those again instead`,
     );
   if (target.isCurrent && !current.Stop) {
     checkNotPaused(state, current);

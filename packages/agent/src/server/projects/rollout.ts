@@ -95,7 +95,7 @@ export function projectJob(state: StateReader, { Namespace, ID }: ProjectName): 
   if (job) return job;
   throw new AppError(
     'not-found',
-    `there is no project "${ID}" in namespace "${Namespace}": start it with "serai compose up"`,
+    `there is no project "${ID}" in namespace "${Namespace}": start it with "compose up"`,
   );
 }
 
@@ -209,7 +209,11 @@ async function deploy(run: Rollout<ProjectName>): Promise<void> {
 
   if (status.kind === 'done')
     await run.warn(
-      ...withheldFileWarnings(state.allocsByJob(run.args.Namespace, run.args.ID), Target.sinceIndex),
+      ...withheldFileWarnings(
+        run.args,
+        state.allocsByJob(run.args.Namespace, run.args.ID),
+        Target.sinceIndex,
+      ),
     );
   if (current) await run.warn(...staleIngressWarnings(state, current, Target.sinceIndex));
 

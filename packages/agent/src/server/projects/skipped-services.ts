@@ -3,7 +3,7 @@
 
 import type { Job } from '@serai/api';
 import { AppError, shellQuote } from '#base';
-import { isSkippedGroup, projectLock, withDependencies } from '#model';
+import { composeCommand, isSkippedGroup, projectLock, withDependencies } from '#model';
 import { openOperations, upsertEvals } from '#state';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import { forceReschedule } from '../jobs/job-writes.ts';
@@ -114,7 +114,7 @@ export async function reportSkippedServices(run: Run, target: RolloutData['Targe
   const minor = statuses.filter(({ group }) => !problems.has(group) && !restarted?.has(group));
   for (const { service, text } of [...serious, ...minor])
     await run.warn(
-      `${service}: ${text}, and was not changed. See "serai compose ps -all ${shellQuote(service)}"`,
+      `${service}: ${text}, and was not changed. See "${composeCommand(job, `ps -all ${shellQuote(service)}`)}"`,
     );
 
   const failed = serious.filter(({ group }) => kept && !kept.includes(group));

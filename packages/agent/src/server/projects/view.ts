@@ -16,7 +16,6 @@ import {
 } from '@serai/api';
 import {
   hasFinished,
-  inProjectTerms,
   isScheduledGroup,
   isServerTerminal,
   isStoppedGroup,
@@ -163,7 +162,6 @@ export function projectView(state: StateReader, project: ProjectRow, viewInputs:
     Releases: project.Releases.toReversed().map(
       ({ Inputs: _inputs, Files: _files, ...release }): ProjectRelease => ({
         ...release,
-        Error: inProjectTerms(release.Error),
         DeploymentID: deploymentOfVersion(state, { ...job, Version: release.JobVersion })?.ID ?? '',
         CanRollBack: targets.includes(release.Number),
       }),

@@ -2,10 +2,15 @@
 // Names the files of a release that its volumes did not get. Pure.
 
 import type { Allocation } from '@serai/api';
-import { mountModeKey, withheldDetail } from '#model';
+import { composeCommand, mountModeKey, withheldDetail } from '#model';
+import type { ProjectName } from './context.ts';
 
 /** Returns a warning for each mount from which the allocations that were created after an index have withheld files. */
-export function withheldFileWarnings(allocs: readonly Allocation[], sinceIndex: number): string[] {
+export function withheldFileWarnings(
+  project: ProjectName,
+  allocs: readonly Allocation[],
+  sinceIndex: number,
+): string[] {
   const tasks = allocs
     .filter(({ CreateIndex }) => CreateIndex > sinceIndex)
     .flatMap(({ TaskStates }) => Object.entries(TaskStates ?? {}));
@@ -17,7 +22,7 @@ export function withheldFileWarnings(allocs: readonly Allocation[], sinceIndex: 
 
       const advice =
         Details['seed_mode'] === 'files'
-          ? `Even "${mountModeKey}: files" keeps what may be the service's own: use "serai compose cp" or "exec"`
+          ? `Even "${mountModeKey}: files" keeps what may be the service's own: use "${composeCommand(project, 'cp')}" or "exec"`
           : `Unless it holds a database, add "${mountModeKey}: files" to that mount, in the long syntax. "${mountModeKey}: data" stops its uploads`;
       warnings.add(`${service} runs without your changes to ${Details[withheldDetail]}. ${advice}`);
     }

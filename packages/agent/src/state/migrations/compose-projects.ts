@@ -9,7 +9,7 @@ import {
   unversionedKey,
   withoutComposeDefaults,
 } from '#model';
-import { findProject } from '../operations/project/history.ts';
+import { findProject, storedProject } from '../operations/project/history.ts';
 import type { StateReader } from '../reader.ts';
 import { jobKey } from '../tables/keys.ts';
 import type { Tx } from '../tx.ts';
@@ -19,10 +19,7 @@ import { jobWrites, type Migration, rowWrites } from './migration.ts';
 const variablesComment = /^# Compose variables with a value: (.*)/;
 
 /** Returns the newest job version that a project's stored record accounts for, or -1. */
-function recordedVersion(state: StateReader, { Namespace, ID, CreateIndex }: Job): number {
-  const stored = state.get('projects', jobKey(Namespace, ID));
-  return stored?.JobCreateIndex === CreateIndex ? stored.JobVersion : -1;
-}
+const recordedVersion = (state: StateReader, job: Job): number => storedProject(state, job)?.JobVersion ?? -1;
 
 function storeRecord(tx: Tx, job: Job): void {
   const project = findProject(tx, job.Namespace, job.ID);

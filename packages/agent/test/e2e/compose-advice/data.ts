@@ -144,7 +144,7 @@ export const fileAdvice: readonly Advice[] = [
     },
   },
   {
-    file: 'server/admission/project-jobs.ts',
+    file: 'server/projects/merge-values.ts',
     says: 'To reset it:',
     provoke: async (app) => {
       await app.ok(`var patch ${app.scope} nomad/jobs/${app.name} web__TOKEN=edited`);

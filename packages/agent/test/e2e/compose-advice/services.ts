@@ -52,7 +52,7 @@ export const serviceAdvice: readonly Advice[] = [
       await app.compose('down');
       return await app.composeFails('restart');
     },
-    follow: leaves('web', 1),
+    follow: (app) => app.compose('up'),
   },
   {
     file: 'cli/commands/compose/down.ts',
@@ -77,8 +77,8 @@ export const serviceAdvice: readonly Advice[] = [
     file: 'compose/release/selection.ts',
     says: 'changes for all services: run',
     provoke: (app) => app.composeFails('up -ingress=false web'),
-    follow: async (app, command) => {
-      await app.ok(`${command} -ingress=false`);
+    follow: async (app) => {
+      await app.compose('up -ingress=false');
       assert.match(await app.compose('up -ingress=false web'), /Nothing has changed/);
     },
   },
@@ -158,7 +158,7 @@ function publish(app: AdvisedProject, tag: string, version: string): void {
 export const imageAdvice: readonly Advice[] = [
   {
     file: 'server/projects/progress.ts',
-    says: ': see "serai compose',
+    says: ': see "',
     provoke: async (app) => {
       publish(app, '1', 'broken');
       const command = ['sh', '-c', 'echo is-$$V; test $$V = fixed && exec sleep 9999'];

@@ -48,7 +48,7 @@ async function followsToEnd(app: AdvisedProject, command: string): Promise<void>
 
 export const waitAdvice: readonly Advice[] = [
   {
-    file: 'server/projects/rollout.ts',
+    file: 'compose/release/session.ts',
     says: 'start it with',
     provoke: (app) => app.write({ web: {} }).composeFails('start'),
     follow: leaves('web', 1),

@@ -89,7 +89,8 @@ async function openMachine(t: TestContext, archive: string, workloads: readonly 
     for (const [project, { directory, edit, advice }] of nextReleases) {
       if (!workloads.includes(project)) continue;
       const enter = `cd ${directory}; echo PASSWORD=edited-canary >>.env`;
-      if (needEdits.includes(archive)) await assert.rejects(machine.shell(`${enter}; serai compose up`), advice);
+      if (needEdits.includes(archive))
+        await assert.rejects(machine.shell(`${enter}; serai compose up`), advice);
       await keepsData(`${enter}; ${edit}; serai compose up`);
     }
   });

@@ -3,6 +3,7 @@
 import type { Job } from '@serai/api';
 import { type ComposeProject, changedMountWarnings } from '#compose';
 import type { CommandContext } from '../../command.ts';
+import { suggested } from '../../compose-line.ts';
 import type { Flags } from '../../flags.ts';
 import { readComposeProject } from './project.ts';
 
@@ -15,5 +16,9 @@ export async function warnAboutChangedMounts(
   if (flags.list('file').includes('-')) return;
   const read = (): Promise<ComposeProject> => readComposeProject(context, flags, flags.list('file'));
   // The command itself needs no files, nor valid ones.
-  for (const text of await changedMountWarnings(job, services, read).catch(() => [])) context.ui.warn(text);
+  const warnings = changedMountWarnings(job, services, {
+    read,
+    suggested: (words) => suggested(context, words),
+  });
+  for (const text of await warnings.catch(() => [])) context.ui.warn(text);
 }

@@ -3,8 +3,9 @@
 
 import { routes } from '@serai/api';
 import { AppError, UsageError } from '#base';
-import { findComposeJob, groupOfService } from '#compose';
+import { findComposeJob, groupOfService, requireComposeJob } from '#compose';
 import { type CommandContext, defineCommand } from '../../command.ts';
+import { suggested } from '../../compose-line.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { warnAboutChangedMounts } from './changed-mounts.ts';
 import { awaitProject } from './follow.ts';
@@ -60,12 +61,11 @@ const controlCommand = (verb: keyof typeof results, help: string) =>
       const { job: id } = await selectedComposeNames(context, flags);
       const api = connect(context, flags);
       const session = composeSession(api, context);
-      const job = await findComposeJob(session, id);
+      // A deploy script may begin with a stop, also the first time.
+      const job = await (verb === 'stop' ? findComposeJob : requireComposeJob)(session, id);
       if (job && verb !== 'stop') await warnAboutChangedMounts(context, flags, { job, services });
       const waitSeconds = flags.int('wait-timeout');
-      // A deploy script may begin with a stop, also the first time.
-      if (verb !== 'stop' || job)
-        return await controlServices(context, api, { id, verb, services, waitSeconds });
+      if (job) return await controlServices(context, api, { id, verb, services, waitSeconds });
       session.step(`There is no project "${id}" in namespace "${session.namespace}"`);
       return 0;
     },
@@ -137,7 +137,9 @@ export const kill = defineCommand({
       .toUpperCase()
       .replace(/^(SIG)?/, 'SIG');
     if (Signal === 'SIGKILL' || !/^SIG[A-Z]/.test(Signal))
-      throw new UsageError('-signal takes a name other than KILL: to end services, use "serai compose stop"');
+      throw new UsageError(
+        `-signal takes a name other than KILL: to end services, use "${suggested(context, 'stop')}"`,
+      );
 
     const { api, job } = await selectedComposeJob(context, flags);
     for (const service of services) groupOfService(job, service);
@@ -149,7 +151,7 @@ export const kill = defineCommand({
         .map(([Task]) => ({ params: { id }, body: { Task, Signal } })),
     );
     if (targets.length === 0)
-      throw new AppError('not-found', 'no container is running: see "serai compose ps"');
+      throw new AppError('not-found', `no container is running: see "${suggested(context, 'ps')}"`);
 
     await warnAboutChangedMounts(context, flags, { job, services });
     for (const target of targets) await api.client.value(routes.client.allocSignal, target);

@@ -3,6 +3,7 @@
 import { UsageError } from '#base';
 import { composeDown } from '#compose';
 import { defineCommand } from '../../command.ts';
+import { suggested } from '../../compose-line.ts';
 import { connect } from '../../connection/api.ts';
 import { confirmNamedLoss, guardFlags } from '../../guard.ts';
 import {
@@ -51,7 +52,7 @@ of directories that no service has written to, except uploads that are declared 
   run: async (context, flags, args) => {
     if (args.length > 0)
       throw new UsageError(
-        'this command takes no arguments: to stop single services, use "serai compose stop"',
+        `this command takes no arguments: to stop single services, use "${suggested(context, 'stop')}"`,
       );
     warnAboutTimeouts(context, flags);
     const { project, job: id } = await selectedComposeNames(context, flags);

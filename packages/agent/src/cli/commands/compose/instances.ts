@@ -4,7 +4,7 @@
 import { type AllocListStub, type Job, routes } from '@serai/api';
 import { AppError } from '#base';
 import { groupOfService } from '#compose';
-import { allocIndex } from '#model';
+import { allocIndex, composeCommand } from '#model';
 import type { Api } from '../../connection/api.ts';
 import { execSessionFlags } from '../alloc/exec.ts';
 
@@ -41,11 +41,11 @@ export async function runningReplicas(
   if (first) return [first, ...others];
   throw new AppError(
     'not-found',
-    `replica ${index || 1} of ${service} is not running: see "serai compose ps"`,
+    `replica ${index || 1} of ${service} is not running: see "${composeCommand(job, 'ps')}"`,
   );
 }
 
-/** Returns the request for a session that runs a command in a service. Only a user or directory needs the capability `handover`. */
+/** Returns the request for a session that runs a command in a service. Only Serai's clients take a user or directory. */
 export function commandRequest(
   api: Api,
   { ID, Namespace: namespace }: AllocListStub,

@@ -19,6 +19,7 @@ import {
 } from '#compose';
 import type { ApiFlag } from '../../api-flags.ts';
 import type { CommandContext } from '../../command.ts';
+import { suggested } from '../../compose-line.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
 import { followOperation } from '../../operations/follow.ts';
@@ -218,6 +219,7 @@ export function composeSession(api: Api, context: CommandContext): ComposeSessio
     env,
     clock,
     signal,
+    suggested: (words) => suggested(context, words),
     step: (text) => ui.output(`==> ${text}`),
     note: (text) => ui.output(`note  ${text}`),
     warn: (text) => ui.warn(text),

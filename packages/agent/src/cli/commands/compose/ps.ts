@@ -12,9 +12,9 @@ import {
 import { findComposeJob, groupOfService, requireComposeJob } from '#compose';
 import {
   allocIndex,
+  failureOf,
   findServiceTask,
   groupRelease,
-  inProjectTerms,
   isScheduledGroup,
   isStoppedGroup,
 } from '#model';
@@ -101,7 +101,7 @@ export const command = defineCommand({
     context.ui.output(rows.length === 0 ? 'No services are running' : formatList([header, ...rows]));
 
     for (const { Service, Reason } of instances)
-      if (Reason) context.ui.output(`${Service} is not placed: ${inProjectTerms(Reason)}`);
+      if (Reason) context.ui.output(`${Service} is not placed: ${Reason}`);
     for (const { Service, Schedule } of instances)
       if (Schedule) context.ui.output(`${Service}: ${describeSchedule(Schedule)}`);
     for (const service of services)
@@ -109,7 +109,7 @@ export const command = defineCommand({
         context.ui.warn(describeProblem(service, context.clock.nowMs()));
     if (!job.Stop && deployment?.Status === 'running') context.ui.warn('A release is in progress');
     if (!job.Stop && deployment?.Status === 'failed')
-      context.ui.warn(`The latest release did not succeed: ${deployment.StatusDescription}`);
+      context.ui.warn(`The latest release did not succeed: ${failureOf(deployment).cause}`);
     return 0;
   },
 });

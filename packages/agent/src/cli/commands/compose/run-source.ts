@@ -73,7 +73,9 @@ export async function prepareRun(context: CommandContext, flags: RunFlags, targe
     }
     const started = [...stopped, ...missing].join(' ');
     if (started)
-      session.note(`its dependencies stay up after the run: stop them with "serai compose stop ${started}"`);
+      session.note(
+        `its dependencies stay up after the run: stop them with "${session.suggested(`stop ${started}`)}"`,
+      );
   }
 
   if (!mounted || why === undefined) return { files: undefined, pulls: flags.bool('pull') };
@@ -86,7 +88,7 @@ export async function prepareRun(context: CommandContext, flags: RunFlags, targe
   const released = seedSourcesOf(findTaskGroup(job, service));
   if (released !== '' && released !== seedSourcesOf(findTaskGroup(plan.job, service)))
     session.warn(
-      `The writable mounts of ${service} keep their released files, which differ from yours: apply those with "serai compose up ${service}"`,
+      `The writable mounts of ${service} keep their released files, which differ from yours: apply those with "${session.suggested(`up ${service}`)}"`,
     );
   return {
     files: {

@@ -16,7 +16,7 @@ export function unplacedLines(
     ([, { DimensionExhausted }]) => Object.keys(DimensionExhausted ?? {}).join() === 'cpu',
   );
   const shown = Object.fromEntries(all.filter((each) => !short.includes(each, 1)));
-  const lines = failedGroups(shown, job).map(({ title, reasons }) => [title, ...reasons].join('\n  '));
+  const lines = failedGroups(shown, job, true).map(({ title, reasons }) => [title, ...reasons].join('\n  '));
   if (short.length === 0) return lines;
 
   return [

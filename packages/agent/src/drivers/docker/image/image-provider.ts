@@ -160,7 +160,7 @@ export class ImageProvider {
     if (id === undefined)
       throw new AppError(
         'not-found',
-        `${own.name} is pinned to ${pin}, which is in no registry and not on this node: push it, or build it here and use "serai compose up -pull" for a Compose project, and "serai job run -pull" for a job file`,
+        `${own.name} is pinned to ${pin}, which is in no registry and not on this node: push it, or build it here and use "compose up -pull" for a Compose project, and "serai job run -pull" for a job file`,
       );
     for (const name of digest ? [own.name, image.image] : [own.name])
       if ((await this.store.find(name))?.Id === id) return await this.#used(id, name);

@@ -127,6 +127,7 @@ export class PushedImageLoader {
     const late = new AbortController();
     const timer = clock.after(timeoutMs, () => late.abort());
     const signal = AbortSignal.any([context.signal, late.signal]);
+    const name = parsePushedReference(reference)?.name ?? reference;
     try {
       const { namespace, jobId } = task.owner;
       const user = task.allocId ? { allocId: task.allocId } : { namespace, jobId };
@@ -135,7 +136,7 @@ export class PushedImageLoader {
         const preloaded = await this.#deps.preloaded();
         using _recorded = await this.#unfinished.begin(id);
         context.report('Loading image', { image: reference });
-        const call = { what: `loading the image ${reference}`, signal };
+        const call = { what: `loading the image ${name}`, signal };
         // Docker's classic store opens only the files of the layers that it lacks. Other stores need them all.
         let loaded = partial && (await loadImage(engine, partial, call).catch(() => undefined));
         if (loaded === undefined) {
@@ -150,7 +151,7 @@ export class PushedImageLoader {
       if (!late.signal.aborted) throw error;
       throw new AppError(
         'timeout',
-        `getting ${reference} took longer than image_pull_timeout, ${timeoutMs / 1000} s`,
+        `getting ${name} took longer than image_pull_timeout, ${timeoutMs / 1000} s`,
       );
     } finally {
       timer.cancel();

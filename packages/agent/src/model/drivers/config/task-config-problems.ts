@@ -55,10 +55,15 @@ const otherSchemas: readonly TaskConfigSchema[] = [
 
 /**
  * Returns the mistakes in the `config` block of a task with a built-in driver. Each message names the task and its
- * group. Values with `${…}` are left to the client.
+ * group, or the Compose service. Values with `${…}` are left to the client.
  */
-export function taskConfigProblems(task: ConfiguredTask, group: ConfiguredGroup): ConfigProblem[] {
-  const name = `task ${JSON.stringify(task.Name ?? '')} in group ${JSON.stringify(group.Name ?? '')}`;
+export function taskConfigProblems(
+  task: ConfiguredTask,
+  group: ConfiguredGroup,
+  isCompose = false,
+): ConfigProblem[] {
+  const own = JSON.stringify(task.Name ?? '');
+  const name = isCompose ? `service ${own}` : `task ${own} in group ${JSON.stringify(group.Name ?? '')}`;
   return [...problemsOf(task, group), ...mountProblems(task)].map((problem) => ({
     ...problem,
     message: `${name}: ${problem.message}`,

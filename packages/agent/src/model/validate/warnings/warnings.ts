@@ -8,6 +8,7 @@ import { isGatewayGroup } from '../../canonicalize/group.ts';
 import { mapGroupsInSlices } from '../../canonicalize/group-slices.ts';
 import { defaultUpdate } from '../../canonicalize/policies.ts';
 import { requestsConsulToken } from '../../consul-token.ts';
+import { isComposeJob } from '../../healthcheck.ts';
 import { ignoresIdentityTtl } from '../../identity-ttl.ts';
 import { mayFinish } from '../../release/release.ts';
 import { quote } from '../error-list.ts';
@@ -56,7 +57,9 @@ export function* jobWarnings(job: Job, options: WarningOptions): SlicedWork<stri
   yield* mapGroupsInSlices(job.TaskGroups ?? [], (group) => {
     warnings.push(...shortDurations(TaskGroup, group, `TaskGroups[${group.Name}]`));
     for (const warning of groupWarnings(group, job, options))
-      warnings.push(`Group ${quote(group.Name)} has warnings: ${warning}`);
+      warnings.push(
+        `${isComposeJob(job) ? 'Service' : 'Group'} ${quote(group.Name)} has warnings: ${warning}`,
+      );
     if (options.memoryOversubscription === false) warnings.push(...oversubscriptionWarnings(group));
   });
   const updates = (job.TaskGroups ?? [])

@@ -6,6 +6,7 @@ import {
   deniedPrivilegeRequest,
   deviceKind,
   driverAdvice,
+  groupLabel,
   isDriverUsable,
   isNomadNode,
   privilegeRequests,
@@ -115,7 +116,7 @@ function missingDevices(
   }
   const wanted = asked.map(({ Name, Count }) => `${Count} x ${Name}`).join(', ');
   const offered = there.size === 0 ? 'no client offers devices' : `clients offer ${[...there].join(', ')}`;
-  return [`group ${JSON.stringify(group.Name)} waits for a client with ${wanted}: ${offered}`];
+  return [`${groupLabel(job, group.Name)} waits for a client with ${wanted}: ${offered}`];
 }
 
 /** Warns if a group may be placed on a Nomad 1.x client, which lacks one of its settings. */
@@ -143,7 +144,7 @@ function ignoredByNomad(
   for (const node of state.nodes())
     if (mayUseNode(job, node) && isNomadNode(node) && node.Attributes?.['nomad.version']?.startsWith('1.'))
       return [
-        `group ${JSON.stringify(group.Name)} has ${settings.join(' and ')}, which Nomad clients such as ${JSON.stringify(node.Name)} ignore; to avoid them, add a constraint with attribute = "${seraiVersion}" and operator = "is_set"`,
+        `${groupLabel(job, group.Name)} has ${settings.join(' and ')}, which Nomad clients such as ${JSON.stringify(node.Name)} ignore; to avoid them, add a constraint with attribute = "${seraiVersion}" and operator = "is_set"`,
       ];
   return [];
 }

@@ -2,7 +2,7 @@
 
 import type { Job, Task, TaskGroup } from '@serai/api';
 import type { SlicedWork } from '#base';
-import { isDriverUsable, isNomadNode, taskConfigProblems } from '#model';
+import { isComposeJob, isDriverUsable, isNomadNode, taskConfigProblems } from '#model';
 import type { StateReader } from '#state';
 import type { AdmissionInput, AdmissionResult, AdmissionRule } from '../rule.ts';
 import { storedTasks } from '../stored-tasks.ts';
@@ -22,17 +22,20 @@ function* check(job: Job, { state }: AdmissionInput): SlicedWork<AdmissionResult
   const errors: string[] = [];
   const warnings: string[] = [];
   const stored = storedTasks(state, job);
+  const isCompose = isComposeJob(job);
   let checked = 0;
   const onNomad = new Map<string, boolean>();
   const storedMessages = (task: Task, group: TaskGroup): string[] => {
     const before = stored(task, group);
-    return before ? taskConfigProblems(before.task, before.group).map(({ message }) => message) : [];
+    return before
+      ? taskConfigProblems(before.task, before.group, isCompose).map(({ message }) => message)
+      : [];
   };
   for (const group of job.TaskGroups ?? [])
     for (const task of group.Tasks ?? []) {
       if (errors.length >= maxConfigMessages) break;
       if (++checked % tasksPerSlice === 0) yield;
-      const problems = taskConfigProblems(task, group);
+      const problems = taskConfigProblems(task, group, isCompose);
       if (problems.length === 0) continue;
       if (!onNomad.has(task.Driver)) onNomad.set(task.Driver, hasNomadClient(state, task.Driver));
       const known = storedMessages(task, group);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 import type { Job } from '@serai/api';
-import { excludeEachOther, findTaskGroup, groupSurge, hasReleaseStep } from '#model';
+import { excludeEachOther, findTaskGroup, groupLabel, groupSurge, hasReleaseStep } from '#model';
 import type { AdmissionRule } from '../rule.ts';
 
 const groupsMissingFrom = (other: Job, { TaskGroups }: Job) =>
@@ -25,7 +25,7 @@ export const surgeRule: AdmissionRule = {
         .filter((group) => addsSurge || groupSurge(group) > 0)
         .map(
           ({ Name }) =>
-            `group "${Name}" is removed, so it stops at once: surge does not apply to a renamed group. To avoid downtime, add the new group first, and remove "${Name}" in a second update`,
+            `${groupLabel(job, Name)} is removed, so it stops at once: surge does not apply to a renamed group. To avoid downtime, add the new group first, and remove "${Name}" in a second update`,
         ),
     };
   },

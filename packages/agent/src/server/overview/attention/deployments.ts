@@ -3,10 +3,9 @@
 
 import type { Deployment, DeploymentState, Job } from '@serai/api';
 import { shellQuote } from '#base';
-import { findTaskGroup, isProjectJob, jobSpecChanged, restoredVersion } from '#model';
-import { awaitsPromotion, deploymentOfVersion, findProject, withReleaseNumber } from '#state';
+import { composeCommand, findTaskGroup, isProjectJob, jobSpecChanged, restoredVersion } from '#model';
+import { awaitsPromotion, deploymentOfVersion, findProject, releaseFailure } from '#state';
 import { failureCause } from '../../deployments/failure-cause.ts';
-import { composeCommand } from '../compose-command.ts';
 import { lastFailure } from '../status/failures.ts';
 import type { JobView } from '../status/service.ts';
 import type { Issue } from './issue.ts';
@@ -131,7 +130,8 @@ function failed(view: JobView, latest: Deployment, groups: readonly DeploymentSt
 }
 
 /** Returns the latest allocation failure, or else the deployment's status description. */
-function reason(view: JobView, { ID, StatusDescription }: Deployment): string {
+function reason(view: JobView, deployment: Deployment): string {
+  const { ID, StatusDescription } = deployment;
   const { job, allocs } = view;
   const unhealthy = allocs.filter(
     (alloc) => alloc.DeploymentID === ID && alloc.DeploymentStatus?.Healthy === false,
@@ -143,7 +143,7 @@ function reason(view: JobView, { ID, StatusDescription }: Deployment): string {
     ? [`service ${unhealthy[0].TaskGroup} did not become healthy`, failureCause(unhealthy[0])]
         .filter(Boolean)
         .join(': ')
-    : withReleaseNumber(projectOf(view), StatusDescription);
+    : releaseFailure(projectOf(view), deployment);
 }
 
 function waiting(view: JobView, { ID }: Deployment, verb: 'promote' | 'resume'): Issue {

@@ -3,8 +3,7 @@
 
 import type { Job } from '@serai/api';
 import { shellQuote } from '#base';
-import { isProjectJob } from '#model';
-import { composeCommand } from '../compose-command.ts';
+import { composeCommand, isProjectJob } from '#model';
 import type { Issue } from './issue.ts';
 
 /** Formats a number of a job's allocations, which are instances in a Compose project. */

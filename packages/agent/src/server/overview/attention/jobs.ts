@@ -2,11 +2,16 @@
 // Attention issues for one job. They are cached until its rows change, so nothing here reads the clock.
 
 import type { Allocation, Job } from '@serai/api';
-import { isAllocRestartPending, isAllocRestartRetried, isProjectJob, isScheduledRun } from '#model';
+import {
+  composeCommand,
+  isAllocRestartPending,
+  isAllocRestartRetried,
+  isProjectJob,
+  isScheduledRun,
+} from '#model';
 import type { StateReader } from '#state';
 import { failedRetry, finalFailure } from '../../evals/scheduling-status.ts';
 import { mayOutliveAgent } from '../../services/backends.ts';
-import { composeCommand } from '../compose-command.ts';
 import { slowStartMs } from '../status/absence.ts';
 import { truncateMessage } from '../status/failures.ts';
 import { type JobView, jobView } from '../status/service.ts';

@@ -2,9 +2,15 @@
 // Finds what an issue may advise rolling back to.
 
 import type { Job } from '@serai/api';
-import { findTaskGroup, isProjectJob, isSameRelease, jobSpecChanged, tasksUpdated } from '#model';
+import {
+  composeCommand,
+  findTaskGroup,
+  isProjectJob,
+  isSameRelease,
+  jobSpecChanged,
+  tasksUpdated,
+} from '#model';
 import { currentRelease, findProject, isSuccessfulRelease, jobOfRelease } from '#state';
-import { composeCommand } from '../compose-command.ts';
 import type { JobView } from '../status/service.ts';
 import { jobCommand } from './job-words.ts';
 

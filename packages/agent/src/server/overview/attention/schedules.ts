@@ -2,9 +2,8 @@
 // Attention issues for the runs of scheduled Compose services: those that fail, don't start or don't end.
 
 import type { Job } from '@serai/api';
-import { isScheduledRun, nextRunMs, scheduleOfGroup } from '#model';
+import { composeCommand, isScheduledRun, nextRunMs, scheduleOfGroup } from '#model';
 import { isRunLive, type NextRun, nextRuns, type StateReader } from '#state';
-import { composeCommand } from '../compose-command.ts';
 import { failedRun } from '../status/absence.ts';
 import type { Issue } from './issue.ts';
 import { jobCommand, jobIssueSubject } from './job-words.ts';

@@ -3,8 +3,7 @@
 
 import type { Job } from '@serai/api';
 import { shellQuote } from '#base';
-import { isProjectJob } from '#model';
-import { composeCommand } from '../compose-command.ts';
+import { composeCommand, isProjectJob } from '#model';
 import { shouldServe } from '../status/absence.ts';
 import { lastFailure, type TaskFailure } from '../status/failures.ts';
 import { type RequestFailures, requestProblem } from '../status/requests.ts';

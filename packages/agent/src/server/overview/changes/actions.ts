@@ -3,7 +3,7 @@
 // entries of a Compose project name its releases and services. Pure.
 
 import { type Change, isOperationOpen, type Job, type RecentCall } from '@serai/api';
-import { findTaskGroup, inProjectTerms, isProjectJob, releaseChanges } from '#model';
+import { findTaskGroup, isProjectJob, releaseChanges } from '#model';
 import { findProject, jobKey, type OperationRow, type ReleaseRow, type StateReader } from '#state';
 
 /** What the operations on a Compose project store, as far as the history reads it. */
@@ -137,7 +137,7 @@ function operationChange(state: StateReader, row: ProjectOperation): Change {
     Namespace,
     Object: Args.ID,
     What: actionText(action, release, outcome, details),
-    Why: hasFailed ? inProjectTerms(row.Error) : '',
+    Why: hasFailed ? row.Error : '',
     Who: row.StartedBy,
     AccessorID: Starter?.Kind === 'token' ? Starter.ID : '',
   };

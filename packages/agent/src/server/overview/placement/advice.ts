@@ -4,6 +4,7 @@
 import type { Node } from '@serai/api';
 import { shellQuote } from '#base';
 import {
+  composeCommand,
   isProjectJob,
   isSystemPath,
   isTimeZonePath,
@@ -13,7 +14,6 @@ import {
   pinnedNodeOf,
 } from '#model';
 import type { CapacityReport } from '#scheduler';
-import { composeCommand } from '../compose-command.ts';
 import { type Advice, type UnplacedGroup, unavailableVolume, volumesOfGroup } from './unavailable-volume.ts';
 
 /** Maximum number of volumes and host paths that the advice names. */

@@ -2,9 +2,10 @@
 // Derives the record of a Compose project from its job's versions. Every way of changing the job is therefore recorded
 // alike.
 
-import type { Job } from '@serai/api';
+import type { Deployment, Job } from '@serai/api';
 import {
   bindingsOf,
+  failureOf,
   isProjectJob,
   isSameRelease,
   maySkipFailedGroup,
@@ -42,34 +43,43 @@ export const withCurrentRelease = (project: ProjectRow, change: Partial<ReleaseR
   Releases: project.Releases.map((each) => (each.Number === project.Current ? { ...each, ...change } : each)),
 });
 
-/** Rewrites a deployment's status to name the release that it rolls back to, instead of the job version. */
-export function withReleaseNumber(project: ProjectRow | undefined, status: string): string {
+/** Says why a project's deployment has failed, and which release it rolls back to. */
+export function releaseFailure(project: ProjectRow | undefined, deployment: Deployment): string {
+  const { cause, restored } = failureOf(deployment);
   const successful = project?.Releases.findLast(isSuccessfulRelease);
-  return successful
-    ? status.replace(/(?<=rolling back to )(stable )?job version \d+/, `release ${successful.Number}`)
-    : status;
+  return restored !== undefined && successful
+    ? `${cause} - rolling back to release ${successful.Number}`
+    : cause;
+}
+
+/** Returns the record that is stored for a project's job. */
+export function storedProject(
+  state: StateReader,
+  { Namespace, ID, CreateIndex }: Job,
+): ProjectRow | undefined {
+  const stored = state.get('projects', jobKey(Namespace, ID));
+  return stored?.JobCreateIndex === CreateIndex ? stored : undefined;
 }
 
 /** Returns the up-to-date record of a project, or undefined if there is no such Compose job. */
 export function findProject(state: StateReader, Namespace: string, ID: string): ProjectRow | undefined {
   const job = state.job(Namespace, ID);
   if (!job || !isProjectJob(job)) return undefined;
-  const stored = state.get('projects', jobKey(Namespace, ID));
-  let project: ProjectRow =
-    stored?.JobCreateIndex === job.CreateIndex
-      ? withOutcome(state, stored)
-      : {
-          Namespace,
-          ID,
-          JobCreateIndex: job.CreateIndex,
-          JobVersion: -1,
-          IsAdopted: true,
-          Aliases: legacyAliases(state, job),
-          Releases: [],
-          Current: 0,
-          Edits: [],
-          Keys: [],
-        };
+  const stored = storedProject(state, job);
+  let project: ProjectRow = stored
+    ? withOutcome(state, stored)
+    : {
+        Namespace,
+        ID,
+        JobCreateIndex: job.CreateIndex,
+        JobVersion: -1,
+        IsAdopted: true,
+        Aliases: legacyAliases(state, job),
+        Releases: [],
+        Current: 0,
+        Edits: [],
+        Keys: [],
+      };
 
   if (project.JobVersion === job.Version) return project;
   for (const version of state.jobVersions(Namespace, ID).toReversed()) {
@@ -165,7 +175,7 @@ function withOutcome(state: StateReader, project: ProjectRow): ProjectRow {
     if (deployment?.Status !== 'failed') return project;
     return withCurrentRelease(project, {
       Status: 'failed',
-      Error: withReleaseNumber(project, deployment.StatusDescription),
+      Error: releaseFailure(project, deployment),
     });
   }
 

@@ -11,11 +11,6 @@ const create = ['tar', '-c', '--format=posix', '--sparse', '--blocking-factor=25
 const raceMessage =
   /(No such file or directory|Not a directory|levels of symbolic links|readlink: Invalid argument|we read it|padding with zeros|socket ignored|due to previous errors)$/;
 
-/** Passes a volume's archive to `onOutput`. @throws AppError if a file is unreadable or changes meanwhile */
-export async function packVolume(run: VolumeRun, onOutput: (chunk: Buffer) => Promise<void>): Promise<void> {
-  await requireSuccess({ ...onVolume(run, 'read', [...create, '.']), onOutput }, run.clock);
-}
-
 /** Passes an archive of the paths in the file `list` to `onOutput`. With `isLive`, they may change or vanish. */
 export async function packListed(
   run: VolumeRun,

@@ -2,7 +2,6 @@
 // Backups with restic: targets, keys and retention, running restic and tar confined to one volume, freezing tasks, and
 // replacing a volume's contents. Must not know about the cluster state, RPC or task runners.
 
-export { packVolume, unpackVolume } from './archive.ts';
 export { type ChangeMark, exposeChanges, isUnchanged, markSettled } from './change-mark.ts';
 export type { VolumeRun } from './command.ts';
 export { receivePass, sendAhead, sendRest } from './copy-pass.ts';

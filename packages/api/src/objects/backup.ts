@@ -225,7 +225,7 @@ export const BackupOverview = struct('BackupOverview', {
   Sources: list(BackupSource),
   /** Recent operations, newest first. */
   Operations: list(BackupOperation),
-  /** Always true. */
+  /** See `forPreviousRelease`. */
   CanDrain: opt(bool),
 });
 export interface BackupOverview extends Static<typeof BackupOverview> {}
@@ -238,8 +238,6 @@ export const VolumeMove = struct('VolumeMove', {
   VolumeID: str,
   /** A node's name or ID prefix. If it is empty, the servers choose. */
   Node: str,
-  /** Rejects the move unless all volumes that a drain takes from the same node can move too. */
-  Drain: bool,
 });
 
 /** A request to restore a volume. */
@@ -251,7 +249,7 @@ export const VolumeRestore = struct('VolumeRestore', {
   Backup: str,
 });
 
-/** A request to restore a backup or kept copy as a new host volume. It has its own route, since older servers would ignore `As`. */
+/** A request to restore a backup or kept copy as a new host volume. */
 export const VolumeClone = struct('VolumeClone', { VolumeID: str, Node: str, Backup: str, As: str });
 
 /** A request for a file or directory of a volume's backup. */

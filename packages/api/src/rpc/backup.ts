@@ -77,7 +77,7 @@ export const Backup_Run = method('Backup.Run', toRun, selecting);
 /** RPC that starts reading backups back from the target. */
 export const Backup_Verify = method('Backup.Verify', toRun, selecting);
 
-/** RPC that verifies backups, and rehearses their restore. Older servers would ignore a flag of `Backup.Verify`. */
+/** RPC that verifies backups, and rehearses their restore. */
 export const Backup_Rehearse = method('Backup.Rehearse', toRun, selecting);
 
 /** RPC that starts the restore of a volume. */
@@ -147,11 +147,10 @@ export interface OrderedVolume extends Static<typeof OrderedVolume> {}
  *
  * These actions work on the stage `StageID`: a volume's new contents, which outlive the stream and the agent. Each can be
  * repeated, and returns the `Stage` that it leaves. Each but `status` cancels a transfer that still runs for that stage.
- * They are `unsupported` without the capability `volumeStages`, so ask both nodes for the `status` first, and else use `send` and `receive`.
  *
  * - `stage`: checks `MustBeNew`, and fills the stage from `Backup`. If that is '', it takes the payloads of one `copy`,
  *   followed by the signal `end`. With the `Mode` `dump`, the backup becomes the file `dump`.
- * - `stage-kept`, which older nodes lack, with the `Backup` `kept`: the commit moves the kept copy `CopyID` back, and keeps nothing.
+ * - `stage-kept`, with the `Backup` `kept`: the commit moves the kept copy `CopyID` back, and keeps nothing.
  * - `copy`, on the source: streams the files that `Pass` selects, of the volume or of the kept copy `CopyID`.
  * - `commit`: puts a `staged` stage in place, with `Create` and `MustBeNew`, and keeps the old contents as `CopyID`. It
  *   goes on if the stream closes. A repetition returns the same result, and leaves the data alone.
@@ -166,8 +165,7 @@ export interface OrderedVolume extends Static<typeof OrderedVolume> {}
 export const BackupOrder = struct('BackupOrder', {
   NodeID: str,
   /**
-   * `backup`. `send`: stream the files as a tar archive. `receive`: stage new contents, and put them in place on
-   * `commit`. `load`: stage a dump, and pass it to its task on `commit`. `retire`: set aside a copy that was superseded.
+   * `backup`. `load`: stage a dump, and pass it to its task on `commit`. `retire`: set aside a copy that was superseded.
    * `discard`: delete a kept copy. `rehearse`: restore into a scratch directory. Or one of the actions on a stage.
    */
   Action: str,
@@ -175,17 +173,17 @@ export const BackupOrder = struct('BackupOrder', {
   Target: BackupTargetSpec,
   Mode: str,
   MaxPause: duration,
-  /** The snapshot to receive or load. `receive` takes a tar archive if this is '', and nothing if it is `empty`. */
+  /** The snapshot to stage or load. `stage` takes a tar archive if this is '', and nothing if it is `empty`. */
   Backup: str,
   /** The size of the snapshot to rehearse or stage, or for `status` of the data that is about to be staged. */
   Bytes: opt(int),
   /** Whether `load` must fail if the running database is on another volume. */
   ProtectsOthers: opt(bool),
-  /** The kept copy to send, create or delete. */
+  /** The kept copy to read, create or delete. */
   CopyID: str,
   /** How a received dynamic host volume is created. */
   Create: ptr(NodeVolumeOrder),
-  /** Whether `receive`, `stage` and `commit` must fail if the node already has the volume. */
+  /** Whether `stage` and `commit` must fail if the node already has the volume. */
   MustBeNew: bool,
   /** A UUID for one volume in one restore or move. */
   StageID: str,
@@ -239,7 +237,7 @@ export const BackupFrame = struct('BackupFrame', {
   Reason: str,
   /**
    * Sent when the step or a count has changed. In between, empty frames show that the node is alive. The node itself
-   * fails work that stalls, since only it knows how long a step may be quiet. An older node repeats its last progress.
+   * fails work that stalls, since only it knows how long a step may be quiet.
    */
   Progress: ptr(OperationProgress),
   Results: list(BackupOrderResult),

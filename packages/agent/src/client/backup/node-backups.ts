@@ -6,7 +6,7 @@ import { createReadStream } from 'node:fs';
 import { mkdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type BackupOrder, BackupOrderResult, make, type OrderedVolume } from '@serai/api';
-import { Freezer, packVolume, Restic, unpackVolume, type VolumeRun, VolumeStore } from '#backup';
+import { Freezer, Restic, type VolumeRun, VolumeStore } from '#backup';
 import { AppError, type Clock, type Logger, type Random } from '#base';
 import type { RpcStream } from '#rpc';
 import type { HostVolumes } from '#volumes';
@@ -15,14 +15,14 @@ import { hostVolumesDirectory } from '../volumes/open.ts';
 import type { VolumeGate } from '../volumes/volume-gate.ts';
 import { backUpVolumes, type LocatedVolume } from './back-up.ts';
 import { ChangeTracker } from './change-tracker.ts';
-import { downloadDump, downloadFiles } from './download.ts';
+import { downloadDump } from './download.ts';
 import { loadDump } from './dump.ts';
 import { unlessDiskFills } from './free-space.ts';
 import { NodeVolumes } from './node-volumes.ts';
 import { awaitRecovery } from './pause.ts';
 import { recipeProblems } from './recipe-problems.ts';
 import { Rehearsals } from './rehearsals.ts';
-import { awaitCommit, payloadSender, payloadsOf, type Session, serveOrder } from './session.ts';
+import { awaitCommit, type Session, serveOrder } from './session.ts';
 import { Stages } from './stages.ts';
 import { type BackedUpAlloc, tasksUsing, type VolumeTask } from './volume-tasks.ts';
 
@@ -116,11 +116,6 @@ export class NodeBackups {
     switch (order.Action) {
       case 'rehearse':
         return { Notes: await this.#rehearse(session) };
-      case 'send':
-        await this.#send(session);
-        return {};
-      case 'receive':
-        return await this.#receive(session);
       case 'copy':
         await this.#stages.copy(session, await this.#sourcePath(session));
         return {};
@@ -196,35 +191,6 @@ export class NodeBackups {
     const path = order.CopyID === '' ? await this.#directoryOf(volume) : this.#store.findKept(order.CopyID);
     if (!path) throw new AppError('not-found', 'the node does not have the data');
     return path;
-  }
-
-  /** Streams a volume or a kept copy to the leader as one tar archive. */
-  async #send(session: Session): Promise<void> {
-    const { order, volume, signal } = session;
-    const path = await this.#sourcePath(session);
-    const pack = async (): Promise<void> =>
-      await packVolume(await this.#volumeRun(path, signal), payloadSender(session));
-    await (order.CopyID === '' ? this.#whileUnused(volume, pack) : pack());
-  }
-
-  /** Stages new contents and commits them at the leader's signal, within one stream, as older peers require. */
-  async #receive(session: Session): Promise<Partial<BackupOrderResult>> {
-    const { order, volume, signal, step } = session;
-    if (order.MustBeNew) await this.#volumes.requireNew(volume);
-    return await this.#store.withStaged(async (staged) => {
-      await this.#unlessDiskFills(session, async () => {
-        if (order.Backup === '')
-          await unpackVolume(await this.#volumeRun(staged, signal), payloadsOf(session));
-        else if (order.Backup !== 'empty') await downloadFiles(this.#restic, session, staged);
-      });
-      step('writing to disk');
-      await this.#store.sync(staged);
-
-      step('waiting for tasks to stop');
-      await awaitCommit(session);
-      step('putting the data in place');
-      return await this.#whileUnused(volume, () => this.#volumes.install(volume, order, staged));
-    });
   }
 
   /** Downloads a dump, waits until the leader has emptied the volume, and has the volume's task load the dump. */

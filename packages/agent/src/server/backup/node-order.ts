@@ -8,7 +8,6 @@ import {
   ClientBackup_Run,
   make,
   type Node,
-  type OperationProgress,
   OrderedVolume,
 } from '@serai/api';
 import { repositoryAt } from '#backup';
@@ -19,7 +18,6 @@ import type { BackupSourceRow } from '#state';
 import { streamNode } from '../cluster/to-node.ts';
 import type { StepProgress } from '../operations/kind.ts';
 import type { BackupContext } from './context.ts';
-import { oldBackupTimeoutMs, oldOrderTimeoutMs } from './legacy-timeouts.ts';
 import type { BackupRun } from './operation.ts';
 import { redactTarget } from './redact.ts';
 import type { TargetSecrets } from './target.ts';
@@ -87,10 +85,9 @@ export class NodeOrder {
   #fault = '';
   #isRejected = false;
 
-  private constructor(stream: RpcStream, nodeName: string, call: OrderCall, { Action, Target }: BackupOrder) {
-    const stallMs = Action === 'backup' ? oldBackupTimeoutMs : oldOrderTimeoutMs;
+  private constructor(stream: RpcStream, nodeName: string, call: OrderCall, { Target }: BackupOrder) {
     this.#stream = stream;
-    this.#reading = this.#read(call, stallMs).then((reason) => {
+    this.#reading = this.#read(call).then((reason) => {
       const { code, message } = AppError.from(reason);
       // A relayed archive can also fail at the node that receives it.
       const text = message.startsWith('node ') ? message : `node ${nodeName}: ${message}`;
@@ -163,24 +160,13 @@ export class NodeOrder {
     this.#stream.close();
   }
 
-  /** Handles the node's frames until the stream ends or stalls, and returns the error for anyone who still waits. */
-  async #read(
-    { context, signal, onProgress, onPayload, onDiscarded }: OrderCall,
-    stallMs: number,
-  ): Promise<unknown> {
+  /** Handles the node's frames until the stream ends or is silent, and returns the error for anyone who still waits. */
+  async #read({ context, signal, onProgress, onPayload, onDiscarded }: OrderCall): Promise<unknown> {
     const { clock } = context;
     const ended = Promise.withResolvers<unknown>();
     const onAbort = (): void => ended.resolve(signal.reason);
 
     let lastFrameMs = clock.monotonicMs();
-    let last = { text: '', sinceMs: lastFrameMs };
-    const noteProgress = (progress: OperationProgress): void => {
-      const text = JSON.stringify(progress);
-      if (text !== last.text) last = { text, sinceMs: lastFrameMs };
-      if (lastFrameMs - last.sinceMs > stallMs)
-        ended.resolve(new AppError('timeout', `it made no progress while ${progress.Step}`));
-      onProgress?.(progress);
-    };
     const timer = clock.every(nodeSilenceTimeoutMs / 10, () => {
       if (clock.monotonicMs() - lastFrameMs > nodeSilenceTimeoutMs)
         ended.resolve(new AppError('timeout', 'it stopped responding'));
@@ -196,7 +182,7 @@ export class NodeOrder {
         if (frame.Payload?.length) await onPayload?.(frame.Payload);
         if (frame.Signal === 'discarded') await onDiscarded?.(frame.Results ?? []);
         if (frame.Reason) this.#fault = frame.Reason;
-        if (frame.Progress) noteProgress(frame.Progress);
+        if (frame.Progress) onProgress?.(frame.Progress);
         if (frame.Signal) this.#signals.set(frame.Signal, frame);
         this.#changed.notify();
       }

@@ -21,7 +21,6 @@ import { startRelocation } from './relocate.ts';
 import {
   chooseBackup,
   cloneOf,
-  drainedVolumes,
   findBackup,
   findCopyable,
   findRestorable,
@@ -51,7 +50,6 @@ export function moveEndpoints(context: BackupContext): readonly Endpoint[] {
       const sources = movedWith(findSource(guard, all, Move.VolumeID), all);
       requireReplaceable(guard, sources);
       for (const source of sources) requireMovable(state, source);
-      if (Move.Drain) drainedVolumes(context, guard, sources[0]?.nodeId ?? '');
       return startListed(context, (tx, stamp) =>
         startRelocation(tx, { context, sources, wanted: Move.Node, by: guard.caller }, stamp),
       );

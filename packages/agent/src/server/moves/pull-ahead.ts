@@ -12,7 +12,6 @@ import {
 } from '@serai/api';
 import { AppError, must, retry } from '#base';
 import { findTaskGroup, imageConfigOf, isPinnable, pinnedImageIds, pinnedReference } from '#model';
-import { hasReason } from '#rpc';
 import { callNode } from '../cluster/to-node.ts';
 import { isUnreachable } from '../volumes/sources.ts';
 import type { RelocationRun } from './transfer.ts';
@@ -69,8 +68,7 @@ export async function pullAhead(run: RelocationRun): Promise<void> {
       if (!error) continue;
 
       const problem = `Failed to pull ${image} on node ${node.Name}: ${error.message.replace(/\p{Cc}+/gu, ' ')}`;
-      // An older server hands out a pushed image only once the node has the allocation.
-      if (Kind === 'move' && version.isRunning && !hasReason(error, 'image-not-granted'))
+      if (Kind === 'move' && version.isRunning)
         throw new AppError('unavailable', `${problem}. Nothing was stopped`);
       await run.warn(problem);
     }

@@ -2,7 +2,14 @@
 // The operations that restore and move volumes. The new contents are staged on the destination while the tasks run, so
 // any failure before the switch leaves the volume as it was.
 
-import { backupOperationText, type Node, nodeConditions, type Operation, serverAttribute } from '@serai/api';
+import {
+  backupOperationText,
+  forPreviousRelease,
+  type Node,
+  nodeConditions,
+  type Operation,
+  serverAttribute,
+} from '@serai/api';
 import { AppError, backoffMs, must } from '#base';
 import { deferredDump, volumeState, withoutReplicaIndex } from '#model';
 import {
@@ -75,7 +82,7 @@ export const volumeMove: BackupKind<RelocationArgs, Relocation> = {
   name: 'volume-move',
   preempts: [sourceBackup.name, repositoryCheck.name, rehearsal.name],
   permissions: replacePermissions,
-  // A leader of an earlier release continues only operations whose steps it knows by name.
+  // A leader of the previous release continues only operations whose steps it knows by name.
   steps: {
     stage: {
       description: 'Pull the images and copy the data while the tasks run',
@@ -288,11 +295,8 @@ async function checkSpace({ stored, warn }: RelocationRun, all: readonly Transfe
 /** Checks the destination, pulls the images there, and copies as much as possible while the tasks still run. */
 async function stageAhead(run: RelocationRun): Promise<void> {
   const all = ordersOf(run);
-  const HasStages = await must(all[0], 'transfer').haveStages();
-  if (!HasStages && run.args.CloneOf !== '')
-    throw new AppError('unsupported', 'the node cannot restore under another name');
-  await run.save(() => ({ HasStages }));
-  if (HasStages && !run.args.IsReturn) await checkSpace(run, all);
+  await run.save(() => forPreviousRelease.relocation);
+  if (!run.args.IsReturn) await checkSpace(run, all);
 
   const { clock } = run.context;
   if (run.args.AwaitsServices) {
@@ -301,7 +305,7 @@ async function stageAhead(run: RelocationRun): Promise<void> {
   }
 
   const beganMs = clock.monotonicMs();
-  if (HasStages) for (const orders of all) await orders.stageAhead();
+  for (const orders of all) await orders.stageAhead();
   if (run.args.AwaitsServices && clock.monotonicMs() - beganMs > pullAgainMs) await pullAhead(run);
 }
 

@@ -21,7 +21,6 @@ import { missingDataChange } from '../volumes/missing-data.ts';
 import { volumeSources } from '../volumes/sources.ts';
 import { mayBypass } from './bypass.ts';
 import { copyCleanup, dueCopy, isObsolete, startCopyCleanup } from './kept-copies.ts';
-import { abandonOverwrittenDump } from './legacy-dumps.ts';
 import { startDeferredLoad } from './relocate.ts';
 
 /** Maximum number of replaced copies that are set aside or deleted at the same time. */
@@ -76,7 +75,6 @@ export class MoveScheduler {
 
     for (const { ID } of rows) {
       try {
-        await abandonOverwrittenDump(this.#context, ID);
         await writeIf(
           this.#context,
           (state, nowMs) => isLoadDue(state, ID, nowMs),

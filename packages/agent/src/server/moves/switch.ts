@@ -51,8 +51,7 @@ export async function switchOver(run: RelocationRun): Promise<void> {
   try {
     if (Phase !== 'switched') {
       requireUnchanged(run, run.context.store.snapshot());
-      if (Phase === 'committing') await receiveAgain(run, all);
-      else await prepareCommit(run, all);
+      if (Phase !== 'committing') await prepareCommit(run, all);
       await commit(run, all);
     }
 
@@ -84,13 +83,11 @@ function requireUnchanged(run: RelocationRun, state: StateReader): void {
 /** Stops the tasks and completes the staged data. Then it enters `committing`, which can't be canceled. */
 async function prepareCommit(run: RelocationRun, all: readonly TransferOrders[]): Promise<void> {
   using _heartbeat = await startHeartbeat(run);
-  const { HasStages } = run.stored().Data;
   const isMove = run.args.Listing.Kind === 'move';
   // A restore's tasks keep running until the data is ready. A move needs all that they have written.
   if (isMove) await stopUsers(run);
   for (const orders of all) {
-    if (!HasStages) await orders.receive();
-    else if (isMove) await orders.stageRest();
+    if (isMove) await orders.stageRest();
     if (orders.transfer.LoadsDump) await orders.fetchDump();
   }
   if (!isMove) await stopUsers(run);
@@ -105,12 +102,6 @@ async function prepareCommit(run: RelocationRun, all: readonly TransferOrders[])
     for (const transfer of transfersOf(run)) recordIntent(tx, transfer, stamp);
     return { Phase: 'committing' };
   });
-}
-
-/** Sends the uncommitted data again after an interruption, if the node can't keep staged data. */
-async function receiveAgain(run: RelocationRun, all: readonly TransferOrders[]): Promise<void> {
-  const { HasStages, Results } = run.stored().Data;
-  for (const orders of all) if (!HasStages && !Results?.[orders.transfer.ID]) await orders.receive();
 }
 
 /** Holds the volumes and waits until their tasks have stopped. */
@@ -173,7 +164,7 @@ async function commit(run: RelocationRun, all: readonly TransferOrders[]): Promi
   const { clock, store } = run.context;
   for (const orders of all) {
     const { Results } = run.stored().Data;
-    const result = Results?.[orders.transfer.ID] ?? (await orders.commit());
+    const result = Results?.[orders.transfer.ID] ?? (await orders.send('commit'));
     await run.save(() => ({ Results: { ...Results, [orders.transfer.ID]: result } }));
   }
 
@@ -194,7 +185,7 @@ async function commit(run: RelocationRun, all: readonly TransferOrders[]): Promi
 
 /** Has the nodes delete a transfer's staging directories. A node that can't be reached does so after a week. */
 export async function removeStages(run: RelocationRun): Promise<void> {
-  for (const orders of run.stored().Data.HasStages ? ordersOf(run) : []) {
+  for (const orders of ordersOf(run)) {
     const { NodeID, From } = orders.transfer;
     for (const id of new Set([NodeID, From?.NodeID ?? NodeID]))
       await orders.send('unstage', { NodeID: id }).catch(() => run.signal.throwIfAborted());
@@ -216,9 +207,7 @@ export async function undoSwitch(run: RelocationRun): Promise<void> {
 /** Undoes the records of a replacement that its node has not begun. Otherwise returns what the user must do. */
 async function undoReplacement(run: RelocationRun, orders: TransferOrders): Promise<string[]> {
   const { ID, CopyID, Replaces, AwaitedDump } = orders.transfer;
-  const result = run.stored().Data.HasStages
-    ? await orders.send('unstage').catch(() => undefined)
-    : undefined;
+  const result = await orders.send('unstage').catch(() => undefined);
   const row = volumeRow(run.context.store.snapshot(), ID);
   const label = labelOf(row);
   const advice = `restore it again. What was replaced is the kept copy ${CopyID.slice(0, 8)}`;
@@ -246,16 +235,14 @@ async function undoReplacement(run: RelocationRun, orders: TransferOrders): Prom
 /** Removes a volume that the commit has created, now or once its node responds, so that it does not block a repetition. */
 async function undoCreation(run: RelocationRun, orders: TransferOrders): Promise<void> {
   const { ID, NodeID, StageID, Kind } = orders.transfer;
-  const { HasStages, Results } = run.stored().Data;
   const state = run.context.store.snapshot();
   if (volumeNodeId(state, volumeRow(state, ID)) === NodeID) return;
 
-  const result = HasStages ? await orders.send('abandon').catch(() => undefined) : undefined;
-  // A Docker volume that a node without the capability `volumeStages` refuses to replace is not this one's to retire.
-  const isOwn = Kind === 'host' || (Kind === 'docker' && (HasStages || Results?.[ID]));
+  const result = await orders.send('abandon').catch(() => undefined);
   await run.save((tx, { nowIso }) => {
     if (result?.Stage === '') recordKeptPath(tx, orders.transfer, result.KeptPath);
-    else if (isOwn) addCopy(tx, ID, { ID: StageID, NodeID, Time: nowIso, Pending: true });
+    else if (Kind === 'host' || Kind === 'docker')
+      addCopy(tx, ID, { ID: StageID, NodeID, Time: nowIso, Pending: true });
     return undefined;
   });
 }

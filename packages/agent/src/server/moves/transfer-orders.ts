@@ -3,19 +3,17 @@
 
 import type { BackupOrder, BackupOrderResult } from '@serai/api';
 import { backupFaultOf } from '#backup';
-import { AppError, must } from '#base';
+import { must } from '#base';
 import { NodeOrder, orderCall, orderedVolume } from '../backup/node-order.ts';
 import { openTarget, targetForNodes } from '../backup/target.ts';
 import { labelOf } from '../volumes/sources.ts';
 import { nodeVolumeOrder } from '../volumes/volume-writes.ts';
 import { ownFiles, type RelocationRun, type Transfer, volumeRow } from './transfer.ts';
 
-/** Sends nodes the requests that move or restore one volume. Disposing it closes the streams that are still open. */
+/** Sends nodes the requests that move or restore one volume. Disposing it closes the stream of a dump. */
 export class TransferOrders {
   readonly transfer: Transfer;
   readonly #run: RelocationRun;
-  /** The stream on which an older node, which can't keep staged data, waits for the commit. */
-  #receiving: NodeOrder | undefined;
   #dump: NodeOrder | undefined;
 
   constructor(run: RelocationRun, transfer: Transfer) {
@@ -27,18 +25,6 @@ export class TransferOrders {
   async send(Action: string, fields: Partial<BackupOrder> = {}): Promise<BackupOrderResult> {
     using order = await this.#startOrder({ Action, ...fields });
     return must((await order.until('done'))[0], 'result of the node');
-  }
-
-  /** Whether both nodes can keep staged data by ID, so that it survives an interruption. */
-  async haveStages(): Promise<boolean> {
-    try {
-      await this.send('status');
-      if (this.transfer.From) await this.send('status', { NodeID: this.transfer.From.NodeID });
-      return true;
-    } catch (error) {
-      if (AppError.from(error).code === 'unsupported') return false;
-      throw error;
-    }
   }
 
   /** Estimates the space that the destination needs. For files that are relayed, the newest backup is the only clue. */
@@ -55,8 +41,10 @@ export class TransferOrders {
   async stageAhead(): Promise<void> {
     if (['ahead', 'staged'].includes((await this.send('status')).Stage)) return;
     if (this.#run.args.Listing.Backup === ownFiles) return await this.#stage('all');
-    if (this.#run.args.IsReturn && (await this.#stageKept())) return;
-    await this.#stage(this.transfer.From?.CopyID === '' ? 'ahead' : 'all').catch(ignoreStaleStage);
+    const { From } = this.transfer;
+    // A kept copy is staged by linking it, which works on a full disk.
+    if (this.#run.args.IsReturn) await this.send('stage-kept', { Backup: 'kept', ...From });
+    else await this.#stage(From?.CopyID === '' ? 'ahead' : 'all').catch(ignoreStaleStage);
   }
 
   /** Completes the staged copy of a moving volume, once its tasks have stopped. */
@@ -67,20 +55,6 @@ export class TransferOrders {
       ignoreStaleStage(error);
       return this.#stage('all');
     });
-  }
-
-  /** Passes all data to an older node, which keeps staged data only while the stream is open. */
-  async receive(): Promise<void> {
-    this.#receiving = await this.#startOrder({ Action: 'receive', ...this.#contentFields() });
-    await this.#relay(this.#receiving, { Action: 'send' });
-    await this.#receiving.until('staged');
-  }
-
-  /** Has the destination replace the volume's contents with the staged data. */
-  async commit(): Promise<BackupOrderResult> {
-    if (!this.#receiving) return await this.send('commit');
-    await this.#receiving.send({ Signal: 'commit' });
-    return must((await this.#receiving.until('done'))[0], 'result of the node');
   }
 
   /** Waits until the destination has the whole dump on its disk. */
@@ -99,36 +73,24 @@ export class TransferOrders {
   }
 
   [Symbol.dispose](): void {
-    this.#receiving?.[Symbol.dispose]();
     this.#dump?.[Symbol.dispose]();
-  }
-
-  /** Stages a kept copy by linking it, which works on a full disk. Returns false if the node can't do that. */
-  async #stageKept(): Promise<boolean> {
-    try {
-      await this.send('stage-kept', { Backup: 'kept', ...this.transfer.From });
-      return true;
-    } catch (error) {
-      if (AppError.from(error).code === 'unsupported') return false;
-      throw error;
-    }
   }
 
   /** Has the destination fill its staging directory. `Pass` selects the relayed files: `ahead`, `changes` or `all`. */
   async #stage(Pass: string): Promise<void> {
     using order = await this.#startOrder({ Action: 'stage', ...this.#contentFields() });
-    await this.#relay(order, { Action: 'copy', Pass });
+    await this.#relay(order, Pass);
     await order.until('done');
   }
 
   /** Streams a volume's files from the node that has them to the destination. A restore from a backup skips this. */
-  async #relay(to: NodeOrder, fields: Partial<BackupOrder>): Promise<void> {
+  async #relay(to: NodeOrder, Pass: string): Promise<void> {
     const { ID, From, StageID } = this.transfer;
     if (!From) return;
     const { context, signal } = this.#run;
     const Volumes = [orderedVolume(volumeRow(context.store.snapshot(), ID))];
     await NodeOrder.carryOut(
-      { ...fields, ...From, StageID, Volumes },
+      { Action: 'copy', Pass, ...From, StageID, Volumes },
       { context, signal, onPayload: (Payload) => to.send({ Payload }) },
     );
     await to.send({ Signal: 'end' });

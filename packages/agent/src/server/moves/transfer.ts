@@ -70,8 +70,8 @@ export interface Transfer {
 /** What a restore or move saves. */
 export interface Relocation extends Outcome, GrantsImages {
   readonly Transfers: readonly Transfer[];
-  /** Whether both nodes keep staged data by ID. Otherwise it lasts only as long as its stream. */
-  readonly HasStages: boolean;
+  /** See `forPreviousRelease`. */
+  readonly HasStages: true;
   /** `held`: the tasks are told to stop. `committing`: the node may have replaced the data. `switched`: that is recorded. */
   readonly Phase: 'held' | 'committing' | 'switched';
   /** When running tasks were told to stop, in Unix milliseconds. */

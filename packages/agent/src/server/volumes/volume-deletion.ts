@@ -22,7 +22,6 @@ import {
 import { callNode } from '../cluster/to-node.ts';
 import type { Args, Reply, ServerCall } from '../core/endpoint.ts';
 import type { VolumeContext } from './context.ts';
-import { wasUsedDespiteDeletion } from './legacy.ts';
 
 type DeleteReply = Reply<typeof HostVolume_Delete>;
 
@@ -99,12 +98,6 @@ export async function resumeDeletion(
   if (isRequested || activeRelocation(state, volume.ID)) return;
 
   const users = usersOf(state, volume);
-  if (wasUsedDespiteDeletion(volume, users)) {
-    if (await cancelDeletion(context, volume))
-      context.log.warn('gave up the deletion of a volume that was used again', { volume_id: volume.ID });
-    return;
-  }
-
   if (!users.every(isTerminal) || isDeletionOverdue(volume, context.clock.nowMs())) return;
   const failure = await deleteOnNode(context, volume, signal);
   if (failure) throw failure.error;

@@ -9,12 +9,14 @@ import { composeDefaults, projectRecords, startTimes } from './compose-projects.
 import type { Migration } from './migration.ts';
 import { oneOffJobs } from './one-off-jobs.ts';
 import { serviceNameClaims } from './service-name-claims.ts';
+import { streamedMoves } from './streamed-moves.ts';
 import { repositoryErrors, volumeGenerations } from './volume-records.ts';
 
 const migrations: readonly Migration[] = [
   volumeGenerations,
   repositoryErrors,
   backupHistory,
+  streamedMoves,
   serviceNameClaims,
   oneOffJobs,
   composeDefaults,

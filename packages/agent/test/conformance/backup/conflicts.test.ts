@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import * as api from '@serai/api';
-import { AppError, must } from '#base';
+import { must } from '#base';
 import { tasksOf } from '#model';
 import { mockProjectJob, TestProject } from '#testing';
 import { Scene } from './scene.ts';
@@ -48,7 +48,7 @@ async function shop(t: TestContext) {
     contents: () => volumes().map(({ ID }) => host().disk.get(ID)),
     up: (code: string) => project.submit(job(code)),
     down: (Purge = false) => cluster.call(api.Project_Down, { JobID: 'shop', Purge }),
-    move: () => cluster.call(api.Backup_MoveVolume, { Move: { VolumeID, Node: '', Drain: false } }),
+    move: () => cluster.call(api.Backup_MoveVolume, { Move: { VolumeID, Node: '' } }),
     restore: () => cluster.call(api.Backup_RestoreVolume, { Restore: { VolumeID, Backup: '', Node: '' } }),
     /** Returns the operation's error. */
     ends: async (started: Started, status = 'succeeded') => {
@@ -475,7 +475,7 @@ test("a backup that is requested before a moved group is placed reads the group'
   const mark = (Eligibility: string) =>
     cluster.call(api.Node_UpdateEligibility, { NodeID: destination.node.id, Eligibility });
   destination.after = async ({ Action }) => void (Action === 'commit' && (await mark('ineligible')));
-  const Move = { VolumeID, Node: destination.node.id, Drain: false };
+  const Move = { VolumeID, Node: destination.node.id };
   assert.equal(await scene.errorsOf(cluster.call(api.Backup_MoveVolume, { Move })), '');
   const before = scene.orders('backup').length;
   await scene.startBackup();
@@ -604,18 +604,6 @@ test('a failed load on another node rolls back to the old node and its data', as
     'failed',
   );
   assert.deepEqual([host().node.id, contents(), await scene.attention()], [old.node.id, ['later rows'], []]);
-});
-
-test('a node of 0.5.0 rolls back to the previous data by copying it', async (t) => {
-  const { ends, restore, contents, host, VolumeID } = await shop(t);
-  host().disk.set(VolumeID, 'later rows');
-  host().rejectsDump = true;
-  host().before = async ({ Action }) => {
-    if (Action === 'stage-kept')
-      throw new AppError('unsupported', 'this node does not know the backup action');
-  };
-  await ends(restore(), 'failed');
-  assert.deepEqual(contents(), ['later rows']);
 });
 
 test('a migration can request a backup, also behind one that waits for it', async (t) => {

@@ -5,14 +5,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import * as api from '@serai/api';
 import { must } from '#base';
-import {
-  openOperations,
-  operationsOf,
-  queueOperation,
-  stateSourceId,
-  updateBackupSource,
-  upsertJob,
-} from '#state';
+import { openOperations, operationsOf, queueOperation, stateSourceId, upsertJob } from '#state';
 import { database, Scene } from './scene.ts';
 
 function job({ Count = 1, canLoad = true, Source = 'data', AccessMode = '' } = {}): api.Job {
@@ -58,7 +51,7 @@ for (const how of ['stopped', 'scaled to zero', 'purged'])
     await scene.restore(id);
     await scene.restore(id, older);
     assert.deepEqual(openOperations(cluster.state), []);
-    const Move = { VolumeID: id, Node: '', Drain: false };
+    const Move = { VolumeID: id, Node: '' };
     assert.equal(await scene.errorsOf(cluster.call(api.Backup_MoveVolume, { Move })), '');
     await scene.restart(t);
     await scene.setUp({ KeepLast: 1 });
@@ -141,20 +134,6 @@ test('a deferred dump that finds the queue of restores full does not stop schedu
   assert.notEqual(newest(), before);
 });
 
-test('a deferred dump is given up if a leader of 0.4.0 has started a job that cannot load it', async (t) => {
-  const { scene, cluster, id, run, disk } = await dumped(t);
-  await run(job({ canLoad: false }));
-  const row = must(cluster.state.get('backupSources', id), 'row');
-  const DeferredDump = { Backup: must(row.Backups[0], 'backup').ID, EndedMs: 0 };
-  await cluster.server.context.writes.write('test', (tx) =>
-    updateBackupSource(tx, row, () => ({ AwaitsDump: true, DeferredDump })),
-  );
-  await scene.pass(20_000);
-  assert.deepEqual(await scene.attention(), ['high backup-not-loaded default/data']);
-  await run();
-  assert.equal(disk().get(id), 'rows');
-});
-
 test('the advice for a volume that its job has created again brings the data back', async (t) => {
   const { scene, cluster, id, run, stop, disk } = await dumped(t);
   await stop(true);
@@ -183,7 +162,7 @@ for (const canLoad of [true, false])
     const { scene, cluster, id, run, stop, disk } = await dumped(t);
     await stop();
     await scene.restore(id);
-    // As a leader of 0.4.0 would admit it.
+    // Admission would reject it.
     const ID = 'db/run-1-a';
     await cluster.server.context.writes.write('test', (tx) =>
       upsertJob(tx, { job: { ...job({ canLoad, Source: 'default/data' }), ID, OneOff: true } }),

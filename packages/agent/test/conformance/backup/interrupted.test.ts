@@ -12,7 +12,7 @@ import { holdVolumes } from '../../../src/server/volumes/holds.ts';
 import { database, Scene } from './scene.ts';
 
 /** A database whose backup is a dump of `rows`, and that has `later rows` now. */
-async function prepare(t: TestContext, isOld = false) {
+async function prepare(t: TestContext) {
   const scene = await Scene.start(t);
   const { cluster, machines } = scene;
   const VolumeID = await scene.addVolume();
@@ -21,12 +21,11 @@ async function prepare(t: TestContext, isOld = false) {
   await scene.setUp({ Interval: 0 });
   await scene.backUp();
   machines[0].disk.set(VolumeID, 'later rows');
-  machines[0].isOld = isOld;
   return {
     scene,
     cluster,
     VolumeID,
-    move: () => cluster.call(api.Backup_MoveVolume, { Move: { VolumeID, Node: 'node-1', Drain: false } }),
+    move: () => cluster.call(api.Backup_MoveVolume, { Move: { VolumeID, Node: 'node-1' } }),
     restore: () => cluster.call(api.Backup_RestoreVolume, { Restore: { VolumeID, Node: '', Backup: '' } }),
     /** Resolves once an order with this action or pass has had its effect. Its response never arrives. */
     haltAt: async (point: string) => {
@@ -47,18 +46,12 @@ async function prepare(t: TestContext, isOld = false) {
 }
 
 for (const [kind, points, outcome] of [
-  ['move', ['ahead', 'stage', 'changes', 'commit', 'send', 'receive'], 'later rows on node-1'],
-  ['restore', ['stage', 'commit', 'load', 'receive'], 'loaded rows on node-0'],
+  ['move', ['ahead', 'stage', 'changes', 'commit'], 'later rows on node-1'],
+  ['restore', ['stage', 'commit', 'load'], 'loaded rows on node-0'],
 ] as const)
   for (const point of points)
     test(`a ${kind} finishes if the leader changes in "${point}", and keeps the old data`, async (t) => {
-      const {
-        scene,
-        haltAt,
-        served,
-        VolumeID,
-        [kind]: start,
-      } = await prepare(t, ['send', 'receive'].includes(point));
+      const { scene, haltAt, served, VolumeID, [kind]: start } = await prepare(t);
       const halted = haltAt(point);
       const started = start();
       await halted;
@@ -85,13 +78,14 @@ for (const [kind, point, error, outcome] of [
     assert.equal(await served(), outcome);
   });
 
-test('a leader of 0.4.0 sees the hold of a move, and its CLI sees a canceled one as failed', async (t) => {
+test('the previous release can continue a move, and a canceled one leaves nothing behind', async (t) => {
   const { scene, cluster, haltAt, served, move, VolumeID } = await prepare(t);
   const halted = haltAt('changes');
   const started = move();
   await halted;
   const { ID } = (await started).Operation;
   assert.partialDeepStrictEqual(cluster.state.get('backupSources', VolumeID), { HeldBy: ID, Pinned: true });
+  assert.partialDeepStrictEqual(cluster.state.get('operations', ID)?.Data, { HasStages: true });
   await cluster.call(api.Operation_Cancel, { OperationID: ID });
   assert.match(await scene.errorsOf(started), /canceled it/);
   assert.deepEqual([await served(), scene.machines[1].stages.size], ['later rows on node-0', 0]);
@@ -173,6 +167,28 @@ test('the unfinished backups and restores in a state of 0.4.0 fail without a fal
   assert.partialDeepStrictEqual(cluster.state.get('backupSources', VolumeID), { HeldBy: '', Generation: 1 });
 });
 
+for (const [kind, point, error, outcome] of [
+  ['move', 'changes', /upgrade of the leader: start it again/, 'later rows on node-0'],
+  ['move', 'commit', /may already have replaced the data or created the volume/, 'later rows on node-0'],
+  ['restore', 'load', /^$/, 'loaded rows on node-0'],
+] as const)
+  test(`a stored ${kind} with a node of 0.4.0 in "${point}" ends with ${outcome}`, async (t) => {
+    const { scene, cluster, haltAt, served, VolumeID, [kind]: start } = await prepare(t);
+    const halted = haltAt(point);
+    const started = start();
+    await halted;
+    const { ID } = (await started).Operation;
+    await cluster.server.context.writes.write('test', (tx) => {
+      tx.delete('schema', 'version');
+      const row = must(tx.get('operations', ID), 'operation');
+      tx.put('operations', { ...row, Data: Object.assign({}, row.Data, { HasStages: false }) });
+    });
+    for (const { stages } of scene.machines) stages.clear();
+    await scene.restart(t);
+    assert.match(await scene.errorsOf(started), error);
+    assert.deepEqual([await served(), cluster.state.get('backupSources', VolumeID)?.HeldBy], [outcome, '']);
+  });
+
 test('a repeated restore of the cluster must have the arguments of the first', async (t) => {
   const { cluster } = await Scene.start(t);
   const { context } = cluster.server;
@@ -228,7 +244,7 @@ test('a drain takes along a volume that is created meanwhile, and no move goes t
   drained.hangs = () => ({});
   await cluster.call(api.Backup_Drain, { Drain: api.make(api.VolumeDrain, { NodeID: drained.node.id }) });
   await assert.rejects(
-    cluster.call(api.Backup_MoveVolume, { Move: { VolumeID, Node: 'node-0', Drain: false } }),
+    cluster.call(api.Backup_MoveVolume, { Move: { VolumeID, Node: 'node-0' } }),
     /about to be drained/,
   );
   const late = await scene.addVolume('late');
@@ -251,7 +267,7 @@ test('a volume is not moved or restored during its deletion, and stays when it i
   const deletion = cluster.call(api.HostVolume_Delete, { VolumeID });
   await cluster.settle();
   const Restore = { VolumeID, Node: 'node-1', Backup: '' };
-  const Move = { VolumeID, Node: 'node-1', Drain: false };
+  const Move = { VolumeID, Node: 'node-1' };
   await assert.rejects(cluster.call(api.Backup_RestoreVolume, { Restore }), /being deleted on node node-0/);
   await assert.rejects(cluster.call(api.Backup_MoveVolume, { Move }), /being deleted on node node-0/);
   assert.match(await scene.errorsOf(scene.startBackup(VolumeID)), /being deleted on node node-0/);

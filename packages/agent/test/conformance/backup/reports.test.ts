@@ -54,7 +54,7 @@ test('the report of a hung dump names its operation, which is preempted by a mov
     await advice(),
     new RegExp(`dump_command.*operation cancel -namespace=\\w+ ${ID.slice(0, 8)}`),
   );
-  const move = cluster.call(api.Backup_MoveVolume, { Move: { VolumeID, Node: '', Drain: false } });
+  const move = cluster.call(api.Backup_MoveVolume, { Move: { VolumeID, Node: '' } });
   await move;
   assert.ok(cluster.state.get('operations', ID)?.IsCanceled);
   assert.equal(await scene.errorsOf(move), '');

@@ -7,6 +7,7 @@ import {
   Alloc_CheckDependencies,
   Backup_Clone,
   Backup_Dismiss,
+  Backup_Drain,
   Backup_List,
   Backup_MoveVolume,
   Backup_RestoreVolume,
@@ -19,6 +20,7 @@ import {
   NodeVolumeOrder,
   Overview_Attention,
   TaskBackup,
+  VolumeDrain,
 } from '@serai/api';
 import { must } from '#base';
 import { dependencyWaitMessage } from '#scheduler';
@@ -27,8 +29,8 @@ import { mockJob, mockNode, mockTask, mockTaskGroup } from '#testing';
 import { adoptVolumes } from '../../../src/server/machines/kept-volumes.ts';
 import { database, type Machine, Scene } from './scene.ts';
 
-const move = ({ cluster }: Scene, VolumeID: string, Node = '', Drain = false) =>
-  cluster.call(Backup_MoveVolume, { Move: { VolumeID, Node, Drain } });
+const move = ({ cluster }: Scene, VolumeID: string, Node = '') =>
+  cluster.call(Backup_MoveVolume, { Move: { VolumeID, Node } });
 
 const cordon = ({ cluster }: Scene, { node }: Machine) =>
   cluster.call(Node_UpdateEligibility, { NodeID: node.id, Eligibility: 'ineligible' });
@@ -75,11 +77,12 @@ test('a move goes only where the job can run', async (t) => {
 
 test('a drain moves no volume unless all have a destination', async (t) => {
   const scene = await Scene.start(t);
-  const free = await scene.addVolume('uploads');
+  await scene.addVolume('uploads');
   await scene.addVolume();
   const Constraints = [{ LTarget: '${node.unique.name}', Operand: '=', RTarget: 'node-0' }];
   await scene.cluster.run({ ...database(), Constraints });
-  await assert.rejects(move(scene, free, '', true), /no node can take volume data/);
+  const Drain = make(VolumeDrain, { NodeID: scene.machines[0].node.id });
+  await assert.rejects(scene.cluster.call(Backup_Drain, { Drain }), /no node can take volume data/);
   assert.equal(scene.cluster.state.count('operations'), 0);
 });
 

@@ -94,8 +94,6 @@ export class Machine {
   before = async (_order: api.BackupOrder): Promise<void> => {};
   /** Called after each order has had its effect, before the leader learns of it. */
   after = async (_order: api.BackupOrder): Promise<void> => {};
-  /** Whether it runs 0.4.0, which has no stages. */
-  isOld = false;
   /** The frame that it repeats for as long as this returns one, instead of carrying out an order. */
   hangs = (_order: api.BackupOrder): Partial<api.BackupFrame> | undefined => undefined;
   readonly stages = new Map<string, { state: string; readonly contents: string; readonly kept?: string }>();
@@ -185,7 +183,6 @@ export class Machine {
   }
 
   async #onStage({ Action, StageID, CopyID }: api.BackupOrder, volume: api.OrderedVolume) {
-    if (this.isOld) throw new AppError('unsupported', 'this node does not know the backup action');
     const stage = this.stages.get(StageID);
     const isCommitted = stage?.state === 'committed';
     if (Action === 'stage-kept')
@@ -239,7 +236,6 @@ export class Machine {
       this.#target.open(path, Password).snapshots.find(({ id }) => id === order.Backup)?.contents;
     if (order.Action === 'backup')
       result.Backup = this.#target.add(path, Password, { tags: [], contents: this.disk.get(ID) ?? '' });
-    if (order.Action === 'send') yield { Payload: Buffer.from(this.disk.get(order.CopyID || ID) ?? '') };
     if (order.Action === 'copy')
       yield { Payload: Buffer.from(`${order.Pass}:${this.disk.get(order.CopyID || ID)}`) };
     if (order.Action === 'stage') {
@@ -259,15 +255,6 @@ export class Machine {
     }
     if (order.Action === 'discard') this.disk.delete(order.CopyID);
     if (order.Action === 'retire') result.KeptPath = await this.#retire(volume, order.CopyID);
-    if (order.Action === 'receive') {
-      const contents =
-        order.Backup === '' ? await archiveOf(input) : order.Backup === 'empty' ? '' : stored();
-      yield { Signal: 'staged' };
-      if ((await input.next()).value?.Signal !== 'commit') return;
-      result.KeptPath = this.#setAside(ID, order.CopyID);
-      this.disk.set(ID, must(contents, 'snapshot'));
-      await this.#offer(volume);
-    }
     await this.after(order);
     const Bytes = this.disk.get(ID)?.length ?? 0;
     const Results = [

@@ -48,15 +48,6 @@ test('hung backups are reported, delay no other, and are preempted by a restore'
 });
 
 // oldBackupTimeoutMs
-test('a backup fails if a node of 0.4.0 only repeats its progress', async (t) => {
-  const { scene, id, machine } = await backedUp(t);
-  await scene.setUp({ Interval: 0 });
-  machine.hangs = () => ({ Progress: { Name: '', Step: 'dumping', DoneBytes: 1, TotalBytes: 0 } });
-  await scene.cluster.run(database({ Mode: 'freeze', Interval: minute }));
-  await scene.pass(hourMs + 3 * minuteMs);
-  assert.match((await scene.source(id)).Error, /no progress while dumping/);
-});
-
 test("a volume's interval outlives its job, and a backup of the state follows each of its backups", async (t) => {
   const { scene, cluster, backups } = await backedUp(t, { Interval: minute });
   await scene.pass(10_000);

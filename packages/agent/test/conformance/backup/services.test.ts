@@ -20,8 +20,7 @@ async function running(t: TestContext) {
 
   const first = must(cluster.live('db')[0], 'allocation').ID;
   const isUntouched = () => cluster.live('db')[0]?.ID === first;
-  const move = (Node = to.node.id) =>
-    cluster.call(api.Backup_MoveVolume, { Move: { VolumeID, Node, Drain: false } });
+  const move = (Node = to.node.id) => cluster.call(api.Backup_MoveVolume, { Move: { VolumeID, Node } });
   const read = async (started: ReturnType<typeof move>) => {
     const { ID } = (await started).Operation;
     return must((await cluster.call(api.Backup_GetOperation, { ID })).Operation, ID);
@@ -66,12 +65,6 @@ test('a move stops nothing if its destination takes over half an hour to pull th
   assert.equal((await read(moving)).Status, 'failed');
   assert.match(await scene.errorsOf(moving), /it took too long/);
   assert.ok(isUntouched());
-});
-
-test('a move goes on if a server of 0.5.0 withholds a pushed image', async (t) => {
-  const { scene, to, move } = await running(t);
-  to.pull = async () => 'Permission denied: no deployment of the job is pulling images';
-  assert.equal(await scene.errorsOf(move()), '');
 });
 
 test('the outage of a move includes the start of the service and a new leader, but not the pull', async (t) => {

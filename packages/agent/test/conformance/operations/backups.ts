@@ -136,8 +136,7 @@ export const backupCases: readonly OperationCase[] = [
   ),
   backupCase(
     'volume-move',
-    ({ scene, VolumeID }) =>
-      scene.cluster.call(api.Backup_MoveVolume, { Move: { VolumeID, Node: '', Drain: false } }),
+    ({ scene, VolumeID }) => scene.cluster.call(api.Backup_MoveVolume, { Move: { VolumeID, Node: '' } }),
     ({ served }, isDone) => assert.equal(served(), isDone ? 'later rows there' : 'later rows here'),
   ),
   backupCase(

@@ -409,10 +409,7 @@ const volumeCases: readonly Case[] = [
     ],
   ]),
   shows(api.Backup_Dismiss, { VolumeID: other.ID }, [written, hostVolumeWriters]),
-  shows(api.Backup_MoveVolume, { Move: { VolumeID: other.ID, Node: '', Drain: false } }, [
-    canary,
-    hostVolumeWriters,
-  ]),
+  shows(api.Backup_MoveVolume, { Move: { VolumeID: other.ID, Node: '' } }, [canary, hostVolumeWriters]),
   shows(api.TaskGroupHostVolumeClaim_List, everywhere, [canary, hostVolumeWriters]),
   shows(api.TaskGroupHostVolumeClaim_Delete, { ClaimID: 'claim' }, [written, hostVolumeWriters]),
   shows(api.HostVolume_Delete, { VolumeID: other.ID, Force: true }, [written, hostVolumeWriters]),

@@ -98,8 +98,7 @@ test("another's volume is noticed before anything is copied, and is never remove
   const node = testNode(t);
   await node.run({ ...stage, Backup: 'empty' });
   node.sh('echo theirs >rows');
-  for (const order of [commit, stage, { ...stage, Action: 'receive' }])
-    assert.equal((await node.run(order)).outcome, 'volume-exists');
+  for (const order of [commit, stage]) assert.equal((await node.run(order)).outcome, 'volume-exists');
   assert.equal((await node.run({ ...commit, Action: 'abandon' })).outcome, '');
   assert.match((await node.run({ ...commit, MustBeNew: false })).error, /no complete stage/);
   assert.match((await node.run({ Action: 'unstage', StageID: '../../db' })).error, /invalid ID/);
@@ -222,12 +221,9 @@ test('a transfer is announced if it may not fit, and stopped only before the dis
   assert.match(await problemOf(9.5 * 2 ** 20), /about 10 MiB.*10 MiB free/);
 
   const fill = (kib: number) => writeFileSync(join(staging, 'other'), Buffer.alloc(kib * 1024));
-  for (const Action of ['stage', 'receive']) {
-    fill(0);
-    const input = stalledInput(() => fill(10_150));
-    const { outcome, error } = await to.run({ Action }, input, AbortSignal.timeout(20_000));
-    assert.deepEqual([outcome, to.sh('cat rows')], ['disk-full', 'old\n'], error);
-  }
+  const input = stalledInput(() => fill(10_150));
+  const { outcome, error } = await to.run({ Action: 'stage' }, input, AbortSignal.timeout(20_000));
+  assert.deepEqual([outcome, to.sh('cat rows')], ['disk-full', 'old\n'], error);
 
   // A disk that is almost full still takes what fits.
   from.sh('echo new >rows');

@@ -7,8 +7,9 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { type TestContext, test } from 'node:test';
-import { packVolume, unpackVolume, VolumeStore } from '#backup';
+import { VolumeStore } from '#backup';
 import { systemClock as clock, nullLogger } from '#base';
+import { packListed, unpackVolume } from '../../../src/backup/archive.ts';
 import { runCommand } from '../../../src/backup/command.ts';
 
 const skip = process.getuid?.() !== 0 && 'needs root';
@@ -55,7 +56,13 @@ test('a moved volume keeps its owners, modes and links, and a broken stream is a
   fs.chownSync(path, 1234, 1235);
   fs.chmodSync(path, 0o750);
   const chunks: Buffer[] = [];
-  await packVolume({ path, cwd, signal, clock }, async (chunk) => void chunks.push(chunk));
+  const list = join(cwd, 'list');
+  fs.writeFileSync(list, '.\0./link\0./old\0');
+  await packListed(
+    { path, cwd, signal, clock },
+    { list, isLive: false },
+    async (chunk) => void chunks.push(chunk),
+  );
   const into = (): string => fs.mkdtempSync(join(cwd, 'new-'));
   const moved = into();
   await unpackVolume({ path: moved, cwd, signal, clock }, Readable.from(chunks));

@@ -67,8 +67,7 @@ export const actionSpecs: Readonly<Record<Action, ActionSpec>> = {
   restore: { start: restore, stops: ['db'], needs: 'backup' },
   failover: { start: failOver, stops: ['db'], needs: 'backup' },
   move: {
-    start: (actor) =>
-      actor.call(api.Backup_MoveVolume, { Move: { VolumeID: volumeOf(actor).ID, Node: '', Drain: false } }),
+    start: (actor) => actor.call(api.Backup_MoveVolume, { Move: { VolumeID: volumeOf(actor).ID, Node: '' } }),
     stops: ['db'],
     needs: 'project',
   },

@@ -163,7 +163,7 @@ The old node keeps its copy for 7 days.`,
     const api = connect(context, flags);
     const { ID: VolumeID } = findSource(await readOverview(api), args[0] ?? '');
     const operation = await api.client.value(routes.backup.move, {
-      body: { VolumeID, Node: flags.text('node'), Drain: false },
+      body: { VolumeID, Node: flags.text('node') },
     });
     return (await followBackup(context, api, { operation, detach: flags.bool('detach') })) ? 0 : 1;
   },

@@ -19,7 +19,6 @@ import { restoreAgainCommand } from '../../backup/dump-waits.ts';
 import { withBackupName } from '../../backup/operation.ts';
 import { backoffOf } from '../../backup/records.ts';
 import { intervalMsOf, lateness, skipReason } from '../../backup/schedule.ts';
-import { unmutedTrialReason } from '../../volumes/legacy.ts';
 import {
   createdMs,
   isBackedUp,
@@ -137,7 +136,11 @@ const trialIssue: Issue = {
   sinceMs: 0,
 };
 
-const unmutedTrialIssue: Issue = { ...trialIssue, why: unmutedTrialReason };
+/** A trial restore that lacks `IsMuted` may be in production by now, so it stays as it is. */
+const unmutedTrialIssue: Issue = {
+  ...trialIssue,
+  why: 'the backup target belongs to the source cluster. As a trial from an earlier release, it still sends alerts, pings and logs, and orders certificates',
+};
 
 const unloadedDump = ({ row }: Source): Issue => ({
   kind: 'backup-not-loaded',

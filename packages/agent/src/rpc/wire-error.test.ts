@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { AppError, MsgpackEncodeError } from '#base';
-import type { legacyReasonTexts } from './legacy-reasons.ts';
 import {
   connectionError,
   connectionFailure,
@@ -85,12 +84,12 @@ test('a reason survives forwarding and is not confused with a similar one', () =
         assert.equal(hasReason(seen, reason), reason === expected, `${seen.message}: ${reason}`);
 });
 
-test("a reason code outranks Serai's own text, but not Nomad's", () => {
-  const error = fromWireText('Permission denied: this server is stopping', {
+test("an error has the reason of its code, and that of Nomad's text", () => {
+  const error = fromWireText('Permission denied: the join token is not valid', {
     reason: 'ingress-node-excluded',
   });
   assert.equal(hasReason(error, 'ingress-node-excluded'), true);
-  assert.equal(hasReason(error, 'server-stopping'), false);
+  assert.equal(hasReason(error, 'join-token-invalid'), false);
   assert.equal(hasReason(error, 'permission-denied'), true);
 });
 
@@ -100,29 +99,4 @@ test("a later release's reason code is dropped", () => {
 
 test('an encoding failure has a reason code', () => {
   assert.equal(hasReason(new MsgpackEncodeError('any text'), 'unencodable'), true);
-});
-
-test('the errors of 0.5.0 are recognized by their text', () => {
-  const texts: Record<keyof typeof legacyReasonTexts, string> = {
-    'audit-failed': "the audit log (file) can't be written, so this call was refused: its queue is full",
-    'image-not-granted': 'Permission denied: no deployment of the job is pulling images',
-    'ingress-node-excluded':
-      'Permission denied: the node is not among those that "serai ingress configure -nodes" allows',
-    'join-token-invalid': 'the join token is not valid: it is unknown, expired or used up',
-    'node-identity-in-use': 'another agent runs with the identity of this node: machine-a',
-    'sealing-key-external': 'this server does not keep its sealing key in a file',
-    'server-silent': 'rpc error: the server gives no sign of life',
-    'server-stopping': 'this server is stopping',
-    unencodable: 'Job.Priority: cannot encode string as a list',
-    'write-refused': 'etcd takes no more writes: its database has reached its quota',
-    'write-too-large': 'operation "x" writes 9 rows and 9 bytes, more than one batch may hold',
-  };
-  const reasons = Object.keys(texts) as ErrorReason[];
-  for (const [expected, text] of Object.entries(texts)) {
-    const error = fromWireText(text, { hop: true });
-    assert.deepEqual(
-      reasons.filter((reason) => hasReason(error, reason)),
-      [expected],
-    );
-  }
 });

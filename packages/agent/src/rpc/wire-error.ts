@@ -3,7 +3,6 @@
 // <status>,<message>`.
 
 import { AppError, type ErrorCode, knownReason, type ReasonCode } from '#base';
-import { legacyReasonTexts } from './legacy-reasons.ts';
 
 const codedPrefix = 'RPC Error:: ';
 /** Go's connection pool puts this before every error without a status, once per hop. */
@@ -47,19 +46,19 @@ const reasonTexts = {
   'unknown-node': /Unknown node "/,
   'node-secret-mismatch': /node secret ID does not match/i,
   'service-not-found': /service registration not found/,
+  // Serai's own text, for streams, which carry no reason code.
+  'server-stopping': /this server is stopping/,
   // Serai's own text. It matches only without a hop's prefix, which a code would not express.
   'csi-plugin-failed': /^CSI plugin/,
 } as const;
 
 /** A cause of an RPC failure that callers tell apart. */
-export type ErrorReason = ReasonCode | keyof typeof reasonTexts | keyof typeof legacyReasonTexts;
+export type ErrorReason = ReasonCode | keyof typeof reasonTexts;
 
 /** Whether an error has one of the given causes. Works alike for errors from a peer and from a server in this process. */
 export function hasReason(error: unknown, ...reasons: readonly ErrorReason[]): boolean {
   const { reasonCode, message } = AppError.from(error);
-  const texts: Partial<Record<ErrorReason, RegExp>> = reasonCode
-    ? reasonTexts
-    : { ...reasonTexts, ...legacyReasonTexts };
+  const texts: Partial<Record<ErrorReason, RegExp>> = reasonTexts;
   return reasons.some((each) => each === reasonCode || texts[each]?.test(message));
 }
 
@@ -68,7 +67,7 @@ const codeOfText: readonly (readonly [RegExp, ErrorCode])[] = [
   [reasonTexts['no-leader'], 'unavailable'],
   [reasonTexts['not-ready'], 'unavailable'],
   [reasonTexts['no-path-to-region'], 'unavailable'],
-  [legacyReasonTexts['server-stopping'], 'unavailable'],
+  [reasonTexts['server-stopping'], 'unavailable'],
   [reasonTexts['no-path-to-node'], 'not-found'],
   [reasonTexts['unknown-method'], 'unsupported'],
   // Nomad's HTTP layer matches these at the end of the text only.

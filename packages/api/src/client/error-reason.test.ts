@@ -15,9 +15,9 @@ test('only an API response has a reason', () => {
   assert.equal(hasApiReason(new Error('No cluster leader'), 'no-leader'), false);
 });
 
-test("Serai's own text counts only in a response without a reason code", () => {
+test("Serai's own errors are told apart by their reason code, not by their text", () => {
   const text = 'cli laptop was revoked; use another label';
-  assert.equal(hasApiReason(new ApiError(403, text), 'label-revoked'), true);
+  assert.equal(hasApiReason(new ApiError(403, text), 'label-revoked'), false);
   const coded = new ApiError(403, text, '', 'secret-in-use');
   assert.equal(hasApiReason(coded, 'label-revoked'), false);
   assert.equal(hasApiReason(coded, 'secret-in-use'), true);

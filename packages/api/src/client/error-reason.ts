@@ -4,7 +4,6 @@
 
 import { denialNotFound } from '../rpc/access.ts';
 import { ApiError } from './api-error.ts';
-import { legacyReasonTexts } from './legacy-reasons.ts';
 
 /** Marks a privilege that all clients deny among a job's validation errors, which Nomad's API lists as strings. */
 export const noClientAllows = 'which no client allows';
@@ -41,13 +40,11 @@ const reasonTexts = {
 /**
  * A specific cause of an HTTP API error, which API clients need to recognize when the status code alone is ambiguous.
  */
-export type ApiReason = keyof typeof reasonTexts | keyof typeof legacyReasonTexts | 'unnamed-loss';
+export type ApiReason = keyof typeof reasonTexts | 'label-revoked' | 'secret-in-use' | 'unnamed-loss';
 
 /** Whether the error is an error response of the HTTP API with the given reason. */
 export function hasApiReason(error: unknown, reason: ApiReason): boolean {
   if (!(error instanceof ApiError)) return false;
-  const texts: Partial<Record<ApiReason, RegExp>> = error.reasonCode
-    ? reasonTexts
-    : { ...reasonTexts, ...legacyReasonTexts };
+  const texts: Partial<Record<ApiReason, RegExp>> = reasonTexts;
   return error.reasonCode === reason || texts[reason]?.test(error.text) === true;
 }

@@ -10,7 +10,7 @@ import {
   TaskEvent,
   TaskState,
 } from '@serai/api';
-import { AppError, MsgpackError, nullLogger, seededRandom } from '#base';
+import { AppError, MsgpackEncodeError, MsgpackError, nullLogger, seededRandom } from '#base';
 import { FakeNodeServer, mockAlloc, VirtualClock } from '#testing';
 import { AllocSync, maxUpdatesPerCall, syncTickMs } from './alloc-sync.ts';
 import { allocUpdateOf, fitTaskStates } from './alloc-update.ts';
@@ -113,7 +113,7 @@ test('an undeliverable update does not block the others', async (t) => {
   const call = server.rpc.call.bind(server.rpc);
   server.rpc.call = async (method, args, options) => {
     if (JSON.stringify(args).includes('"bad"'))
-      throw new AppError('internal', 'TaskEvent.StartDelay: cannot encode number NaN as int64');
+      throw new MsgpackEncodeError('TaskEvent.StartDelay: cannot encode number NaN as int64');
     return await call(method, args, options);
   };
   sync.update(update('bad', 'running'), true);

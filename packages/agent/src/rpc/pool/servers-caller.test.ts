@@ -98,7 +98,7 @@ test('a call fails when there are no servers', async () => {
 
 test('the timeout grows with each attempt when the only server is unresponsive', async () => {
   const { fake, clock, caller } = setUp(['a']);
-  const silent = fail(connectionError('lost', 'the server gives no sign of life'));
+  const silent = fail(connectionError('lost', 'no sign of life', { reason: 'server-silent' }));
   fake.answers.set('a', () => (fake.sent.length < 4 ? silent() : {}));
   await drive(clock, caller.call(Status_Leader, query));
   await caller.call(Status_Leader, query);

@@ -212,9 +212,7 @@ export class Attempt implements Run {
     try {
       return await call;
     } catch (error) {
-      // An error of another code may quote a user's text.
-      if (AppError.from(error).code === 'unavailable' && hasReason(error, 'write-refused'))
-        this.#stopForStorage(error);
+      if (hasReason(error, 'write-refused')) this.#stopForStorage(error);
       throw error;
     } finally {
       this.#calls.delete(call);

@@ -272,17 +272,21 @@ test('a task that has ended has no permissions as a starter', async (t) => {
   );
 });
 
-for (const [code, message, status] of [
-  ['unavailable', 'the write was refused, since state log "x" could not be written', 'succeeded'],
-  ['unavailable', 'etcd takes no more writes', 'succeeded'],
-  ['invalid', 'invalid name: etcd takes no more writes', 'failed'],
+for (const [code, message, reason, status] of [
+  ['unavailable', 'etcd takes no more writes', 'write-refused', 'succeeded'],
+  ['invalid', 'invalid name: etcd takes no more writes', undefined, 'failed'],
 ] as const)
   test(`a step whose call fails once with "${message}" has ${status}`, async (t) => {
     const { start, read, cluster } = await scene(t, async ({ call, context, stored }) => {
       if (stored().Resumptions === 0)
-        t.mock.method(context.writes, 'write', () => Promise.reject(new AppError(code, message)), {
-          times: 1,
-        });
+        t.mock.method(
+          context.writes,
+          'write',
+          () => Promise.reject(new AppError(code, message, { reason })),
+          {
+            times: 1,
+          },
+        );
       await call(Job_Register, { Job: mockJob({ ID: 'web' }) });
     });
     const id = await start();

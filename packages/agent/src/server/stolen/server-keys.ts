@@ -88,11 +88,11 @@ async function distribute(context: KeysContext, keys: Keys, signal: AbortSignal)
             { signal, timeoutMs: replaceTimeoutMs },
           )
           .catch((cause: unknown) => {
-            throw new AppError(
-              'conflict',
-              `server ${peer.name} did not take the new key: ${AppError.from(cause).message}`,
-              { cause },
-            );
+            const { message, reasonCode: reason } = AppError.from(cause);
+            throw new AppError('conflict', `server ${peer.name} did not take the new key: ${message}`, {
+              reason,
+              cause,
+            });
           }),
       ),
     );

@@ -79,7 +79,9 @@ async function fake(t: TestContext): Promise<Fake> {
         if (state.broken) return void response.writeHead(500).end('no leader');
         const { RequestPEM, Label } = JSON.parse(text) as { RequestPEM: string; Label: string };
         if (state.revoked.has(Label))
-          return void response.writeHead(403).end(`cli ${Label} was revoked; use another label`);
+          return void response
+            .writeHead(403, { 'X-Serai-Reason': 'label-revoked' })
+            .end(`cli ${Label} was revoked; use another label`);
         const nowMs = systemClock.nowMs();
         const CertificatePEM = await signCertificate(
           {

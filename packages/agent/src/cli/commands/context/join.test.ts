@@ -15,7 +15,7 @@ test('a malformed invitation is explained in terms of "context invite"', () => {
 });
 
 test('only the refusal of the invitation itself is reworded', () => {
-  const used = new AppError('denied', 'the join token is not valid: it is unknown, expired or used up');
+  const used = new AppError('denied', 'the join token is not valid', { reason: 'join-token-invalid' });
   assert.match(String(asInvitationError(used)), /already used.*context invite/);
   const other = new AppError('denied', 'another CA');
   assert.equal(asInvitationError(other), other);

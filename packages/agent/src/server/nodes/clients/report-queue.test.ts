@@ -79,7 +79,7 @@ test('an allocation that is too large to store does not block updates of other a
   writes.state.write((tx) => tx.put('allocs', huge));
   writes.check = (tx) => {
     if (tx.alloc('huge')?.ClientStatus === 'running')
-      throw new AppError('limit', 'operation "x" writes 9 rows and 9 bytes, more than one batch may hold');
+      throw new AppError('limit', 'more than one batch may hold', { reason: 'write-too-large' });
   };
   const taken = Promise.allSettled([
     queue.take({ nodeId: first.NodeID, allocs: [running(huge), running(first)] }),

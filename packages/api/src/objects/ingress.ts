@@ -96,7 +96,7 @@ export interface IngressKeyPair extends Static<typeof IngressKeyPair> {}
 /** The routes and pending ACME challenges that one ingress node serves. */
 export const IngressView = struct('IngressView', {
   Routes: list(IngressRoute),
-  /** The routes that a node without the capability `middlewares` would leave open. `Routes` has a closed stand-in for each. */
+  /** From servers of the previous release: further routes. `Routes` then has a stand-in with a `Problem` for each. */
   ExtendedRoutes: opt(list(IngressRoute)),
   /** The key authorizations of HTTP-01 and TLS-ALPN-01 challenges, by `<host>/<token>`. */
   Challenges: map(str),

@@ -95,7 +95,6 @@ interface Options {
 type WorkerStatus = Required<
   Pick<IngressProxyReport, 'draining' | 'connections' | 'unreachable' | 'failingSinceMs'>
 > & {
-  readonly sharesCounts: boolean;
   readonly capacityProblem: IngressProxyReport['capacityProblem'];
   readonly atMs: number;
 };
@@ -393,7 +392,6 @@ export class NodeIngress {
     this.#workers.set(pid, {
       draining: draining.map(String),
       connections: Number(connections),
-      sharesCounts: report.sharesCounts === true,
       capacityProblem: report.capacityProblem,
       atMs,
       unreachable: Object.fromEntries(failures),
@@ -410,11 +408,8 @@ export class NodeIngress {
       if (atMs - worker.atMs > reportIntervalMs) isChanged = this.#workers.delete(each);
     if (isChanged) this.#noteChange();
     this.#reportCapacity();
-    const unsharedConnections = [...this.#workers.values()]
-      .filter(({ sharesCounts }) => !sharesCounts)
-      .reduce((sum, each) => sum + each.connections, 0);
     // An idle process stops reporting until it gets an order. Among several, its silence would mean that it has exited.
-    if (this.#workers.size > 1) this.#process.send(pid, { unsharedConnections });
+    if (this.#workers.size > 1) this.#process.send(pid, {});
     metrics.gauge(
       'nomad.client.ingress.connections',
       [...this.#workers.values()].reduce((sum, each) => sum + each.connections, 0),

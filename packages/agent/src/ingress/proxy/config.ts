@@ -57,13 +57,13 @@ export interface IngressProxyReport {
   readonly connections: number;
   /** When it last told a load balancer that it is ready, in Unix milliseconds. */
   readonly readyAtMs?: number | undefined;
-  /** Whether the other processes see its connections in their shared memory. An older process omits it. */
+  /** See `forPreviousRelease`. */
   readonly sharesCounts?: true;
   /** Set if the node was recently near its capacity, can't apply the configured one, or has rejected connections. */
   readonly capacityProblem?: { readonly what: string; readonly fix: string } | undefined;
   /** Finished requests, by namespace and status class such as `2xx`. */
   readonly requests: readonly (readonly [namespace: string, code: string, count: number])[];
-  /** Needs the capability `groupUsage`. What no agent receives is dropped, since it would count for a later time. */
+  /** What no agent receives is dropped, since it would count for a later time. */
   readonly traffic?: readonly IngressTraffic[];
   readonly accessLog: readonly Readonly<Record<string, string | number>>[];
   /** The number of access log entries that were left out because there were too many. */
@@ -84,6 +84,4 @@ export interface IngressProxyOrder {
   readonly standby?: boolean;
   /** Ask some clients to reconnect, so that they move to the others. */
   readonly shed?: true;
-  /** The number of connections of the processes that don't report `sharesCounts`. */
-  readonly unsharedConnections?: number;
 }

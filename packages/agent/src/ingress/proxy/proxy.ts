@@ -3,7 +3,7 @@
 
 import { createServer, type Server, type Socket } from 'node:net';
 import type { SecureContext } from 'node:tls';
-import type { IngressBackend, IngressKeyPair } from '@serai/api';
+import { forPreviousRelease, type IngressBackend, type IngressKeyPair } from '@serai/api';
 import { AppError, type Cidr, type Clock, Ticker, unmapIpText } from '#base';
 import { meshSecureContext } from '#mesh';
 import type { KeptService, KeptWorkerHost } from '#supervisor';
@@ -168,9 +168,8 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
   }
 
   receive(order: unknown): void {
-    const { standby, shed, unsharedConnections } = order as IngressProxyOrder;
+    const { standby, shed } = order as IngressProxyOrder;
     this.#ticker.wake();
-    if (unsharedConnections !== undefined) this.#occupancy.noteUnshared(unsharedConnections);
     if (shed) this.#front.shed();
     if (standby === undefined || this.#onDrained) return;
     this.#isStandby = standby;
@@ -516,7 +515,7 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
       draining: [...this.#retired].map(({ target }) => ingressBackendKey(target)),
       connections: this.#front.size,
       readyAtMs: this.#readyAtMs,
-      sharesCounts: true,
+      ...forPreviousRelease.proxyReport,
       capacityProblem: this.#occupancy.problem,
       requests: [...this.#usage].flatMap(([namespace, { finished }]) =>
         [...finished].map(([code, count]) => [namespace, code, count] as const),

@@ -142,7 +142,7 @@ test('Traefik tags allow the static ports of jobs that are not confined, and nev
 });
 
 test('a route with an unknown middleware is closed and says why, until an operator defines it', async (t) => {
-  const { cluster, configure, run, route, plan, status, view } = await start(t);
+  const { cluster, configure, run, route, plan, status } = await start(t);
   const tags = router('a.test', 'lan@file');
   const reason = /the middleware lan@file is not defined/;
   assert.match(await plan(jobWith('web', tags)), reason);
@@ -158,8 +158,6 @@ test('a route with an unknown middleware is closed and says why, until an operat
   assert.deepEqual([Closed, Backends?.length, Policy.Middlewares?.[0]?.Kind], [undefined, 1, 'ipallowlist']);
   assert.doesNotMatch(await plan(jobWith('web', tags)), /closed/);
   // What a node of 0.3.0 reads.
-  const [standIn] = (await view()).Routes ?? [];
-  assert.deepEqual([standIn?.Backends ?? [], standIn?.Policy.Allow], [[], ['0.0.0.0/32']]);
 });
 
 test("a job's forward authentication reaches only the instances of its own namespace", async (t) => {

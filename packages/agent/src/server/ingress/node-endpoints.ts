@@ -17,7 +17,6 @@ import {
   allIngressBackends,
   filterIngressBackends,
   ingressBackendKey,
-  ingressViewRoutes,
   isLoopbackBackend,
   wildcardOfHost,
 } from '#ingress';
@@ -131,7 +130,7 @@ function nodeView(
   const usesMesh = Routes.some((route) => allIngressBackends(route).some(({ Mesh }) => Mesh));
   const shown = {
     View: {
-      ...ingressViewRoutes([...Routes, ...reservedUnderWildcards(state, Routes)]),
+      Routes: [...Routes, ...reservedUnderWildcards(state, Routes)],
       Challenges,
       ...(isDrained(state, node) && { IsDrained: true }),
     },

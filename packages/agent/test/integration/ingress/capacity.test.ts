@@ -90,16 +90,15 @@ test("no number of sites gets a namespace the other namespaces' reserve", () => 
   assert.ok(occupancy.admit({ Namespace: 'green', Host: 'wiki' }));
 });
 
-test("the capacity covers a node's other processes, also those of 0.4.0, until they are gone", async () => {
+test("the capacity covers a node's other processes, until they are gone", async () => {
   const { clock, start } = node(1_600);
   const first = start(1);
   const second = start(2);
   for (let i = 0; i < 1_000; i++) first.admit({ Namespace: 'red', Host: 'chat' });
   first.exchange();
-  second.noteUnshared(350);
-  assert.equal(fill(second, 'red', 'chat'), 50);
+  assert.equal(fill(second, 'red', 'chat'), 400);
   await clock.advance(6_000);
-  assert.equal(fill(second, 'red', 'chat'), 1_350);
+  assert.equal(fill(second, 'red', 'chat'), 1_000);
 });
 
 test('limit: an ingress node takes 32,768 spare connections beyond its capacity', () => {

@@ -2,7 +2,6 @@
 // The options of `serai ingress configure` for Traefik tags and the operator's definitions.
 
 import type { IngressSettings, IngressSettingsChange } from '@serai/api';
-import { AppError } from '#base';
 import type { CommandContext } from '../../command.ts';
 import { readDocument } from '../../common-flags.ts';
 import type { Flags } from '../../flags.ts';
@@ -53,20 +52,6 @@ export async function routingChangeOf(
         path === '' ? '' : await readDocument(context, path, 'definitions', maxDefinitionsBytes),
     }),
   };
-}
-
-/** Checks that the servers have stored the routing settings, which needs the capability `middlewares`. @throws AppError `unsupported` */
-export function checkRoutingApplied(change: IngressSettingsChange, settings: IngressSettings): void {
-  const isIgnored =
-    (change.TraefikTags && !settings.TraefikTags) ||
-    (change.TraefikDefaultRule && !settings.TraefikDefaultRule) ||
-    (change.TraefikEntrypoints?.includes('=') && !settings.TraefikEntrypoints) ||
-    (/^[^#\n]*(middlewares|routers)\W+\w/m.test(change.DefinitionsYAML ?? '') && !settings.Definitions);
-  if (isIgnored)
-    throw new AppError(
-      'unsupported',
-      '-definitions and the -traefik options had no effect: upgrade the servers first',
-    );
 }
 
 /** Returns the names and values of the routing settings. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { type IngressSettings, type IngressSettingsChange, routes } from '@serai/api';
-import { AppError, UsageError } from '#base';
+import { UsageError } from '#base';
 import { maxPemBytes } from '#pki';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
@@ -12,7 +12,7 @@ import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatList } from '../../output/ui.ts';
 import { changeCommand } from '../../verbs.ts';
 import { applyIngressChange } from './apply.ts';
-import { checkRoutingApplied, routingChangeOf, routingFlags, routingRows } from './routing.ts';
+import { routingChangeOf, routingFlags, routingRows } from './routing.ts';
 
 const directories: ReadonlyMap<string, string> = new Map([
   ['letsencrypt', 'https://acme-v02.api.letsencrypt.org/directory'],
@@ -189,16 +189,6 @@ their values, and an empty value clears one. Setting -acme accepts that CA's ter
     const api = connect(context, flags);
     if (Object.keys(body).length > 0) await applyIngressChange({ ...context, api, flags }, body);
     const value = await api.client.value(routes.ingress.settings, {});
-    const isIgnored =
-      (body.DNSProvider && !value.DNSProvider) ||
-      (body.DNSResolvers && !value.DNSResolvers) ||
-      (body.ACMEChallenges && !value.ACMEChallenges);
-    if (isIgnored)
-      throw new AppError(
-        'unsupported',
-        '-dns-provider, -dns-resolvers and -challenges had no effect: upgrade the servers first',
-      );
-    checkRoutingApplied(body, value);
     if (!(await printData(context, flags, { value, schema: schemaOf(routes.ingress.settings) })))
       context.ui.output(formatSettings(value));
     return 0;

@@ -12,7 +12,7 @@ import {
   isWithinShare,
   type ProcessResources,
 } from './capacity.ts';
-import { countsExpireMs, SharedCounts } from './shared-counts.ts';
+import { SharedCounts } from './shared-counts.ts';
 
 /** Maximum number of client connections to an ingress node beyond its `ingress.capacity`. Further ones are closed. */
 const maxSpareIngressConnections = 32_768;
@@ -58,7 +58,6 @@ export class Occupancy {
   /** This process's open units by namespace and host. */
   readonly #sites = new Map<string, Map<string, number>>();
   #others = new Map<string, number>();
-  #unshared = { count: 0, atMs: 0 };
   #capacity: Capacity;
   #exchangedMs = Number.NEGATIVE_INFINITY;
   #reachedMs: number | undefined;
@@ -92,11 +91,6 @@ export class Occupancy {
     this.#reachedMs = undefined;
   }
 
-  /** Counts the connections of processes that publish no counts, for the next few seconds. */
-  noteUnshared(count: number): void {
-    this.#unshared = { count, atMs: this.#clock.monotonicMs() };
-  }
-
   /** Makes a rejected connection the `problem` for a while, since it appears in no log or metric. */
   noteRejected(address: string, reason: keyof typeof rejections): void {
     const { why, fix } = rejections[reason];
@@ -110,7 +104,6 @@ export class Occupancy {
     this.#exchangedMs = atMs;
     this.#own.set(connectionsKey, this.#connections());
     this.#others = this.#shared.exchange(this.#own, this.#clock.nowMs());
-    if (atMs - this.#unshared.atMs > countsExpireMs) this.#unshared.count = 0;
     if (atMs - (this.#reachedMs ?? atMs) > rememberedMs) this.#reachedMs = undefined;
     if (this.#rejected && atMs - this.#rejected.atMs > rememberedMs) this.#rejected = undefined;
   }
@@ -118,7 +111,7 @@ export class Occupancy {
   /** Whether the node takes another client connection, whose site is not known yet. */
   admitsConnection(): boolean {
     this.#refresh();
-    const open = this.#connections() + (this.#others.get(connectionsKey) ?? 0) + this.#unshared.count;
+    const open = this.#connections() + (this.#others.get(connectionsKey) ?? 0);
     if (open < this.#capacity.limit + maxSpareIngressConnections) return true;
     this.#reachedMs = this.#clock.monotonicMs();
     return false;
@@ -129,7 +122,7 @@ export class Occupancy {
     this.#refresh();
     const namespaceKey = `/${Namespace}`;
     const open = {
-      node: this.#total(openKey) + this.#unshared.count,
+      node: this.#total(openKey),
       namespace: this.#total(namespaceKey),
       site: this.#total(Host),
     };

@@ -38,9 +38,7 @@ function readOptions() {
   const text = { type: 'string' };
   const options = { all: flag, only: text, arch: text, out: text, fast: flag, 'no-go': flag, help: flag };
   try {
-    // Its name up to release 0.4.0.
-    const args = process.argv.slice(2).map((arg) => (arg === '--no-etcd' ? '--no-go' : arg));
-    return util.parseArgs({ args, options }).values;
+    return util.parseArgs({ options }).values;
   } catch (error) {
     return stop(`${error.message}\n\n${usage}`);
   }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Writes and reads why a volume keeps an allocation off a node. Nomad's placement metrics have room only for a string,
-// which evaluations store and older CLIs match, so these texts must not change.
+// which evaluations store and the CLI matches, so these texts must not change.
 
 const endings = {
   held: 'is being moved or restored',

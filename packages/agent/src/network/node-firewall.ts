@@ -341,7 +341,7 @@ export class NodeFirewall {
     };
   }
 
-  /** Without the nodes' addresses, as with servers of an older release, a guard would lock the ingress out. */
+  /** Without the nodes' addresses, as with Nomad's servers, a guard would lock the ingress out. */
   #guardOf(family: IpFamily): TaskAccess['guard'] {
     if (this.#guarded.size === 0 || this.#nodes.length === 0 || (family === 'ipv6' && !this.#hasIpv6))
       return undefined;

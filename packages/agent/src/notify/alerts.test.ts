@@ -189,35 +189,6 @@ test("a service's failure is announced once, although its cause is found later",
   assert.deepEqual(messages(200, at), ['2: firing db', '152: resolved db']);
 });
 
-test('what 0.5.0 has announced for a job is not repeated, and ends with its last service', () => {
-  const { Service: _, ...item } = ofShop('mailer').item;
-  const failed = { ...item, Kind: 'deployment-failed', What: 'release' };
-  const stored = [
-    { ...item, Key: shopKey },
-    { ...failed, Key: 'deployment', Command: 'serai job status' },
-  ];
-  const at = (second: number): Alert[] => [
-    ...during(second, 0, 10, ofShop('mailer')),
-    ...during(second, 0, 200, ofShop('db')),
-    ...during(second, 100, 150, ofShop('api')),
-    ...during(second, 0, 150, down('deployment', { ...failed, Command: 'serai compose ps' })),
-  ];
-  assert.deepEqual(messages(300, at, [], 15, stored), [
-    '102: firing api',
-    '260: resolved mailer, resolved db, resolved release, resolved api',
-  ]);
-});
-
-test('a failing route that 0.5.0 has announced is not repeated for its service', () => {
-  const alert = ofShop('web', true, { Kind: 'ingress-route-unreachable', Command: 'serai compose logs' });
-  const { Service: _, ...item } = alert.item;
-  const stored = [{ ...item, Key: shopKey, Command: 'serai ingress status' }];
-  assert.deepEqual(
-    messages(200, () => [{ ...alert, isStaged: true }], [], 200, stored),
-    [],
-  );
-});
-
 test('a new leader waits for the ingress before it takes a failing route for a new outage', () => {
   const alert = ofShop('web', true, { Kind: 'ingress-route-unreachable' });
   const stored = [{ ...alert.item, Key: shopKey, Part: 'web' }];
@@ -228,7 +199,7 @@ test('a new leader waits for the ingress before it takes a failing route for a n
 });
 
 // maxWaitingResolutions
-test('the alerts that wait for another service are limited, and keep the key that 0.5.0 knows', () => {
+test('the alerts that wait for another service are limited, and keep the key of their job', () => {
   const Announced = Array.from({ length: 60 }, (_, at) => ({
     ...ofShop(`s${at}`).item,
     Key: shopKey,
@@ -252,18 +223,4 @@ test('no alert of a job is resolved while a failed deployment leaves it down, or
     ];
     assert.deepEqual(messages(200, at), ['2: firing db, firing other']);
   }
-});
-
-test('after 0.5.0 has announced a job, the outage of its second service and a new command are still news', () => {
-  const { Service: _, ...item } = ofShop('mailer').item;
-  const stored = [
-    { ...item, Key: shopKey },
-    { ...item, Kind: 'job-unplaced', Key: 'db', Command: 'serai job placement' },
-  ];
-  const at = (second: number): Alert[] => [
-    ofShop('mailer'),
-    ofShop('api', true, { Severity: second < 50 ? 'medium' : 'high' }),
-    unplaced(second < 100 ? 'serai compose ps' : 'serai volume move'),
-  ];
-  assert.deepEqual(messages(200, at, [], 200, stored), ['52: firing api', '112: firing db']);
 });

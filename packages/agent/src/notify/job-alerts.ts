@@ -39,40 +39,26 @@ export const sharedKeyOf = ({ key, part = '' }: Alert): string => key.slice(0, k
 
 /**
  * Passes announcements on to the alerts that continue them. A service's failure changes its key when its own fault turns
- * out to be the cause, or no longer is. An announcement without a `Service` stands for all services of the job.
+ * out to be the cause, or no longer is.
  */
 export function withCurrentKeys(
   stored: readonly AnnouncedAlert[],
   current: ReadonlyMap<string, Alert>,
 ): AnnouncedAlert[] {
-  const taken = new Set(stored.filter(({ Service }) => Service !== undefined).map(keyOf));
+  const taken = new Set(stored.map(keyOf));
   const untold = Map.groupBy(
     current.values().filter(({ key, item }) => isServiceKind(item.Kind) && !taken.has(key)),
     sharedKeyOf,
   );
-  return stored.flatMap((told) => {
-    const isOld = told.Service === undefined;
-    if (!isOld && current.has(keyOf(told))) return told;
-    const heirs = (untold.get(told.Key) ?? []).filter(
-      ({ key, item }) => !taken.has(key) && (isOld || item.Service === told.Service),
-    );
-    for (const { key } of heirs) taken.add(key);
-    if (heirs.length === 0) return isOld ? withCurrentAdvice(told, current.get(told.Key)) : told;
-    return heirs.map(({ part = '', item: { Service, Kind, What, Severity } }) => ({
-      ...told,
-      Part: part,
-      Service,
-      // The announced severity was that of the worst service. Another one's outage is still news.
-      ...(heirs.length > 1 && { Kind, What, ...(Severity !== 'high' && { Severity }) }),
-    }));
+  return stored.map((told) => {
+    if (current.has(keyOf(told))) return told;
+    const heir = untold
+      .get(told.Key)
+      ?.find(({ key, item }) => !taken.has(key) && item.Service === told.Service);
+    if (!heir) return told;
+    taken.add(heir.key);
+    return { ...told, Part: heir.part ?? '' };
   });
-}
-
-/** Updates an older announcement silently. Its command may be for a job, where the same fix now has one for the project. */
-function withCurrentAdvice(told: AnnouncedAlert, alert: Alert | undefined): AnnouncedAlert {
-  if (alert?.item.Object !== 'job') return told;
-  const { Service, Command } = { ...alert.item, ...alert.explain?.() };
-  return { ...told, Service, Command };
 }
 
 type Subject = Pick<AttentionItem, 'Kind' | 'Severity' | 'Object' | 'Namespace' | 'ID'>;

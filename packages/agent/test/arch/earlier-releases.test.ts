@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Keeps what the source knows about earlier releases in the capability table and in legacy files.
+// Only migrations, the files that find old projects' and directories' data, and the version floor name an earlier release.
 
 import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { root } from './sources.ts';
 
-const skipped = /\/state\/migrations\/|\/version-floor\.ts$|\/legacy(-[\w-]+)?\.ts$|\.test\.ts$|\/testing\//;
+const skipped = /\/state\/migrations\/|\/version-floor\.ts$|\.test\.ts$|\/testing\//;
 /** These files name versions of the CNI specification, which look the same. */
 const cniFiles = /\/network\/(cni\/|bridge-network\.ts)/;
 
@@ -19,25 +19,20 @@ const mentions = [
   /\b0\\\.\[\d-\d\]/,
 ];
 
-const maxExceptions = 15;
+/** These find the data of old projects and data directories, which no migration of the state reaches. */
+const findOldData = [
+  'agent/src/agent/protections/legacy.ts',
+  'agent/src/bootstrap/layout.ts',
+  'agent/src/compose/convert/legacy.ts',
+  'agent/src/compose/release/legacy.ts',
+  'agent/src/config/address/stored-addresses.ts',
+  'agent/src/model/legacy-healthcheck.ts',
+  'agent/src/model/project/legacy.ts',
+  'agent/src/state/operations/project/legacy.ts',
+  'agent/src/state/tables/legacy.ts',
+];
 
-/** The other files that may name a release, by reason. */
-const exceptions = {
-  'text for users names it in a form that the table lacks': [
-    'agent/src/cli/commands/acl/token.ts',
-    'agent/src/client/node/identity-token.ts',
-    'ui/src/strings/usage.ts',
-  ],
-  'a few lines of current code depend on what exactly it did': [
-    'agent/src/bootstrap/layout.ts',
-    'agent/src/config/address/stored-addresses.ts',
-    'agent/src/network/cluster/cluster-host.ts',
-    'agent/src/network/firewall/iptables-rules.ts',
-    'agent/src/server/consul/acl/attached-rules.ts',
-  ],
-};
-
-test('only the capability table, legacy files and a few exceptions name a release', () => {
+test('only migrations, the files that find old data and the version floor name an earlier release', () => {
   const cwd = join(root, 'packages');
   const found = globSync('*/src/**/*.{ts,tsx}', { cwd })
     .filter((path) => !skipped.test(path) && !cniFiles.test(path))
@@ -46,6 +41,5 @@ test('only the capability table, legacy files and a few exceptions name a releas
       return mentions.some((pattern) => pattern.test(text));
     });
 
-  assert.deepEqual(found.sort(), Object.values(exceptions).flat().sort());
-  assert.ok(found.length <= maxExceptions, 'name a capability instead, or move the code to a legacy file');
+  assert.deepEqual(found.sort(), findOldData);
 });

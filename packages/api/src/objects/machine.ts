@@ -22,7 +22,7 @@ export const MachineStatus = struct('MachineStatus', {
   /** `ready`, `ineligible`, `draining`, `rebooting`, `unreachable` or `down`. */
   State: str,
   Version: str,
-  /** The commit of the running build. This and the following fields need an agent with the capability `reboots`. */
+  /** The commit of the running build. This and the following fields are empty if its agent does not respond. */
   Commit: str,
   /** `kernel`, `requested` by its package manager, or empty. */
   PendingReboot: str,

@@ -98,7 +98,7 @@ export const NetworkDelta = struct('NetworkDelta', {
   KeyGeneration: int,
   /**
    * For the node's allocations in other network modes: the topics that only they need, and whether there is an address that
-   * they may call. Servers without the capability `guestFiltering` send neither this nor those topics.
+   * they may call. A view that an earlier release has stored may lack it.
    */
   Guests: opt(struct('NetworkGuests', { Topics: list(str), HasCallees: bool })),
   /** Whether confined tasks on the host's network reach every address. */

@@ -56,11 +56,11 @@ export const NotifyTargetCreated = struct('NotifyTargetCreated', { SigningSecret
 /** A problem that a notification target was told about and that is not resolved yet. */
 export interface AnnouncedAlert
   extends Pick<AttentionItem, 'Kind' | 'Severity' | 'Object' | 'Namespace' | 'ID' | 'Name' | 'What'> {
-  /** Its key without the `Part`, so that a leader that knows no parts recognizes it. */
+  /** Its key without the `Part`. */
   readonly Key: string;
   /** Tells the entries with one key apart, if several services of a job fail. */
   readonly Part?: string;
-  /** Absent in older entries, which stand for all services of their job. */
+  /** Absent in older entries. */
   readonly Service?: string;
   /** When it was first missing, in Unix milliseconds. It is stored, so that a new leader does not start counting again. */
   readonly AbsentSinceMs?: number;

@@ -11,7 +11,7 @@ export const ServiceCheckState = struct('ServiceCheckState', {
   /** `passing`, `warning` or `critical`. */
   Status: str,
   Output: str,
-  /** When the check got this status. Absent if the client lacks the capability `serviceHealth`. */
+  /** When the check got this status. Absent in older rows. */
   Since: opt(time),
   /** Set until the check has its first result. Its status is then `critical`. */
   Pending: opt(bool),

@@ -18,7 +18,7 @@ const amounts = {
   ReservedCPU: int,
   ReservedMemoryBytes: int,
   Restarts: int,
-  /** The sum of the limits at which its tasks are killed. 0 if one has none, or its node lacks the capability `groupUsage`. */
+  /** The sum of the limits at which its tasks are killed. 0 if one has none. */
   MemoryLimitBytes: int,
 };
 

@@ -24,7 +24,7 @@ const written = struct('CatalogWriteResponse', { ...writeMeta });
 
 /**
  * The RPC request field that identifies the task on whose behalf a client reads the built-in Consul catalog. The
- * request's AuthToken is then the agent's default token, for servers without the capability `catalogIdentities`.
+ * request's AuthToken is then the agent's default token, which adds to the task's permissions.
  */
 export const CatalogTask = struct('CatalogTask', {
   /** The task's workload identity. It is '' if there is no valid one. Servers remove it from requests for other regions. */

@@ -143,7 +143,7 @@ export const Allocations_Exec = streamMethod(
       Action: str,
       /** Serai extension: a port of the allocation to connect the streams to, instead of a command. */
       Port: opt(str),
-      /** Serai extension, instead of Cmd, so that an earlier release fails instead of ignoring the user. */
+      /** Serai extension, instead of Cmd, so that Nomad's client fails instead of ignoring the user. */
       Container: opt(struct('ContainerSession', { Cmd: list(str), User: str, WorkDir: str, Attach: bool })),
       ...queryOptions,
     }),

@@ -54,13 +54,13 @@ export const Status_RaftStats = method('Status.RaftStats', itself({ ...open, cal
     LastContact: str,
     LastTerm: uint,
     LastIndex: uint,
-    /** Its conditions of the kinds `failure` and `pressure`, in the form that servers of all versions read. */
+    /** Its conditions of the kinds `failure` and `pressure`. */
     Troubles: list(HealthCondition),
     /** All its conditions, in the form of a node's attributes. */
     Conditions: opt(map(str)),
-    /** On a follower, the time since the leader last responded to its RPCs. Needs the capability `linkReports`. */
+    /** On a follower, the time since the leader last responded to its RPCs. */
     LeaderSilence: opt(str),
-    /** By server ID, whether its queries keep succeeding or keep failing. Needs the capability `linkReports`. */
+    /** By server ID, whether its queries keep succeeding or keep failing. */
     Links: opt(map(bool)),
   }),
 });

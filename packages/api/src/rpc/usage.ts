@@ -22,7 +22,7 @@ const nodeReport = {
   Points: list(UsagePoint),
   Tasks: list(TaskSizing),
   Rows: list(UsageRow),
-  /** Null without `Groups`, and from nodes without the capability `groupUsage`. */
+  /** Null without `Groups`. */
   Memory: list(MemoryPoint),
   Traffic: list(TrafficPoint),
 };

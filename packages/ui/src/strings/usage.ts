@@ -21,7 +21,7 @@ export const usageStrings = {
   megahertz: (value: number): string => `${Math.round(value).toLocaleString('en')} MHz`,
   none: 'No usage was recorded in this period.',
   missing: (count: number): string =>
-    `Usage from ${pluralize(count, 'node')} is missing. A node reports it only while it is reachable and runs Serai 0.3 or later.`,
+    `Usage from ${pluralize(count, 'node')} is missing. A node reports it only while it is reachable and runs Serai.`,
   sizes: 'Task sizes',
   sizesHint:
     'The most that one instance used in the last day. Suggestions add 30 % to memory and 20 % to CPU, rounded up to a multiple of 16 MiB and 25 MHz.',

@@ -121,7 +121,7 @@ async function tryAddress(
     await confirmUnnamedLoss(
       context,
       [
-        `==> WARNING: these clients are down or too old to try the address, and lose this server if they cannot reach it: ${Untested.join(', ')}`,
+        `==> WARNING: these clients are down or could not try the address, and lose this server if they cannot reach it: ${Untested.join(', ')}`,
       ],
       isConfirmed,
     );

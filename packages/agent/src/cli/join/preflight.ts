@@ -5,12 +5,12 @@ import { hostname } from 'node:os';
 import { AppError, poll, splitHostPort } from '#base';
 import { type CompiledConfig, isLoopback } from '#config';
 import { parseJoinToken } from '#pki';
-import { connectionFailure, hasReason } from '#rpc';
+import { connectionFailure } from '#rpc';
 import { firewallAdvice } from '../agent/host-report.ts';
 import type { CommandContext } from '../command.ts';
 import { type Findings, type Trial, testConnections } from './connections.ts';
 import { PortListeners, probePort } from './ports.ts';
-import { absentServerText, type Round, restartMs, retryMs, testRepeatedly, untested } from './rounds.ts';
+import { absentServerText, type Round, restartMs, retryMs, testRepeatedly } from './rounds.ts';
 import { JoinCalls } from './server-calls.ts';
 
 /** How long a joining server waits for those before it, in milliseconds. */
@@ -60,8 +60,11 @@ export async function preflight(
   };
 
   let findings = await test();
-  // Other servers may have joined, or made the first one change its address, since that test began.
-  if (config.server.enabled && (await awaitTurn(trial, warn))) findings = await test();
+  if (config.server.enabled) {
+    await awaitTurn(trial, warn);
+    // Other servers may have joined, or made the first one change its address, since that test began.
+    findings = await test();
+  }
   if (findings.natAddress !== undefined)
     ui.warn(
       `==> This machine is behind NAT: its serai.hcl will advertise ${findings.natAddress}, which must be a static address. If all machines reach ${findings.address} directly, remove the "advertise" block there and restart the agent`,
@@ -103,35 +106,29 @@ async function testOnce(trial: Trial): Promise<Round> {
   try {
     return await testConnections(trial);
   } catch (error) {
-    if (hasReason(error, 'unknown-method'))
-      return trial.config.server.enabled
-        ? untested('the server runs an older release')
-        : { errors: [], warnings: [] };
     if (!isTemporary(error)) throw error;
     return AppError.from(error);
   }
 }
 
-/** Waits until no other server is joining. Returns false if the leader's release admits all at once. */
-async function awaitTurn(trial: Trial, warn: (text: string) => void): Promise<boolean> {
+/** Waits until no other server is joining. */
+async function awaitTurn(trial: Trial, warn: (text: string) => void): Promise<void> {
   let obstacle = '';
-  const outcome = await poll(trial, { everyMs: turnPollMs, forMs: turnWaitMs }, async () => {
+  const isAdmitted = await poll(trial, { everyMs: turnPollMs, forMs: turnWaitMs }, async () => {
     const before = obstacle;
     try {
       const { Leader, WaitFor } = await trial.calls.takeTurn(trial.server, trial.config.name || hostname());
-      if (Leader === '' && WaitFor === '') return 'admitted';
+      if (Leader === '' && WaitFor === '') return true;
       obstacle = WaitFor === '' ? 'the leader has changed' : `${WaitFor} is joining`;
     } catch (error) {
-      if (hasReason(error, 'unknown-method')) return 'unsupported';
       if (!isTemporary(error)) throw error;
       obstacle = AppError.from(error).message;
     }
     if (before === '') warn(`==> Waiting for this server's turn: ${obstacle}`);
     return undefined;
   });
-  if (!outcome)
+  if (!isAdmitted)
     throw new AppError('timeout', `this server was not admitted, and the token was not used: ${obstacle}`);
-  return outcome === 'admitted';
 }
 
 async function correctServerAddress(trial: Trial, address: string): Promise<void> {

@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fromWireText } from '#rpc';
 import { VirtualClock } from '#testing';
 import { introduce } from './introduction.ts';
 
@@ -22,13 +21,10 @@ function start(ask: () => Promise<string[]>, stored?: string[]) {
   return { clock, callees, seen, done };
 }
 
-test('an allocation keeps its own address if all nodes know it, or the servers are of 0.4.0', async () => {
-  const unknown = fromWireText("rpc: can't find method Network.AwaitKnown", { hop: false });
-  for (const ask of [async () => ['a', 'b'], () => Promise.reject(unknown)]) {
-    const { seen, done } = start(ask);
-    await done;
-    assert.deepEqual(seen, { vouched: '', isUsable: true });
-  }
+test('an allocation keeps its own address if all nodes know it', async () => {
+  const { seen, done } = start(async () => ['a', 'b']);
+  await done;
+  assert.deepEqual(seen, { vouched: '', isUsable: true });
 });
 
 for (const end of ['learns of it', 'no longer needs to'])

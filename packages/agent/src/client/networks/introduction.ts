@@ -3,7 +3,6 @@
 // new allocation's node vouches for it wherever the servers can't confirm that it is known.
 
 import { backoffMs, type Clock } from '#base';
-import { hasReason } from '#rpc';
 
 /** Milliseconds for which an allocation's start waits for a server's reply, which takes up to two seconds. */
 const introductionMs = 3_000;
@@ -41,10 +40,7 @@ export async function introduce({
   try {
     for (let round = 0; unaware.size > 0; round++) {
       if (round > 0) await clock.sleep(backoffMs(askBackoff, round - 1), signal);
-      // Servers without the capability `networkConfirmation` can't tell, and callers keep their own address there.
-      const aware = await ask([...unaware]).catch((error: unknown) =>
-        hasReason(error, 'unknown-method') ? unaware : [],
-      );
+      const aware = await ask([...unaware]).catch(() => []);
       signal.throwIfAborted();
       unaware = unaware.intersection(callees()).difference(new Set(aware));
       await apply();

@@ -26,7 +26,7 @@ export class NodeIdentityToken {
     if (this.#claims) return this.#claims;
     throw new AppError(
       'not-found',
-      'the node has no identity yet: it gets one with its next heartbeat to a server of Serai 0.3 or later',
+      'the node has no identity yet: it gets one with its next heartbeat to a server of Serai',
     );
   }
 

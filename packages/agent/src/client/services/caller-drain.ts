@@ -65,7 +65,7 @@ export async function awaitCallerDrain(
         );
     const reply = await ask();
     if (reply.IsLast) return;
-    // Mesh proxies and older servers confirm nothing.
+    // Mesh proxies and Nomad's servers confirm nothing.
     if (isInMesh || !reply.Confirmed) await clock.sleep(propagationMs, signal);
     const endMs = clock.monotonicMs() + maxConnectionDrainMs;
     while (clock.monotonicMs() < endMs && (await countConnections(isInMesh)) > 0)

@@ -29,7 +29,6 @@ const saveIntervalMs = 900_000;
 const maxUsageSamplesAtOnce = 4;
 
 const usageFile = 'usage-history.jsonl';
-/** A file of its own, because an agent without the capability `groupUsage` would read its lines as the host's usage. */
 const trafficFile = 'traffic-history.jsonl';
 
 /** The parts of a client from which its usage history is sampled. */

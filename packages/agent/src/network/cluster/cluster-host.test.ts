@@ -6,7 +6,7 @@ import { make, NetworkPeer } from '@serai/api';
 import type { NetworkHost } from '../network-host.ts';
 import { ClusterHost } from './cluster-host.ts';
 
-test("local packets never jump to another program's routing rule", async () => {
+test("an earlier release's routing rule is removed, but not another program's", async () => {
   const range = '10.64.0.0/12';
   const block = '10.64.1.0/24';
   const self = make(NetworkPeer, { Blocks: [block] });
@@ -21,13 +21,11 @@ test("local packets never jump to another program's routing rule", async () => {
   };
   const host = new ClusterHost({ run, read: async () => '1', set: async () => {} } as unknown as NetworkHost);
   const isDamaged = async () => (await host.check(range, self, [])).parts.includes('routes');
-  for (const isTaken of [false, true, false]) {
-    if (isTaken) rules.set('96', 'from all lookup 51820');
-    else rules.delete('96');
-    assert.ok(await isDamaged());
-    await host.applyRouting(range, self);
-    assert.deepEqual([rules.has('93'), rules.has('96'), await isDamaged()], [!isTaken, isTaken, false]);
-  }
+  await host.applyRouting(range, self);
+  rules.set('93', `to ${range} iif lo goto 96`).set('96', 'from all lookup 51820');
+  assert.ok(await isDamaged());
+  await host.applyRouting(range, self);
+  assert.deepEqual([rules.has('93'), rules.has('96'), await isDamaged()], [false, true, false]);
   rules.set('96', 'veth1    inet 10.64.1.1/32 scope global veth1');
   assert.equal(await isDamaged(), false, 'an interface with that index is no rule');
 });

@@ -19,10 +19,8 @@ import { openTunnel, type TunnelIdentity, wgRunner } from './wireguard.ts';
 export const routeProtocol = '213';
 /** The priority of the routing rules that hold confined tasks' packets until the table has marked them. */
 export const heldRulePriority = 94;
-/** Serai 0.4.0 looks up local packets at this priority, and adds that rule whenever it is missing. */
-const earlierLookupPriority = 96;
-/** The priority of the rule that jumps there. */
-const jumpPriority = heldRulePriority - 1;
+/** The priorities of rules that earlier releases added. One of them could let packets skip the hold. */
+const leftoverPriorities = [93, 96];
 /** Interval in seconds of the packets that keep a NAT's mapping for the tunnel. */
 const keepaliveSeconds = '25';
 /** Maximum number of peers that one run of `wg` changes, which keeps its command line short. */
@@ -32,9 +30,6 @@ const maxPeersPerCommand = 200;
 function routingRules(range: string): (readonly [priority: number, rule: string])[] {
   const unmarked = `fwmark 0/${filteredMark} prohibit`;
   return [
-    // The table of 0.4.0 marks no local packets, so after a downgrade they must skip the hold. Until then, this has no
-    // target, and the kernel ignores it.
-    [jumpPriority, `to ${range} iif lo goto ${earlierLookupPriority}`],
     [heldRulePriority + 1, `to ${range} iif lo lookup main`],
     [97, `from ${range} iif lo lookup main`],
     [98, `to ${range} ${unmarked}`],
@@ -45,16 +40,14 @@ function routingRules(range: string): (readonly [priority: number, rule: string]
 /** Returns the `ip` commands that correct the listed routing rules. */
 function ruleChanges(range: string, listing: string): string[] {
   // The listing may include addresses, whose lines start with the index of their interface.
-  const at = (priority: number): string[] =>
-    listing.split('\n').filter((line) => line.startsWith(`${priority}:`) && !/ inet6? /.test(line));
-  const isOwn = (line: string): boolean => line.includes(` ${range} `);
-  // A jump to another program's rule would skip the lookup of local packets.
-  const canJump = at(earlierLookupPriority).every(isOwn);
-  return routingRules(range).flatMap(([priority, rule]) => {
-    const isWanted = canJump || priority !== jumpPriority;
-    if (isWanted === at(priority).some(isOwn)) return [];
-    return `rule ${isWanted ? 'add' : 'delete'} priority ${priority} ${rule}`;
-  });
+  const lines = listing.split('\n').filter((line) => line.includes(` ${range} `) && !/ inet6? /.test(line));
+  const has = (priority: number): boolean => lines.some((line) => line.startsWith(`${priority}:`));
+  return [
+    ...routingRules(range).flatMap(([priority, rule]) =>
+      has(priority) ? [] : `rule add priority ${priority} ${rule}`,
+    ),
+    ...leftoverPriorities.filter(has).map((priority) => `rule delete priority ${priority} to ${range}`),
+  ];
 }
 
 /** Returns why a host can't run the cluster network, or can't connect it to other nodes. Each is '' if it can. */
@@ -158,13 +151,11 @@ export class ClusterHost {
     const routing = JSON.stringify([range, Blocks]);
     if (routing === this.#routing) return;
     const present = await mustRun(this.#machine.run, { file: 'ip', args: ['-4', 'rule', 'show'] });
-    const has = (priority: number): boolean => new RegExp(`^${priority}:.* ${range} `, 'm').test(present);
     await enableSetting(this.#machine, forwardingSettings.validMark);
     await this.#ip([
       `route replace unreachable ${range} proto ${routeProtocol} metric 1000`,
       ...(Blocks ?? []).map((block) => `route replace unreachable ${block} proto ${routeProtocol}`),
       ...ruleChanges(range, present),
-      ...(has(earlierLookupPriority) ? [`rule delete priority ${earlierLookupPriority} to ${range}`] : []),
     ]);
     await enableSetting(this.#machine, forwardingSettings.ipv4);
     this.#routing = routing;
@@ -308,7 +299,7 @@ export class ClusterHost {
       `link delete ${this.#tunnel}`,
       `route flush proto ${routeProtocol}`,
       ...routingRules(range).map(([priority, rule]) => `rule delete priority ${priority} ${rule}`),
-      `rule delete priority ${earlierLookupPriority} to ${range}`,
+      ...leftoverPriorities.map((priority) => `rule delete priority ${priority} to ${range}`),
     ];
     await this.#machine.run({ file: 'ip', args: ['-force', '-batch', '-'], input: `${lines.join('\n')}\n` });
     await mustRun(this.#machine.run, nftCommand(nftRemoval(clusterTable)));

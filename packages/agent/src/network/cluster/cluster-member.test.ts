@@ -16,10 +16,7 @@ const ports = [{ hostAddress: '', hostPort: 8088, port: 80, protocol: 'tcp' }];
 const addresses = '20010db8000000000000000000000007 02 40 00 00     eth0\n';
 
 /** Returns a member with one allocation, on a host that only records commands and settings. */
-async function memberOn(
-  t: TestContext,
-  { servers = [] as string[], hasIpv6 = false, isOldKernel = false, isOldServer = false },
-) {
+async function memberOn(t: TestContext, { servers = [] as string[], hasIpv6 = false, isOldKernel = false }) {
   const directory = await mkdtemp(join(tmpdir(), 'serai-member-'));
   t.after(() => rm(directory, { recursive: true, force: true }));
   const done: string[] = [];
@@ -54,7 +51,7 @@ async function memberOn(
     const Entries = isMember ? [{ Topic: '', Key: 'n1', Peer }] : [];
     const Cursor = make(NetworkCursor, { Topics: ['', 'red'] });
     const delta = make(NetworkDelta, { Range, InUse: true, Cursor, Reset: [''], Entries, IsOpenToHosts });
-    member.view.apply(isOldServer ? delta : { ...delta, Guests: { Topics: [], HasCallees: true } });
+    member.view.apply({ ...delta, Guests: { Topics: [], HasCallees: true } });
     await member.sync();
     return done.splice(0).join('\n');
   };
@@ -163,13 +160,6 @@ test("a cluster that is open to the host's network filters only the guests on br
   assert.doesNotMatch(open, /skuid|uidrange/);
   assert.match(open, /172.17.0.2 : jump/);
   assert.match(await follow('10.98.0.0/24'), /skuid 7 jump/);
-});
-
-test("a 0.4.0 server's incomplete view filters no task", async (t) => {
-  const { member, follow } = await memberOn(t, { isOldServer: true });
-  await member.guests.put(guest);
-  await member.guests.setSource('g', 'a', { uid: 7 });
-  assert.doesNotMatch(await follow('10.98.0.0/24'), /skuid/);
 });
 
 test("the last task's map is deleted before the chain that it jumps to", async (t) => {

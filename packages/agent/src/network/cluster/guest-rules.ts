@@ -24,10 +24,7 @@ export function planGuestRules(
   const byCgroup = new Set<string>();
   const byAccount = new Set<string>();
   const endpoints = guests.length > 0 ? view.all('Endpoint') : [];
-  // Servers without the capability `guestFiltering` don't send all that a guest may call, so it keeps its access.
-  for (const { namespace: Namespace, services: Services, isConfined, sources } of view.head.Guests
-    ? guests
-    : []) {
+  for (const { namespace: Namespace, services: Services, isConfined, sources } of guests) {
     const isKnown = view.head.Cursor.Topics?.includes(Namespace);
     const name = `guest_${digest(JSON.stringify([Namespace, Services ?? []]))}`;
     if (!sets.has(name)) {
@@ -43,7 +40,7 @@ export function planGuestRules(
       else if (uid && isConfined) byAccount.add(`meta skuid ${uid} jump ${name}`);
     }
   }
-  if (view.head.Guests && accounts.length > 0) {
+  if (accounts.length > 0) {
     for (const { parent } of accounts) byCgroup.add(`"${parent}" : jump unknown_task`);
     // Not refused, since an upgraded agent may still be recovering the task.
     chains.set('unknown_task', {

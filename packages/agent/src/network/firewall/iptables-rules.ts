@@ -39,9 +39,6 @@ export function iptablesInput(
     const before = linesOf(current, table.name);
     const unused = Object.values(chainNames(owner)).filter((chain) => !table.chains.has(chain));
     const lines = [...replaceLines(before, table), ...removeLines(before, unused)];
-    // Releases up to 0.3 admitted DNS queries with rules of their own in INPUT.
-    const old = before.filter((line) => line.endsWith(' --comment serai-task-dns -j ACCEPT'));
-    if (access?.resolvers.length) lines.push(...old.map((line) => line.replace(/^-A /, '-D ')));
     return lines.length > 0 ? [`*${table.name}`, ...lines, 'COMMIT'] : [];
   });
   return text.length > 0 ? `${text.join('\n')}\n` : '';

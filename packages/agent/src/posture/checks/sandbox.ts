@@ -24,13 +24,13 @@ export const sandboxChecks: readonly SecurityCheck[] = [
     id: 'sandbox-outdated',
     severity: 'high',
     title: 'Nodes confine exec, java and qemu tasks',
-    why: 'on older clients a job can become root, or open the files of other tasks',
+    why: "on Nomad's clients a job can become root, or open the files of other tasks",
     find: ofDrivers(
       ['exec', 'java', 'qemu'],
       (attribute, driver) =>
         attribute('users.allowed') === '' && {
-          what: `driver ${driver} publishes no user policy, so the client is older than this server`,
-          fix: 'upgrade the client: docs/guides/upgrading.md',
+          what: `driver ${driver} publishes no user policy, so it is not Serai's`,
+          fix: 'replace the client with Serai\'s: see "serai import client"',
         },
     ),
   },

@@ -11,7 +11,6 @@ import { driverConfigRule } from './rules/driver-config.ts';
 import { dispatchFootprintRule, footprintRule } from './rules/footprint.ts';
 import { identityRule } from './rules/identity.ts';
 import { ingressRule } from './rules/ingress.ts';
-import { systemRolloutRule } from './rules/legacy-system-rollout.ts';
 import { meshRule } from './rules/mesh.ts';
 import { multiregionRule } from './rules/multiregion.ts';
 import { namespaceRule } from './rules/namespace.ts';
@@ -57,7 +56,6 @@ export const admissionRules: readonly AdmissionRule[] = [
   surgeRule,
   volumeWritersRule,
   createdVolumesRule,
-  systemRolloutRule,
   dependenciesRule,
   identityRule,
   sentinelRule,

@@ -81,7 +81,7 @@ async function isHealthyOnNode(
     const reply = await callNode(context, { nodeId: NodeID, from: method, to: method, args, rpc });
     return (reply as { readonly Healthy: boolean }).Healthy;
   } catch (error) {
-    // An agent of an earlier version can't be asked, nor can another server without TLS. The state has to do then.
+    // Nomad's client can't be asked, nor can another server without TLS. The state has to do then.
     return hasReason(error, 'unknown-method', 'permission-denied');
   } finally {
     timer.cancel();

@@ -20,7 +20,7 @@ export interface Peer {
   readonly version?: string | undefined;
   /** The newest schema version of the state that it knows, if it has migrations. */
   readonly schemaVersion?: number | undefined;
-  /** The region that it replicates ACLs from, or else its own. Undefined if its version does not say. */
+  /** The region that it replicates ACLs from, or else its own. Undefined for a Nomad server. */
   readonly authoritativeRegion?: string | undefined;
   /** Its other ports, if it wants the built-in catalog to list it as the service `nomad`. */
   readonly listedPorts?: { readonly http: number; readonly serf: number } | undefined;

@@ -26,7 +26,7 @@ export async function raftStats(
   context: Context & Pick<ClusterContext, 'serverReports'>,
 ): Promise<ReplyOf<typeof Status_RaftStats>> {
   const { contact } = context.servers;
-  const silence = await contact.freshSilenceMs(context.serverReports.hasOldPeers);
+  const silence = await contact.freshSilenceMs();
   return {
     LastContact: silence === undefined ? 'never' : formatDuration(Math.round(silence) * millisecond),
     LastTerm: lastLeader(context.store.snapshot())?.Term ?? 1,

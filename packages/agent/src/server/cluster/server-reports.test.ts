@@ -49,14 +49,10 @@ test("another server's conditions are collected, and its silence is noticed befo
   };
   const sink = conditionAttributes([{ kind: 'warning', id: 'sink', what: 'it is down', fix: '' }]);
   assert.equal(await after(4, { Conditions: sink }), 'warning: it is down');
-  assert.equal(reports.hasOldPeers, true);
   await after(4, { LeaderSilence: '11s', LastTerm: 3 });
-  assert.deepEqual(
-    [reports.hasOldPeers, reports.linkTo(peer.id)],
-    [false, { leaderSilenceMs: 11_000, term: 3 }],
-  );
-  const old = { Troubles: [{ Stops: true, Text: 'it is full' }] };
-  assert.equal(await after(4, old), 'failure: it is full', 'a server of 0.3.0');
+  assert.deepEqual(reports.linkTo(peer.id), { leaderSilenceMs: 11_000, term: 3 });
+  const full = conditionAttributes([{ kind: 'failure', id: 'disk', what: 'it is full', fix: '' }]);
+  assert.equal(await after(4, { Conditions: full }), 'failure: it is full');
   const timeout = new AppError('timeout', 'no response');
   assert.equal(await after(10, timeout), 'failure: it is full');
   assert.equal(await after(10, timeout), 'down');
@@ -98,7 +94,7 @@ test('a broken link between two servers is told from a server that is down or ha
       .flatMap(({ id, unreachableFrom = [] }) => unreachableFrom.map((from) => `${from}>${id}`))
       .join();
   };
-  assert.equal(await after(20, { b: {}, c: {} }), '', 'servers of 0.4.0');
+  assert.equal(await after(20, { b: {}, c: {} }), '', 'no link is known yet');
   assert.equal(await after(4, { b: {}, c: { a: false, b: false } }), 'c>a,c>b');
   assert.equal(await after(10, { c: { b: true } }), '', 'b restarts');
   assert.equal(await after(10, { c: { b: true } }), 'a>b');

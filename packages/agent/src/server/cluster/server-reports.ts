@@ -2,10 +2,16 @@
 // The health of the region's servers, as this one sees it. Servers ask each other instead of writing it to the state,
 // because it matters most when nothing can be written.
 
-import { make, type NodeCondition, parseDuration, type ReplyOf, Status_RaftStats } from '@serai/api';
+import {
+  make,
+  type NodeCondition,
+  nodeConditions,
+  parseDuration,
+  type ReplyOf,
+  Status_RaftStats,
+} from '@serai/api';
 import { AppError, type Clock, type Conditions, type Logger, TaskSet } from '#base';
 import { etcdCondition } from './leadership/self-check.ts';
-import { conditionsOf } from './legacy.ts';
 import type { Peer } from './peers.ts';
 import type { RegionServers } from './region-servers.ts';
 import type { ServerCalls } from './server-calls.ts';
@@ -127,11 +133,6 @@ export class ServerReports {
       : conditions.list.find(({ id }) => id === etcdCondition)?.sinceMs;
   }
 
-  /** Whether a server without the capability `linkReports` responds. */
-  get hasOldPeers(): boolean {
-    return [...this.#answers.values()].some(({ stats }) => stats && !stats.LeaderSilence);
-  }
-
   /** Milliseconds since another server last queried this one. */
   get unaskedMs(): number {
     return this.#deps.clock.monotonicMs() - this.#askedMs;
@@ -161,7 +162,7 @@ export class ServerReports {
       const series = { firstMs, lastMs: askedMs };
       this.#answers.set(peer.id, {
         stats,
-        conditions: conditionsOf(stats),
+        conditions: nodeConditions(stats.Conditions ?? null),
         failingSinceMs: undefined,
         series,
       });

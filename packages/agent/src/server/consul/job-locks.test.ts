@@ -96,6 +96,8 @@ test("a task with a consul block locks its job's keys, and no others", async (t)
   const nested = await task('red', 'pg/x');
   await assert.rejects(nested.write('set', `${own}x/a`), denied);
   assert.equal(await nested.write('set', 'serai/jobs/red/pg%2Fx/a'), true);
+  await pg.write('set', `${own}x/a`);
+  assert.equal(await nested.read(`${own}x/a`), 1, 'it still reads keys that have its ID unescaped');
 });
 
 test("no other job lists or ends a job's sessions, even with a session rule", async (t) => {

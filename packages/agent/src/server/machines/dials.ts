@@ -15,7 +15,7 @@ interface DialOrder {
   readonly Addresses: readonly string[] | null;
 }
 
-/** By server or node ID, the outcome for each address. One that does not respond, or lacks the capability `machines`, is missing. */
+/** By server or node ID, the outcome for each address. One that does not respond is missing. */
 export type Dials = Record<string, readonly DialOutcome[]>;
 
 /** Carries out the part of an order that is for this server and the nodes connected to it. */

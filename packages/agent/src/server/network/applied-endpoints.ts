@@ -11,7 +11,6 @@ import {
 import { AppError } from '#base';
 import { meshKey } from '#mesh';
 import { isStopOrdered, isTerminal } from '#model';
-import { hasReason } from '#rpc';
 import { isAddressInUse, type StateReader } from '#state';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { queryMetaAt } from '../core/query.ts';
@@ -111,7 +110,6 @@ async function awaitCallers(
     const { NodeIDs, errors } = await awaitNodes(context, alloc.Namespace, caller);
     for (const id of NodeIDs) applied.add(id);
     if (callerNodes(store.snapshot(), alloc).every((id) => applied.has(id))) return errors.length === 0;
-    if (errors.some((error) => hasReason(error, 'unknown-method'))) break;
     // Waiting would hold up a machine's shutdown, or the standby that takes over a primary's name.
     if (!isStopOrdered(alloc) || nameAlternatives(store.snapshot(), alloc).includes(false)) break;
     await clock.sleep(briefWaitMs, AbortSignal.any([caller, stopping]));
@@ -125,9 +123,7 @@ export function appliedEndpoints(context: NetworkContext): readonly Endpoint[] {
   return [
     endpoint(Network_AwaitKnown, async (args, { signal }) => {
       const { Namespace } = ownAlloc(store.snapshot(), args);
-      const { NodeIDs, errors } = await awaitNodes(context, Namespace, signal, args.NodeIDs ?? []);
-      // The nodes that follow a server without the capability `networkConfirmation` could never be confirmed.
-      for (const error of errors) if (hasReason(error, 'unknown-method')) throw error;
+      const { NodeIDs } = await awaitNodes(context, Namespace, signal, args.NodeIDs ?? []);
       return { ...queryMetaAt(store.index), NodeIDs };
     }),
     endpoint(Network_AwaitDrained, async (args, { signal }) => {

@@ -179,9 +179,7 @@ function historyEndpoint(
     if (args.ViaNodeID !== '') return make(method.reply, reportOf(reports, args.ViaNodeID));
     const points = [...reports.values()].flatMap(({ Points }) => Points ?? []);
     const merged = mergeUsagePoints(points, Range, context.clock.nowMs());
-    // A node without the capability `groupUsage` responds, but omits the groups.
-    const isMissing = (id: string): boolean => !(args.Groups ? reports.get(id)?.Memory : reports.has(id));
-    const History = { ...merged, Tasks: [], MissingNodes: expected.filter(isMissing).length };
+    const History = { ...merged, Tasks: [], MissingNodes: expected.filter((id) => !reports.has(id)).length };
     return make(method.reply, { History: { ...History, ...details?.(reports, History) } });
   });
 }

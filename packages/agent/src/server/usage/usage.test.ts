@@ -86,8 +86,8 @@ test("requests are summed over the ingress nodes, and a token sees only its name
     Count: 1,
     Services: [mockService({ Name: 'shop-http', PortLabel: '' })],
   });
-  // The third ingress node is of 0.5.0, and the last node has no ingress.
-  for (const kind of ['ingress', 'ingress', 'old', 'other']) {
+  // The third ingress node does not respond, and the last node has no ingress.
+  for (const kind of ['ingress', 'ingress', 'silent', 'other']) {
     const Attributes = {
       ...mockNode().Attributes,
       'serai.version': '0.6.0',
@@ -96,6 +96,7 @@ test("requests are summed over the ingress nodes, and a token sees only its name
     const { id: NodeID, node } = await cluster.addNode({ Attributes });
     const client = new FakeRpc();
     client.on(ClientUsage_Read, ({ Namespace, Groups }) => {
+      assert.notEqual(kind, 'silent');
       const Requests = Namespace === 'dev' ? 10 : 700;
       const point = make(TrafficPoint, { Service: 'shop-http', Requests, Errors: 1, Latencies: [Requests] });
       const groups = {
@@ -103,7 +104,7 @@ test("requests are summed over the ingress nodes, and a token sees only its name
         Traffic: [Time - 60, Time].map((at) => ({ ...point, Time: at })),
         Memory: [make(MemoryPoint, { Group: 'web', Time, MemoryBytes: kind.length, Restarts: 1 })],
       };
-      return make(ClientUsage_Read.reply, Groups && kind !== 'old' ? groups : {});
+      return make(ClientUsage_Read.reply, Groups ? groups : {});
     });
     const caller = cluster.server.localCaller({ reverse: client });
     t.after(() => caller.stop());

@@ -149,7 +149,7 @@ test('the build names everything that it lacks, before it does anything', () => 
   assert.match(stderr, /go 1\.19\.8 is too old: see https:/);
   assert.deepEqual(stderr.match(/\S+(?= is not installed: install)/g), ['git', 'tar', 'rpmbuild']);
   assert.ok(!readdirSync(directory).includes('unused'));
-  const withoutGo = spawnSync(process.execPath, [...args, '--no-etcd'], {
+  const withoutGo = spawnSync(process.execPath, [...args, '--no-go'], {
     env: { PATH: bin },
     encoding: 'utf8',
   });

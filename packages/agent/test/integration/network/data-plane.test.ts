@@ -246,7 +246,7 @@ test('damaged rules, routes and links are repaired, and intact ones are left alo
 });
 
 test(
-  'unmarked packets of a confined task wait, unless an agent of 0.4.0 has taken over',
+  'unmarked packets of a confined task wait, also if earlier releases have left their routing rules',
   options,
   async (t) => {
     const { host, machine, follow, startAgent } = await startNode(t);
@@ -259,10 +259,13 @@ test(
     const call = (seconds: number): string =>
       `printf bye | setpriv --reuid 65534 socat -t 60 - TCP:${addressOf(1)}:80,connect-timeout=${seconds}`;
     assert.match(await shellOn(host, `${unmark}; ${call(1)}`), /timed out/);
-    const earlierRule = 'ip rule add priority 96 to 10.56.0.0/24 iif lo lookup main';
+    const earlierRule = ['93 goto 96', '96 lookup main']
+      .map((rule) => `ip rule add to 10.56.0.0/24 iif lo priority ${rule}`)
+      .join('; ');
     assert.equal(await shellOn(host, `${earlierRule}; ${call(60)}`), 'db1');
     await follow([ready, {}], startAgent());
     await hold();
+    assert.doesNotMatch(await shellOn(host, 'ip rule show'), /^9[36]:/m);
     assert.match(await shellOn(host, `${unmark}; ${call(1)}`), /timed out/);
   },
 );

@@ -54,7 +54,6 @@ export function Environment({ app }: AppProps): JSX.Element {
   }>();
   const [edited, setEdited] = useState<Row>();
   const [byItem, setByItem] = useState(false);
-  // Servers without the capability `projectDetails` list only items.
   const hasNames = Boolean(app.EnvNames?.length);
   const rows: readonly Row[] = (hasNames && !byItem ? app.EnvNames : app.Environment) ?? [];
   const { act } = useClusterActions();

@@ -57,7 +57,6 @@ export function Services({
   );
 }
 
-/** Servers without the capability `projectDetails` report only the counts. */
 function Status({
   service,
   issues,

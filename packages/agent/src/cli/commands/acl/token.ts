@@ -123,7 +123,7 @@ if the command is interrupted.`,
     },
     'full-access': {
       kind: 'bool',
-      help: 'With -cascade and -user: take every step, as for a person whose tokens expired before the upgrade from 0.4.0.',
+      help: 'With -cascade and -user: take every step, as for a person whose expired tokens the cluster has no record of.',
     },
     user: {
       kind: 'bool',

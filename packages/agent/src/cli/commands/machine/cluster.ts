@@ -64,7 +64,7 @@ export function clusterOf({ clock }: CommandContext, client: ApiClient): Cluster
 /** Returns a cluster's members, including the clients that have been off for so long that their nodes were collected. */
 export async function allMembers(cluster: Cluster, client: ApiClient): Promise<Members> {
   const members = await cluster.members();
-  // A server without the capability `machines` lacks the route (404), and the RPC to which a client forwards it (501).
+  // A cluster that is too old lacks this (404, or 501 through a client). The plan then says which release it needs first.
   const machines = (await unlessStatus([404, 501], client.value(routes.machine.list, {}))) ?? [];
   const collected = machines
     .filter(({ NodeID }) => NodeID !== '' && !members.nodes.some(({ ID }) => ID === NodeID))

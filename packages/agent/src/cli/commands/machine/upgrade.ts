@@ -102,7 +102,7 @@ failure, and says how to go back. After a failure or an interruption, run the sa
 });
 
 async function refuseDuringReboot(client: ApiClient): Promise<void> {
-  // Servers without the capability `operations` lack the route, and run no reboots.
+  // A cluster that is too old lacks the route. The plan then says which release it needs first.
   const operations = await unlessStatus(
     [404],
     client.value(routes.operation.list, { options: { namespace: '*' } }),

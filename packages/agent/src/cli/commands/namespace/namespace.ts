@@ -120,7 +120,7 @@ VAULT_TOKEN. Volumes are never deleted: delete them yourself, and run it again.`
     const input = { params: { name }, query: cascade ? { cascade } : { references: true } };
     let failure: unknown;
     let isWaiting = false;
-    // The last request returns the outcome. Servers without the capability `operations` continue only on each request.
+    // The last request returns the outcome.
     await poll({ clock, signal }, { everyMs: 1_000, forMs: stopTimeoutMs }, async () => {
       failure = await api.client.value(routes.namespaces.delete, input).then(
         () => undefined,

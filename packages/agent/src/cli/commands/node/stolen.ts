@@ -2,7 +2,7 @@
 // `serai node revoke -stolen`: starts the lockout of a machine, and follows it.
 
 import { ApiError, type Operation, routes } from '@serai/api';
-import { poll, retry } from '#base';
+import { retry } from '#base';
 import type { ApiFlag } from '../../api-flags.ts';
 import type { CommandContext } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
@@ -12,8 +12,6 @@ import type { Flags } from '../../flags.ts';
 import { confirmNamedLoss, restartLines } from '../../guard.ts';
 import { followLockout, takeVaultStep } from '../../operations/lockout.ts';
 
-/** Time in milliseconds for which the leader is asked for the next step. After it, the command fails. */
-const stepTimeoutMs = 900_000;
 /** How a request is repeated during a leader change. */
 const outage = {
   everyMs: 2_000,
@@ -60,17 +58,13 @@ export async function revokeStolen(
   };
   const onState = ({ Steps, Position }: Operation) =>
     announce((Steps ?? []).slice(Position).map(({ Description }) => Description));
-  // One round is enough, except that a leader without the capability `operations` takes one step for each request.
-  await poll(context, { everyMs: 1_000, forMs: stepTimeoutMs }, async () => {
-    status = await retry(context, outage, () => call(status.Holder, true));
-    // Only now is the lockout stored, so that whoever sees a step may close the terminal.
-    await announce(status.Pending ?? []);
-    if (status.OperationID) {
-      await followLockout(context, connect(context, flags), { id: status.OperationID, onState });
-      status = await retry(context, outage, () => call(status.Holder, false));
-    }
-    return !status.Pending?.length;
-  });
+  status = await retry(context, outage, () => call(status.Holder, true));
+  // Only now is the lockout stored, so that whoever sees a step may close the terminal.
+  await announce(status.Pending ?? []);
+  if (status.OperationID) {
+    await followLockout(context, connect(context, flags), { id: status.OperationID, onState });
+    status = await retry(context, outage, () => call(status.Holder, false));
+  }
   if (status.Pending?.length)
     throw new Error(`Still waiting for ${status.Waiting}. Run this command again to resume.`);
   for (const line of restarts) ui.output(line);

@@ -134,7 +134,7 @@ export class ContainerMonitor {
     }
   }
 
-  /** Follows the image's check where an older agent has left it to the daemon, so that no container is probed twice. */
+  /** Follows the image's check where the agent that started the container has left it to the daemon, so that no container is probed twice. */
   async #followDaemon({ intervalMs }: DockerHealthRules, signal: AbortSignal): Promise<void> {
     for (;;) {
       const verdict = await this.#container.daemonVerdict().catch(() => 'unknown' as const);

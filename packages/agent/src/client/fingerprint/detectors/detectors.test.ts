@@ -43,6 +43,12 @@ test('a typical machine has the attributes that job files use', async () => {
     'plugins.secrets.nomad.version': '1.0.0',
     'plugins.secrets.vault.version': '1.0.0',
     'serai.version': '1.2.3',
+    // Servers of 0.6.0 read these.
+    'serai.rolling_restart': 'true',
+    'serai.releases': 'true',
+    'serai.volume_seeds': 'true',
+    'serai.volume_seed_modes': 'true',
+    'serai.handover': 'true',
     'serai.image_platform': 'linux/amd64',
   };
   for (const [name, value] of Object.entries(expected)) assert.equal(found.attributes?.[name], value, name);

@@ -5,7 +5,7 @@
 import { Alloc_CheckDependencies, type Job, make } from '@serai/api';
 import { AppError, backoffMs, type Clock } from '#base';
 import { findTaskGroup } from '#model';
-import { hasReason, type RpcCaller } from '#rpc';
+import type { RpcCaller } from '#rpc';
 import type { AllocDir } from '../../task/alloc-dir.ts';
 import { taskEvents } from '../../task/task-events.ts';
 import type { TaskContext, TaskHook } from '../../task/task-hook.ts';
@@ -66,8 +66,6 @@ async function check(
     return (await rpc.call(method, args, { signal, timeoutMs: checkTimeoutMs })).Message;
   } catch (error) {
     if (signal.aborted) throw error;
-    // Servers that were rolled back to an earlier version know no dependencies.
-    if (hasReason(error, 'unknown-method')) return '';
     return `waiting for the servers to check depends_on: ${AppError.from(error).message}`;
   }
 }

@@ -202,7 +202,7 @@ function openState(
   return begun;
 }
 
-/** Makes `iss` optional, since older clients don't forward it. The state already identifies the provider. */
+/** Makes `iss` optional, since not all clients forward it. The state already identifies the provider. */
 function withoutIssuerParameter(provider: AuthorizationServer): AuthorizationServer {
   return { ...provider, authorization_response_iss_parameter_supported: false };
 }

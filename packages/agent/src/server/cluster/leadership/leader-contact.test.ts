@@ -102,10 +102,3 @@ test("commits don't hide that the leader's RPC is silent, and a new leader start
   elect('b');
   assert.equal(contact.rpcSilenceMs, 0);
 });
-
-test('beside an old server, the reported last contact is fresh enough to veto a takeover', async (t) => {
-  const { clock, contact } = await follower(t);
-  contact.onReport('a', '0s');
-  await clock.advance(600);
-  assert.deepEqual([await contact.freshSilenceMs(false), await contact.freshSilenceMs(true)], [600, 0]);
-});

@@ -138,13 +138,11 @@ export class LeaderContact {
   }
 
   /** The time since the last contact, for other servers. On the leader it is the time since etcd last responded. */
-  async freshSilenceMs(hasOldPeers = false): Promise<number | undefined> {
+  async freshSilenceMs(): Promise<number | undefined> {
     const sentMs = this.#deps.clock.monotonicMs();
     const silenceMs = this.silenceMs ?? Infinity;
     if (!this.#deps.isLeader() && this.last !== undefined) {
-      // Servers without the capability `linkReports` depose an unreachable leader, unless a follower reports less than 500 ms.
-      if (silenceMs >= (hasOldPeers ? reachableMs : overdueMs))
-        await this.#within(touchTimeoutMs, this.#requestStatus());
+      if (silenceMs >= overdueMs) await this.#within(touchTimeoutMs, this.#requestStatus());
       return this.silenceMs;
     }
     if (silenceMs < freshMs) return silenceMs;

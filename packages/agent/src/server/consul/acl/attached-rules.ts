@@ -40,7 +40,7 @@ export function impliedRules({ acl }: Principal): readonly ConsulRuleSet[] {
 export function withJobKeys<A extends Authorizer>(authorizer: A, { namespace, jobId }: Principal): A {
   if (namespace === undefined || jobId === undefined) return authorizer;
   const prefix = jobKeyPrefix(namespace, jobId);
-  // Serai 0.4.0 did not escape the ID, and templates still read their keys there.
+  // Stored keys, and the templates of stored jobs, may have the ID as it is. Denying them would empty a listing.
   const unescaped = /%2[5F]/.test(jobId) ? prefix : `serai/jobs/${namespace}/${jobId}/`;
   const key: Authorizer['key'] = (path) => {
     const level = authorizer.key(path);

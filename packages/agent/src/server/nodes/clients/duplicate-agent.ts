@@ -24,8 +24,8 @@ const eventMessage = 'Another agent with the identity of this node was refused';
 const instanceOf = (node: Node): string => node.Attributes?.[instanceAttribute] ?? '';
 
 /**
- * Whether an agent's instance ID differs from the one stored for its node, as after cloning a disk. Nomad and older
- * agents report no instance ID and never differ.
+ * Whether an agent's instance ID differs from the one stored for its node, as after cloning a disk. Nomad's
+ * clients report no instance ID and never differ.
  */
 export function isDifferentAgent(node: Node, instance: string): boolean {
   return instance !== '' && instanceOf(node) !== '' && instanceOf(node) !== instance;

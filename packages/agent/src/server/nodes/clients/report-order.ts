@@ -5,7 +5,7 @@
 /** Maximum number of nodes whose latest report is remembered. The one that has been silent for longest is evicted. */
 const maxRememberedNodes = 100_000;
 
-/** The place of a report among those of one agent process. Nomad and earlier releases send none. */
+/** The place of a report among those of one agent process. Nomad's client sends none. */
 interface ReportPlace {
   readonly AgentStartedMs?: number | undefined;
   readonly Sequence?: number | undefined;

@@ -83,7 +83,7 @@ type Replicated = (typeof globalTables)[number];
  */
 export function replaceGlobalAcl(tx: Tx, given: Partial<GlobalAcl>): number {
   const here = globalAcl(tx);
-  // An older server may omit some kinds.
+  // Nomad's servers omit some kinds.
   const from = { ...here, ...given };
   const byName = ({ Name }: { readonly Name: string }): string => Name;
   const byId = ({ ID }: { readonly ID: string }): string => ID;

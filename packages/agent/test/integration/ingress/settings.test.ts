@@ -56,10 +56,15 @@ test('a change of the settings succeeds, and names the routes that it takes offl
   await cluster.until(() => cluster.state.count('ingressHosts') === 4, 10_000);
 
   const offline = async (line: string): Promise<string[]> =>
-    [...(await warningOf(line)).matchAll(/^ {2}(\S+) of job "app"/gm)].map(([, route = '']) => route);
+    [...(await warningOf(line.replace(' ', ' -yes '))).matchAll(/^ {2}(\S+) of job "app"/gm)].map(
+      ([, route = '']) => route,
+    );
   assert.deepEqual(await offline('configure -traefik-tags=false'), ['old.test/']);
   assert.deepEqual(await offline('release shop.test'), ['*.shop.test/']);
   assert.deepEqual(await offline('configure -allow-static-ports=false'), ['a.test/', 'kept.shop.test/']);
   await warningOf('configure -allow-static-ports');
-  assert.match(await warningOf('configure -require-reservation'), /a.test\/ of job "app".*is not reserved/);
+  assert.match(
+    await warningOf('configure -yes -require-reservation'),
+    /a.test\/ of job "app".*is not reserved/,
+  );
 });

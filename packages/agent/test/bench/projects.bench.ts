@@ -75,7 +75,7 @@ const actions: Readonly<Record<string, (setup: Setup, id: string) => Promise<unk
   '`attention`': ({ cluster }) => cluster.call(api.Overview_Attention, { Namespace }),
   'The app list': ({ cluster }) => cluster.call(api.Project_List, { Namespace }),
   'The job list': ({ cluster }) => cluster.call(api.Job_Overview, { Namespace }),
-  'The history of changes': ({ cluster }) => cluster.call(api.Overview_Changes, { Namespace, Merged: true }),
+  'The history of changes': ({ cluster }) => cluster.call(api.Overview_Changes, { Namespace }),
   'The list of operations': ({ cluster }) => cluster.call(api.Operation_List, { Namespace }),
 };
 

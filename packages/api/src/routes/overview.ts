@@ -128,18 +128,17 @@ export const overviewRoutes = routeGroup('overview', {
     args: ({ body }) => body,
     result: (reply) => found(reply.Impact, 'impact report not found'),
   }),
-  /** Serai extension: lists who changed what, newest first. `since` is in Unix nanoseconds. With `merged`, each action is one entry. */
+  /** Serai extension: lists who changed what, newest first. `since` is in Unix nanoseconds. Each action is one entry. */
   changes: forward({
     by: Overview_Changes,
     path: '/v1/operator/changes',
-    query: { since: time, job: text, merged: flag },
+    query: { since: time, job: text },
     response: json(list(Change)),
     security: { rate: 'expensive' },
     args: ({ query, namespace }) => ({
       Namespace: namespace || '*',
       Since: query.since ?? 0,
       JobID: query.job ?? '',
-      Merged: query.merged,
     }),
     result: (reply) => reply.Changes ?? [],
   }),

@@ -88,10 +88,10 @@ export const Overview_Features = method('Overview.Features', readsShared('by_kin
 
 /**
  * RPC that lists the recent change history of one job, or of the whole cluster if JobID is ''. Since is in Unix
- * nanoseconds. With Merged, each action is one entry, and those on Compose projects have the kind `app`.
+ * nanoseconds. Each action is one entry, and those on Compose projects have the kind `app`.
  */
 export const Overview_Changes = method('Overview.Changes', readsShared('by_kind', 'list'), {
-  request: struct('ChangesRequest', { Since: int, JobID: str, Merged: opt(bool), ...queryOptions }),
+  request: struct('ChangesRequest', { Since: int, JobID: str, ...queryOptions }),
   reply: struct('ChangesResponse', { Changes: list(Change), ...queryMeta }),
 });
 

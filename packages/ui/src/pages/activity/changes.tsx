@@ -19,7 +19,7 @@ export function Page({ query }: PageProps): JSX.Element {
   const span = query.get('since') || '24h';
   const kind = query.get('kind') ?? '';
   const since = useMemo(() => Math.floor(nowMs() - (hoursOf[span] ?? 24) * 3_600_000) * 1e6, [span]);
-  const { value, error, retry } = useLive(routes.overview.changes, { query: { since, merged: true } });
+  const { value, error, retry } = useLive(routes.overview.changes, { query: { since } });
   const changes = value ?? [];
   const kinds = [...new Set(changes.map(({ Kind }) => Kind))].sort();
   const shown = changes.filter(({ Kind }) => kind === '' || Kind === kind);

@@ -111,7 +111,7 @@ function Jobs({ value }: { readonly value: JobCounts }): JSX.Element {
 /** The changes of the last hour, which are often the cause of an issue. */
 function Changed(): JSX.Element | null {
   const since = useMemo(() => (nowMs() - hourMs) * 1e6, []);
-  const { value } = useLive(routes.overview.changes, { query: { since, merged: true } });
+  const { value } = useLive(routes.overview.changes, { query: { since } });
   if (!value) return null;
   const newest = value
     .filter((change) => (parseTimestamp(change.Time) ?? 0) > nowMs() - hourMs)

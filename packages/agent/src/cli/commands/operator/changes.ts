@@ -15,9 +15,7 @@ export const command = defineCommand({
   help: `
 Lists recent changes in the cluster, newest first: releases of Compose projects, job versions with their differences,
 scaling, drains and other node events, variables, policies and tokens. The author is shown while the servers still
-remember the request. "audit search" has the complete record.
-
-Each action is one row. -json and -t list its job versions, scaling events and requests separately.`,
+remember the request. "audit search" has the complete record.`,
   flags: {
     ...dataFlags,
     since: { kind: 'text', hint: 'duration', default: '24h', help: 'How far back to look.' },
@@ -28,8 +26,7 @@ Each action is one row. -json and -t list its job versions, scaling events and r
     exactArgs(args, 0, '');
     const back = parseDuration(flags.text('since'));
     if (back === undefined || back <= 0) throw new UsageError('-since takes a duration such as 2h');
-    const merged = !flags.bool('json') && !flags.has('t');
-    const query = { since: context.clock.nowNs() - back, job: flags.text('job'), merged };
+    const query = { since: context.clock.nowNs() - back, job: flags.text('job') };
     const changes = (await connect(context, flags).client.value(routes.overview.changes, { query })) ?? [];
     if (await printData(context, flags, { value: changes, schema: schemaOf(routes.overview.changes) }))
       return 0;

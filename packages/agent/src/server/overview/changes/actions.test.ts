@@ -16,8 +16,8 @@ import { mockJob, mockProjectJob, mockTaskGroup, TestCluster, TestProject } from
 import { changeTimeline } from './changes.ts';
 
 /** Returns the entries about jobs, the oldest first. */
-const history = ({ state }: TestCluster, calls: readonly RecentCall[] = [], merged = true): string[] =>
-  changeTimeline(state, { sinceMs: 0, jobId: '', namespace: '*', calls, merged })
+const history = ({ state }: TestCluster, calls: readonly RecentCall[] = []): string[] =>
+  changeTimeline(state, { sinceMs: 0, jobId: '', namespace: '*', calls })
     .filter(({ Kind }) => Kind !== 'node')
     .map(({ Kind, What }) => `${Kind} ${What}`)
     .reverse();
@@ -67,9 +67,6 @@ test("each action on a project is one entry in the project's terms, and a refuse
     'app stop: web',
     'app shutdown',
   ]);
-  const released = history(cluster, calls, false);
-  for (const entry of ['project scale', 'scaling group web: 1 → 2'])
-    assert.ok(released.includes(entry), entry);
 });
 
 test("a project's job that is changed directly is listed in the same terms", async (t) => {

@@ -23,24 +23,20 @@ interface ChangesQuery {
   readonly jobId: string;
   readonly namespace: string;
   readonly calls: readonly RecentCall[];
-  /** Whether each action is one entry. */
-  readonly merged?: boolean | undefined;
 }
 
-/** Returns the cluster overview's timeline of recent changes, newest first. */
+/** Returns the cluster overview's timeline of recent changes, newest first. Each action is one entry. */
 export function changeTimeline(state: StateReader, wanted: ChangesQuery): readonly Change[] {
   const ofTables = wanted.jobId === '' ? nodeEvents(state, wanted) : [];
   const ofVersions = versions(state, wanted);
   const listed = new Set(ofVersions.map(({ call }) => call));
-  const operations = wanted.merged ? projectOperations(state, wanted) : [];
+  const operations = projectOperations(state, wanted);
   const unlisted = wanted.calls.filter(
     (call) => !listed.has(call) && !operations.some((row) => isStepOf(row, call)),
   );
   const ofCalls = calls(state, { ...wanted, calls: unlisted });
   const others = [...scalings(state, wanted), ...ofCalls, ...ofTables];
-  const all = wanted.merged
-    ? mergeActions(state, { versions: ofVersions, others, operations })
-    : [...ofVersions.map(({ change }) => change), ...others];
+  const all = mergeActions(state, { versions: ofVersions, others, operations });
   return all.sort((a, b) => (a.Time < b.Time ? 1 : a.Time > b.Time ? -1 : 0)).slice(0, maxChanges);
 }
 
@@ -122,8 +118,8 @@ function versions(
         Operation: by?.Operation ?? 'job.register',
         Namespace: job.Namespace,
         Object: job.ID,
-        // The merged history describes a project by its releases, which needs no costly diff.
-        What: wanted.merged && isProjectJob(job) ? '' : versionText(state, job),
+        // A project is described by its releases, which needs no costly diff.
+        What: isProjectJob(job) ? '' : versionText(state, job),
         Why: job.VersionTag?.Description ?? '',
         ...author(by),
       };
@@ -189,7 +185,7 @@ function scaledVersion(
 function scalings(state: StateReader, wanted: ChangesQuery): Change[] {
   const candidates = successfulCalls(wanted, [scaleOperation]);
   const nounOf = (namespace: string, id: string): string =>
-    wanted.merged && isProjectJob(state.job(namespace, id)) ? 'service' : 'group';
+    isProjectJob(state.job(namespace, id)) ? 'service' : 'group';
   return [...state.list('scalingEvents')]
     .filter((events) => isWanted(wanted, events))
     .flatMap(({ Namespace, JobID, ScalingEvents }) =>

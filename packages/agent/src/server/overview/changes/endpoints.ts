@@ -41,7 +41,6 @@ export function changesEndpoints(context: OverviewContext): readonly Endpoint[] 
         sinceMs: sinceOf(args.Since),
         jobId: args.JobID,
         namespace: args.Namespace,
-        merged: args.Merged,
         calls: calls.filter(({ Operation, Namespace, Object: name }) =>
           isVisible({ Kind: Operation.split('.', 1)[0] ?? '', Namespace, Object: name }),
         ),

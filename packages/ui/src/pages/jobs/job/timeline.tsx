@@ -23,7 +23,7 @@ export function Timeline({ job }: { readonly job: Job }): JSX.Element | null {
   const since = Math.floor((nowMs() - backMs) / stepMs) * stepMs * 1e6;
   const { value } = useLive(
     routes.overview.changes,
-    { query: { job: job.ID, since, merged: true }, options: { namespace: job.Namespace } },
+    { query: { job: job.ID, since }, options: { namespace: job.Namespace } },
     { about: job.ID },
   );
   const changes = (value ?? []).slice(0, shown);

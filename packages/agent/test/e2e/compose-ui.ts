@@ -243,8 +243,8 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
       await visit(page, 'apps/shop@dev');
       await main.getByRole('img', { name: /^Memory of web/ }).waitFor();
       await sees('of 200 MiB limit');
-      assert.match(await machine.ok('top -wide shop', tenant), /^web\/web .* 128 MiB .* 200 MiB$/m);
-      assert.match(await machine.ok('top -wide -by=alloc', tenant), /shop\.web\[0\] .* 128 MiB .* 200 MiB$/m);
+      assert.match(await machine.ok('top shop', tenant), /^web\/web .* 128 MiB .* 200 MiB$/m);
+      assert.match(await machine.ok('top -by=alloc', tenant), /shop\.web\[0\] .* 128 MiB .* 200 MiB$/m);
       await press('Shell in web');
       await page.locator('.xterm-rows').getByText(/[#$]/).first().waitFor();
       const script = '#!/bin/sh\\necho Status: 500 No; echo\\n';

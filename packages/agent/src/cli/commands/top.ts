@@ -28,7 +28,7 @@ export const command = defineCommand({
   help: `
 Lists jobs, allocations or nodes by their memory and CPU usage, with their task restarts of the last day. Jobs and
 allocations are compared with what they reserve, and nodes with their capacity. Nodes take a sample every 20 seconds.
-Use -namespace='*' for all namespaces.
+A task is killed at its memory limit, and "-" means that it has none. Use -namespace='*' for all namespaces.
 
 With a job ID, it charts the job's usage over time and suggests a size for each task.`,
   flags: {
@@ -42,10 +42,6 @@ With a job ID, it charts the job's usage over time and suggests a size for each 
     },
     limit: { kind: 'int', default: 50, help: 'Maximum number of rows.' },
     range: { kind: 'text', hint: 'period', default: 'hour', help: "Period of a job's charts: hour or day." },
-    wide: {
-      kind: 'bool',
-      help: 'Add the memory limit, at which a task is killed. "-" means that one has none.',
-    },
     watch: { kind: 'bool', help: 'Keep updating until interrupted.' },
   },
   usesApi: true,
@@ -94,16 +90,14 @@ async function report(
       options: namespace ? { namespace } : {},
     });
     const isData = await printData(context, flags, { value, schema: schemaOf(routes.usage.job) });
-    return isData ? undefined : formatHistory(value, range, flags.bool('wide')) + formatMissing(value);
+    return isData ? undefined : formatHistory(value, range) + formatMissing(value);
   }
   const by = flags.text('by');
   const route = rankings.get(by);
   if (!route) throw new UsageError(`unknown kind ${JSON.stringify(by)}: use job, alloc or node`);
   const value = await client.value(route, { query: { sort: flags.text('sort'), limit: flags.int('limit') } });
   const isData = await printData(context, flags, { value, schema: schemaOf(route) });
-  return isData
-    ? undefined
-    : formatRanking(value, by, flags.bool('wide') && by !== 'node') + formatMissing(value);
+  return isData ? undefined : formatRanking(value, by) + formatMissing(value);
 }
 
 const formatMissing = ({ MissingNodes: count }: { readonly MissingNodes: number }): string =>
@@ -115,7 +109,8 @@ const percent = (used: number, all: number): string => {
 const megahertz = (value: number): string => `${value} MHz`;
 const limit = (bytes: number): string => (bytes > 0 ? formatBytes(bytes) : '-');
 
-function formatRanking({ Rows, Total }: UsageRanking, by: string, hasLimit: boolean): string {
+function formatRanking({ Rows, Total }: UsageRanking, by: string): string {
+  const hasLimit = by !== 'node';
   const rows = Rows ?? [];
   if (rows.length === 0) return by === 'node' ? 'No nodes report usage' : 'No running allocations';
   const names = (id: string, name: string, namespace: string): string[] => [
@@ -149,7 +144,7 @@ function sparkline({ From, Until, Points }: UsageHistory, field: keyof UsagePoin
   }).join('');
 }
 
-function formatHistory(history: UsageHistory, range: string, hasLimit: boolean): string {
+function formatHistory(history: UsageHistory, range: string): string {
   const points = history.Points ?? [];
   const last = points.at(-1);
   if (!last) return `No usage was recorded in the last ${range}`;
@@ -173,14 +168,8 @@ function formatHistory(history: UsageHistory, range: string, hasLimit: boolean):
     task.SuggestedMemoryMB === 0
       ? 'after 10 minutes of running'
       : `memory = ${task.SuggestedMemoryMB}${task.SuggestedCPU === 0 ? '' : `, cpu = ${task.SuggestedCPU}`}`,
-    ...(hasLimit ? [limit(task.MemoryLimitMB * 2 ** 20)] : []),
+    limit(task.MemoryLimitMB * 2 ** 20),
   ]);
-  const head = [
-    'Task',
-    'Peak Memory',
-    'Busiest Hour',
-    'Suggested Size',
-    ...(hasLimit ? ['Memory Limit'] : []),
-  ];
+  const head = ['Task', 'Peak Memory', 'Busiest Hour', 'Suggested Size', 'Memory Limit'];
   return `${formatList(charts)}\n\n${formatList([head, ...tasks])}`;
 }

@@ -20,4 +20,5 @@ export const changes: readonly { readonly pattern: RegExp; readonly reason: stri
     pattern: /^operator scheduler get-config: no longer prints Compose Defaults$/,
     reason: 'All Compose projects have the same defaults.',
   },
+  { pattern: /^top -wide: exits with 1/, reason: 'Memory limits are always shown.' },
 ];

@@ -34,7 +34,7 @@ class Cluster {
     const ports = 'ports {\n http = 18500\n https = -1\n dns = 18600\n}';
     appendFileSync(this.file, `catalog {\n enabled = true\n ${addresses}\n ${ports}\n}\n`);
     appendFileSync(this.file, noDocker);
-    return await this.ok(`up -data-dir=${this.data}`);
+    return await this.ok(`up -verbose -data-dir=${this.data}`);
   }
 
   serai(line: string): Promise<Result> {
@@ -163,7 +163,7 @@ async function reportsPending(cluster: Cluster): Promise<void> {
   assert.match(refused.stderr, /would be refused.*was secured with acl\.enabled/s);
   assert.match((await cluster.serai('audit posture')).stdout, /weaken acl\.enabled.*would refuse/);
   writeFileSync(cluster.file, `${original}acll {}\n`);
-  const broken = await cluster.serai('up');
+  const broken = await cluster.serai('up -verbose');
   assert.equal(broken.code, 1);
   assert.match(broken.stdout + broken.stderr, /Access control += on[\s\S]*has errors/);
   assert.match((await cluster.serai('audit posture')).stdout, /unused permissions: .*"acll".*"acl"\?\n$/);

@@ -123,8 +123,12 @@ async function checkRemoval(user: Newcomer, token: string, remove: () => Promise
 test('one command creates a secured cluster, and later commands need no environment variables', async (t) => {
   const user = new Newcomer(t);
   const up = await user.ok(['up', ...user.place]);
-  for (const fact of [/TLS, certificate needed/, /TLS, both ends verified/, /Node += [0-9a-f]{8}, ready/])
-    assert.match(up.stdout, fact);
+  assert.match(up.stdout, /TLS, certificate needed/);
+  const verbose = await user.ok('up -verbose');
+  for (const detail of [/TLS, both ends verified/, /Node += [0-9a-f]{8}, ready/]) {
+    assert.doesNotMatch(up.stdout, detail);
+    assert.match(verbose.stdout, detail);
+  }
   assert.match((await user.ok('node status')).stdout, / ready$/m);
   await runJob(user);
   assert.match((await user.ok('job status proof')).stdout, /running/);

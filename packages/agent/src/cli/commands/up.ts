@@ -86,7 +86,7 @@ given.`,
       kind: 'bool',
       help: 'With -advertise: use the address without trying it first, and keep it even if it fails.',
     },
-    verbose: { kind: 'bool', help: 'Show all settings. Default: only in scripts and pipes.' },
+    verbose: { kind: 'bool', help: 'Show all settings, instead of the main ones and the warnings.' },
     ...startFlags,
     ...newConfigFlag,
     ...guardFlags,
@@ -255,7 +255,7 @@ async function start(
   return await exitCode();
 }
 
-/** Saves the CLI's context, and prints the settings and next steps. Scripts get every row, since they may read them. */
+/** Saves the CLI's context, and prints the settings and next steps. */
 async function printSummary(
   context: CommandContext,
   flags: Flags<'verbose'>,
@@ -274,8 +274,7 @@ async function printSummary(
     ...(api ? await nodeCapabilityRows(api, running.readiness.nodeId) : []),
     ...(await hostReportRows(agent.config)),
   ];
-  const isTyped = ui.interactive && context.ask !== undefined;
-  const isShort = isTyped && !flags.bool('verbose');
+  const isShort = !flags.bool('verbose');
   ui.output(formatKeyValue(isShort ? shortSummary(rows) : rows));
   if (api) ui.output(`\n${isShort ? nextSteps.short : nextSteps.full}`);
 }

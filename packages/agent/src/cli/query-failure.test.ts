@@ -52,7 +52,7 @@ test('a refused promotion says whether to wait', () => {
   const hint = (status: number, text: string): string => describeFailure(new ApiError(status, text)).hint;
   assert.match(hint(500, "rpc error: can't promote terminal deployment"), /nothing to promote/);
   assert.match(
-    hint(409, '1 error occurred:\n\t* Task group "web" has 0/1 healthy allocations'),
+    hint(500, '1 error occurred:\n\t* Task group "web" has 0/1 healthy allocations'),
     /Wait until/,
   );
 });

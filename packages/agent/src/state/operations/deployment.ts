@@ -9,7 +9,7 @@ import type {
   Evaluation,
   Job,
 } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, counted, rejected500 } from '#base';
 import { isPromotable } from '#model';
 import type { StateReader } from '../reader.ts';
 import type { Tx } from '../tx.ts';
@@ -131,10 +131,7 @@ export function promoteDeployment(tx: Tx, promotion: Promotion): void {
   const problems = groups.flatMap(([name, state]) => unhealthyCanaries(tx, name, state));
   if (problems.length > 0) {
     const list = problems.map((problem) => `\t* ${problem}`).join('\n');
-    throw new AppError(
-      'conflict',
-      `${problems.length} error${problems.length > 1 ? 's' : ''} occurred:\n${list}\n\n`,
-    );
+    throw rejected500(`${counted(problems.length, 'error')} occurred:\n${list}\n\n`, 'conflict');
   }
   const next: Record<string, DeploymentState> = { ...deployment.TaskGroups };
   for (const [name, state] of groups)

@@ -119,12 +119,6 @@ const countOf = (facts: Facts): number => Number(/count (\d+)/.exec(facts['job']
 /** The intended differences of sequences. */
 export const sequenceDifferences: readonly KnownDifference<StepDivergence>[] = [
   {
-    row: 'promoting unhealthy canaries',
-    facts: ['response'],
-    when: ({ step, nomad, serai }) =>
-      step === 'promote' && nomad['response'] === '500' && serai['response'] === '409',
-  },
-  {
     row: 'a purged job',
     facts: ['ended', 'deployments', 'description', 'progress'],
     when: (of) => did(of, 'purge'),

@@ -26,10 +26,10 @@ test('a deployment fails at once if an unhealthy allocation has no reschedule at
   assert.deepEqual([deployments, runs], ['v0 successful, v1 failed', '[0]×3']);
 });
 
-test('unhealthy canaries are not promoted, with the status 409', async (t) => {
+test('unhealthy canaries are not promoted, with the status 500', async (t) => {
   const update: Step = { do: 'run', change: { behavior: 'unhealthy' } };
   const { response } = await after(t, { ...service, canary: 1, attempts: 1 }, update, { do: 'promote' });
-  assert.equal(response, '409');
+  assert.equal(response, '500');
 });
 
 test('a drain lets a sysbatch allocation finish', async (t) => {

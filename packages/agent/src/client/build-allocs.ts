@@ -90,8 +90,8 @@ export function buildAllocs(
     templates: options.templates,
     sources: { vault: vault.source, ...clusterSources(options, deps, { identities, node, mesh }) },
     rollsRestarts: (job, group) => {
-      const settings = registration.ingressSettings;
-      return settings?.RollingRestarts === true && restartsPublishedGroup(job, group, settings);
+      const { rollsRestarts, ingressSettings: settings } = registration;
+      return rollsRestarts && settings !== undefined && restartsPublishedGroup(job, group, settings);
     },
     waitsForVault: async (context) => (await vault.vaults.find(context)?.blocksStart()) ?? false,
     evaluator: deps.templateEvaluator ?? noEvaluator,

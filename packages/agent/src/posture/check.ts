@@ -75,8 +75,6 @@ export interface ClusterFacts {
     readonly place: 'tags' | 'earlier versions' | 'variables';
     readonly names: readonly string[];
   }[];
-  /** The published groups whose instances a changed template restarts all at once. */
-  readonly jointRestarts?: readonly Readonly<Record<'job' | 'namespace' | 'group', string>>[];
   /** The unfinished jobs that the current rules of their namespace would reject. */
   readonly deniedJobs?: readonly Readonly<Record<'job' | 'namespace' | 'reason', string>>[];
   /** The stopped allocations that a shutdown delay or a poststop task keeps running. */

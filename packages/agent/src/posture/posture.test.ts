@@ -275,7 +275,6 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
   'job-latest': config({ image: 'ghcr.io:443/a/web' }),
   'job-root': task({ User: 'root' }),
   'job-raw-exec': task({ Driver: 'raw_exec' }),
-  'rolling-restarts': { jointRestarts: [{ job: 'shop', namespace: 'default', group: 'web' }] },
   'compose-secrets': {
     exposedValues: [{ job: 'shop', namespace: 'default', place: 'tags', names: ['users'] }],
   },

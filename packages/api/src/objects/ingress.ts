@@ -133,8 +133,6 @@ export const IngressSettings = struct('IngressSettings', {
   RequireReservation: bool,
   /** Whether a static port may be a backend. Any process of the host could be listening there. */
   AllowStaticPorts: bool,
-  /** Whether `change_mode = "restart"` restarts the instances of a published group one at a time. Set in new clusters. */
-  RollingRestarts: opt(bool),
   /** Whether services are published by their Traefik tags. */
   TraefikTags: opt(bool),
   /** The rule of Traefik routers that have none, in which `{{ .Name }}` is the service's name. */
@@ -176,7 +174,6 @@ export const IngressSettingsChange = struct('IngressSettingsChange', {
   Reservations: opt(map(str)),
   RequireReservation: opt(ptr(bool)),
   AllowStaticPorts: opt(ptr(bool)),
-  RollingRestarts: opt(ptr(bool)),
   TraefikTags: opt(ptr(bool)),
   TraefikDefaultRule: opt(ptr(str)),
   /** `name=http`, `name=https` or `name=<port>`, separated by commas. */

@@ -70,7 +70,7 @@ export const NodeUpdateResponse = struct('NodeUpdateResponse', {
   SchedulingEligibility: str,
   /** The node's new identity. A client of Nomad 1.11 presents it as its credential from now on. */
   SignedIdentity: opt(str),
-  /** Serai extension: the ingress setting of this name. */
+  /** Serai extension: always true. Nomad's servers give no turns to restart, so under them a task restarts at once. */
   RollingRestarts: opt(bool),
   /** Serai extension: the ingress settings of these names. */
   TraefikTags: opt(bool),

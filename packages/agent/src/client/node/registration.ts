@@ -108,6 +108,7 @@ export class Registration {
   #ingressSettings: IngressSettings | undefined;
   readonly #settingsListeners: (() => Promise<void>)[] = [];
   #isTrial: boolean | undefined;
+  #rollsRestarts = false;
 
   constructor(options: RegistrationOptions, dependencies: RegistrationDependencies) {
     this.#options = options;
@@ -125,7 +126,7 @@ export class Registration {
     };
   }
 
-  /** The region's settings for Traefik tags and rolling restarts. Undefined until a server has responded. */
+  /** The region's settings for Traefik tags. Undefined until a server has responded. */
   get ingressSettings(): IngressSettings | undefined {
     return this.#ingressSettings;
   }
@@ -332,9 +333,13 @@ export class Registration {
     return this.#isTrial;
   }
 
+  /** Whether the servers let instances restart in turn. Nomad's don't. */
+  get rollsRestarts(): boolean {
+    return this.#rollsRestarts;
+  }
+
   #acceptIngressSettings(reply: NodeUpdateResponse): void {
     const settings = make(IngressSettings, {
-      RollingRestarts: reply.RollingRestarts === true,
       TraefikTags: reply.TraefikTags === true,
       TraefikDefaultRule: reply.TraefikDefaultRule ?? '',
       TraefikEntrypoints: reply.TraefikEntrypoints ?? {},
@@ -346,6 +351,7 @@ export class Registration {
 
   #accept(reply: NodeUpdateResponse): void {
     this.#isTrial = reply.Trial === true;
+    this.#rollsRestarts = reply.RollingRestarts === true;
     this.#ttlMs = Math.max(1, reply.HeartbeatTTL / nsPerMs);
     this.#expiresMs = this.#deps.clock.monotonicMs() + this.#ttlMs;
     this.#nodes = Math.max(1, reply.NumNodes);

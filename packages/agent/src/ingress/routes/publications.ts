@@ -126,10 +126,7 @@ export function publishedServices(job: Job, settings: IngressSettings): readonly
   return services;
 }
 
-/**
- * Whether a template could take all instances of a published group out of the ingress at once. The setting
- * `RollingRestarts` makes them take turns.
- */
+/** Whether a template could take all instances of a published group out of the ingress at once, so that they take turns. */
 export const restartsPublishedGroup = (job: Job, group: TaskGroup, settings: IngressSettings): boolean =>
   restartsGroupAtOnce(job, group) &&
   publishedServices(job, settings).some(

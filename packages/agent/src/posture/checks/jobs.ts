@@ -196,16 +196,4 @@ export const jobChecks: readonly SecurityCheck[] = [
             },
           ],
   },
-  {
-    id: 'rolling-restarts',
-    severity: 'low',
-    title: 'Rotating a secret keeps published services online',
-    why: 'a changed template restarts all instances within seconds, so each rotation is an outage',
-    find: ({ jointRestarts = [] }) =>
-      jointRestarts.map(({ job, namespace, group }) => ({
-        where: `job ${job} (${namespace}), group ${group}`,
-        what: 'its instances restart together',
-        fix: 'serai ingress configure -rolling-restarts',
-      })),
-  },
 ];

@@ -235,24 +235,13 @@ test('a draining instance stays registered, but gets no requests', async (t) => 
   }
 });
 
-test('only a new cluster rolls restarts by default; heartbeats and the security audit follow the setting', async (t) => {
-  const { cluster, id, submit, configure } = await start(t);
-  const job = jobWith('host=a.test');
-  const Templates = [make(Template, { EmbeddedTmpl: 'a', DestPath: 'local/a', ChangeMode: 'restart' })];
-  const group = { ...must(job.TaskGroups?.[0], 'group'), Count: 2, Tasks: [mockTask({ Templates })] };
-  await submit({ ...job, TaskGroups: [group] });
-  const observed = async (): Promise<unknown> => [
-    (await cluster.call(Node_UpdateStatus, { NodeID: id, Status: 'ready' })).RollingRestarts === true,
-    auditInputFromState(cluster.state).jointRestarts?.length,
-  ];
-  assert.deepEqual(await observed(), [true, 0]);
-  await cluster.server.context.writes.write('earlier release', (tx) => {
-    tx.delete('ingressSettings', ingressSettingsKey);
-    initializeState(tx);
-  });
-  assert.deepEqual(await observed(), [false, 1]);
-  await configure({ RollingRestarts: true });
-  assert.deepEqual(await observed(), [true, 0]);
+test('restarts roll also in a cluster that never had the setting for it', async (t) => {
+  const { cluster, id } = await start(t);
+  await cluster.server.context.writes.write('earlier release', (tx) =>
+    tx.delete('ingressSettings', ingressSettingsKey),
+  );
+  const reply = await cluster.call(Node_UpdateStatus, { NodeID: id, Status: 'ready' });
+  assert.equal(reply.RollingRestarts, true);
 });
 
 test('a renamed site is served under its old name until the old instances are gone', async (t) => {

@@ -20,7 +20,7 @@ export function nodeResponse(context: NodeContext, of: NodeUpdateOutcome): NodeU
   const { options, store } = context;
   const Vaults = sharedVaults(context.vaults.all);
   const { Settings } = ingressSettingsRow(store.snapshot());
-  const { RollingRestarts, TraefikTags, TraefikDefaultRule, TraefikEntrypoints } = Settings;
+  const { TraefikTags, TraefikDefaultRule, TraefikEntrypoints } = Settings;
   return make(NodeUpdateResponse, {
     HeartbeatTTL: Math.round(of.ttlMs * 1e6),
     ...evalFields(of),
@@ -32,7 +32,7 @@ export function nodeResponse(context: NodeContext, of: NodeUpdateOutcome): NodeU
       server(context.rpcAddress(), options.datacenter),
       ...context.servers.livePeers.map(({ address, datacenter }) => server(address, datacenter)),
     ],
-    ...(RollingRestarts && { RollingRestarts }),
+    RollingRestarts: true,
     ...(TraefikTags && { TraefikTags }),
     ...(TraefikTags && TraefikDefaultRule && { TraefikDefaultRule }),
     ...(TraefikTags && TraefikEntrypoints && { TraefikEntrypoints }),

@@ -4,7 +4,6 @@
 import { consulAnonymousTokenId } from '@serai/api';
 import { parsePolicy } from '#acl';
 import { allows, privilegesOf } from '#consul';
-import { restartsPublishedGroup } from '#ingress';
 import { meshBypasses } from '#mesh';
 import { checkJobInNamespace, findTaskGroup, mayLinger } from '#model';
 import type { CatalogFacts, ClusterFacts, LingeringAlloc } from '#posture';
@@ -50,7 +49,6 @@ export function auditInputFromState(state: StateReader): OfState {
         meshBypasses(job).map((found) => ({ ...found, job: job.ID, namespace: job.Namespace })),
       ),
     exposedValues: exposedValues(state),
-    jointRestarts: jointRestarts(state),
     deniedJobs: deniedJobs(state),
     lingeringAllocs: lingeringAllocs(state),
     sentinelPolicies: [...state.list('sentinelPolicies')],
@@ -106,18 +104,6 @@ function rulesOf(name: string, text: string): ClusterFacts['policies'][number]['
   } catch {
     return [];
   }
-}
-
-function jointRestarts(state: StateReader): NonNullable<ClusterFacts['jointRestarts']> {
-  const { Settings } = ingressSettingsRow(state);
-  if (Settings.RollingRestarts) return [];
-  return state
-    .byIndex('jobs', 'ingress', 'yes')
-    .flatMap((job) =>
-      (job.TaskGroups ?? [])
-        .filter((group) => !job.Stop && restartsPublishedGroup(job, group, Settings))
-        .map(({ Name }) => ({ job: job.ID, namespace: job.Namespace, group: Name })),
-    );
 }
 
 /**

@@ -5,7 +5,6 @@ import type { SchedulerConfiguration } from '@serai/api';
 import { builtInNodePools, defaultNamespace, defaultSchedulerConfig } from '../defaults.ts';
 import { schedulerConfigKey } from '../tables/keys.ts';
 import type { Tx } from '../tx.ts';
-import { ingressSettingsRow, updateIngressSettings } from './ingress.ts';
 
 /**
  * Writes the defaults that are missing from the cluster state, such as the default namespace and the built-in node
@@ -21,6 +20,5 @@ export function initializeState(tx: Tx, scheduler: SchedulerConfiguration = defa
   if (!tx.get('schedulerConfig', schedulerConfigKey)) {
     // Only a new region gets these defaults. One from an earlier release keeps its behavior.
     tx.put('schedulerConfig', { ...scheduler, ConfineTenants: true, ConfineNetwork: true, ...indexes });
-    updateIngressSettings(tx, { Settings: { ...ingressSettingsRow(tx).Settings, RollingRestarts: true } });
   }
 }

@@ -21,4 +21,9 @@ export const changes: readonly { readonly pattern: RegExp; readonly reason: stri
     reason: 'All Compose projects have the same defaults.',
   },
   { pattern: /^top -wide: exits with 1/, reason: 'Memory limits are always shown.' },
+  {
+    pattern:
+      /^ingress configure (-rolling-restarts .*: exits with 1|.*: no longer prints Rolling ?[rR]estarts$)/,
+    reason: 'Restarts always roll.',
+  },
 ];

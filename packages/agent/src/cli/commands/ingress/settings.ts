@@ -38,7 +38,6 @@ async function changeOf(
     | 'nodes'
     | 'require-reservation'
     | 'allow-static-ports'
-    | 'rolling-restarts'
   >,
 ): Promise<IngressSettingsChange> {
   const file = async (name: 'acme-roots' | 'eab-key-file' | 'dns-hook'): Promise<string> =>
@@ -68,7 +67,6 @@ async function changeOf(
     ...(flags.has('nodes') && { Nodes: flags.text('nodes') }),
     ...(flags.has('require-reservation') && { RequireReservation: flags.bool('require-reservation') }),
     ...(flags.has('allow-static-ports') && { AllowStaticPorts: flags.bool('allow-static-ports') }),
-    ...(flags.has('rolling-restarts') && { RollingRestarts: flags.bool('rolling-restarts') }),
   };
 }
 
@@ -88,7 +86,6 @@ function formatSettings(settings: IngressSettings): string {
     ['Nodes', settings.Nodes?.join(', ') || 'any that enables the ingress'],
     ['Require reservation', String(settings.RequireReservation)],
     ['Allow static ports', String(settings.AllowStaticPorts)],
-    ['Rolling restarts', String(settings.RollingRestarts === true)],
     ...routingRows(settings),
   ];
   const reserved = Object.entries(settings.Reservations ?? {}).sort();
@@ -173,10 +170,6 @@ their values, and an empty value clears one. Setting -acme accepts that CA's ter
     'allow-static-ports': {
       kind: 'bool',
       help: 'Let jobs publish static ports, on which any process of the host could be listening.',
-    },
-    'rolling-restarts': {
-      kind: 'bool',
-      help: 'Restart the instances of a published group one at a time when a template changes. On in new clusters.',
     },
     ...routingFlags,
     ...guardFlags,

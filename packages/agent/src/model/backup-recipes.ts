@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The dump and restore commands that a `backup` block's `recipe` stands for. They are stored in the job for older
-// nodes, while current ones run their own version.
+// The dump and restore commands that a `backup` block's `recipe` stands for. A job stores only the name.
 // They need only a POSIX shell and sed, and avoid `${NAME}`, which nodes would interpolate.
 //
 // On an empty volume, the official images first run a temporary server without TCP. Both recipes fail until it is gone.
@@ -134,6 +133,10 @@ export function recipeProbe(block: Input<TaskBackup>): string[] | undefined {
 function commandOf(recipe: typeof postgres, script: keyof typeof postgres): string[] {
   return ['/bin/sh', '-efc', [functions, recipe.connect, recipe[script]].join('\n'), scriptName];
 }
+
+/** Removes the commands of its recipe from a block. Earlier releases stored them in the job. */
+export const withoutRecipeCommands = <Block extends Input<TaskBackup>>(block: Block): Block =>
+  recipeCommands(block) ? { ...block, DumpCommand: null, RestoreCommand: null } : block;
 
 /** Whether a command is set, and does not come from a recipe. */
 export const isCustomCommand = (command: readonly unknown[] | null | undefined): boolean =>

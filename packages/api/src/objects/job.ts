@@ -517,7 +517,7 @@ const backupFields = {
   MayShrink: opt(bool),
   /** Whether rehearsals leave the volumes out. */
   SkipRehearsal: opt(bool),
-  /** `postgres`, `mariadb` or `mysql`. The servers fill in its commands. */
+  /** `postgres`, `mariadb` or `mysql`. Nodes know its commands. */
   Recipe: opt(str),
 };
 

@@ -18,7 +18,7 @@ import {
   type VolumeMount,
   type WorkloadIdentity,
 } from '@serai/api';
-import { recipeCommands } from '../backup-recipes.ts';
+import { withoutRecipeCommands } from '../backup-recipes.ts';
 import { defaultMaxPause } from '../volume-use.ts';
 import { isZeroBlock, mapNonNull, nonNullItems, overlay, stringOr, withDefaultWeight } from './defaults.ts';
 import { canonicalizeNetwork } from './network.ts';
@@ -73,8 +73,7 @@ export function canonicalizeTask(task: Input<Task>, parent: TaskParent): Input<T
 function canonicalizeBackup(given: Input<TaskBackup>): Input<TaskBackup> {
   const Mode = given.Mode || (given.Recipe || given.DumpCommand?.length ? 'dump' : 'freeze');
   return {
-    ...given,
-    ...recipeCommands(given),
+    ...withoutRecipeCommands(given),
     ...(given.ForVolumes && { ForVolumes: given.ForVolumes.map(canonicalizeBackup) }),
     Mode,
     MaxPause: given.MaxPause ?? defaultMaxPause,

@@ -8,10 +8,12 @@ import {
   CatalogNode,
   CatalogService,
   make,
+  TaskBackup,
   Operation_List,
   Operator_SnapshotRestore,
 } from '@serai/api';
 import { AppError, must } from '#base';
+import { canonicalizeJob, recipeCommands, tasksOf, tasksUpdated } from '#model';
 import { type Batch, type CommitOutcome, encodeRowStream, MemoryEngine } from '#engine';
 import { frameError } from '#rpc';
 import {
@@ -33,6 +35,8 @@ import {
   memoryServer,
   mockAlloc,
   mockBatchJob,
+  mockTask,
+  mockTaskGroup,
   ServerGroup,
   TestCluster,
   TestState,
@@ -160,6 +164,30 @@ test('the next leader finishes the migrations of one that was killed at any comm
     assert.equal(schemaVersion(next.state), currentSchemaVersion);
   }
   assert.ok(commits >= 7, `only ${commits} commits were interrupted`);
+});
+
+test('a job that was stored with the commands of its recipes is unchanged by its next submission', async (t) => {
+  const block = { Recipe: 'postgres', Mode: 'dump', MaxPause: 60e9 };
+  const jobWith = (commands = {}) => {
+    const ForVolumes = [{ ...block, ...commands, Volume: 'data' }];
+    const Tasks = [mockTask({ Backup: make(TaskBackup, { ...block, ...commands, ForVolumes }) })];
+    return mockBatchJob({ ID: 'db', CreateIndex: 1, TaskGroups: [mockTaskGroup({ Name: 'db', Tasks })] });
+  };
+  const stored = jobWith(recipeCommands(block));
+  const cluster = await startOn(
+    t,
+    await engineWith(new MemoryEngine(), (tx) => {
+      initializeState(tx);
+      tx.put('jobs', stored);
+      tx.put('jobVersions', jobVersionOf(stored));
+    }),
+  );
+  const migrated = cluster.state.job('default', 'db') ?? assert.fail();
+  assert.match(JSON.stringify(stored), /pg_dumpall/);
+  assert.equal(tasksUpdated(stored, migrated, 'db'), false);
+  for (const submitted of [jobWith(), stored])
+    assert.deepEqual(tasksOf(canonicalizeJob(submitted))[0]?.Backup, tasksOf(migrated)[0]?.Backup);
+  assert.doesNotMatch(JSON.stringify(migrated), /pg_dumpall/);
 });
 
 test('a restored snapshot is migrated before any reader sees it', async (t) => {

@@ -8,6 +8,7 @@ import { backupHistory } from './backup-history.ts';
 import { composeDefaults, projectRecords, startTimes } from './compose-projects.ts';
 import type { Migration } from './migration.ts';
 import { oneOffJobs } from './one-off-jobs.ts';
+import { recipeNames } from './recipe-names.ts';
 import { serviceNameClaims } from './service-name-claims.ts';
 import { streamedMoves } from './streamed-moves.ts';
 import { repositoryErrors, volumeGenerations } from './volume-records.ts';
@@ -22,6 +23,7 @@ const migrations: readonly Migration[] = [
   composeDefaults,
   startTimes,
   projectRecords,
+  recipeNames,
 ];
 
 /** Returns the schema version of a state. */

@@ -5,7 +5,13 @@
 
 export * from './alloc.ts';
 export * from './availability.ts';
-export { backupRecipes, initializingExitCode, recipeCommands, recipeProbe, withoutRecipeCommands } from './backup-recipes.ts';
+export {
+  backupRecipes,
+  initializingExitCode,
+  recipeCommands,
+  recipeProbe,
+  withoutRecipeCommands,
+} from './backup-recipes.ts';
 export * from './bexpr/filter.ts';
 export { mapGroupsInSlices } from './canonicalize/group-slices.ts';
 export {

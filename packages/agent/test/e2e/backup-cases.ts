@@ -161,7 +161,7 @@ async function backUpToS3({ url, orders }: Scene): Promise<void> {
   assert.match(await machine.ok('attention'), /2 volumes would be lost/);
   const before = commits(orders);
   const printed = await machine.ok(`backup setup ${url}`, { env: s3Credentials });
-  assert.match(printed, /backup of the cluster succeeded in .*; tasks paused for/);
+  assert.match(printed, /Tasks were paused for [\d.]+m?s\n.*backup of the cluster succeeded/s);
   const key = /serai-recovery-\w+/.exec(printed)?.[0] ?? assert.fail(printed);
   machine.file('recovery.key', key);
   assert.doesNotMatch(await machine.ok('attention'), /backup/);

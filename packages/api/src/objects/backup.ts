@@ -204,16 +204,6 @@ export function backupOperationText({
   return `restore of ${Subject} ${Backup === 'empty' ? 'as empty' : `from ${Backup.slice(0, 8)}`} on node ${NodeName}`;
 }
 
-/** Returns what a successful operation did to tasks, as the end of a sentence. `format` gets nanoseconds. */
-export function backupEffectText(
-  { Pause, Outage, NotReady }: BackupOperation,
-  format: (ns: number) => string,
-): string {
-  const outage = Outage ? `; tasks were unavailable for ${format(Outage)}` : '';
-  if (NotReady?.length) return `${outage}; not ready: ${NotReady.join(', ')}`;
-  return outage || (Pause > 0 ? `; tasks paused for ${format(Pause)}` : '');
-}
-
 /** The backups that a caller may see. */
 export const BackupOverview = struct('BackupOverview', {
   /** Whether the cluster has a backup target. */

@@ -9,7 +9,7 @@ import { JobLaunchTimes, JobOverviewPage } from '../objects/job-overview.ts';
 import { DriverOffer, GroupPlacement } from '../objects/placement.ts';
 import { betweenServers, here, lists, reads, readsShared, rescues } from '../permissions/access.ts';
 import { anyOf } from '../permissions/requirement.ts';
-import { bool, int, list, opt, ptr, str, struct, uint } from '../schema.ts';
+import { int, list, ptr, str, struct, uint } from '../schema.ts';
 import { GenericRequest, method, queryMeta, queryOptions } from './method.ts';
 
 /**

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { isOperationOpen, type Operation, routes } from '@serai/api';
-import { type CommandContext, defineCommand } from '../command.ts';
+import { defineCommand } from '../command.ts';
 import { exactArgs } from '../common-flags.ts';
 import { type Api, connect } from '../connection/api.ts';
-import { activityOf, followOperation, outcomeOf } from '../operations/follow.ts';
+import { activityOf, followOperation, outcomeOf, reportOutcome } from '../operations/follow.ts';
 import { progressText } from '../operations/progress.ts';
 import { formatAge, formatTime, shortId } from '../output/format.ts';
 import { formatKeyValue, formatList } from '../output/ui.ts';
@@ -79,20 +79,6 @@ function statusText(operation: Operation): string {
   return [formatKeyValue(facts), formatList([['Step', 'Status'], ...steps]), lines.join('\n')].join('\n\n');
 }
 
-/** Follows an operation, and returns 0 if it ends with the expected status. */
-async function watch(
-  context: CommandContext,
-  api: Api,
-  { operation, expected }: { operation: Operation; expected: string },
-): Promise<number> {
-  const ended = await followOperation(context, api, { operation, isWatching: true });
-  // An operation whose undo is canceled may have failed before.
-  const isUndoEnded = expected === 'canceled' && operation.Status === 'undoing' && ended.UndoError === '';
-  const isExpected = ended.Status === expected || isUndoEnded;
-  context.ui[isExpected ? 'output' : 'error'](`==> ${outcomeOf(ended)}`);
-  return isExpected ? 0 : 1;
-}
-
 /** The `serai operation follow` command. */
 export const follow = defineCommand({
   usage: 'operation follow [options] <id>',
@@ -102,10 +88,8 @@ export const follow = defineCommand({
   run: async (context, flags, args) => {
     exactArgs(args, 1, idArgument);
     const api = connect(context, flags);
-    return await watch(context, api, {
-      operation: await findOperation(api, args[0] ?? ''),
-      expected: 'succeeded',
-    });
+    const operation = await findOperation(api, args[0] ?? '');
+    return reportOutcome(context, await followOperation(context, api, { operation, isWatching: true }));
   },
 });
 
@@ -129,7 +113,14 @@ command need not wait until the previous release is healthy.`,
       requestFor(await findOperation(api, args[0] ?? '')),
     );
     context.ui.output(`==> Canceling the ${operation.Description}`);
-    return flags.bool('detach') ? 0 : await watch(context, api, { operation, expected: 'canceled' });
+    if (flags.bool('detach')) return 0;
+
+    const ended = await followOperation(context, api, { operation, isWatching: true });
+    // An operation whose undo is canceled may have failed before.
+    const isCanceled =
+      ended.Status === 'canceled' || (operation.Status === 'undoing' && ended.UndoError === '');
+    context.ui[isCanceled ? 'output' : 'error'](`==> ${outcomeOf(ended)}`);
+    return isCanceled ? 0 : 1;
   },
 });
 

@@ -8,7 +8,7 @@ import { shortId } from '../output/format.ts';
 import { ProgressDisplay, type Terminal } from './progress.ts';
 
 /** Milliseconds for which an operation is followed through errors, such as those of a leader change. */
-export const outageMs = 120_000;
+const outageMs = 120_000;
 /** Milliseconds for which a reboot is followed through errors. It may reboot the only server. */
 const rebootOutageMs = 20 * 60_000;
 /** Milliseconds after which a server that does not respond is given up on. */
@@ -25,6 +25,8 @@ interface Following {
   readonly untilMs?: number;
   /** Precedes each line of the log. An indent by default. */
   readonly prefix?: string;
+  /** Whether to print what it waits for also once it has begun. */
+  readonly printsWaits?: boolean;
   /** Whether it is a lockout that this command has started. That prints no log, and returns once a person is needed. */
   readonly isLockout?: boolean;
 }
@@ -50,7 +52,8 @@ export async function followOperation(
       if (!isOperationOpen(now) || (following.isLockout && now.Needs)) return now;
       if (following.untilMs && terminal.clock.monotonicMs() >= following.untilMs) return now;
 
-      const printsWaits = now.Status === 'queued' || now.Needs || following.isLockout;
+      const printsWaits =
+        now.Status === 'queued' || now.Needs || following.isLockout || following.printsWaits;
       if (printsWaits && now.WaitingFor !== '' && now.WaitingFor !== seen?.WaitingFor)
         await display.print('output', `    Waiting for ${now.WaitingFor}`);
       if (now.Advice && now.Advice !== seen?.Advice) await display.print('output', `    ${now.Advice}`);
@@ -65,12 +68,7 @@ export async function followOperation(
 }
 
 /** Returns the error for an operation that is no longer followed. After Ctrl-C, it withdraws one that is still queued. */
-export async function lostTrack(
-  terminal: Terminal,
-  api: Api,
-  following: Following,
-  error: unknown,
-): Promise<Error> {
+async function lostTrack(terminal: Terminal, api: Api, following: Following, error: unknown): Promise<Error> {
   const { operation } = following;
   const { ID, Description } = operation;
   const scope = operation.Namespace ? `-namespace=${operation.Namespace} ` : '';
@@ -94,11 +92,21 @@ export function activityOf({ Status, WaitingFor, Steps, Position }: Operation): 
   return Status === 'running' ? (Steps?.[Position]?.Description ?? '') : '';
 }
 
+const indented = (lines: readonly string[]): string => lines.map((line) => `\n    ${line}`).join('');
+
 /** Describes how an operation has ended. */
 export function outcomeOf({ Description, Status, Error: error, UndoError }: Operation): string {
   if (Status === 'succeeded') return `The ${Description} succeeded`;
-  const outcome = `The ${Description} ${Status === 'canceled' ? 'was canceled' : 'failed'}: ${error}`;
+  const detail = error.includes('\n') ? indented(error.split('\n')) : ` ${error}`;
+  const outcome = `The ${Description} ${Status === 'canceled' ? 'was canceled' : 'failed'}:${detail}`;
   return UndoError === '' ? outcome : `${outcome}\nIt could not be undone: ${UndoError}`;
+}
+
+/** Prints how an operation has ended, and returns the exit code. */
+export function reportOutcome({ ui }: Pick<Terminal, 'ui'>, ended: Operation): number {
+  const code = ended.Status === 'succeeded' ? 0 : 1;
+  ui[code === 0 ? 'output' : 'error'](`==> ${outcomeOf(ended)}`);
+  return code;
 }
 
 /** Fetches an operation, retrying through outages. It blocks only briefly, since progress changes without a commit. */

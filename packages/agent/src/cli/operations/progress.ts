@@ -69,5 +69,5 @@ export class ProgressDisplay {
 }
 
 /** Formats the whole seconds since a reading of the monotonic clock. */
-export const elapsedSince = ({ clock }: Terminal, beganMs: number): string =>
+const elapsedSince = ({ clock }: Terminal, beganMs: number): string =>
   formatDuration(Math.round((clock.monotonicMs() - beganMs) / 1000) * 1000);

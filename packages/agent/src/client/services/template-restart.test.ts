@@ -54,7 +54,7 @@ for (const [level, ChangeMode] of [
 
 for (const [name, { rolls = true, Count = 2, Tags = ['ingress.host=a.test'] }, waits] of [
   ['waits for its turn in a published group', {}, true],
-  ['restarts at once under Nomad\'s servers', { rolls: false }, false],
+  ["restarts at once under Nomad's servers", { rolls: false }, false],
   ['restarts a single instance at once', { Count: 1 }, false],
   ['restarts an unpublished group at once', { Tags: [] }, false],
 ] as [string, { rolls?: boolean; Count?: number; Tags?: string[] }, boolean][])

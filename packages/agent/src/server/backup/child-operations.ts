@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // Lets an operation start child operations, a few at a time, and collects their outcomes.
 
-import { backupEffectText, formatDuration, isOperationOpen, type Operation, second } from '@serai/api';
+import { formatDuration, isOperationOpen, type Operation, second } from '@serai/api';
 import { AppError } from '#base';
 import { cancelOperation, type OperationRow, type StateReader, type Tx } from '#state';
 import type { Stamp } from '../core/stamp.ts';
-import { asBackupOperation, type BackupRun, isListed, type Outcome } from './operation.ts';
+import { asBackupOperation, type BackupRun, effectOnTasks, isListed, type Outcome } from './operation.ts';
 
 /** Maximum number of errors of child operations that their parent records. */
 const maxPartErrors = 20;
@@ -164,8 +164,8 @@ function startAndSuccessLines(row: OperationRow): string[] {
   const started = `Started the ${Description}`;
   if (Status !== 'succeeded') return [started];
   const took = formatDuration(Math.round((Date.parse(Ended) - Date.parse(Created)) / 1000) * second);
-  const effect = backupEffectText(asBackupOperation(row), formatDuration);
-  return [started, `The ${Description} succeeded in ${took}${effect}`];
+  const effect = effectOnTasks(row.Data as Partial<Outcome>);
+  return [started, `The ${Description} succeeded in ${took}${effect && `; tasks were ${effect}`}`];
 }
 
 /** Throws the errors that an operation has collected, if any. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // What the operations on backups and volumes share, and how `/v1/backup` presents them.
 
-import { BackupOperation, backupPermissions, make } from '@serai/api';
+import { BackupOperation, backupPermissions, formatDuration, make, millisecond } from '@serai/api';
 import { AppError } from '#base';
 import { withoutReplicaIndex } from '#model';
 import {
@@ -101,6 +101,18 @@ export function asBackupOperation(row: OperationRow): BackupOperation {
     ...(Data.OutageMs ? { Outage: Math.round(Data.OutageMs) * 1e6 } : {}),
     ...(Data.NotReady?.length ? { NotReady: Data.NotReady } : {}),
   });
+}
+
+/** Says what an operation has done to tasks, such as `paused for 2s`, or returns ''. */
+export function effectOnTasks({ OutageMs, PauseMs }: Partial<Outcome>): string {
+  const ms = Math.round(OutageMs || PauseMs || 0);
+  return ms > 0 ? `${OutageMs ? 'unavailable' : 'paused'} for ${formatDuration(ms * millisecond)}` : '';
+}
+
+/** Logs for how long an operation has paused or stopped tasks, if it has. */
+export async function logEffectOnTasks({ stored, log }: BackupRun): Promise<void> {
+  const effect = effectOnTasks(stored().Data);
+  if (effect) await log(`Tasks were ${effect}`);
 }
 
 /** Whether `/v1/backup` presents an operation. It omits the child operations of a backup or verification. */

@@ -27,7 +27,7 @@ import {
   requireNoErrors,
   runChildren,
 } from './child-operations.ts';
-import { type BackupKind, type BackupRun, runPermissions } from './operation.ts';
+import { type BackupKind, type BackupRun, logEffectOnTasks, runPermissions } from './operation.ts';
 import { retained } from './records.ts';
 import { rehearsalBlocker, startRehearsal } from './rehearsal.ts';
 import { mayBeDamaged, startRepositoryCheck } from './repositories.ts';
@@ -139,6 +139,7 @@ async function backUpVolumes(run: Run): Promise<void> {
 
   const children = childSets(store.snapshot(), wanted, clock.nowMs()).map((set) => childBackup(run, set));
   await runOnOwnTarget(run, children);
+  await logEffectOnTasks(run);
   await warnOfRestores(run);
 
   // A volume that was requested by name must not be skipped silently.

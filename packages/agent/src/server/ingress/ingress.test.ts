@@ -30,12 +30,11 @@ import {
   Port,
   type Service,
   ServiceRegistration_Upsert,
-  Template,
   UpdateStrategy,
 } from '@serai/api';
 import { must, systemRandom } from '#base';
 import { createIngressAuthority, ingressAddressProblem, issueLocalCertificate } from '#ingress';
-import { ingressSettingsKey, initializeState } from '#state';
+import { ingressSettingsKey } from '#state';
 import {
   mockJob,
   mockNode,
@@ -46,7 +45,6 @@ import {
   TestCluster,
   until,
 } from '#testing';
-import { auditInputFromState } from '../posture/cluster-facts.ts';
 
 const defaultUpdateStrategy = {
   MaxParallel: 1,

@@ -8,13 +8,14 @@ import {
   CatalogNode,
   CatalogService,
   make,
-  TaskBackup,
   Operation_List,
   Operator_SnapshotRestore,
+  TaskBackup,
+  TaskVolumeBackup,
 } from '@serai/api';
 import { AppError, must } from '#base';
-import { canonicalizeJob, recipeCommands, tasksOf, tasksUpdated } from '#model';
 import { type Batch, type CommitOutcome, encodeRowStream, MemoryEngine } from '#engine';
+import { canonicalizeJob, recipeCommands, tasksOf, tasksUpdated } from '#model';
 import { frameError } from '#rpc';
 import {
   currentSchemaVersion,
@@ -169,7 +170,7 @@ test('the next leader finishes the migrations of one that was killed at any comm
 test('a job that was stored with the commands of its recipes is unchanged by its next submission', async (t) => {
   const block = { Recipe: 'postgres', Mode: 'dump', MaxPause: 60e9 };
   const jobWith = (commands = {}) => {
-    const ForVolumes = [{ ...block, ...commands, Volume: 'data' }];
+    const ForVolumes = [make(TaskVolumeBackup, { ...block, ...commands, Volume: 'data' })];
     const Tasks = [mockTask({ Backup: make(TaskBackup, { ...block, ...commands, ForVolumes }) })];
     return mockBatchJob({ ID: 'db', CreateIndex: 1, TaskGroups: [mockTaskGroup({ Name: 'db', Tasks })] });
   };

@@ -31,6 +31,7 @@ import {
   awaitWork,
   type BackupKind,
   coverageOf,
+  logEffectOnTasks,
   replacePermissions,
   startHeartbeat,
 } from '../backup/operation.ts';
@@ -321,4 +322,5 @@ async function finish(run: RelocationRun): Promise<void> {
         `The files are in ${HostPath} on node ${Node?.NodeName}. To delete them: serai volume delete -type host -namespace ${run.stored().Namespace} ${id}`,
       );
   if (run.args.AwaitsServices) await awaitReady(run);
+  await logEffectOnTasks(run);
 }

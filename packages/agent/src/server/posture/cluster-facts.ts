@@ -10,7 +10,6 @@ import type { CatalogFacts, ClusterFacts, LingeringAlloc } from '#posture';
 import {
   type CatalogTokenRow,
   catalogGrant,
-  ingressSettingsRow,
   isCatalogTokenExpired,
   type StateReader,
   secretHash,

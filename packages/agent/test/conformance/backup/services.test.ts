@@ -99,7 +99,7 @@ for (const end of ['its limit', 'a move back'])
 
     const ended = await read(moving);
     assert.equal(ended.Status, 'succeeded');
-    assert.match(api.backupEffectText(ended, String), /^; not ready: group \w+ of job db$/);
+    assert.match(String(ended.NotReady), /^group \w+ of job db$/);
     assert.match(String(ended.Notes), /is not ready.*serai job status/);
   });
 

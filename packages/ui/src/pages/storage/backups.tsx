@@ -207,7 +207,7 @@ function Outcome({
 }): JSX.Element {
   const isOpen = status !== 'succeeded' && status !== 'failed';
   const request = { params: { id: ID }, options: { namespace: Namespace || 'default' } };
-  const { value } = useLive(routes.backup.operation, isOpen ? request : undefined, { everyMs });
+  const { value } = useLive(routes.operation.get, isOpen ? request : undefined, { everyMs });
   if (Canceled) return <Badge tone="off" label={strings.outcomes.canceled} />;
   if (status === 'succeeded') return <Badge tone="good" label={strings.outcomes.succeeded} />;
   const steps = (value?.Progress ?? []).map(

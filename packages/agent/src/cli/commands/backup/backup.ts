@@ -92,7 +92,7 @@ Without a target, the command changes only the schedule, the retention and -node
 
     if (url === undefined || !flags.bool('first-backup')) return 0;
     const operation = await api.client.value(routes.backup.run, { body: { VolumeIDs: [] } });
-    return (await followBackup(context, api, { operation })) ? 0 : 1;
+    return await followBackup(context, api, { operation });
   },
 });
 
@@ -190,13 +190,13 @@ async function runOn(
   if (selections.length === 0)
     throw new Error(`There is no volume to ${of.route === 'run' ? 'back up' : of.route}`);
 
-  let allSucceeded = unloaded.length === 0;
+  const codes = unloaded.length === 0 ? [] : [1];
   for (const selected of selections) {
     const body = { VolumeIDs: selected.map(({ ID }) => ID) };
     const operation = await api.client.value(routes.backup[of.route], { body });
-    allSucceeded = (await followBackup(context, api, { operation, detach: of.detach })) && allSucceeded;
+    codes.push(await followBackup(context, api, { operation, detach: of.detach }));
   }
-  return allSucceeded ? 0 : 1;
+  return Math.max(...codes);
 }
 
 /** The `serai backup run` command. */

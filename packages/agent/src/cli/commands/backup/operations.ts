@@ -2,11 +2,9 @@
 // Finds volumes for the backup commands, and follows the operations that they start.
 
 import {
-  ApiError,
   type BackupOperation,
   type BackupOverview,
   type BackupSource,
-  backupEffectText,
   backupOperationText,
   routes,
 } from '@serai/api';
@@ -14,9 +12,9 @@ import { counted } from '#base';
 import { unqualifiedVolumeName } from '#model';
 import type { Api } from '../../connection/api.ts';
 import type { FlagSpecs } from '../../flags.ts';
-import { lostTrack, outageMs } from '../../operations/follow.ts';
-import { elapsedSince, ProgressDisplay, type Terminal } from '../../operations/progress.ts';
-import { formatBytes, formatDuration, formatTime, shortId } from '../../output/format.ts';
+import { followOperation, reportOutcome } from '../../operations/follow.ts';
+import type { Terminal } from '../../operations/progress.ts';
+import { formatBytes, formatTime, shortId } from '../../output/format.ts';
 import type { Ui } from '../../terminal.ts';
 import { namesVolume } from '../volume/find.ts';
 
@@ -24,8 +22,6 @@ import { namesVolume } from '../volume/find.ts';
 export const detachFlag = {
   detach: { kind: 'bool', help: 'Return at once. "serai backup list" shows the outcome.' },
 } as const satisfies FlagSpecs;
-
-const pollMs = 250;
 
 /** Returns the backups of the selected namespace, or by default of all that the token can read. */
 export async function readOverview({ client, namespace, namespaceGiven }: Api): Promise<BackupOverview> {
@@ -84,60 +80,15 @@ export function warnOfDeletedNamesakes(
   }
 }
 
-/** Announces an operation and, unless `detach`, follows it to its end. Returns whether it did not fail. */
+/** Announces an operation and, unless `detach`, follows it to its end. Returns the exit code. */
 export async function followBackup(
   terminal: Terminal,
   api: Api,
-  of: { readonly operation: BackupOperation; readonly detach?: boolean },
-): Promise<boolean> {
-  const { clock } = terminal;
-  const { operation, detach = false } = of;
-  const display = new ProgressDisplay(terminal);
-  const what = backupOperationText(operation);
-  const beganMs = clock.monotonicMs();
-  await display.print('output', `==> Started the ${what}`);
-  if (detach) return true;
-
-  const ended = await untilEnded(terminal, { api, operation, display })
-    .catch(async (error: unknown) => {
-      throw await lostTrack(terminal, api, { operation: { ...operation, Description: what } }, error);
-    })
-    .finally(() => display.clear(operation.ID));
-  if (ended.Status === 'failed') {
-    const errors = (ended.Errors ?? []).map((line) => `    ${line}`);
-    const heading = `==> The ${backupOperationText(ended)} ${ended.Canceled ? 'was canceled' : 'failed'}:`;
-    await display.print('error', [heading, ...errors].join('\n'));
-    return false;
-  }
-
-  const effect = backupEffectText(ended, (ns) => formatDuration(ns / 1e6));
-  await display.print(
-    'output',
-    `==> The ${backupOperationText(ended)} succeeded in ${elapsedSince(terminal, beganMs)}${effect}`,
-  );
-  return true;
-}
-
-/** Polls a backup operation until it ends, and shows its notes and progress. It retries through outages. */
-async function untilEnded(
-  { clock, signal }: Terminal,
-  { api, operation, display }: { api: Api; operation: BackupOperation; display: ProgressDisplay },
-): Promise<BackupOperation> {
-  const request = { params: { id: operation.ID }, options: { namespace: operation.Namespace || 'default' } };
-  let notes = 0;
-  for (let respondedMs = clock.monotonicMs(); ; await clock.sleep(pollMs, signal)) {
-    const now = await api.client.value(routes.backup.operation, request).catch((error: unknown) => {
-      if ((error instanceof ApiError && error.status < 500) || clock.monotonicMs() - respondedMs > outageMs)
-        throw error;
-    });
-    if (!now) continue;
-    respondedMs = clock.monotonicMs();
-
-    for (const note of now.Notes?.slice(notes) ?? []) await display.print('output', `==> ${note}`);
-    notes = now.Notes?.length ?? notes;
-    if (now.Status === 'succeeded' || now.Status === 'failed') return now;
-    const Step = now.WaitingFor ? `waiting for ${now.WaitingFor}` : 'waiting';
-    const waiting = { Name: operation.Subject, Step, DoneBytes: 0, TotalBytes: 0 };
-    await display.show(now.Progress?.length ? now.Progress : [waiting], operation.ID);
-  }
+  { operation, detach = false }: { readonly operation: BackupOperation; readonly detach?: boolean },
+): Promise<number> {
+  const Description = backupOperationText(operation);
+  terminal.ui.output(`==> Started the ${Description}`);
+  if (detach) return 0;
+  const following = { operation: { ...operation, Description }, prefix: '==> ', printsWaits: true };
+  return reportOutcome(terminal, await followOperation(terminal, api, following));
 }

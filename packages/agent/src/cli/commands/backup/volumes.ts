@@ -76,7 +76,7 @@ All members of a replicated volume go back together. Only -backup=empty applies 
     const operation = flags.has('as')
       ? await api.client.value(routes.backup.clone, { body: { ...body, As: flags.text('as') } })
       : await api.client.value(routes.backup.restore, { body });
-    return (await followBackup(context, api, { operation, detach: flags.bool('detach') })) ? 0 : 1;
+    return await followBackup(context, api, { operation, detach: flags.bool('detach') });
   },
 });
 
@@ -165,6 +165,6 @@ The old node keeps its copy for 7 days.`,
     const operation = await api.client.value(routes.backup.move, {
       body: { VolumeID, Node: flags.text('node') },
     });
-    return (await followBackup(context, api, { operation, detach: flags.bool('detach') })) ? 0 : 1;
+    return await followBackup(context, api, { operation, detach: flags.bool('detach') });
   },
 });

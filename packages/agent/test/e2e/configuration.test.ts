@@ -143,7 +143,7 @@ async function reportsPending(cluster: Cluster): Promise<void> {
     /WARN.*needs a restart: key=acl\.replication_token\n.*needs a restart: key=ports\.http\n/,
   );
   cluster.edit(/(raw_exec" \{\s+config \{\s+enabled = )true/, '$1false');
-  const summary = await cluster.ok('up');
+  const summary = await cluster.ok('up -verbose');
   assert.match(summary, /^HTTP API .*:5646,/m);
   assert.match(summary, /^raw_exec += on/m);
   assert.match(summary, /^Catalog DNS .*:18610$/m);

@@ -323,7 +323,7 @@ test('a run is rejected until the deferred dump of its volume is loaded', async 
     cluster.call(api.Project_Run, { JobID: 'shop', Run: api.make(api.ServiceRun, { Service: 'web' }) });
   await ends(down());
   await ends(restore());
-  await assert.rejects(run(), /waits for its dump.*serai compose up/);
+  await assert.rejects(run(), /waits for its dump.*"compose up"/);
   await ends(up('one'));
   await scene.pass(10_000);
   assert.match((await run()).JobID, /^shop\/run-/);

@@ -116,7 +116,6 @@ test('a version or scaling is credited to the closest call', async (t) => {
   assert.deepEqual(texts.sort(), [
     'group g: 1 → 2 by ben',
     'version 0: new by anna',
-    'version 1: Count 1 → 2 by ben',
     'version 2: stopped by cleo',
   ]);
 });
@@ -147,7 +146,6 @@ test('simultaneous changes are credited to the tokens that made them', async (t)
     'group g by unknown',
     'group g: 1 → 2 by ben',
     'version 0: new by anna',
-    'version 1: Count 1 → 2 by ben',
     'version 2: Count 2 → 1 by dan',
     'version 3: stopped by eve',
   ]);

@@ -61,25 +61,50 @@ function series(spec: string, timeZone: string, from: string): string[] {
   return found;
 }
 
-test('an hour that daylight saving skips does not fire, and a repeated hour fires twice', () => {
+test('a fixed time that daylight saving skips fires at the change, and a repeated one fires once', () => {
   assert.deepEqual(series('30 2 * * *', 'Europe/Berlin', '2026-03-28T12:00Z'), [
+    '03-29 03:00 01:00',
     '03-30 02:30 00:30',
     '03-31 02:30 00:30',
     '04-01 02:30 00:30',
-    '04-02 02:30 00:30',
+  ]);
+  assert.deepEqual(series('0,30 2,3 * * *', 'Europe/Berlin', '2026-03-28T12:00Z'), [
+    '03-29 03:00 01:00',
+    '03-29 03:30 01:30',
+    '03-30 02:00 00:00',
+    '03-30 02:30 00:30',
   ]);
   assert.deepEqual(series('30 2 * * *', 'Europe/Berlin', '2026-10-24T12:00Z'), [
     '10-25 02:30 00:30',
-    '10-25 02:30 01:30',
     '10-26 02:30 01:30',
     '10-27 02:30 01:30',
+    '10-28 02:30 01:30',
   ]);
   // The clocks go back by only half an hour: 02:00 becomes 01:30.
   assert.deepEqual(series('31 1 * * *', 'Australia/Lord_Howe', '2019-04-05T14:00Z'), [
     '04-06 01:31 14:31',
     '04-07 01:31 14:31',
-    '04-07 01:31 15:01',
     '04-08 01:31 15:01',
+    '04-09 01:31 15:01',
+  ]);
+  // Midnight is skipped.
+  assert.deepEqual(series('@daily', 'America/Santiago', '2026-09-05T00:00Z').slice(0, 3), [
+    '09-05 00:00 04:00',
+    '09-06 01:00 04:00',
+    '09-07 00:00 03:00',
+  ]);
+});
+
+test('a schedule with a wildcard in its time follows the clock across daylight saving changes', () => {
+  assert.deepEqual(series('*/30 2 * * *', 'Europe/Berlin', '2026-10-24T12:00Z'), [
+    '10-25 02:00 00:00',
+    '10-25 02:30 00:30',
+    '10-25 02:00 01:00',
+    '10-25 02:30 01:30',
+  ]);
+  assert.deepEqual(series('30 0-23 * * *', 'Europe/Berlin', '2026-03-29T00:00Z').slice(0, 2), [
+    '03-29 01:30 00:30',
+    '03-29 03:30 01:30',
   ]);
   assert.deepEqual(series('30 * * * *', 'America/Los_Angeles', '2019-11-03T07:00Z'), [
     '11-03 00:30 07:30',

@@ -31,6 +31,8 @@ export interface CronFields {
   readonly months: ReadonlySet<number>;
   readonly weekdays: CronWeekdays | undefined;
   readonly years: ReadonlySet<number>;
+  /** Whether it names times of day, as `30 2 * * *` does, instead of an interval. */
+  readonly hasFixedTimes: boolean;
 }
 
 interface Field {
@@ -73,14 +75,16 @@ export function parseCron(spec: string): CronFields {
   }
   const withSeconds = parts.length === 7 ? parts : ['0', ...parts];
   const [s = '', m = '', h = '', d = '', mo = '', w = '', y = '*'] = withSeconds;
+  const hours = numbersOf(h, hour);
   return {
     seconds: numbersOf(s, second),
     minutes: numbersOf(m, minute),
-    hours: numbersOf(h, hour),
+    hours,
     days: daysOf(d),
     months: new Set(numbersOf(mo, month)),
     weekdays: weekdaysOf(w),
     years: new Set(numbersOf(y, year)),
+    hasFixedTimes: !/[*?]/.test(s + m + h) && hours.length <= hour.max,
   };
 }
 

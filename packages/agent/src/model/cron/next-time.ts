@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Finds the next time at which the local wall clock matches a cron expression. An hour that daylight saving time skips
-// never matches, and a repeated hour matches twice.
+// Finds the next time at which the local wall clock matches a cron expression. As in Debian's cron, a fixed time that
+// daylight saving time skips matches at the change, and one that it repeats matches once. Intervals follow the clock.
 
 import { dayMs, minuteMs } from '#base';
 import type { CronFields } from './fields.ts';
@@ -54,7 +54,13 @@ function firstOfDay(
   const early = firstWith(offsetAt(start), from);
   if (offsetAt(start) === offsetAt(end)) return early;
   const change = offsetChange(start, end, offsetAt);
-  return early !== undefined && early < change ? early : firstWith(offsetAt(end), Math.max(from, change));
+  if (early !== undefined && early < change) return early;
+
+  const forwardMs = fields.hasFixedTimes ? offsetAt(end) - offsetAt(start) : 0;
+  const isSkipped = early !== undefined && early < change + forwardMs;
+  if (isSkipped && from <= change) return change;
+  const repeatedMs = Math.max(0, -forwardMs);
+  return firstWith(offsetAt(end), Math.max(from, change + repeatedMs));
 }
 
 /** Returns the first full minute after `start` that has another offset. The offset at `end` must differ. */

@@ -58,16 +58,16 @@ describe('the next launch of a periodic job', () => {
     assert.equal(next(cron('0 9 * * *', { TimeZone: '' }), '2026-01-01T00:00:00Z'), '2026-01-01T09:00:00Z');
   });
 
-  test('skips a time that does not exist when daylight saving time starts', () => {
+  test('occurs when daylight saving time starts, for a time that this skips', () => {
     const job = cron('30 2 * * *', { TimeZone: 'America/New_York' });
-    assert.equal(next(job, '2026-03-07T08:00:00Z'), '2026-03-09T06:30:00Z');
-    assert.equal(next(job, '2026-03-09T06:30:00Z'), '2026-03-10T06:30:00Z');
+    assert.equal(next(job, '2026-03-07T08:00:00Z'), '2026-03-08T07:00:00Z');
+    assert.equal(next(job, '2026-03-08T07:00:00Z'), '2026-03-09T06:30:00Z');
   });
 
-  test('occurs twice for a time that repeats when daylight saving time ends', () => {
+  test('occurs once for a time that repeats when daylight saving time ends', () => {
     const job = cron('30 1 * * *', { TimeZone: 'America/New_York' });
     assert.equal(next(job, '2026-11-01T00:00:00Z'), '2026-11-01T05:30:00Z');
-    assert.equal(next(job, '2026-11-01T05:30:00Z'), '2026-11-01T06:30:00Z');
+    assert.equal(next(job, '2026-11-01T05:30:00Z'), '2026-11-02T06:30:00Z');
   });
 
   test('of an hourly job occurs every hour across daylight saving changes', () => {

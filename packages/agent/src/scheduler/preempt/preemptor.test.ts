@@ -144,6 +144,17 @@ test('allocations of the same job and terminal or stopping allocations are not c
   );
 });
 
+test('a confined system job preempts only within its namespace', () => {
+  const system = { ...jobOf('high', 90, { cpu: 500 }), Type: 'system' };
+  const confined = { ...system, ConfinedAs: 0x7000_0000 };
+  const evictedIn = (Namespace: string, job: Job): string =>
+    setting(job, [{ id: 'a', on: 'n1', priority: 10, cpu: 1000, Namespace }], 1).evicted();
+  assert.equal(evictedIn('other', confined), 'none');
+  assert.equal(evictedIn('default', confined), 'a');
+  assert.equal(evictedIn('other', system), 'a');
+  assert.equal(evictedIn('other', { ...confined, Type: 'service' }), 'a', 'an operator has turned this on');
+});
+
 test('nothing is evicted if a stopping allocation will free enough resources', () => {
   const job = jobOf('high', 90, { cpu: 500 });
   const ending = { id: 'ending', on: 'n1', priority: 10, DesiredStatus: 'stop' };

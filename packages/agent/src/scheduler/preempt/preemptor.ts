@@ -162,6 +162,8 @@ export class Preemptor implements ProposalListener {
     const { job } = this.#options;
     if (!alloc.Job || isServerTerminal(alloc)) return false;
     if (alloc.JobID === job.ID && alloc.Namespace === job.Namespace) return false;
+    // Only system jobs preempt by default. For the other types, an operator has chosen to trust priorities.
+    if (job.ConfinedAs && job.Type === 'system' && alloc.Namespace !== job.Namespace) return false;
     return job.Priority - alloc.Job.Priority >= minPriorityDelta;
   }
 

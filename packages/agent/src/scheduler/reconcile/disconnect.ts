@@ -22,12 +22,12 @@ export interface DisconnectRules {
 /** Reads a group's disconnect policy from its `disconnect` block or the older keys. */
 export function disconnectRules(group: TaskGroup | undefined): DisconnectRules {
   const block = group?.Disconnect;
-  const neverLost = group?.PreventRescheduleOnLost ?? false;
+  const replace = !group?.PreventRescheduleOnLost && (block?.Replace ?? true);
   const lostAfter = block?.LostAfter || group?.MaxClientDisconnect || undefined;
   return {
-    lostAfterNs: lostAfter ?? (neverLost ? Number.POSITIVE_INFINITY : undefined),
+    lostAfterNs: lostAfter ?? (replace ? undefined : Number.POSITIVE_INFINITY),
     stopAfterNs: block?.StopOnClientAfter ?? group?.StopAfterClientDisconnect ?? undefined,
-    replace: neverLost ? false : (block?.Replace ?? true),
+    replace,
     reconcile: reconcileChoice(block?.Reconcile),
   };
 }

@@ -12,7 +12,8 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { createIndexToken, idToken, migrateTransition, paginate, sortedPage } from '#model';
-import { type AllocOutline, type StateSnapshot, updateAllocDesiredTransition } from '#state';
+import { stopReason } from '#scheduler';
+import { type AllocOutline, type StateSnapshot, stopAllocs, updateAllocDesiredTransition } from '#state';
 import { type Args, type Endpoint, endpoint, type ServerCall } from '../core/endpoint.ts';
 import { checkIdPrefix, listKey, query, ReplyCache, totalOf } from '../core/query.ts';
 import { stampFor } from '../core/stamp.ts';
@@ -160,6 +161,9 @@ async function stopAlloc(
       evals: [evaluation],
       nowNs: at.nowNs,
     });
+    // The scheduler migrates nothing from a disconnected node.
+    if (alloc.ClientStatus === 'unknown')
+      stopAllocs(tx, { ids: [alloc.ID], description: stopReason.migrating, nowNs: at.nowNs });
     return evaluation.ID;
   });
   return { EvalID: result, Index: index };

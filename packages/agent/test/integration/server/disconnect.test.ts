@@ -4,7 +4,7 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import type { Allocation, Job, TaskGroup } from '@serai/api';
+import { Alloc_Stop, type Allocation, type Job, Overview_Attention, type TaskGroup } from '@serai/api';
 import { type FakeNode, mockJob, mockSystemJob, mockTaskGroup, mockUpdate, TestCluster } from '#testing';
 
 const second = 1_000;
@@ -165,17 +165,50 @@ test('stop_on_client_after: the replacement waits until the client must have sto
   assert.equal(cluster.live('web').length, 1);
 });
 
-test('prevent_reschedule_on_lost: the allocation on a down node becomes unknown and is not replaced', async (t) => {
-  const { cluster, node, original } = await away(t, { PreventRescheduleOnLost: true });
-  assert.equal(nodeStatus(cluster, node), 'down');
-  assert.equal(row(cluster, original)?.ClientStatus, 'unknown');
-  await cluster.advance(60 * minute, 10 * minute);
-  assert.equal(cluster.live('web').length, 0);
-  await node.wake();
+for (const [name, group] of [
+  ['prevent_reschedule_on_lost', { PreventRescheduleOnLost: true }],
+  ['replace = false without lost_after', disconnect({ replace: false })],
+] as const)
+  test(`${name}: the allocation on a down node becomes unknown and is not replaced`, async (t) => {
+    const { cluster, node, original } = await away(t, group);
+    assert.equal(nodeStatus(cluster, node), 'down');
+    assert.equal(row(cluster, original)?.ClientStatus, 'unknown');
+    await cluster.advance(60 * minute, 10 * minute);
+    assert.equal(cluster.live('web').length, 0);
+    await node.wake();
+    await cluster.settle();
+    await cluster.advance(minute);
+    assert.equal(nodeStatus(cluster, node), 'ready');
+    assert.deepEqual(ids(cluster.live('web')), [original.ID]);
+  });
+
+test('replace = false without lost_after: stopping the unknown allocation starts its replacement', async (t) => {
+  const { cluster, node, original } = await away(t, disconnect({ replace: false }));
+  await cluster.advance(5 * minute);
+  const { Attention } = await cluster.call(Overview_Attention, { Namespace: '*' });
+  assert.match(Attention?.Items?.find(({ Kind }) => Kind === 'job-down')?.Next ?? '', /serai alloc stop/);
+  await cluster.call(Alloc_Stop, { AllocID: original.ID });
   await cluster.settle();
+  assert.deepEqual(
+    cluster.live('web').map(({ NodeID }) => NodeID === node.id),
+    [false],
+  );
+  await node.wake();
   await cluster.advance(minute);
-  assert.equal(nodeStatus(cluster, node), 'ready');
-  assert.deepEqual(ids(cluster.live('web')), [original.ID]);
+  assert.equal(row(cluster, original)?.ClientStatus, 'complete');
+  assert.equal(cluster.live('web').length, 1);
+});
+
+test('replace = false with stop_on_client_after: the stopped allocation is replaced only when its node returns', async (t) => {
+  const { cluster, node, original } = await away(t, disconnect({ replace: false, stopAfterMs: 2 * minute }));
+  await cluster.advance(60 * minute, 10 * minute);
+  assert.equal(row(cluster, original)?.ClientStatus, 'unknown');
+  assert.equal(cluster.live('web').length, 0);
+  node.force(original.ID, { status: 'complete' });
+  await node.wake();
+  await cluster.advance(minute);
+  assert.equal(row(cluster, original)?.ClientStatus, 'complete');
+  assert.equal(cluster.live('web').length, 1);
 });
 
 test('a replacement whose client also disconnects is replaced too, and one allocation remains in the end', async (t) => {

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
-  DisconnectStrategy,
   EphemeralDisk,
   make,
   NetworkResource,
@@ -81,18 +80,6 @@ test('parts of a template that have no effect are reported', () => {
   const TaskGroups = [mockTaskGroup({ Tasks: [mockTask({ Templates })] })];
   const warnings = runToCompletion(jobWarnings(mockJob({ TaskGroups }), {})).join();
   assert.match(warnings, /source is not used.*change_script that never runs/);
-});
-
-test('replace = false without lost_after is reported', () => {
-  const warns = (block: Partial<DisconnectStrategy>): boolean => {
-    const TaskGroups = [mockTaskGroup({ Disconnect: make(DisconnectStrategy, block) })];
-    const warnings = runToCompletion(jobWarnings(mockJob({ TaskGroups }), {}));
-    return warnings.join().includes('replace = false has no effect without lost_after');
-  };
-  assert.ok(warns({ Replace: false }));
-  assert.ok(warns({ Replace: false, StopOnClientAfter: 60e9 }));
-  assert.ok(!warns({ Replace: false, LostAfter: 60e9 }));
-  assert.ok(!warns({ Replace: true }));
 });
 
 test("a task's restart attempts that don't fit the interval are accepted, as in Nomad, with a warning", () => {

@@ -119,7 +119,6 @@ function groupWarnings(group: TaskGroup, job: Job, { catalog = false }: WarningO
     ...consulTokenWarnings(group),
     ...staggerWarnings(group, job),
     ...canaryDiskWarnings(group, job),
-    ...disconnectWarnings(group),
   );
   const parallel = group.Update?.Surge ? 0 : (group.Update?.MaxParallel ?? 0);
   if (job.Type === 'service' && group.Update && parallel > group.Count && group.Count > 0) {
@@ -183,14 +182,6 @@ function canaryDiskWarnings({ Update: update, EphemeralDisk: disk }: TaskGroup, 
   if (job.Type !== 'service' || !update?.Canary || !(disk?.Sticky || disk?.Migrate)) return [];
   return [
     'a canary starts with an empty ephemeral_disk despite sticky or migrate, and the files of the allocation that it replaces are lost. Remove canary, or use a volume',
-  ];
-}
-
-/** Without `lost_after`, an allocation is lost as soon as its node is down, and a lost one is always replaced. */
-function disconnectWarnings({ Disconnect: block, PreventRescheduleOnLost: neverLost }: TaskGroup): string[] {
-  if (block?.Replace !== false || block.LostAfter > 0 || neverLost) return [];
-  return [
-    'disconnect.replace = false has no effect without lost_after: the allocations of an unreachable node are replaced. Set lost_after to how long to wait for the node',
   ];
 }
 

@@ -5,7 +5,7 @@
 import type { Job } from '@serai/api';
 import { isProjectJob } from '#model';
 import type { StateReader } from '#state';
-import { shouldServe } from '../status/absence.ts';
+import { shouldServe, unreplacedReason } from '../status/absence.ts';
 import type { JobView } from '../status/service.ts';
 import type { ServiceReport } from '../status/status.ts';
 import { type Issue, isSuppressed, onlyService } from './issue.ts';
@@ -58,13 +58,19 @@ export function notServingIssues(
         severity: first.status === 'down' ? 'high' : 'low',
         what: `${servicesTitle(job, names)} ${names.length === 1 ? 'has' : 'have'} no running ${isProjectJob(job) ? 'instance' : 'allocation'}`,
         why: first.reason,
-        next: isProjectJob(job) ? 'check its state' : "check the job's allocations and evaluations",
+        next: outageAdvice(job, first.reason),
         command: statusCommand(job),
         sinceMs: first.sinceMs,
         fromMs: first.fromMs ?? 0,
       },
     ];
   });
+}
+
+function outageAdvice(job: Job, reason: string): string {
+  if (reason === unreplacedReason)
+    return 'bring that node back. If its tasks no longer run, replace the allocation with "serai alloc stop"';
+  return isProjectJob(job) ? 'check its state' : "check the job's allocations and evaluations";
 }
 
 /**

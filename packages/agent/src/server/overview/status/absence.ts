@@ -149,6 +149,9 @@ export function outageProblem(service: Service, whole: JobView, placement: Place
   return { ...outageCause(service, placement), sinceMs, fromMs: sinceMs + outageGraceMs };
 }
 
+/** Why a service is down whose group waits for its disconnected node. */
+export const unreplacedReason = 'its node is disconnected, and it was not replaced';
+
 function outageCause(
   { job, group, allocs }: Service,
   { blocked, waits }: Placement,
@@ -157,8 +160,7 @@ function outageCause(
     allocs.some(({ ClientStatus, DesiredStatus }) => ClientStatus === status && DesiredStatus === 'run');
   if (waits.has(group.Name)) return { status: 'starting', reason: `it is ${waits.get(group.Name)}` };
   if (hasWanted('pending')) return { status: 'starting', reason: 'it is still starting' };
-  if (hasWanted('unknown'))
-    return { status: 'down', reason: 'its node is disconnected, and it was not replaced' };
+  if (hasWanted('unknown')) return { status: 'down', reason: unreplacedReason };
   if (blocked.length > 0) return { status: 'starting', reason: 'it waits for another job or for capacity' };
   if (job.Type === 'system' && allocs.length === 0)
     return { status: 'starting', reason: 'no node has received it' };

@@ -5,13 +5,18 @@
 import { createHmac } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { bool, decode, map, str, struct } from '@serai/api';
+import { bool, decode, list, map, str, struct } from '@serai/api';
 import { type Random, writeFileAtomic } from '#base';
 
 const fileName = 'templates.json';
 const keyBytes = 32;
 
-const StoredDigests = struct('digests', { key: str, told: map(str), lasting: map(bool) });
+const StoredDigests = struct('digests', {
+  key: str,
+  told: map(str),
+  lasting: map(bool),
+  missingKeys: map(list(str)),
+});
 
 /**
  * Persists digests of the template output that a task was last notified of, so that `change_mode` applies to changes
@@ -22,6 +27,8 @@ export class NotifiedDigests {
   readonly #key: Buffer;
   #digests: Readonly<Record<string, string>>;
   #lasting: Readonly<Record<string, boolean>>;
+  /** The keys that each template's latest output lacks. They are stored with the next digests. */
+  readonly missingKeys = new Map<string, readonly string[]>();
 
   private constructor(
     path: string,
@@ -41,8 +48,12 @@ export class NotifiedDigests {
     try {
       const stored = decode(StoredDigests, JSON.parse(await readFile(path, 'utf8')));
       const key = Buffer.from(stored.key, 'base64');
-      if (key.length === keyBytes)
-        return new NotifiedDigests(path, key, stored.told ?? {}, stored.lasting ?? {});
+      if (key.length === keyBytes) {
+        const loaded = new NotifiedDigests(path, key, stored.told ?? {}, stored.lasting ?? {});
+        for (const [name, keys] of Object.entries(stored.missingKeys ?? {}))
+          loaded.missingKeys.set(name, keys ?? []);
+        return loaded;
+      }
     } catch {
       // There is no file before the first start.
     }
@@ -73,6 +84,7 @@ export class NotifiedDigests {
       key: this.#key.toString('base64'),
       told: this.#digests,
       lasting: this.#lasting,
+      missingKeys: Object.fromEntries(this.missingKeys),
     });
     await writeFileAtomic(this.#path, text);
   }

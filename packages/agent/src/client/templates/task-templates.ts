@@ -62,6 +62,8 @@ interface TaskFile {
   readonly target: FileTarget | undefined;
 }
 
+const listKeys = (keys: readonly string[]): string => listLabels(keys.map((key) => JSON.stringify(key)));
+
 type Variables = Required<Pick<TaskSetup, 'env' | 'secretNames'>>;
 
 /** Returns what templates have added to a setup. One that was rebuilt from the job has no `secretNames`, and lacks that. */
@@ -190,7 +192,8 @@ export class TaskTemplates {
       if (of.Envvars && result.missing.length === 0 && result.bytes.length <= maxTemplateEnvBytes)
         parseEnvText(textOfBytes(result.bytes), name);
       if (result.missing.length > 0) return result;
-      const keys = listLabels((result.missingKeys ?? []).map((key) => JSON.stringify(key)));
+      this.#rejectLostKeys(name, result.missingKeys ?? []);
+      const keys = listKeys(result.missingKeys ?? []);
       if (keys !== '' && keys !== reportedKeys)
         context.emit(
           taskEvents.template(
@@ -201,6 +204,18 @@ export class TaskTemplates {
       return result;
     };
     return { name, render, once: of.Once ?? false };
+  }
+
+  /** @throws AppError if a template's output lacks a key that the output with which its task runs does not lack */
+  #rejectLostKeys(name: string, missingKeys: readonly string[]): void {
+    const before = this.#hasRun ? this.#notified.missingKeys.get(name) : undefined;
+    const lost = before ? missingKeys.filter((key) => !before.includes(key)) : [];
+    if (lost.length > 0)
+      throw new AppError(
+        'invalid',
+        `template: ${name}: the key ${listKeys(lost)} is now missing. Add it to the secret or variable, or give it a default in the template`,
+      );
+    this.#notified.missingKeys.set(name, missingKeys);
   }
 
   /** Waits for all data, writes the files, and returns the variables for the next start. */

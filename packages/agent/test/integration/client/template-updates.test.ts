@@ -436,6 +436,29 @@ test('new data that makes an env template invalid does not restart the task', as
   assert.deepEqual(await prestart(), { A: 'two' });
 });
 
+test('a running task keeps its files while an item that it had is missing, also after an agent restart', async (t) => {
+  const EmbeddedTmpl =
+    '{{ with secret "db" }}{{ with .Data.value | parseJSON }}{{ .password }} {{ .never | toJSON }}{{ end }}{{ end }}';
+  const { vault, events, told, prestart, run, recover, read, until, pass } = await scene(t, {
+    templates: [{ EmbeddedTmpl, DestPath: 'local/a', ChangeMode: 'signal', ChangeSignal: 'SIGHUP' }],
+  });
+  vault.set('db', '{"password": "one"}');
+  await prestart();
+  run();
+  vault.set('db', '{"user": "app"}');
+  await until(() => events.length > 1);
+  assert.equal(await read('local/a'), 'one null');
+  assert.match(events[1] ?? '', /keeps its current files: .*local\/a: the key "password" is now missing/);
+
+  recover();
+  await pass(20_000);
+  assert.equal(await read('local/a'), 'one null');
+  assert.deepEqual(told, []);
+  vault.set('db', '{"password": "two"}');
+  await until(() => told.length > 0);
+  assert.equal(await read('local/a'), 'two null', 'a key that was always missing holds nothing up');
+});
+
 test('an event names a missing key that reaches the output, but not one that the template handles', async (t) => {
   const { vault, events, prestart, read } = await scene(t, {
     templates: [

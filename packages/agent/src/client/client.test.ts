@@ -291,6 +291,27 @@ test('a client that stopped its tasks on shutdown starts them again after a rest
   await bench.until(() => bench.tasks.names().length === 2);
 });
 
+test('a client that stops its tasks on shutdown keeps a sticky ephemeral disk, but no secrets', async (t) => {
+  const bench = await ClientHarness.create(t);
+  const EphemeralDisk = { Sticky: true, Migrate: false, SizeMB: 300 };
+  const alloc = fakeAlloc([fakeTask('web')], { group: { EphemeralDisk } });
+  bench.server.put(alloc);
+  await bench.untilStatus(alloc.ID, 'running');
+  const path = (file: string): string => join(bench.dir, 'alloc', alloc.ID, file);
+  const files = ['alloc/data/a', 'web/local/b', 'web/secrets/c'];
+  for (const file of files) await writeFile(path(file), 'x');
+  const left = (): string[] => files.filter((file) => existsSync(path(file)));
+
+  bench.client.endTasksOnStop();
+  await bench.restart(async () => {
+    assert.ok(bench.tasks.of('web').stopped);
+    assert.deepEqual(left(), ['alloc/data/a', 'web/local/b']);
+  });
+  await bench.until(() => bench.tasks.names().length === 2);
+  await bench.untilStatus(alloc.ID, 'running');
+  assert.deepEqual(left(), ['alloc/data/a', 'web/local/b']);
+});
+
 test('terminal allocations over the limit are removed, oldest first, and do not start again', async (t) => {
   const bench = await ClientHarness.create(t, {
     gc: {

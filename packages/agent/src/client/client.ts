@@ -83,12 +83,11 @@ export class Client {
   #swept = false;
   readonly #driverAllowed = (name: string): boolean => nameFilter(this.#options.options, 'driver')(name);
   #ingress: NodeIngress | undefined;
-  #endsTasks: boolean;
+  #endsTasks = false;
   readonly #instance: string;
 
   constructor(options: ClientOptions, dependencies: ClientDependencies & ConsulDependency) {
     this.#options = options;
-    this.#endsTasks = options.destroyAllocsOnStop;
     this.#deps = dependencies;
     this.#instance = dependencies.random.uuid();
     this.#log = dependencies.log;
@@ -182,7 +181,7 @@ export class Client {
     this.#work.run('kept volumes', (signal) => adoptKeptVolumes(node, ofAdoption, signal));
   }
 
-  /** Makes `stop` kill all tasks and remove their directories. Allocations that are still wanted restart with the next client. */
+  /** Makes `stop` end all tasks, and keep only sticky disks. Allocations that are still wanted restart with the next client. */
   endTasksOnStop(): void {
     this.#endsTasks = true;
   }
@@ -476,7 +475,8 @@ export class Client {
   }
 
   async #stopAllocs(parts: Parts): Promise<void> {
-    if (this.#endsTasks) await parts.allocs.destroyAll();
+    if (this.#options.destroyAllocsOnStop) await parts.allocs.destroyAll();
+    else if (this.#endsTasks) await parts.allocs.endAll();
     else await parts.allocs.detach();
   }
 }

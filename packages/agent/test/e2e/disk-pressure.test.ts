@@ -87,7 +87,9 @@ describe('disk pressure', { skip: noContainers }, () => {
     const { ID, TaskStates } = await alloc(name, 'dev', 'failed');
     const event = TaskStates?.['t']?.Events?.find(({ Type }) => Type === 'Disk Resources Exceeded');
     assert.match(event?.DisplayMessage ?? '', /used \d+ MB, more than its ephemeral_disk size of 10 MB/);
-    await eventually('its files are deleted', waitTimeoutMs, () => !existsSync(allocPath(ID)) || undefined);
+    const isDeleted = () => !existsSync(allocPath(ID, 't')) || undefined;
+    await eventually('its files are deleted', waitTimeoutMs, isDeleted);
+    assert.ok(existsSync(allocPath(ID, 'alloc/logs/t.stdout.0')), 'its logs are kept');
   }
 
   before(async () => {
@@ -134,7 +136,7 @@ describe('disk pressure', { skip: noContainers }, () => {
       const [own] = JSON.parse(await serai(['job', 'allocs', '-json', 'batch'], 'dev')) as AllocListStub[];
       return own && (await serai(['node', 'status', '-json', own.NodeID])).includes(own.ID) ? own : undefined;
     });
-    assert.equal(existsSync(allocPath(ID)), false);
+    assert.equal(existsSync(allocPath(ID, 'alloc/big')), false);
   });
 
   test('a task that fills the disk is evicted', async () => {

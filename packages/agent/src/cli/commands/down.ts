@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { nullLogger, UsageError, writeFileAtomic } from '#base';
 import { agentProcess, type DataDirLayout, hasLeftCluster, stateCopies, whyServerMustStay } from '#bootstrap';
 import { dataDirFlag } from '../agent/setup-flags.ts';
@@ -26,7 +27,7 @@ exits with 1. To take a machine out of its cluster for good, use "serai reset".`
     ...dataDirFlag,
     'stop-tasks': {
       kind: 'bool',
-      help: 'Also stop the tasks on this machine. A running agent also deletes their allocation directories. Volumes are kept.',
+      help: 'Also stop the tasks on this machine. Volumes and sticky ephemeral disks are kept. A running agent deletes the other allocation directories.',
     },
     leave: { kind: 'bool', help: 'Leave the cluster before stopping. Implies -stop-tasks.' },
   },
@@ -56,6 +57,8 @@ exits with 1. To take a machine out of its cluster for good, use "serai reset".`
     }
     if (leaves) await writeFileAtomic(layout.leaveFile, '');
     await stopAgent(context, layout, { running, tasks });
+    // A task of a kept allocation may have been starting.
+    if (tasks && hasKeptAllocs(layout)) await stopLeft(context, layout);
     if (leaves && hasLeftCluster(layout)) await disableService(context, layout);
     const stays = leaves && stateCopies(layout) > 0;
     if (stays)
@@ -70,6 +73,11 @@ exits with 1. To take a machine out of its cluster for good, use "serai reset".`
     return stays ? 1 : 0;
   },
 });
+
+function hasKeptAllocs({ dataDir }: DataDirLayout): boolean {
+  const path = join(dataDir, 'client', 'tasks');
+  return existsSync(path) && readdirSync(path).length > 0;
+}
 
 async function stopLeft({ ui, clock }: CommandContext, { dataDir }: DataDirLayout): Promise<void> {
   const { stopOrphanedTasks } = await import('#agent');

@@ -55,7 +55,7 @@ export class AllocRunner {
   #deploymentStatus: AllocDeploymentStatus | null;
   /** `starting` until the prerun hooks have finished. `stopped` once it has drained: its tasks are then killed in order. */
   #stage: Stage = 'starting';
-  /** Whether the machine shuts down, so that no further task may start. */
+  /** Whether its tasks are stopped for the next agent, so that no further one may start. */
   #isInterrupted = false;
   #copies = 0;
   #watch = new AbortController();
@@ -231,7 +231,7 @@ export class AllocRunner {
   }
 
   /** Stops the processes in their usual order, but leaves the tasks pending, so that the next agent starts them again. */
-  async interrupt(): Promise<void> {
+  async interrupt(reason: string): Promise<void> {
     const { signal } = this.#work;
     this.#isInterrupted = true;
     for (const task of this.#tasks.all) task.prepareInterruption();
@@ -243,8 +243,15 @@ export class AllocRunner {
         signal,
         emit: (event) => this.#tasks.addEvent(event),
       });
-    while (this.#stage !== 'starting' && this.#tasks.interruptNext()) await this.#changed.next(signal);
+    while (this.#stage !== 'starting' && this.#tasks.interruptNext(reason)) await this.#changed.next(signal);
     await this.#keeper.save();
+  }
+
+  /** Stops the processes and releases the network, mounts and secrets. The next agent goes on with the same files. */
+  async shutDown(): Promise<void> {
+    if (!this.isOver) await this.interrupt('The agent is stopping its tasks');
+    await this.detach();
+    await postrun(this.#deps.allocHooks, this.#context(this.#work.signal));
   }
 
   /** Shuts the runner down and leaves its tasks running. */

@@ -127,12 +127,12 @@ export class AllocTasks {
     }
   }
 
-  /** Stops the processes whose turn has come in a shutdown of the machine. Returns false once none is left. */
-  interruptNext(): boolean {
+  /** Stops the processes whose turn has come in an interruption. Returns false once none is left. */
+  interruptNext(reason: string): boolean {
     const running = this.all.filter((task) => task.isSupervised);
     const tasks = running.map(({ view }) => ({ ...view, killed: false, started: true }));
     const steps = allocSteps({ tasks, stopping: true, passesChecks: () => true });
-    for (const { kind, task } of steps) if (kind === 'kill') this.get(task).interrupt();
+    for (const { kind, task } of steps) if (kind === 'kill') this.get(task).interrupt(reason);
     return running.length > 0;
   }
 

@@ -4,7 +4,15 @@
 
 import type { Allocation } from '@serai/api';
 import { AppError, type Logger, Notifier } from '#base';
-import { conflictingVolume, isClientTerminal, isServerTerminal, sharesVolumesWith, writerOf } from '#model';
+import {
+  conflictingVolume,
+  findTaskGroup,
+  isClientTerminal,
+  isServerTerminal,
+  keepsDisk,
+  sharesVolumesWith,
+  writerOf,
+} from '#model';
 import type { LocalAllocs } from '../alloc-runner/alloc-hook.ts';
 import { AllocRunner } from '../alloc-runner/alloc-runner.ts';
 import type { AllocRunnerDependencies, AllocRunnerOptions } from '../alloc-runner/alloc-runner-options.ts';
@@ -196,7 +204,7 @@ export class Allocs implements LocalAllocs {
     this.#stopped = true;
     for (let left = new Set(this.runners().filter(({ isOver }) => !isOver)); left.size > 0; ) {
       const first = firstToStop([...left]);
-      await Promise.all(first.map((runner) => runner.interrupt()));
+      await Promise.all(first.map((runner) => runner.interrupt('The machine is shutting down')));
       left = left.difference(new Set(first));
     }
   }
@@ -204,6 +212,19 @@ export class Allocs implements LocalAllocs {
   async destroyAll(): Promise<void> {
     this.#stopped = true;
     await Promise.all(this.runners().map((runner) => this.#destroy(runner.id)));
+  }
+
+  /** Stops all tasks, and removes the allocations, except those that keep their ephemeral disk. */
+  async endAll(): Promise<void> {
+    this.#stopped = true;
+    const end = (runner: AllocRunner): Promise<void> =>
+      keepsDisk(findTaskGroup(runner.alloc.Job, runner.alloc.TaskGroup)) && !this.#destroying.has(runner.id)
+        ? runner.shutDown().catch((error: unknown) => {
+            this.#deps.log.error('allocation could not be stopped', { alloc_id: runner.id, error });
+          })
+        : this.#destroy(runner.id);
+    await Promise.all(this.runners().map(end));
+    await this.#deps.store.settled();
   }
 
   /** Whether an allocation is running or about to run. */

@@ -21,9 +21,11 @@ import { measureAlloc } from './alloc-usage.ts';
 import { diskConditionReporter } from './disk-condition.ts';
 import {
   type AllocUsage,
+  type Eviction,
   evictionMessage,
   hasAmpleSpace,
   headroomOf,
+  limitOf,
   planEvictions,
   pressuresOf,
 } from './eviction-plan.ts';
@@ -123,12 +125,14 @@ export class Evictor {
     const disk = await host.usage(this.#options.allocDir);
     for (const eviction of disk ? planEvictions(disk, [...runners.keys()]) : []) {
       const runner = runners.get(eviction.alloc);
-      if (runner) await this.#evict(runner, evictionMessage(eviction), signal);
+      if (runner) await this.#evict(runner, eviction, signal);
     }
   }
 
-  async #evict(runner: AllocRunner, message: string, signal: AbortSignal): Promise<void> {
+  async #evict(runner: AllocRunner, eviction: Eviction, signal: AbortSignal): Promise<void> {
     const { clock, events, metrics } = this.#deps;
+    const { sizeMb } = eviction.alloc;
+    const message = evictionMessage(eviction);
     for (const task of runner.tasks.values()) task.evict(taskEvents.diskExceeded(message));
     runner.stop();
     const waiting = new AbortController();
@@ -138,7 +142,10 @@ export class Evictor {
     );
     try {
       await runner.dir.dropSecrets([...runner.tasks.keys()]);
-      await runner.dir.removeFiles();
+      await runner.dir.removeAllButLogs({
+        bytes: limitOf(sizeMb, 'bytes'),
+        inodes: limitOf(sizeMb, 'inodes'),
+      });
     } catch (error) {
       // It stays first in line for the next round, so that no other allocation is evicted in its place.
       this.#log.error('could not delete the files of an evicted allocation', { alloc_id: runner.id, error });

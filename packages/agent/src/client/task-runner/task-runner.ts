@@ -250,9 +250,9 @@ export class TaskRunner {
     if (this.#process.isAlive && !this.#requests.kill) this.#requests.restart = {};
   }
 
-  /** Stops the process because the machine shuts down. A second call has no effect. */
-  interrupt(): void {
-    if (this.#process.attached && !this.#stop.isRunning) this.restart('The machine is shutting down');
+  /** Stops the process until the next agent starts it. A second call has no effect. */
+  interrupt(reason: string): void {
+    if (this.#process.attached && !this.#stop.isRunning) this.restart(reason);
   }
 
   /** Part of restarting all tasks in lifecycle order: stops this task, or revives it if dead, and makes it wait for its turn. */

@@ -141,6 +141,17 @@ test("the previous allocation's data is moved, but only real directories", async
   assert.deepEqual(await readdir(join(next.path, 'side/local')), []);
 });
 
+test('an eviction keeps the logs, unless they are what fills the disk', async (t) => {
+  const dir = (await setUp(t)).make();
+  await dir.build(['web']);
+  for (const file of ['alloc/logs/web.stdout.0', 'alloc/data/big', 'alloc/big', 'web/local/big'])
+    await writeFile(join(dir.path, file), Buffer.alloc(100_000, 1));
+  await dir.removeAllButLogs({ bytes: 200_000, inodes: 10 });
+  assert.deepEqual(Object.keys(await modes(dir.path)), ['alloc', 'alloc/logs', 'alloc/logs/web.stdout.0']);
+  await dir.removeAllButLogs({ bytes: 50_000, inodes: 10 });
+  await assert.rejects(stat(dir.path), { code: 'ENOENT' });
+});
+
 test('destroy removes the whole allocation directory, but no symlink targets', async (t) => {
   const { root, options, make } = await setUp(t);
   const dir = make();

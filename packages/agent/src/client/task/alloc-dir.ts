@@ -383,12 +383,28 @@ export class AllocDir {
   }
 
   async destroy(): Promise<void> {
-    await this.removeFiles();
+    await this.#removeFiles();
     await new SafeDir(this.#options.stateRoot).remove(this.#options.allocId, { recursive: true });
   }
 
+  /** Removes all files but the logs. Tasks can write among those, so they go too unless they are within the limits. */
+  async removeAllButLogs(limits: { readonly bytes: number; readonly inodes: number }): Promise<void> {
+    const id = this.#options.allocId;
+    const keepOnly = async (path: string, kept: string): Promise<void> => {
+      for (const { name } of await this.#all.list(path))
+        if (name !== kept) await this.#all.remove(`${path}/${name}`, { recursive: true });
+    };
+    const keepLogs = async (): Promise<boolean> => {
+      await keepOnly(id, 'alloc');
+      await keepOnly(`${id}/alloc`, 'logs');
+      const { bytes, complete } = await this.usage({ maxEntries: limits.inodes });
+      return complete && bytes <= limits.bytes;
+    };
+    if (!(await keepLogs().catch(() => false))) await this.#removeFiles();
+  }
+
   /** Removes the allocation's directory, and keeps what the client stores about its tasks. */
-  async removeFiles(): Promise<void> {
+  async #removeFiles(): Promise<void> {
     const { allocId, secrets } = this.#options;
     try {
       await this.#all.remove(allocId, { recursive: true });

@@ -45,3 +45,22 @@ test('a rate limit does not mean that there is no session', async (t) => {
   const { fetchCurrentUser } = await import('./session.ts');
   await assert.rejects(fetchCurrentUser(), /too many requests/);
 });
+
+test('a denial during the check of an earlier one still finds that the session has ended', async (t) => {
+  const location = new URL('https://agent/ui/');
+  const page = { location, document: { baseURI: 'https://agent/ui/' }, addEventListener: () => {} };
+  Object.assign(globalThis, page, { window: globalThis, isSecureContext: true });
+  const firstCheck = Promise.withResolvers<Response>();
+  const checks = [firstCheck.promise];
+  const denied = () => new Response('Permission denied', { status: 403 });
+  t.mock.method(globalThis, 'fetch', async (url: string) =>
+    url.includes('/token/self') ? await (checks.shift() ?? denied()) : denied(),
+  );
+  const { onSessionExpired, signOut } = await import('./session.ts');
+  const ended = Promise.withResolvers<void>();
+  t.after(onSessionExpired(ended.resolve));
+  await assert.rejects(signOut());
+  await assert.rejects(signOut());
+  firstCheck.resolve(Response.json({ AccessorID: 'a', Name: 'anna' }));
+  await ended.promise;
+});

@@ -94,13 +94,19 @@ export async function signOut(): Promise<void> {
 /** Calls `ended` when the session expires, but not for a mere permission error. Returns a function that stops watching. */
 export function onSessionExpired(ended: () => void): () => void {
   let isAsking = false;
+  let hasNewDenial = false;
   const look = async (): Promise<void> => {
-    // Reported once, so that polling doesn't reopen a sign-in dialog that the user closed.
-    if (isAsking || hasEnded) return;
+    hasNewDenial = true;
+    if (isAsking) return;
     isAsking = true;
     try {
-      hasEnded = (await fetchCurrentUser()).kind === 'nobody';
-      if (hasEnded) ended();
+      // A response can predate a denial that arrives meanwhile. The end is reported once, so that polling doesn't
+      // reopen a sign-in dialog that the user closed.
+      while (hasNewDenial && !hasEnded) {
+        hasNewDenial = false;
+        hasEnded = (await fetchCurrentUser()).kind === 'nobody';
+        if (hasEnded) ended();
+      }
     } catch {
       // No response: the next denied request checks again.
     } finally {

@@ -80,13 +80,12 @@ test('a record loses the items of a failed release of 0.4.0, and is deleted if t
   assert.deepEqual([...state.snapshot.list('projects')], [{ ...shop, Edits: [edit] }]);
 });
 
-test('no row keeps the Compose defaults of 0.6.0', async () => {
+test('no job keeps the Compose defaults of 0.6.0', async () => {
   const state = await load('0.6.0/running.tar.gz');
   const Job = must(state.snapshot.job('default', 'preview'), 'job');
   const { Source } = must(state.snapshot.jobSubmission('default', 'preview', 0), 'source');
   state.write((tx) => {
     tx.put('releaseDrafts', { OperationID: 'queued', Job, Options: { Source }, Sealed: '' });
-    tx.put('schedulerConfig', { ...tx.schedulerConfig(), ComposeDefaults: '0.4.0' });
   });
   state.write(migrate);
 

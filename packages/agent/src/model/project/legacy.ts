@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Recognizes the jobs, volumes and files of Compose projects that Serai 0.3.0 to 0.6.0 created. Pure.
 
-import type { Job } from '@serai/api';
+import type { Job, SchedulerConfiguration } from '@serai/api';
 import { AppError } from '#base';
 import { isComposeJob } from '../healthcheck.ts';
 
@@ -39,10 +39,14 @@ export const impossibleHash = `:{SHA}${'A'.repeat(27)}=`;
 export const composeDefaultsKey = 'compose_defaults';
 
 /** @throws AppError `invalid` unless a setting for the Compose defaults of a release selects today's behavior */
-export function checkComposeDefaults(setting: string, value: string | null | undefined): void {
+export function checkComposeDefaults(
+  setting: string,
+  value: string | null | undefined,
+  fix = 'remove it',
+): void {
   if (!value || value === '0.5.0') return;
   const lines = [
-    `${setting} is ${JSON.stringify(value)}, but Compose defaults can no longer be selected: remove it. To keep what Serai 0.4.0 did:`,
+    `${setting} is ${JSON.stringify(value)}, but Compose defaults can no longer be selected: ${fix}. To keep what Serai 0.4.0 did:`,
     'for "up -d" to return at once, pass -wait=false',
     'for "run" to leave piped input unread, pass -interactive=false',
     `to tolerate an image's failing HEALTHCHECK, set "healthcheck: { disable: true }"`,
@@ -51,6 +55,14 @@ export function checkComposeDefaults(setting: string, value: string | null | und
   ];
   throw new AppError('invalid', lines.join('\n  * '));
 }
+
+/** Checks the cluster's setting, which stays until an operator has removed it. @throws AppError `invalid` */
+export const checkClusterComposeDefaults = ({ ComposeDefaults }: SchedulerConfiguration): void =>
+  checkComposeDefaults(
+    'the scheduler setting -compose-defaults',
+    ComposeDefaults,
+    'remove it with "serai operator scheduler set-config -compose-defaults="',
+  );
 
 /** Returns a job without the metadata that selects Compose defaults, whose removal would otherwise replace its tasks. */
 export function withoutComposeDefaults(job: Job): Job {

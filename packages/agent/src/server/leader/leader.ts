@@ -170,8 +170,9 @@ export class Leader {
       initializeState(tx, options.defaultSchedulerConfig);
       if (engine.shared) recordLeader(tx, self, nowMs);
     });
+    await migrateState(this.#context);
     // With a shared engine, a duty finishes them, once gossip has had time to find the other servers.
-    await (engine.shared ? migrateState(this.#context) : finishMigrations(this.#context));
+    if (!engine.shared) await finishMigrations(this.#context);
   }
 
   async stop(): Promise<void> {

@@ -145,6 +145,14 @@ test('a single server migrates old data before it serves, and lists an old move 
   assert.partialDeepStrictEqual(Operations, [{ ID: 'move', Kind: 'volume-move', Status: 'failed' }]);
 });
 
+test('what the previous release wrote after the version was raised is migrated too', async (t) => {
+  const engine = await engineWith(new MemoryEngine(), (tx) => {
+    putOldRows(tx);
+    tx.put('schema', { Version: currentSchemaVersion, Release: '0.7.0' });
+  });
+  assertMigrated((await startOn(t, engine)).state);
+});
+
 test('the next leader finishes the migrations of one that was killed at any commit', async (t) => {
   let commits = 0;
   for (; ; commits++) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// Runs the state's migrations on a new leader, and raises the schema version once all servers are upgraded. Until then
-// an older server may lead again and write old forms, so each new leader repeats the migrations.
+// Runs the state's migrations on a new leader, and raises the schema version once all servers are upgraded. The
+// previous release ignores that version, and writes old forms whenever it leads, so each new leader repeats them.
 
-import { currentSchemaVersion, migrationsFor, raiseSchemaVersion, schemaVersion } from '#state';
+import { currentSchemaVersion, migrations, raiseSchemaVersion, schemaVersion } from '#state';
 import type { LeaderContext } from './context.ts';
 
 /** Maximum number of a migration's writes that are queued at a time. */
@@ -11,9 +11,7 @@ const maxQueuedWrites = 256;
 /** Converts the old forms in the state. It must finish before the leader serves a request or starts its duties. */
 export async function migrateState(context: LeaderContext): Promise<void> {
   const { store, writes, keyring, log } = context;
-  if (schemaVersion(store.snapshot()) === currentSchemaVersion) return;
-
-  for (const { name, pending } of migrationsFor(store.snapshot())) {
+  for (const { name, pending } of migrations) {
     const remaining = pending(store.snapshot());
     if (remaining.length > 0) log.info('migrating the state', { migration: name, writes: remaining.length });
     while (remaining.length > 0)

@@ -13,7 +13,7 @@ import {
   System_ReconcileJobSummaries,
 } from '@serai/api';
 import { AppError } from '#base';
-import { checkComposeDefaults, confinesNetwork, jobListStub, vaultIdentityName } from '#model';
+import { checkClusterComposeDefaults, confinesNetwork, jobListStub, vaultIdentityName } from '#model';
 import { reconcileSummaries, setSchedulerConfig } from '#state';
 import type { CoreContext } from '../core/context.ts';
 import {
@@ -109,7 +109,7 @@ async function setConfiguration(
   if (!['', 'binpack', 'spread'].includes(algorithm)) {
     throw new AppError('invalid', `invalid scheduler algorithm: ${algorithm}: use binpack or spread`);
   }
-  checkComposeDefaults('-compose-defaults', args.Config.ComposeDefaults);
+  checkClusterComposeDefaults(args.Config);
   const config = { ...args.Config, SchedulerAlgorithm: algorithm === '' ? 'binpack' : algorithm };
   const check = args.CAS ? { checkIndex: args.Config.ModifyIndex } : {};
   const { index, result } = await context.writes.write('scheduler configuration', (tx) =>

@@ -19,7 +19,13 @@ import {
   Project_Scale,
 } from '@serai/api';
 import { AppError } from '#base';
-import { admittedSpans, interpolatedItems, isProjectJob, projectVariablePath } from '#model';
+import {
+  admittedSpans,
+  checkClusterComposeDefaults,
+  interpolatedItems,
+  isProjectJob,
+  projectVariablePath,
+} from '#model';
 import { findProject, findVariable, knownServices, type StateSnapshot, type Tx, updateProject } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
@@ -147,6 +153,7 @@ async function startRelease(
   guard: AccessGuard,
 ): Started {
   const { Options } = request;
+  checkClusterComposeDefaults(context.store.snapshot().schedulerConfig());
   const admitted = await admitConvertedFiles(context, request, guard);
 
   const recorded = JSON.stringify([Options.Commit, Options.Profiles, Options.Variables]);

@@ -27,7 +27,6 @@ const operationKinds: Readonly<Record<string, string>> = {
 /** Moves the history of backups to `operations`. An unfinished one fails, and releases its volumes. */
 export const backupHistory: Migration = {
   name: 'backup history',
-  version: 2,
   pending: (state) =>
     rowWrites(
       state,

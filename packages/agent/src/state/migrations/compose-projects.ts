@@ -42,7 +42,6 @@ const isVersioned = ([name]: readonly [string, string]): boolean => name !== unv
  */
 export const projectRecords: Migration = {
   name: 'project records',
-  version: 2,
   pending: (state) => [
     ...rowWrites(
       state,
@@ -70,10 +69,9 @@ const defaultsLine = /^ +compose_defaults += "0\.[45]\.0"\n/m;
 
 const selectsDefaults = (job: Job): boolean => withoutComposeDefaults(job) !== job;
 
-/** Removes the Compose defaults of Serai 0.6.0 everywhere. Metadata that one job version kept would restart its tasks. */
+/** Removes the Compose defaults of Serai 0.6.0 from jobs. Metadata that one job version kept would restart its tasks. */
 export const composeDefaults: Migration = {
   name: 'Compose defaults',
-  version: 2,
   pending: (state) => [
     ...jobWrites(state, selectsDefaults, withoutComposeDefaults),
     ...rowWrites(
@@ -90,12 +88,6 @@ export const composeDefaults: Migration = {
       'jobSubmissions',
       (row) => defaultsLine.test(row.Source) && isProjectJob(state.job(row.Namespace, row.JobID)),
       (tx, row) => tx.put('jobSubmissions', { ...row, Source: row.Source.replace(defaultsLine, '') }),
-    ),
-    ...rowWrites(
-      state,
-      'schedulerConfig',
-      (row) => row.ComposeDefaults === '0.4.0',
-      (tx, { ComposeDefaults: _, ...row }) => tx.put('schedulerConfig', row),
     ),
   ],
 };
@@ -121,6 +113,5 @@ function withStartTimes(state: StateReader, job: Job): Job {
 /** Stores `StartsInTime` for each service. */
 export const startTimes: Migration = {
   name: 'start times of Compose services',
-  version: 2,
   pending: (state) => jobWrites(state, lacksStartTimes, (job) => withStartTimes(state, job)),
 };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The migrations in the order in which they run, and the schema version that says which of them a state still needs.
+// The migrations in the order in which they run, and the schema version.
 
 import type { StateReader } from '../reader.ts';
 import { currentSchemaVersion, firstSchemaVersion, schemaKey } from '../tables/schema.ts';
@@ -13,7 +13,8 @@ import { serviceNameClaims } from './service-name-claims.ts';
 import { streamedMoves } from './streamed-moves.ts';
 import { repositoryErrors, volumeGenerations } from './volume-records.ts';
 
-const migrations: readonly Migration[] = [
+/** All migrations, in order. */
+export const migrations: readonly Migration[] = [
   volumeGenerations,
   repositoryErrors,
   backupHistory,
@@ -30,16 +31,12 @@ const migrations: readonly Migration[] = [
 export const schemaVersion = (state: StateReader): number =>
   state.get('schema', schemaKey)?.Version ?? firstSchemaVersion;
 
-/** Returns the migrations whose old forms a state may have. */
-export const migrationsFor = (state: StateReader): Migration[] =>
-  migrations.filter(({ version }) => version > schemaVersion(state));
-
 /** Runs all migrations in one transaction, on a state that is about to be restored. */
 export function migrate(tx: Tx): void {
-  for (const migration of migrationsFor(tx)) for (const write of migration.pending(tx)) write(tx);
+  for (const migration of migrations) for (const write of migration.pending(tx)) write(tx);
 }
 
-/** Records that the state has the current schema, which ends its migrations. `release` is this version of Serai. */
+/** Records that all servers know the current schema. `release` is this version of Serai. */
 export function raiseSchemaVersion(tx: Tx, release: string): void {
   if (schemaVersion(tx) < currentSchemaVersion)
     tx.put('schema', { Version: currentSchemaVersion, Release: release });

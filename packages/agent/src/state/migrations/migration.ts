@@ -17,8 +17,6 @@ export type MigrationWrite = (tx: Tx) => void;
  */
 export interface Migration {
   readonly name: string;
-  /** The first schema version without the old form. */
-  readonly version: number;
   /** Returns the writes that remain, in order. A new leader calls it again, so it looks only at the state. */
   pending(state: StateReader): MigrationWrite[];
 }

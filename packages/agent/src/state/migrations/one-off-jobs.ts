@@ -10,6 +10,5 @@ const isUnmarkedRun = ({ OneOff, ID, ParentID, Dispatched }: Job): boolean =>
 /** Sets `OneOff` on the jobs of one-off runs. */
 export const oneOffJobs: Migration = {
   name: 'one-off jobs',
-  version: 2,
   pending: (state) => jobWrites(state, isUnmarkedRun, (job) => ({ ...job, OneOff: true })),
 };

@@ -23,6 +23,5 @@ const withRecipeNames = (job: Job): Job => ({
 /** Keeps only a recipe's name. Otherwise the next submission of an unchanged job would differ from the stored one. */
 export const recipeNames: Migration = {
   name: 'names of backup recipes',
-  version: 2,
   pending: (state) => jobWrites(state, (job) => tasksOf(job).some(storesCommands), withRecipeNames),
 };

@@ -6,7 +6,6 @@ import { type Migration, rowWrites } from './migration.ts';
 /** Stores which namespaces use each service name, which Serai 0.2.0 did not. The oldest instance's comes first. */
 export const serviceNameClaims: Migration = {
   name: 'service name claims',
-  version: 2,
   pending: (state) =>
     rowWrites(
       state,

@@ -17,7 +17,6 @@ interface Progress {
 /** Fails such an operation and releases its volumes, unless it has switched to the new data already. */
 export const streamedMoves: Migration = {
   name: 'streamed moves',
-  version: 2,
   pending: (state) => rowWrites(state, 'operations', isUnfinished, fail),
 };
 

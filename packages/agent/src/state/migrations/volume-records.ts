@@ -10,7 +10,6 @@ const generationOf = ({ Pinned, Generation }: BackupSourceRow): number => (Pinne
 /** Stores each volume's generation, without which a task could start on an outdated copy. */
 export const volumeGenerations: Migration = {
   name: 'volume generations',
-  version: 2,
   pending: (state) =>
     rowWrites(
       state,
@@ -23,7 +22,6 @@ export const volumeGenerations: Migration = {
 /** Has a repository read in full if Serai 0.5.0 recorded an error for it, since that may or may not be damage. */
 export const repositoryErrors: Migration = {
   name: 'repository errors',
-  version: 2,
   pending: (state) =>
     rowWrites(
       state,

@@ -9,6 +9,7 @@ import {
   make,
   Node_UpdateStatus,
   Operator_SchedulerSetConfiguration,
+  Project_Env,
   Project_Release,
 } from '@serai/api';
 import { groupRelease } from '#model';
@@ -159,6 +160,10 @@ test('the defaults of 0.4.0 are refused with the upgrade steps, and those of 0.5
       Config: { ...cluster.state.schedulerConfig(), ComposeDefaults },
     });
   await assert.rejects(configure('0.4.0'), steps);
+  await cluster.server.context.writes.write('as 0.6.0 stored it', (tx) =>
+    tx.put('schedulerConfig', { ...tx.schedulerConfig(), ComposeDefaults: '0.4.0' }),
+  );
+  assert.match(await compose('up', '2'), /^1 .*set-config -compose-defaults=".*-wait=false/s);
   for (const value of ['0.5.0', '']) await configure(value);
 
   // As the CLI of 0.6.0 sends its variable.
@@ -174,8 +179,8 @@ test('the defaults of 0.4.0 are refused with the upgrade steps, and those of 0.5
   assert.deepEqual([cluster.job('shop').Version, cluster.job('shop').Meta], [job.Version, job.Meta]);
 });
 
-test("a release that tolerated its image's failing check does so when it is scaled or rolled back to", async (t) => {
-  const { cluster, node, compose } = await scene(t);
+test("a release that tolerated its image's failing check does so when it is scaled, edited or rolled back to", async (t) => {
+  const { cluster, node, compose } = await scene(t, 'environment: { KEY: one }');
   const checksImages = () => cluster.job('shop').Release?.ChecksImages;
   assert.match(await compose('up'), /^0 /);
   assert.equal(checksImages(), true);
@@ -188,6 +193,10 @@ test("a release that tolerated its image's failing check does so when it is scal
 
   assert.match(await compose('scale web=2'), /^0 /);
   assert.equal(checksImages(), false);
+  const scaled = cluster.job('shop').Version;
+  await cluster.call(Project_Env, { JobID: 'shop', Items: { KEY: 'two' } });
+  await cluster.advance(30_000, 1_000);
+  assert.deepEqual([cluster.job('shop').Version, checksImages()], [scaled + 1, false]);
   node.outcome = ({ Job }) =>
     Job?.Release?.ChecksImages ? { status: 'running', healthy: false } : healthyOutcome;
   assert.match(await compose('up', '2'), /^1 /);

@@ -13,6 +13,7 @@ import {
   zero,
 } from '@serai/api';
 import { AppError, makeDurableDirectory, retry, UsageError } from '#base';
+import { checkClusterComposeDefaults } from '#model';
 import { planUpgrade, upgradeMachines } from '#provision';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { readSavedHosts } from '../../context/saved-hosts.ts';
@@ -65,6 +66,8 @@ failure, and says how to go back. After a failure or an interruption, run the sa
       .filter(({ id }) => args.length === 0 && down.some(({ ID }) => ID === id))
       .map(({ destination }) => destination);
     await refuseDuringReboot(client);
+    const { SchedulerConfig } = await client.value(routes.operator.schedulerConfiguration, {});
+    if (SchedulerConfig) checkClusterComposeDefaults(SchedulerConfig);
 
     return await withMachines(context, flags, { destinations, optional }, async (session, machines) => {
       const plan = await planUpgrade(session, machines, await allMembers(cluster, client));

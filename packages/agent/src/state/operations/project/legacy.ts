@@ -2,7 +2,14 @@
 // Derives what Serai 0.3.0 to 0.5.0 did not record about a Compose project. Pure.
 
 import type { Job, Task } from '@serai/api';
-import { bindingsOf, hasSharedGroups, isSameRelease, unversionedKey, writableSources } from '#model';
+import {
+  bindingsOf,
+  hasSharedGroups,
+  isSameRelease,
+  unversionedKey,
+  withKeys,
+  writableSources,
+} from '#model';
 import type { StateReader } from '../../reader.ts';
 import type { ProjectRow } from '../../tables/project-rows.ts';
 /** Whether a mounted path may be missing on its node. Serai 0.3.0 mounted a laptop's read-only files from there. */
@@ -10,13 +17,13 @@ export const mayBeLaptopPath = (job: Job, task: Task, source: string): boolean =
   hasSharedGroups(job) && !writableSources(task).includes(source);
 
 /**
- * Whether a job version repeats a release that tolerated its images' failing checks, as Serai 0.4.0 did. A scaling must
- * not start to enforce them, and the rollback of a release that they have failed must succeed.
+ * Whether a job version repeats a release that tolerated its images' failing checks, as Serai 0.4.0 did. A scaling or a
+ * new value must not start to enforce them, and the rollback of a release that they have failed must succeed.
  */
 export function toleratesImageChecks(state: StateReader, job: Job): boolean {
   const versions = state.jobVersions(job.Namespace, job.ID);
   const tolerant = versions.filter(({ Release }) => Release && !Release.ChecksImages);
-  return tolerant.some((version) => isSameRelease(version, job));
+  return tolerant.some((version) => isSameRelease(withKeys(version, bindingsOf(job)), job));
 }
 
 /**

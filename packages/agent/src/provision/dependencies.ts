@@ -16,6 +16,8 @@ export interface Machine {
 export interface Members {
   readonly servers: readonly Pick<ServerHealth, 'ID' | 'Name' | 'Address' | 'Leader' | 'Healthy'>[];
   readonly nodes: readonly Pick<NodeListStub, 'ID' | 'Name' | 'Status' | 'Drivers'>[];
+  /** The release of Serai on each machine that is up, by node ID. */
+  readonly versions?: ReadonlyMap<string, string>;
   /** The IDs of the nodes whose ingress serves the current routes. */
   readonly ingresses: readonly string[];
   readonly failureTolerance: number;

@@ -13,6 +13,7 @@ import { SshHost } from './ssh.ts';
 import {
   awaitNext,
   baselineOf,
+  cutOffProblems,
   inSafeOrder,
   quorumProblems,
   regression,
@@ -184,6 +185,18 @@ test('an upgrade skips no release and does not go back', () => {
   for (const to of ['0.9.1', '0.9.2', '0.10.0', '1.0.0']) assert.deepEqual(versionProblems('0.9.1', to), []);
   assert.match(versionProblems('0.4.0', '0.6.0').join(), /first upgrade to 0.5/);
   assert.match(versionProblems('0.10.0', '0.9.0').join(), /newer/);
+});
+
+test('a server is not upgraded if it would then refuse a machine that is left out', () => {
+  const versions = new Map(Object.entries({ old: '0.5.0', previous: '0.6.0', newer: '0.8.0' }));
+  const leftOut = ['old', 'previous', 'newer', 'down'].map((ID) => ({ ID, Name: ID }));
+  const problems = (facts: Record<string, string>, version: string) =>
+    cutOffProblems({ ...machine('m1', facts), package: { version } as never }, leftOut, { versions });
+  assert.deepEqual(problems({ server: 'a' }, '0.7.0'), [
+    'with Serai 0.7.0, it would refuse old, which runs 0.5.0: upgrade or remove that machine first',
+  ]);
+  assert.deepEqual(problems({ server: 'a' }, '0.6.0'), []);
+  assert.deepEqual(problems({ node: 'n' }, '0.7.0'), []);
 });
 
 test('a driver or ingress that an upgrade broke also stops the next run, but one that was broken before does not', () => {

@@ -54,10 +54,25 @@ export async function planUpgrade(
 
   const ids = machines.flatMap(({ facts }) => [facts.agent?.serverId, facts.agent?.nodeId]);
   const servers = members.servers.map(({ ID, Name }) => ({ ID, Name: Name.replace(/\.[^.]*$/, '') }));
-  const leftOut = [...servers, ...members.nodes]
-    .filter(({ ID }) => !ids.includes(ID))
-    .map(({ Name }) => Name);
-  return { done: all.filter(isDone), pending, leftOut: [...new Set(leftOut)] };
+  const leftOut = [...servers, ...members.nodes].filter(({ ID }) => !ids.includes(ID));
+  refuseProblems(pending, (each) => cutOffProblems(each, leftOut, members));
+  return { done: all.filter(isDone), pending, leftOut: [...new Set(leftOut.map(({ Name }) => Name))] };
+}
+
+/** Returns the machines that a server would refuse after its upgrade, whose tasks would then run twice. Pure. */
+export function cutOffProblems(
+  { facts, package: { version } }: Installation,
+  leftOut: readonly { readonly ID: string; readonly Name: string }[],
+  { versions }: Pick<Members, 'versions'>,
+): string[] {
+  if (!facts.agent?.serverId) return [];
+  return leftOut.flatMap(({ ID, Name }) => {
+    const from = versions?.get(ID);
+    const isTooOld = from && compareDottedVersions(from, version) < 0 && skipsRelease(from, version);
+    return isTooOld
+      ? `with Serai ${version}, it would refuse ${Name}, which runs ${from}: upgrade or remove that machine first`
+      : [];
+  });
 }
 
 function isDone(installation: Installation): boolean {
@@ -78,11 +93,15 @@ function hostProblems({ facts }: Machine, members: Members): string[] {
 export function versionProblems(from: string, to: string): string[] {
   if (compareDottedVersions(to, from) < 0)
     return [`it has Serai ${from}, which is newer than ${to}: use a newer CLI or -package`];
+  if (!skipsRelease(from, to)) return [];
+  const [major = 0, minor = 0] = from.split('.').map(Number);
+  return [`${from} to ${to} skips a release: first upgrade to ${major}.${minor + 1} with -package`];
+}
 
+function skipsRelease(from: string, to: string): boolean {
   const [major = 0, minor = 0] = from.split('.').map(Number);
   const allowed = [`${major}.${minor}.`, `${major}.${minor + 1}.`, `${major + 1}.0.`];
-  if (allowed.some((prefix) => to.startsWith(prefix))) return [];
-  return [`${from} to ${to} skips a release: first upgrade to ${major}.${minor + 1} with -package`];
+  return !allowed.some((prefix) => to.startsWith(prefix));
 }
 
 /** Sorts machines: unhealthy servers, which the others need least, then followers, the leader, clients and failed clients. Pure. */

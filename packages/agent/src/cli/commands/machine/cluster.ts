@@ -69,7 +69,9 @@ export async function allMembers(cluster: Cluster, client: ApiClient): Promise<M
   const collected = machines
     .filter(({ NodeID }) => NodeID !== '' && !members.nodes.some(({ ID }) => ID === NodeID))
     .map(({ NodeID, Name }) => ({ ID: NodeID, Name, Status: 'down', Drivers: null }));
-  return { ...members, nodes: [...members.nodes, ...collected] };
+  const running = machines.filter(({ State, Version }) => State !== 'down' && Version);
+  const versions = new Map(running.map(({ NodeID, Version }) => [NodeID, Version]));
+  return { ...members, nodes: [...members.nodes, ...collected], versions };
 }
 
 /** Returns the cluster of a server. This needs no context and no open port besides that of SSH. */

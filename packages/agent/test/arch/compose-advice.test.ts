@@ -28,6 +28,7 @@ const exemptions: Readonly<Record<string, readonly string[]>> = {
     'change scripts to',
     'serai ingress configure',
     'serai up -ingress',
+    'scheduler set-config',
   ],
   'it needs a broken node or restore, and the command only reads': [
     'check its Docker driver',

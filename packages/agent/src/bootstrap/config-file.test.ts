@@ -5,7 +5,7 @@ import { mkdtemp, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { Secret, writeFileAtomic } from '#base';
+import { writeFileAtomic } from '#base';
 import {
   type AgentSettings,
   clientConfigHcl,
@@ -33,12 +33,11 @@ const place: AgentSettings = {
   ports: { http: 14646, rpc: 14647, serf: 14648 },
   rawExec: true,
 };
-const gossipKey = new Secret(Buffer.alloc(32, 7).toString('base64'));
 
 test("the shell's VAULT_TOKEN reaches the agent only if its configuration names a token role", async (t) => {
   const at = await layout(t);
   await makeDataDirectory(at);
-  const text = serverConfigHcl({ ...place, client: true, gossipKey, uiAddress: '127.0.0.1:14649' }, at);
+  const text = serverConfigHcl({ ...place, client: true, uiAddress: '127.0.0.1:14649' }, at);
   const env = { VAULT_TOKEN: 'own' };
   const tokens = async (setting: string): Promise<unknown[]> => {
     await writeFileAtomic(at.configFile, `${text}\nvault {\n  enabled = true\n  ${setting}\n}\n`);
@@ -55,7 +54,7 @@ test('a chosen network interface is written for the agent and for its tasks', as
   const chosen = { bind: '0.0.0.0', advertise: '{{ GetInterfaceIP "lo" }}', networkInterface: 'lo' };
   await writeFileAtomic(
     at.configFile,
-    serverConfigHcl({ ...place, ...chosen, client: true, gossipKey, uiAddress: '' }, at),
+    serverConfigHcl({ ...place, ...chosen, client: true, uiAddress: '' }, at),
   );
   const { config } = readLocalAgent(at, {});
   assert.deepEqual([config.advertised.rpc, config.client.networkInterface], ['127.0.0.1:14647', 'lo']);
@@ -64,7 +63,7 @@ test('a chosen network interface is written for the agent and for its tasks', as
 test('the configuration that "up" writes enables everything', async (t) => {
   const at = await layout(t);
   await makeDataDirectory(at);
-  const text = serverConfigHcl({ ...place, client: true, gossipKey, uiAddress: '127.0.0.1:14649' }, at);
+  const text = serverConfigHcl({ ...place, client: true, uiAddress: '127.0.0.1:14649' }, at);
   await writeFileAtomic(at.configFile, text);
   const agent = readLocalAgent(at, {});
   const { config } = agent;
@@ -109,10 +108,7 @@ test('the client can be disabled, and HCL template syntax in values is escaped',
   const at = dataDirLayout((await layout(t)).dataDir.replace(/data$/, '$' + '{odd} "%{dir}'));
   await makeDataDirectory(at);
   const bare = { ...place, name: '', nodePool: '', bind: '0.0.0.0', advertise: '10.1.2.3' };
-  await writeFileAtomic(
-    at.configFile,
-    serverConfigHcl({ ...bare, client: false, gossipKey, uiAddress: '' }, at),
-  );
+  await writeFileAtomic(at.configFile, serverConfigHcl({ ...bare, client: false, uiAddress: '' }, at));
   const { config, address } = readLocalAgent(at, {});
   assert.equal(config.client.enabled, false);
   assert.equal(config.dataDir, at.dataDir);
@@ -123,7 +119,7 @@ test('the client can be disabled, and HCL template syntax in values is escaped',
 test('an edited configuration causes warnings about settings that are no longer secure', async (t) => {
   const at = await layout(t);
   await makeDataDirectory(at);
-  const text = serverConfigHcl({ ...place, client: true, gossipKey, uiAddress: '' }, at);
+  const text = serverConfigHcl({ ...place, client: true, uiAddress: '' }, at);
   await writeFileAtomic(at.configFile, text.replace(/auto = true/, 'auto = false'));
   const { address, files, ownCa } = readLocalAgent(at, {});
   assert.deepEqual([address, files, ownCa], ['http://127.0.0.9:14646', undefined, false]);
@@ -178,17 +174,14 @@ test('a warning does not repeat its subject', () => {
 
 test('the catalog of "up" keeps its DNS token across a restart', async (t) => {
   const at = await layout(t);
-  const text = serverConfigHcl(
-    { ...place, catalog: true, client: true, gossipKey, uiAddress: '127.0.0.1:14649' },
-    at,
-  );
+  const text = serverConfigHcl({ ...place, catalog: true, client: true, uiAddress: '127.0.0.1:14649' }, at);
   assert.match(text, /catalog \{[^}]*acl \{[^}]*enable_token_persistence = true/);
 });
 
 test('the audit log of "up" outlasts the 30 days that the check for unused permissions needs', async (t) => {
   const at = await layout(t);
   await makeDataDirectory(at);
-  const text = serverConfigHcl({ ...place, client: true, gossipKey, uiAddress: '' }, at);
+  const text = serverConfigHcl({ ...place, client: true, uiAddress: '' }, at);
   await writeFileAtomic(at.configFile, text);
   const [sink] = Object.values(readLocalAgent(at, {}).config.audit.sink);
   assert.ok(sink && sink.rotateDurationMs * sink.rotateMaxFiles > 30 * 86_400_000);
@@ -200,7 +193,6 @@ test('a new address replaces the advertised one, and keeps forwarded ports and a
     bind: '0.0.0.0',
     advertise: '{{ GetInterfaceIP "lo" }}',
     client: true,
-    gossipKey,
     uiAddress: '',
   };
   const text = serverConfigHcl({ ...place, ...chosen }, at).replace(/http = "\{.*/, 'http = "10.0.0.1:443"');

@@ -2,7 +2,7 @@
 // Generates the secure-by-default configuration file that "serai up" and "serai join" write.
 
 import { chown, stat } from 'node:fs/promises';
-import { joinHostPort, makeDurableDirectory, type Secret, splitHostPort, writeFileAtomic } from '#base';
+import { joinHostPort, makeDurableDirectory, splitHostPort, writeFileAtomic } from '#base';
 import type { CompiledConfig } from '#config';
 import type { DataDirLayout } from './layout.ts';
 
@@ -35,8 +35,6 @@ interface ServerSettings extends AgentSettings {
   /** The loopback `host:port` of the web UI; empty for none. */
   readonly uiAddress: string;
   readonly client: boolean;
-  /** base64 of 32 bytes */
-  readonly gossipKey: Secret;
 }
 
 /** The settings for the configuration file of a joining client. */
@@ -68,7 +66,6 @@ export function serverConfigHcl(file: ServerSettings, layout: DataDirLayout): st
     block('server', [
       ['enabled', 'true'],
       ['bootstrap_expect', '1'],
-      ['encrypt', quoted(file.gossipKey.reveal())],
     ]),
     oversubscriptionBlock,
     ...(file.client ? clientBlocks(file, []) : []),

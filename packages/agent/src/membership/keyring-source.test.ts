@@ -12,7 +12,7 @@ import type { GossipSettings } from './settings.ts';
 const first = 'cg8StVXbQJ0gPvMd9o7yrg==';
 const second = 'LsuYyj93KVfT3pAJPMMCgA==';
 
-test('the first configured key replaces a generated one, and after that the keyring file takes precedence', async (t) => {
+test("the first configured key replaces a single server's generated one, and after that the keyring file takes precedence", async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'serai-keyring-'));
   t.after(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
   const keys = async (path: string, key?: string, isAlone = false): Promise<string[]> => {
@@ -30,10 +30,9 @@ test('the first configured key replaces a generated one, and after that the keyr
   };
   const [made = ''] = await keys('own');
   assert.deepEqual(await keys('own'), [made]);
-  assert.deepEqual(await keys('own', first), [first, made]);
-  assert.deepEqual(await keys('own', second), [first, made]);
-  await keys('alone');
-  assert.deepEqual(await keys('alone', first, true), [first]);
+  assert.deepEqual(await keys('own', first), [made], 'joined servers would lack the key');
+  assert.deepEqual(await keys('own', first, true), [first]);
+  assert.deepEqual(await keys('own', second, true), [first]);
 
   assert.deepEqual(await keys('given', first), [first]);
   assert.deepEqual(await keys('given', second), [first]);

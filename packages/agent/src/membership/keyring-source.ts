@@ -8,8 +8,8 @@ import { GossipKey, Keyring, KeyringFile } from '#gossip';
 import type { GossipSettings } from './settings.ts';
 
 /**
- * Opens a server's gossip keyring. A key that the agent generated is replaced by the first configured one. Later
- * configured keys are ignored, because commands rotate keys and the configuration may be stale.
+ * Opens a server's gossip keyring. A key that a single server generated is replaced by the first configured one.
+ * Other configured keys are ignored, because commands rotate keys and the configuration may be stale.
  * @throws AppError `invalid` if there is no key but other servers would need to share one
  */
 export async function openKeyring(
@@ -26,11 +26,9 @@ export async function openKeyring(
   const ownMark = `${path}.own`;
   if (stored) {
     if (!configured || stored.ring.has(configured)) return stored;
-    if (existsSync(ownMark)) {
-      // Other servers that have not restarted yet still need the generated key.
-      await stored.replace(
-        isAlone ? new Keyring([configured]) : stored.ring.install(configured).use(configured),
-      );
+    // Servers that have joined keep the generated key, and could not read another.
+    if (isAlone && existsSync(ownMark)) {
+      await stored.replace(new Keyring([configured]));
       await rm(ownMark);
       log.info('the configured gossip key replaces the generated one', { keyring: path });
     } else log.warn('keyring exists but another key is configured: using the keyring', { keyring: path });
@@ -44,9 +42,7 @@ export async function openKeyring(
       'several servers need the same gossip key: create one with "serai operator gossip keyring generate" and set server { encrypt = "…" } on each',
     );
   }
-  log.info('no gossip key configured: generated one, which joining servers also need', {
-    keyring: path,
-  });
+  log.info('generated a gossip key', { keyring: path });
   const made = await KeyringFile.create(path, new Keyring([GossipKey.generate(random)]));
   await writeFileAtomic(ownMark, 'The gossip key was generated. Setting "encrypt" replaces it.\n');
   return made;

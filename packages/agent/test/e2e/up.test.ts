@@ -163,8 +163,7 @@ test('one command creates a secured cluster, and later commands need no environm
 
   // No world-readable file contains a secret.
   const open = readableForOthers(user.data);
-  const config = readFileSync(join(user.data, 'serai.hcl'), 'utf8');
-  const gossipKey = /encrypt\s+= "([^"]+)"/.exec(config)?.[1];
+  const [gossipKey] = JSON.parse(readFileSync(join(user.data, 'server/serf.keyring'), 'utf8'));
   assert.ok(gossipKey);
   for (const path of open) {
     const text = readFileSync(path, 'latin1');

@@ -50,7 +50,6 @@ import { agentTransport } from '../connection/agent-transport.ts';
 import { connect } from '../connection/api.ts';
 import { readContextIfValid } from '../context/saved-context.ts';
 import type { Flags } from '../flags.ts';
-import { newGossipKey } from '../gossip-key.ts';
 import { confirmUnnamedLoss, guardFlags } from '../guard.ts';
 import { withHangupAsInterrupt } from '../hangup.ts';
 import { formatKeyValue } from '../output/ui.ts';
@@ -177,7 +176,6 @@ async function prepare(
   const file = {
     ...place,
     client: !flags.bool('no-client'),
-    gossipKey: newGossipKey(),
     uiAddress: uiAddressOf(flags, place),
     catalog: await canEnableCatalog(place),
   };

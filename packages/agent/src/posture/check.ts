@@ -83,6 +83,8 @@ export interface ClusterFacts {
   readonly misplacedAllocs?: readonly Readonly<
     Record<'id' | 'job' | 'namespace' | 'jobPool' | 'node' | 'nodePool', string>
   >[];
+  /** The namespaces that allow raw_exec in confined jobs, each with the command that ends this. */
+  readonly rawExecGrants?: readonly Readonly<Record<'namespace' | 'withdrawal', string>>[];
   readonly rawExecExposures?: readonly RawExecExposure[];
   /** The hosts that namespaces other than `default` publish without a reservation. */
   readonly unreservedHosts?: readonly { readonly Name: string; readonly Namespace: string }[];
@@ -90,6 +92,7 @@ export interface ClusterFacts {
   readonly unfinishedRotations?: readonly UnfinishedWork[];
   /** Deleted objects, with what still refers to their names. */
   readonly leftovers?: readonly { readonly object: string; readonly references: readonly string[] }[];
+  readonly confinesTenants?: boolean;
   /** If the cluster does not confine tenants: the jobs that doing so could affect. */
   readonly unconfinedJobs?: readonly string[];
   /** If confined tasks on the host's network reach other namespaces: the jobs that may have some. */

@@ -220,12 +220,17 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
   'file-audit': files('audit log', 0o644),
   'file-owner': agents({ Files: [{ Kind: 'state', Path: '/x', Mode: 0o700, UserID: 1000 }] }),
   'listens-everywhere': agents({
+    HTTPSClientCertificates: false,
     TLS: tls({ Ports: [make(TlsPortStatus, { Port: 'http', Address: '0.0.0.0:4646' })] }),
   }),
   'vault-open': agents({ OpenVaults: ['default'] }),
   'vault-token': agents({ VaultToken: true }),
   'gossip-key-file': agents({ GossipKeyInFile: true }),
-  'raw-exec': agents({ RawExec: true }),
+  'raw-exec': agents({ RawExec: true, ACL: false }),
+  'namespace-raw-exec': {
+    ...agents({ RawExec: true }),
+    rawExecGrants: [{ namespace: 'dev', withdrawal: 'serai namespace apply dev' }],
+  },
   privileged: agents({ Privileged: true }),
   'host-paths': agents({ HostPaths: true }),
   capabilities: agents({ Capabilities: ['sys_admin'] }),

@@ -9,6 +9,7 @@ export type { CommittedOperation } from './batch.ts';
 export * from './defaults.ts';
 export { StateFollower, type StateFollowerDependencies } from './follower.ts';
 export * from './migrations/list.ts';
+export { schemaVersion } from './migrations/migration.ts';
 // Operations: pure functions over a Tx, for WriteLoop.write.
 export * from './operations/acl/auth-method.ts';
 export * from './operations/acl/bootstrap.ts';

@@ -94,7 +94,8 @@ test('apply creates every kind in dependency order, waits for deployments, and t
     'all/data.volume.hcl': `${inShop}\ntype = "host"\nname = "data"\nplugin_id = "mkdir"`,
     'all/mesh.intentions.hcl':
       'intention {\n source = "shop/api"\n destination = "shop/db"\n action = "allow"\n}',
-    'all/teams/shop.namespace.hcl': 'name = "shop"',
+    'all/teams/shop.namespace.hcl':
+      'name = "shop"\ncapabilities { enabled_task_drivers = ["*", "raw_exec"] }',
     'all/teams/blog.namespace.hcl': 'name = "blog"',
     'all/teams/shop.policy.hcl': 'namespace "shop" { capabilities = ["submit-job", "read-job"] }',
   });

@@ -150,11 +150,9 @@ async function reportsPending(cluster: Cluster): Promise<void> {
   assert.match(summary, /not in effect: plugin\.raw_exec\.config\.enabled\. Reload/);
   assert.match(summary, /not in effect: acl\.replication_token, ports\.http\. Restart/);
   const { stdout: posture } = await cluster.serai('audit posture');
-  assert.match(posture, /raw-exec: agent/);
   assert.match(posture, /not in effect: acl\.replication_token, ports\.http/);
   assert.doesNotMatch(log + summary + posture, /canary-secret/);
-  const gossipKey = /encrypt += "(.+)"/.exec(original)?.[1] ?? '';
-  assert.ok(!readFileSync(join(cluster.data, 'running.json'), 'utf8').includes(gossipKey));
+  assert.doesNotMatch(readFileSync(join(cluster.data, 'running.json'), 'utf8'), /canary-secret/);
 
   writeFileSync(cluster.file, original.replace(/^acl \{[^}]*\}/m, ''));
   assert.match(await cluster.reload(), /not reloaded.*was secured with acl\.enabled/);

@@ -191,10 +191,13 @@ test("a deploy token's raw_exec tasks are confined", { skip }, async (t) => {
   };
   const a = await tokenFor('a', 'a');
   const b = await tokenFor('b', 'b');
-  await t.test('the posture audit finds no unconfined tenant on a new cluster', async () => {
-    const { stdout } = await user.serai(['audit', 'posture']);
-    assert.match(stdout, /^Score \d+ of 100/m);
-    assert.doesNotMatch(stdout, /-confine-tenants=true|tenant-raw-exec/);
+  await t.test('a new cluster has no posture finding, apart from those about its host', async () => {
+    const { Findings } = JSON.parse((await user.serai('audit posture -json'.split(' '))).stdout);
+    const checks = (Findings ?? []).map(({ Check }: { Check: string }) => Check);
+    assert.deepEqual(
+      checks.filter((check: string) => check !== 'host-protections'),
+      [],
+    );
   });
   const granted = await tokenFor('granted', 'a', 'capabilities = ["alloc-node-exec"]');
   const setuid = join(user.directory, 'id');
@@ -211,6 +214,20 @@ touch local/own secrets/own && echo uid $(${setuid} -u)`;
       'job.hcl',
       `job "${id}" {\ntype = "batch"\n${more}\ntask "t" {\ndriver = "raw_exec"\nconfig {\ncommand = "/bin/sh"\nargs = ["-c", ${JSON.stringify(script)}]\n}\n}\n}`,
     );
+  await t.test("a deployer's raw_exec task needs the namespace's grant, which the error names", async () => {
+    for (const [namespace, token] of Object.entries({ a, b })) {
+      const refused = await user.serai(['job', 'run', token, `-namespace=${namespace}`, job('refused')]);
+      assert.equal(refused.code, 1);
+      const grant = /ask an operator to run: serai (.*)/.exec(refused.stderr)?.[1]?.replaceAll("'", '') ?? '';
+      assert.equal(grant, `namespace apply -enabled-task-drivers=*,raw_exec ${namespace}`, refused.stderr);
+      assert.match(
+        (await user.serai(grant.replace('apply', `apply ${token}`).split(' '))).stderr,
+        /Permission denied/,
+      );
+      await user.ok(grant);
+    }
+    assert.match((await user.serai(['audit', 'posture'])).stdout, /namespace-raw-exec: namespace a/);
+  });
   const seen = new Set<string>();
   const directories: string[] = [];
   file('dirs', '');
@@ -274,6 +291,7 @@ args = ["-c", "touch $NOMAD_SECRETS_DIR/own && whoami; eval test ~$USER = $HOME 
   assert.equal(inTask.replace('serai-', 'uid '), ofB, 'without alloc-node-exec, and confined like the task');
 
   const c = await tokenFor('c', 'c');
+  await user.ok('namespace apply -enabled-task-drivers=*,raw_exec c');
   await t.test("a deployer's failed update reverts to the user of the operator's version", () =>
     checkAutoRevert(user, c),
   );

@@ -93,9 +93,11 @@ test('a rollback is notified once to its namespace, despite a restart and a rece
   writeFileSync(join(directory, 'good.hcl'), job('exec sleep 1000'));
   writeFileSync(join(directory, 'bad.hcl'), job('exit 3'));
   await Promise.all(
-    ['namespace apply shop', 'namespace apply blog', 'acl policy apply shop policy.hcl'].map((line) =>
-      ok(line),
-    ),
+    [
+      'namespace apply -enabled-task-drivers=*,raw_exec shop',
+      'namespace apply blog',
+      'acl policy apply shop policy.hcl',
+    ].map((line) => ok(line)),
   );
   await ok('acl policy apply risky risky.hcl');
   await ok('acl token create -policy=risky');

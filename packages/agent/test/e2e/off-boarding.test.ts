@@ -95,7 +95,7 @@ test('off-boarding', { skip: program === undefined && 'Vault is not installed he
   const bystander = await run('default');
 
   await t.test('a team', async (t) => {
-    await admin.ok('namespace apply acme');
+    await admin.ok('namespace apply -enabled-task-drivers=*,raw_exec acme');
     await admin.ok(`acl policy apply acme ${file('p.hcl', 'namespace "acme" { policy = "write" }')}`);
     const token = await create('-policy=acme -name=team');
     await admin.ok('var put -namespace=acme secret a=b');

@@ -108,6 +108,7 @@ describe('Debian 13 with systemd', { skip: skipWithoutMachines() }, () => {
 
   test("a deployer's secrets are in memory, and its tasks outside the agent's unit", async () => {
     await host.ok('serai acl policy apply deployer -', 'namespace "default" { policy = "write" }');
+    await host.ok("serai namespace apply -enabled-task-drivers='*,raw_exec' default");
     // The deployer's tasks run as an unprivileged account.
     await host.ok('install -m 666 /dev/null /srv/events');
     const token = await host.ok("serai acl token create -policy=deployer -t '{{.SecretID}}'");

@@ -2,8 +2,8 @@
 // Validates namespaces and node pools, and checks jobs against their namespace's restrictions.
 
 import type { Job, Namespace, NodePool } from '@serai/api';
-import { didYouMean, matchesGlob } from '#base';
-import { isAllowableUser } from '../confinement.ts';
+import { didYouMean, matchesGlob, shellQuote } from '#base';
+import { isAllowableUser, usesRawExec } from '../confinement.ts';
 import { knownDrivers } from '../drivers/advice.ts';
 import { groupLabel } from '../job-terms.ts';
 import { ErrorList, quote } from './error-list.ts';
@@ -122,6 +122,10 @@ export function checkJobInNamespace(job: Job, namespace: Namespace): readonly st
   if (!allowsPool(namespace, pool)) {
     errors.push(`node pool ${quote(pool)} is not allowed in namespace ${quote(namespace.Name)}`);
   }
+  if (job.ConfinedAs && usesRawExec(job) && allowsDriver(namespace, 'raw_exec') && !grantsRawExec(namespace))
+    errors.push(
+      `task driver "raw_exec" has no sandbox, and namespace ${quote(namespace.Name)} doesn't allow it in confined jobs. Use the driver "exec", or ask an operator to run: ${enableDriversCommand(namespace, driversWithRawExec(namespace))}`,
+    );
   const { Capabilities: capabilities } = namespace;
   if (!capabilities) return errors;
   const groups = job.TaskGroups ?? [];
@@ -187,6 +191,21 @@ export function allowsDriver({ Capabilities: capabilities }: Namespace, driver: 
     refused([driver], capabilities.EnabledTaskDrivers, capabilities.DisabledTaskDrivers).length === 0
   );
 }
+
+/** Whether confined jobs of the namespace may use `raw_exec`. It must be enabled by its name, not by a pattern. */
+export const grantsRawExec = (namespace: Namespace): boolean =>
+  allowsDriver(namespace, 'raw_exec') &&
+  namespace.Capabilities?.EnabledTaskDrivers?.includes('raw_exec') === true;
+
+/** Returns the enabled task drivers that grant `raw_exec`, and otherwise allow what the namespace allows now. */
+export function driversWithRawExec({ Capabilities: capabilities }: Namespace): string[] {
+  const enabled = capabilities?.EnabledTaskDrivers;
+  return [...(enabled?.length ? enabled : ['*']), 'raw_exec'];
+}
+
+/** Returns the command that sets a namespace's enabled task drivers. */
+export const enableDriversCommand = ({ Name }: Namespace, drivers: readonly string[]): string =>
+  `serai namespace apply -enabled-task-drivers=${shellQuote([...new Set(drivers)].join(','))} ${Name}`;
 
 /** Whether jobs of the namespace may name the node pool. Without lists, every pool is allowed; an empty `allowed` leaves the default pool. */
 export function allowsPool(namespace: Namespace, pool: string): boolean {

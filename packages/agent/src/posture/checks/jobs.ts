@@ -150,10 +150,10 @@ export const jobChecks: readonly SecurityCheck[] = [
   {
     id: 'job-rules',
     severity: 'low',
-    title: 'Sentinel policies check jobs',
+    title: 'Jobs are confined, or checked by Sentinel policies',
     why: 'anyone who can submit a job decides what it may do',
-    find: ({ sentinelPolicies, region }) =>
-      sentinelPolicies.some(({ EnforcementLevel }) => EnforcementLevel !== 'advisory')
+    find: ({ sentinelPolicies, region, confinesTenants }) =>
+      confinesTenants || sentinelPolicies.some(({ EnforcementLevel }) => EnforcementLevel !== 'advisory')
         ? []
         : [
             {

@@ -225,10 +225,12 @@ export const machineChecks: readonly SecurityCheck[] = [
   {
     id: 'listens-everywhere',
     severity: 'low',
-    title: 'Agents listen on specific addresses',
+    title: 'Agents without mutual TLS listen on specific addresses',
     why: 'a new network interface exposes the cluster to another network',
     find: agentCheck(
-      ({ TLS }) => TLS?.Ports?.some(({ Address }) => /^(0\.0\.0\.0|\[?::\]?):/.test(Address)),
+      ({ TLS, HTTPSClientCertificates, RPCTls }) =>
+        !(HTTPSClientCertificates && RPCTls) &&
+        TLS?.Ports?.some(({ Address }) => /^(0\.0\.0\.0|\[?::\]?):/.test(Address)),
       ({ TLS }) => ({
         what: `it listens on all addresses: ${TLS?.Ports?.map(({ Port, Address }) => `${Port} ${Address}`).join(', ')}`,
         fix: 'bind_addr = "<one address>"',
@@ -276,15 +278,14 @@ export const machineChecks: readonly SecurityCheck[] = [
   },
   {
     id: 'raw-exec',
-    severity: 'low',
-    title: 'The raw_exec driver is disabled',
-    why: 'its tasks have no sandbox: they reach at least what a local user of that machine reaches',
+    severity: 'high',
+    title: 'The raw_exec driver is disabled without ACLs',
+    why: "anyone who reaches the API can run any command as the agent's user",
     find: agentCheck(
-      ({ RawExec }) => RawExec,
-      ({ ACL }) => ({
+      ({ RawExec, ACL }) => RawExec && !ACL,
+      () => ({
         what: 'the driver raw_exec is on',
         fix: 'plugin "raw_exec" { config { enabled = false } }; the driver exec isolates',
-        ...(ACL ? {} : { severity: 'high' as const }),
       }),
     ),
   },

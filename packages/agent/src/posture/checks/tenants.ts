@@ -129,6 +129,18 @@ export const tenantChecks: readonly SecurityCheck[] = [
     find: (facts) => (facts.rawExecExposures ?? []).map((exposure) => rawExecFinding(exposure, facts)),
   },
   {
+    id: 'namespace-raw-exec',
+    severity: 'low',
+    title: 'No namespace allows raw_exec in confined jobs',
+    why: 'its tasks have no sandbox or resource limits: they reach what a local user of that machine reaches',
+    find: ({ rawExecGrants = [], agents }) =>
+      (agents.some(({ RawExec }) => RawExec) ? rawExecGrants : []).map(({ namespace, withdrawal }) => ({
+        where: `namespace ${namespace}`,
+        what: 'its enabled task drivers name raw_exec',
+        fix: `move its tasks to the driver exec, and then: ${withdrawal}`,
+      })),
+  },
+  {
     id: 'tenant-network',
     severity: 'medium',
     title: 'Confined tasks reach other namespaces only with an intention',

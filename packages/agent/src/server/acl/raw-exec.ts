@@ -3,9 +3,17 @@
 
 import { type ContextGrant, type Job, nodeSupports } from '@serai/api';
 import type { Acl } from '#acl';
-import { allowsDriver, allowsPool, isDriverUsable, usesRawExec } from '#model';
+import {
+  allowsDriver,
+  allowsPool,
+  enableDriversCommand,
+  grantsRawExec,
+  isDriverUsable,
+  usesRawExec,
+} from '#model';
 import {
   abbreviateNames,
+  type ClusterFacts,
   confineTenantsCommand,
   disableRawExecCommand,
   type RawExecExposure,
@@ -29,7 +37,8 @@ function reachingNamespaces(state: StateReader): Reach[] {
     const allowed = new Set(
       pools.filter((pool) => allowsPool(namespace, 'all') || allowsPool(namespace, pool)),
     );
-    if (allowed.size === 0 || !allowsDriver(namespace, 'raw_exec')) return [];
+    const hasDriver = ConfineTenants ? grantsRawExec(namespace) : allowsDriver(namespace, 'raw_exec');
+    if (allowed.size === 0 || !hasDriver) return [];
     const names = nodes.filter(({ NodePool }) => allowed.has(NodePool)).map(({ Name }) => Name);
     return [{ namespace: namespace.Name, nodes: names }];
   });
@@ -121,6 +130,16 @@ export function rawExecExposures(state: StateReader, nowMs: number): RawExecExpo
       maySubmit(acl, reach.namespace) ? all.map(([name]) => name) : [],
     );
     return names.length > 0 ? [{ ...reach, submitters: [...new Set(names)] }] : [];
+  });
+}
+
+/** Lists the namespaces that allow raw_exec in confined jobs. */
+export function rawExecGrants(state: StateReader): NonNullable<ClusterFacts['rawExecGrants']> {
+  return [...state.list('namespaces')].filter(grantsRawExec).map((namespace) => {
+    const drivers = namespace.Capabilities?.EnabledTaskDrivers ?? [];
+    // An empty list would allow every other driver.
+    const others = drivers.map((name) => (name === 'raw_exec' ? 'exec' : name));
+    return { namespace: namespace.Name, withdrawal: enableDriversCommand(namespace, others) };
   });
 }
 

@@ -27,6 +27,8 @@ async function start(t: TestContext) {
   return { cluster, root, value, run, deployer: (await token('deploy')).SecretID };
 }
 
+const EnabledTaskDrivers = ['*', 'raw_exec'];
+
 const specOf = (Driver: string, User = '') => ({
   ID: 'app',
   TaskGroups: [{ Name: 'g', Tasks: [{ Name: 't', Driver, User, Config: { command: '/bin/true' } }] }],
@@ -43,7 +45,10 @@ test("an operator's submission of the same file ends the confinement of an exec 
 test("an operator's apply of an unchanged file keeps it confined after an account is revoked", async (t) => {
   const { cluster, root, value, run, deployer } = await start(t);
   const allow = (...AllowedUsers: string[]) =>
-    value(root, 'PUT /v1/namespace/default', { Name: 'default', Capabilities: { AllowedUsers } });
+    value(root, 'PUT /v1/namespace/default', {
+      Name: 'default',
+      Capabilities: { AllowedUsers, EnabledTaskDrivers },
+    });
   const Spec = specOf('raw_exec', 'app');
   await allow('app');
   await run(deployer, Spec);
@@ -68,8 +73,26 @@ test('an unconfined version that a deployer can revert to is reported until it i
   await run(deployer, specOf('exec'));
   assert.deepEqual(reported(), [['app']]);
   await value(root, 'DELETE /v1/job/app?purge=true');
+  await value(root, 'PUT /v1/namespace/default', { Name: 'default', Capabilities: { EnabledTaskDrivers } });
   await run(deployer, specOf('raw_exec'));
   assert.deepEqual(reported(), []);
+});
+
+test("a deployer needs raw_exec by name in its namespace, even on a node that can't confine it", async (t) => {
+  const { cluster, root, value, run, deployer } = await start(t);
+  const Drivers = { raw_exec: make(DriverInfo, { Detected: true, Healthy: true }) };
+  const node = mockNode({ Drivers, Status: 'down', Attributes: {} });
+  await cluster.server.context.writes.write('setup', (tx) => tx.put('nodes', node));
+  const enable = (EnabledTaskDrivers: string[]) =>
+    value(root, 'PUT /v1/namespace/default', { Name: 'default', Capabilities: { EnabledTaskDrivers } });
+  for (const drivers of [[], ['*'], ['raw*']]) {
+    await enable(drivers);
+    await assert.rejects(run(deployer, specOf('raw_exec')), /doesn't allow it in confined jobs/);
+    assert.deepEqual(rawExecExposures(cluster.state, 0), []);
+  }
+  await enable(EnabledTaskDrivers);
+  await run(deployer, specOf('raw_exec'));
+  assert.equal(rawExecExposures(cluster.state, 0).length, 1);
 });
 
 test("a queued release is confined by what it changes in its turn, and a rollback restores the operator's", async (t) => {

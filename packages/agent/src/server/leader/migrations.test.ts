@@ -8,6 +8,9 @@ import {
   CatalogNode,
   CatalogService,
   make,
+  Namespace,
+  Namespace_UpsertNamespaces,
+  NamespaceCapabilities,
   Operation_List,
   Operator_SnapshotRestore,
   TaskBackup,
@@ -42,7 +45,7 @@ import {
   TestCluster,
   TestState,
 } from '#testing';
-import { finishMigrations } from './migrations.ts';
+import { finishMigrations, migrateState } from './migrations.ts';
 
 const runId = 'shop/run-1767225600-3f2a';
 const dispatchedId = 'shop/dispatch-a/run-1767225600-3f2a';
@@ -197,6 +200,37 @@ test('a job that was stored with the commands of its recipes is unchanged by its
   for (const submitted of [jobWith(), stored])
     assert.deepEqual(tasksOf(canonicalizeJob(submitted))[0]?.Backup, tasksOf(migrated)[0]?.Backup);
   assert.doesNotMatch(JSON.stringify(migrated), /pg_dumpall/);
+});
+
+test('only a namespace with confined raw_exec jobs gets the grant, and only once', async (t) => {
+  const TaskGroups = [mockTaskGroup({ Tasks: [mockTask({ Driver: 'raw_exec' })] })];
+  const lists = { open: null, listed: ['docker', 'raw*'], denied: ['docker'], operators: null };
+  const engine = await engineWith(new MemoryEngine(), (tx) => {
+    initializeState(tx);
+    for (const [Name, EnabledTaskDrivers] of Object.entries(lists)) {
+      const Capabilities = make(NamespaceCapabilities, { EnabledTaskDrivers });
+      tx.put('namespaces', make(Namespace, { Name, Capabilities }));
+      const job = mockBatchJob({
+        Namespace: Name,
+        TaskGroups,
+        ConfinedAs: Name === 'operators' ? 0 : 70_000,
+      });
+      tx.put('jobs', job);
+      tx.put('jobVersions', jobVersionOf(job));
+    }
+  });
+  const cluster = await startOn(t, engine);
+  const enabled = (name: string) => cluster.state.namespace(name)?.Capabilities?.EnabledTaskDrivers ?? null;
+  assert.deepEqual(Object.keys(lists).map(enabled), [
+    ['*', 'raw_exec'],
+    ['docker', 'raw*', 'raw_exec'],
+    ['docker'],
+    null,
+  ]);
+
+  await cluster.call(Namespace_UpsertNamespaces, { Namespaces: [make(Namespace, { Name: 'open' })] });
+  await migrateState(cluster.server.context);
+  assert.equal(enabled('open'), null);
 });
 
 test('a restored snapshot is migrated before any reader sees it', async (t) => {

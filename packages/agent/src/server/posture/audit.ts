@@ -7,7 +7,7 @@ import { ingressHostProblem } from '#ingress';
 import { confinesNetwork, usesNodeAccess } from '#model';
 import { type ClusterFacts, postureReport } from '#posture';
 import { ingressSettingsRow, type StateReader } from '#state';
-import { rawExecExposures } from '../acl/raw-exec.ts';
+import { rawExecExposures, rawExecGrants } from '../acl/raw-exec.ts';
 import { callNode } from '../cluster/to-node.ts';
 import { recentLeftovers } from '../core/dependents.ts';
 import { unfinishedCaRotation, unfinishedLockouts } from '../keyring/unfinished-lockouts.ts';
@@ -80,7 +80,14 @@ function tenantFacts(
   state: StateReader,
 ): Pick<
   ClusterFacts,
-  'catalog' | 'identityVaults' | 'rawExecExposures' | 'unconfinedJobs' | 'openNetworkJobs' | 'leftovers'
+  | 'catalog'
+  | 'confinesTenants'
+  | 'identityVaults'
+  | 'rawExecExposures'
+  | 'rawExecGrants'
+  | 'unconfinedJobs'
+  | 'openNetworkJobs'
+  | 'leftovers'
 > {
   const identityVaults = vaults.all
     .filter(({ auth }) => auth.kind === 'identity')
@@ -88,14 +95,17 @@ function tenantFacts(
   // Without ACLs there are no tenants, and another check reports that.
   if (!authorizer.enabled) return { identityVaults };
   const nowMs = clock.nowMs();
+  const confinesTenants = state.schedulerConfig().ConfineTenants === true;
   const catalog = options.catalog ? catalogFacts(state, catalogTokenResolver, nowMs) : undefined;
   return {
     identityVaults,
     catalog,
     rawExecExposures: rawExecExposures(state, nowMs),
+    rawExecGrants: rawExecGrants(state),
     openNetworkJobs: openNetworkJobs(state),
     leftovers: recentLeftovers(state),
-    ...(!state.schedulerConfig().ConfineTenants && {
+    confinesTenants,
+    ...(!confinesTenants && {
       unconfinedJobs: [...state.jobs()]
         .filter((job) => job.ParentID === '' && !job.Stop && usesNodeAccess(job))
         .map(({ Namespace, ID }) => `${Namespace}/${ID}`),

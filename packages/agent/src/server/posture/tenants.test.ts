@@ -16,9 +16,10 @@ test('raw_exec is reported for exactly the namespaces in which a tenant can reac
   const { cluster, root, value, token } = await aclCluster(t);
   const { context } = cluster.server;
   const Drivers = { raw_exec: make(DriverInfo, { Detected: true, Healthy: true }) };
-  await context.writes.write('setup', (tx) =>
-    tx.put('nodes', mockNode({ Name: 'n1', NodePool: 'default', Drivers })),
-  );
+  await context.writes.write('setup', (tx) => {
+    tx.put('schedulerConfig', { ...tx.schedulerConfig(), ConfineTenants: false });
+    tx.put('nodes', mockNode({ Name: 'n1', NodePool: 'default', Drivers }));
+  });
   const namespaces = {
     open: {},
     disabled: { Capabilities: { DisabledTaskDrivers: ['raw_exec'] } },

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// The migrations in the order in which they run, and the schema version.
+// The migrations in the order in which they run.
 
-import type { StateReader } from '../reader.ts';
-import { currentSchemaVersion, firstSchemaVersion, schemaKey } from '../tables/schema.ts';
+import { currentSchemaVersion } from '../tables/schema.ts';
 import type { Tx } from '../tx.ts';
 import { backupHistory } from './backup-history.ts';
 import { composeDefaults, projectRecords, startTimes } from './compose-projects.ts';
-import type { Migration } from './migration.ts';
+import { type Migration, schemaVersion } from './migration.ts';
 import { oneOffJobs } from './one-off-jobs.ts';
+import { rawExecGrants } from './raw-exec-grants.ts';
 import { recipeNames } from './recipe-names.ts';
 import { serviceNameClaims } from './service-name-claims.ts';
 import { streamedMoves } from './streamed-moves.ts';
@@ -25,11 +25,8 @@ export const migrations: readonly Migration[] = [
   startTimes,
   projectRecords,
   recipeNames,
+  rawExecGrants,
 ];
-
-/** Returns the schema version of a state. */
-export const schemaVersion = (state: StateReader): number =>
-  state.get('schema', schemaKey)?.Version ?? firstSchemaVersion;
 
 /** Runs all migrations in one transaction, on a state that is about to be restored. */
 export function migrate(tx: Tx): void {

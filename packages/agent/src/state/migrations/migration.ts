@@ -6,7 +6,12 @@ import type { StateReader } from '../reader.ts';
 import { definitionOf } from '../tables/definitions.ts';
 import { jobVersionKey } from '../tables/keys.ts';
 import { jobVersionOf, type TableName, type TableRows } from '../tables/rows.ts';
+import { firstSchemaVersion, schemaKey } from '../tables/schema.ts';
 import type { Tx } from '../tx.ts';
+
+/** Returns the schema version of a state. */
+export const schemaVersion = (state: StateReader): number =>
+  state.get('schema', schemaKey)?.Version ?? firstSchemaVersion;
 
 /** One write of a migration. It changes a few rows, leaves the state valid, and does nothing if it is repeated. */
 export type MigrationWrite = (tx: Tx) => void;

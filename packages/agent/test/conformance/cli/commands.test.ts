@@ -245,6 +245,7 @@ const ours: Readonly<Record<string, string>> = {
   'namespace delete -cascade': 'also removes what depends on it',
   'acl token delete -user': 'off-boards a person',
   'acl token delete -full-access': 'off-boards a person of whom there is no record',
+  'namespace apply -enabled-task-drivers': 'allows raw_exec in confined jobs without a file',
   'namespace apply -allowed-users': 'lists the accounts that confined tasks may use',
   'operator scheduler set-config -confine-tenants': 'confines the jobs of tenants',
   'operator scheduler set-config -confine-network': 'keeps confined tasks out of other namespaces',

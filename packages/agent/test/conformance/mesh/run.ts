@@ -119,6 +119,8 @@ test('real peers in the service mesh', { skip: skipWithoutMachines(), timeout: 9
       / [1-9]\d* denied/.test((await tenant.serai('mesh', 'explain', source, destination)).stdout),
     );
   await server.ok(['up', ...server.place()]);
+  for (const name of ['default', 'green'])
+    await server.ok(['namespace', 'apply', '-enabled-task-drivers=*,raw_exec', name]);
   const tenant = await meshTenant(server, 'default');
   const spiffe = await spiffeGroup(join(server.home, 'spiffe'));
   // The original may be in a directory that a confined task can't enter.

@@ -130,7 +130,7 @@ export class LifeCycleStage {
     await this.up();
     await Promise.all(
       ['prod', 'dev'].map(async (namespace) => {
-        await this.serai(`namespace apply ${namespace}`);
+        await this.serai(`namespace apply -enabled-task-drivers=*,raw_exec ${namespace}`);
         const input = `namespace "${namespace}" { capabilities = ["submit-job", "read-job", "list-jobs"] }`;
         await this.serai(`acl policy apply ${namespace} -`, { input });
         const created = await this.serai(`acl token create -policy=${namespace}`);

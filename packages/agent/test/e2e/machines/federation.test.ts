@@ -21,8 +21,8 @@ const job = `job "hello" {
 }`;
 
 const configOf = ({ data }: MachineUser): string => join(data, 'serai.hcl');
-const gossipKeyOf = (server: MachineUser): string =>
-  /encrypt += "(.+)"/.exec(readFileSync(configOf(server), 'utf8'))?.[1] ?? '';
+const gossipKeyOf = ({ data }: MachineUser): string =>
+  JSON.parse(readFileSync(join(data, 'server/serf.keyring'), 'utf8'))[0];
 
 test('two clusters are federated, run jobs for each other, and keep a common root CA', {
   skip: skipWithoutMachines(),
@@ -46,12 +46,13 @@ test('two clusters are federated, run jobs for each other, and keep a common roo
   const replication = await createToken('-type=management');
   const admin = await createToken('-type=management');
   const keyring = ['operator', 'gossip', 'keyring'];
+  const oldKey = gossipKeyOf(west);
   await west.ok([...keyring, 'install', gossipKeyOf(east)]);
   await west.ok([...keyring, 'use', gossipKeyOf(east)]);
-  await west.ok([...keyring, 'remove', gossipKeyOf(west)]);
+  await west.ok([...keyring, 'remove', oldKey]);
   await west.ok(['server', 'join', east.address]);
   const config = readFileSync(configOf(west), 'utf8')
-    .replace(/encrypt += ".+"/, 'authoritative_region = "east"')
+    .replace(/^server \{/m, 'server {\nauthoritative_region = "east"')
     .replace(/^acl \{/m, `acl {\nreplication_token = "${replication}"`);
   writeFileSync(configOf(west), config);
   await west.ok(['down']);
@@ -67,10 +68,14 @@ test('two clusters are federated, run jobs for each other, and keep a common roo
 
   writeFileSync(inHome('deploy.hcl'), 'namespace "default" { policy = "write" }');
   await east.ok(['acl', 'policy', 'apply', 'deploy', inHome('deploy.hcl')]);
+  await east.ok(['namespace', 'apply', '-enabled-task-drivers=*,raw_exec', 'default']);
   const deployer = { NOMAD_TOKEN: await createToken('-policy=deploy') };
   await holds(
     'the token is replicated',
     async () => (await west.serai(['job', 'status'], deployer)).code === 0,
+  );
+  await holds('the grant is replicated', async () =>
+    /raw_exec/.test(await west.ok(['namespace', 'inspect', 'default'])),
   );
   writeFileSync(inHome('hello.hcl'), job);
   const run = await east.serai(['job', 'run', inHome('hello.hcl')], deployer);

@@ -104,6 +104,7 @@ async function startCluster(t: TestContext) {
     meshTenant(near, 'blue'),
     far.ok(['join', ...far.place(), `${token}@${near.address}`]),
   ]);
+  await near.ok(['namespace', 'apply', '-enabled-task-drivers=*,raw_exec', 'red']);
   const serve = async (tenant: typeof red, page: string, port: number): Promise<string> => {
     const file = join(near.home, `${page}-db.hcl`);
     const group = clusterGroup('db', {

@@ -123,7 +123,7 @@ async function invitations({ server, client, red, blue }: Cluster): Promise<void
     const { name } = tenant;
     const file = join(server.home, `${name}.hcl`);
     writeFileSync(file, `namespace "${name}" { capabilities = ["submit-job", "read-job", "list-jobs"] }`);
-    await server.ok(['namespace', 'apply', name]);
+    await server.ok(['namespace', 'apply', '-enabled-task-drivers=*,raw_exec', name]);
     await server.ok(['acl', 'policy', 'apply', name, file]);
     const line = (await server.ok(['context', 'invite', `-policy=${name}`, name]))
       .trim()

@@ -570,7 +570,7 @@ test("a tenant who uses the name of another namespace's source does not change i
   const namespace = make(ApplyObject, {
     Kind: 'namespace',
     Path: 'a.namespace.hcl',
-    Spec: { Name: 'tenant' },
+    Spec: { Name: 'tenant', Capabilities: { EnabledTaskDrivers: ['raw_exec'] } },
   });
   const own = job('own', { Namespace: 'tenant' });
   await apply(root, [namespace, job('web'), own]);

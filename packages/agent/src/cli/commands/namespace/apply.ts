@@ -26,6 +26,10 @@ or a name. With a name, only the fields given as flags are changed.`,
       kind: 'text',
       help: 'Comma-separated host accounts that confined raw_exec tasks may run as. Not valid with a file.',
     },
+    'enabled-task-drivers': {
+      kind: 'text',
+      help: "Comma-separated task drivers that jobs may use. Confined jobs need raw_exec by name, as in '*,raw_exec'. Not valid with a file.",
+    },
     json: { kind: 'bool', help: "Parse the file as JSON in the HTTP API's format." },
   },
   usesApi: true,
@@ -51,7 +55,7 @@ async function fromFile(
   flags: FlagsOf<typeof command>,
   path: string,
 ): Promise<Namespace> {
-  for (const name of ['description', 'quota', 'allowed-users'] as const) {
+  for (const name of ['description', 'quota', 'allowed-users', 'enabled-task-drivers'] as const) {
     if (flags.has(name)) throw new UsageError(`-${name} cannot be used with a file: set it in the file`);
   }
   const source = await readDocument(context, path, 'namespace file');
@@ -66,7 +70,7 @@ const namePattern = /^[a-zA-Z0-9-]{1,128}$/;
 
 async function fromFlags(
   api: Api,
-  flags: Flags<'json' | 'description' | 'quota' | 'allowed-users'>,
+  flags: Flags<'json' | 'description' | 'quota' | 'allowed-users' | 'enabled-task-drivers'>,
   name: string,
 ): Promise<Namespace> {
   if (!namePattern.test(name)) {
@@ -76,12 +80,18 @@ async function fromFlags(
   if (flags.bool('json')) throw new UsageError(`-json requires a file, but there is none named ${name}`);
   const known = await unlessStatus([404], api.client.value(routes.namespaces.get, { params: { name } }));
   const namespace = known ?? make(Namespace, { Name: name });
-  const AllowedUsers = flags.textOr('allowed-users', '').match(/[^,\s]+/g) ?? [];
+  const names = (flag: 'allowed-users' | 'enabled-task-drivers'): string[] =>
+    flags.text(flag).match(/[^,\s]+/g) ?? [];
+  const changed = {
+    ...(flags.has('allowed-users') && { AllowedUsers: names('allowed-users') }),
+    ...(flags.has('enabled-task-drivers') && { EnabledTaskDrivers: names('enabled-task-drivers') }),
+  };
   return {
     ...namespace,
-    Capabilities: flags.has('allowed-users')
-      ? make(NamespaceCapabilities, { ...namespace.Capabilities, AllowedUsers })
-      : namespace.Capabilities,
+    Capabilities:
+      Object.keys(changed).length > 0
+        ? make(NamespaceCapabilities, { ...namespace.Capabilities, ...changed })
+        : namespace.Capabilities,
     Description: flags.textOr('description', namespace.Description),
     Quota: flags.textOr('quota', namespace.Quota),
   };

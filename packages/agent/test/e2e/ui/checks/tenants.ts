@@ -70,7 +70,11 @@ async function releaseIn(stage: UiFixture, namespace: string): Promise<string | 
 export async function setUpTenants(stage: UiFixture): Promise<string> {
   const { admin } = stage;
   if ((await request(stage, 'acl/policy/prod')).ok) return await newProdToken(stage);
-  await put(api(stage, 'namespace/prod'), { Name: 'prod' }, admin);
+  await put(
+    api(stage, 'namespace/prod'),
+    { Name: 'prod', Capabilities: { EnabledTaskDrivers: ['*', 'raw_exec'] } },
+    admin,
+  );
   const VariableFlags = { release: 'two', zones: '["a", "b"]' };
   const Variables = 'release = "overridden"';
   const Job = await put<object>(

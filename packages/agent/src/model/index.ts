@@ -157,6 +157,8 @@ export {
   singleWriterMode,
   volumeWriterErrors,
   volumeWriterWarnings,
+  solelyWrittenVolume,
+  succeedsSoleWriter,
   writerOf,
 } from './release/volume-writers.ts';
 export * from './release-record.ts';

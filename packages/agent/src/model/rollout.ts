@@ -7,6 +7,7 @@ import { isComposeJob } from './healthcheck.ts';
 import { hasImageVolume } from './release/created-volumes.ts';
 import { handsOver, handsOverVolumes } from './release/handover.ts';
 import { runsOnce } from './release/release.ts';
+import { solelyWrittenVolume } from './release/volume-writers.ts';
 
 /** Name of the node attribute that changes with each boot of its machine. */
 export const bootIdAttribute = 'unique.serai.boot_id';
@@ -34,9 +35,10 @@ export const migrateSurge = (group: TaskGroup | undefined): number =>
 export const drainsLikeUpdate = (job: Job | null, group: TaskGroup | undefined): boolean =>
   isComposeJob(job) && migrateSurge(group) === 0 && updateSurge(group) > 0 && !handsOverVolumes(group);
 
-/** A group that runs once has nothing to keep serving, and an image's volume has only one writer. */
+/** A group that runs once has nothing to keep serving, and some volumes have only one writer. */
 function usableSurge(group: TaskGroup | undefined, surge = 0): number {
-  return surge > 0 && group && !runsOnce(group) && !hasImageVolume(group) ? surge : 0;
+  if (surge <= 0 || !group || runsOnce(group)) return 0;
+  return hasImageVolume(group) || solelyWrittenVolume(group) ? 0 : surge;
 }
 
 /** Whether a task group has a template with `change_mode = "rolling_restart"`. */

@@ -10,7 +10,7 @@ import {
   isClientTerminal,
   isServerTerminal,
   keepsDisk,
-  sharesVolumesWith,
+  sharesVolumesWith, succeedsSoleWriter,
   writerOf,
 } from '#model';
 import type { LocalAllocs } from '../alloc-runner/alloc-hook.ts';
@@ -258,7 +258,7 @@ export class Allocs implements LocalAllocs {
     return this.runners()
       .filter(({ isOver, alloc: other }) => !isOver && other.CreateIndex < alloc.CreateIndex)
       .filter(({ alloc: other }) => !sharesVolumesWith(alloc, other))
-      .filter(({ alloc: other }) => conflictingVolume(writer, writerOf(other)) !== undefined)
+      .filter(({ alloc: other }) => conflictingVolume(writer, writerOf(other)) !== undefined || succeedsSoleWriter(alloc, other))
       .map(({ id }) => id);
   }
 

@@ -7,7 +7,7 @@ import { usesClusterNetwork } from '../cluster-network.ts';
 import { isNomadNode } from '../node-class.ts';
 import { hasImageVolume } from './created-volumes.ts';
 import { runsOnce } from './release.ts';
-import { multiWriterMode } from './volume-writers.ts';
+import { multiWriterMode, solelyWrittenVolume } from './volume-writers.ts';
 
 /** The values of `handover` in an `update` block. */
 export const handoverModes = { ports: 'ports', withVolumes: 'ports_and_volumes' } as const;
@@ -24,7 +24,7 @@ export const handsOverVolumes = (group: TaskGroup | undefined): boolean =>
 /** Whether a group's new allocations start beside the old ones on their nodes. An image's volume may be a database's. */
 export function handsOver(group: TaskGroup | undefined): boolean {
   if (!group?.Update?.Handover || runsOnce(group)) return false;
-  return handsOverVolumes(group) || !hasImageVolume(group);
+  return handsOverVolumes(group) || !(hasImageVolume(group) || solelyWrittenVolume(group));
 }
 
 /** Whether two allocations are the same replica of the same job. The name alone is ambiguous, since IDs may contain dots. */

@@ -12,7 +12,7 @@ import {
   type WrittenVolume,
   writtenVolumes,
 } from '@serai/api';
-import { allocIndex, findTaskGroup } from '../alloc.ts';
+import { allocIndex, findTaskGroup, isServerTerminal } from '../alloc.ts';
 import { isComposeJob } from '../healthcheck.ts';
 import { tasksOf } from '../job-parts.ts';
 import { groupLabel } from '../job-terms.ts';
@@ -48,6 +48,17 @@ export function conflictingVolume(a: Writer, b: Writer): string | undefined {
   return undefined;
 }
 
+/** Returns a volume without an access mode that a group's only instance writes to. No replacement starts beside it. */
+export const solelyWrittenVolume = (group: TaskGroup): WrittenVolume | undefined =>
+  group.Count === 1 ? writtenVolumes(group).find(({ mode }) => mode === '') : undefined;
+
+/** Whether an allocation must wait for the exit of a stopping one with its name, even if that is of a purged job. */
+export function succeedsSoleWriter(next: Allocation, old: Allocation): boolean {
+  if (next.Name !== old.Name || next.Namespace !== old.Namespace || !isServerTerminal(old)) return false;
+  const { group } = writerOf(next);
+  return group !== undefined && solelyWrittenVolume(group) !== undefined;
+}
+
 /** Returns why several allocations of a group run at once, or undefined if they don't. */
 function concurrencyReason(group: TaskGroup, { perAlloc }: WrittenVolume): string | undefined {
   if (group.Count > 1 && !perAlloc) return `count = ${group.Count}`;
@@ -59,7 +70,7 @@ function concurrencyReason(group: TaskGroup, { perAlloc }: WrittenVolume): strin
  * scheduler, because each node may have one of that name.
  */
 export function volumeWriterErrors(job: Job): string[] {
-  const errors: string[] = [];
+  const errors = job.Type === 'service' ? (job.TaskGroups ?? []).flatMap((group) => canaryErrors(job, group)) : [];
   const first = new Map<string, { readonly group: TaskGroup; readonly mode: string }>();
   for (const mount of tasksOf(job).flatMap(dockerMountsOf)) {
     const isKnown = isNamedVolume(mount) && !mountAccessMode(mount).includes('${');
@@ -87,8 +98,18 @@ export function volumeWriterErrors(job: Job): string[] {
   return errors;
 }
 
+/** Such a group is updated without its canary, which must not skip a promotion that is left to a person. */
+function canaryErrors(job: Job, group: TaskGroup): string[] {
+  const volume = group.Update?.Canary && !group.Update.AutoPromote && solelyWrittenVolume(group);
+  if (!volume) return [];
+  return [
+    `${groupLabel(job, group.Name)} has one instance, and its canary would write to volume ${JSON.stringify(volume.name)} beside it: remove canary, make the volume read-only, or set access_mode = "${multiWriterMode}" if that is safe`,
+  ];
+}
+
 /** Warns about each volume without an access mode that several allocations of a service job's group may write to. */
 export function volumeWriterWarnings(job: Job, group: TaskGroup): string[] {
+  if (solelyWrittenVolume(group)) return [];
   return unguardedVolumes(job, group).flatMap((volume) => {
     const many = concurrencyReason(group, volume);
     if (!many) return [];

@@ -4,7 +4,7 @@
 import { type Job, type TaskGroup, type VolumeRequest, writtenVolumes } from '@serai/api';
 import { usesClusterNetwork } from '../cluster-network.ts';
 import { handoverModes } from '../release/handover.ts';
-import { singleWriterMode } from '../release/volume-writers.ts';
+import { multiWriterMode, singleWriterMode, solelyWrittenVolume } from '../release/volume-writers.ts';
 import { groupSurge, hasRollingTemplate } from '../rollout.ts';
 import { type ErrorList, quote } from './error-list.ts';
 
@@ -15,8 +15,9 @@ export function validateSurge(errors: ErrorList, group: TaskGroup, job: Job): vo
     'change_mode "rolling_restart" requires a service or system job; use "restart"',
   );
   errors.addIf((group.Update?.Surge ?? 0) < 0 || (group.Migrate?.Surge ?? 0) < 0, 'surge cannot be negative');
+  // The settings must also hold once a single instance is scaled up.
   if (group.Update?.Handover) validateHandover(errors, group, job);
-  else if (groupSurge(group) > 0) validateOverlap(errors, group, job);
+  else if (groupSurge({ ...group, Count: 2 }) > 0) validateOverlap(errors, group, job);
 }
 
 function validateHandover(errors: ErrorList, group: TaskGroup, job: Job): void {
@@ -74,6 +75,13 @@ function isExclusive({ Type, AccessMode, PerAlloc, Sticky, ReadOnly, Create }: V
  * run during updates or drains.
  */
 export function surgeWarnings(group: TaskGroup, job: Job): string[] {
+  const { Update, Migrate } = group;
+  const startsFirst = Update?.Canary || Update?.Surge || Migrate?.Surge || Update?.Handover === handoverModes.ports;
+  const sole = job.Type === 'service' && startsFirst && solelyWrittenVolume(group);
+  if (sole)
+    return [
+      `its only instance writes to volume ${quote(sole.name)}, so it stops before its replacement starts, despite canary, surge or handover. Set access_mode = "${multiWriterMode}" if two writers are safe`,
+    ];
   if (groupSurge(group) <= 0 || group.Update?.Handover) return [];
   const warnings: string[] = [];
   for (const [name, block] of [

@@ -12,6 +12,7 @@ import {
   neededDuringDrain,
   replicatedVolume,
   ServingCount,
+  solelyWrittenVolume,
   tasksUpdated,
   writerOf,
 } from '#model';
@@ -100,7 +101,7 @@ function updateInPlace(context: GroupContext, sets: GroupAllocs): Updated {
 /** Places the missing canaries. Returns the number that the group wants, or 0 if none are missing. */
 function placeCanaries(context: GroupContext, sets: Updated, names: AllocNames): number {
   const { job, group, collected, counts, state } = context;
-  const wanted = hasUpdateStrategy(group) ? (group.Update?.Canary ?? 0) : 0;
+  const wanted = hasUpdateStrategy(group) && !solelyWrittenVolume(group) ? (group.Update?.Canary ?? 0) : 0;
   if (wanted === 0) return 0;
 
   const mine = collected.progress.current?.ID;

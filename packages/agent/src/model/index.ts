@@ -68,7 +68,7 @@ export * from './drivers/qemu-args.ts';
 export { privilegedSetting, records } from './drivers/request-values.ts';
 export { isSystemPath, isTimeZonePath } from './drivers/system-paths.ts';
 export * from './drivers/task-users.ts';
-export { keepsDisk } from './ephemeral-disk.ts';
+export { diskSetAsideReason, isDiskSetAside, keepsDisk } from './ephemeral-disk.ts';
 export * from './equality.ts';
 export * from './healthcheck.ts';
 export { ignoresIdentityTtl } from './identity-ttl.ts';

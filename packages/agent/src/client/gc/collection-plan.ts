@@ -2,7 +2,7 @@
 // Decides which finished allocations to garbage collect. Pure.
 
 import type { Allocation } from '@serai/api';
-import { findTaskGroup, isServerTerminal } from '#model';
+import { findTaskGroup, isDiskSetAside, isServerTerminal, keepsDisk } from '#model';
 
 /** Time in milliseconds that a replacement has to claim a finished allocation's ephemeral disk, once it is due. */
 const diskHandoverMs = 5 * 60_000;
@@ -14,10 +14,12 @@ const maxDiskHoldDelayMs = 60 * 60_000;
  * replacement may inherit its ephemeral disk. A client is not told about replacements on other nodes.
  */
 export function diskHoldMs(alloc: Allocation, hasFailed: boolean): number {
+  // The servers decide when such a disk goes.
+  if (isDiskSetAside(alloc)) return Number.POSITIVE_INFINITY;
   const group = findTaskGroup(alloc.Job, alloc.TaskGroup);
-  if (!group?.EphemeralDisk?.Sticky && !group?.EphemeralDisk?.Migrate) return 0;
+  if (!keepsDisk(group)) return 0;
   if (!hasFailed) return isServerTerminal(alloc) ? diskHandoverMs : 0;
-  const policy = group.ReschedulePolicy;
+  const policy = group?.ReschedulePolicy;
   const delayMs = policy?.Unlimited || policy?.Attempts ? Math.max(policy.Delay, policy.MaxDelay) / 1e6 : 0;
   return diskHandoverMs + Math.min(delayMs, maxDiskHoldDelayMs);
 }

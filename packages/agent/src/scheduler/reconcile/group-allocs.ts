@@ -7,6 +7,8 @@ import type { Allocation, DeploymentState, Job, TaskGroup } from '@serai/api';
 import {
   allocIndex,
   clientStatus,
+  diskSetAsideReason,
+  keepsDisk,
   findTaskGroup,
   groupSurge,
   handsOver,
@@ -261,6 +263,10 @@ function withoutExcess(context: GroupContext, sets: GroupAllocs, names: AllocNam
   const { untainted, migrate, canaries, surge } = sets;
   // No serving instance makes room for an absent one whose index is beyond the count.
   const absent = sets.absent.filter(({ Name }) => allocIndex(Name) < group.Count);
+  const promoted = [
+    ...(isCanarying(context) ? [] : canaries),
+    ...promotedBefore(untainted, collected.progress.previous),
+  ];
   const stopped = stopExcess({
     count: group.Count - absent.length - (surge?.covered(sets.rescheduleNow) ?? 0),
     firstRemovedIndex: surge && group.Count,
@@ -268,16 +274,15 @@ function withoutExcess(context: GroupContext, sets: GroupAllocs, names: AllocNam
     group: group.Name,
     untainted: isCanarying(context) ? without(untainted, canaries) : untainted,
     migrate,
-    canaries: [
-      ...(isCanarying(context) ? [] : canaries),
-      ...promotedBefore(untainted, collected.progress.previous),
-    ],
+    canaries: promoted,
     names,
   });
   // An old allocation that waits for a surge replacement goes with it.
   const released = surge?.release(stopped) ?? [];
+  const leavesDisk = ({ ID, Name }: Allocation): boolean =>
+    keepsDisk(group) && promoted.some((canary) => canary.Name === Name && canary.ID !== ID);
   for (const alloc of [...stopped, ...released])
-    stopInGroup(context, { alloc, description: stopReason.notNeeded });
+    stopInGroup(context, { alloc, description: leavesDisk(alloc) ? diskSetAsideReason : stopReason.notNeeded });
   counts.ignore -= released.length;
   return dropped(sets, stopped);
 }

@@ -10,6 +10,8 @@ import {
   hasFinished,
   hasStoppingPredecessor,
   isClientTerminal,
+  isDiskSetAside,
+  keepsDisk,
   isOfSameRun,
   isParameterized,
   isProjectJob,
@@ -295,7 +297,7 @@ function isAllocCollectable(state: StateReader, alloc: AllocOutline, cutoff: num
   if (lost && isProjectJob(job) && state.node(lost.NodeID)?.Status === 'down' && mayStillRun(state, lost))
     return false;
   if (job.Stop) return true;
-  if (isDiskAwaited(state, alloc, job)) return false;
+  if (isDiskAwaited(state, alloc, job) || hasLatestSetAsideDisk(state, alloc, job)) return false;
   // Its replacement finds the instance to wait for through it.
   if (hasStoppingPredecessor(alloc, (id) => state.allocOutlines.get(id))) return false;
   if (lost && awaitsItsNode(state, lost)) return false;
@@ -348,10 +350,16 @@ function holdsVolumeClaim(state: StateReader, alloc: AllocOutline, job: Job): bo
 /** Whether an allocation's replacement may still be copying its ephemeral disk, which its client deletes with it. */
 function isDiskAwaited(state: StateReader, alloc: AllocOutline, job: Job): boolean {
   if (alloc.NextAllocation === '') return false;
-  const disk = findTaskGroup(job, alloc.TaskGroup)?.EphemeralDisk;
-  return (
-    Boolean(disk?.Sticky || disk?.Migrate) && state.alloc(alloc.NextAllocation)?.ClientStatus === 'pending'
-  );
+  return keepsDisk(findTaskGroup(job, alloc.TaskGroup)) && state.alloc(alloc.NextAllocation)?.ClientStatus === 'pending';
+}
+
+/** Whether an allocation has the last disk that a canary has set aside for an instance which still exists. */
+function hasLatestSetAsideDisk(state: StateReader, alloc: AllocOutline, job: Job): boolean {
+  if (!keepsDisk(findTaskGroup(job, alloc.TaskGroup)) || !isDiskSetAside(state.alloc(alloc.ID))) return false;
+  const later = state
+    .allocsByJob(job.Namespace, job.ID)
+    .filter(({ Name, CreateIndex }) => Name === alloc.Name && CreateIndex > alloc.CreateIndex);
+  return later.length > 0 && !later.some(isDiskSetAside);
 }
 
 /** Whether an allocation of the current version failed and was not replaced. Collecting it would resolve its alert. */

@@ -181,7 +181,7 @@ function staggerWarnings({ Update: update }: TaskGroup, job: Job): string[] {
 function canaryDiskWarnings({ Update: update, EphemeralDisk: disk }: TaskGroup, job: Job): string[] {
   if (job.Type !== 'service' || !update?.Canary || !(disk?.Sticky || disk?.Migrate)) return [];
   return [
-    'a canary starts with an empty ephemeral_disk despite sticky or migrate, and the files of the allocation that it replaces are lost. Remove canary, or use a volume',
+    'a canary starts with an empty ephemeral_disk despite sticky or migrate, and the earlier files stay in the allocation that it replaces. To pass them on, remove canary, or use a volume',
   ];
 }
 

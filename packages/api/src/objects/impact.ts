@@ -18,6 +18,8 @@ export const ImpactAllocation = struct('ImpactAllocation', {
   Why: str,
   /** The number of failing instances of its group, if a drain waits for them before it stops this one. */
   WaitsForFailing: opt(int),
+  /** Whether a drain that is under way keeps it running until another node has capacity for it. */
+  WaitsForRoom: opt(bool),
   /** Whether it has a member of a replicated volume, which stays on its node. */
   Replicated: opt(bool),
   /** Whether it is a service's only instance, which a drain stops before its replacement starts. */

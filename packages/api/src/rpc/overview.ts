@@ -72,7 +72,7 @@ export const Overview_NodeMap = method('Overview.NodeMap', readsShared('node:rea
 
 /**
  * RPC that predicts which allocations and services a node drain, a stop or a restart would affect. Action is drain,
- * stop or restart, or drain-waits for only the allocations that failing instances hold up.
+ * stop or restart, or drain-waits for only the allocations that hold up a drain.
  * Set one of NodeID, JobID and AllocID.
  */
 export const Overview_Impact = method('Overview.Impact', readsShared('by_kind', 'list'), {

@@ -38,6 +38,16 @@ export function failingGroups(impact: Impact | undefined): string[] {
   return [...new Set(lines)];
 }
 
+/** Describes the groups that a drain keeps running until another node has capacity for them. */
+export function roomlessGroups(impact: Impact | undefined): string[] {
+  const lines = (impact?.Allocations ?? []).flatMap(({ Namespace, JobID, Group, Why, WaitsForRoom }) =>
+    WaitsForRoom
+      ? `job ${JobID} (${Namespace}), group ${Group}: no other node has room (${Why}). It runs here until one has, or until the deadline or -force`
+      : [],
+  );
+  return [...new Set(lines)];
+}
+
 /** Prints what happens to each allocation of a draining node until the drain has ended. */
 export class DrainMonitor {
   readonly #api: Api;
@@ -95,7 +105,8 @@ export class DrainMonitor {
     if (nowMs < this.#nextWaitCheckMs) return;
     this.#nextWaitCheckMs = nowMs + waitCheckMs;
     const query = { action: 'drain-waits', node: this.#options.nodeId } as const;
-    const waits = failingGroups(await drainImpact(this.#api, query, this.#context.signal));
+    const impact = await drainImpact(this.#api, query, this.#context.signal);
+    const waits = [...failingGroups(impact), ...roomlessGroups(impact)];
     for (const wait of waits) if (!this.#waits.includes(wait)) this.#timeline.line(`Waiting for ${wait}`);
     this.#waits = waits;
   }

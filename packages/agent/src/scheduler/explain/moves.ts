@@ -21,6 +21,8 @@ export interface MoveRequest {
   readonly allocs: readonly Allocation[];
   /** IDs of the nodes that accept no new allocations. */
   readonly leaving: ReadonlySet<string>;
+  /** Whether others may be preempted, if the scheduler's settings allow that. */
+  readonly preempts?: boolean;
 }
 
 /** Where one allocation would be placed in a simulated drain, or why it fits nowhere. */
@@ -35,7 +37,7 @@ export interface Move {
 /**
  * Simulates where allocations would be placed if they left their nodes. Each uses the capacity that earlier ones left.
  */
-export function* simulateMoves({ state, deps, allocs, leaving }: MoveRequest): SlicedWork<readonly Move[]> {
+export function* simulateMoves({ state, deps, allocs, leaving, preempts }: MoveRequest): SlicedWork<readonly Move[]> {
   const view = without(state, leaving);
   const fleet = newFleet();
   let placed: [row: number, alloc: Allocation][] = [];
@@ -49,7 +51,7 @@ export function* simulateMoves({ state, deps, allocs, leaving }: MoveRequest): S
       evalId: '',
       namespace,
       jobAllocs,
-      preempts: false,
+      ...(!preempts && { preempts: false }),
     });
     for (const [row, alloc] of placed) placer.proposal.place(row, alloc);
     for (const alloc of ofJob) placer.proposal.stop(alloc);

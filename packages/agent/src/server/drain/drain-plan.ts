@@ -3,6 +3,7 @@
 //
 //   service        as many at a time as the group's migrate block allows, counted over all nodes and with those
 //                  that are failing; with `surge`, each keeps running until its replacement is healthy
+//                  one that other nodes have no capacity for keeps running until the deadline
 //   Compose service   keeps running in the same way if its updates start first, for as long as it serves
 //   batch, sysbatch, groups that run once   left to end by themselves until the deadline
 //   system         when everything else is gone; IgnoreSystemJobs leaves these and sysbatch alone
@@ -32,8 +33,10 @@ import {
   spareReplicas,
   withDependencies,
 } from '#model';
+import type { CapacityReport } from '#scheduler';
 import type { StateReader } from '#state';
 import { stayingAllocs } from '../core/reboot-turn.ts';
+import { withoutRoom } from './room.ts';
 import { awaitsUpdate, inheritsSurge, isSurging, replacementsOf } from './start-first.ts';
 
 /** A node whose drain has finished. */
@@ -52,6 +55,8 @@ export interface DrainPlan {
   readonly complete: readonly DrainedNode[];
   /** The next deadline in Unix milliseconds, or undefined if only a commit can change anything. */
   readonly wakeAtMs: number | undefined;
+  /** Whether an allocation stays only because no other node has capacity for it. */
+  readonly waitsForRoom: boolean;
 }
 
 /** Decides which allocations to migrate off the given nodes now, and which drains are complete. */
@@ -76,6 +81,8 @@ class Planner {
   readonly #complete: DrainedNode[] = [];
   /** The allocations of services on draining nodes. */
   readonly #services: Allocation[] = [];
+  /** Those among them that serve, and are next to leave if they fit elsewhere. */
+  readonly #next: Allocation[] = [];
   #wakeAtMs = Number.POSITIVE_INFINITY;
 
   constructor(state: StateReader, nowMs: number) {
@@ -121,7 +128,13 @@ class Planner {
 
   finish(): DrainPlan {
     for (const allocs of Map.groupBy(this.#services, groupKey).values()) this.#moveWithinLimit(allocs);
+    const staying = withoutRoom(this.#state, this.#next, this.#services);
+    for (const id of staying.keys()) {
+      this.#migrate.delete(id);
+      this.#surge.delete(id);
+    }
     return {
+      waitsForRoom: staying.size > 0,
       migrate: [...this.#migrate.values()],
       surge: this.#surge,
       complete: this.#complete,
@@ -183,6 +196,7 @@ class Planner {
         continue;
       serving.remove(alloc);
       this.#move([alloc]);
+      this.#next.push(alloc);
       if (inheritsSurge(this.#state, alloc) || awaitsUpdate(this.#state, alloc, group))
         this.#surge.add(alloc.ID);
     }
@@ -269,6 +283,18 @@ export function drainObstacles(state: StateReader, onNode: readonly Allocation[]
   for (const alloc of onNode.filter(isSurging))
     if (replacementsOf(state, alloc).some(hasFailed)) obstacles.set(alloc.ID, 1);
   return obstacles;
+}
+
+/** Maps each allocation of a draining node that keeps running for lack of capacity elsewhere to what is lacking. */
+export function drainShortages(state: StateReader, onNode: readonly Allocation[]): Map<string, CapacityReport> {
+  const mayWait = (alloc: Allocation): boolean => {
+    const job = state.job(alloc.Namespace, alloc.JobID);
+    const group = findTaskGroup(job, alloc.TaskGroup);
+    if (job?.Type !== 'service' || !group || runsOnce(group) || replicatedVolume(group)) return false;
+    return isMovable(alloc) && migrateSurge(group) === 0 && !isDown(state, alloc, group);
+  };
+  const isDraining = onNode.some(({ NodeID }) => state.node(NodeID)?.DrainStrategy);
+  return withoutRoom(state, isDraining ? onNode.filter(mayWait) : [], onNode);
 }
 
 /** Returns the IDs of one group's allocations that a drain can't stop, each with the number of failing instances. */

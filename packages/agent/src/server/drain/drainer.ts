@@ -20,6 +20,8 @@ import { type DrainedNode, type DrainPlan, planDrains } from './drain-plan.ts';
 
 /** Delay after a failed drain write, in milliseconds. */
 const retryMs = 1_000;
+/** Shortest pause between two searches for capacity, which visit every node, in milliseconds. */
+const roomSearchMs = 1_000;
 
 /** Migrates allocations off draining nodes, reacting to commits and to drain deadlines. */
 export class Drainer {
@@ -55,8 +57,8 @@ export class Drainer {
         const isDraining = after !== undefined && after.DrainStrategy !== null;
         if (isDraining) this.#draining.add(change.key);
         else this.#draining.delete(change.key);
-        matters ||= isDraining;
-      } else if (['allocs', 'evals', 'jobs', 'serviceChecks'].includes(change.table)) matters = true;
+      }
+      if (['nodes', 'allocs', 'evals', 'jobs', 'serviceChecks'].includes(change.table)) matters = true;
     }
     if (matters) this.#scheduleRound();
   }
@@ -82,7 +84,10 @@ export class Drainer {
     const { store, clock, writes, log } = this.#context;
     const plan = planDrains(store.snapshot(), this.#draining, clock.nowMs());
     this.#wakeAt(plan.wakeAtMs);
-    if (plan.migrate.length === 0 && plan.complete.length === 0) return;
+    if (plan.migrate.length === 0 && plan.complete.length === 0) {
+      if (plan.waitsForRoom) await clock.sleep(roomSearchMs, signal);
+      return;
+    }
 
     const stamp = stampFor(this.#context);
     const nodeIds = [...this.#draining];

@@ -16,7 +16,7 @@ import { describeRoute, routesClosedBy } from '../../admission/ingress-previews.
 import type { AccessGuard } from '../../authz/guard.ts';
 import { type Args, type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { namespaceOf, queryMetaAt } from '../../core/query.ts';
-import { drainObstacles, hasReplica } from '../../drain/drain-plan.ts';
+import { drainObstacles, drainShortages, hasReplica } from '../../drain/drain-plan.ts';
 import { isInterruptedByDrain } from '../../drain/start-first.ts';
 import { activeIngressNodes } from '../../ingress/nodes.ts';
 import { serverIdOf } from '../../nodes/node-server.ts';
@@ -41,7 +41,7 @@ export function impactEndpoint(context: OverviewContext): Endpoint {
   return endpoint(Overview_Impact, async (args, { guard }) => {
     if (!guard.has('node:read') && !guard.has('read-job', '*')) guard.demand({ on: 'management' });
     const state = context.store.snapshot();
-    // The drain monitor polls for what holds a drain up, which needs no placement.
+    // The drain monitor polls for what holds a drain up.
     const onlyWaits = args.Action === 'drain-waits';
     const question = parseImpactQuery(state, onlyWaits ? { ...args, Action: 'drain' } : args, guard);
     const seen = guard.filterByCapability(question.allocs, 'read-job');
@@ -49,7 +49,7 @@ export function impactEndpoint(context: OverviewContext): Endpoint {
     const obstacles = drainObstacles(state, question.action === 'drain' ? seen : []);
     if (onlyWaits)
       return {
-        Impact: { Allocations: waitingOf(seen, obstacles), Services: [], Hidden },
+        Impact: { Allocations: waitingOf(state, seen, obstacles), Services: [], Hidden },
         ...queryMetaAt(state.index),
       };
     const showsNodes = guard.has('node:read');
@@ -158,12 +158,17 @@ function rowOf(alloc: Allocation, obstacles: ReadonlyMap<string, number>): Impac
 }
 
 function waitingOf(
+  state: StateSnapshot,
   allocs: readonly Allocation[],
   obstacles: ReadonlyMap<string, number>,
 ): ImpactAllocation[] {
-  return allocs
-    .filter(({ ID }) => obstacles.has(ID))
-    .map((alloc) => ({ ...rowOf(alloc, obstacles), Fate: 'waits', Why: 'other instances are failing' }));
+  const shortages = drainShortages(state, allocs);
+  return allocs.flatMap((alloc): ImpactAllocation[] => {
+    const row = { ...rowOf(alloc, obstacles), Fate: 'waits' };
+    const room = shortages.get(alloc.ID);
+    if (room) return [{ ...row, Why: explainPlacementFailure(room), WaitsForRoom: true }];
+    return obstacles.has(alloc.ID) ? [{ ...row, Why: 'other instances are failing' }] : [];
+  });
 }
 
 function allocationOf(

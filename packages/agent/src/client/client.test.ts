@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs';
 import { readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { make, VolumeRequest } from '@serai/api';
 import { AppError, nullLogger } from '#base';
 import { ClientHarness, FakeDriver, fakeAlloc, fakeTask, restartPolicy } from '#testing';
 import { volumePeriodMs } from '#volumes';
@@ -425,4 +426,27 @@ test('a host volume is advertised while its path exists', async (t) => {
   bench.host.missing.clear();
   await bench.pass(volumePeriodMs);
   await bench.until(() => offered().length === 1);
+});
+
+test("a volume's only writer starts after that of a purged job with its name has exited", async (t) => {
+  const bench = await ClientHarness.create(t);
+  const Volumes = { data: make(VolumeRequest, { Name: 'data', Type: 'host', Source: 'data' }) };
+  const writer = (task: string, CreateIndex: number) =>
+    fakeAlloc([fakeTask(task)], {
+      group: { Count: 1, Volumes, ShutdownDelay: 30 * second },
+      job: { CreateIndex },
+      alloc: { Name: 'db.db[0]', CreateIndex },
+    });
+  const old = writer('old', 1);
+  bench.server.put(old);
+  await bench.untilStatus(old.ID, 'running');
+  bench.server.stop(old.ID);
+  const next = writer('next', 100);
+  bench.server.put(next);
+  await bench.until(() => bench.client.allocationCount === 2);
+  await bench.pass(20_000);
+  assert.ok(!bench.tasks.has('next'));
+  await bench.pass(20_000);
+  await bench.untilStatus(next.ID, 'running');
+  assert.ok(bench.tasks.of('old').stopped);
 });

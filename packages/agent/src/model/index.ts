@@ -155,10 +155,10 @@ export {
   conflictingVolume,
   multiWriterMode,
   singleWriterMode,
-  volumeWriterErrors,
-  volumeWriterWarnings,
   solelyWrittenVolume,
   succeedsSoleWriter,
+  volumeWriterErrors,
+  volumeWriterWarnings,
   writerOf,
 } from './release/volume-writers.ts';
 export * from './release-record.ts';

@@ -56,6 +56,7 @@ export { clusterNetworkProblem } from './feasible/network.ts';
 export { targetReader } from './feasible/target.ts';
 export {
   awaitedDockerVolume,
+  lastWriter,
   volumeLocationRule,
   wantsVolumePerNode,
 } from './feasible/volume-location.ts';

@@ -10,7 +10,8 @@ import {
   isClientTerminal,
   isServerTerminal,
   keepsDisk,
-  sharesVolumesWith, succeedsSoleWriter,
+  sharesVolumesWith,
+  succeedsSoleWriter,
   writerOf,
 } from '#model';
 import type { LocalAllocs } from '../alloc-runner/alloc-hook.ts';
@@ -258,7 +259,10 @@ export class Allocs implements LocalAllocs {
     return this.runners()
       .filter(({ isOver, alloc: other }) => !isOver && other.CreateIndex < alloc.CreateIndex)
       .filter(({ alloc: other }) => !sharesVolumesWith(alloc, other))
-      .filter(({ alloc: other }) => conflictingVolume(writer, writerOf(other)) !== undefined || succeedsSoleWriter(alloc, other))
+      .filter(
+        ({ alloc: other }) =>
+          conflictingVolume(writer, writerOf(other)) !== undefined || succeedsSoleWriter(alloc, other),
+      )
       .map(({ id }) => id);
   }
 

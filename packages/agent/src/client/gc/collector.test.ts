@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { make, ReschedulePolicy } from '@serai/api';
 import { AppError, Notifier, nullLogger } from '#base';
+import { diskSetAsideReason } from '#model';
 import { ClientHarness, fakeAlloc, fakeTask } from '#testing';
 import { OrphanReaper } from '../allocs/orphans.ts';
 
@@ -127,4 +128,20 @@ test('on a full disk, a sticky disk is kept for the replacement, but not indefin
   await bench.untilStatus(next.ID, 'running');
   await remain(61_000, [next.ID]);
   assert.deepEqual(await readdir(join(bench.dir, 'alloc', next.ID, 'alloc/data')), ['db']);
+});
+
+test('on a full disk, the disk that a canary has set aside is kept', async (t) => {
+  const bench = await ClientHarness.create(t);
+  const group = { EphemeralDisk: { Sticky: true, SizeMB: 10, Migrate: false } };
+  const old = fakeAlloc([fakeTask('old')], { group, alloc: { DesiredDescription: diskSetAsideReason } });
+  bench.server.put(old);
+  await bench.untilStatus(old.ID, 'running');
+  bench.server.stop(old.ID);
+  await bench.untilStatus(old.ID, 'complete');
+  await bench.pass(360_000);
+  await endedAllocs(bench, ['plain']);
+  bench.host.disk = { ...bench.host.disk, inodesFree: 1 };
+  await bench.pass(61_000);
+  await bench.until(() => bench.client.allocationCount <= 1);
+  assert.deepEqual(await readdir(join(bench.dir, 'alloc')), [old.ID]);
 });

@@ -70,7 +70,8 @@ function concurrencyReason(group: TaskGroup, { perAlloc }: WrittenVolume): strin
  * scheduler, because each node may have one of that name.
  */
 export function volumeWriterErrors(job: Job): string[] {
-  const errors = job.Type === 'service' ? (job.TaskGroups ?? []).flatMap((group) => canaryErrors(job, group)) : [];
+  const errors =
+    job.Type === 'service' ? (job.TaskGroups ?? []).flatMap((group) => canaryErrors(job, group)) : [];
   const first = new Map<string, { readonly group: TaskGroup; readonly mode: string }>();
   for (const mount of tasksOf(job).flatMap(dockerMountsOf)) {
     const isKnown = isNamedVolume(mount) && !mountAccessMode(mount).includes('${');

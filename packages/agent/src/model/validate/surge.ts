@@ -76,7 +76,8 @@ function isExclusive({ Type, AccessMode, PerAlloc, Sticky, ReadOnly, Create }: V
  */
 export function surgeWarnings(group: TaskGroup, job: Job): string[] {
   const { Update, Migrate } = group;
-  const startsFirst = Update?.Canary || Update?.Surge || Migrate?.Surge || Update?.Handover === handoverModes.ports;
+  const startsFirst =
+    Update?.Canary || Update?.Surge || Migrate?.Surge || Update?.Handover === handoverModes.ports;
   const sole = job.Type === 'service' && startsFirst && solelyWrittenVolume(group);
   if (sole)
     return [

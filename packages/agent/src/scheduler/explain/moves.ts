@@ -37,7 +37,13 @@ export interface Move {
 /**
  * Simulates where allocations would be placed if they left their nodes. Each uses the capacity that earlier ones left.
  */
-export function* simulateMoves({ state, deps, allocs, leaving, preempts }: MoveRequest): SlicedWork<readonly Move[]> {
+export function* simulateMoves({
+  state,
+  deps,
+  allocs,
+  leaving,
+  preempts,
+}: MoveRequest): SlicedWork<readonly Move[]> {
   const view = without(state, leaving);
   const fleet = newFleet();
   let placed: [row: number, alloc: Allocation][] = [];

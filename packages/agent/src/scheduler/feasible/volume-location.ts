@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
-// Keeps an instance with its data. Its volumes restrict its nodes in three cases:
+// Keeps an instance with its data. Its volumes restrict its nodes in four cases:
 //
 // replicated   an instance whose copy is empty or outdated is not placed until it can't take the lead with that copy
 // relocated    after a move or restore, only the node that now has the volume is allowed, and none while that is under way
 // backed up    a single instance stays on the node of its Docker volume, since Docker would create an empty one elsewhere
+// written      without a backup too, and likewise for a dynamic host volume, until that node is removed
 //
 // Example: `db` has moved from node a to node b. Node a keeps its old copy under the same name, but is refused with
 // "volume db is on another node".
 
-import type { Allocation, Job, Node, TaskGroup } from '@serai/api';
+import { type Allocation, type Job, type Node, type TaskGroup, writtenVolumes } from '@serai/api';
 import {
   allocIndex,
   backupBlockOf,
@@ -20,6 +21,7 @@ import {
   isSystemLike,
   isTerminal,
   isUseOf,
+  multiWriterMode,
   replicatedVolume,
   type VolumeUse,
   volumeRefusal,
@@ -73,7 +75,11 @@ function locationCheck(state: LocationState, user: VolumeUser, use: VolumeUse): 
   if (records.some(isRelocated)) return relocatedVolumeCheck(state, user, use, records);
 
   const backedUp = awaitedDockerVolume(state, user, use);
-  if (!backedUp) return undefined;
+  if (!backedUp) {
+    const home = lastWriter(state, user, use)?.NodeID;
+    if (home === undefined) return undefined;
+    return ({ ID }) => (ID === home ? undefined : volumeRefusal(use.name, 'elsewhere'));
+  }
   // A machine that was removed and has joined again has a new ID.
   const hasVolume = ({ ID, Name }: Node): boolean =>
     state.node(backedUp.NodeID) ? ID === backedUp.NodeID : Name === backedUp.NodeName;
@@ -164,18 +170,56 @@ export function awaitedDockerVolume(
   if (backupPolicyOf(uses).Mode === 'off') return undefined;
 
   // A record knows its user only as of the last backup, but outlives garbage collection.
-  const [writer] = state
-    .allocsIncludingPurged(job.Namespace, job.ID)
-    .filter((alloc) => alloc.Name === name && hasWrittenTo(alloc, volume))
-    .sort((a, b) => Number(isTerminal(a)) - Number(isTerminal(b)) || b.CreateIndex - a.CreateIndex);
+  const writer = newestWriter(state, { job, group, name }, volume);
   const lastUsed = writer
     ? backedUp.find(({ NodeID }) => NodeID === writer.NodeID)
     : lastUsedBy({ job, group, name }, backedUp);
   return lastUsed && mayRunAtVolume(state, { job, group, name }, lastUsed) ? lastUsed : undefined;
 }
 
+/**
+ * Returns the allocation whose node has the data of a single writer's Docker volume or dynamic host volume. Static host
+ * volumes are left out, since one name on several nodes is commonly one network share.
+ */
+export function lastWriter(state: LocationState, user: VolumeUser, use: VolumeUse): Allocation | undefined {
+  const { job, group, name } = user;
+  if (use.readOnly || wantsVolumePerNode(job, group)) return undefined;
+  const request = use.kind === 'host' ? group.Volumes?.[use.label] : undefined;
+  // Other rules place these.
+  if (request?.Create || request?.Sticky) return undefined;
+  const written = request?.Source ?? use.name;
+  if (writtenVolumes(group).some((each) => each.name === written && each.mode === multiWriterMode))
+    return undefined;
+  const volume = { Kind: use.kind, Name: use.name };
+  const uses = volumeUses(job, group, name).filter((each) => isUseOf(each, volume));
+  if (backupPolicyOf(uses).Mode === 'off') return undefined;
+
+  const writer = newestWriter(state, user, volume);
+  const node = writer && state.node(writer.NodeID);
+  if (!node) return undefined;
+  const hasVolume =
+    !request || state.hostVolume?.(node.HostVolumes?.[use.name]?.ID ?? '')?.NodeID === node.ID;
+  return hasVolume && mayRunAtVolume(state, user, { NodeID: node.ID }) ? writer : undefined;
+}
+
+/** Returns the allocation of an instance that writes to a volume, or else the one that did so last. */
+function newestWriter(
+  state: LocationState,
+  { job, name }: VolumeUser,
+  volume: { readonly Kind: string; readonly Name: string },
+): Allocation | undefined {
+  return state
+    .allocsIncludingPurged(job.Namespace, job.ID)
+    .filter((alloc) => alloc.Name === name && hasWrittenTo(alloc, volume))
+    .sort((a, b) => Number(isTerminal(a)) - Number(isTerminal(b)) || b.CreateIndex - a.CreateIndex)[0];
+}
+
 /** Whether a group's own constraints let it run on a volume's machine. Otherwise it would wait forever. */
-function mayRunAtVolume(state: LocationState, { job, group }: VolumeUser, volume: VolumeRecord): boolean {
+function mayRunAtVolume(
+  state: LocationState,
+  { job, group }: VolumeUser,
+  volume: Pick<VolumeRecord, 'NodeID' | 'NodeName'>,
+): boolean {
   const constraints = [...(job.Constraints ?? []), ...groupConstraints(group)];
   const node = state.node(volume.NodeID);
   // A removed machine is known only by its name, and a group that names its machine needs no other rule.

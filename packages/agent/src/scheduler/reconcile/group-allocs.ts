@@ -8,11 +8,11 @@ import {
   allocIndex,
   clientStatus,
   diskSetAsideReason,
-  keepsDisk,
   findTaskGroup,
   groupSurge,
   handsOver,
   hasFinished,
+  keepsDisk,
   mayFinish,
 } from '#model';
 import { type DelayedAlloc, without } from './alloc-lists.ts';
@@ -282,7 +282,10 @@ function withoutExcess(context: GroupContext, sets: GroupAllocs, names: AllocNam
   const leavesDisk = ({ ID, Name }: Allocation): boolean =>
     keepsDisk(group) && promoted.some((canary) => canary.Name === Name && canary.ID !== ID);
   for (const alloc of [...stopped, ...released])
-    stopInGroup(context, { alloc, description: leavesDisk(alloc) ? diskSetAsideReason : stopReason.notNeeded });
+    stopInGroup(context, {
+      alloc,
+      description: leavesDisk(alloc) ? diskSetAsideReason : stopReason.notNeeded,
+    });
   counts.ignore -= released.length;
   return dropped(sets, stopped);
 }

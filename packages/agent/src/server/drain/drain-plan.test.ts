@@ -199,6 +199,7 @@ describe('drain order', () => {
       migrate: [],
       complete: [],
       wakeAtMs: undefined,
+      waitsForRoom: false,
     });
   });
 });

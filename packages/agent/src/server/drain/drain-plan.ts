@@ -286,7 +286,10 @@ export function drainObstacles(state: StateReader, onNode: readonly Allocation[]
 }
 
 /** Maps each allocation of a draining node that keeps running for lack of capacity elsewhere to what is lacking. */
-export function drainShortages(state: StateReader, onNode: readonly Allocation[]): Map<string, CapacityReport> {
+export function drainShortages(
+  state: StateReader,
+  onNode: readonly Allocation[],
+): Map<string, CapacityReport> {
   const mayWait = (alloc: Allocation): boolean => {
     const job = state.job(alloc.Namespace, alloc.JobID);
     const group = findTaskGroup(job, alloc.TaskGroup);

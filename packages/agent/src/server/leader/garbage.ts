@@ -11,7 +11,6 @@ import {
   hasStoppingPredecessor,
   isClientTerminal,
   isDiskSetAside,
-  keepsDisk,
   isOfSameRun,
   isParameterized,
   isProjectJob,
@@ -21,11 +20,19 @@ import {
   isSkippedGroup,
   isTerminal,
   isTerminalEval,
+  keepsDisk,
   mayFinish,
   runsOnce,
   scheduledGroups,
+  volumeUses,
 } from '#model';
-import { hasBatchJobFailed, hasBatchJobTimedOut, stopReason } from '#scheduler';
+import {
+  awaitedDockerVolume,
+  hasBatchJobFailed,
+  hasBatchJobTimedOut,
+  lastWriter,
+  stopReason,
+} from '#scheduler';
 import {
   type AllocOutline,
   ingressNodeAttribute,
@@ -291,7 +298,7 @@ function isAllocCollectable(state: StateReader, alloc: AllocOutline, cutoff: num
   if (!isClientTerminal(alloc) || alloc.ModifyIndex > cutoff) return false;
   const job = state.jobOfAlloc(alloc);
   if (!job || !alloc.Job) return true;
-  if (holdsVolumeClaim(state, alloc, job)) return false;
+  if (holdsVolumeClaim(state, alloc, job) || locatesData(state, alloc, job)) return false;
   const lost = alloc.ClientStatus === 'lost' ? state.alloc(alloc.ID) : undefined;
   // Stopping the project must warn about it.
   if (lost && isProjectJob(job) && state.node(lost.NodeID)?.Status === 'down' && mayStillRun(state, lost))
@@ -347,10 +354,26 @@ function holdsVolumeClaim(state: StateReader, alloc: AllocOutline, job: Job): bo
   );
 }
 
+/** Whether an allocation is the only record of which node has a volume's data. Its node is kept with it. */
+function locatesData(state: StateReader, { ID, Name: name, TaskGroup }: AllocOutline, job: Job): boolean {
+  const group = findTaskGroup(job, TaskGroup);
+  if (!group) return false;
+  const user = { job, group, name };
+  return volumeUses(job, group, name).some(
+    (use) =>
+      !state.volumeRecords(job.Namespace, use.name).some(({ Generation }) => Generation > 0) &&
+      !awaitedDockerVolume(state, user, use) &&
+      lastWriter(state, user, use)?.ID === ID,
+  );
+}
+
 /** Whether an allocation's replacement may still be copying its ephemeral disk, which its client deletes with it. */
 function isDiskAwaited(state: StateReader, alloc: AllocOutline, job: Job): boolean {
   if (alloc.NextAllocation === '') return false;
-  return keepsDisk(findTaskGroup(job, alloc.TaskGroup)) && state.alloc(alloc.NextAllocation)?.ClientStatus === 'pending';
+  return (
+    keepsDisk(findTaskGroup(job, alloc.TaskGroup)) &&
+    state.alloc(alloc.NextAllocation)?.ClientStatus === 'pending'
+  );
 }
 
 /** Whether an allocation has the last disk that a canary has set aside for an instance which still exists. */
@@ -405,6 +428,11 @@ function* goneNodes(state: StateReader, cutoffs: GcCutoffs, found: Found): Slice
     // Its members of replicated volumes would be given up, which is for a person to decide.
     const volumes = state.byIndex('hostVolumes', 'node', node.ID);
     if (volumes.some(({ ID }) => state.get('backupSources', ID)?.HasData)) continue;
+    const hasData = (alloc: Allocation): boolean => {
+      const job = state.jobOfAlloc(alloc);
+      return job !== undefined && locatesData(state, alloc, job);
+    };
+    if (state.allocsByNode(node.ID).some(hasData)) continue;
     // A forced collection must not turn a short outage into the restart of a service that can run nowhere else.
     const isWaiting = (alloc: Allocation): boolean =>
       alloc.Job?.Type === 'service' && awaitsItsNode(state, alloc);

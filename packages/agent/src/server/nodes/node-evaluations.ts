@@ -2,17 +2,25 @@
 // Decides which jobs to evaluate when a node changes.
 
 import { type Allocation, type Evaluation, hasCondition, type Job, type Node } from '@serai/api';
-import { equalObjects, isSystemLike, isTerminal } from '#model';
+import { allocVolumeUses, equalObjects, isSystemLike, isTerminal } from '#model';
 import { jobTargetsNode } from '#scheduler';
 import type { StateReader } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { newEvaluation } from '../evals/evaluations.ts';
 
-/** Creates an evaluation for each job with allocations on the node, and for each active system job that targets it. */
-export function nodeEvaluations(state: StateReader, node: Node, stamp: Stamp): Evaluation[] {
+/**
+ * Creates an evaluation for each job with allocations on the node, and for each active system job that targets it. With
+ * `isRemoved`, also for each blocked job that may be waiting for its volumes there.
+ */
+export function nodeEvaluations(
+  state: StateReader,
+  node: Node,
+  stamp: Stamp,
+  { isRemoved = false } = {},
+): Evaluation[] {
   const jobs = new Map<string, Pick<Job, 'Namespace' | 'ID' | 'Priority' | 'Type'>>();
   for (const alloc of state.allocsByNode(node.ID)) {
-    if (isTerminal(alloc)) continue;
+    if (isTerminal(alloc) && !(isRemoved && mayAwaitVolume(state, alloc))) continue;
     const key = `${alloc.Namespace}\u0000${alloc.JobID}`;
     if (jobs.has(key)) continue;
     // The job may be purged; then its allocations still have to be stopped.
@@ -38,6 +46,10 @@ export function nodeEvaluations(state: StateReader, node: Node, stamp: Stamp): E
     ),
   );
 }
+
+const mayAwaitVolume = (state: StateReader, alloc: Allocation): boolean =>
+  allocVolumeUses(alloc).length > 0 &&
+  state.evalsByJob(alloc.Namespace, alloc.JobID).some(({ Status }) => Status === 'blocked');
 
 /** Whether a node's status transition changes its capacity or reachability, so that jobs must be evaluated. */
 export function transitionNeedsEvaluation(before: string | undefined, after: string): boolean {

@@ -37,7 +37,7 @@ export function changeNodeStatus(tx: Tx, change: StatusChange, stamp: Stamp): Ev
 
 /** Deletes nodes in a cluster state transaction, and returns the evaluations that replace their allocations. */
 export function purgeNodes(tx: Tx, nodes: readonly Node[], stamp: Stamp): Evaluation[] {
-  const evals = nodes.flatMap((node) => nodeEvaluations(tx, node, stamp));
+  const evals = nodes.flatMap((node) => nodeEvaluations(tx, node, stamp, { isRemoved: true }));
   const ids = nodes.map(({ ID }) => ID);
   for (const id of ids) markAllocsLost(tx, unconfirmedStoppedAllocs(tx, id), stamp);
   deleteNodes(tx, ids, evals);

@@ -185,7 +185,11 @@ function pruneVolumes({ machines }: Scene): void {
 }
 
 test('the alert for a volume that was left behind outlives garbage collection and its job', async (t) => {
-  const { scene, cluster } = await afterOutage(t, { isBackedUp: false });
+  const { scene, cluster, node } = await afterOutage(t, { isBackedUp: false });
+  assert.deepEqual(cluster.live('db'), []);
+  await cluster.call(api.Node_Remove, { Machine: node.id });
+  await scene.pass(30_000);
+  assert.equal(cluster.live('db').length, 1);
   await cluster.stopJob('db');
   await cluster.call(api.System_GarbageCollect, {});
   await scene.pass(10_000);

@@ -113,7 +113,11 @@ function stranded(impact: Impact | undefined, followingVolumes: readonly string[
     : [];
   return lines.length === 0
     ? []
-    : ['No other node can run these, so the drain takes them down, by its deadline at the latest:', ...new Set(lines), ...hint];
+    : [
+        'No other node can run these, so the drain takes them down, by its deadline at the latest:',
+        ...new Set(lines),
+        ...hint,
+      ];
 }
 
 /** Says what stays on the machine, and is lost while it is off. */

@@ -3,8 +3,8 @@
 
 import type { Job, TaskGroup } from '@serai/api';
 import { shellQuote } from '#base';
-import { isVolumeRefusal, replicatedVolume, volumeUses } from '#model';
-import { awaitedDockerVolume, type CapacityReport, missingVolumes } from '#scheduler';
+import { isUseOf, isVolumeRefusal, replicatedVolume, type VolumeUse, volumeUses } from '#model';
+import { awaitedDockerVolume, type CapacityReport, lastWriter, missingVolumes } from '#scheduler';
 import { isHolderRevoked, type StateReader } from '#state';
 import { isWantedMember, rebuildObstacle } from '../../volumes/replicas/replica-health.ts';
 import { awaitsRebuild, backupsOf, hasIntactSibling } from '../../volumes/replicas/replica-set.ts';
@@ -62,10 +62,14 @@ export function unavailableVolume(
   const own = volumesOfGroup({ state, job, group });
 
   const user = { job, group, name: `${job.ID}.${group.Name}[0]` };
-  const awaitedIds = volumeUses(job, group, user.name).map(
-    (use) => awaitedDockerVolume(state, user, use)?.ID,
-  );
-  const awaited = own.find(({ row }) => awaitedIds.includes(row.ID));
+  const isAwaited = ({ row, nodeId }: Source, use: VolumeUse): boolean => {
+    const backedUp = awaitedDockerVolume(state, user, use);
+    if (backedUp) return backedUp.ID === row.ID;
+    const isUnmoved = row.Kind === 'docker' && row.Generation === 0 && isUseOf(use, row);
+    return isUnmoved && lastWriter(state, user, use)?.NodeID === nodeId;
+  };
+  const uses = volumeUses(job, group, user.name);
+  const awaited = own.find((source) => uses.some((use) => isAwaited(source, use)));
   if (awaited) {
     const isUp = state.node(awaited.nodeId)?.Status === 'ready';
     if (isUp && !room.ways.some(isOfVolume)) return undefined;

@@ -13,6 +13,7 @@ import {
   type NewRootKey,
   reconcileSummaries,
   recordPeriodicLaunch,
+  setSchedulerConfig,
   syncScalingPolicies,
   type Tx,
   type VariableRow,
@@ -81,8 +82,8 @@ function putSettings(tx: Tx, of: ImportedObjects, prepared: PreparedRows): void 
   const builtIn = new Set(builtInNodePools.map(({ Name }) => Name));
   for (const pool of of.nodePool) if (!builtIn.has(pool.Name)) tx.put('nodePools', pool);
   // The old cluster is frozen while it is exported.
-  const thawed = { RejectJobRegistration: false, PauseEvalBroker: false, ModifyIndex: tx.index };
-  for (const config of of.scheduler) tx.put('schedulerConfig', { ...config, ...thawed });
+  const thawed = { RejectJobRegistration: false, PauseEvalBroker: false };
+  for (const config of of.scheduler) setSchedulerConfig(tx, { ...config, ...thawed });
   for (const policy of of.policy) tx.put('aclPolicies', policy);
   for (const role of of.role) tx.put('aclRoles', role);
   for (const token of prepared.tokens) tx.put('aclTokens', token);

@@ -187,8 +187,13 @@ test("jobs lose Nomad's own constraints and sidecars, and volumes keep their cla
   );
   const [scheduler] = state.list('schedulerConfig');
   assert.deepEqual(
-    [scheduler?.SchedulerAlgorithm, scheduler?.MemoryOversubscriptionEnabled],
-    ['spread', true],
+    [
+      scheduler?.SchedulerAlgorithm,
+      scheduler?.MemoryOversubscriptionEnabled,
+      scheduler?.ConfineTenants,
+      scheduler?.ConfineNetwork,
+    ],
+    ['spread', true, true, true],
   );
 
   const directory = mkdtempSync(join(tmpdir(), 'serai-import-'));

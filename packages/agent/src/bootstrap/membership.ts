@@ -56,23 +56,35 @@ export function stateCopies(layout: DataDirLayout): number {
   }
 }
 
+/** Why a server can't leave its cluster. */
+interface LeaveObstacle {
+  readonly text: string;
+  /** Whether it knows of no working cluster. Otherwise one exists, and needs this member. */
+  readonly isCutOff: boolean;
+}
+
 /** Returns why a server can't leave. `live` counts the running servers, and `copies` all of them, with this one. */
-export function leaveObstacle(of: { hasLeader: boolean; live: number; copies: number }): string | undefined {
-  if (!of.hasLeader) return 'the servers have no leader';
+export function leaveObstacle(of: {
+  hasLeader: boolean;
+  live: number;
+  copies: number;
+}): LeaveObstacle | undefined {
+  if (!of.hasLeader) return { text: 'the servers have no leader', isCutOff: true };
   const others = Math.max(of.copies, of.live) - 1;
   const running = of.live - 1;
-  if (others === 0) return 'it is the only one';
+  if (others === 0) return { text: 'it is the only one', isCutOff: false };
   if (running > others / 2) return undefined;
-  return `only ${running} of the other ${others} servers are running, which is no quorum. Start the rest, or remove them with "serai node remove"`;
+  const text = `only ${running} of the other ${others} servers are running, which is no quorum. Start the rest, or remove them with "serai node remove"`;
+  return { text, isCutOff: false };
 }
 
 /** Asks a running server whether the others can go on without it. Returns why not, or undefined if they can. */
 export async function whyServerMustStay(
   context: Pick<BootstrapDependencies, 'clock' | 'signal' | 'env'> & { readonly connect: ConnectToAgent },
   layout: DataDirLayout,
-): Promise<string | undefined> {
+): Promise<LeaveObstacle | undefined> {
   const { clock, signal, env, connect } = context;
-  const ask = async (copies: number): Promise<string | undefined> => {
+  const ask = async (copies: number): Promise<LeaveObstacle | undefined> => {
     const status = readAgentStatus(layout);
     const transport = connect(status ? describeAgent(status.config, layout) : readLocalAgent(layout, env));
     try {
@@ -84,8 +96,11 @@ export async function whyServerMustStay(
       transport.close();
     }
   };
-  const unreachable = (error: unknown) => `its agent does not respond: ${AppError.from(error).message}`;
-  let obstacle: string | undefined;
+  const unreachable = (error: unknown) => ({
+    text: `its agent does not respond: ${AppError.from(error).message}`,
+    isCutOff: true,
+  });
+  let obstacle: LeaveObstacle | undefined;
   await poll({ clock, signal }, { everyMs: pollMs, forMs: settleMs }, async () => {
     const copies = stateCopies(layout);
     obstacle = copies > 0 ? await ask(copies).catch(unreachable) : undefined;

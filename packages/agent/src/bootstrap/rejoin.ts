@@ -25,12 +25,14 @@ interface JoinTarget {
 
 /**
  * Gives a new join token to a client whose certificate is no longer accepted. If the agent is running, waits until it rejoins.
+ * `lastCheck` may throw before anything changes.
  * @throws UsageError if the data directory does not belong to such a client
  */
 export async function rejoinWithToken(
   context: BootstrapDependencies,
   layout: DataDirLayout,
   invitation: JoinTarget,
+  lastCheck: () => void,
 ): Promise<void> {
   const { dataDir } = layout;
   const reset = `"serai reset -data-dir=${dataDir}"`;
@@ -52,7 +54,7 @@ export async function rejoinWithToken(
   }
   if (agent.role === 'server') {
     throw new UsageError(
-      `${dataDir} belongs to a server whose region has replaced its CA: run "serai node remove" on another server and "serai reset -force -data-dir=${dataDir}" here, and join again`,
+      `${dataDir} belongs to a server, and this token is for another CA than the server's. Nothing was changed. Check that the token is from this server's cluster, and that this is the right machine. Only if that cluster has replaced its CA while this server was down, run "serai node remove" on another server and ${reset} here, and join again`,
     );
   }
   if (!agent.config.client.servers.includes(invitation.server)) {
@@ -60,6 +62,7 @@ export async function rejoinWithToken(
       `${dataDir} belongs to an agent that knows other servers (${agent.config.client.servers.join(', ')}): if ${invitation.server} is in the same region, add it to "servers" in ${layout.configFile}; to move to another cluster, first run ${reset}`,
     );
   }
+  lastCheck();
   await writeFileAtomic(agent.config.tls.joinTokenFile, `${invitation.token}\n`);
   if (!(await runningProcess(layout.pidFile))) return;
   context.ui.output('==> The running agent is rejoining with this token');

@@ -54,10 +54,10 @@ export interface Command<Name extends string = string> {
    */
   readonly rejectsLateFlags?: boolean;
   /**
-   * Whether it continues when its output is closed, as by `| head`. Set it if the exit code is the result of a deployment
-   * or a check, or if stopping halfway would leave a migration incomplete.
+   * Whether it exits with 0 as soon as its output is closed, as by `| head`. Set it only if it prints a stream that may
+   * never end. All other commands finish their work, and return their own exit code.
    */
-  readonly finishesWithoutReader?: boolean;
+  readonly endsWithReader?: boolean;
   /** Exit code for an error that is thrown, including an invalid flag. Default: 1. */
   readonly errorExitCode?: number;
   /** Returns the exit code. */

@@ -3,7 +3,9 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -630,18 +632,58 @@ test('job plan exits with 255 for an invalid flag, because 1 means that allocati
   assert.equal((await run('job plan -preserve-counts web.nomad.hcl')).code, 255);
 });
 
-test('a failed check keeps its exit code when its output is closed', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'serai-closed-pipe-'));
-  t.after(() => rmSync(directory, { recursive: true }));
-  const log = join(directory, 'audit.log');
-  writeFileSync(log, 'not an audit record\n');
+/** Runs the CLI in a process whose standard output has no reader, and returns its exit code. */
+async function runWithoutReader(argv: readonly string[]): Promise<unknown> {
   const script = `const { runCli } = await import(${JSON.stringify(import.meta.resolve('./run.ts'))});
-process.exitCode = await runCli(['audit', 'verify', ${JSON.stringify(log)}]);`;
+process.exitCode = await runCli(${JSON.stringify(argv)});`;
   const child = spawn(process.execPath, ['--input-type=module', '-e', script], {
     stdio: ['ignore', 'pipe', 'ignore'],
   });
   child.stdout.destroy();
-  assert.deepEqual(await once(child, 'exit'), [1, null]);
+  return (await once(child, 'exit'))[0];
+}
+
+test('a command finishes and keeps its exit code when its output is closed', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'serai-closed-pipe-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const log = join(directory, 'audit.log');
+  writeFileSync(log, 'not an audit record\n');
+  assert.equal(await runWithoutReader(['audit', 'verify', log]), 1);
+
+  const files = ['a', 'b', 'c'].map((name) => join(directory, `${name}.nomad.hcl`));
+  for (const file of files) writeFileSync(file, 'job   "a" {}\n');
+  assert.equal(await runWithoutReader(['fmt', '-check', ...files]), 1);
+  assert.equal(await runWithoutReader(['fmt', '-write=false', '-list=false', ...files]), 0);
+  assert.equal(await runWithoutReader(['fmt', ...files]), 0);
+  for (const file of files) assert.equal(readFileSync(file, 'utf8'), 'job "a" {}\n');
+});
+
+test('an endless stream ends when its output is closed', async (t) => {
+  const server = createServer((_request, response) => void response.write('a line\n')).listen(0, '127.0.0.1');
+  t.after(() => server.close());
+  await once(server, 'listening');
+  const address = `-address=http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  assert.equal(await runWithoutReader(['operator', 'api', address, '/v1/event/stream']), 0);
+});
+
+test('a flag or an argument that would have no effect is rejected before any request', async () => {
+  for (const [line, message] of [
+    ['operator snapshot save -key-file=blank state.snap', /"blank" holds no key/],
+    ['operator snapshot save -key-file= state.snap', /holds no key/],
+    ['consul kv put -modify-index=7 a b', /without -cas/],
+    ['consul kv delete -modify-index=7 a', /without -cas/],
+    ['consul leave other-node', /takes no arguments/],
+    ['consul maint -enable web', /takes no arguments/],
+    ['consul acl token create x -expires-ttl=1h', /takes no arguments/],
+    ['consul acl policy create -name=p rules.hcl', /takes no arguments/],
+    ['sentinel apply -builtin no-privileged mine.sentinel', /takes no file/],
+    ['sentinel apply -registry=ghcr.io mine', /requires -builtin/],
+    ['sentinel apply -builtin -level=advisory -enforcement-level=hard-mandatory no-privileged', /contradict/],
+  ] as const) {
+    const { code, ui, transport } = await run(line);
+    assert.deepEqual([code, transport.requests], [1, []], line);
+    assert.match(ui.err, message, line);
+  }
 });
 
 test("var put -namespace copies a file's variable to that namespace, and leaves the source variable alone", async () => {

@@ -30,13 +30,13 @@ export async function runCli(argv: readonly string[]): Promise<number> {
   process.once('SIGINT', interrupt);
   process.once('SIGTERM', interrupt);
   const found = resolveCommand(argv);
-  const mustFinish = found.kind === 'command' && (await found.entry.load()).finishesWithoutReader;
+  const endsWithReader = found.kind === 'command' && (await found.entry.load()).endsWithReader;
   // A closed pipe (`| head`) is not an error.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code === 'EPIPE' && !mustFinish) process.exit(0);
+    if (error.code === 'EPIPE' && endsWithReader) process.exit(0);
   });
   // With `2>&1 | tee`, Ctrl-C closes stderr, too. An unhandled write error would abort the rollback.
-  if (mustFinish) process.stderr.on('error', () => {});
+  if (!endsWithReader) process.stderr.on('error', () => {});
   const hasTerminal = isatty(0) && process.stderr.isTTY === true;
   const isTyped = isatty(0) ? await (await import('./typed-command.ts')).wasTyped() : false;
   const code = await dispatch(argv, {

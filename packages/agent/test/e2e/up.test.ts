@@ -292,7 +292,9 @@ test('a second up reports the running agent, and up after down recovers its task
   const first = user.pid();
   const again = await user.ok(['up', ...user.place]);
   assert.match(again.stdout, /The agent is already running/);
-  assert.match(again.stderr, /takes precedence; ignoring -bind/);
+  const other = await user.serai(['up', `-data-dir=${user.data}`, '-datacenter=other']);
+  assert.equal(other.code, 1);
+  assert.match(other.stderr, /serai\.hcl contradicts -datacenter/);
   assert.equal(user.pid(), first);
   const task = processIdentity(await runJob(user));
 

@@ -47,7 +47,8 @@ interface AddressChange {
 const unchanged = (host: string, why: string): AppError =>
   new AppError('conflict', `the address was not changed to ${host}: ${why}`);
 
-const forceAdvice = 'If the present address no longer works, add -force.';
+/** For an agent that is not ready at its present address, and so can't try another. */
+const forceAdvice = 'If that is because its present address no longer works, add -force.';
 
 /** Makes an existing agent advertise an IP address. @throws AppError unless the cluster uses it afterward */
 export async function changeAddress(
@@ -111,12 +112,21 @@ async function tryAddress(
   { host, isConfirmed }: AddressChange,
 ): Promise<void> {
   const status = await poll(context, { everyMs: 200, forMs: trialMs }, async () => readAgentStatus(layout));
-  if (!status) throw unchanged(host, `the agent has no quorum, or runs another version\n${forceAdvice}`);
+  const whyUnready = (): Promise<string | undefined> =>
+    checkReadiness(agent, agentTransport, context.clock.nowMs()).then(
+      () => undefined,
+      (error: unknown) => `the agent is not ready: ${AppError.from(error).message}\n${forceAdvice}`,
+    );
+  if (!status)
+    throw unchanged(
+      host,
+      (await whyUnready()) ?? 'the agent does not report its settings. If it is another version, restart it',
+    );
   if (!(await reportPendingChanges(context, layout, status)))
     throw unchanged(host, 'fix the configuration first');
 
   const { Obstacles, Untested } = await lastVerdict(context, agent, { host, forMs: trialMs });
-  if (Obstacles?.length) throw unchanged(host, `${Obstacles.join('; ')}\n${forceAdvice}`);
+  if (Obstacles?.length) throw unchanged(host, (await whyUnready()) ?? Obstacles.join('; '));
   if (Untested?.length)
     await confirmUnnamedLoss(
       context,

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { AgentSettings } from '#bootstrap';
 import type { NetworkInfo } from '#config';
 import { parseFlags } from '../flags.ts';
-import { explicitSetupFlags, settingsFromFlags, setupFlags } from './setup-flags.ts';
+import { settingsFromFlags, setupFlags } from './setup-flags.ts';
 
 const network = (...addresses: string[]): NetworkInfo => ({
   hostName: 'h',
@@ -100,8 +100,6 @@ test('invalid flags are rejected before anything is written', () => {
     [['-node-pool=-x'], /-node-pool must be letters/],
   ];
   for (const [argv, message] of cases) assert.throws(() => placed(argv), message);
-  const { flags } = parseFlags(setupFlags, ['-region=eu', '-http-port=1']);
-  assert.deepEqual(explicitSetupFlags(flags), ['http-port', 'region']);
 });
 
 test('tasks stay private if either the given or the advertised address of the server is private', () => {

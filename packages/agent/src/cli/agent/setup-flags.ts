@@ -239,17 +239,6 @@ function word<Name extends string>(flags: Flags<Name>, name: Name): string {
   );
 }
 
-/**
- * Returns the names of the `serai up` or `serai join` flags that the user set and that only apply when the agent
- * configuration is first written.
- */
-export function explicitSetupFlags<More extends string = never>(
-  flags: Flags<SetupFlag | NoInfer<More>>,
-  more: readonly More[] = [],
-): string[] {
-  return [...(Object.keys(setupFlags) as SetupFlag[]), ...more].filter((name) => flags.has(name));
-}
-
 /** The `-new-config` flag of `serai up` and `serai join`, which regenerates an existing agent's missing serai.hcl. */
 export const newConfigFlag = {
   'new-config': {

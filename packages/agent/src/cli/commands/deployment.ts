@@ -112,7 +112,6 @@ export const promote = defineCommand({
   help: 'Promotes the canaries of a deployment, which continues the rollout.',
   flags: { ...verboseFlag, ...detachFlag, ...promoteGroupFlag },
   usesApi: true,
-  finishesWithoutReader: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the deployment');
     const api = connect(context, flags);

@@ -52,7 +52,7 @@ exits with 1. To take a machine out of its cluster for good, use "serai reset".`
     }
     const obstacle = leaves && (await whyServerMustStay({ ...context, connect: agentTransport }, layout));
     if (obstacle) {
-      context.ui.error(`==> The server did not leave the cluster, and keeps running: ${obstacle}`);
+      context.ui.error(`==> The server did not leave the cluster, and keeps running: ${obstacle.text}`);
       return 1;
     }
     if (leaves) await writeFileAtomic(layout.leaveFile, '');
@@ -63,7 +63,7 @@ exits with 1. To take a machine out of its cluster for good, use "serai reset".`
     const stays = leaves && stateCopies(layout) > 0;
     if (stays)
       context.ui.error(
-        '==> The server did not leave the cluster: the others rejected the change. See its log.',
+        `==> The server did not leave the cluster: it stopped while it was still a member. See ${layout.logFile}.`,
       );
     context.ui.output(
       tasks

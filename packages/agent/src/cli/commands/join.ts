@@ -42,6 +42,7 @@ import {
   uiPortFlag,
 } from '../agent/setup-flags.ts';
 import { agentSummaryRows } from '../agent/summary.ts';
+import { refuseUnmetFlags } from '../agent/unmet-flags.ts';
 import { apiFlags } from '../api-flags.ts';
 import { type CommandContext, defineCommand } from '../command.ts';
 import { agentTransport } from '../connection/agent-transport.ts';
@@ -109,11 +110,7 @@ A client that was offline during a CA rotation can rejoin with a new token and k
     const isNew = !existsSync(layout.configFile) && storedRole(layout) === undefined;
     if (startsNow && !isNew) await warnOfAbsentServer(context, target.server);
     if (existsSync(layout.configFile)) {
-      if (flags.has('advertise'))
-        context.ui.warn(
-          `==> ${layout.configFile} already exists; to change its address, run "serai up -advertise"`,
-        );
-      await rejoinWithToken(context, layout, target);
+      await rejoinWithToken(context, layout, target, () => refuseUnmetFlags(context, flags, layout));
       return await start(context, flags, { layout, server: target.server, forget: async () => {} });
     }
     await checkNewConfig(layout, flags.bool('new-config'), role === 'server' ? 'join -server' : 'join');

@@ -37,6 +37,7 @@ this is the agent that the CLI connects to. Requires agent:read.`,
     },
   },
   usesApi: true,
+  endsWithReader: true,
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
     if (flags.bool('on-disk') && flags.has('logs-since'))

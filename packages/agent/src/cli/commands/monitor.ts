@@ -24,6 +24,7 @@ export const command = defineCommand({
     },
   },
   usesApi: true,
+  endsWithReader: true,
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
     const api = connect(context, flags);

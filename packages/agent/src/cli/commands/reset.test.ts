@@ -86,7 +86,10 @@ test('a reset deletes the identity and state, and keeps every host volume wherev
 test('a server that is still a member is reset only with -force, and a locked directory never', async (t) => {
   const { dataDir, serai, write, has } = await machine(t);
   await write('server/etcd/member.json', '{"peerUrl":"https://10.0.0.1:4650"}');
-  assert.match((await serai('reset', '-yes')).err, /Nothing was deleted, because this server cannot leave/);
+  assert.match(
+    (await serai('reset', '-yes')).err,
+    /Nothing was deleted, because this server cannot leave.*Start it/,
+  );
   const lock = await DirectoryLock.acquire(nodeDisk, dataDir);
   assert.match((await serai('reset', '-yes', '-force')).err, /is in use by/);
   lock.release();

@@ -55,15 +55,21 @@ The command asks first. Without a terminal, it needs -yes.`,
     const mustLeave = stateCopies(layout) > 1 && !flags.bool('force');
     if (mustLeave) {
       const asking = { ...context, connect: agentTransport };
-      const obstacle = running ? await whyServerMustStay(asking, layout) : 'it is not running';
-      if (obstacle !== undefined) throw cannotLeave(obstacle);
+      if (!running)
+        throw cannotLeave(`it is not running. Start it with "serai up", and try again. ${forceAdvice}`);
+      const obstacle = await whyServerMustStay(asking, layout);
+      if (obstacle !== undefined)
+        throw cannotLeave(obstacle.isCutOff ? `${obstacle.text}. ${forceAdvice}` : obstacle.text);
     }
     await confirmUnnamedLoss(context, lossLines(layout), flags.bool('yes'));
     if (running) {
       ui.output('==> Stopping the agent and its tasks');
       await writeFileAtomic(layout.leaveFile, 'reset');
       await stopAgent(context, layout, { running, tasks: true });
-      if (mustLeave && stateCopies(layout) > 0) throw cannotLeave('the others rejected the change');
+      if (mustLeave && stateCopies(layout) > 0)
+        throw cannotLeave(
+          `it stopped while it was still a member. See ${layout.logFile}, start it with "serai up", and try again`,
+        );
     }
     await disableService(context, layout);
     const { resetDataDirectory } = await import('#agent');
@@ -77,11 +83,10 @@ The command asks first. Without a terminal, it needs -yes.`,
   },
 });
 
+const forceAdvice = 'Only if it was removed there, or the cluster is gone, pass -force';
+
 const cannotLeave = (obstacle: string): AppError =>
-  new AppError(
-    'conflict',
-    `Nothing was deleted, because this server cannot leave its cluster: ${obstacle}. If it was removed there, or the cluster is gone, pass -force`,
-  );
+  new AppError('conflict', `Nothing was deleted, because this server cannot leave its cluster: ${obstacle}`);
 
 function lossLines(layout: DataDirLayout): string[] {
   return [

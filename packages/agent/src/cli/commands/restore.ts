@@ -25,6 +25,7 @@ import {
 } from '#bootstrap';
 import { systemNetwork } from '#config';
 import { dataDirFlag, settingsFromFlags, setupFlags, uiPortFlag } from '../agent/setup-flags.ts';
+import { refuseUnmetFlags } from '../agent/unmet-flags.ts';
 import { apiFlags } from '../api-flags.ts';
 import { type CommandContext, defineCommand, type FlagsOf } from '../command.ts';
 import { exactArgs } from '../common-flags.ts';
@@ -57,7 +58,6 @@ rehearse a restore while the cluster is running, use -trial. If the command is i
 arguments.`,
   usesApi: false,
   flagsAnywhere: true,
-  finishesWithoutReader: true,
   flags: {
     ...recoveryKeyFlag,
     ...targetFlags,
@@ -101,6 +101,7 @@ arguments.`,
       derived = ['-new-config', ...settings, ...ownSettings(flags)];
     }
     const isUnfinished = existsSync(downloadOf(layout));
+    if (isRepeated && isUnfinished) refuseUnmetFlags(context, flags.withDefaults(up.flags), layout);
     if (isUnfinished) {
       const started = await up.run(
         context,

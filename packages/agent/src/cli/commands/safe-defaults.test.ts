@@ -282,3 +282,15 @@ job "web" {
   );
   assert.doesNotMatch(plan, /hush/);
 });
+
+test("sentinel delete -namespace deletes that namespace's policy, and never the cluster's", async (t) => {
+  const run = await setUp(t);
+  assert.match(await run('sentinel apply -builtin no-privileged'), /^0 /);
+  for (const name of ['no-privileged', 'no-privileged-default']) {
+    assert.match(await run('sentinel apply -builtin -namespace=default no-privileged'), /^0 /);
+    assert.match(await run(`sentinel read -namespace=default ${name}`), /= no-privileged-default/);
+    assert.match(await run(`sentinel delete -namespace=default ${name}`), /^0 .*"no-privileged-default"/);
+  }
+  assert.match(await run('sentinel delete -namespace=default no-privileged'), /^1 .*no policy/);
+  assert.match(await run('sentinel read no-privileged'), /^0 /);
+});

@@ -45,6 +45,7 @@ With a job ID, it charts the job's usage over time and suggests a size for each 
     watch: { kind: 'bool', help: 'Keep updating until interrupted.' },
   },
   usesApi: true,
+  endsWithReader: true,
   run: async (context, flags, args): Promise<number> => {
     if (args.length > 1) throw new UsageError('expected at most one job ID');
     const [job] = args;

@@ -34,7 +34,6 @@ import {
   advertisedAddress,
   canEnableCatalog,
   dataDirFlag,
-  explicitSetupFlags,
   newConfigFlag,
   settingsFromFlags,
   setupFlags,
@@ -43,6 +42,7 @@ import {
   uiPortFlag,
 } from '../agent/setup-flags.ts';
 import { agentSummaryRows, nextSteps, shortSummary } from '../agent/summary.ts';
+import { refuseUnmetFlags } from '../agent/unmet-flags.ts';
 import { describeUnreadyAgent, serverRole } from '../agent/unready-agent.ts';
 import { apiFlags } from '../api-flags.ts';
 import { type CommandContext, defineCommand, type FlagsOf } from '../command.ts';
@@ -67,6 +67,7 @@ systemd, the agent runs as serai.service and starts at boot.
 The first run writes the flags to serai.hcl in the data directory; after that, edit the file. Two flags also work on
 an existing agent. -raw-exec=false disables the driver. -advertise changes the address, restarts the agent without
 stopping tasks, and waits until the cluster uses it. A server keeps its address if the others can't reach the new one.
+Any other flag that contradicts the agent's settings is an error.
 
 Later runs start the agent if it is stopped.
 Otherwise they report the settings it is running with, and the changes in its files that need a reload or a restart.
@@ -157,15 +158,8 @@ async function prepare(
   if (existsSync(layout.configFile) || readAgentStatus(layout)) {
     // Only turning it off overrides the file: a flag left in a script must not undo an operator's hardening.
     const disablesRawExec = !flags.bool('raw-exec');
+    refuseUnmetFlags(context, flags, layout, disablesRawExec ? ['advertise', 'raw-exec'] : ['advertise']);
     if (disablesRawExec) await disableRawExecDriver(context, layout);
-    const ignored = explicitSetupFlags(flags, ['no-client', 'ui-port', 'new-config'])
-      .filter((name) => name !== 'advertise' && (name !== 'raw-exec' || !disablesRawExec))
-      .map((name) => `-${name}`);
-    if (ignored.length > 0) {
-      context.ui.warn(
-        `==> ${layout.configFile} already exists and takes precedence; ignoring ${ignored.join(', ')}. Change the file instead.`,
-      );
-    }
     if (flags.has('advertise')) await applyAddress(context, flags, layout);
     return async () => {};
   }

@@ -12,6 +12,7 @@ import {
 } from '@serai/api';
 import { AppError, parseGoBool } from '#base';
 import type { Command, CommandContext } from '../command.ts';
+import { exactArgs } from '../common-flags.ts';
 import { nodeTransport } from '../connection/api.ts';
 import type { FlagName, FlagSpec, FlagSpecs, Flags } from '../flags.ts';
 import { connectWithContext } from './context-connection.ts';
@@ -196,12 +197,18 @@ export interface ConsulCall<Name extends string = never> {
   readonly print: (line: string) => void;
 }
 
-interface ConsulCommand<Specs> extends Pick<Command, 'usage' | 'help' | 'flagsAnywhere'> {
+interface ConsulCommand<Specs> extends Pick<Command, 'usage' | 'help' | 'flagsAnywhere' | 'endsWithReader'> {
   readonly flags?: Specs;
   readonly run: (call: ConsulCall<FlagName<Specs>>) => Promise<number>;
 }
 
-/** Defines a `consul` subcommand that has the common connection flags and an API client. */
+/** Whether a usage line shows an argument, as opposed to `[options]` and the values of flags. */
+const showsArguments = (usage: string): boolean => / [<[](?!options\])/.test(usage);
+
+/**
+ * Defines a `consul` subcommand that has the common connection flags and an API client. It takes arguments only if its
+ * usage line shows some.
+ */
 export function consulCommand<Specs extends FlagSpecs>({
   flags,
   run,
@@ -212,14 +219,16 @@ export function consulCommand<Specs extends FlagSpecs>({
     usage: `consul ${command.usage}`,
     flags: { ...consulFlags, ...flags },
     usesApi: false,
-    run: async (context, given, args) =>
-      await run({
+    run: async (context, given, args) => {
+      if (!showsArguments(command.usage)) exactArgs(args, 0, '');
+      return await run({
         context,
         flags: given,
         args,
         api: await apiOf(context, given),
         print: (line) => context.ui.output(line),
-      }),
+      });
+    },
   };
 }
 

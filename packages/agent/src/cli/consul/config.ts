@@ -40,11 +40,7 @@ async function requireApplied(
     throw new Error(`its ModifyIndex is not ${flags.int('modify-index')}: read it again`);
 }
 
-function pathOf<Part extends string>(
-  { flags, args }: ConsulCall<NoInfer<Part>>,
-  parts: readonly Part[],
-): string {
-  exactArgs(args, 0, '');
+function pathOf<Part extends string>({ flags }: ConsulCall<NoInfer<Part>>, parts: readonly Part[]): string {
   for (const part of parts)
     if (flags.text(part) === '') throw new UsageError(`Must specify the -${part} parameter`);
   return ['config', ...parts.map((part) => encodeURIComponent(flags.text(part)))].join('/');

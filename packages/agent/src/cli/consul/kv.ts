@@ -134,8 +134,9 @@ const casFlags = {
 } satisfies FlagSpecs;
 
 function casOf(flags: Flags<'cas' | 'modify-index'>): string | undefined {
-  if (!flags.bool('cas')) return undefined;
-  return String(flags.int('modify-index'));
+  if (flags.bool('cas')) return String(flags.int('modify-index'));
+  if (flags.has('modify-index')) throw new UsageError('Cannot specify -modify-index without -cas!');
+  return undefined;
 }
 
 /** The `serai consul kv put` command. */

@@ -52,6 +52,7 @@ const waitTime = '5m';
 /** The `serai consul watch` command. */
 export const watch = consulCommand({
   usage: 'watch -type=<type> [options] [command …]',
+  endsWithReader: true,
   help: `
 Prints data from the catalog. With a command, it keeps watching and runs the command after each change, with the data as JSON on
 standard input and its index in CONSUL_INDEX.`,

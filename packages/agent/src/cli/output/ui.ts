@@ -52,9 +52,12 @@ export class TerminalUi implements Ui {
   }
 }
 
+/** Resolves once a chunk is written, or discarded because the pipe has no reader. */
 function writeAll(stream: OutStream, chunk: string | Uint8Array): Promise<void> {
   return new Promise((resolve, reject) => {
-    stream.write(chunk, (error) => (error ? reject(error) : resolve()));
+    stream.write(chunk, (error) =>
+      error && (error as NodeJS.ErrnoException).code !== 'EPIPE' ? reject(error) : resolve(),
+    );
   });
 }
 

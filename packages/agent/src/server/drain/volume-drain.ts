@@ -94,16 +94,15 @@ async function moveVolumes(run: BackupRun<Args, ParentData>): Promise<void> {
   for (let children: ChildOperation[] = []; ; ) {
     await runChildren(run, children);
     requireNoErrors(run);
-    const sources = await awaitNextSet(run);
-    if (!sources) return;
-
     const { NotReady } = run.stored().Data;
     if (NotReady)
       throw new AppError(
         'unavailable',
-        `${NotReady.join(', ')} did not become ready after its move, so the other volumes stay: fix that, and run the command again`,
+        `${NotReady.join(', ')} did not become ready after its move, so the node and its other volumes stay as they are: fix that, and run the command again`,
       );
 
+    const sources = await awaitNextSet(run);
+    if (!sources) return;
     for (const source of sources)
       if (!args.VolumeIDs.includes(source.row.ID)) await authorizeNewVolume(run, source);
     children = [

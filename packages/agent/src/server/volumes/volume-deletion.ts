@@ -80,9 +80,13 @@ export async function removeHostVolume(
     );
   }
 
+  const advice =
+    failure.kind === 'unsent'
+      ? 'Start the node, and try again. Only if it is lost for good, use -force, which leaves the data on its disk'
+      : 'Fix that on the node, and try again';
   throw new AppError(
     failure.error.code,
-    `the node failed to delete the volume: ${failure.error.message}. Use -force to remove it from the state anyway`,
+    `the node failed to delete the volume: ${failure.error.message}. ${advice}`,
     { cause: failure.error },
   );
 }

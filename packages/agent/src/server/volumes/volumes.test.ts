@@ -244,7 +244,7 @@ test('a volume in use cannot be deleted, and one that its node fails to delete r
   });
   await assert.rejects(
     cluster.call(HostVolume_Delete, { VolumeID: ID }),
-    /rm failed. Use -force to remove it/,
+    /rm failed. Fix that on the node, and try again$/,
   );
   await cluster.call(HostVolume_Delete, { VolumeID: ID, Force: true });
   assert.equal((await cluster.call(HostVolume_Get, { ID })).Volume, null);

@@ -159,6 +159,15 @@ test('a volume can move back as soon as its drain is disabled', async (t) => {
   assert.equal(await scene.errorsOf(move(NodeID)), '');
 });
 
+test('a drain does not start if the service of its last volume has not come back', async (t) => {
+  const { scene, cluster, from, to } = await running(t);
+  to.node.outcome = () => ({ status: 'pending' });
+  const Drain = api.make(api.VolumeDrain, { NodeID: from.node.id });
+  const { Operation } = await cluster.call(api.Backup_Drain, { Drain });
+  await scene.pass(360_000);
+  assert.match(cluster.state.get('operations', Operation.ID)?.Error ?? '', /did not become ready/);
+});
+
 test('a drain moves no further volume once a service has not come back', async (t) => {
   const { scene, cluster, from, to } = await running(t);
   await scene.addVolume('more');
@@ -171,7 +180,7 @@ test('a drain moves no further volume once a service has not come back', async (
     Drain: api.make(api.VolumeDrain, { NodeID: from.node.id }),
   });
   await scene.pass(360_000);
-  assert.match(cluster.state.get('operations', Operation.ID)?.Error ?? '', /the other volumes stay/);
+  assert.match(cluster.state.get('operations', Operation.ID)?.Error ?? '', /its other volumes stay/);
   assert.deepEqual(['db', 'other'].map((id) => cluster.live(id)[0]?.ClientStatus).sort(), [
     'pending',
     'running',

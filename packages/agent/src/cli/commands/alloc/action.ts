@@ -28,6 +28,7 @@ exit code, or with 1 if the command could not be started.`,
     task: { kind: 'text', hint: 'task', help: 'Task, if several define the action.' },
   },
   usesApi: true,
+  endsWithReader: true,
   run: async (context, flags, args) => {
     const [action] = args;
     if (action === undefined || args.length !== 1)

@@ -37,6 +37,7 @@ Input and output are connected to this terminal. Exits with the command's exit c
 not be started.`,
   flags: { ...execSessionFlags, ...taskFlag, ...jobFlag },
   usesApi: true,
+  endsWithReader: true,
   run: async (context, flags, args) => {
     const [input, ...words] = args;
     if (input === undefined || words.length === 0)

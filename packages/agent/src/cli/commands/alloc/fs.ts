@@ -32,6 +32,7 @@ Lists a directory or prints a file of an allocation. The default path is the all
     c: { kind: 'int', default: -1, help: 'With -tail: the number of bytes.' },
   },
   usesApi: true,
+  endsWithReader: true,
   run: async (context, flags, args): Promise<number> => {
     if (args.length < 1 || args.length > 2) {
       throw new UsageError('this command takes one or two arguments: the allocation and a path in it');

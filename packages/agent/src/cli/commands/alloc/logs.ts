@@ -33,6 +33,7 @@ stops, and shows both streams unless -stdout or -stderr is set.`,
     stdout: { kind: 'bool', help: 'Show standard output.' },
   },
   usesApi: true,
+  endsWithReader: true,
   run: async (context, flags, args): Promise<number> => {
     if (args.length < 1 || args.length > 2) {
       throw new UsageError('this command takes one or two arguments: the allocation and its task');

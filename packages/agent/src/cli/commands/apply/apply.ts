@@ -49,7 +49,6 @@ has failed.`,
     ...verboseFlag,
   },
   usesApi: true,
-  finishesWithoutReader: true,
   flagsAnywhere: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the path of the directory');

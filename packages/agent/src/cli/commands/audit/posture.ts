@@ -179,7 +179,6 @@ For CI and scheduled runs, it exits with 1 if a finding outside the baseline has
     'print-baseline': { kind: 'bool', help: 'Print all findings in the format of -baseline.' },
   },
   usesApi: true,
-  finishesWithoutReader: true,
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
     const api = connect(context, flags);

@@ -24,7 +24,6 @@ Without files, it reads the log of the agent that "serai up" started. Rotated fi
 Anyone who can write to the agent's data directory can also sign. Keep a copy of its audit/public-key.pem elsewhere
 and pass it with -key, and ship the log to another machine as well.`,
   usesApi: false,
-  finishesWithoutReader: true,
   flagsAnywhere: true,
   flags: {
     ...auditLogFlags,

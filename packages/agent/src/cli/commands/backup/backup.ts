@@ -65,7 +65,6 @@ Without a target, the command changes only the schedule, the retention and -node
   },
   usesApi: true,
   flagsAnywhere: true,
-  finishesWithoutReader: true,
   run: async (context, flags, args): Promise<number> => {
     const [url, ...more] = args;
     if (more.length > 0) throw new UsageError('this command takes at most one argument: the target');
@@ -208,7 +207,6 @@ Backs up the named volumes now, or by default all that your token may back up, a
   flags: { ...detachFlag },
   usesApi: true,
   flagsAnywhere: true,
-  finishesWithoutReader: true,
   run: async (context, flags, names) =>
     await runOn(context, connect(context, flags), { route: 'run', names, detach: flags.bool('detach') }),
 });
@@ -229,7 +227,6 @@ its container without a network, and checked. The command exits with 1 if a rest
   },
   usesApi: true,
   flagsAnywhere: true,
-  finishesWithoutReader: true,
   run: async (context, flags, names) => {
     const api = connect(context, flags);
     const key = await givenRecoveryKey(context, flags);

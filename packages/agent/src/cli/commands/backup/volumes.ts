@@ -49,7 +49,6 @@ All members of a replicated volume go back together. Only -backup=empty applies 
   },
   usesApi: true,
   flagsAnywhere: true,
-  finishesWithoutReader: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the volume');
     const api = connect(context, flags);
@@ -157,7 +156,6 @@ The old node keeps its copy for 7 days.`,
   },
   usesApi: true,
   flagsAnywhere: true,
-  finishesWithoutReader: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the volume');
     const api = connect(context, flags);

@@ -55,7 +55,6 @@ const controlCommand = (verb: keyof typeof results, help: string) =>
     },
     usesApi: true,
     flagsAnywhere: true,
-    finishesWithoutReader: true,
     run: async (context, flags, services) => {
       warnAboutTimeouts(context, flags);
       const { job: id } = await selectedComposeNames(context, flags);
@@ -108,7 +107,6 @@ export const rm = defineCommand({
   },
   usesApi: true,
   flagsAnywhere: true,
-  finishesWithoutReader: true,
   run: async (context, flags, services) => {
     const { job: id } = await selectedComposeNames(context, flags);
     const api = connect(context, flags);

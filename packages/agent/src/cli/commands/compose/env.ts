@@ -57,7 +57,6 @@ in single quotes.`,
   flags: composeGlobalFlags,
   usesApi: true,
   flagsAnywhere: true,
-  finishesWithoutReader: true,
   run: async (context, flags, args) => {
     const selected = await selectedComposeJob(context, flags);
     const Items = await valuesOf(context, selected, args);
@@ -74,7 +73,6 @@ for the rollout. A value that no service reads is deleted. Only the Compose file
   flags: composeGlobalFlags,
   usesApi: true,
   flagsAnywhere: true,
-  finishesWithoutReader: true,
   run: async (context, flags, args) => {
     if (args.length === 0 || args.some((arg) => arg.includes('=')))
       throw new UsageError('this command takes names');

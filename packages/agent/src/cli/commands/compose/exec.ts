@@ -26,6 +26,7 @@ export const command = defineCommand({
     index: { kind: 'int', default: 1, help: 'Replica to use, counted from 1.' },
   },
   usesApi: true,
+  endsWithReader: true,
   run: async (context, flags, args) => {
     const [service, ...words] = args;
     if (service === undefined || words.length === 0)

@@ -49,7 +49,6 @@ from the cache.`,
   },
   usesApi: true,
   flagsAnywhere: true,
-  finishesWithoutReader: true,
   run: async (context, flags, named) => {
     const { source, session } = await openProject(context, flags);
     const built = await composeBuild(session, source, {

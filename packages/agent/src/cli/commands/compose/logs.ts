@@ -51,6 +51,7 @@ last. -timestamps orders them by when they were written.`,
     ...jobLogFlags,
   },
   usesApi: true,
+  endsWithReader: true,
   flagsAnywhere: true,
   run: async (context, flags, args) => {
     const tail = flags.has('tail') ? parseTail(flags.text('tail')) : undefined;

@@ -25,7 +25,6 @@ A second rollback undoes the first.`,
     to: { kind: 'text', hint: 'number', help: 'Go back to this release.' },
   },
   usesApi: true,
-  finishesWithoutReader: true,
   run: async (context, flags, args) => {
     if (args.length > 0) throw new UsageError('this command takes no arguments');
     if (flags.has('to') && !/^[1-9]\d{0,8}$/.test(flags.text('to')))

@@ -48,7 +48,6 @@ export const command = defineCommand({
   flags: { ...composeGlobalFlags, ...verboseFlag },
   usesApi: true,
   flagsAnywhere: true,
-  finishesWithoutReader: true,
   run: async (context, flags, args) => {
     if (args.length === 0) throw new UsageError('this command takes arguments such as web=3');
     const counts = parseReplicaCounts(args, 'this command');

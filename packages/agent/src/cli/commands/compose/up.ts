@@ -116,7 +116,6 @@ an option that no node allows.`,
   },
   usesApi: true,
   flagsAnywhere: true,
-  finishesWithoutReader: true,
   run: async (context, flags, args): Promise<number> => {
     warnAboutTimeouts(context, flags);
     if (flags.bool('no-build') && flags.bool('build'))

@@ -45,7 +45,6 @@ Options are those of "serai agent".`,
     hold: { kind: 'text', help: 'Supervise the processes listed in this file.', hidden: true },
   },
   usesApi: false,
-  finishesWithoutReader: true,
   flagsAnywhere: true,
   run: async (context, flags, args) => {
     if (args.length > 0) throw new UsageError('this command takes no arguments, only options');

@@ -81,7 +81,6 @@ or roll back with -undo. A run that resumes a migration never rolls back by itse
     wait: { kind: 'text', default: '2m', help: 'How long to wait for each client to reach the servers.' },
   },
   usesApi: true,
-  finishesWithoutReader: true,
   run: async (context, flags, args): Promise<number> => {
     exactArgs(args, 0, '');
     if (flags.bool('undo') && flags.bool('check'))

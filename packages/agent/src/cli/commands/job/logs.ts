@@ -49,6 +49,7 @@ times. It exits with 2 if a node could not be searched.`,
     ...jobLogFlags,
   },
   usesApi: true,
+  endsWithReader: true,
   run: async (context, flags, args): Promise<number> => {
     exactArgs(args, 1, 'the job');
     if (flags.bool('stdout') && flags.bool('stderr'))

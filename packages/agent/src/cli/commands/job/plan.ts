@@ -48,7 +48,6 @@ exits with 0, so 0 does not mean that the job is unchanged.`,
     'vault-namespace': { kind: 'text', help: 'Vault namespace of the job.' },
   },
   usesApi: true,
-  finishesWithoutReader: true,
   errorExitCode: exit.error,
   run: async (context, flags, args) => {
     try {

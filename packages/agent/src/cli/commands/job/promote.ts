@@ -13,7 +13,6 @@ export const command = defineCommand({
   help: "Promotes the canaries of a job's latest deployment, which continues the rollout.",
   flags: { ...verboseFlag, ...detachFlag, ...promoteGroupFlag },
   usesApi: true,
-  finishesWithoutReader: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the job');
     const api = connect(context, flags);

@@ -140,7 +140,6 @@ interrupt skips the remaining batches.
 Exits with 0 if all allocations were restarted, and 1 if one failed or the restart was aborted.`,
   flags: { ...verboseFlag, ...restartFlags },
   usesApi: true,
-  finishesWithoutReader: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the job');
     const options = parseRestartOptions(flags, context);

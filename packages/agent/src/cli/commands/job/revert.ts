@@ -24,7 +24,6 @@ version numbers and tags.`,
     'vault-token': { kind: 'text', help: 'Vault token of the submitter.' },
   },
   usesApi: true,
-  finishesWithoutReader: true,
   run: async (context, flags, args) => {
     exactArgs(args, 2, 'the job and the version or its tag');
     const api = connect(context, flags);

@@ -52,7 +52,6 @@ error or when interrupted. If the deployment fails, it prints the last output of
     'vault-namespace': { kind: 'text', help: 'Vault namespace of the job.' },
   },
   usesApi: true,
-  finishesWithoutReader: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the path of the job file');
     const file = await readJobFile(context, flags, args[0] ?? '');

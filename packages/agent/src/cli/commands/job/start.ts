@@ -26,7 +26,6 @@ Exits with 0 on success, as "job run" does, 2 on a placement failure, and 1 on a
     'vault-token': { kind: 'text', help: 'Vault token of the submitter.' },
   },
   usesApi: true,
-  finishesWithoutReader: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the job');
     const api = connect(context, flags);

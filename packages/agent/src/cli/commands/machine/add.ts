@@ -47,7 +47,6 @@ command again.`,
   },
   usesApi: true,
   flagsAnywhere: true,
-  finishesWithoutReader: true,
   run: async (context, flags, args): Promise<number> => {
     const { ui } = context;
     if (flags.bool('no-client') && (!flags.bool('server') || flags.bool('ingress')))

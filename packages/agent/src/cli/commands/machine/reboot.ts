@@ -24,7 +24,6 @@ in the systemd unit serai.service.`,
   },
   usesApi: true,
   flagsAnywhere: true,
-  finishesWithoutReader: true,
   run: async (context, flags, names) => {
     const { ui } = context;
     const api = connect(context, flags);

@@ -39,7 +39,6 @@ failure, and says how to go back. After a failure or an interruption, run the sa
   flags: loginFlags,
   usesApi: true,
   flagsAnywhere: true,
-  finishesWithoutReader: true,
   run: async (context, flags, args): Promise<number> => {
     const { ui } = context;
     const directory = requireContextDirectory(context);

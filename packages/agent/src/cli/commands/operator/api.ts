@@ -25,6 +25,7 @@ and GET without, unless -X sets it. Exits with 1 on an error response.`,
     dryrun: { kind: 'bool', help: 'Print an equivalent curl command instead of sending the request.' },
   },
   usesApi: true,
+  endsWithReader: true,
   run: async (caller, flags, args) => {
     const asked = args.length === 2 && args[1] === '-';
     exactArgs(asked ? args.slice(0, 1) : args, 1, 'the path of the request');

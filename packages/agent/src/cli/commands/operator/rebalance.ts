@@ -32,7 +32,6 @@ Without -namespace and -job, it covers all namespaces that your token can read.`
     yes: { kind: 'bool', help: 'Do not ask before moving allocations.' },
   },
   usesApi: true,
-  finishesWithoutReader: true,
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
     if ((flags.bool('json') || flags.has('t')) && !flags.bool('dry-run'))

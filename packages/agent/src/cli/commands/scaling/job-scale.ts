@@ -24,7 +24,6 @@ active deployment.`,
     yes: { kind: 'bool', help: 'Accept that a second allocation can write to a volume.' },
   },
   usesApi: true,
-  finishesWithoutReader: true,
   run: async (context, flags, args) => {
     const { input, named, count } = parseArguments(args);
     const api = connect(context, flags);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { make, routes, SentinelPolicy, unlessStatus } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, UsageError } from '#base';
 import { builtinPolicies, nomadImport, nomadImportWarning, Policy } from '#sentinel';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { readDocument } from '../../common-flags.ts';
@@ -83,6 +83,13 @@ file is needed; "sentinel list -builtin" lists the built-in policies.`,
     if (name === '' || more.length > 0)
       throw new AppError('invalid', 'This command takes the name of the policy, and its file');
     const isBuiltin = flags.bool('builtin');
+    if (isBuiltin && path !== undefined) throw new UsageError('-builtin takes no file');
+    if (!isBuiltin && flags.has('registry')) throw new UsageError('-registry requires -builtin');
+    const [level, otherLevel] = new Set(
+      [flags.text('level'), flags.text('enforcement-level')].filter(Boolean),
+    );
+    if (otherLevel) throw new UsageError('-level and -enforcement-level contradict each other');
+
     const found = isBuiltin
       ? builtinPolicySource(name, flags.list('registry'))
       : { text: await readPolicyFile(context, name, path), description: '' };
@@ -90,7 +97,6 @@ file is needed; "sentinel list -builtin" lists the built-in policies.`,
     const stored = namespace === '' ? name : `${name}-${namespace}`;
     const api = connect(context, flags);
     const { client } = api;
-    const level = flags.text('level') || flags.text('enforcement-level');
     const reading = unlessStatus([404], client.value(routes.sentinel.get, { params: { name: stored } }));
     const before = await attempting('Error reading Sentinel policy', reading);
     const policy = make(SentinelPolicy, {

@@ -21,7 +21,6 @@ require TLS. If a step fails, nothing is rolled back: fix the reported problem a
 Set -ca-cert, -client-cert and -client-key (or their variables) to the files that apply after the migration.
 Outside the region "global", also set -region. With ACLs, the token needs agent:write and node:read.`,
   usesApi: true,
-  finishesWithoutReader: true,
   flags: {
     server: {
       kind: 'list',

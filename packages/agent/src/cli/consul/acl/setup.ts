@@ -5,7 +5,6 @@ import { any, list, map, opt, type Static, str, struct } from '@serai/api';
 import { UsageError } from '#base';
 import type { SetupStep } from '#vault';
 import type { Command } from '../../command.ts';
-import { exactArgs } from '../../common-flags.ts';
 import { performSetup } from '../../setup-steps.ts';
 import { type ConsulApi, type ConsulCall, consulCommand } from '../api.ts';
 
@@ -84,8 +83,7 @@ only with -y. Exits with 1 if -check finds something missing.`,
       },
     },
     run: async (call) => {
-      const { context, flags, args, api, print } = call;
-      exactArgs(args, 0, '');
+      const { context, flags, api, print } = call;
       if (!flags.bool('y') && !flags.bool('check'))
         throw new UsageError('pass -check to see what would change in Consul, or -y to change it');
       // The default address could be the built-in catalog, where the role would bypass the isolation of namespaces.

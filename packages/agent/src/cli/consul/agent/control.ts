@@ -80,6 +80,7 @@ export const maint = consulCommand({
 /** The `serai consul monitor` command. */
 export const monitor = consulCommand({
   usage: 'monitor [options]',
+  endsWithReader: true,
   help: 'Prints the log of the agent until it is interrupted.',
   flags: {
     'log-level': { kind: 'text', default: 'INFO', hint: 'level', help: 'Lines of this level and above.' },

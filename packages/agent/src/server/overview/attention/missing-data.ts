@@ -31,11 +31,12 @@ export function emptyStartIssues({ row, nodeId, mode }: Source): Issue[] {
 }
 
 /** Reports a dynamic host volume that its node lacks. */
-export function vanishedVolumeIssues({ row }: Source): Issue[] {
+export function vanishedVolumeIssues({ row, nodeId }: Source): Issue[] {
   const sinceMs = row.MissingSinceMs;
   if (!sinceMs) return [];
 
   const hasBackup = row.Backups.length > 0;
+  const restore = `serai volume restore -namespace=${row.Namespace} ${hasBackup ? '' : '-backup=empty '}${row.ID.slice(0, 8)}`;
   return [
     {
       ...volumeSubject(row),
@@ -43,8 +44,8 @@ export function vanishedVolumeIssues({ row }: Source): Issue[] {
       kind: 'volume-lost',
       what: `The data of ${labelOf(row)} is gone from its node`,
       why: `the node no longer offers that volume, so no job can start on it${hasBackup ? '' : ', and it has no backup'}`,
-      next: `if its disk is not mounted, mount it and restart the agent. Otherwise ${hasBackup ? 'restore its last backup' : 'start without its data'}`,
-      command: `serai volume restore -namespace=${row.Namespace} ${hasBackup ? '' : '-backup=empty '}${row.ID.slice(0, 8)}`,
+      next: `if its disk is not mounted, mount it and restart the agent. Only if the data is lost, ${hasBackup ? 'restore its last backup' : 'start without it'} with "${restore}"`,
+      command: `serai node status ${nodeId.slice(0, 8)}`,
       sinceMs,
       fromMs: sinceMs + offerGraceMs,
     },

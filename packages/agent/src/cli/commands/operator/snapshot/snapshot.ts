@@ -28,11 +28,13 @@ sealing key (by default <data_dir>/server/pki/sealing.key), which a restore on a
   run: async (context, flags, args) => {
     if (args.length > 1) throw new UsageError('this command takes at most one argument: the file to write');
     const name = args[0] ?? `serai-state-${formatTime(context.clock.nowMs()).replace(/[-:]/g, '')}.snap`;
-    const key =
-      flags.bool('encrypt') || flags.has('key-file') ? await snapshotKeyOf(context, flags) : undefined;
-    if (flags.bool('encrypt') && !key) {
+    const isEncrypted = flags.bool('encrypt') || flags.has('key-file');
+    const key = isEncrypted ? await snapshotKeyOf(context, flags) : undefined;
+    if (isEncrypted && !key) {
       throw new UsageError(
-        '-encrypt needs a key: write 32 random bytes in base64 to a file ("openssl rand -base64 32") and pass it with -key-file, or set SERAI_SNAPSHOT_KEY',
+        flags.has('key-file')
+          ? `the key file ${JSON.stringify(flags.text('key-file'))} holds no key, so no snapshot was saved`
+          : '-encrypt needs a key: write 32 random bytes in base64 to a file ("openssl rand -base64 32") and pass it with -key-file, or set SERAI_SNAPSHOT_KEY',
       );
     }
     const { client } = connect(context, flags);

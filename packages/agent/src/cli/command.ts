@@ -7,6 +7,9 @@ import type { ApiFlag } from './api-flags.ts';
 import type { FlagName, FlagSpecs, Flags } from './flags.ts';
 import type { LocalTerminal, Ui } from './terminal.ts';
 
+/** The exit code of a command whose change is stored or partly done, but not in effect. */
+export const incompleteExitCode = 2;
+
 /** The process environment that a command runs in: terminal, clock, input and signals. Tests pass their own. */
 export interface CommandContext {
   readonly ui: Ui;

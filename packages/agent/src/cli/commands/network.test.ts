@@ -4,6 +4,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import {
+  Mesh_ApplyIntentions,
+  MeshIntention,
   make,
   Namespace,
   Namespace_UpsertNamespaces,
@@ -15,11 +17,11 @@ import { systemClock } from '#base';
 import { FakeTerminal, mockJob, mockService, mockTask, mockTaskGroup, TestCluster, testHttp } from '#testing';
 import { dispatch } from '../run.ts';
 
-/** Starts a server. `warningsOf` runs a command that must succeed, and returns its standard error. */
+/** Starts a server. `warningsOf` runs a command that must have an exit code, and returns its standard error. */
 async function start(t: TestContext) {
   const cluster = await TestCluster.start(t, { options: { catalog: true } });
   const http = await testHttp(t, { dependencies: { rpc: cluster.rpc } });
-  const warningsOf = async (line: string): Promise<string> => {
+  const warningsOf = async (line: string, expected = 0): Promise<string> => {
     const ui = new FakeTerminal();
     const code = await dispatch(line.split(' '), {
       ui,
@@ -31,13 +33,13 @@ async function start(t: TestContext) {
       readBytes: async () => Buffer.alloc(0),
       stdinIsPiped: false,
     });
-    assert.equal(code, 0, ui.err);
+    assert.equal(code, expected, `${line}: ${ui.err}`);
     return ui.err;
   };
   return { cluster, warningsOf };
 }
 
-test('a denial that the cluster network does not enforce causes a warning with the reason', async (t) => {
+test('a denial that would not be enforced is rejected with the reason', async (t) => {
   const { cluster, warningsOf } = await start(t);
   const Namespaces = ['staging', 'prod'].map((Name) => make(Namespace, { Name }));
   await cluster.call(Namespace_UpsertNamespaces, { Namespaces });
@@ -58,19 +60,44 @@ test('a denial that the cluster network does not enforce causes a warning with t
   assert.equal(await warningsOf('mesh allow staging/* prod/*'), '');
   assert.equal(await warningsOf('mesh deny staging/worker prod/db'), '');
   assert.match(
-    await warningsOf('mesh deny staging/web prod/db'),
+    await warningsOf('mesh deny staging/web prod/db', 1),
     /staging\/web still reaches prod\/db.*staging\/web-metrics => prod\/db is allowed/,
   );
   assert.match(
-    await warningsOf('mesh deny staging/* prod/cache'),
+    await warningsOf('mesh deny staging/* prod/cache', 1),
     /staging\/worker still reaches prod\/cache.*staging\/worker => prod\/cache-metrics is allowed/,
   );
   assert.match(
-    await warningsOf('mesh deny prod/cache prod/db'),
+    await warningsOf('mesh deny prod/cache prod/db', 1),
     /prod\/cache still reaches prod\/db.*networks/,
   );
   assert.equal(await warningsOf('mesh deny prod/admin prod/db'), '');
-  assert.equal(await warningsOf('mesh deny staging/web-metrics prod/db'), '');
+
+  const Services = [mockService({ Name: 'plain', PortLabel: '', Checks: null })];
+  const TaskGroups = [mockTaskGroup({ Services, Tasks: [mockTask({ Services: null })] })];
+  await cluster.register(mockJob({ ID: 'plain', Namespace: 'prod', TaskGroups }));
+  assert.match(await warningsOf('mesh deny prod/db prod/plain', 1), /nothing guards it/);
+
+  // Consul's API, "serai apply" and Git sources write through these.
+  const Intentions = [
+    make(MeshIntention, { SourceName: 'prod/cache', DestinationName: 'prod/db', Action: 'deny' }),
+  ];
+  for (const Mode of ['create', 'replace'])
+    await assert.rejects(
+      cluster.call(Mesh_ApplyIntentions, { Mode, Destination: 'prod/db', Intentions }),
+      /can't be enforced/,
+    );
+  const denied = () =>
+    [...cluster.state.list('meshIntentions')]
+      .filter(({ Action }) => Action === 'deny')
+      .map(({ SourceName }) => SourceName)
+      .sort();
+  assert.deepEqual(denied(), ['admin', 'worker']);
+
+  assert.match(await warningsOf('mesh deny */* */*', 2), /still reaches/);
+  assert.deepEqual(denied(), ['*', 'admin', 'worker']);
+  assert.equal(await warningsOf('mesh remove staging/* prod/*'), '');
+  assert.equal(await warningsOf('mesh deny staging/web prod/db'), '');
 });
 
 test('a key rotation names the nodes that it cuts off', async (t) => {

@@ -140,7 +140,9 @@ export const intentionKind: ObjectKind = {
             authorize: () =>
               requireForApply(planning.guard, namespace === '*' ? 'management' : 'submit-job', namespace),
             run: (call) =>
-              call(Mesh_WriteIntentions, { Mode: 'upsert', Intentions: [wanted] }).then(() => ({})),
+              call(Mesh_WriteIntentions, { Mode: 'upsert', Intentions: [wanted] }).then(({ Warnings }) => ({
+                warnings: Warnings ?? [],
+              })),
           },
         );
       },

@@ -128,19 +128,36 @@ async function write(
     throw new AppError('limit', `a request may have at most ${maxIntentionsPerRequest} intentions`);
   const home = args.Namespace === '*' ? '*' : permissions.home;
   const writer = { context, permissions: { home, requireWrite } };
-  const { index, result } = await context.writes.write('apply intentions', (tx) => apply(tx, args, writer));
-  // Only the main API can return warnings, and it writes one intention at a time.
-  const [stored] = guard && args.Mode === 'upsert' ? (result ?? []) : [];
-  const Warnings =
-    stored?.Action === 'deny'
-      ? unenforcedDenials(context.store.snapshot(), stored, (of) => permissions.mayRead(of))
-      : [];
+  const { index, result } = await context.writes.write('apply intentions', (tx) => {
+    const written = apply(tx, args, writer);
+    const stored = args.Mode === 'delete' ? [] : (written ?? []);
+    return { written, Warnings: stored.flatMap((each) => checkEnforcement(tx, each, permissions)) };
+  });
+  const { written, Warnings } = result;
   return {
-    Applied: result !== undefined,
-    Intentions: result ?? [],
+    Applied: written !== undefined,
+    Intentions: written ?? [],
     ...(Warnings.length > 0 && { Warnings }),
     Index: index,
   };
+}
+
+/**
+ * Rejects a denial for a named service that would not be enforced. One for a wildcard destination is a default that
+ * protects other services, so its gaps are returned instead.
+ */
+function checkEnforcement(
+  state: StateReader,
+  intention: MeshIntention,
+  permissions: MeshPermissions,
+): string[] {
+  if (intention.Action !== 'deny') return [];
+  const problems = unenforcedDenials(state, intention, (of) => permissions.mayRead(of));
+  if (problems.length === 0 || intention.DestinationName === '*') return problems;
+  throw new AppError(
+    'invalid',
+    `the denial was not stored, because it can't be enforced: ${problems.join('; ')}`,
+  );
 }
 
 function check(

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Finds connections that an intention denies but the cluster network admits, since it filters whole groups. Pure.
+// Finds connections that an intention denies but nothing blocks, as the cluster network filters whole groups. Pure.
 
 import type { MeshIntention, TaskGroup } from '@serai/api';
 import { decideConnection, intentionDestination, intentionSource, type MeshIdentity, meshKey } from '#mesh';
@@ -7,10 +7,10 @@ import { clusterNamesOf, namedNetworksOf, usesClusterNetwork } from '#model';
 import type { StateReader } from '#state';
 import { intentionsFor } from './lookups.ts';
 
-/** Maximum number of groups on each side of a denial that are examined. A wildcard can match all of a cluster's. */
+/** Maximum number of groups on each side that are examined for a denial with a wildcard destination. */
 const maxExaminedGroups = 100;
-/** Maximum number of warnings that are returned for one denial. */
-const maxDenialWarnings = 5;
+/** Maximum number of connections that are described for one denial. */
+const maxDenialProblems = 5;
 
 interface Group {
   readonly namespace: string;
@@ -19,8 +19,8 @@ interface Group {
   readonly identities: readonly MeshIdentity[];
 }
 
-/** Returns the groups that one side of an intention covers, in the jobs that the caller may read. */
-function groupsOf(state: StateReader, side: MeshIdentity, mayRead: (of: MeshIdentity) => boolean): Group[] {
+/** Returns the groups that one side of an intention covers. */
+function groupsOf(state: StateReader, side: MeshIdentity): Group[] {
   const jobs = state.jobs(side.namespace === '*' ? {} : { namespace: side.namespace });
   return [...jobs]
     .filter(({ Stop, ParentID }) => !Stop && ParentID === '')
@@ -35,31 +35,44 @@ function groupsOf(state: StateReader, side: MeshIdentity, mayRead: (of: MeshIden
         };
       }),
     )
-    .filter(({ identities }) => side.name === '*' || identities.some(({ name }) => name === side.name))
-    .filter(({ identities }) => identities.every(mayRead));
+    .filter(({ identities }) => side.name === '*' || identities.some(({ name }) => name === side.name));
 }
+
+const isInMesh = ({ spec }: Group): boolean => spec.Services?.some(({ Connect }) => Connect) ?? false;
 
 /** Returns why groups of one namespace reach each other. A service in the mesh is left out: its sidecar enforces the denial. */
 function reasonWithinNamespace(from: Group, to: Group): string | undefined {
-  if (from.spec === to.spec || to.spec.Services?.some(({ Connect }) => Connect)) return undefined;
+  if (from.spec === to.spec || isInMesh(to)) return undefined;
   if (!usesClusterNetwork(from.spec))
     return 'a group outside cluster mode reaches all groups of its namespace. Run both in cluster mode, with different networks';
   const shared = namedNetworksOf(from.spec).find((name) => namedNetworksOf(to.spec).includes(name));
   return shared && `both are in the network "${shared}" of one namespace. Give them different networks`;
 }
 
-/** Returns a warning for each connection that a stored denial covers, but that the cluster network still admits. */
+const hiddenProblem =
+  'a group that this token may not read still connects in the cluster network. A management token sees which';
+
+/** Describes the connections that a stored denial covers, but that nothing blocks. It names only what the caller may read. */
 export function unenforcedDenials(
   state: StateReader,
   denial: MeshIntention,
   mayRead: (of: MeshIdentity) => boolean,
 ): string[] {
-  const callers = groupsOf(state, intentionSource(denial), mayRead).slice(0, maxExaminedGroups);
-  const callees = groupsOf(state, intentionDestination(denial), mayRead).filter(({ spec }) =>
-    usesClusterNetwork(spec),
-  );
-  const warnings = new Set<string>();
-  for (const to of callees.slice(0, maxExaminedGroups)) {
+  const destination = intentionDestination(denial);
+  const isNamed = destination.name !== '*';
+  const groups = groupsOf(state, destination);
+  const callees = groups.filter(({ spec }) => usesClusterNetwork(spec));
+  if (callees.length === 0)
+    return isNamed && groups.length > 0 && !groups.some(isInMesh)
+      ? [
+          `${meshKey(destination)} has no sidecar and is not in cluster mode, so nothing guards it. Give it one of them first`,
+        ]
+      : [];
+
+  const limit = isNamed ? undefined : maxExaminedGroups;
+  const callers = groupsOf(state, intentionSource(denial)).slice(0, limit);
+  const problems = new Set<string>();
+  for (const to of callees.slice(0, limit)) {
     const rules = to.identities.map((callee) => ({
       callee,
       intentions: intentionsFor(state, callee, { version: undefined }),
@@ -79,11 +92,15 @@ export function unenforcedDenials(
         from.namespace === to.namespace
           ? reasonWithinNamespace(from, to)
           : other &&
-            `it admits whole groups, and ${other.caller} => ${other.callee} is allowed. Deny that too, or move the services into separate groups`;
-      if (reason)
-        warnings.add(`${denied.caller} still reaches ${denied.callee} in the cluster network: ${reason}.`);
-      if (warnings.size === maxDenialWarnings) return [...warnings];
+            `it admits whole groups, and ${other.caller} => ${other.callee} is allowed. Remove or narrow the intention that allows it, or move the services into separate groups`;
+      if (!reason) continue;
+      problems.add(
+        [...from.identities, ...to.identities].every(mayRead)
+          ? `${denied.caller} still reaches ${denied.callee} in the cluster network: ${reason}`
+          : hiddenProblem,
+      );
+      if (problems.size === maxDenialProblems) return [...problems];
     }
   }
-  return [...warnings];
+  return [...problems];
 }

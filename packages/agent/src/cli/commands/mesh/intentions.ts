@@ -2,7 +2,7 @@
 // `serai mesh allow`, `deny`, `remove` and `intentions`.
 
 import { ApiError, MeshIntention, make, routes } from '@serai/api';
-import { type Command, defineCommand } from '../../command.ts';
+import { type Command, defineCommand, incompleteExitCode } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
@@ -67,6 +67,7 @@ const setter = (Action: 'allow' | 'deny', effect: string): Command =>
       );
       context.ui.output(`${Action === 'allow' ? 'Allowed' : 'Denied'}: ${ends(stored).join(' => ')}`);
       for (const line of stored.Warnings ?? []) context.ui.warn(line);
+      const code = stored.Warnings?.length ? incompleteExitCode : 0;
       if (stored.SourceNS !== '*' && stored.SourceNS !== stored.DestinationNS)
         // A token without access to that namespace gets a 403, whether or not it exists.
         await client
@@ -77,7 +78,7 @@ const setter = (Action: 'allow' | 'deny', effect: string): Command =>
                 `Namespace "${stored.SourceNS}" does not exist. The intention has no effect until it is created.`,
               );
           });
-      if (!ends(stored).join().includes('*')) return 0;
+      if (!ends(stored).join().includes('*')) return code;
       // The intention is stored, even if the token may not list the others.
       const all = await client
         .with({ namespace: stored.DestinationNS })
@@ -87,7 +88,7 @@ const setter = (Action: 'allow' | 'deny', effect: string): Command =>
           throw error;
         });
       for (const line of overrides(stored, all ?? [])) context.ui.warn(line);
-      return 0;
+      return code;
     },
   });
 
@@ -96,7 +97,8 @@ export const allow = setter('allow', 'Allows one mesh service to connect to anot
 /** The `serai mesh deny` command. */
 export const deny = setter(
   'deny',
-  'Denies connections from one mesh service to another, and closes the open ones.',
+  `Denies connections from one mesh service to another, and closes the open ones. A denial that can't be enforced is
+rejected. If its destination is a wildcard, it is stored, and the command exits with 2.`,
 );
 
 /** The `serai mesh remove` command. */

@@ -112,7 +112,7 @@ test('a join that cannot work changes nothing and works after the fix, at addres
   await m2.ok(['down']);
   // On a busy machine, "up" returns before a server of several is ready, and asks to be repeated.
   await holds('m2 is back at its address', async () => {
-    assert.match((await serai(m2, 'up -verbose')).stdout, /RPC += 240.0.0.2:4647/);
+    assert.match((await serai(m2, 'up', '-verbose')).stdout, /RPC += 240.0.0.2:4647/);
   });
 });
 

@@ -152,7 +152,8 @@ const connectionHints: Readonly<Record<ConnectionTarget, Readonly<Record<Connect
   },
   root: {
     tls: 'The agent on this machine belongs to root, and so do its credentials. Run this command with sudo.',
-    refused: 'The agent on this machine belongs to root. Run this command with sudo.',
+    refused:
+      'Nothing listens there. The agent on this machine belongs to root: "sudo serai up" starts it, and other commands need sudo too.',
   },
   server: {
     tls: 'The CLI has no credentials for the server on this machine. "serai up" saves them, or shows how to get them.',

@@ -666,12 +666,55 @@ test('an endless stream ends when its output is closed', async (t) => {
   assert.equal(await runWithoutReader(['operator', 'api', address, '/v1/event/stream']), 0);
 });
 
+test('a monitor follows the evaluation that has replaced its own', async () => {
+  const evaluation = (ID: string, Status: string, CreateIndex: number) => ({
+    ID,
+    JobID: 'web',
+    Status,
+    CreateIndex,
+  });
+  const own = evaluation('aaaaaaaa-0000-0000-0000-000000000000', 'canceled', 2);
+  const next = evaluation('bbbbbbbb-0000-0000-0000-000000000000', 'failed', 4);
+  const others = [evaluation('earlier', 'complete', 1), evaluation('waiting', 'blocked', 3)];
+  const { code, ui } = await run(`eval status -monitor ${own.ID}`, {
+    'GET /v1/evaluations': { body: [own] },
+    'GET /v1/job/web/evaluations': { body: [...others, own, next] },
+    [`GET /v1/evaluation/${own.ID}`]: { body: own },
+    [`GET /v1/evaluation/${own.ID}/allocations`]: { body: [] },
+    [`GET /v1/evaluation/${next.ID}`]: { body: next },
+    [`GET /v1/evaluation/${next.ID}/allocations`]: { body: [] },
+  });
+  assert.match(ui.out, /"bbbbbbbb" finished with status "failed"/, ui.err);
+  assert.equal(code, 1);
+});
+
+test('the monitor of a drain fails if the drain is canceled', async () => {
+  const ID = 'aaaaaaaa-0000-0000-0000-000000000000';
+  for (const [Status, expected] of [
+    ['complete', 0],
+    ['canceled', 1],
+  ] as const) {
+    const node = { ID, DrainStrategy: null, LastDrain: { Status } };
+    const { code, ui } = await run(`node drain -monitor ${ID}`, {
+      'GET /v1/nodes': { body: [node] },
+      [`GET /v1/node/${ID}`]: { body: node },
+      [`GET /v1/node/${ID}/allocations`]: {
+        body: [{ ID: 'a', DesiredStatus: 'run', ClientStatus: 'running' }],
+      },
+    });
+    assert.equal(code, expected, ui.all);
+  }
+});
+
 test('a flag or an argument that would have no effect is rejected before any request', async () => {
   for (const [line, message] of [
     ['operator snapshot save -key-file=blank state.snap', /"blank" holds no key/],
     ['operator snapshot save -key-file= state.snap', /holds no key/],
     ['consul kv put -modify-index=7 a b', /without -cas/],
     ['consul kv delete -modify-index=7 a', /without -cas/],
+    ['consul keyring -install=a -use=a', /single action/],
+    ['git create -url=https://example.com/a -policy=a -password-file= a', /needs a file/],
+    ['consul intention create -file -deny a.json', /have the action/],
     ['consul leave other-node', /takes no arguments/],
     ['consul maint -enable web', /takes no arguments/],
     ['consul acl token create x -expires-ttl=1h', /takes no arguments/],

@@ -199,7 +199,7 @@ test('apply prunes nothing while a Git submodule is not fetched', async () => {
   const check = 'apply -prune -check -namespace=shop parts';
   assert.deepEqual(steps(await exits(2, check, tenant)), ['remove job shop/part']);
   write({ '.gitmodules': '[submodule "team"]\n\tpath = parts/team\n' });
-  assert.deepEqual(steps(await ok(check, tenant)), []);
+  assert.match(await exits(1, check, tenant), /team is a Git submodule/);
 });
 
 // In CI, integration/server/apply.test.ts covers this.
@@ -322,7 +322,7 @@ test('a Git source deploys signed commits with its own token, and holds a versio
   await ok('git sync site', tenant);
   assert.match(await ok('job status -namespace=shop extra'), /stopped/);
   await eventually('the rollback', waitTimeoutMs, async () => (await web()).Version === 2 || undefined);
-  assert.match(await ok('git sync site', tenant), /Held: job shop\/web: its deployment failed/);
+  assert.match(await exits(2, 'git sync site', tenant), /Held: job shop\/web: its deployment failed/);
   const last = commit({});
   assert.match(await ok('git sync site', tenant), /Status += synced/);
   const reset = (to: string): unknown =>
@@ -333,7 +333,8 @@ test('a Git source deploys signed commits with its own token, and holds a versio
 
   await ok(`acl token delete ${/^git:site .* (\S{36}) /m.exec(await ok('acl token list'))?.[1]}`);
   await fails(/"serai git update site" creates a new one/);
-  await ok('git update site');
+  // By now, the last commit's deployment may have failed too.
+  assert.ok([0, 2].includes((await run('git update site')).code ?? 1));
 
   server.close().closeAllConnections();
   await fails(/git failed to clone/);

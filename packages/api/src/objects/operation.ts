@@ -43,6 +43,8 @@ export const Operation = struct('Operation', {
    * or `others-unhealthy` if a release is in effect, but a service that it did not change is in trouble.
    */
   Cause: opt(str),
+  /** Whether its work has left something that was asked for not in effect. The warnings in its log say what. */
+  IsPartial: opt(bool),
   /** Why its effects could not be undone. */
   UndoError: str,
   /** What a person must do before it continues. */

@@ -5,7 +5,7 @@ import { MachineStatus } from '../objects/machine.ts';
 import { Operation } from '../objects/operation.ts';
 import { manages, readsShared, toNode, writesBetweenServers } from '../permissions/access.ts';
 import { allOf } from '../permissions/requirement.ts';
-import { bool, list, ptr, str, struct } from '../schema.ts';
+import { bool, list, opt, ptr, str, struct } from '../schema.ts';
 import { GenericRequest, method, queryMeta, writeMeta, writeRequest } from './method.ts';
 
 /** RPC that lists the machines, with what their agents report. */
@@ -34,6 +34,8 @@ export const Machine_Reboot = method('Machine.Reboot', manages, {
     Machines: list(MachineStatus),
     /** What will be unavailable, and which machines are left out. */
     Warnings: list(str),
+    /** The names of the machines that are left out. */
+    LeftOut: opt(list(str)),
     /** Null in a dry run, or if there is nothing to reboot. */
     Operation: ptr(Operation),
     ...writeMeta,

@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // The `ca` commands.
 
-import { type ApiClient, type Pki_Status, type PkiAuthority, type ReplyOf, routes } from '@serai/api';
+import {
+  type ApiClient,
+  ApiError,
+  type Pki_Status,
+  type PkiAuthority,
+  type ReplyOf,
+  routes,
+} from '@serai/api';
 import { AppError, UsageError } from '#base';
 import type { ApiFlag } from '../api-flags.ts';
 import { type CommandContext, defineCommand } from '../command.ts';
@@ -132,7 +139,7 @@ chain with -cert.`,
     if (body.Finish) await renewCliCertificate(context, flags);
     const { client } = connect(context, flags);
     if (body.Finish && !body.Force) {
-      await checkFederatedRoots(client);
+      await checkFederatedRoots(context, client, flags.bool('yes'));
       const status = await previewLoss(context, client.value(routes.pki.status, {}), flags.bool('yes'));
       if (status?.Absent?.length)
         await confirmUnnamedLoss(context, [absentText(status.Absent)], flags.bool('yes'));
@@ -154,13 +161,24 @@ chain with -cert.`,
 });
 
 /** Throws if federated regions have different active roots: without the old root, they would not trust each other. */
-async function checkFederatedRoots(client: ApiClient): Promise<void> {
+async function checkFederatedRoots(
+  context: CommandContext,
+  client: ApiClient,
+  isAccepted: boolean,
+): Promise<void> {
   const regions = (await client.value(routes.status.regions, {})) ?? [];
   if (regions.length < 2) return;
   const roots = new Map<string, string>();
   for (const region of regions) {
-    // A region may be unreachable, or have no built-in CA.
-    const status = await client.value(routes.pki.status, { options: { region } }).catch(() => undefined);
+    const status = await client
+      .value(routes.pki.status, { options: { region } })
+      .catch(async (error: unknown) => {
+        if (!(error instanceof ApiError)) throw error;
+        const loss = `Region ${region} loses contact unless it has the new root CA, which could not be checked: ${error.text}`;
+        await confirmUnnamedLoss(context, [loss], isAccepted);
+        return undefined;
+      });
+    // A region may have no built-in CA.
     const root = status?.Authorities?.find(({ Kind, State }) => Kind === 'root' && State === 'active');
     if (root) roots.set(region, root.ID);
   }

@@ -82,7 +82,9 @@ function statusText(operation: Operation): string {
 /** The `serai operation follow` command. */
 export const follow = defineCommand({
   usage: 'operation follow [options] <id>',
-  help: 'Prints the progress of an operation until it ends, and exits with 0 if it succeeded. Ctrl-C does not affect the operation.',
+  help: `
+Prints the progress of an operation until it ends. Ctrl-C does not affect the operation. Exits with 0 if it succeeded,
+1 if it failed or was canceled, and 2 if it has done its work but not everything is in effect.`,
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {

@@ -27,9 +27,10 @@ import { systemNetwork } from '#config';
 import { dataDirFlag, settingsFromFlags, setupFlags, uiPortFlag } from '../agent/setup-flags.ts';
 import { refuseUnmetFlags } from '../agent/unmet-flags.ts';
 import { apiFlags } from '../api-flags.ts';
-import { type CommandContext, defineCommand, type FlagsOf } from '../command.ts';
+import { type CommandContext, defineCommand, type FlagsOf, incompleteExitCode } from '../command.ts';
 import { exactArgs } from '../common-flags.ts';
 import { type Api, connect } from '../connection/api.ts';
+import { attempting } from '../failure.ts';
 import { parseFlags } from '../flags.ts';
 import { confirmUnnamedLoss } from '../guard.ts';
 import { followOperation, outcomeOf } from '../operations/follow.ts';
@@ -55,7 +56,7 @@ Repeat any other settings in the directory serai.hcl.d of the data directory, be
 
 Once the volumes are restored, this cluster takes over the target, and the old one can no longer write to it. To
 rehearse a restore while the cluster is running, use -trial. If the command is interrupted, run it again with the same
-arguments.`,
+arguments. It exits with 2 if the cluster runs, but a volume is left without its data.`,
   usesApi: false,
   flagsAnywhere: true,
   flags: {
@@ -121,12 +122,19 @@ arguments.`,
       const status = error instanceof ApiError ? error.status : 0;
       // The servers have finished it long after the command was interrupted.
       if (isUnfinished && status === 404) return undefined;
-      throw isUnfinished || status === 409 ? error : occupied(layout);
+      if (isUnfinished || status === 409) throw error;
+      if (status === 404) throw occupied(layout);
+      return attempting(
+        `${layout.dataDir} already holds an agent. Error asking it for an unfinished restore`,
+        Promise.reject(error),
+      );
     });
-    if (!(await followVolumes(context, api, operation))) return 1;
+    const code = await followVolumes(context, api, operation);
+    if (code === 1) return code;
     await rm(downloadOf(layout), { recursive: true, force: true });
     context.ui.output(`\n${body.Trial ? trialSteps : nextSteps}`);
-    return 0;
+    if (code !== 0) context.ui.error('==> Not all volumes have their data yet: see the warnings above.');
+    return code;
   },
 });
 
@@ -277,19 +285,20 @@ const ownSettings = ({ inOrder }: RestoreFlags): string[] =>
     .filter(({ name }) => name in setupFlags || name in uiPortFlag)
     .map(({ name, value }) => `-${name}=${value}`);
 
-/** Follows the restore of the volumes. Returns whether all that can be restored are back. */
+/** Follows the restore of the volumes. Returns the exit code. */
 async function followVolumes(
   context: CommandContext,
   api: Api,
   operation: Operation | undefined,
-): Promise<boolean> {
+): Promise<number> {
   const { ui } = context;
   const ended =
     operation && (await followOperation(context, api, { operation, prefix: '==> ', isWatching: true }));
   const hasFailed = ended !== undefined && ended.Status !== 'succeeded';
   if (hasFailed) ui.error(`==> ${outcomeOf(ended)}`);
   const { Sources } = await readOverview({ ...api, namespaceGiven: false });
-  for (const source of (Sources ?? []).filter(({ NodeID, NodeName }) => NodeID !== '' && NodeName === ''))
+  const missing = (Sources ?? []).filter(({ NodeID, NodeName }) => NodeID !== '' && NodeName === '');
+  for (const source of missing)
     if (source.AwaitsRebuild)
       ui.warn(
         `==> Volume ${sourceName(source)} is rebuilt from the other members once they are healthy and a machine has joined for it`,
@@ -306,5 +315,6 @@ async function followVolumes(
     ui.error(
       '\n==> The cluster runs, but some volumes are missing. Fix the cause, and run this command again.',
     );
-  return !hasFailed;
+  if (hasFailed) return 1;
+  return missing.some(({ AwaitsRebuild }) => !AwaitsRebuild) || ended?.IsPartial ? incompleteExitCode : 0;
 }

@@ -79,7 +79,7 @@ function hintFor(error: ApiError): string {
     return 'There is no token yet: "consul acl bootstrap" creates the first one.';
   if (error.status !== 404 && hasApiReason(error, 'consul-token-not-found'))
     return 'The catalog does not know the token in -token or CONSUL_HTTP_TOKEN.';
-  if (error.status === 403)
+  if (error.status === 403 && hasApiReason(error, 'token-insufficient'))
     return 'Pass a token with the required permissions in -token or CONSUL_HTTP_TOKEN.';
   if (hasApiReason(error, 'tls-required'))
     return 'This port uses TLS: use https:// in -http-addr or CONSUL_HTTP_ADDR, and set the CA with -ca-file or CONSUL_CACERT.';

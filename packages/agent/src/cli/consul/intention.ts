@@ -46,6 +46,11 @@ async function described({
 }: ConsulCall<'allow' | 'deny' | 'file' | 'meta'>): Promise<Intention[]> {
   if (flags.bool('allow') && flags.bool('deny'))
     throw new UsageError('Only one of -allow or -deny may be specified.');
+  if (
+    flags.bool('file') &&
+    (args.length === 0 || flags.bool('allow') || flags.bool('deny') || flags.has('meta'))
+  )
+    throw new UsageError('-file takes one or more files, which have the action and metadata');
   if (flags.bool('file'))
     return await Promise.all(
       args.map(async (name) => validated(Intention, JSON.parse(await context.readInput(name)))),

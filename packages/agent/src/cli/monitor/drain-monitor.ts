@@ -74,17 +74,20 @@ export class DrainMonitor {
   async #follow(): Promise<number> {
     const id = JSON.stringify(this.#options.nodeId);
     let draining = true;
+    let isCanceled = false;
     const watch = { route: routes.nodes.allocations, input: this.#of() };
     const { client } = this.#api;
     const staying = await this.#timeline.follow(this.#api, watch, async (allocs) => {
-      const hasEnded = draining && (await client.value(routes.nodes.get, this.#of())).DrainStrategy === null;
+      const node = draining ? await client.value(routes.nodes.get, this.#of()) : undefined;
+      const hasEnded = node?.DrainStrategy === null;
       // The allocations were read before the node, so they may be from before the end of the drain.
       const live = this.#printChanges(
         (hasEnded ? await client.value(watch.route, watch.input) : allocs) ?? [],
       );
       if (hasEnded) {
         draining = false;
-        this.#timeline.headline(`Drain complete for node ${id}`);
+        isCanceled = node.LastDrain?.Status === 'canceled';
+        this.#timeline.headline(`Drain ${isCanceled ? 'canceled' : 'complete'} for node ${id}`);
       }
       if (draining) await this.#printWaits();
       // Nothing will stop what a canceled drain, or one that ignores system jobs, has left running.
@@ -97,7 +100,7 @@ export class DrainMonitor {
         ? `All allocations on node ${id} have stopped`
         : `${staying} allocation(s) keep running on node ${id}`,
     );
-    return 0;
+    return isCanceled && staying !== 0 ? 1 : 0;
   }
 
   async #printWaits(): Promise<void> {

@@ -36,6 +36,8 @@ interface Seen {
   readonly allocs: ReadonlyMap<string, AllocListStub>;
 }
 
+const isDelayed = ({ Wait, WaitUntil }: Evaluation): boolean => Wait !== 0 || Date.parse(WaitUntil) > 0;
+
 /** Prints an evaluation's progress until scheduling is done, then monitors the deployment that it started. */
 export class EvaluationMonitor {
   readonly #api: Api;
@@ -83,7 +85,16 @@ export class EvaluationMonitor {
       return monitorExit.placementFailure;
     }
     if (evaluation.Status === 'failed') return monitorExit.error;
-    return this.#afterwards(evaluation);
+    const successor = evaluation.Status === 'canceled' ? await this.#successorOf(evaluation) : undefined;
+    return successor ? this.#follow(successor.ID) : this.#afterwards(evaluation);
+  }
+
+  /** Returns the next evaluation of the same job, which does the work of one that was canceled as redundant. */
+  async #successorOf({ JobID, Namespace, CreateIndex }: Evaluation): Promise<Evaluation | undefined> {
+    const input = { params: { id: JobID }, options: { namespace: Namespace }, signal: this.#context.signal };
+    return (await this.#api.client.value(routes.jobs.evaluations, input))
+      ?.filter((each) => each.CreateIndex > CreateIndex && each.Status !== 'blocked' && !isDelayed(each))
+      .sort((a, b) => a.CreateIndex - b.CreateIndex)[0];
   }
 
   /**

@@ -55,6 +55,13 @@ test('following prints each line once, outlasts a leader change, and exits with 
   );
 });
 
+test('following exits with 2 if an operation has succeeded, but not everything is in effect', async () => {
+  assert.equal(await dispatch(['operation', 'follow', '1234'], contextWith({ Status: 'succeeded' })), 0);
+  const context = contextWith({ Status: 'succeeded', IsPartial: true });
+  assert.equal(await dispatch(['operation', 'follow', '1234'], context), 2);
+  assert.match(context.ui.err, /not everything is in effect/);
+});
+
 test('cancel succeeds only if the operation was undone', async () => {
   assert.equal(await dispatch(['operation', 'cancel', '1234'], contextWith({ Status: 'canceled' })), 0);
   assert.equal(await dispatch(['operation', 'cancel', '1234'], contextWith({ Status: 'failed' })), 1);

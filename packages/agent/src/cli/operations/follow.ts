@@ -3,6 +3,7 @@
 
 import { ApiError, isOperationOpen, machineRebootKind, type Operation, routes } from '@serai/api';
 import { retry } from '#base';
+import { incompleteExitCode } from '../command.ts';
 import type { Api } from '../connection/api.ts';
 import { shortId } from '../output/format.ts';
 import { ProgressDisplay, type Terminal } from './progress.ts';
@@ -95,16 +96,24 @@ export function activityOf({ Status, WaitingFor, Steps, Position }: Operation): 
 const indented = (lines: readonly string[]): string => lines.map((line) => `\n    ${line}`).join('');
 
 /** Describes how an operation has ended. */
-export function outcomeOf({ Description, Status, Error: error, UndoError }: Operation): string {
+export function outcomeOf({ Description, Status, Error: error, UndoError, IsPartial }: Operation): string {
+  if (Status === 'succeeded' && IsPartial)
+    return `The ${Description} has ended, but not everything is in effect: see its warnings`;
   if (Status === 'succeeded') return `The ${Description} succeeded`;
   const detail = error.includes('\n') ? indented(error.split('\n')) : ` ${error}`;
   const outcome = `The ${Description} ${Status === 'canceled' ? 'was canceled' : 'failed'}:${detail}`;
   return UndoError === '' ? outcome : `${outcome}\nIt could not be undone: ${UndoError}`;
 }
 
+/** Returns the exit code for an operation that has ended. */
+export function exitCodeOf({ Status, IsPartial }: Operation): number {
+  if (Status !== 'succeeded') return 1;
+  return IsPartial ? incompleteExitCode : 0;
+}
+
 /** Prints how an operation has ended, and returns the exit code. */
 export function reportOutcome({ ui }: Pick<Terminal, 'ui'>, ended: Operation): number {
-  const code = ended.Status === 'succeeded' ? 0 : 1;
+  const code = exitCodeOf(ended);
   ui[code === 0 ? 'output' : 'error'](`==> ${outcomeOf(ended)}`);
   return code;
 }

@@ -39,8 +39,8 @@ interface DownRequest {
   readonly read: () => Promise<ComposeProject | undefined>;
 }
 
-/** Stops a Compose project. */
-export async function composeDown(session: ComposeSession, request: DownRequest): Promise<void> {
+/** Stops a Compose project. Returns false if containers may still run on a node that is down. */
+export async function composeDown(session: ComposeSession, request: DownRequest): Promise<boolean> {
   const { project, id, purge } = request;
   const local = request.rollback ? await LocalComposeProject.find(project, session) : undefined;
   if (request.rollback && !local?.containers.length)
@@ -57,14 +57,15 @@ export async function composeDown(session: ComposeSession, request: DownRequest)
   const Volumes = request.volumes && !purge && (await confirmVolumes(session, request, job));
 
   // The containers to start are chosen by the job's allocations, so a purge then comes last.
-  if (job || purge) await stopComposeJob(session, id, { Purge: purge && !local, Volumes, KeptVolumes });
+  const isStopped =
+    (!job && !purge) || (await stopComposeJob(session, id, { Purge: purge && !local, Volumes, KeptVolumes }));
   if (job && local) await checkNoTaskRuns(session, local, id);
   session.step(
     job ? `Job "${id}" is stopped` : `There is no job "${id}" in namespace "${session.namespace}"`,
   );
   if (local) await restartDockerComposeContainers(session, request, { job, local });
 
-  if (!purge) return;
+  if (!purge) return isStopped;
   if (local) await stopComposeJob(session, id, { Purge: true, KeptVolumes });
   const left = kept.length > 0 ? await listHostVolumes(session) : [];
   for (const { ID, Name } of kept.filter((volume) => left?.some((each) => each.ID === volume.ID)))
@@ -83,6 +84,7 @@ export async function composeDown(session: ComposeSession, request: DownRequest)
     session.note(
       `if the project had secrets, delete them with "serai var purge -namespace=${session.namespace} ${path}"`,
     );
+  return isStopped;
 }
 
 /** Asks the user to confirm what `-volumes` deletes, and returns whether the project has any host volumes. */

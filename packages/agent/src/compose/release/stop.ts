@@ -6,12 +6,15 @@ import { AppError, poll } from '#base';
 import type { LocalComposeProject } from '../docker/local-docker.ts';
 import type { ComposeSession } from './session.ts';
 
-/** Stops a Compose project's job and waits until none of its tasks runs, so that its volumes and ports are free. */
+/**
+ * Stops a Compose project's job and waits until none of its tasks runs, so that its volumes and ports are free.
+ * Returns false if some may still run on a node that is down.
+ */
 export async function stopComposeJob(
   { client, follow, signal }: ComposeSession,
   id: string,
   { Purge = false, Volumes = false, KeptVolumes = [] as readonly string[] } = {},
-): Promise<void> {
+): Promise<boolean> {
   const body = { Purge, Volumes, KeptVolumes };
   const ended = await follow(
     await client.value(routes.project.down, { params: { id }, body, signal }),
@@ -19,6 +22,7 @@ export async function stopComposeJob(
   );
   if (ended.Status !== 'succeeded')
     throw new AppError('unavailable', `the ${ended.Description} did not finish: ${ended.Error}`);
+  return !ended.IsPartial;
 }
 
 /** How often, and how many times, Docker is asked again whether a stopped job's containers are gone. */

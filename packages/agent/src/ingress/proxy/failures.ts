@@ -22,7 +22,7 @@ export const serverErrorReason = 'the service responds to every request with a 5
 const tlsAdvice: readonly (readonly [RegExp, string])[] = [
   [
     /^(UNABLE_TO_(VERIFY_LEAF|GET_ISSUER)|(DEPTH_ZERO_)?SELF_SIGNED_CERT)/,
-    "its certificate is self-signed or from an unknown CA: in the definitions, add the CA to a serversTransport's rootCAs, or set insecureSkipVerify",
+    "its certificate is self-signed or from an unknown CA: in the definitions, add the CA to a serversTransport's rootCAs",
   ],
   [
     /^ERR_TLS_CERT_ALTNAME_INVALID/,

@@ -297,7 +297,9 @@ async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> 
       await recordBackup(run, source.row, { ID, Time, Bytes, Mode, Pause, ...origin }, Problem);
     } else await recordMissing(run, source);
     if (result?.Problem)
-      await run.warn(`The dump of ${labelOf(withBackupName(source.row))} is stored, but ${result.Problem}`);
+      await run.warnIncomplete(
+        `The dump of ${labelOf(withBackupName(source.row))} is stored, but ${result.Problem}`,
+      );
   }
 }
 

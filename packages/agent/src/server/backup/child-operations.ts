@@ -122,7 +122,7 @@ async function collectEnded(run: Run, state: StateReader): Promise<void> {
     const row = state.get('operations', ID);
     if (row && isListed(row)) await run.log(...startAndSuccessLines(row));
     for (const { Text, IsWarning } of row?.Log ?? [])
-      if (IsWarning) await run.warn(Text);
+      if (IsWarning) await (row?.IsPartial ? run.warnIncomplete(Text) : run.warn(Text));
       else if (row && !isListed(row)) await run.log(Text);
     if (row && isOperationOpen(row)) continue;
 

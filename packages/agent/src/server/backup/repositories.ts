@@ -150,7 +150,7 @@ async function verify(run: Run, row: BackupSourceRow): Promise<Change> {
   const verified = { VerifiedMs: run.context.clock.nowMs(), RepositoryError: '', IsDamaged: false };
   if (lost.length === 0) return verified;
 
-  await run.warn(`The repair has removed these backups of ${labelOf(row)}: ${lost.join(', ')}`);
+  await run.warnIncomplete(`The repair has removed these backups of ${labelOf(row)}: ${lost.join(', ')}`);
   return { ...verified, Backups: row.Backups.filter(({ ID }) => !lost.includes(ID)) };
 }
 

@@ -3,7 +3,7 @@
 
 import { type BackupOperation, backupOperationText, type Operation } from '@serai/api';
 import { AppError } from '#base';
-import { deferredDump, isClientTerminal, lacksDump } from '#model';
+import { deferredDump, isBeingDeleted, isClientTerminal, lacksDump } from '#model';
 import { activeRelocation, type BackupSourceRow, type StateReader, type Tx } from '#state';
 import type { Principal } from '../authz/principal.ts';
 import type { Stamp } from '../core/stamp.ts';
@@ -79,6 +79,8 @@ export const backupRun: BackupKind<Args, ParentData> = {
   undo: cancelChildren,
 };
 
+const missingBackups = 'some backups were missing, and are no longer listed';
+
 /** A requested verification: every recorded backup must be in the target, and all its data must be readable. */
 export const backupVerify: BackupKind<Args, ParentData> = {
   name: 'backup-verify',
@@ -92,6 +94,10 @@ export const backupVerify: BackupKind<Args, ParentData> = {
         );
         if (sources.length === 0) throw new AppError('not-found', 'there is no backup to verify yet');
         await checkRepositories(run, sources, 'verify');
+        // Only a repair leaves a check incomplete.
+        const { IsPartial, Data } = run.stored();
+        if (IsPartial)
+          await run.save(() => ({ Errors: [...new Set([...(Data.Errors ?? []), missingBackups])] }));
         if (run.args.Listing.Kind === 'verify') requireNoErrors(run);
       },
     },
@@ -131,11 +137,10 @@ async function backUpVolumes(run: Run): Promise<void> {
   const { wanted = [], skipped = [] } = Object.groupBy(requestedVolumes(run), (each) =>
     namesVolumes(run) || !skipReason(store.snapshot(), each) ? 'wanted' : 'skipped',
   );
-  await run.warn(
-    ...skipped
-      .filter(isBackedUp)
-      .map((each) => `Skipped ${labelOf(each.row)}: ${skipReason(store.snapshot(), each)}`),
-  );
+  for (const each of skipped.filter(isBackedUp)) {
+    const warn = each.volume && isBeingDeleted(each.volume) ? run.warn : run.warnIncomplete;
+    await warn(`Skipped ${labelOf(each.row)}: ${skipReason(store.snapshot(), each)}`);
+  }
 
   const children = childSets(store.snapshot(), wanted, clock.nowMs()).map((set) => childBackup(run, set));
   await runOnOwnTarget(run, children);

@@ -6,7 +6,7 @@ import { relocationsOf, type StateReader, updateOperation } from '#state';
 import type { RelocationRun } from './transfer.ts';
 import { serviceStatus, servicesOn, unreadyServices, type VolumeService } from './volume-services.ts';
 
-/** Timeout in milliseconds for the services of a moved or restored volume to become ready. After it, the operation ends with a warning. */
+/** Timeout in milliseconds for the services of a moved or restored volume to become ready. After it, the operation ends as incomplete. */
 const volumeReadyTimeoutMs = 300_000;
 /** Milliseconds after which a group that has no allocation is no longer awaited, unless it may be waiting for another. */
 const placementWaitMs = 15_000;
@@ -20,7 +20,7 @@ const reasons = {
   starting: 'it is still starting, or fails its health checks',
 };
 
-/** Waits for the volumes' services, and records their outage. An unready one only warns: the data is in place. */
+/** Waits for the volumes' services, and records their outage. An unready one does not fail the operation: the data is in place. */
 export async function awaitReady(run: RelocationRun): Promise<void> {
   const { store } = run.context;
   const { OutageMs, StoppedMs, UnreadyBefore = [] } = run.stored().Data;
@@ -36,7 +36,11 @@ export async function awaitReady(run: RelocationRun): Promise<void> {
   const services = servicesOn(state, run.args.Listing.VolumeIDs ?? []);
   const unready = services.filter((service) => serviceStatus(state, service) !== 'ready');
   if (services.length === 0) await run.log('No service is running on the data');
-  await run.warn(...unready.flatMap((service) => notReadyWarning(state, service, UnreadyBefore)));
+  for (const service of unready) {
+    // A restore may repair a broken service, but a move does not.
+    const isExpected = run.args.Listing.Kind === 'move' && UnreadyBefore.includes(service.label);
+    await (isExpected ? run.warn : run.warnIncomplete)(...notReadyWarning(state, service, UnreadyBefore));
+  }
 
   const interrupted = services.filter(({ label }) => !UnreadyBefore.includes(label));
   const isBack = interrupted.length > 0 && !interrupted.some((service) => unready.includes(service));

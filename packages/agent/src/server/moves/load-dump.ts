@@ -49,7 +49,7 @@ export async function loadOrDefer(run: RelocationRun, orders: TransferOrders): P
   }
 
   await run.save((tx) => void updateBackupSource(tx, rowIn(tx), { DeferredDump: { Backup, EndedMs: 0 } }));
-  await run.log(
+  await run.warnIncomplete(
     `No job runs on ${labelOf(rowIn())}, so its restore is not complete: the dump is loaded when its job next starts`,
   );
   return false;

@@ -125,6 +125,11 @@ export class Attempt implements Run {
 
   readonly warn: Run['warn'] = (...lines) => this.#addLines(lines, { IsWarning: true });
 
+  readonly warnIncomplete: Run['warnIncomplete'] = async (...lines) => {
+    await this.warn(...lines);
+    if (lines.length > 0 && !this.stored().IsPartial) await this.#update(() => ({ IsPartial: true }));
+  };
+
   async #addLines(lines: readonly string[], level: { readonly IsWarning?: true }): Promise<void> {
     const known = new Set(this.stored().Log?.map(({ Text }) => Text));
     const added = lines

@@ -25,6 +25,8 @@ export interface OperationRun<Context, Args, Data> {
   readonly log: (...lines: readonly string[]) => Promise<void>;
   /** Logs lines that commands print to stderr. */
   readonly warn: (...lines: readonly string[]) => Promise<void>;
+  /** Warns of what was asked for and is not in effect, if anything. Commands then exit with 2 although it succeeds. */
+  readonly warnIncomplete: (...lines: readonly string[]) => Promise<void>;
   /** Shows what is being done with an object, or with undefined that it is finished. Only a change is progress. */
   readonly report: (name: string, progress: StepProgress | undefined) => void;
   /** Awaits something that has its own limit, such as another operation. The step can't stall meanwhile. */

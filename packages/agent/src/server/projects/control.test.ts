@@ -23,6 +23,7 @@ import {
 } from '@serai/api';
 import { must } from '#base';
 import { bindingsOf, sharesVolumesWith, tasksOf } from '#model';
+import type { StateReader } from '#state';
 import { mockNode, mockProjectJob, TestCluster, TestProject } from '#testing';
 import { projectStopTimeoutMs } from './job-steps.ts';
 
@@ -211,11 +212,15 @@ test('a release of some services keeps one that it does not know, unless it remo
   assert.deepEqual(ids('db'), []);
 });
 
+const incompleteKinds = (state: StateReader): string[] =>
+  [...state.list('operations')].filter(({ IsPartial }) => IsPartial).map(({ Kind }) => Kind);
+
 test('a stop warns about a lost node', async (t) => {
   const { cluster, release, control } = await start(t);
   await release('one');
   cluster.nodeOf(must(cluster.live(JobID)[0], 'allocation')).goSilent();
   assert.match(await control('stop', ['db']), /went down while it ran/);
+  assert.deepEqual(incompleteKinds(cluster.state), ['project-control']);
 });
 
 test('down warns about a lost node whose instances were replaced, also after a garbage collection', async (t) => {
@@ -229,6 +234,7 @@ test('down warns about a lost node whose instances were replaced, also after a g
   await cluster.call(System_GarbageCollect, {});
   await project.idle();
   assert.match(await project.ends(cluster.call(Project_Down, { JobID })), /went down while it ran/);
+  assert.deepEqual(incompleteKinds(cluster.state), ['project-down']);
 });
 
 test('a stop that hangs fails, frees the queue, and is not undone', async (t) => {

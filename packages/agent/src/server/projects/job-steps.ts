@@ -107,7 +107,13 @@ export async function awaitStopped(run: Run): Promise<void> {
       ...scheduledAllocs(state, run.args),
     ]);
   });
-  await run.warn(...(await stopped));
+  await warnOfRemaining(run, await stopped);
+}
+
+/** Warns of tasks that may still run. That leaves an operation incomplete if its purpose is to stop them. */
+function warnOfRemaining(run: Run, lines: readonly string[]): Promise<void> {
+  const isStop = run.stored().Kind === 'project-down' || ('Action' in run.args && run.args.Action === 'stop');
+  return isStop ? run.warnIncomplete(...lines) : run.warn(...lines);
 }
 
 /**
@@ -156,7 +162,7 @@ export async function awaitOldInstances(run: Run, sinceIndex: number): Promise<b
 
   const warnings = await awaitExit(run, exited);
   const timedOut = `Old instances are still running: see "${composeCommand(run.args, 'ps -all')}", and check Docker on their nodes.`;
-  await run.warn(...(warnings ?? [timedOut]));
+  await warnOfRemaining(run, warnings ?? [timedOut]);
   return warnings !== undefined;
 }
 

@@ -30,8 +30,8 @@ export function rebootEndpoints(context: RebootContext): readonly Endpoint[] {
     })),
     endpoint(Machine_Reboot, async (args, { guard, signal }) => {
       requireNoConflict(store.snapshot());
-      const { machines, warnings, outages } = await planReboot(context, args, signal);
-      const plan = { Machines: machines, Warnings: warnings };
+      const { machines, warnings, leftOut, outages } = await planReboot(context, args, signal);
+      const plan = { Machines: machines, Warnings: warnings, LeftOut: leftOut };
       if (args.DryRun || machines.length === 0) return { ...plan, Operation: null, Index: store.index };
 
       const Machines = machines.map(({ ID, Name, NodeID, ServerID }) => ({ ID, Name, NodeID, ServerID }));

@@ -23,6 +23,8 @@ interface RebootPlan {
   /** In order, with the leader last. */
   readonly machines: MachineStatus[];
   readonly warnings: string[];
+  /** The names of the machines that are down, or that can't reboot themselves. */
+  readonly leftOut: string[];
   /** The names of what the warnings announce as down. */
   readonly outages: string[];
 }
@@ -51,7 +53,8 @@ export async function planReboot(
       `one reboot covers at most ${maxRebootedMachines} machines: name some of them`,
     );
 
-  const warnings = [...down, ...unable].map(
+  const leftOut = [...down, ...unable];
+  const warnings = leftOut.map(
     ({ Name, RebootObstacle }) => `${Name} is left out, because ${RebootObstacle}`,
   );
   const outages = new Set<string>();
@@ -71,7 +74,7 @@ export async function planReboot(
     warnings.push(
       'With plain DNS A records, some connections fail while an ingress machine reboots. A load balancer that checks /.well-known/serai/ready avoids that',
     );
-  return { machines, warnings, outages: [...outages] };
+  return { machines, warnings, leftOut: leftOut.map(({ Name }) => Name), outages: [...outages] };
 }
 
 function selectMachines(context: RebootContext, { Machines, All }: Request): Machine[] {

@@ -252,6 +252,23 @@ test('a backup fails while its repository is damaged, and succeeds after a repai
   assert.deepEqual([(await scene.source(id)).Backups?.length, await scene.attention()], [1, []]);
 });
 
+test('a verification fails once if a repair has lost backups', async (t) => {
+  const scene = await Scene.start(t);
+  const id = await scene.addVolume();
+  await scene.setUp();
+  await scene.backUp();
+  await scene.backUp();
+  const verify = () => scene.errorsOf(scene.cluster.call(Backup_Verify, { Selection: { VolumeIDs: [id] } }));
+  const damage = resticError({ exitCode: 1, errors: ['Fatal: repository contains errors'] }, '/own');
+  const check = t.mock.method(scene.restic, 'check', () => Promise.reject<void>(damage));
+  await verify();
+
+  check.mock.restore();
+  must(scene.restic.repositories.get((await scene.source(id)).Repository), 'repository').snapshots.shift();
+  assert.match(await verify(), /backups were missing/);
+  assert.equal(await verify(), '');
+});
+
 // maxKeptBackups
 test('the schedule and the number of kept backups have limits', async (t) => {
   const scene = await Scene.start(t);

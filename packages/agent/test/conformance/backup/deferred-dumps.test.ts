@@ -184,4 +184,6 @@ test('a backup of the cluster warns of a volume that it skips', async (t) => {
   assert.equal(await scene.errorsOf(backup), '');
   const row = cluster.state.get('operations', (await backup).Operation.ID);
   assert.match(JSON.stringify(row?.Log), /Skipped volume data/);
+  const incomplete = [...cluster.state.list('operations')].filter(({ IsPartial }) => IsPartial);
+  assert.deepEqual(incomplete.map(({ Kind }) => Kind).sort(), ['backup-run', 'volume-restore']);
 });

@@ -86,12 +86,13 @@ test('the outage of a move includes the start of the service and a new leader, b
     `${Pause} ${Outage}`,
   );
   assert.equal(NotReady, undefined);
+  assert.equal(cluster.state.get('operations', (await moving).Operation.ID)?.IsPartial, undefined);
 });
 
 // volumeReadyTimeoutMs
 for (const end of ['its limit', 'a move back'])
   test(`the wait for a service that never starts ends with ${end}, and claims no outage`, async (t) => {
-    const { scene, from, to, move, read } = await running(t);
+    const { scene, cluster, from, to, move, read } = await running(t);
     to.node.outcome = () => ({ status: 'pending' });
     const moving = move();
     await scene.pass(end === 'its limit' ? 330_000 : 30_000);
@@ -99,6 +100,7 @@ for (const end of ['its limit', 'a move back'])
 
     const ended = await read(moving);
     assert.equal(ended.Status, 'succeeded');
+    assert.equal(cluster.state.get('operations', ended.ID)?.IsPartial, true);
     assert.match(String(ended.NotReady), /^group \w+ of job db$/);
     assert.match(String(ended.Notes), /is not ready.*serai job status/);
   });

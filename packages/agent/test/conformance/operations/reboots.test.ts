@@ -65,9 +65,9 @@ test('a broken service, an ineligible node and one that is down stay as they are
   await call(api.Node_UpdateEligibility, { NodeID: agents[0].node.id, Eligibility: 'ineligible' });
 
   await assert.rejects(scene.request({ Machines: ['node-3'] }), /node-3 can't be rebooted: it is down/);
-  assert.ok(
-    (await scene.request({ DryRun: true })).Warnings?.includes('node-3 is left out, because it is down'),
-  );
+  const { Warnings, LeftOut } = await scene.request({ DryRun: true });
+  assert.ok(Warnings?.includes('node-3 is left out, because it is down'));
+  assert.deepEqual(LeftOut, ['node-3']);
   assert.equal((await scene.end(await scene.start())).Error, '');
   assert.deepEqual(scene.rebooted, all);
   assert.deepEqual(scene.eligibility(), ['ineligible', 'eligible', 'eligible']);

@@ -276,6 +276,8 @@ async function drill({ server, at, run, tenant }: Scene, trial: MachineUser): Pr
   );
   await run(`restore -trial -key-file=${at('key')} ${trial.place().join(' ')} ${at('target')}`, {
     on: trial,
+    // The volume of the hung dump has no backup.
+    code: 2,
   });
   await untilWriting(trial, 30);
   assert.match((await trial.serai(['attention'])).stdout, /\[trial cluster\].*in the trial cluster only/s);
@@ -293,7 +295,7 @@ async function restoreCluster(
   assert.match(await run(line, { on: fresh, code: 1 }), /may still be running.*some volumes are missing/s);
   await run('backup setup -node-target=none', { on: fresh });
   fresh.killAgent();
-  assert.match(await run(line, { on: fresh }), /The backup of volume data was made \w+ ago/);
+  assert.match(await run(line, { on: fresh, code: 2 }), /The backup of volume data was made \w+ ago/);
   assert.match(await run(`${line} -trial`, { on: fresh, code: 1 }), /already restored without -trial/);
   await untilWriting(fresh);
   assertHas(backedUp, volumeOn(fresh));

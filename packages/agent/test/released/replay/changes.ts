@@ -20,6 +20,15 @@ export const changes: readonly { readonly pattern: RegExp; readonly reason: stri
     pattern: /^operator scheduler get-config: no longer prints Compose Defaults$/,
     reason: 'All Compose projects have the same defaults.',
   },
+  {
+    pattern: /^job run -pull .*: exits with 1, not 0: -pull would pull no image/,
+    reason: 'The flag had no effect.',
+  },
+  {
+    pattern:
+      /^(consul kv put -modify-index=1|sentinel apply -(enforcement-level|registry)=a) .*: exits with 1, not 0/,
+    reason: 'The flag had no effect.',
+  },
   { pattern: /^top -wide: exits with 1/, reason: 'Memory limits are always shown.' },
   {
     pattern:

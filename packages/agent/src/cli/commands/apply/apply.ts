@@ -6,7 +6,7 @@ import { resolve } from 'node:path';
 import { type ApplyChange, type ApplyObject, type ApplyRequest, type ApplyResult, routes } from '@serai/api';
 import { counted, systemRandom, UsageError } from '#base';
 import { localFiles, readDeclaredObjects } from '#jobspec';
-import { type CommandContext, defineCommand } from '../../command.ts';
+import { type CommandContext, defineCommand, incompleteExitCode } from '../../command.ts';
 import { exactArgs, verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { type Guarded, guardFlags, guardWrite } from '../../guard.ts';
@@ -31,8 +31,8 @@ deployments, including those of an earlier run. A deployment that failed is trie
 changed.
 
 Exits with 0 on success, which includes new canaries that are healthy and wait for promotion, and 1 on an error or a
-failed deployment. With -check, exits with 2 if the cluster differs or a job
-has failed.`,
+failed deployment. Exits with 2 if a planned change is left for later. With -check, exits with 2 if the cluster differs
+or a job has failed.`,
   flags: {
     check: { kind: 'bool', help: 'Show the plan and change nothing.' },
     detach: { kind: 'bool', help: 'Do not wait for deployments.' },
@@ -61,10 +61,14 @@ has failed.`,
       filesAt: localFiles,
       env,
     });
+    if (flags.bool('prune') && isPartial)
+      throw new Error(
+        ['Nothing was changed. Run "git submodule update --init", or omit -prune:', ...warnings].join('\n'),
+      );
     const api = connect(context, flags);
     const request = {
       Source: flags.text('source') || `${hostname()}${realpathSync(root)}`,
-      Prune: flags.bool('prune') && !isPartial,
+      Prune: flags.bool('prune'),
       IgnoredJobs: ignoredJobs,
     };
     const Objects = objects.map((object) => ({ ...object, Submission: null }));
@@ -108,13 +112,18 @@ has failed.`,
     if (result.Error !== '') throw new Error(result.Error);
     const isDeployed = detach || (await waitForAppliedJobs(api, context, done));
     const code = Math.max(isDeployed ? 0 : 1, await awaitUnchanged(!isDeployed));
-    if (!result.Changes?.some(isPostponed)) return code;
-    const removed = code === 0 && !detach ? await removePostponed(api, context, { body, result }) : [];
-    for (const name of result.Changes.filter(isPostponed).map(nameOf))
+    const postponed = (result.Changes ?? []).filter(isPostponed);
+    const removed =
+      postponed.length > 0 && code === 0 && !detach
+        ? await removePostponed(api, context, { body, result })
+        : [];
+    for (const name of postponed.map(nameOf))
       ui.output(
         removed.includes(name) ? `Removed ${name}.` : `Kept ${name} for a later "serai apply -prune".`,
       );
-    return code;
+    const isLeft = (change: ApplyChange): boolean =>
+      !change.Done && !removed.includes(nameOf(change)) && !(detach && isPostponed(change));
+    return code === 0 && result.Changes?.some(isLeft) ? incompleteExitCode : code;
   },
 });
 

@@ -4,7 +4,7 @@
 import { resolve } from 'node:path';
 import { type GitSource, GitSourceSpec, make, routes } from '@serai/api';
 import { UsageError } from '#base';
-import { type CommandContext, defineCommand } from '../../command.ts';
+import { type CommandContext, defineCommand, incompleteExitCode } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
@@ -69,13 +69,19 @@ const fileFlags = {
   signers: 'Signers',
 } as const;
 
-/** Returns the settings whose flags were given. An empty file name clears a setting. */
+/** Returns the settings whose flags were given. An empty file name clears a setting, except a credential. */
 async function givenSettings(
   context: CommandContext,
   flags: Flags<keyof typeof settingFlags | 'namespace'>,
 ): Promise<Partial<GitSourceSpec>> {
   const given = <Name extends keyof typeof settingFlags>(table: Readonly<Record<Name, string>>) =>
     (Object.entries(table) as [Name, string][]).filter(([flag]) => flags.has(flag));
+  for (const flag of ['password-file', 'ssh-key'] as const)
+    if (flags.has(flag) && flags.text(flag) === '')
+      throw new UsageError(
+        `-${flag} needs a file. To remove a stored credential, delete the source and create it again`,
+      );
+
   const read = async (path: string): Promise<string> => {
     if (path === '') return '';
     const text = (
@@ -149,7 +155,8 @@ function show({ ui, clock }: CommandContext, source: GitSource): number {
   for (const text of source.Undeployed ?? []) ui.warn(`Not deployed: ${text}`);
   for (const text of source.Warnings ?? []) ui.warn(`Warning: ${text}`);
   if (source.Error !== '') ui.error(source.Error);
-  return source.Error === '' ? 0 : 1;
+  if (source.Error !== '') return 1;
+  return source.Held?.length || source.Undeployed?.length ? incompleteExitCode : 0;
 }
 
 /** The `serai git create` command. */
@@ -159,7 +166,7 @@ export const create = defineCommand({
 Makes the cluster follow a Git repository: the leader applies its files as "serai apply" does, at every interval, with an
 ACL token of the source's own. -namespace applies to objects that name none. Needs a management token.
 
-Credentials are stored encrypted and never shown again. Exits with 1 if the first sync fails; the source is kept.`,
+Credentials are stored encrypted and never shown again. The exit code is that of "git sync"; the source is kept if its first sync fails.`,
   flags: settingFlags,
   usesApi: true,
   flagsAnywhere: true,
@@ -229,7 +236,9 @@ export const status = defineCommand({
 /** The `serai git sync` command. */
 export const sync = defineCommand({
   usage: 'git sync [options] <name>',
-  help: 'Fetches and applies a Git source now, without waiting for deployments. Exits with 1 if that fails.',
+  help: `
+Fetches and applies a Git source now, without waiting for deployments. Exits with 1 if that fails, and with 2 if the
+source is degraded or held.`,
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {

@@ -11,7 +11,7 @@ import {
 } from '@serai/api';
 import { newRecoveryKey, recoveryKeyId } from '#backup';
 import { type Secret, systemRandom, UsageError } from '#base';
-import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
+import { type CommandContext, defineCommand, type FlagsOf, incompleteExitCode } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import type { Flags } from '../../flags.ts';
@@ -189,13 +189,13 @@ async function runOn(
   if (selections.length === 0)
     throw new Error(`There is no volume to ${of.route === 'run' ? 'back up' : of.route}`);
 
-  const codes = unloaded.length === 0 ? [] : [1];
+  const codes = unloaded.length === 0 ? [] : [incompleteExitCode];
   for (const selected of selections) {
     const body = { VolumeIDs: selected.map(({ ID }) => ID) };
     const operation = await api.client.value(routes.backup[of.route], { body });
     codes.push(await followBackup(context, api, { operation, detach: of.detach }));
   }
-  return Math.max(...codes);
+  return codes.includes(1) ? 1 : Math.max(...codes);
 }
 
 /** The `serai backup run` command. */

@@ -28,7 +28,9 @@ ID undoes the restore. If a lost node returns, its copy is set aside, reported a
 
 All members of a replicated volume go back together. Only -backup=empty applies to one member.
 
--as leaves the volume and its tasks alone, and prints where the files are. For single files, use "serai backup cp".`,
+-as leaves the volume and its tasks alone, and prints where the files are. For single files, use "serai backup cp".
+
+Exits with 2 if the data is in place but a service is not ready, or if a dump waits for its stopped job.`,
   flags: {
     as: { kind: 'text', hint: 'name', help: 'Restore into a new host volume with this name.' },
     backup: {
@@ -145,7 +147,7 @@ Moves a host volume or a job's Docker volume to another node, together with the 
 files are copied through the servers while the allocations run. Then these stop, the changes are copied, and they start
 on the new node. If the move fails or is canceled, they start on the old one. It needs no backup target.
 
-The old node keeps its copy for 7 days.`,
+The old node keeps its copy for 7 days. Exits with 2 if the data has moved, but a service has not come back.`,
   flags: {
     node: {
       kind: 'text',

@@ -2,7 +2,7 @@
 
 import { UsageError } from '#base';
 import { composeDown } from '#compose';
-import { defineCommand } from '../../command.ts';
+import { defineCommand, incompleteExitCode } from '../../command.ts';
 import { suggested } from '../../compose-line.ts';
 import { connect } from '../../connection/api.ts';
 import { confirmNamedLoss, guardFlags } from '../../guard.ts';
@@ -56,7 +56,7 @@ of directories that no service has written to, except uploads that are declared 
       );
     warnAboutTimeouts(context, flags);
     const { project, job: id } = await selectedComposeNames(context, flags);
-    await composeDown(composeSession(connect(context, flags), context), {
+    const isStopped = await composeDown(composeSession(connect(context, flags), context), {
       project,
       id,
       isNamed: flags.has('project-name'),
@@ -67,6 +67,6 @@ of directories that no service has written to, except uploads that are declared 
       read: async () =>
         (await hasComposeFile(context, flags)) ? readWithProfiles(context, flags) : undefined,
     });
-    return 0;
+    return isStopped ? 0 : incompleteExitCode;
   },
 });

@@ -9,7 +9,7 @@ import { monitorExit } from '../../monitor/evaluation-monitor.ts';
 import { type Excerpt, failedOutput, firstCrashOutput } from '../../monitor/failed-output.ts';
 import { explainEvaluation } from '../../monitor/missing-drivers.ts';
 import { taskProblems } from '../../monitor/task-problems.ts';
-import { followOperation, outcomeOf } from '../../operations/follow.ts';
+import { followOperation, outcomeOf, reportOutcome } from '../../operations/follow.ts';
 import { ProgressDisplay } from '../../operations/progress.ts';
 import { shortId } from '../../output/format.ts';
 
@@ -90,6 +90,7 @@ export async function awaitProject(
 
   if (ended.Status === 'succeeded' || (ended.Status === 'failed' && ended.Cause === 'others-unhealthy')) {
     await change.onSuccess?.();
+    if (ended.IsPartial) return reportOutcome(context, ended);
     // "up -d" has always succeeded if nothing has changed.
     if (ended.Cause !== 'others-unhealthy' || (ended.Status === 'succeeded' && change.mayLackCapacity))
       return monitorExit.ok;

@@ -63,6 +63,8 @@ error or when interrupted. If the deployment fails, it prints the last output of
       context.ui.output(formatJson(toApiJob({ ...job, ...scopeOfFlags(flags), VaultToken: '' })));
       return 0;
     }
+    if (flags.bool('pull') && ![job, ...(job.TaskGroups ?? [])].some((each) => each?.Update?.PinImages))
+      throw new Error('-pull would pull no image, because no group has update { pin_images = true }');
     const api = connectForJob(context, flags, job);
     const submitted = api.client.value(routes.jobs.register, {
       body: {

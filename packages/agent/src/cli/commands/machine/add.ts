@@ -9,6 +9,7 @@ import { setupFlags } from '../../agent/setup-flags.ts';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
 import { apiSettings } from '../../connection/settings.ts';
 import { readSavedHosts } from '../../context/saved-hosts.ts';
+import { attempting } from '../../failure.ts';
 import { parseFlags } from '../../flags.ts';
 import { confirmNamedLoss } from '../../guard.ts';
 import { tryConnect } from '../../join/ports.ts';
@@ -128,11 +129,7 @@ async function connectedCluster(
     const caPem = tls.caCert === '' ? '' : await readFile(tls.caCert, 'utf8');
     return { cluster, address, caPem, memberIds: [...servers, ...nodes].map(({ ID }) => ID) };
   } catch (error) {
-    const { code, message } = AppError.from(error);
-    throw new AppError(
-      code,
-      `cannot add machines to the cluster at ${address}: ${message}\n${newClusterAdvice}`,
-    );
+    return await attempting(`cannot add machines to the cluster at ${address}`, Promise.reject(error));
   }
 }
 

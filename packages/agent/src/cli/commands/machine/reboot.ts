@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { ApiError, routes } from '@serai/api';
-import { defineCommand } from '../../command.ts';
+import { defineCommand, incompleteExitCode } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import { confirmNamedLoss } from '../../guard.ts';
 import { followOperation, outcomeOf } from '../../operations/follow.ts';
@@ -14,6 +14,7 @@ export const command = defineCommand({
 Reboots the named machines, or all that are up, one at a time and with the leader last. It first says which services
 will be down, and asks on a terminal. Each machine is drained, and the next begins once it and its services are back.
 Services with data on the machine stay there. If a machine stays away, no other is rebooted.
+Without names, it exits with 2 if it has left out a machine, such as one that is down.
 
 The servers do the work, so it continues if this command ends. It needs a management token, and agents that run as root
 in the systemd unit serai.service.`,
@@ -36,9 +37,11 @@ in the systemd unit serai.service.`,
     const machines = plan.Machines ?? [];
     const warnings = plan.Warnings ?? [];
     const order = `This reboots ${machines.map(({ Name }) => Name).join(', then ')}`;
+    const code = plan.LeftOut?.length && !flags.bool('dry-run') ? incompleteExitCode : 0;
+    const nothingToDo = plan.LeftOut?.length ? 'No machine is rebooted' : 'No machine needs a reboot';
     if (machines.length === 0 || flags.bool('dry-run')) {
       ui.output([machines.length === 0 ? nothingToDo : order, ...warnings].join('\n'));
-      return 0;
+      return code;
     }
     await confirmNamedLoss(context, [order, ...warnings], flags.bool('yes'));
 
@@ -49,7 +52,7 @@ in the systemd unit serai.service.`,
     for (const line of Warnings ?? []) if (!warnings.includes(line)) ui.warn(line);
     if (!operation) {
       ui.output(nothingToDo);
-      return 0;
+      return code;
     }
 
     ui.output(
@@ -58,11 +61,9 @@ in the systemd unit serai.service.`,
     const ended = await followOperation(context, api, { operation });
     if (ended.Status !== 'succeeded') throw new Error(outcomeOf(ended));
     ui.output(outcomeOf(ended));
-    return 0;
+    return code;
   },
 });
-
-const nothingToDo = 'No machine needs a reboot';
 
 /** Rethrows the error of a request, as a sentence if the servers refuse it. */
 function explainRefusal(error: unknown): never {

@@ -15,7 +15,7 @@ import {
 import { AppError, makeDurableDirectory, retry, UsageError } from '#base';
 import { checkClusterComposeDefaults } from '#model';
 import { planUpgrade, upgradeMachines } from '#provision';
-import { type CommandContext, defineCommand } from '../../command.ts';
+import { type CommandContext, defineCommand, incompleteExitCode } from '../../command.ts';
 import { readSavedHosts } from '../../context/saved-hosts.ts';
 import { formatTime, shortId } from '../../output/format.ts';
 import type { HeldLock } from '../../run-locked.ts';
@@ -35,7 +35,9 @@ machines that were named in an earlier "serai machine add" or "upgrade" on this 
 
 The command saves a snapshot, and upgrades one machine at a time: the followers, the leader, and then the clients. Before
 it goes on, the machine must run the new build, and the cluster must be as healthy as before. It stops at the first
-failure, and says how to go back. After a failure or an interruption, run the same command again.`,
+failure, and says how to go back. After a failure or an interruption, run the same command again.
+
+Without arguments, it exits with 2 if it has left out a machine, such as one that is down.`,
   flags: loginFlags,
   usesApi: true,
   flagsAnywhere: true,
@@ -98,7 +100,7 @@ failure, and says how to go back. After a failure or an interruption, run the sa
         ui.warn(
           `==> Left out: ${plan.leftOut.join(', ')}. To upgrade them too, run this command again when they are up, and name any that it has not logged in to before.`,
         );
-      return 0;
+      return args.length === 0 && plan.leftOut.length > 0 && !flags.bool('dry-run') ? incompleteExitCode : 0;
     });
   },
 });

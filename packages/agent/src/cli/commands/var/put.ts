@@ -56,7 +56,8 @@ since. -force skips this check. If -namespace differs from the file's, it stores
     if (flags.bool('verbose')) context.ui.error(`Writing to path ${JSON.stringify(input.Path)}`);
     const isGuarded =
       known === undefined && !flags.bool('force') && Object.keys(input.Items ?? {}).length > 0;
-    const cas = isGuarded ? await replaceableIndex(context, api, input) : known;
+    const replaceable = isGuarded ? await replaceableIndex(context, api, input) : known;
+    const cas = replaceable === 'unreadable' ? 0 : replaceable;
     const query = cas === undefined ? {} : { cas };
     try {
       const variable = await client.value(routes.variables.put, { params, query, body: input, ...options });
@@ -69,7 +70,9 @@ since. -force skips this check. If -namespace differs from the file's, it stores
       }
       if (isGuarded && !decode(VariableResponse, JSON.parse(error.text)).Lock)
         throw new Error(
-          `Variable ${JSON.stringify(input.Path)} has just changed, or this token may not read it. To replace all of its items, pass -force.`,
+          replaceable === 'unreadable'
+            ? `Variable ${JSON.stringify(input.Path)} exists, and this token may not read it. To replace all of its items, pass -force.`
+            : `Variable ${JSON.stringify(input.Path)} has just changed: run the command again.`,
         );
       printCasConflict(context, error, cas, ', or use -force to overwrite it');
       return 1;
@@ -78,17 +81,19 @@ since. -force skips this check. If -namespace differs from the file's, it stores
 });
 
 /**
- * Guards the items that a write would delete, and returns the modify index of the variable that it may replace. That is 0
- * for a token that may not read the variable, which can then only create it.
+ * Guards the items that a write would delete, and returns the modify index of the variable that it may replace. A token
+ * that may not read the variable can only create it.
  */
 async function replaceableIndex(
   context: CommandContext,
   { client }: Api,
   { Path: path, Namespace: namespace, Items }: Pick<Variable, 'Path' | 'Namespace' | 'Items'>,
-): Promise<number> {
+): Promise<number | 'unreadable'> {
   const place = { params: { path }, ...(namespace !== '' && { options: { namespace } }) };
-  const reading = unlessStatus([403, 404], client.value(routes.variables.get, place));
-  const stored = await attempting('Error creating variable', reading);
+  const reading = unlessStatus([404], client.value(routes.variables.get, place)).then((found) => ({ found }));
+  const read = await attempting('Error creating variable', unlessStatus([403], reading));
+  if (!read) return 'unreadable';
+  const stored = read.found;
 
   const names = Object.keys(stored?.Items ?? {})
     .filter((key) => !Object.hasOwn(Items ?? {}, key))

@@ -76,6 +76,8 @@ Exits with 1 if -check finds a problem, or if a problem remains that you have to
     const { caller, token, address } = vaultOf(context.env, { clock: context.clock, random: systemRandom });
     const changes = !flags.bool('check') && !flags.bool('dry-run');
     const legacy = flags.bool('legacy');
+    const unused = legacy ? identityFlags.find((name) => flags.has(name)) : undefined;
+    if (unused) throw new UsageError(`-${unused} is for the workload identity setup: omit it, or -legacy`);
     const guard = async (): Promise<void> => {
       if (!changes) return;
       const path = `auth/${plain(flags, 'auth-path')}/config`;
@@ -120,6 +122,19 @@ Exits with 1 if -check finds a problem, or if a problem remains that you have to
     return 0;
   },
 });
+
+/** The flags that the legacy integration has no use for. */
+const identityFlags = [
+  'jwks-url',
+  'jwks-ca-file',
+  'fixed-keys',
+  'auth-path',
+  'role',
+  'audience',
+  'kv-path',
+  'read',
+  'remove-read',
+] as const;
 
 const plain = <Name extends string>(flags: Flags<Name>, name: Name): string =>
   flags.text(name).replace(/^\/+|(?<!\/)\/+$/g, '');

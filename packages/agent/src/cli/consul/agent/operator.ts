@@ -117,6 +117,11 @@ Manages the gossip encryption keys. To rotate the key without downtime, install 
     remove: { kind: 'text', hint: 'key', help: 'Remove this key. It must not be the primary key.' },
   },
   run: async ({ api, flags, print }) => {
+    const actions = [
+      ...changes.map(({ flag }) => flags.has(flag)),
+      flags.bool('list') || flags.bool('list-primary'),
+    ];
+    if (actions.filter(Boolean).length > 1) throw new UsageError('Only a single action is allowed');
     const change = changes.find(({ flag }) => flags.has(flag));
     if (change) {
       print(`==> ${change.doing}`);

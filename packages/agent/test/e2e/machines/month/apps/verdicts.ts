@@ -24,9 +24,13 @@ const upsetsOf = (event: Event, step: readonly Event[]): Event[] =>
 
 export const isUpset = (event: Event, step: readonly Event[]): boolean => upsetsOf(event, step).length > 0;
 
+/** Whether a command has done its work, even if a service is not ready or a lost node may still run containers. */
+const isDone = ({ code, output }: Exit): boolean =>
+  code === 0 || (code === 2 && /not everything is in effect|containers may keep running/.test(output));
+
 /** Whether a command has failed without a fault that could have interrupted it halfway. */
 export const isRefused = (event: Event, step: readonly Event[]): boolean =>
-  Boolean(event.exit?.code) && !isUpset(event, step);
+  event.exit !== undefined && Boolean(event.exit.code) && !isDone(event.exit) && !isUpset(event, step);
 
 /** The errors that say that a server or node is gone. */
 const lostAgentErrors = [
@@ -114,7 +118,7 @@ export function changesOf(team: string, step: readonly Event[], settledAt: numbe
   return own.flatMap((event) => {
     const { effect, exit } = event;
     if (!effect || !exit || isPrecededRollback(event, own)) return [];
-    if (exit.code === 0) return { effect, span: { from: exit.from, to: exit.to }, isCertain: true };
+    if (isDone(exit)) return { effect, span: { from: exit.from, to: exit.to }, isCertain: true };
     const upsets = upsetsOf(event, step);
     if (upsets.length === 0) return [];
     // Once the servers have begun, they need neither the command nor the same leader.
@@ -133,8 +137,7 @@ export function wrongExit(event: Event, step: readonly Event[], before: readonly
   const said = exit.output.split('\n').slice(-3).join(' | ');
   if (exit.to - exit.from >= commandSeconds * 1_000)
     return { promise: 'ends', text: `${part.text} did not end: ${said}` };
-  if (exit.code === 0)
-    return mustFail ? { promise: 'effect', text: `${part.text} exited with 0` } : undefined;
+  if (isDone(exit)) return mustFail ? { promise: 'effect', text: `${part.text} exited with 0` } : undefined;
   const isExplained =
     mustFail?.test(exit.output) ||
     upsetsOf(event, step).some((fault) => isSymptom(fault.part, exit)) ||

@@ -107,7 +107,7 @@ async function assertAlerted(pattern: RegExp): Promise<void> {
 
 async function assertWarned(volume: string, pattern: RegExp): Promise<void> {
   const { code, stdout, stderr } = await machine.serai(`backup run ${volume}`, tenant);
-  assert.equal(code, 0, stderr);
+  assert.equal(code, 2, stderr);
   assert.match(stdout + stderr, pattern);
   assert.match((await machine.serai('attention')).stdout, pattern);
 }
@@ -242,7 +242,7 @@ test('a recipe overwrites a database on another volume only if its job was stopp
 
   sql('DELETE FROM orders');
   await machine.ok('compose down');
-  await machine.ok('volume restore -yes shop--outer');
+  assert.equal((await machine.serai('volume restore -yes shop--outer')).code, 2);
   await up({ data: '"off"', outer: 'postgres' });
   assert.equal(sql('SELECT n FROM orders'), '42\n43');
 });

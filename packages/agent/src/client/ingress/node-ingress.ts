@@ -55,6 +55,8 @@ import type { ClientIngressOptions, WebUiPort } from './options.ts';
 const ingressUid = 65_529;
 /** Interval in milliseconds at which an ingress node repeats its report, which a new leader needs. */
 const reportIntervalMs = 5_000;
+/** Milliseconds without an accepted report after which an ingress node counts as cut off from the servers. */
+const cutOffAfterMs = 15_000;
 /** Maximum wait in milliseconds of an ingress node's blocking query for its routes. */
 const maxViewWaitMs = 60_000;
 /** Minimum pause in milliseconds between two updates of the ingress, and between two reports. */
@@ -148,6 +150,9 @@ export class NodeIngress {
   #revision = 0;
   #readyAtMs = 0;
   #isStopping = false;
+  /** When the leader last accepted a report, on the monotonic clock. */
+  #reportedMs = Number.NEGATIVE_INFINITY;
+  #isCutOff = false;
 
   constructor(options: Options, dependencies: NodeIngressDependencies) {
     this.#options = options;
@@ -178,6 +183,7 @@ export class NodeIngress {
     this.#work.run('ingress backends', (signal) => this.#confirmLocalBackends(ingress, signal));
     this.#work.run('ingress routes', (signal) => this.#follow(ingress, signal));
     this.#work.run('ingress reports', (signal) => this.#keepReporting(signal));
+    this.#work.run('ingress contact', (signal) => this.#watchContact(ingress, signal));
   }
 
   /** Fails the load balancers' checks from now on. If one has asked lately, waits for it to notice. */
@@ -277,10 +283,22 @@ export class NodeIngress {
     }
   }
 
+  /** Tells the process whether the servers are reachable. That also connects an agent that has started without them. */
+  async #watchContact(options: ClientIngressOptions, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#deps;
+    for (;;) {
+      await clock.sleep(reportIntervalMs, signal);
+      const isCutOff = clock.monotonicMs() - this.#reportedMs > cutOffAfterMs;
+      if (isCutOff === this.#isCutOff) continue;
+      this.#isCutOff = isCutOff;
+      if (this.#config) this.#configure(options, this.#config);
+    }
+  }
+
   #configure(options: ClientIngressOptions, config: IngressProxyConfig): void {
     this.#config = config;
     this.#process.set({
-      config: { ...config, isStopping: this.#isStopping },
+      config: { ...config, isStopping: this.#isStopping, isCutOff: this.#isCutOff },
       sockets: config.listeners.flatMap(({ port }) => grantsOf(options, port)),
     });
   }
@@ -455,9 +473,12 @@ export class NodeIngress {
             this.#workers.values().flatMap((each) => Object.entries(each.failingSinceMs)),
           ),
         });
-        await rpc.call(Ingress_Report, args, { signal, timeoutMs: 2 * reportIntervalMs }).catch(() => {
+        try {
+          await rpc.call(Ingress_Report, args, { signal, timeoutMs: 2 * reportIntervalMs });
+          this.#reportedMs = clock.monotonicMs();
+        } catch {
           waitMs = 1_000;
-        });
+        }
       }
       if (revision !== this.#revision) continue;
       await Notifier.anyWithin([this.#changed], waitMs, { clock, signal });

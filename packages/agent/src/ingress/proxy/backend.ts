@@ -88,7 +88,8 @@ export class Backend implements ConnectionPool {
   failedMs = Number.NEGATIVE_INFINITY;
   /** Why the last connection failed, or '' if it didn't. */
   failure = '';
-  #isRechecking = false;
+  #probedMs = Number.NEGATIVE_INFINITY;
+  #isProbing = false;
 
   constructor(target: IngressBackend, dependencies: BackendDependencies) {
     this.target = target;
@@ -144,14 +145,20 @@ export class Backend implements ConnectionPool {
 
   /** Connects again some time after a failure, so that a recovery is noticed on a site without visitors. */
   recheck(): void {
-    if (this.failure === '' || this.#isRechecking) return;
-    if (this.#deps.clock.monotonicMs() - this.failedMs < recheckMs) return;
-    this.#isRechecking = true;
+    if (this.failure !== '') this.probe();
+  }
+
+  /** Connects without a request, unless that was tried or a connection failed within the last few seconds. */
+  probe(): void {
+    const nowMs = this.#deps.clock.monotonicMs();
+    if (this.#isProbing || nowMs - Math.max(this.failedMs, this.#probedMs) < recheckMs) return;
+    this.#probedMs = nowMs;
+    this.#isProbing = true;
     void this.connect()
       .then((socket) => socket.on('error', () => {}).destroy())
       .catch(() => {})
       .finally(() => {
-        this.#isRechecking = false;
+        this.#isProbing = false;
       });
   }
 

@@ -27,6 +27,8 @@ export interface IngressProxyConfig {
   readonly view: IngressView;
   /** Whether the process is about to be stopped. */
   readonly isStopping?: boolean;
+  /** Whether the agent can't reach the servers' leader, so that the routes may be stale. */
+  readonly isCutOff?: boolean;
   /** When backends whose identity is not verified stop getting requests, in Unix milliseconds. */
   readonly backendsExpireAtMs?: number | undefined;
   /** The allocations that the agent has seen on its own node. Routes without a guard keep them until this later time. */

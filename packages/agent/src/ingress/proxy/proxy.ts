@@ -29,7 +29,8 @@ import { requestUnits } from './limits/capacity.ts';
 import { Occupancy, type ProcessEnvironment } from './limits/occupancy.ts';
 import { Chains } from './middlewares/chains.ts';
 import { proxyHeader, readProxyHeader, type TcpEndpoint } from './proxy-protocol.ts';
-import { readyPath, readyResponse } from './ready.ts';
+import { Readiness } from './readiness.ts';
+import { readyPath } from './ready.ts';
 import { decideRequest, type RequestRules } from './requests.ts';
 import { parseNetworks, type Route, RouteTable } from './route-table.ts';
 import { ingressSecureContext } from './tls-settings.ts';
@@ -105,7 +106,7 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
   readonly #usage = new Map<string, Usage>();
   readonly #traffic = new TrafficCounter();
   readonly #perAddress = new Map<string, number>();
-  #ready: LocalResponse = { status: 503, text: 'this machine has no routes yet' };
+  readonly #readiness: Readiness;
   #failingSinceMs: Readonly<Record<string, number>> = {};
   #readyAtMs: number | undefined;
   #rules: RequestRules;
@@ -134,6 +135,7 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
     this.#clock = clock;
     this.#chains = new Chains(clock);
     this.#failing = new FailingRoutes(clock);
+    this.#readiness = new Readiness(clock);
     this.#startedMs = clock.nowMs();
     this.#measureLoad = environment.measureLoad;
     this.#occupancy = new Occupancy(clock, environment, () => this.#unnamed + this.#front.size);
@@ -220,7 +222,6 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
 
   #applyRoutes(config: IngressProxyConfig, { hasExpired = false } = {}): void {
     const { view, listeners, nodeName } = config;
-    this.#ready = readyResponse(config, hasExpired);
     const before = this.#backends;
     const dependencies: BackendDependencies = {
       clock: this.#clock,
@@ -238,6 +239,7 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
     };
     const { routes } = this.#rules;
     routes.update(servedIngressRoutes(view), backendOf);
+    this.#readiness.apply(config, routes.all, hasExpired);
     const httpsPort = listeners.find(({ kind }) => kind === 'https')?.port ?? 443;
     const serverName = nodeName?.replace(/[^!-~]/g, '-');
     this.#rules = {
@@ -383,8 +385,9 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
 
   /** Its checks stay out of the access log and the metrics, where a drain would look like failed requests. */
   #answerLoadBalancer(exchange: Exchange): () => void {
-    if (this.#ready.status === 200) this.#readyAtMs = this.#clock.nowMs();
-    return this.#respond(exchange, undefined, this.#ready);
+    const response = this.#readiness.respond();
+    if (response.status === 200) this.#readyAtMs = this.#clock.nowMs();
+    return this.#respond(exchange, undefined, response);
   }
 
   #onRequest(exchange: Exchange, peer: Peer): () => void {
@@ -476,6 +479,7 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
     this.#inFlight.tick(tickMs);
     this.#occupancy.exchange();
     this.#report();
+    this.#readiness.probe();
     for (const usage of this.#usage.values()) usage.logged = 0;
     if (this.#front.size > 0) return true;
     if (!this.#onDrained)
@@ -527,6 +531,7 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
         load: { busy: this.#busy, startedMs: this.#startedMs, isStandby: this.#isStandby },
       }),
     });
+    this.#readiness.noteReport(isSent);
     this.#dropped = isSent ? 0 : this.#dropped + (this.#accessLog?.length ?? 0);
     this.#accessLog &&= [];
     if (isSent) for (const { finished } of this.#usage.values()) finished.clear();

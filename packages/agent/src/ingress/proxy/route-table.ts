@@ -94,6 +94,12 @@ export class Route {
     this.#authServers = servers.size > 0 ? servers : undefined;
   }
 
+  /** The route's backends, and those of each of its authentication servers. A request needs one of each. */
+  get pools(): (readonly Backend[])[] {
+    const servers = [...(this.#authServers?.values() ?? [])];
+    return [this, ...servers].map((route) => route.#members.map(({ backend }) => backend));
+  }
+
   /** Returns the route to the authentication server of one of this route's middlewares. */
   authServer(middleware: IngressMiddleware): Route | undefined {
     return this.#authServers?.get(authServerKey(middleware));
@@ -238,9 +244,13 @@ export class RouteTable {
     this.#clock = clock;
   }
 
+  get all(): Route[] {
+    return [...this.#hosts.values()].flat();
+  }
+
   update(specs: readonly IngressRoute[], backendOf: (target: IngressBackend) => Backend): void {
     const keyOf = ({ Namespace, Host, Path }: IngressRoute): string => `${Namespace} ${Host}${Path}`;
-    const known = new Map([...this.#hosts.values()].flat().map((route) => [keyOf(route.spec), route]));
+    const known = new Map(this.all.map((route) => [keyOf(route.spec), route]));
     this.#hosts = new Map();
     for (const spec of specs.toSorted((a, b) => ingressPathRank(b.Path) - ingressPathRank(a.Path))) {
       const route = known.get(keyOf(spec)) ?? new Route(spec, this.#clock, this.#memory);
@@ -258,7 +268,7 @@ export class RouteTable {
   }
 
   #shareIdentityHeaders(): void {
-    const routes = [...this.#hosts.values()].flat();
+    const routes = this.all;
     const keysOf = ({ Host, Namespace, JobID }: IngressRoute): string[] => [Host, `${Namespace} ${JobID}`];
     const known = new Map<string, Set<string>>();
     for (const { spec } of routes) {

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePort, until } from '#testing';
 import { maxConnectionsPerAddress } from '../../../src/ingress/proxy/front.ts';
-import { routesOf, TestIngress } from './proxy-fixture.ts';
+import { backendAt, routesOf, serve, TestIngress } from './proxy-fixture.ts';
 
 const haproxy = '/usr/sbin/haproxy';
 const routes = routesOf('host=shop.test', []);
@@ -59,4 +59,30 @@ test('connections beyond the limit for one address are reported', async (t) => {
     await new Promise((resolve) => ingress.open('http').once('connect', resolve));
   assert.equal(await ingress.open('http').gone, '');
   assert.match(await problemOf(ingress), /127\.0\.0\.1.*limit.*proxy_protocol_from/);
+});
+
+test('a node is not ready once its routes are stale and their instances unreachable, even without visitors', async (t) => {
+  const working = routesOf('host=shop.test', [await serve(t, (_, response) => response.end())]);
+  const gone = routesOf('host=blog.test', [backendAt(await freePort())]);
+  const ingress = await TestIngress.start(t, [...working, ...gone]);
+  const status = async (): Promise<number> => (await ingress.get('/.well-known/serai/ready')).status;
+  const statusAfter = async (seconds: number): Promise<number> => {
+    for (let i = 0; i < seconds; i++) await status().then(() => ingress.clock.advance(1_000));
+    return await status();
+  };
+
+  ingress.hasAgent = false;
+  assert.equal(await statusAfter(9), 200, 'the agent may only be restarting');
+  assert.equal(await statusAfter(5), 503);
+  ingress.hasAgent = true;
+  assert.equal(await statusAfter(1), 200, 'an app has crashed');
+
+  ingress.set([...working, ...gone], { isCutOff: true });
+  assert.equal(await statusAfter(7), 200, 'without a quorum, it still serves the other site');
+  ingress.set(gone, { isCutOff: true });
+  assert.equal(await statusAfter(1), 503);
+
+  ingress.set([...working, ...routesOf('host=nas.test', [{ ...backendAt(await freePort()), AllocID: '' }])]);
+  ingress.hasAgent = false;
+  assert.equal(await statusAfter(15), 200, 'a server outside the cluster has not moved');
 });

@@ -181,8 +181,9 @@ export const resources = { memoryBytes: 8 * 2 ** 30, heapBytes: 2 * 2 ** 30, ope
 export class TestIngress {
   readonly clock = new VirtualClock();
   readonly reports: IngressProxyReport[] = [];
+  hasAgent = true;
   readonly proxy = new IngressProxy(
-    { openSocket: boundSocket, report: (report) => this.reports.push(report) > 0 },
+    { openSocket: boundSocket, report: (report) => this.hasAgent && this.reports.push(report) > 0 },
     this.clock,
     { pid: 1, resources, memory: testMemory(), measureLoad: () => 0 },
   );

@@ -48,6 +48,7 @@ import { Keyring } from './keyring/keyring.ts';
 import { authenticateWorkload } from './keyring/workload-identities.ts';
 import { Leader } from './leader/leader.ts';
 import type { WorkerPool } from './leader/workers.ts';
+import { MeshReports } from './mesh/reports.ts';
 import { NetworkFeed } from './network/feed.ts';
 import { Heartbeats } from './nodes/heartbeats.ts';
 import { awaitsItsNode } from './nodes/lost-allocs.ts';
@@ -239,6 +240,7 @@ export class Server {
     const tools = { clock, random, metrics, mayResume: awaitsItsNode };
     const keyring = new Keyring(options.keyring, { ...tools, store, writes, log: log.child('keyring') });
     const { catalogAcl = catalogAclDefaults(options) } = options;
+    const { auditor = noAuditor } = this.#deps;
     return {
       options,
       engine,
@@ -249,6 +251,7 @@ export class Server {
       vaults: this.#makeVaults(log.child('vault')),
       joins: new JoinLimiter({ clock }),
       ingressNodes: new IngressNodes(clock),
+      meshReports: new MeshReports({ store, clock, auditor }),
       networkFeed: new NetworkFeed(store, this.#deps),
       broker: this.#makeBroker(store),
       blocked: new BlockedEvals((evaluations) => this.#leader.onUnblock(evaluations)),
@@ -259,7 +262,7 @@ export class Server {
       catalogTokenResolver: new CatalogTokenResolver(catalogAcl, { store, clock, authorizer, keyring }),
       reauthorizer: new Reauthorizer({ authorizer, clock }),
       denials: new DenialLog({ clock, random }),
-      auditor: this.#deps.auditor ?? noAuditor,
+      auditor,
       rates: new TokenRateLimiter(options.limits.rates, { clock, metrics }),
       nodes,
       calls,

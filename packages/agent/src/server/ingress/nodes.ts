@@ -94,6 +94,15 @@ export class IngressNodes {
     return report && this.#clock.monotonicMs() - report.atMs < maxReportAgeMs ? report : undefined;
   }
 
+  /** Whether every ingress node serves routes at least as new as a state index. One that is down may still serve old ones. */
+  haveApplied(state: StateReader, index: number): boolean {
+    return state
+      .byIndex('nodes', 'ingress', 'yes')
+      .filter((node) => !ingressNodeDenial(state, node))
+      .map(({ ID }) => this.get(ID))
+      .every((report) => report?.problem === '' && report.routesIndex >= index);
+  }
+
   /** Returns the backends that some node can't connect to, and the routes that fail on one, by their keys. */
   unreachable(): ReadonlyMap<string, ConnectionFailure> {
     const all = [...this.#reports.keys()].flatMap((id) => [...(this.get(id)?.unreachable ?? [])]);

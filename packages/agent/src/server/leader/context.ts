@@ -17,6 +17,7 @@ import type { EvalBroker } from '../evals/eval-broker.ts';
 import type { IngressNodes } from '../ingress/nodes.ts';
 import type { Keyring } from '../keyring/keyring.ts';
 import type { MachineContext } from '../machines/context.ts';
+import type { MeshReports } from '../mesh/reports.ts';
 import type { Heartbeats } from '../nodes/heartbeats.ts';
 import type { NotifyContext } from '../notify/context.ts';
 import type { OperationContext } from '../operations/context.ts';
@@ -42,5 +43,6 @@ export interface LeaderContext extends NotifyContext, ApplyContext, BackupContex
   readonly gossip: ServerGossip | undefined;
   readonly keyring: Keyring;
   readonly ingressNodes: IngressNodes;
+  readonly meshReports: MeshReports;
   readonly vaults: VaultClusters;
 }

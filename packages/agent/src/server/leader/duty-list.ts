@@ -11,6 +11,7 @@ import { publishServerHealth } from '../cluster/server-health.ts';
 import type { CatalogMirror } from '../consul/catalog-mirror.ts';
 import type { MachineReconciler } from '../machines/reconciler.ts';
 import { probeTaskAddresses } from '../machines/task-addresses.ts';
+import { retireMeshRoots } from '../mesh/retirement.ts';
 import { ReplicaRebuilder } from '../moves/rebuilder.ts';
 import { MoveScheduler } from '../moves/scheduler.ts';
 import type { NotificationService } from '../notify/notifier.ts';
@@ -30,6 +31,8 @@ const taskAddressesMs = 15_000;
 const serversMs = 10_000;
 /** Interval between the steps of an automatic rebalancing, in milliseconds. */
 const rebalanceMs = 10_000;
+/** Interval at which a replaced mesh root's holders are checked, in milliseconds. */
+const meshRootsMs = 10_000;
 /** Interval for recording which nodes have overdue heartbeats, in milliseconds. */
 const silenceMs = 15_000;
 /** Interval at which an unhealthy leader looks for a healthier server, in milliseconds. */
@@ -82,6 +85,7 @@ export function leaderDuties(context: LeaderContext, services: DutyServices): Du
       intervalMs: rebalanceMs,
       run: (signal) => rebalanceAutomatically(context, signal).then(restUnless),
     },
+    { name: 'mesh roots', intervalMs: meshRootsMs, run: () => retireMeshRoots(context).then(restUnless) },
   ];
 }
 

@@ -13,7 +13,14 @@ import {
   signMeshLeaf,
 } from '#mesh';
 import { backdateMs, crossSign, requestedKey } from '#pki';
-import { type MeshAuthorityRow, meshAuthorityKey, type StateReader, type WatchSet } from '#state';
+import {
+  currentSchemaVersion,
+  type MeshAuthorityRow,
+  meshAuthorityKey,
+  type StateReader,
+  schemaVersion,
+  type WatchSet,
+} from '#state';
 import { caKeyPurpose } from '../keyring/sealed-fields.ts';
 import type { MeshContext } from './context.ts';
 
@@ -99,7 +106,10 @@ export async function updateMeshAuthority(
 const leavesUntilMs = ({ clock }: Context, row: MeshAuthorityRow): number =>
   Math.max(row.LongerLeavesUntilMs, clock.nowMs() + row.Trust.LeafTTL / 1e6);
 
-/** The old root signs the new one and stays trusted until its last certificate expires, so nodes may switch in any order. */
+/**
+ * The old root signs the new one, so nodes may switch in any order. It stays trusted until its last certificate expires,
+ * unless `retireMeshRoots` removes it earlier.
+ */
 async function rotated(
   context: Context,
   row: MeshAuthorityRow | undefined,
@@ -126,8 +136,12 @@ async function rotated(
     { ID: root.id, CertificatePEM: root.certificatePem, CrossSignedPEM, RetiresAt: null, CreateIndex: 0 },
   ];
   const der = root.key.export({ type: 'pkcs8', format: 'der' }).toString('base64');
+  const nodeOnly = kept.map(({ ID }) => ID).filter((id) => row?.NodeOnlyRootIDs?.includes(id));
+  // A leader of the previous release would sign for other holders without recording it.
+  if (schemaVersion(context.store.snapshot()) >= currentSchemaVersion) nodeOnly.push(root.id);
   await context.keyring.settled();
   return {
+    NodeOnlyRootIDs: nodeOnly,
     Trust: {
       ...trust,
       TrustDomain,
@@ -191,4 +205,15 @@ export async function issueMeshLeaf(
   if (!row) throw new AppError('unavailable', 'the mesh CA is not initialized yet');
   const issuer = { trust: meshTrust(state, context.clock.nowMs()), key: keyOf(context, row) };
   return await signMeshLeaf(issuer, { ...request, publicKey }, context);
+}
+
+/** Records that a root has signed for a holder that doesn't report its renewals. Runs on the leader. */
+export async function recordOutsideHolder(context: Context, rootId: string): Promise<void> {
+  if (!stored(context)?.NodeOnlyRootIDs?.includes(rootId)) return;
+  await context.writes.write('update mesh CA', (tx) => {
+    const row = tx.get('meshAuthority', meshAuthorityKey);
+    if (!row?.NodeOnlyRootIDs?.includes(rootId)) return;
+    const NodeOnlyRootIDs = row.NodeOnlyRootIDs.filter((id) => id !== rootId);
+    tx.put('meshAuthority', { ...row, NodeOnlyRootIDs, ModifyIndex: tx.index });
+  });
 }

@@ -2,8 +2,10 @@
 
 import type { Auditor } from '#audit';
 import type { CatalogContext } from '../consul/context.ts';
+import type { MeshReports } from './reports.ts';
 
 /** Server dependencies of the service mesh's RPC endpoints. */
 export interface MeshContext extends CatalogContext {
   readonly auditor: Auditor;
+  readonly meshReports: MeshReports;
 }

@@ -21,6 +21,7 @@ import {
   ensureMeshAuthority,
   issueMeshLeaf,
   meshTrust,
+  recordOutsideHolder,
   requireMeshEnabled,
   updateMeshAuthority,
 } from './authority.ts';
@@ -29,7 +30,7 @@ import { explainMeshEdge, type MeshGraphInput, meshEdges, meshServices } from '.
 import { meshIntentionEndpoints } from './intention-endpoints.ts';
 import { meshNodeEndpoints } from './node-endpoints.ts';
 import { MeshPermissions, meshAllowsByDefault } from './permissions.ts';
-import { MeshReports } from './reports.ts';
+import type { MeshReports } from './reports.ts';
 
 /** Returns all RPC endpoints of the service mesh. */
 export function meshEndpoints(context: MeshContext): readonly Endpoint[] {
@@ -86,13 +87,14 @@ function authorityEndpoints(context: MeshContext): readonly Endpoint[] {
         datacenter,
         requestPem: args.RequestPEM,
       });
+      await recordOutsideHolder(context, Leaf.RootID);
       return { Leaf, Index: context.store.index };
     }),
   ];
 }
 
 function graphEndpoints(context: MeshContext): readonly Endpoint[] {
-  const reports = new MeshReports(context);
+  const reports = context.meshReports;
   const input = (sees: MeshGraphInput['sees']): MeshGraphInput => ({
     state: context.store.snapshot(),
     traffic: reports.list().flatMap(({ Traffic }) => Traffic),

@@ -3,9 +3,12 @@
 // repeat it, so a new leader knows everything within half a minute.
 
 import type { Mesh_Report, MeshTraffic } from '@serai/api';
+import type { Auditor } from '#audit';
 import { splitMeshKey } from '#mesh';
+import type { CoreContext } from '../core/context.ts';
 import type { Args } from '../core/endpoint.ts';
-import type { MeshContext } from './context.ts';
+
+type Context = Pick<CoreContext, 'store' | 'clock'> & { readonly auditor: Auditor };
 
 /** Maximum number of service pairs that the leader keeps from one node's mesh report. Further ones are ignored. */
 const maxReportedPairs = 10_000;
@@ -26,7 +29,7 @@ export type MeshReport = Pick<
 
 /** Writes a denied mesh connection to the audit log, with the calling service as the caller. */
 export function auditMeshDenial(
-  { auditor }: Pick<MeshContext, 'auditor'>,
+  { auditor }: Pick<Context, 'auditor'>,
   { Source, Destination, LastAddress }: Pick<MeshTraffic, 'Source' | 'Destination' | 'LastAddress'>,
 ): void {
   const { namespace, name } = splitMeshKey(Destination);
@@ -42,10 +45,10 @@ export function auditMeshDenial(
  * their traffic.
  */
 export class MeshReports {
-  readonly #context: MeshContext;
+  readonly #context: Context;
   readonly #byNode = new Map<string, MeshReport>();
 
-  constructor(context: MeshContext) {
+  constructor(context: Context) {
     this.#context = context;
   }
 

@@ -13,6 +13,8 @@ export interface MeshAuthorityRow {
   readonly SealedKey: string;
   /** Until when, in Unix milliseconds, certificates with an earlier and longer LeafTTL may be valid. */
   readonly LongerLeavesUntilMs: number;
+  /** The roots that are known to have signed only for nodes, which report when they have renewed. */
+  readonly NodeOnlyRootIDs?: readonly string[];
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }

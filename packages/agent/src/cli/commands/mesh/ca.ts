@@ -17,7 +17,7 @@ function describe({ TrustDomain, LeafTTL, Roots }: MeshTrust): string {
     return 'The mesh CA does not exist yet. It is created when the first mesh service starts.';
   const rows = (Roots ?? []).map(({ ID, RetiresAt }) => [
     ID,
-    RetiresAt ? `trusted until ${formatTime(new Date(RetiresAt))}` : 'active',
+    RetiresAt ? `trusted until ${formatTime(new Date(RetiresAt))} at the latest` : 'active',
   ]);
   return `Trust domain: ${TrustDomain}\nCertificate lifetime: ${formatDuration(LeafTTL / 1e6)}\n\n${formatList([['Root', 'Status'], ...rows])}`;
 }
@@ -47,7 +47,8 @@ export const rotate = changeCommand({
   usage: 'mesh ca rotate [options]',
   help: `
 Replaces the root of the mesh CA without dropping a connection. Nodes renew their certificates within seconds, and the old
-root stays trusted until the last of its certificates has expired. Requires a management token.`,
+root is retired once all have. If a service that does its own TLS may hold a certificate of the old root, that root stays
+trusted until its last certificate has expired. Requires a management token.`,
   flags: {
     force: {
       kind: 'bool',

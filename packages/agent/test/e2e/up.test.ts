@@ -227,7 +227,11 @@ test("the caller's own CLI certificate does not block finishing a root CA rotati
   const user = new Newcomer(t);
   await user.ok(['up', ...user.place, '-no-client']);
   await user.ok('operator snapshot save before.snap');
+  const oldCa = join(user.directory, 'old-ca.pem');
+  writeFileSync(oldCa, readFileSync(join(user.directory, 'home/.config/serai/ca.pem')));
   await user.ok('ca rotate');
+  const forced = await user.serai(['ca', 'rotate', '-finish', '-force', `-ca-cert=${oldCa}`]);
+  assert.match(forced.stderr, /would lock out this CLI, because its CA file lacks the new root/);
   await eventually('the old root is dropped', waitTimeoutMs, async () => {
     const { code, stderr } = await user.serai(['ca', 'rotate', '-finish']);
     assert.doesNotMatch(stderr, /cli\//);

@@ -69,6 +69,8 @@ export const Pki_Status = method('Pki.Status', readsShared('operator:read'), {
     Waiting: list(str),
     /** The same for holders whose certificates have expired. They can return only while their root is trusted. */
     Absent: opt(list(str)),
+    /** Whether the active root can't sign its successor, so that peers must trust a new root before it is used. */
+    CannotCrossSign: opt(bool),
     ...queryMeta,
   }),
 });

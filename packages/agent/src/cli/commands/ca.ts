@@ -14,7 +14,9 @@ import type { ApiFlag } from '../api-flags.ts';
 import { type CommandContext, defineCommand } from '../command.ts';
 import { exactArgs, readDocument } from '../common-flags.ts';
 import { connect } from '../connection/api.ts';
+import { distrustsNewRoot, lockoutByFinishing } from '../connection/ca-lockout.ts';
 import { apiSettings } from '../connection/settings.ts';
+import { transportTls } from '../connection/tls-files.ts';
 import { attempting } from '../failure.ts';
 import type { Flags } from '../flags.ts';
 import { confirmUnnamedLoss, guardFlags, previewLoss } from '../guard.ts';
@@ -138,6 +140,7 @@ chain with -cert.`,
     };
     if (body.Finish) await renewCliCertificate(context, flags);
     const { client } = connect(context, flags);
+    if (!body.Request) await rejectOwnLockout(context, flags, body);
     if (body.Finish && !body.Force) {
       await checkFederatedRoots(context, client, flags.bool('yes'));
       const status = await previewLoss(context, client.value(routes.pki.status, {}), flags.bool('yes'));
@@ -159,6 +162,32 @@ chain with -cert.`,
     return 0;
   },
 });
+
+/** Throws if this command could not connect after a step of the rotation. -force doesn't override that. */
+async function rejectOwnLockout(
+  context: CommandContext,
+  flags: Flags<ApiFlag>,
+  { Finish, CertificatePEM }: { readonly Finish: boolean; readonly CertificatePEM: string },
+): Promise<void> {
+  const { address, tls, saved } = apiSettings(flags, context.env);
+  // A context gets the new root right after a rotation has begun.
+  if (!address.startsWith('https://') || (!Finish && tls.caCert === saved?.caCert)) return;
+  const { client } = connect(context, flags);
+  const status = await attempting('Error reading the CA', client.value(routes.pki.status, {}));
+  const own = await transportTls(tls);
+  const authorities = status.Authorities ?? [];
+  const reason = Finish ? lockoutByFinishing(own, authorities) : undefined;
+  if (reason)
+    throw new AppError(
+      'conflict',
+      `finishing would lock out this CLI, because ${reason}. Use a renewed CLI context (by default ~/.config/serai), or its files`,
+    );
+  if (!Finish && status.CannotCrossSign && distrustsNewRoot(own, authorities, CertificatePEM))
+    throw new AppError(
+      'conflict',
+      "the rotation would lock out this CLI, because the current root CA can't sign the new one. Add the new root to your CA file first, or use a CLI context without -ca-cert and NOMAD_CACERT",
+    );
+}
 
 /** Throws if federated regions have different active roots: without the old root, they would not trust each other. */
 async function checkFederatedRoots(
@@ -219,12 +248,14 @@ The key is sent to the servers over your API connection and stored encrypted. De
     const CertificatePEM = await readDocument(context, flags.text('cert'), 'CA certificate');
     const KeyPEM = await readDocument(context, flags.text('key'), 'CA key');
     const { client } = connect(context, flags);
+    await rejectOwnLockout(context, flags, { Finish: false, CertificatePEM });
     const reply = await attempting(
       'Error importing the CA',
       client.value(routes.pki.rotate, {
         body: { Finish: false, Force: false, Request: false, CertificatePEM, KeyPEM },
       }),
     );
+    await renewCliCertificate(context, flags);
     context.ui.output(
       `The imported CA ${reply.ActiveRootID} is the root now. Agents renew their certificates automatically: check "serai ca status", then finish with "serai ca rotate -finish".\n${copiesText}`,
     );

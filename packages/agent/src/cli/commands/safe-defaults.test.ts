@@ -294,3 +294,22 @@ test("sentinel delete -namespace deletes that namespace's policy, and never the 
   assert.match(await run('sentinel delete -namespace=default no-privileged'), /^1 .*no policy/);
   assert.match(await run('sentinel read no-privileged'), /^0 /);
 });
+
+test("a token rotation ends the old secret unless it has an overlap, but not the caller's own without consent", async (t) => {
+  const run = await setUp(t);
+  const accessor = (await run('acl token create -type=management -t {{.AccessorID}}')).slice(2).trim();
+  const rotate = async (flags = ''): Promise<string> =>
+    /Secret ID += (\S+)/.exec(await run(`acl token rotate ${accessor} ${flags}`.trim()))?.[1] ?? '';
+  const use = (secret: string): Promise<string> => run(`acl token list -token=${secret}`);
+  const first = await rotate();
+  const second = await rotate('-overlap=1h');
+  assert.match(await use(first), /^0 /);
+  const third = await rotate();
+  assert.match(await use(second), /^1 .*token not found/s);
+
+  const own = `acl token rotate -token=${third} self`;
+  assert.match(await run(own), /^1 .*NOMAD_TOKEN.*Nothing was changed.*-overlap=1h/s);
+  assert.match(await run(own, { answer: 'n' }), /^1 .*Canceled/s);
+  assert.match(await use(third), /^0 /);
+  assert.match(await run(`${own} -overlap=0s`), /^0 .*no longer works/s);
+});

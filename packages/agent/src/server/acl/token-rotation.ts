@@ -152,11 +152,11 @@ function otherUsers(
       .some(({ Holder }) => Holder.endsWith(`.${AccessorID}`))
   )
     users.push(
-      `An invited context uses this token. It stops working after the overlap, unless its owner saves the new secret in the context's file "token" (by default in ~/.config/serai).`,
+      `An invited context uses this token. It stops working with the old secret, unless its owner saves the new secret in the context's file "token" (by default in ~/.config/serai).`,
     );
   if (Global && Type === 'management' && servers.regions.length > 1)
     users.push(
-      'If this is the acl.replication_token of another region, give that region the new secret during the overlap. Otherwise it stops replicating, and may keep accepting the old secret.',
+      'If this is the acl.replication_token of another region, pass -overlap, and give that region the new secret in that time. Otherwise it stops replicating, and may keep accepting the old secret.',
     );
   return users;
 }

@@ -57,6 +57,11 @@ export function absentOnOldRoots(state: StateReader, nowMs: number): string[] {
     .map(({ ID }) => nameOf(state, ID));
 }
 
+/** Whether the servers can sign a new root with this one: they have its key, and it allows two CAs below it. */
+export async function canCrossSign({ SealedKey, CertificatePEM }: CaRow): Promise<boolean> {
+  return SealedKey !== '' && (await mayIssueCas(CertificatePEM, 1));
+}
+
 /** The result of a CA rotation step: the active root's ID and the commit index. */
 interface CaRotationResult {
   readonly rootId: string;
@@ -240,10 +245,8 @@ export class CaRotation {
   /** Cross-signs the new root with the old one. Returns '' if the old key is not stored. */
   async #crossSigned(rootPem: string): Promise<string> {
     const old = this.#activeRoot();
-    if (!old || old.SealedKey === '') return '';
-    const issuer = this.#keyStore.open(old);
-    if (!(await mayIssueCas(issuer.certificatePem, 1))) return '';
-    return await crossSign({ certificatePem: rootPem }, issuer, this.#sources());
+    if (!old || !(await canCrossSign(old))) return '';
+    return await crossSign({ certificatePem: rootPem }, this.#keyStore.open(old), this.#sources());
   }
 
   async #activate(rows: readonly NewCaRow[]): Promise<CaRotationResult> {

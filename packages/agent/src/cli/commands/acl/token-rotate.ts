@@ -11,25 +11,28 @@ import { apiSettings } from '../../connection/settings.ts';
 import { readContextFile, replaceSavedToken } from '../../context/saved-context.ts';
 import { withTokenLock } from '../../context/token-lock.ts';
 import { attempting } from '../../failure.ts';
-import { confirmNamedLoss, guardFlags } from '../../guard.ts';
+import { confirmNamedLoss, confirmUnnamedLoss, guardFlags } from '../../guard.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatTime } from '../../output/format.ts';
 import { tokenText } from './show.ts';
+
+const ownLockout =
+  "This ends the secret that you pass in NOMAD_TOKEN or -token, where the new one can't be saved for you.";
 
 /** The `serai acl token rotate` command. */
 export const command = defineCommand({
   usage: 'acl token rotate [options] <accessor id>',
   help: `
 Replaces a token's secret, and prints the new one. The accessor ID, the permissions and the expiry stay. The old secret
-and its web UI sessions work until the overlap ends. This needs a management token. Pass "self" to rotate your own.
+and its web UI sessions stop working, unless you pass -overlap. This needs a management token. Pass "self" to rotate
+your own.
 
-If this machine's CLI context or operator-token file holds the token, it gets the new secret. The overlap begins only
-after that, so an interrupted rotation locks nobody out: run it again.`,
+If this machine's CLI context or operator-token file holds the token, it gets the new secret. The old secret expires
+only after that, so an interrupted rotation locks nobody out: run it again.`,
   flags: {
     overlap: {
       kind: 'duration',
-      default: '1h',
-      help: 'How long the old secret still works. After a leak, use 0s.',
+      help: 'How long the old secret still works, so that you can replace its copies. By default, it stops at once.',
     },
     force: {
       kind: 'bool',
@@ -48,8 +51,15 @@ after that, so an interrupted rotation locks nobody out: run it again.`,
 
     const { ui, clock } = context;
     const api = connect(context, flags);
-    const accessor = await attempting('Error fetching token', accessorOf(api, args[0] ?? ''));
-    const { saved, token: ownSecret } = apiSettings(flags, context.env);
+    const { accessor, isOwn } = await attempting('Error fetching token', accessorOf(api, args[0] ?? ''));
+    const { saved, token: ownSecret, isTokenSaved } = apiSettings(flags, context.env);
+    if (isOwn && !isTokenSaved && !flags.has('overlap'))
+      await confirmUnnamedLoss(
+        context,
+        [ownLockout],
+        flags.bool('yes'),
+        '-overlap=0s, or keep it working for a time with -overlap=1h',
+      );
     const operatorFile = saved?.dataDir ? dataDirLayout(saved.dataDir).operatorTokenFile : undefined;
     const files = await filesWithToken(api, accessor, [operatorFile, saved?.tokenFile]);
 
@@ -87,10 +97,11 @@ after that, so an interrupted rotation locks nobody out: run it again.`,
   },
 });
 
-async function accessorOf(api: Api, argument: string): Promise<string> {
+async function accessorOf(api: Api, argument: string): Promise<{ accessor: string; isOwn: boolean }> {
   // As the first request, this also lets a context that is due rotate its token before the files are read.
   const own = await api.client.value(routes.aclTokens.self, {});
-  return argument === 'self' ? own.AccessorID : await findTokenAccessorId(api, argument);
+  const accessor = argument === 'self' ? own.AccessorID : await findTokenAccessorId(api, argument);
+  return { accessor, isOwn: accessor === own.AccessorID };
 }
 
 /** Returns those of the files that hold a secret of this token, with their content. */

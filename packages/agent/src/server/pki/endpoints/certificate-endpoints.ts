@@ -13,12 +13,12 @@ import {
 import { AppError } from '#base';
 import { requestedKey } from '#pki';
 import type { RpcContext } from '#rpc';
-import { type CaRow, clusterMetadata, listCas, liveCertSubjects } from '#state';
+import { activeCa, type CaRow, clusterMetadata, listCas, liveCertSubjects } from '#state';
 import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
 import { query, queryMetaAt } from '../../core/query.ts';
 import { noAltNames } from '../alt-names.ts';
 import type { PkiContext } from '../context.ts';
-import { absentOnOldRoots, maxWaitingShown, subjectsOnOldRoots } from '../rotation.ts';
+import { absentOnOldRoots, canCrossSign, maxWaitingShown, subjectsOnOldRoots } from '../rotation.ts';
 import { trustBundle, trustIndex } from '../trust-bundle.ts';
 import { requirePki } from './require-pki.ts';
 
@@ -108,12 +108,13 @@ async function issueCli(
   return { Issued: issued, Index: index };
 }
 
-function status(context: PkiContext): Reply<typeof Pki_Status> {
+async function status(context: PkiContext): Promise<Reply<typeof Pki_Status>> {
   const { pki, store, clock } = context;
   const state = store.snapshot();
   const nowMs = clock.nowMs();
   const holders: Record<string, number> = {};
   for (const { RootID } of liveCertSubjects(state, nowMs)) holders[RootID] = (holders[RootID] ?? 0) + 1;
+  const root = activeCa(state, 'root');
   return {
     Enabled: pki !== undefined,
     ClusterID: clusterMetadata(state)?.ClusterID ?? '',
@@ -122,6 +123,7 @@ function status(context: PkiContext): Reply<typeof Pki_Status> {
     HoldersByRoot: holders,
     Waiting: subjectsOnOldRoots(state, nowMs).slice(0, maxWaitingShown),
     Absent: absentOnOldRoots(state, nowMs).slice(0, maxWaitingShown),
+    ...(root && !(await canCrossSign(root)) && { CannotCrossSign: true }),
     ...queryMetaAt(state.tableIndex('pkiAuthorities', 'pkiHolders')),
   };
 }

@@ -16,6 +16,7 @@ import { auditDeniedCall, withAudit } from './authz/audit-calls.ts';
 import { AccessGuard } from './authz/guard.ts';
 import type { IncomingCall } from './authz/incoming-call.ts';
 import { nodeSecretError, peerCertificateError } from './authz/peer-access.ts';
+import { withoutStaleSecrets } from './authz/secret-reads.ts';
 import { backupEndpoints, backupStream } from './backup/endpoints.ts';
 import { agentEndpoints, agentStreams } from './cluster/agent-endpoints.ts';
 import { etcdUpgradeEndpoints } from './cluster/etcd-upgrade.ts';
@@ -179,7 +180,8 @@ export function registerEndpoints(router: Router, context: ServerContext): void 
         const given = hasJwt(request)
           ? await withNodeSecret(context, { method, request, signal: rpc.signal })
           : request;
-        const args = withCatalogRegion(context, method, given);
+        const sent = { method, args: withCatalogRegion(context, method, given), rpc };
+        const args = withoutStaleSecrets(sent, () => guardOf(context, sent));
         const of = { method, args, rpc };
         checkPeer(context, of);
         const answer = async (guard: AccessGuard): Promise<unknown> => {
@@ -202,8 +204,10 @@ export function registerEndpoints(router: Router, context: ServerContext): void 
     });
   }
   for (const { method, handler } of serverStreams(context)) {
-    router.handleStream(method, async (args, stream, rpc) => {
+    router.handleStream(method, async (request, stream, rpc) => {
       if (context.oldCopy.isInUse) await context.oldCopy.admit(method, rpc.signal);
+      const sent = { method, args: request, rpc };
+      const args = withoutStaleSecrets(sent, () => guardOf(context, sent));
       const of = { method, args, rpc };
       checkPeer(context, of);
       const answer = async (guard: AccessGuard, running?: () => void): Promise<void> => {

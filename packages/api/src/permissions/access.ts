@@ -44,6 +44,8 @@ export interface Access {
   readonly envelope?: string;
   /** An interactive session. The server sends the heartbeat `{}` as soon as it has authorized the caller. */
   readonly session?: true;
+  /** Whether the reply can give a user a secret: always, or if the request sets the named field. See `returnsSecret`. */
+  readonly secret?: true | string;
 }
 
 /**
@@ -123,6 +125,15 @@ export const bindsNode = (access: Access): Access => ({
 export const readsWithClients = (access: Access): Access => ({
   ...access,
   callers: ['client', ...access.callers],
+});
+
+/**
+ * Marks a read that can give a user a secret, always or only if the request sets `field`. It ignores a user's
+ * `AllowStale`, because a server without a quorum can't know whether the token was revoked.
+ */
+export const returnsSecret = (access: Access, field?: string): Access => ({
+  ...access,
+  secret: field ?? true,
 });
 
 /** The access rules of a read RPC that requires no ACL token. */

@@ -4,7 +4,7 @@
 
 import { ACLAuthMethod, ACLBindingRule, ACLPolicy, ACLToken } from '../objects/acl.ts';
 import { Namespace } from '../objects/node.ts';
-import { open, reads, readsShared } from '../permissions/access.ts';
+import { open, reads, readsShared, returnsSecret } from '../permissions/access.ts';
 import { bytes, list, map, ptr, str, struct } from '../schema.ts';
 import { GenericRequest, method, queryMeta, queryOptions } from './method.ts';
 
@@ -28,12 +28,12 @@ export const ACL_GetClaimPolicies = method('ACL.GetClaimPolicies', open, {
 });
 
 /** Returns ACL tokens by accessor ID, with their secrets if those are readable (`acl.token_secrets_readable`). */
-export const ACL_GetTokens = method('ACL.GetTokens', readsShared('management'), {
+export const ACL_GetTokens = method('ACL.GetTokens', returnsSecret(readsShared('management')), {
   request: struct('ACLTokenSetRequest', { AccessorIDS: list(str), ...queryOptions }),
   reply: struct('ACLTokenSetResponse', { Tokens: map(ACLToken), ...queryMeta }),
 });
 /** Returns auth methods by name, including their provider secrets. */
-export const ACL_GetAuthMethods = method('ACL.GetAuthMethods', readsShared('management'), {
+export const ACL_GetAuthMethods = method('ACL.GetAuthMethods', returnsSecret(readsShared('management')), {
   request: struct('ACLAuthMethodsGetRequest', { Names: list(str), ...queryOptions }),
   reply: struct('ACLAuthMethodsGetResponse', { AuthMethods: map(ACLAuthMethod), ...queryMeta }),
 });

@@ -2,7 +2,7 @@
 // Replicates ACLs from the authoritative region. Not in Nomad, whose servers need token secrets to recognize a token,
 // while Serai's need only their hashes.
 
-import { readsShared } from '../permissions/access.ts';
+import { readsShared, returnsSecret } from '../permissions/access.ts';
 import { str, struct } from '../schema.ts';
 import { GenericRequest, method, queryMeta } from './method.ts';
 
@@ -11,7 +11,7 @@ import { GenericRequest, method, queryMeta } from './method.ts';
  * Acl is JSON with policies, roles, global tokens and their secret hashes, auth methods and their provider secrets,
  * binding rules, namespaces, node pools, quotas and Sentinel policies.
  */
-export const ACL_Replicate = method('ACL.Replicate', readsShared('management'), {
+export const ACL_Replicate = method('ACL.Replicate', returnsSecret(readsShared('management')), {
   request: GenericRequest,
   reply: struct('ACLReplicateResponse', { Acl: str, ...queryMeta }),
 });

@@ -16,6 +16,7 @@ import {
   openWrites,
   readsOwnedObjects,
   readsShared,
+  returnsSecret,
   writes,
 } from '../permissions/access.ts';
 import { bool, duration, list, map, opt, ptr, str, struct, uint } from '../schema.ts';
@@ -79,7 +80,7 @@ export const ACL_ListTokens = method('ACL.ListTokens', readsShared('management',
   reply: struct('ACLTokenListResponse', { Tokens: list(ACLTokenListStub), ...queryMeta }),
 });
 /** RPC that returns one ACL token by accessor ID. */
-export const ACL_GetToken = method('ACL.GetToken', readsOwnedObjects, {
+export const ACL_GetToken = method('ACL.GetToken', returnsSecret(readsOwnedObjects), {
   request: struct('ACLTokenSpecificRequest', {
     AccessorID: str,
     /** Whether the client expects the secret of a token that it created. */

@@ -10,7 +10,7 @@ import {
   CatalogRole,
   CatalogToken,
 } from '../objects/catalog-acl.ts';
-import { open, openWrites } from '../permissions/access.ts';
+import { open, openWrites, returnsSecret } from '../permissions/access.ts';
 import { any, bool, int, list, map, opt, ptr, str, struct, time } from '../schema.ts';
 import { method, queryMeta, queryOptions, writeMeta, writeRequest } from './method.ts';
 
@@ -43,7 +43,7 @@ export const CatalogACL_Apply = method('CatalogACL.Apply', openWrites, {
  * RPC that reads a Consul ACL object by ID or name, or returns null. Kind is token, policy, role, auth-method or
  * binding-rule. The token `self` is the caller's.
  */
-export const CatalogACL_Read = method('CatalogACL.Read', open, {
+export const CatalogACL_Read = method('CatalogACL.Read', returnsSecret(open), {
   request: struct('CatalogACLReadRequest', { Kind: str, ID: str, Name: str, ...queryOptions }),
   reply: struct('CatalogACLReadResponse', { ...one, ...queryMeta }),
 });

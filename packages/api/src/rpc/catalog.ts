@@ -16,7 +16,7 @@ import {
 } from '../objects/catalog.ts';
 import { TxnError, TxnOp, TxnResult } from '../objects/catalog-txn.ts';
 import { ServiceRegistrationStub } from '../objects/service.ts';
-import { open, openWrites } from '../permissions/access.ts';
+import { open, openWrites, returnsSecret } from '../permissions/access.ts';
 import { bool, int, list, map, opt, ptr, type Static, str, struct } from '../schema.ts';
 import { method, queryMeta, queryOptions, writeMeta, writeRequest } from './method.ts';
 
@@ -152,7 +152,7 @@ export const PreparedQuery_Apply = method('PreparedQuery.Apply', openWrites, {
   reply: struct('PreparedQueryResponse', { ID: str, ...writeMeta }),
 });
 /** Lists all prepared queries, or one by ID. */
-export const PreparedQuery_List = method('PreparedQuery.List', open, {
+export const PreparedQuery_List = method('PreparedQuery.List', returnsSecret(open), {
   request: struct('PreparedQueryListRequest', { QueryID: str, ...queryOptions }),
   reply: struct('PreparedQueryListResponse', { Queries: list(PreparedQuery), ...queryMeta }),
 });
@@ -160,7 +160,7 @@ export const PreparedQuery_List = method('PreparedQuery.List', open, {
  * Executes a prepared query or, with Explain, returns the query that the name resolves to. Agent and Address are used
  * by queries that are near `_agent` or `_ip`. Near sorts by distance from that node, overriding the query.
  */
-export const PreparedQuery_Execute = method('PreparedQuery.Execute', open, {
+export const PreparedQuery_Execute = method('PreparedQuery.Execute', returnsSecret(open, 'Explain'), {
   request: struct('PreparedQueryExecuteRequest', {
     QueryIDOrName: str,
     Explain: bool,

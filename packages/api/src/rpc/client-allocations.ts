@@ -4,7 +4,15 @@
 
 import { CheckQueryResults } from '../objects/service.ts';
 import { AllocResourceUsage, HostStats } from '../objects/stats.ts';
-import { betweenServers, onNode, readsObject, readsShared, toNode, writes } from '../permissions/access.ts';
+import {
+  betweenServers,
+  onNode,
+  readsObject,
+  readsShared,
+  returnsSecret,
+  toNode,
+  writes,
+} from '../permissions/access.ts';
 import { anyOf } from '../permissions/requirement.ts';
 import { any, bool, list, map, opt, ptr, str, struct } from '../schema.ts';
 import { AllocSpecificRequest } from './alloc.ts';
@@ -131,7 +139,7 @@ export const Allocations_GarbageCollectAll = method('Allocations.GarbageCollectA
  */
 export const Allocations_Exec = streamMethod(
   'Allocations.Exec',
-  { ...toNode(writes('alloc-exec', 'object')), rate: 'stream', session: true },
+  returnsSecret({ ...toNode(writes('alloc-exec', 'object')), rate: 'stream', session: true }),
   {
     request: struct('AllocExecRequest', {
       AllocID: str,

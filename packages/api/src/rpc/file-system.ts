@@ -2,7 +2,7 @@
 // FileSystem.*: files and logs of an allocation. Server and client serve them under the same name.
 
 import { AllocFileInfo } from '../objects/stats.ts';
-import { readsObject, readsWithClients, toNode } from '../permissions/access.ts';
+import { readsObject, readsWithClients, returnsSecret, toNode } from '../permissions/access.ts';
 import { anyOf } from '../permissions/requirement.ts';
 import { bool, int, list, ptr, str, struct } from '../schema.ts';
 import { method, queryMeta, queryOptions, streamMethod } from './method.ts';
@@ -45,7 +45,7 @@ export const FileSystem_Logs = streamMethod(
  */
 export const FileSystem_Snapshot = streamMethod(
   'FileSystem.Snapshot',
-  { ...toNode(readsWithClients(readsObject('read-fs'))), rate: 'stream' },
+  returnsSecret({ ...toNode(readsWithClients(readsObject('read-fs'))), rate: 'stream' }),
   {
     request: struct('FsSnapshotRequest', { AllocID: str, Ended: bool, ...queryOptions }),
     receive: StreamErrWrapper,
@@ -55,7 +55,7 @@ export const FileSystem_Snapshot = streamMethod(
 /** Streams a file of an allocation. Limit is in bytes, or 0 for none. PlainText without Follow reads like `cat`. */
 export const FileSystem_Stream = streamMethod(
   'FileSystem.Stream',
-  { ...toNode(readsObject('read-fs')), rate: 'stream' },
+  returnsSecret({ ...toNode(readsObject('read-fs')), rate: 'stream' }),
   {
     request: struct('FsStreamRequest', {
       AllocID: str,

@@ -14,7 +14,7 @@ import {
   JobSummary,
   JobVersionTag,
 } from '../objects/job.ts';
-import { lists, reads, writes, writesFromServers } from '../permissions/access.ts';
+import { lists, reads, returnsSecret, writes, writesFromServers } from '../permissions/access.ts';
 import { allOf, anyOf } from '../permissions/requirement.ts';
 import { bool, bytes, int, list, map, opt, ptr, type Static, str, struct, uint } from '../schema.ts';
 import { DeploymentListResponse } from './deployment.ts';
@@ -209,7 +209,7 @@ export const Job_GetJobVersions = method('Job.GetJobVersions', reads('read-job')
   reply: struct('JobVersionsResponse', { Versions: list(Job), Diffs: list(JobDiff), ...queryMeta }),
 });
 /** RPC that returns the source text from which a job version was submitted. */
-export const Job_GetJobSubmission = method('Job.GetJobSubmission', reads('read-job'), {
+export const Job_GetJobSubmission = method('Job.GetJobSubmission', returnsSecret(reads('read-job')), {
   request: struct('JobSubmissionRequest', { JobID: str, Version: uint, ...queryOptions }),
   reply: struct('JobSubmissionResponse', { Submission: ptr(JobSubmission), ...queryMeta }),
 });

@@ -20,6 +20,7 @@ import {
   openWrites,
   reads,
   repeatable,
+  returnsSecret,
   writes,
 } from '../permissions/access.ts';
 import { bool, duration, int, list, opt, ptr, str, struct } from '../schema.ts';
@@ -42,7 +43,7 @@ const pair = { Source: str, Destination: str } as const;
  * RPC that returns the service mesh CA's root certificates. With Service, it also requires permission to act as that
  * service, and returns its identity.
  */
-export const Mesh_GetTrust = method('Mesh.GetTrust', open, {
+export const Mesh_GetTrust = method('Mesh.GetTrust', returnsSecret(open, 'Service'), {
   request: struct('MeshTrustRequest', { Service: str, ...queryOptions }),
   reply: struct('MeshTrustResponse', { Trust: MeshTrust, Identity: str, ...queryMeta }),
 });

@@ -6,7 +6,15 @@ import { EtcdStatus } from '../objects/etcd.ts';
 import { ImportReport } from '../objects/import.ts';
 import { JobListStub } from '../objects/job.ts';
 import { NodeListStub, SchedulerConfiguration } from '../objects/node.ts';
-import { atLeader, manages, reads, readsShared, rescues, writes } from '../permissions/access.ts';
+import {
+  atLeader,
+  manages,
+  reads,
+  readsShared,
+  rescues,
+  returnsSecret,
+  writes,
+} from '../permissions/access.ts';
 import { anyOf } from '../permissions/requirement.ts';
 import { bool, int, list, opt, ptr, str, struct } from '../schema.ts';
 import {
@@ -162,7 +170,11 @@ export const Operator_ServerHealth = method(
 /** Streams a snapshot of the state: one SnapshotSaveResponse, then the archive as raw bytes. */
 export const Operator_SnapshotSave = streamMethod(
   'Operator.SnapshotSave',
-  { ...reads(anyOf('management', 'operator:snapshot-save')), namespace: 'none', rate: 'stream' },
+  returnsSecret({
+    ...reads(anyOf('management', 'operator:snapshot-save')),
+    namespace: 'none',
+    rate: 'stream',
+  }),
   {
     request: GenericRequest,
     receive: SnapshotSaveResponse,

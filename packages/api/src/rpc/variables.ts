@@ -2,7 +2,16 @@
 // Variables.* and Keyring.*: encrypted key-value data, and the keys behind it.
 
 import { RootKeyMeta, Variable, VariableMetadata } from '../objects/variable.ts';
-import { clientOnly, lists, manages, open, reads, readsShared, writes } from '../permissions/access.ts';
+import {
+  clientOnly,
+  lists,
+  manages,
+  open,
+  reads,
+  readsShared,
+  returnsSecret,
+  writes,
+} from '../permissions/access.ts';
 import { anyOf } from '../permissions/requirement.ts';
 import { any, bool, duration, list, map, opt, ptr, str, struct, time } from '../schema.ts';
 import {
@@ -21,7 +30,7 @@ export const Variables_List = method('Variables.List', lists('variables:list'), 
   reply: struct('VariablesListResponse', { Data: list(VariableMetadata), ...queryMeta }),
 });
 /** Reads a variable by path. Data is null if it does not exist. */
-export const Variables_Read = method('Variables.Read', reads('variables:read'), {
+export const Variables_Read = method('Variables.Read', returnsSecret(reads('variables:read')), {
   request: struct('VariablesReadRequest', { Path: str, Unedited: opt(bool), ...queryOptions }),
   reply: struct('VariablesReadResponse', { Data: ptr(Variable), ...queryMeta }),
 });

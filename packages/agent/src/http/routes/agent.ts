@@ -2,11 +2,13 @@
 // Handlers of the /v1/agent, /v1/status and /v1/system routes.
 
 import {
+  ACL_Authorize,
   Agent_Host,
   Agent_Monitor,
   Agent_MonitorExport,
   Agent_Profile,
   AgentTls_Status,
+  make,
   millisecond,
   parseDuration,
   type routes,
@@ -109,8 +111,20 @@ export const agentHandlers: HandlersOf<typeof routes.agent> = {
     return empty();
   },
 
-  keyringList: async (call) =>
-    json(await poolOf(call.services.agent).keyring(call.query.ids ? 'ids' : 'list', '')),
+  keyringList: async (call) => {
+    const pool = poolOf(call.services.agent);
+    if (call.query.ids) return json(await pool.keyring('ids', ''));
+    // The keys are secrets, so a quorum must confirm the token. Without ACLs, they are needed to form that quorum.
+    const confirmed = {
+      Region: call.agentRegion,
+      AuthToken: call.token,
+      Right: 'agent:write',
+      Operation: 'agent.keyringList',
+    };
+    if (call.token !== '')
+      await call.services.rpc.call(ACL_Authorize, make(ACL_Authorize.request, confirmed), call);
+    return json(await pool.keyring('list', ''));
+  },
   keyringInstall: async (call) => json(await poolOf(call.services.agent).keyring('install', call.body.Key)),
   keyringUse: async (call) => json(await poolOf(call.services.agent).keyring('use', call.body.Key)),
   keyringRemove: async (call) => json(await poolOf(call.services.agent).keyring('remove', call.body.Key)),

@@ -8,6 +8,7 @@ import {
   Catalog_ListNodes,
   Catalog_ListServices,
   Catalog_ServiceInstances,
+  CatalogACL_Rights,
   type CatalogService,
   consulVersion,
   duration,
@@ -33,7 +34,7 @@ import { authorizerOf } from './agent-services.ts';
 import { jsonBody } from './body.ts';
 import { type ConsulHandler, get, post, put, remove } from './entry.ts';
 import { boolParam } from './parameters.ts';
-import { agentOf, done, json, readArgs, regionOf, writeArgs } from './rpc-call.ts';
+import { agentOf, done, json, readArgs, regionOf, tokenOf, writeArgs } from './rpc-call.ts';
 
 async function configuration(call: Call): Promise<Outcome> {
   const args = readArgs(call);
@@ -201,6 +202,10 @@ const keyring =
       throw new AppError('unsupported', 'this agent does not gossip: send the request to a server', {
         status: 501,
       });
+    // The keys are secrets, so a quorum must confirm the token.
+    const confirmed = { Region: agentOf(call).local.options.region, AuthToken: tokenOf(call) };
+    if (operation === 'list' && confirmed.AuthToken !== '')
+      await call.services.rpc.call(CatalogACL_Rights, make(CatalogACL_Rights.request, confirmed), call);
     const key = operation === 'list' ? '' : (await jsonBody(call, keyBody)).Key;
     const { Keys, PrimaryKeys, NumNodes, Messages } = await pool.keyring(operation, key);
     if (operation !== 'list') return done;

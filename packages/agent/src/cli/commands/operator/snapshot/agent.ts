@@ -27,7 +27,10 @@ Configuration files use the blocks of Nomad's snapshot agent: nomad, snapshot an
       hint: 'path',
       help: 'Directory for the snapshots. Default: the current directory.',
     },
-    stale: { kind: 'bool', help: 'Allow any server to provide the snapshots, not only the leader.' },
+    stale: {
+      kind: 'bool',
+      help: "For Nomad's servers. Any server of Serai provides snapshots, but only with a quorum.",
+    },
     'max-failures': {
       kind: 'int',
       help: 'Number of consecutive failures after which the command exits. Default: 3.',

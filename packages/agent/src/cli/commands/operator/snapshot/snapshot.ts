@@ -20,7 +20,10 @@ export const save = defineCommand({
 Saves a snapshot of the server state to a file. It contains secrets, so protect it or encrypt it. It does not contain the
 sealing key (by default <data_dir>/server/pki/sealing.key), which a restore on another cluster also needs.`,
   flags: {
-    stale: { kind: 'bool', help: 'Allow any server to provide the snapshot, not only the leader.' },
+    stale: {
+      kind: 'bool',
+      help: "For Nomad's servers. Any server of Serai provides a snapshot, but only with a quorum.",
+    },
     encrypt: { kind: 'bool', help: 'Encrypt the file with the key from -key-file or SERAI_SNAPSHOT_KEY.' },
     ...keyFileFlag,
   },

@@ -3,8 +3,9 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { ConsulSidecarService,
+import {
   ConsulConnect,
+  ConsulSidecarService,
   Ingress_Report,
   Mesh_GetCA,
   Mesh_InitializeCA,

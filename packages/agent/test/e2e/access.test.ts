@@ -65,7 +65,7 @@ test('following the guides produces a cluster in which each user has exactly the
   const log = join(stage.directory, 'audit.log');
   const { agent, admin, deployer, alpha, as } = await setUp(stage, log);
 
-  const ran = await as(deployer, 'job', 'run', '-detach', hello);
+  const ran = await as(deployer, 'job', 'run', '-detach', '-var=driver=exec', hello);
   assert.equal(ran.code, 0, ran.stderr);
   assert.match((await as(deployer, 'job', 'status', '-namespace', 'production')).stdout, /No running jobs/);
   assert.equal((await as(alpha, 'job', 'status', '-namespace', 'team-alpha')).code, 0);

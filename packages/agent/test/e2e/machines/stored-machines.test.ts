@@ -113,13 +113,19 @@ async function restoreCluster(
   });
 }
 
+/** These lie between archives that CI opens. Their migrations are in ../../conformance/stored-migrations.test.ts. */
+const nightlyArchives = ['0.5.0/running.tar.gz', '0.6.0/adopted.tar.gz'];
+
 describe('stored machines', { skip: skipWithoutTutorialMachines('dockerd', 'jq'), concurrency: 3 }, () => {
   for (const [archive, recipe] of Object.entries<Recipe>(recipes)) {
     const workloads = Object.values(recipe).flat();
-    test(`${archive} continues its allocations, and restores and releases keep its data`, (t) =>
-      openMachine(t, archive, workloads));
+    const options = { skip: nightlyArchives.includes(archive) && skipUnlessNightly() };
+    test(`${archive} continues its allocations, and restores and releases keep its data`, options, (t) =>
+      openMachine(t, archive, workloads),
+    );
     if (workloads.includes(backups))
-      test(`the backups of ${archive} restore the cluster on an empty machine`, (t) =>
-        restoreCluster(t, archive, workloads));
+      test(`the backups of ${archive} restore the cluster on an empty machine`, options, (t) =>
+        restoreCluster(t, archive, workloads),
+      );
   }
 });

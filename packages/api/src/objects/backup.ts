@@ -174,6 +174,8 @@ export const BackupOperation = struct('BackupOperation', {
   /** `queued`, `running`, `succeeded` or `failed`. A canceled one has failed. */
   Status: str,
   Canceled: opt(bool),
+  /** As in `Operation`. */
+  IsPartial: opt(bool),
   Errors: list(str),
   /** The longest time for which it froze or stopped tasks, including the load of a dump. */
   Pause: duration,

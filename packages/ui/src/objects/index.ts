@@ -18,7 +18,7 @@ export type { JobTarget } from './job-actions/target.ts';
 export { JobDiffView } from './job-diff.tsx';
 export { Loaded } from './loaded.tsx';
 export { NamespaceFilter } from './namespace-filter.tsx';
-export { CancelOperation, operationActivity, statusBadge } from './operation.tsx';
+export { CancelOperation, operationActivity, operationBadge, statusBadge } from './operation.tsx';
 export { ServiceInstances, type ShownInstance } from './service-instances.tsx';
 export {
   allocationState,

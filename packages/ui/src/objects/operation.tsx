@@ -22,6 +22,7 @@ const tones: Readonly<Record<string, Tone>> = {
   starting: 'busy',
   undoing: 'warn',
   degraded: 'warn',
+  incomplete: 'warn',
   unhealthy: 'bad',
   crashing: 'bad',
   failing: 'bad',
@@ -34,6 +35,10 @@ export const statusBadge = (status: string): { readonly tone: Tone; readonly lab
   tone: tones[status] ?? 'off',
   label: capitalize(status),
 });
+
+/** Returns the badge of an operation. One that has left something not in effect does not count as a success. */
+export const operationBadge = ({ Status, IsPartial }: Pick<Operation, 'Status' | 'IsPartial'>) =>
+  statusBadge(Status === 'succeeded' && IsPartial ? 'incomplete' : Status);
 
 /** Describes what an open operation is doing. */
 export function operationActivity({ Status, WaitingFor, Steps, Position }: Operation): string {

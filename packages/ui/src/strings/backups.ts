@@ -85,5 +85,5 @@ export const backupStrings = {
     `${kind} of ${subject}${node && ` to ${node}`}`,
   created: 'Started',
   pause: 'Tasks paused',
-  outcomes: { canceled: 'Canceled', running: 'Running', succeeded: 'Succeeded', failed: 'Failed' },
+  outcomes: { canceled: 'Canceled', running: 'Running', failed: 'Failed' },
 } as const;

@@ -96,6 +96,7 @@ export function asBackupOperation(row: OperationRow): BackupOperation {
     Ended,
     Status: listedStatus[Status] ?? Status,
     ...(Status === 'canceled' && { Canceled: true }),
+    ...(row.IsPartial && { IsPartial: true }),
     Errors: [...errors, errors.join('\n').startsWith(error) ? '' : error, UndoError].filter(Boolean),
     Pause: Math.round(Data.PauseMs ?? 0) * 1e6,
     ...(Data.OutageMs ? { Outage: Math.round(Data.OutageMs) * 1e6 } : {}),

@@ -101,6 +101,7 @@ for (const end of ['its limit', 'a move back'])
     const ended = await read(moving);
     assert.equal(ended.Status, 'succeeded');
     assert.equal(cluster.state.get('operations', ended.ID)?.IsPartial, true);
+    assert.equal(ended.IsPartial, true);
     assert.match(String(ended.NotReady), /^group \w+ of job db$/);
     assert.match(String(ended.Notes), /is not ready.*serai job status/);
   });

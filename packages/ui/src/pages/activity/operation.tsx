@@ -19,7 +19,7 @@ import {
   type Tone,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { CancelOperation, Loaded, operationActivity, statusBadge } from '../../objects/index.ts';
+import { CancelOperation, Loaded, operationActivity, operationBadge } from '../../objects/index.ts';
 import { operationStrings as strings } from '../../strings/operations.ts';
 import { pageTitles } from '../../strings/pages.ts';
 
@@ -63,7 +63,7 @@ function Details({ operation }: { readonly operation: Operation }): JSX.Element 
         crumbs={[{ text: pageTitles.operations, href: to('operations') }]}
         marks={
           <>
-            <Badge {...statusBadge(Status)} />
+            <Badge {...operationBadge(operation)} />
             {Namespace && <span class="tag">{Namespace}</span>}
           </>
         }

@@ -15,7 +15,7 @@ import {
   Time,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { Loaded, NamespaceFilter, operationActivity, statusBadge } from '../../objects/index.ts';
+import { Loaded, NamespaceFilter, operationActivity, operationBadge } from '../../objects/index.ts';
 import { operationStrings as strings } from '../../strings/operations.ts';
 import { pageTitles } from '../../strings/pages.ts';
 import { ActivityHeader } from './tabs.tsx';
@@ -29,7 +29,7 @@ const columns: readonly Column<Operation>[] = [
     title: strings.status,
     cell: (row) => (
       <>
-        <Badge plain {...statusBadge(row.Status)} />
+        <Badge plain {...operationBadge(row)} />
         <div class="muted long">{operationActivity(row)}</div>
       </>
     ),

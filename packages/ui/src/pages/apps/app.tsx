@@ -23,7 +23,7 @@ import {
   Tabs,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { CancelOperation, Loaded, operationActivity, statusBadge } from '../../objects/index.ts';
+import { CancelOperation, Loaded, operationActivity, operationBadge } from '../../objects/index.ts';
 import { releaseStrings, appStrings as strings } from '../../strings/apps.ts';
 import { operationStrings } from '../../strings/operations.ts';
 import { pageTitles } from '../../strings/pages.ts';
@@ -163,7 +163,7 @@ function View({ app, view, query, operations, issues }: ViewProps): JSX.Element 
 }
 
 function OperationNotice({ operation }: { readonly operation: Operation }): JSX.Element {
-  const { tone, label } = statusBadge(operation.Status);
+  const { tone, label } = operationBadge(operation);
   return (
     <Notice
       tone={operation.UndoError ? 'bad' : operation.Status === 'failed' ? 'warn' : tone}

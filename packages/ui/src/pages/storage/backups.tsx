@@ -17,7 +17,7 @@ import {
   Time,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { Loaded } from '../../objects/index.ts';
+import { Loaded, operationBadge } from '../../objects/index.ts';
 import { backupStrings as strings } from '../../strings/backups.ts';
 import { pageTitles } from '../../strings/pages.ts';
 import { Actions, Cancel, type SourceProps, Start } from './backup-actions.tsx';
@@ -201,7 +201,7 @@ const operationColumns: readonly Column<BackupOperation>[] = [
 ];
 
 function Outcome({
-  operation: { ID, Namespace, Status: status, Errors, Canceled },
+  operation: { ID, Namespace, Status: status, Errors, Canceled, IsPartial = false },
 }: {
   readonly operation: BackupOperation;
 }): JSX.Element {
@@ -209,7 +209,7 @@ function Outcome({
   const request = { params: { id: ID }, options: { namespace: Namespace || 'default' } };
   const { value } = useLive(routes.operation.get, isOpen ? request : undefined, { everyMs });
   if (Canceled) return <Badge tone="off" label={strings.outcomes.canceled} />;
-  if (status === 'succeeded') return <Badge tone="good" label={strings.outcomes.succeeded} />;
+  if (status === 'succeeded') return <Badge {...operationBadge({ Status: status, IsPartial })} />;
   const steps = (value?.Progress ?? []).map(
     ({ Name, Step, DoneBytes }) => `${Name}: ${Step}${DoneBytes > 0 ? ` (${formatBytes(DoneBytes)})` : ''}`,
   );

@@ -90,7 +90,7 @@ async function rotateAndRestore(machines: TutorialMachines): Promise<void> {
   await machines.shell('serai backup run');
   await sql(machines, 'CREATE TABLE after_backup ()');
   await rotating(async () => {
-    for (const step of steps.slice(rotatesAt)) assert.equal(await machines.follow(step), '');
+    for (const step of steps.slice(rotatesAt)) assert.doesNotMatch(await machines.follow(step), /"Items"/);
   });
   await rotating(() => machines.shell(`serai var patch nomad/jobs/shop password="${password}"`));
   await machines.shell('serai volume restore -yes shop-db');

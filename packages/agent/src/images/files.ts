@@ -29,6 +29,10 @@ export interface PushedPath {
   readonly source: string;
   /** Its path below the artifact's destination, with `/` as separator. With '', a directory's content goes there. */
   readonly target: string;
+  /** The paths on this machine that are left out. */
+  readonly omitted?: readonly string[];
+  /** The files on this machine that are pushed without their content. */
+  readonly emptied?: readonly string[];
 }
 
 /** An entry of the archive of pushed files, with its path on this machine. */
@@ -75,19 +79,22 @@ function packedMode(stats: Stats): number {
 }
 
 /** Yields an entry and everything below it. `depth` counts the directories between it and the pushed path. */
-async function* walk(
-  { source, target: path }: PushedPath,
-  depth: number,
-  onUnusable: OnUnusable,
-): AsyncGenerator<PackedEntry> {
+async function* walk(pushed: PushedPath, depth: number, onUnusable: OnUnusable): AsyncGenerator<PackedEntry> {
+  const { source, target: path, omitted, emptied } = pushed;
+  if (omitted?.includes(source)) return;
   const stats = await (depth === 0 ? stat : lstat)(source);
   const local = { uid: stats.uid, gid: stats.gid, mode: stats.mode & 0o777 };
   const entry = { ...blank, source, path, local, editedMs: stats.mtimeMs, mode: packedMode(stats) };
   if (stats.isDirectory()) {
     if (path !== '') yield { ...entry, kind: 'directory' };
     for (const name of (await readdir(source)).sort())
-      yield* walk({ source: join(source, name), target: posix.join(path, name) }, depth + 1, onUnusable);
+      yield* walk(
+        { ...pushed, source: join(source, name), target: posix.join(path, name) },
+        depth + 1,
+        onUnusable,
+      );
   } else if (path === '') throw new AppError('invalid', `${source} is not a directory`);
+  else if (emptied?.includes(source)) yield { ...entry, kind: 'file' };
   else if (stats.isFile()) yield { ...entry, kind: 'file', sizeBytes: stats.size };
   else if (stats.isSymbolicLink()) {
     const given = await readlink(source);
@@ -113,8 +120,8 @@ export async function listFiles(
     budget.take({ entries: 1, bytes: tarHeader(entry).length + sizeBytes + tarPadding(sizeBytes).length });
     entries.set(path, entry);
   };
-  for (const { source, target } of paths)
-    for await (const entry of walk({ source, target: splitSafePath(target).join('/') }, 0, onUnusable))
+  for (const each of paths)
+    for await (const entry of walk({ ...each, target: splitSafePath(each.target).join('/') }, 0, onUnusable))
       add(entry);
   for (const names of paths.map(({ target }) => splitSafePath(target)))
     for (let length = 1; length < names.length; length++) {
@@ -138,7 +145,7 @@ export async function checkUnchanged(entries: readonly PackedEntry[]): Promise<v
 export async function* packFiles(entries: readonly PackedEntry[]): AsyncGenerator<Buffer> {
   for (const entry of entries) {
     yield tarHeader(entry);
-    if (entry.kind !== 'file') continue;
+    if (entry.kind !== 'file' || entry.sizeBytes === 0) continue;
     let bytes = 0;
     for await (const piece of createReadStream(entry.source) as AsyncIterable<Buffer>) {
       bytes += piece.length;

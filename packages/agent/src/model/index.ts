@@ -172,6 +172,7 @@ export * from './service-schedule.ts';
 export * from './serving-count.ts';
 export { hasTaskEnded } from './task-ended.ts';
 export * from './tasks-updated.ts';
+export { isTemplateEnvName, templateEnvCharacters, unsettableNameError } from './template-env.ts';
 export * from './validate/acl.ts';
 export { addWarnings, formatErrors, formatWarnings } from './validate/error-list.ts';
 export * from './validate/job.ts';

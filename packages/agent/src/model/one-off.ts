@@ -19,6 +19,7 @@ import { sharedVolumePrefix } from './project/mounts.ts';
 import { withoutImageVolumes } from './release/created-volumes.ts';
 import { groupRelease, isContainerTask, runsOnce } from './release/release.ts';
 import { singleWriterMode } from './release/volume-writers.ts';
+import { isTemplateEnvName } from './template-env.ts';
 
 /** The task of a one-off run, and what the run changes about it. Empty values change nothing. */
 interface OneOffRequest {
@@ -173,7 +174,7 @@ function withChanges(task: Task, request: OneOffRequest): Task {
 /** Returns the variables of a run that a template can set, each with the name of its item in a project's variable. */
 export const runItems = (env: OneOffRequest['Env']): { name: string; value: string; item: string }[] =>
   Object.entries(env ?? {})
-    .filter(([name]) => /^[A-Za-z_][\w./-]*$/.test(name))
+    .filter(([name]) => isTemplateEnvName(name))
     .map(([name, value], at) => ({ name, value, item: `${runItemPrefix}${at + 1}` }));
 
 /** The variables of a template override `env`, so those of the run need a template of their own, which comes last. */

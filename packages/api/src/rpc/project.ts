@@ -25,7 +25,7 @@ export const Project_Defaults = method('Project.Defaults', reads('read-job'), {
   request: GenericRequest,
   reply: struct('ProjectDefaultsResponse', { ComposeDefaults: str, ...queryMeta }),
 });
-/** RPC that releases a converted Compose file. With `Items`, the caller must be able to read and write the job's variable. */
+/** RPC that releases a converted Compose file. The servers store its `Items` in the job's variable. */
 export const Project_Release = method('Project.Release', writes(anyOf('submit-job', 'register-job')), {
   request: struct('ProjectReleaseRequest', {
     Job: ptr(Job),

@@ -4,7 +4,6 @@
 import { posix } from 'node:path';
 import { AppError } from '#base';
 import { isSystemPath, isTimeZonePath, legacyFilesDirectory, mountModeKey } from '#model';
-import type { LocalFile } from '../read/file-access.ts';
 import { type ComposeMount, normalizedTarget } from '../read/values.ts';
 import { hasStaticPorts } from './host-constraint.ts';
 import { matchesUnrecordedSource } from './legacy.ts';
@@ -169,10 +168,6 @@ function pathOnThisNode({ source, readOnly }: ComposeMount, context: ServiceCont
     );
   return absolute(source);
 }
-
-/** Whether a file's owner was chosen for a service with this `user`. The account of whoever deploys means nothing on a node. */
-export const isOwnerChosen = ({ isForeign, uid }: LocalFile, user: unknown): boolean =>
-  Boolean(isForeign) || String(user ?? '').split(':')[0] === String(uid);
 
 /** A path that any service may write to is a volume, and any other a copy. */
 function newSource(mount: ComposeMount, context: ServiceContext): BindSource {

@@ -4,22 +4,35 @@
 import { AppError } from '#base';
 import { isSystemPath, isTimeZonePath, legacyFilesDirectory } from '#model';
 import type { ComposeMount } from '../read/values.ts';
-import { bindSourceOf, filesDirectory, filesSeedOf, isOwnerChosen, recordSource } from './bind-sources.ts';
+import { bindSourceOf, filesDirectory, filesSeedOf, recordSource } from './bind-sources.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
 import { checkMayBecomeVolume, isLegacyCopy } from './legacy.ts';
-import { type Mounts, mountItem, mountTaskFile, permissionsOf, seedsDirectory } from './task-mounts.ts';
+import { mountIfPrivate, withheldFrom } from './private-files.ts';
+import {
+  isOwnerChosen,
+  type Mounts,
+  mountItem,
+  mountTaskFile,
+  permissionsOf,
+  seedsDirectory,
+} from './task-mounts.ts';
 import { dataKeyOf, hasPathVolume, pathLabel, pathVolumeMount, seededVolumeMount } from './volumes.ts';
 
 /** Matches the options of a bind mount that have an effect on a path of the node. */
 export const bindOptions = /^(z|Z|r?(shared|slave|private))$/;
 
 /** Mounts a copy of a file or directory, which each instance has for itself. */
-export function addCopy({ source, target, readOnly }: ComposeMount, mounts: Mounts): void {
+export function addCopy(mount: ComposeMount, mounts: Mounts): void {
+  const { source, target, readOnly } = mount;
   const { absolute, remark } = mounts.context;
   // Another directory would restart the service.
   const directory = isLegacyCopy(target, mounts.context) ? legacyFilesDirectory : filesDirectory;
   const path = mountTaskFile(directory, { target, readOnly }, mounts);
-  const upload = { source: absolute(source), target: path.slice(directory.length + 1) };
+  const upload = {
+    source: absolute(source),
+    target: path.slice(directory.length + 1),
+    ...withheldFrom(mount, mounts),
+  };
   mounts.uploads.set(directory, [...(mounts.uploads.get(directory) ?? []), upload]);
   if (readOnly) remark(`${source} is copied to the cluster`, 'detail');
   else
@@ -30,7 +43,8 @@ export function addCopy({ source, target, readOnly }: ComposeMount, mounts: Moun
 }
 
 /** Uploads the files that fill a mount's volume, and returns where the task has them. */
-function addSeed(mount: ComposeMount, { context, uploads, contents }: Mounts): string {
+function addSeed(mount: ComposeMount, mounts: Mounts): string {
+  const { context, uploads, contents } = mounts;
   const destination = filesSeedOf(mount, context);
   const found = context.localFile(mount.source);
   const isHere = found !== undefined && (found.directory !== 'empty' || mount.holds === 'files');
@@ -45,7 +59,12 @@ function addSeed(mount: ComposeMount, { context, uploads, contents }: Mounts): s
       'risk',
     );
 
-  uploads.set(destination, isHere ? [{ source: context.absolute(mount.source), target: 'seed' }] : []);
+  // The service may change what the file declares as its data.
+  const withheld = isHere && mount.holds !== 'data' && withheldFrom(mount, mounts);
+  uploads.set(
+    destination,
+    isHere ? [{ source: context.absolute(mount.source), target: 'seed', ...withheld }] : [],
+  );
   contents.set(destination, mount.holds);
   return `${destination}/seed`;
 }
@@ -67,6 +86,9 @@ export function addBind(given: ComposeMount, mounts: Mounts): void {
   const { context, templates } = mounts;
   const mount = { ...given, holds: context.contents.get(dataKeyOf(given, context)) };
   const place = bindSourceOf(mount, context);
+  const isUploaded = ['seeded', 'late', 'copy'].includes(place.kind);
+  if (isUploaded && mount.holds !== 'data' && mountIfPrivate(mount, mounts)) return;
+
   recordSource(mount, place, context);
   if (['volume', 'seeded', 'late'].includes(place.kind)) checkMayBecomeVolume(mount, context);
 

@@ -15,17 +15,13 @@ import type { StackOptions } from './service-context.ts';
 import { type ConvertedStack, convertStack } from './stack.ts';
 
 /** A Compose project to convert. Only `text` is required, as for a file that was pasted. */
-export interface ComposeProject
-  extends NamedFiles,
-    Partial<Omit<StackOptions, 'job' | 'project' | 'files' | 'variables'>> {
+export interface ComposeProject extends NamedFiles, Partial<Omit<StackOptions, 'job' | 'project' | 'files'>> {
   /** Default: those in COMPOSE_PROFILES. */
   readonly profiles?: readonly string[];
   /** What applies if neither selects any. */
   readonly earlierProfiles?: ProfileChoice;
   /** Services that are included whatever their profiles. */
   readonly named?: readonly string[];
-  /** The env files that `variables` were looked up in, whether or not they exist. Used in errors. */
-  readonly envPaths?: readonly string[];
   /** Access to the files that the project names. Without it, a relative path is an error. */
   readonly files?: ComposeProjectFiles;
   /** Sees the project after aliases and variables are expanded, and may throw to prevent its conversion. */
@@ -93,8 +89,7 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
   const marked = resolveCompose(source, undefined, (path) => marks.at(path)).file;
   markLabelFiles(file, files, marks);
   const spans = itemSpans(marked, stack.environments, { marks, secrets: variable, files });
-  // A release without the variable has a warning of its own.
-  const exposed = source.withoutVariable ? [] : marks.exposedIn(stack.hcl);
+  const exposed = marks.exposedIn(stack.hcl);
 
   const names = [...missing].join(', ');
   const text =

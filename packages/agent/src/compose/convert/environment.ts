@@ -1,18 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
-// Converts a Compose service's environment. Its values reach the task from the job's variable, if the token may use that.
+// Converts a Compose service's environment. Its values reach the task from the job's variable.
 
 import { AppError } from '#base';
-import { minSearchedLength } from '#model';
+import { isTemplateEnvName, minSearchedLength, unsettableNameError } from '#model';
 import { uniqueItems } from '../read/merge.ts';
 import { keyValuePairs, mappingOf, scalarString, type YamlMapping } from '../read/values.ts';
 import { attribute, type HclNode, isNormalized } from './hcl.ts';
 import { legacyArgumentSecrets } from './legacy.ts';
-import { isObviousSecret, obviousSecrets, onlyPasswordOf, searchedPieces } from './secrets.ts';
+import { onlyPasswordOf, searchedPieces } from './secrets.ts';
 import type { ComposeService, ServiceContext } from './service-context.ts';
 import { overlaps, splitAround, type WordPart } from './word-parts.ts';
-
-/** The names that a template with `env = true` can set. */
-const templateEnvName = /^[A-Za-z_][\w./-]*$/;
 
 /** Starts the names of the variables that stand for an argument, a label or a log option. */
 export const concealedPrefix = 'COMPOSE_SECRET';
@@ -23,7 +20,6 @@ const dollarVariable = 'COMPOSE_DOLLAR';
 /** The environment of one Compose service's task. */
 export class ServiceEnvironment {
   readonly #context: ServiceContext;
-  readonly #plain = new Map<string, string>();
   readonly #items = new Map<string, string>();
   /** The service's own values. Those of other services don't count, or a change there would replace this one. */
   readonly #searched: readonly string[];
@@ -32,27 +28,13 @@ export class ServiceEnvironment {
 
   constructor({ variables }: ComposeService, context: ServiceContext) {
     this.#context = context;
-    const { secrets, serviceName, withoutVariable } = context;
+    const { secrets, serviceName } = context;
     this.#concealedBefore = new Set(secrets.storedValues(serviceName, concealedPrefix));
     const parts = legacyArgumentSecrets(context).difference(this.#concealedBefore);
-    this.#searched = withoutVariable
-      ? obviousSecrets([...variables, ...Object.entries(context.variables ?? {})])
-      : [...variables.values(), ...parts].filter(({ length }) => length >= minSearchedLength);
-    // The client would replace ${NAME} in `env`, and HCL would normalize the text.
-    const fitsJob = (name: string, value: string): boolean =>
-      !isObviousSecret(name, value) &&
-      !this.#searched.some((secret) => value.includes(secret)) &&
-      !/\$\{[\w.-]+\}/.test(value) &&
-      isNormalized(value);
+    this.#searched = [...variables.values(), ...parts].filter(({ length }) => length >= minSearchedLength);
     for (const [name, value] of variables) {
-      const isSettable = templateEnvName.test(name);
-      const isItem = isSettable && !(withoutVariable && fitsJob(name, value));
-      (isItem ? this.#items : this.#plain).set(name, value);
-      if (!isSettable)
-        context.remark(
-          `the value of ${name} is in the job, since the job's variable cannot set that name`,
-          'risk',
-        );
+      if (isTemplateEnvName(name)) this.#items.set(name, value);
+      else context.remark(unsettableNameError(name), 'error');
     }
   }
 
@@ -62,7 +44,7 @@ export class ServiceEnvironment {
    * not an escape.
    */
   conceal(words: readonly string[], written: unknown, { escapes = true } = {}): string[] {
-    const interpolated = this.#context.withoutVariable ? [] : this.#interpolatedIn(written);
+    const interpolated = this.#interpolatedIn(written);
     const pieces = interpolated.flatMap(searchedPieces);
     return words.map((word) => {
       // A value with spaces may have been split into several words.
@@ -90,7 +72,7 @@ export class ServiceEnvironment {
    * task.
    */
   concealBeside(words: readonly string[], written: unknown): string[] {
-    const interpolated = this.#context.withoutVariable ? [] : this.#interpolatedIn(written);
+    const interpolated = this.#interpolatedIn(written);
     const secrets = [...interpolated, ...this.#searched].filter(Boolean);
     const known = [...this.#items]
       .filter(([, value]) => secrets.includes(value))
@@ -143,15 +125,14 @@ export class ServiceEnvironment {
   /** Returns the template that sets the task's variables. Call it after `conceal`. */
   toHcl(): HclNode[] {
     const { secrets, serviceName } = this.#context;
-    const env = attribute('env', Object.fromEntries(this.#plain));
-    if (this.#items.size === 0) return [...env];
+    if (this.#items.size === 0) return [];
     // Sorted, so that reordering the file replaces nothing.
     const lines = [...this.#items]
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(
         ([name, value]) => `${name}={{ .${secrets.addOwn(serviceName, name, { value })}.Value | toJSON }}\n`,
       );
-    return [...env, secrets.template('secrets/.env', `\n${lines.join('')}`, attribute('env', true))];
+    return [secrets.template('secrets/.env', `\n${lines.join('')}`, attribute('env', true))];
   }
 }
 

@@ -23,11 +23,18 @@ export function mountedFiles(service: ComposeService, context: ServiceContext): 
   const { section } = service;
   const declared = mountsOf(service, context);
   const user = scalarString(section['user']) ?? '';
+  const configs = references(section, 'configs', declared, context);
+  const secrets = references(section, 'secrets', declared, context);
+  const targets = [
+    ...declared.map(({ target }) => target),
+    ...[...configs, ...secrets].map(({ path }) => path),
+  ];
   const mounts: Mounts = {
     context,
     user,
     uploads: new Map(),
     contents: new Map(),
+    targets: new Set(targets.map(normalizedTarget)),
     binds: [],
     blocks: [],
     templates: [],
@@ -40,10 +47,8 @@ export function mountedFiles(service: ComposeService, context: ServiceContext): 
     else if (mount.type === 'bind') addBind(mount, mounts);
     else mounts.blocks.push(mountBlock(mount, context));
   }
-  for (const { source, ...target } of references(section, 'configs', declared, context))
-    addConfig(source, target, mounts);
-  for (const { source, ...target } of references(section, 'secrets', declared, context))
-    addSecret(source, target, mounts);
+  for (const { source, ...target } of configs) addConfig(source, target, mounts);
+  for (const { source, ...target } of secrets) addSecret(source, target, mounts);
   return {
     config: [...attribute('volumes', mounts.binds), ...mounts.blocks],
     task: [...artifactsOf(mounts), ...mounts.templates],

@@ -13,12 +13,16 @@ import {
   scalarString,
   type YamlMapping,
 } from '../read/values.ts';
-import { isDataOnThisNode, isOwnerChosen } from './bind-sources.ts';
+import { isDataOnThisNode } from './bind-sources.ts';
 import { addBind, addCopy } from './binds.ts';
-import { isNormalized } from './hcl.ts';
-import { isObviousSecret, obviousSecrets } from './secrets.ts';
 import { earlierSourceOf, type ServiceContext } from './service-context.ts';
-import { type FileTarget, type Mounts, mountItem, mountText, permissionsOf } from './task-mounts.ts';
+import {
+  type FileTarget,
+  type Mounts,
+  mountItem,
+  mountSecretFile,
+  secretPermissions,
+} from './task-mounts.ts';
 
 /**
  * Reads a service's configs or secrets, in the short (name) or long (source and target) syntax. As in Compose, the last
@@ -88,14 +92,7 @@ export function addConfig(name: string, target: FileTarget, mounts: Mounts): voi
   const content = scalarString(config['content']);
   const text = content ?? variable(scalarString(config['environment']) ?? '');
   if (text === undefined) throw new AppError('invalid', `the config "${name}" has neither content nor file`);
-  const { withoutVariable, variables = {} } = mounts.context;
-  const isInJob =
-    withoutVariable &&
-    isNormalized(text) &&
-    !isObviousSecret('', text) &&
-    !obviousSecrets(Object.entries(variables)).some((secret) => text.includes(secret));
-  if (isInJob) mountText(text, target, mounts);
-  else mountItem(secrets.add('configs', name, { value: text }), target, mounts);
+  mountItem(secrets.add('configs', name, { value: text }), target, mounts);
 }
 
 /** Mounts a top-level secret. */
@@ -125,52 +122,30 @@ export function addSecret(name: string, target: FileTarget, mounts: Mounts): voi
     addBinarySecret({ name, path, found }, target, mounts);
     return;
   }
-  const options = found ? secretPermissions(found, target, mounts) : {};
+  const options = found ? secretPermissions(found, target.path, mounts) : {};
   const source = pushed && found?.text !== undefined ? { value: found.text } : { file: absolute(path) };
   mountItem(secrets.add('secrets', name, source), { ...target, options }, mounts);
 }
 
-/** A variable holds only text, so this secret is stored in base64. */
+/** Mounts a secret that is not a small text file. */
 function addBinarySecret(
   { name, path, found }: { readonly name: string; readonly path: string; readonly found: LocalFile },
   target: FileTarget,
   mounts: Mounts,
 ): void {
   const { context } = mounts;
-  const fits =
-    found.bytes !== undefined &&
-    found.bytes.length <= (context.binarySecretBytes ?? Infinity) &&
-    !context.withoutVariable;
-  if (fits && context.pushed && !staysOnNode(target.path, context)) {
-    const key = context.secrets.add('secrets', name, { value: found.bytes.toString('base64') });
-    mountItem(
-      `${key}.Value | base64Decode`,
-      { ...target, options: secretPermissions(found, target, mounts) },
-      mounts,
-    );
+  if (found.bytes?.length && context.pushed && !staysOnNode(target.path, context)) {
+    const add = (value: string): string => context.secrets.add('secrets', name, { value });
+    mountSecretFile({ ...found, bytes: found.bytes }, { add, target: target.path }, mounts);
     return;
   }
   addFile(path, target.path, mounts);
   const isUploaded = [...mounts.uploads.values()]
     .flat()
     .some(({ source }) => source === context.absolute(path));
-  if (!isUploaded || found.bytes?.length === 0) return;
-  const lack = context.withoutVariable
-    ? "the token can't use the job's variable"
-    : "it is a directory, or too large for the job's variable";
-  context.remark(`the secret ${name} is stored without encryption, since ${lack}`, 'risk');
-}
-
-/** A secret keeps its owner if that was chosen for the service. */
-function secretPermissions(found: LocalFile, { path }: FileTarget, { context, user }: Mounts): YamlMapping {
-  const { pushed, hostPaths = 'none', earlier, serviceName, stored } = context;
-  if (!pushed || hostPaths !== 'none') return permissionsOf(found);
-  const before = earlier
-    ?.get(serviceName)
-    ?.task?.Templates?.find(({ DestPath }) => DestPath === earlierSourceOf(path, context));
-  // Another owner alone is no reason to restart a service that can read its secret.
-  const isUnchanged =
-    before?.Perms === '0644' && [...(stored?.values() ?? [])].some((value) => value === found.text);
-  const isChosen = isOwnerChosen(found, user);
-  return isChosen && (!isUnchanged || context.isRecreated?.(serviceName)) ? permissionsOf(found) : {};
+  if (isUploaded && !found.bytes)
+    context.remark(
+      `the secret ${name} can't be encrypted, since it is a directory or too large: make a secret of each file, or mount ${path} in "volumes", which stores it unencrypted`,
+      'error',
+    );
 }

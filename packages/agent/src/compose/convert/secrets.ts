@@ -38,7 +38,7 @@ const keyOf = (name: string): string =>
     .replace(/^(?=\d|[A-Z][a-z]|$)/, '_')
     .replace(/__v\d+$/, '$&_');
 
-/** Whether a value must not go into the job even if the token has no other place for it. */
+/** Whether a value looks like a secret, by its name or its form. */
 export const isObviousSecret = (name: string, value: string): boolean =>
   /PRIVATE KEY|:\/\/[^\s/:@]{0,200}:[^\s/@$][^\s/@]{0,200}@|password ?[:=] ?[^\s$"']/i.test(value) ||
   isComposeSecret(name, value);
@@ -46,15 +46,6 @@ export const isObviousSecret = (name: string, value: string): boolean =>
 /** Returns the password of a URL, as it is written, unless the URL has parameters, any of which may be secret. */
 export const onlyPasswordOf = (url: string): string | undefined =>
   /^[\w+.-]+:\/\/[^\s/:@]*:(\S+)@[^\s@?;#=]*$/.exec(url)?.[1];
-
-/** Returns the obvious secrets among variables, without those so short that other text would contain them by chance. */
-export const obviousSecrets = (variables: Iterable<readonly [string, string | undefined]>): string[] =>
-  [...variables].flatMap(([name, value = '']) =>
-    // The shell's PWD and OLDPWD are directories.
-    value.length >= minSearchedLength && !/^(OLD)?PWD$/.test(name) && isObviousSecret(name, value)
-      ? value
-      : [],
-  );
 
 /** The items of a project's variable. A key names its owner, such as `web__TOKEN`. */
 export class ComposeSecrets {

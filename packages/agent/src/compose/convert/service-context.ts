@@ -107,17 +107,13 @@ export interface StackOptions {
   readonly prefersBuild?: boolean;
   /** The items that the job's variable has. */
   readonly stored?: ReadonlyMap<string, string>;
-  /** Set for a token without access to that variable. Values then go into the job, unless they are obviously secret. */
-  readonly withoutVariable?: boolean;
-  /** The values for interpolation: the project's `.env`, overridden by the environment. */
-  readonly variables?: Readonly<Record<string, string | undefined>>;
+  /** The env files that interpolation has read, or looked for. */
+  readonly envPaths?: readonly string[];
   readonly earlier?: ReadonlyMap<string, EarlierService>;
   /** The `pathSources` of earlier releases. */
   readonly earlierPathSources?: Readonly<Record<string, readonly string[] | null>> | null | undefined;
   /** Whether a service is replaced on request. */
   readonly isRecreated?: (service: string) => boolean;
-  /** The size up to which the job's variable has space for a secret that is not text. */
-  readonly binarySecretBytes?: number;
   /** The services for whose second instance no node has capacity. */
   readonly stopsFirst?: readonly string[] | undefined;
   /** Set if the job only serves to list the project's Docker volumes. */

@@ -6,7 +6,7 @@ import { pushedNameOf, pushedReference, type SeedMode } from '#model';
 import type { LocalFile } from '../read/file-access.ts';
 import { fileMode, scalarString, type YamlMapping } from '../read/values.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
-import type { ServiceContext } from './service-context.ts';
+import { earlierSourceOf, type ServiceContext } from './service-context.ts';
 
 /** The directory of a task below which the files that fill its volumes are unpacked. Its container can't reach it. */
 export const seedsDirectory = 'seeds';
@@ -20,6 +20,8 @@ export interface Mounts {
   readonly uploads: Map<string, readonly PushedPath[]>;
   /** What those that fill a volume are declared to hold. */
   readonly contents: Map<string, SeedMode | undefined>;
+  /** The normalized targets of the mounts that the file declares. */
+  readonly targets: ReadonlySet<string>;
   readonly binds: string[];
   readonly blocks: HclNode[];
   /** Blocks of the task: templates and volume mounts. */
@@ -87,19 +89,40 @@ export function mountItem(key: string, { path, options }: FileTarget, mounts: Mo
   mounts.templates.push(mounts.context.secrets.template(destination, `{{ .${key} }}`, ownership(options)));
 }
 
-/** Mounts a text that the job itself holds, as a string that the template does not evaluate. */
-export function mountText(text: string, { path, options }: FileTarget, mounts: Mounts): void {
-  const body = [
-    ...attribute('destination', mountTaskFile('local', { target: path }, mounts)),
-    ...ownership(options),
-    ...attribute('data', `{{ ${JSON.stringify(text)} }}`),
-  ];
-  mounts.templates.push(block('template', [], body));
-}
-
 /** Returns a file's own mode and owner, which apply in Compose instead of those in the service's reference. */
 export function permissionsOf({ mode, uid, gid }: LocalFile): YamlMapping {
   const isPublic = (mode & 0o004) !== 0 && ((mode & 0o110) === 0 || (mode & 0o001) !== 0);
   if (isPublic) return (mode & 0o111) === 0 ? {} : { mode };
   return { mode, uid, gid };
+}
+
+/** Whether a file's owner was chosen for a service with this `user`. The account of whoever deploys means nothing on a node. */
+export const isOwnerChosen = ({ isForeign, uid }: LocalFile, user: unknown): boolean =>
+  Boolean(isForeign) || String(user ?? '').split(':')[0] === String(uid);
+
+/** A secret keeps its owner if that was chosen for the service. */
+export function secretPermissions(found: LocalFile, path: string, { context, user }: Mounts): YamlMapping {
+  const { pushed, hostPaths = 'none', earlier, serviceName, stored } = context;
+  if (!pushed || hostPaths !== 'none') return permissionsOf(found);
+  const before = earlier
+    ?.get(serviceName)
+    ?.task?.Templates?.find(({ DestPath }) => DestPath === earlierSourceOf(path, context));
+  // Another owner alone is no reason to restart a service that can read its secret.
+  const isUnchanged =
+    before?.Perms === '0644' && [...(stored?.values() ?? [])].some((value) => value === found.text);
+  const isChosen = isOwnerChosen(found, user);
+  return isChosen && (!isUnchanged || context.isRecreated?.(serviceName)) ? permissionsOf(found) : {};
+}
+
+/** Mounts a local file from the item that `add` stores. A variable holds only text, so other content is in base64. */
+export function mountSecretFile(
+  found: LocalFile & { readonly bytes: Buffer },
+  { add, target }: { readonly add: (value: string) => string; readonly target: string },
+  mounts: Mounts,
+): void {
+  const key =
+    found.text === undefined
+      ? `${add(found.bytes.toString('base64'))}.Value | base64Decode`
+      : add(found.text);
+  mountItem(key, { path: target, options: secretPermissions(found, target, mounts) }, mounts);
 }

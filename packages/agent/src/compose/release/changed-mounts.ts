@@ -30,7 +30,6 @@ export async function changedMountWarnings(
     allowEgress: true,
     createsVolumes: true,
     existingVolumes: new Set(projectMounts(job).map(({ Source }) => Source)),
-    binarySecretBytes: 64 * 1024,
     pushed: { images: new Map(), files: new Map() },
   });
 

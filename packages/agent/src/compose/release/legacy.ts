@@ -2,9 +2,11 @@
 // What `compose up` does differently for a project that Serai 0.3.0 released.
 
 import { type Job, routes, type Task } from '@serai/api';
+import { AppError } from '#base';
 import { hasSharedGroups, legacyVolumeName, type Mount, projectMounts, tasksOf } from '#model';
 import type { ComposeSession } from './session.ts';
 import { stopComposeJob } from './stop.ts';
+
 /** Purges the batch job that Serai 0.3.0 made of services that all run once, since a job can't change its type. */
 export async function purgeLegacyBatchJob(session: ComposeSession, job: Job | undefined): Promise<void> {
   if (job?.Type !== 'batch') return;
@@ -22,7 +24,17 @@ export function isLegacyReadOnlyBind(job: Job | undefined, task: Task, { source,
   return binds.some((bind) => /^\/.*[:,]ro(,|$)/.test(bind) && bind.startsWith(`${source}:${target}:`));
 }
 
-/** Whether a job of Serai 0.3.0 reads secrets from its variable. */
-export const hasLegacySecrets = (job: Job | undefined): boolean =>
-  hasSharedGroups(job) &&
-  tasksOf(job).some(({ Templates }) => Templates?.some(({ EmbeddedTmpl }) => /nomadVar/.test(EmbeddedTmpl)));
+/**
+ * Checks a release by a token that may not read the project's variable. Only that tells which arguments are secret in a
+ * job of Serai 0.3.0. @throws AppError `denied` if such a job reads it
+ */
+export function checkLegacySecrets(job: Job | undefined): void {
+  if (!job || !hasSharedGroups(job)) return;
+  if (
+    tasksOf(job).some(({ Templates }) => Templates?.some(({ EmbeddedTmpl }) => /nomadVar/.test(EmbeddedTmpl)))
+  )
+    throw new AppError(
+      'denied',
+      `the token needs "read" on the variable nomad/jobs/${job.ID}, to keep the project's secrets out of its job`,
+    );
+}

@@ -15,7 +15,7 @@ const local: Readonly<Record<string, object>> = {
   './db.json': { mode: 0o644, text: '{}' },
   './app.conf': { mode: 0o644, text: 'a' },
   './small': { mode: 0o600, uid: 1000, gid: 0, bytes: Buffer.from([255, 0]) },
-  './large': { mode: 0o600, bytes: Buffer.alloc(60_000) },
+  './large': { mode: 0o600, bytes: undefined },
 };
 const files = {
   absolute: (path: string) => path.replace(/^\./, '/shop'),
@@ -59,17 +59,16 @@ const mounting = (...volumes: string[]): object => ({
   job: { ...plan({}).job, TaskGroups: [{ Name: 'web', Tasks: [{ Name: 'web', Config: { volumes } }] }] },
 });
 
-test('a binary secret goes into the variable, and a warning says when it does not', () => {
+test('a binary secret goes into the variable, and one that does not fit is rejected', () => {
   const { items, stack, job } = plan({ user: '1000', secrets: ['small'] });
   const [template] = tasksOf(job)[0]?.Templates ?? [];
   assert.deepEqual(
     [items.get('small'), stack.uploads.size, template?.Uid, template?.Perms],
     ['/wA=', 0, 1000, '0600'],
   );
-  assert.match(
-    notes(plan({ secrets: ['small', 'large'] })),
-    /^web: the secret large is stored without encryption.*$/,
-  );
+  const [finding] = plan({ secrets: ['small', 'large'] }).findings;
+  assert.equal(finding?.kind, 'error');
+  assert.match(finding.text, /^web: the secret large can't be encrypted/);
   const older = mounting('local/files/run_secrets_small:/run/secrets/small:ro');
   assert.equal(plan({ secrets: ['small'] }, older).items.size, 1);
 });

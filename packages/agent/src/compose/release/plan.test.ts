@@ -151,7 +151,9 @@ test('an empty volume that the CLI of 0.3.0 has left does not replace the one in
 
 test("the project's files travel, an empty directory becomes a volume, and one that has gone missing is an error", () => {
   const first = plan({ web: { image: 'web:1', volumes: ['./public:/srv:ro', './rows:/rows'] } });
-  assert.deepEqual(first.stack.uploads.get('web')?.[0]?.paths, [{ source: '/shop/public', target: 'srv' }]);
+  assert.deepEqual(first.stack.uploads.get('web')?.[0]?.paths, [
+    { source: '/shop/public', target: 'srv', emptied: [], omitted: [] },
+  ]);
   assert.match(first.stack.hostVolumes.join(), /^a\/shop--path\.rows-\w{8}$/);
   const typo = { web: { image: 'web:1', volumes: ['./typo:/srv:ro'] } };
   assert.throws(() => plan(typo, after(first)), /\.\/typo does not exist/);
@@ -181,21 +183,18 @@ test('a project of 0.3.0 keeps its data and its node, from any directory', () =>
   );
 });
 
-test('a token without variables runs a project that has no secrets, and puts none into the job', () => {
+test('a token that may not read the variable puts no value into the job', () => {
   const denied = { isVariableDenied: true };
-  const { job, items, findings } = plan({ web: { image: 'web:1', environment: { MODE: 'live' } } }, denied);
-  assert.deepEqual([findTaskGroup(job, 'web')?.Tasks?.[0]?.Env, items.size], [{ MODE: 'live' }, 0]);
-  assert.match(findings[0]?.text ?? '', /the environment is in the job/);
-  for (const web of [
-    { environment: { DB_PASSWORD: 'x' } },
-    { environment: { URL: 'pg://u:x@db' } },
-    { environment: { LOGIN: '${PW}' } },
-    { command: 'serve ${PW}' },
-  ])
-    assert.throws(
-      () => plan({ web: { image: 'web:1', ...web } }, denied),
-      /token needs .* nomad\/jobs\/shop/,
-    );
+  const { hcl, items } = plan(
+    { web: { image: 'web:1', environment: { MODE: 'HUSH', 'Db:Login[0]': 'HUSH2' } } },
+    denied,
+  );
+  assert.deepEqual([...items.values()], ['HUSH2', 'HUSH']);
+  assert.doesNotMatch(hcl, /HUSH/);
+  const spaced = plan({ web: { image: 'web:1', environment: { 'A B': 'HUSH' } } });
+  assert.doesNotMatch(spaced.hcl, /HUSH/);
+  assert.equal(spaced.findings[0]?.kind, 'error');
+
   const Tasks = [{ Name: 'web', Templates: [{ EmbeddedTmpl: '{{ with nomadVar "nomad/jobs/shop" }}' }] }];
   const older = { Meta: { compose_project: 'shop' }, TaskGroups: [{ Name: 'web', Count: 1, Tasks }] };
   assert.throws(() => plan({ web: { image: 'web:1' } }, { ...denied, job: older }), /the project's secrets/);

@@ -6,7 +6,6 @@ import type { Job, Task } from '@serai/api';
 import { AppError } from '#base';
 import {
   allowPathsSetting,
-  environmentSizeError,
   findTaskGroup,
   isAnonymousVolume,
   isPushedImage,
@@ -25,13 +24,13 @@ import { type ComposeJob, composeJobOf, securityRiskOf } from './converted-job.t
 import { dockerVolumesOf, forgottenVolumeNotes } from './data-mounts.ts';
 import { hasData, type ImageSources, isLatestTag, isPullRequested } from './image-sources.ts';
 import type { Inspection } from './inspect.ts';
-import { isLegacyReadOnlyBind, strayVolumeNames } from './legacy.ts';
+import { checkLegacySecrets, isLegacyReadOnlyBind, strayVolumeNames } from './legacy.ts';
 import {
   privilegesLostByMigration,
   removedServiceNotes,
   scaledDownByMigration,
 } from './migration-changes.ts';
-import { checkWithoutVariable, variableItems } from './secrets.ts';
+import { variableItems } from './secrets.ts';
 import { abandonedVolumeNotes } from './volumes.ts';
 
 /** A release of a Compose project. */
@@ -54,10 +53,7 @@ type ConversionInput = Inspection & Pick<ComposeProject, 'stopsFirst'>;
 /** A release's job, with all else that its conversion has found. */
 type ConvertedRelease = ComposeJob & Pick<ReleasePlan, 'stack'>;
 
-/**
- * Converts a release's Compose files to its job. Without `pushed`, the result lists the images and files to push.
- * Binary secrets that don't fit into the job's variable are uploaded as files.
- */
+/** Converts a release's Compose files to its job. Without `pushed`, the result lists the images and files to push. */
 export function convertRelease(
   inspection: ConversionInput,
   pushed: PushedContent = { images: new Map(), files: new Map() },
@@ -65,7 +61,7 @@ export function convertRelease(
   const { stopsFirst } = inspection;
   // A `-migrate` that fails returns to Docker Compose, not to an earlier release.
   const reverts = !inspection.isMigration;
-  const stack = convertWithinVariable({ ...optionsOf(inspection), pushed, stopsFirst, reverts });
+  const stack = convertCompose({ ...optionsOf(inspection), pushed, stopsFirst, reverts });
   return { ...composeJobOf(stack, '.', inspection.namespace), stack };
 }
 
@@ -81,7 +77,7 @@ export function planRelease(
 ): ReleasePlan {
   const { job: previous } = inspection;
   const { job, stack } = converted;
-  const withoutVariable = inspection.isVariableDenied ? checkWithoutVariable(stack, inspection) : [];
+  if (inspection.isVariableDenied) checkLegacySecrets(previous);
   const items = variableItems(stack, inspection);
   if (stack.unpinned.length > 0)
     throw new AppError(
@@ -93,7 +89,6 @@ export function planRelease(
   const tasks = tasksOf(job);
   const migrated = inspection.isMigration ? (inspection.local?.containers ?? []) : [];
   const findings = [
-    ...withoutVariable,
     ...findingsOf('risk', [
       ...forgottenVolumeNotes(tasksOf(previous), tasks),
       ...abandonedVolumeNotes(previous, tasks),
@@ -127,17 +122,6 @@ function pathAdvice(tasks: readonly Task[], namespace: string): string {
   if (entries.length === 0) return '';
   const setting = allowPathsSetting(entries);
   return `\nThe node must allow the paths, with ${setting} in the config of plugin "docker"${securityRiskOf([setting], entries)}`;
-}
-
-/** Converts a project. Its largest binary secrets are uploaded, with a warning, until the rest fits into its variable. */
-function convertWithinVariable(project: ComposeProject): ConvertedStack {
-  for (let binarySecretBytes = 64 * 1024; ; binarySecretBytes >>= 1) {
-    const stack = convertCompose({ ...project, binarySecretBytes });
-    const items = new Map(
-      [...stack.secretItems].map(([key, item]) => [key, 'value' in item ? item.value : '']),
-    );
-    if (binarySecretBytes === 0 || !environmentSizeError(items)) return stack;
-  }
 }
 
 /** Decides which tags are pulled again. The `notUpgraded` tasks keep their `latest` image because they have data. */
@@ -212,7 +196,6 @@ function optionsOf(inspection: Inspection): ComposeProject {
     isRecreated: (name) => request.recreated?.length === 0 || Boolean(request.recreated?.includes(name)),
     otherWriters: inspection.otherWriters,
     namespaceVolumes: inspection.namespaceVolumes,
-    withoutVariable: inspection.isVariableDenied,
     stored: new Map(Object.entries(inspection.variable?.Items ?? {})),
     anonymousVolumes: volumes === 'docker' ? knownAnonymousVolumes(inspection) : [],
   };

@@ -8,15 +8,18 @@ import {
   Ingress_Status,
   type Job,
   Job_Deregister,
+  Job_RunTask,
   make,
+  Project_Down,
   Project_Release,
   Project_Rollback,
   Project_Run,
   ServiceRun,
+  Variables_Read,
 } from '@serai/api';
 import { must } from '#base';
 import { servedIngressRoutes } from '#ingress';
-import { concealRoutes, itemUses } from '#model';
+import { concealRoutes, itemUses, withCounts } from '#model';
 import { postureReport } from '#posture';
 import { aclCluster, mockProjectJob, TestCluster, TestProject, until } from '#testing';
 import { auditInputFromState } from '../posture/cluster-facts.ts';
@@ -55,11 +58,16 @@ async function start(t: TestContext) {
   return { cluster, project, login, release };
 }
 
-test("a route's users leave its tags once its variable can be stored, and no instance restarts", async (t) => {
+test("a route's users leave its tags with the next release, and no instance restarts", async (t) => {
   const { cluster, project, login, release } = await start(t);
   await project.release('one');
   await project.allowVariables(false);
-  assert.match(await release('HUSH'), /all who may read jobs can see .* is exhausted/);
+  assert.match(await project.ends(project.submit(published(users('HUSH'))), 'failed'), /is exhausted/);
+  assert.doesNotMatch(JSON.stringify(cluster.state.jobVersions('default', JobID)), /HUSH/);
+
+  await project.allowVariables(true);
+  await cluster.register(published(users('HUSH')));
+  await project.idle();
   assert.match(JSON.stringify(cluster.state.job('default', JobID)), /HUSH/);
   const before = cluster.live(JobID).map(({ ID }) => ID);
 
@@ -74,7 +82,6 @@ test("a route's users leave its tags once its variable can be stored, and no ins
   assert.equal(exposure()?.Severity, 'low', 'an upgrade must not fail the audit');
   assert.equal(exposure()?.What, 'its tags show login.basicauth.users');
 
-  await project.allowVariables(true);
   await release('HUSH');
   assert.equal(exposure()?.What, 'its earlier versions show login.basicauth.users');
 
@@ -86,20 +93,36 @@ test("a route's users leave its tags once its variable can be stored, and no ins
   assert.equal(await login(), users('HUSH'));
 });
 
-test("a token that may not write the project's variable leaves a route's users in its tags", async (t) => {
+test('a token without variables stores and purges the values of its release, and no other item', async (t) => {
   const { cluster, root, value } = await aclCluster(t);
-  const Rules = 'namespace "default" { capabilities = ["submit-job", "read-job"] }';
-  await value(root, 'PUT /v1/acl/policy/jobs', { Name: 'jobs', Rules });
-  const token = await value<ACLTokenResponse>(root, 'PUT /v1/acl/token', {
+  await value(root, 'PUT /v1/acl/policy/jobs', {
+    Name: 'jobs',
+    Rules: 'namespace "default" { policy = "write" }',
+  });
+  const { SecretID: AuthToken } = await value<ACLTokenResponse>(root, 'PUT /v1/acl/token', {
     Type: 'client',
     Policies: ['jobs'],
   });
+  const Job = withCounts(published(users('HUSH')), () => 0);
+  const Items = { web__KEY: 'a' };
+  const ends = async (started: Promise<{ Operation: { ID: string } }>): Promise<void> => {
+    const { ID } = (await started).Operation;
+    const status = () => cluster.state.get('operations', ID)?.Status;
+    await cluster.until(() => status() === 'succeeded', 120_000, 500);
+  };
+  const release = () => ends(cluster.call(Project_Release, { Job, Items, AuthToken }));
+  const purge = () => ends(cluster.call(Project_Down, { JobID, Purge: true, AuthToken }));
+  const Path = 'nomad/jobs/shop';
 
-  const request = { Job: published(users('HUSH')), AuthToken: token.SecretID };
-  const { ID } = (await cluster.call(Project_Release, request)).Operation;
-  const log = (): string => JSON.stringify(cluster.state.get('operations', ID)?.Log);
-  await cluster.until(() => log().includes('the token lacks'), 10_000, 500);
+  await release();
+  assert.doesNotMatch(JSON.stringify(cluster.state.job('default', JobID)), /HUSH/);
+  await assert.rejects(cluster.call(Variables_Read, { Path, AuthToken }), /denied/i);
+  await purge();
   assert.equal(cluster.state.count('variables'), 0);
+
+  await value(root, `PUT /v1/var/${Path}`, { Items: { own: 'x' } });
+  await release();
+  await assert.rejects(purge(), /denied/i);
 });
 
 test("a route's users follow releases, rollbacks and edits, and invalid ones close it", async (t) => {
@@ -188,13 +211,16 @@ test('only tasks get the interpolated values, and only those that occur in an it
   assert.deepEqual(Object.values(await project.items('task')), ['ping -pHUSH', 'HUSH', 'x']);
 });
 
-test('the audit names the variables that have stayed in the job of a run', async (t) => {
+test('a run is refused if a variable would stay in its job, and the audit names those of job run-task', async (t) => {
   const { cluster, project } = await start(t);
   await project.release('one');
-  const Run = make(ServiceRun, { Service: 'web', Env: { CONCEALED: 'a', '2FA': 'b' } });
-  await cluster.call(Project_Run, { JobID, Run });
+  const run = (Env: Record<string, string>) =>
+    cluster.call(Project_Run, { JobID, Run: make(ServiceRun, { Service: 'web', Env }) });
+  await assert.rejects(run({ 'A B': 'b' }), /"A B" can't be encrypted/);
+  await run({ CONCEALED: 'a', '2FA': 'b', 'Db:Password': 'c' });
+  await cluster.call(Job_RunTask, { JobID, Group: 'web', Task: 'web', Env: { SHOWN: 'd' } });
   assert.deepEqual(
     exposedValues(cluster.state).flatMap(({ names }) => names),
-    ['2FA'],
+    ['SHOWN'],
   );
 });

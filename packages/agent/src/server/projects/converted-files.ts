@@ -3,14 +3,7 @@
 
 import type { Job } from '@serai/api';
 import { AppError } from '#base';
-import {
-  bindingsOf,
-  environmentSizeError,
-  isProjectJob,
-  projectVariablePath,
-  unversionedKey,
-  withBindings,
-} from '#model';
+import { bindingsOf, environmentSizeError, isProjectJob, unversionedKey, withBindings } from '#model';
 import { admitSpecification } from '../admission/admission.ts';
 import type { AccessGuard } from '../authz/guard.ts';
 import { namespaceOf } from '../core/query.ts';
@@ -25,7 +18,7 @@ interface ConvertedFiles {
 
 /**
  * Admits a job that was converted from Compose files, and returns it with unversioned variable keys. Throws if the
- * caller may not submit the job or write its values.
+ * caller may not submit the job. Storing its values needs no further permission, since its tasks can read them anyway.
  */
 export async function admitConvertedFiles(
   context: ProjectContext,
@@ -39,8 +32,6 @@ export async function admitConvertedFiles(
   const namespace = namespaceOf(request);
   const items = new Map(Object.entries(request.Items ?? {}));
   requireJobPermissions(guard, { job: given, override: false });
-  for (const capability of items.size > 0 ? (['read', 'write'] as const) : [])
-    guard.demand({ on: 'variable', namespace, path: projectVariablePath(given.ID), capability });
 
   const submitter = submitterOf(guard);
   const { job } = await admitSpecification(context, given, { namespace, submitter });

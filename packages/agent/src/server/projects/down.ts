@@ -9,8 +9,6 @@ import {
   Job_Deregister,
   make,
   Project_Down,
-  Variable,
-  Variables_Apply,
 } from '@serai/api';
 import { AppError, poll, retry } from '#base';
 import {
@@ -27,8 +25,8 @@ import { hasReason } from '#rpc';
 import {
   activeRelocation,
   deleteJob,
+  deleteVariable,
   findProject,
-  findVariable,
   imagesOf,
   ownVolumes,
   type StateReader,
@@ -198,23 +196,16 @@ async function deleteVolumeWithRetries(
 }
 
 async function purgeProject(run: Run): Promise<void> {
-  const { context, args, call, save } = run;
+  const { args, save } = run;
   const { Namespace: namespace, ID } = args;
-  const state = context.store.snapshot();
   const path = projectVariablePath(ID);
-  // Without the job, nothing shows that the variable belongs to a Compose project.
-  if (!requireJobStoppedIfAny(state, args)) return;
-
-  if (findVariable(state, { namespace, path })) {
-    const { Result } = await call(Variables_Apply, {
-      Op: 'delete',
-      Var: make(Variable, { Namespace: namespace, Path: path }),
-    });
-    if (Result !== 'ok') throw new AppError('conflict', `the variable ${path} is locked`);
-  }
 
   await save((tx, { nowNs }) => {
+    // Without the job, nothing shows that the variable belongs to a Compose project.
     if (!requireJobStoppedIfAny(tx, args)) return undefined;
+    if (deleteVariable(tx, { namespace, path }, { lockId: '' }).kind !== 'ok')
+      throw new AppError('conflict', `the variable ${path} is locked`);
+
     const remembered = (findProject(tx, namespace, ID)?.Services ?? []).map(({ Service }) => Service);
     const services = [...serviceNames(tx.job(namespace, ID)), ...remembered];
     for (const child of tx.jobsByParent(namespace, ID))

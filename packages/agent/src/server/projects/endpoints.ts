@@ -26,7 +26,14 @@ import {
   isProjectJob,
   projectVariablePath,
 } from '#model';
-import { findProject, findVariable, knownServices, type StateSnapshot, type Tx, updateProject } from '#state';
+import {
+  currentRelease,
+  findProject,
+  knownServices,
+  type StateSnapshot,
+  type Tx,
+  updateProject,
+} from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { namespaceOf, queryMetaAt } from '../core/query.ts';
@@ -167,9 +174,8 @@ async function startRelease(
     throw new AppError('invalid', `its options exceed ${maxReleaseOptionBytes} bytes`);
 
   const given = { job: admitted, source: Source, items: new Map(Object.entries(request.Items ?? {})) };
-  const { job: Job, source, items, warnings } = withConcealedRoutes(context, guard, given);
+  const { job: Job, source, items } = withConcealedRoutes(given);
   const submission = keptSubmission(context, make(JobSubmission, { Source: source }));
-  // Only a release with values has shown that it may write to the variable.
   const parts = items.size > 0 ? interpolatedItems(Interpolated ?? []) : [];
   const values = Object.fromEntries([...items, ...parts]);
 
@@ -184,7 +190,7 @@ async function startRelease(
       Options: { ...settings, ...admittedSpans(Options, items), ...(submission.kept && { Source: source }) },
       ConfinesChanges:
         !request.Job?.ConfinedAs && submitterOf(guard).controlsNodes?.(Job.Namespace) === false,
-      Warnings: [...warnings, ...submission.warnings],
+      Warnings: submission.warnings,
       Sealed,
     });
     return operation;
@@ -218,7 +224,19 @@ async function markImages(
   return { Index: index };
 }
 
-function startDown(context: ProjectContext, request: Args<typeof Project_Down>, guard: AccessGuard): Started {
+/** Whether a project's variable has items that somebody has put there, and that no release could store again. */
+function hasSuppliedItems(context: ProjectContext, state: StateSnapshot, name: ProjectName): boolean {
+  const values = new ProjectValues(context, state, name);
+  const external = currentRelease(findProject(state, name.Namespace, name.ID))?.Inputs.External ?? [];
+  return external.length > 0 || values.stored.keys().some((key) => !values.owns(key));
+}
+
+async function startDown(
+  context: ProjectContext,
+  request: Args<typeof Project_Down>,
+  guard: AccessGuard,
+): Started {
+  await context.keyring.settled();
   const args = nameOf(request);
   const variable = { namespace: args.Namespace, path: projectVariablePath(args.ID) };
   const state = context.store.snapshot();
@@ -230,7 +248,7 @@ function startDown(context: ProjectContext, request: Args<typeof Project_Down>, 
   const steps = ['check', 'stop'];
   if (request.Purge) {
     guard.require(anyOf('submit-job', 'purge-job'));
-    if (state.job(args.Namespace, args.ID) && findVariable(state, variable))
+    if (state.job(args.Namespace, args.ID) && hasSuppliedItems(context, state, args))
       guard.demand({ on: 'variable', ...variable, capability: 'destroy' });
     steps.push(...(guard.has('host-volume-read') ? ['volumes'] : []), 'purge');
   } else if (request.Volumes) {
@@ -241,7 +259,7 @@ function startDown(context: ProjectContext, request: Args<typeof Project_Down>, 
   const what = request.Purge ? 'purge' : 'shutdown';
   const options = { OnlyVolumes: !request.Purge, KeptVolumes };
   const operation = { kind: downKind, args: { ...args, ...options }, steps, by: guard.caller };
-  return commitOperation(context, (tx, stamp) =>
+  return await commitOperation(context, (tx, stamp) =>
     startOperation(tx, { ...onProject(tx, args, what), ...operation }, stamp),
   );
 }

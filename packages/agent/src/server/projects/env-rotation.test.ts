@@ -9,6 +9,7 @@ import { type TestContext, test } from 'node:test';
 import {
   ClientAllocations_PullImage,
   Job_Revert,
+  JobSubmission,
   make,
   Node_UpdateStatus,
   Project_Down,
@@ -254,12 +255,11 @@ test('a value that .env has copied into another is only set together with that',
 });
 
 test('a value that has stayed in the tags of a route is refused', async (t) => {
-  const { project, up, set } = await start(t, 'PW=leaked');
+  const { cluster, project, convert, up, set } = await start(t, 'PW=leaked');
   const web = guarded('headers.customrequestheaders.X-Token');
   await up({ web: { ...web, labels: {} } }, { traces: false });
-  await project.allowVariables(false);
-  await up({ web }, { traces: false });
-  await project.allowVariables(true);
+  await cluster.register(convert({ web }).Job);
+  await project.idle();
   await assert.rejects(set({ PW: 'rotated' }), /only a release/);
 });
 
@@ -347,13 +347,13 @@ test('a run from the files gets the rotated value, also in a variable that no re
 for (const how of ['rollback', 'revert'])
   test(`a ${how} to a release with a secret in its tags conceals it, and keeps a rotated one`, async (t) => {
     const { cluster, project, write, convert, up, set, rollback, reads } = await start(t, 'PW=older');
-    await project.allowVariables(false);
     const web = { ...guarded('headers.customrequestheaders.X-Token'), environment: {} };
-    await project.ends(cluster.call(Project_Release, { ...convert({ web }), Options: { Source: 'older' } }));
+    await cluster.register(convert({ web }).Job, { Submission: make(JobSubmission, { Source: 'older' }) });
+    await project.idle();
     assert.equal(cluster.state.jobSubmission('default', JobID, 0)?.Source, 'older');
     write('.env', 'PW=leaked');
-    await up({ web }, { traces: false });
-    await project.allowVariables(true);
+    await cluster.register(convert({ web }).Job);
+    await project.idle();
     await up({ web });
 
     const back = async (JobVersion: number): Promise<string> => {

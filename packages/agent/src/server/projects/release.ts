@@ -176,7 +176,6 @@ function planRelease(
         ? withSettledValues(next, stored, { Kind: 'release', Files, Inputs })
         : withCurrentRelease(next, { Files });
     });
-    // Saving also drops old values, and only a release with values has the permission to write.
     if (files.size > 0) values.save(tx);
     return stored;
   };

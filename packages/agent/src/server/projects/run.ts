@@ -76,7 +76,7 @@ export async function runService(
   const IsAttached = mode?.IsAttached === true;
   if (Run.MustAttach && !IsAttached) return make(Project_Run.reply, { Index: state.index });
 
-  const env = concealedRunEnv(context, guard, { parent, env: Run.Env });
+  const env = concealedRunEnv(parent, Run.Env);
   const run = oneOffJob(withVolumeAccess(parent, Run), oneOffId(parent, stampNow(context)), {
     ...Run,
     Group: '',
@@ -84,28 +84,28 @@ export async function runService(
     mode,
     config: driverOverrides(parent, Run, IsAttached),
     isRunning,
-    envProject: env.items.size > 0 ? ID : undefined,
+    envProject: env.size > 0 ? ID : undefined,
   });
   const advice = run.warnings.length > 0 ? volumeAccessAdvice(parent, Run, mode) : [];
   const items = new Map(Object.entries(request.Items ?? {}));
-  const files = { job: source, source: '', items, warnings: [] };
+  const files = { job: source, source: '', items };
   // The run has no routes, but it stores the job of a project that does not exist yet.
-  const converted = state.job(Namespace, ID) ? files : withConcealedRoutes(context, guard, files);
+  const converted = state.job(Namespace, ID) ? files : withConcealedRoutes(files);
 
   const reply = await startOneOff(context, guard, {
-    run: { ...run, warnings: [...run.warnings, ...advice, ...env.warnings, ...converted.warnings] },
+    run: { ...run, warnings: [...run.warnings, ...advice] },
     args: { PolicyOverride: false, VaultToken: '' },
     around: (tx, unbound, store) => {
-      if (!given && env.items.size === 0) return store(unbound);
+      if (!given && env.size === 0) return store(unbound);
 
       const values = new ProjectValues(context, tx, source);
-      const envKeys = new Map([...env.items].map(([name, value]) => [name, values.add(name, value)]));
+      const envKeys = new Map([...env].map(([name, value]) => [name, values.add(name, value)]));
       const job = withKeys(unbound, envKeys);
       const options = admittedSpans({ Spans: request.Spans ?? null }, converted.items);
       const sources = { files: converted.items, values, options };
       if (given) storeRunFromFiles(context, tx, { ...sources, given: converted.job, job, store });
       else store(job);
-      if (env.items.size > 0 || converted.items.size > 0) values.save(tx);
+      if (env.size > 0 || converted.items.size > 0) values.save(tx);
     },
   });
   return { ...reply, IsAttached };

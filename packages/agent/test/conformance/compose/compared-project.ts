@@ -18,7 +18,10 @@ export function convertedProject(name: string): ConvertedStack {
     text: readFileSync(join(projectDirectory, name), 'utf8'),
     variables: projectVariables,
     // Git keeps no owners, so the end-to-end test creates some of the files.
-    files: { ...files, localFile: (path) => files.localFile(path) ?? { mode: 0o600, text: 'x' } },
+    files: {
+      ...files,
+      localFile: (path) => files.localFile(path) ?? { mode: 0o600, text: 'x', bytes: Buffer.from('x') },
+    },
     pushed: { images: new Map(), files: new Map() },
     oversubscribes: true,
   });

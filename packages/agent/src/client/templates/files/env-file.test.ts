@@ -32,7 +32,7 @@ test('a name may contain hyphens', () => {
 test('an invalid line is rejected with its line number, but without its content', () => {
   for (const text of [
     'A=1\ncanary',
-    'A=1\n1canary=x',
+    'A=1\na canary=x',
     'A=1\nB=canary\udce9',
     'A=1\nB="canary',
     "A=1\nB='canary",

@@ -4,14 +4,13 @@
 // a secret.
 
 import { AppError } from '#base';
+import { isTemplateEnvName, templateEnvCharacters } from '#model';
 
 /** Maximum number of environment variables that a template may add to a task. More are an error. */
 const maxTemplateVariables = 10_000;
 
 /** Maximum total output in bytes of a task's templates with `env = true`. More is an error. */
 export const maxTemplateEnvBytes = 1024 * 1024;
-
-const keyForm = /^[A-Za-z_][A-Za-z0-9_./-]*$/;
 
 /** Parses `KEY=value` lines. `name` identifies the template in errors. @throws AppError `invalid` */
 export function parseEnvText(text: string, name: string): Readonly<Record<string, string>> {
@@ -32,10 +31,8 @@ export function parseEnvText(text: string, name: string): Readonly<Record<string
       .slice(0, equals)
       .trim()
       .replace(/^export\s+(?=\S)/, '');
-    if (!keyForm.test(key))
-      throw fail(
-        'does not begin with the name of a variable, made of letters, digits, "_", "-", "." and "/"',
-      );
+    if (!isTemplateEnvName(key))
+      throw fail(`does not begin with the name of a variable, made of ${templateEnvCharacters}`);
     const value = parseValue(line.slice(equals + 1).trim());
     if (value.problem !== undefined)
       throw fail(`${value.problem}; write {{ … | toJSON }} around values of any kind`);

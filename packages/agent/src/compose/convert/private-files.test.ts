@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { type TestContext, test } from 'node:test';
+import { listFiles, packFiles } from '#images';
+import { projectFiles } from '../read/project.ts';
+import { convertCompose } from './convert.ts';
+
+const checkout = {
+  '.env': 'KEY=HUSH-1\n',
+  'conf/db.env': 'PASSWORD=HUSH-2\n',
+  'conf/token': 'HUSH-3',
+  '.git/config': 'HUSH-4',
+  'wiki/.git/config': 'pages',
+  'app.js': 'code',
+};
+
+/** Converts a project whose service `web` has these volumes, and returns its job file, items and uploaded bytes. */
+async function release(t: TestContext, ...volumes: unknown[]) {
+  const directory = mkdtempSync(join(tmpdir(), 'serai-private-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  for (const [path, content] of Object.entries(checkout)) {
+    mkdirSync(dirname(join(directory, path)), { recursive: true });
+    writeFileSync(join(directory, path), content);
+  }
+
+  const services = {
+    web: { image: 'web:1', volumes },
+    db: { image: 'db:1', env_file: 'conf/db.env', secrets: ['token'] },
+  };
+  const { hcl, secretItems, uploads } = convertCompose({
+    text: JSON.stringify({ name: 'shop', services, secrets: { token: { file: './conf/token' } } }),
+    files: projectFiles(directory, {}),
+    envPaths: [join(directory, '.env')],
+    pushed: { images: new Map(), files: new Map() },
+    volumes: 'host',
+  });
+  const entries = await listFiles((uploads.get('web') ?? []).flatMap(({ paths }) => paths));
+  const items = [...secretItems].flatMap(([key, item]) =>
+    key.startsWith('web__') && 'value' in item ? item.value : [],
+  );
+  return { hcl, items, uploaded: String(await buffer(packFiles(entries))) };
+}
+
+for (const mount of ['.:/app', '.:/app:ro'])
+  test(`the mount ${mount} uploads no secret, and its service gets those files from the variable`, async (t) => {
+    const { hcl, items, uploaded } = await release(t, mount);
+    assert.doesNotMatch(uploaded + hcl, /HUSH/);
+    for (const text of ['code', 'pages', '/conf/db.env']) assert.ok(uploaded.includes(text), text);
+    assert.deepEqual(items, [checkout['.env'], checkout['conf/db.env'], checkout['conf/token']]);
+    for (const path of ['.env', 'conf/db.env', 'conf/token'])
+      assert.ok(hcl.includes(`:/app/${path}:ro"`), path);
+  });
+
+test('an env file that is mounted by itself is not uploaded, and not mounted twice', async (t) => {
+  const { hcl, uploaded } = await release(t, '.:/app:ro', './.env:/app/.env');
+  assert.doesNotMatch(uploaded + hcl, /HUSH/);
+  assert.equal(hcl.split(':/app/.env').length, 2);
+});
+
+test("a repository that is not the project's, and what is declared as data, are uploaded whole", async (t) => {
+  assert.match((await release(t, './wiki:/wiki')).uploaded, /pages/);
+  const data = { type: 'bind', source: './conf', target: '/conf', 'x-serai-mount': 'data' };
+  assert.match((await release(t, data)).uploaded, /HUSH-2/);
+});

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: MPL-2.0
+// Keeps a project's env files, secret files and Git directory out of its uploads, which are not encrypted. Pure.
+
+import { posix } from 'node:path';
+import { AppError } from '#base';
+import type { PushedPath } from '#images';
+import { type ComposeMount, mappingOf, scalarString } from '../read/values.ts';
+import type { ServiceContext } from './service-context.ts';
+import { type Mounts, mountSecretFile } from './task-mounts.ts';
+
+const withSlashes = (path: string): string => path.replaceAll('\\', '/');
+
+/** Returns the path from a directory to something in it, '' for the directory itself, or undefined for anything else. */
+function pathBelow(directory: string, path: string): string | undefined {
+  const outer = `${withSlashes(directory).replace(/\/$/, '')}/`;
+  const inner = `${withSlashes(path)}/`;
+  return inner.startsWith(outer) ? inner.slice(outer.length, -1) : undefined;
+}
+
+/** Returns the absolute paths of the files that a project reads secrets from. */
+function privateFiles({ file, envPaths = [], absolute, localFile }: ServiceContext): string[] {
+  const envFiles = Object.values(file.services)
+    .flatMap((service) => [service['env_file'] ?? []].flat())
+    .map((entry) => scalarString(entry) ?? scalarString(mappingOf(entry)['path']));
+  const secretFiles = Object.values(file.secrets).map((secret) => scalarString(mappingOf(secret)['file']));
+  const paths = [...envPaths, ...envFiles, ...secretFiles].flatMap((path) => (path ? absolute(path) : []));
+  return [...new Set(paths)].filter((path) => {
+    const found = localFile(path);
+    return found !== undefined && !found.directory && found.bytes?.length !== 0;
+  });
+}
+
+/** Mounts an item of the job's variable instead of a private file. */
+function mountPrivateFile(path: string, target: string, mounts: Mounts): void {
+  const { localFile, secrets, serviceName } = mounts.context;
+  const found = localFile(path);
+  if (!found?.bytes)
+    throw new AppError('invalid', `${path} is unreadable, or too large to encrypt: move it out of the mount`);
+  const add = (value: string): string => secrets.addOwn(serviceName, `file${target}`, { value });
+  mountSecretFile({ ...found, bytes: found.bytes }, { add, target }, mounts);
+}
+
+/** Mounts the source of a bind mount from the job's variable if it is a private file, and returns whether it is. */
+export function mountIfPrivate({ source, target }: ComposeMount, mounts: Mounts): boolean {
+  const path = mounts.context.absolute(source);
+  const isPrivate = privateFiles(mounts.context).includes(path);
+  if (isPrivate) mountPrivateFile(path, target, mounts);
+  return isPrivate;
+}
+
+/**
+ * Returns what the upload of a mounted directory leaves out. Each private file in it is uploaded empty, as the place
+ * where the service gets its content from the job's variable.
+ */
+export function withheldFrom(
+  { source, target }: ComposeMount,
+  mounts: Mounts,
+): Pick<PushedPath, 'omitted' | 'emptied'> {
+  const { absolute } = mounts.context;
+  const directory = absolute(source);
+  const emptied = privateFiles(mounts.context).filter((path) => pathBelow(directory, path));
+  for (const path of emptied) {
+    const place = posix.join(target, pathBelow(directory, path) ?? '');
+    if (!mounts.targets.has(place)) mountPrivateFile(path, place, mounts);
+  }
+
+  // The checkout's `.git` has its history, and in a pipeline often a token. Any other repository is the service's data.
+  const isCheckout = pathBelow(directory, absolute('.')) !== undefined;
+  return { emptied, omitted: isCheckout ? [absolute(`${source}/.git`)] : [] };
+}

@@ -24,8 +24,8 @@ services:
     <<: *base
     restart: always
     command: [sh, -c, "echo $$SECRET >/secret; exec sleep 999"]
-    environment: [SECRET]
-    volumes: ["./version:/version:ro", "data:/data:ro"]
+    environment: [SECRET, "Db:Keys[0]=HUSH"]
+    volumes: [".:/src:ro", "data:/data:ro"]
     depends_on: { schema: { condition: service_completed_successfully } }
 volumes: { data: }
 `;
@@ -43,12 +43,12 @@ const git = (cwd: string, ...args: string[]): string =>
     stdio: 'pipe',
   }).trim();
 
-async function deployer(machine: ComposeMachine, name: string): Promise<Deployer> {
+async function deployer(machine: ComposeMachine, name: string, policy = 'team'): Promise<Deployer> {
   const cwd = join(machine.directory, name);
   mkdirSync(cwd);
   git(cwd, 'init');
   machine.file(`${name}/compose.yaml`, compose);
-  const { stdout } = await machine.serai(`acl token create -name=${name} -policy=team -json`);
+  const { stdout } = await machine.serai(`acl token create -name=${name} -policy=${policy} -json`);
   const { SecretID } = JSON.parse(stdout) as { SecretID: string };
   return { name, cwd, env: { HOME: machine.directory, NOMAD_NAMESPACE: 'team', NOMAD_TOKEN: SecretID } };
 }
@@ -76,8 +76,8 @@ async function compare(
       containers.map((id) => machine.daemon.docker('exec', id, 'sh', '-c', script).trim());
     const count = project.Services?.find(({ Name }) => Name === 'app')?.Count;
     assert.deepEqual(
-      inEach('echo $(cat /version) $(cat /secret)'),
-      Array(count).fill(`${good?.Commit} ${good?.Commit}`),
+      inEach(`echo $(cat /src/version) $(cat /secret /src/.env) $(busybox ls -A /src)`),
+      Array(count).fill(`${good?.Commit} ${good?.Commit} SECRET=${good?.Commit} .env compose.yaml version`),
     );
     assert.equal(project.Status, 'healthy');
     return { project, log: inEach('echo $(cat /data/log)')[0] ?? '' };
@@ -88,10 +88,12 @@ async function compare(
 export async function checkDeployers(machine: ComposeMachine): Promise<void> {
   const random = seededRandom(1);
   await machine.tenant('team', 'shop');
+  const writers = machine.file('writers.hcl', 'namespace "team" { policy = "write" }');
+  await machine.ok(`acl policy apply writers ${writers}`);
   const [ann, bob, ci] = await Promise.all([
     deployer(machine, 'ann'),
     deployer(machine, 'bob'),
-    deployer(machine, 'ci'),
+    deployer(machine, 'ci', 'writers'),
   ]);
   /** Kills a command some time after it has printed `after`. */
   const kill = async (as: Deployer, line: string, after: RegExp): Promise<void> => {
@@ -132,6 +134,14 @@ export async function checkDeployers(machine: ComposeMachine): Promise<void> {
   await machine.ok('system gc');
   await machine.ok('compose up', ci);
   await settled();
+  // This token has no access to variables.
+  assert.doesNotMatch(await machine.ok('job inspect shop', ci), /HUSH/);
+  assert.match(await machine.ok('compose exec app busybox env', ann), /^Db:Keys\[0\]=HUSH$/m);
+  assert.match(
+    (await machine.serai('compose stop -t 600', ci)).stderr,
+    /can't extend .* of schema, app|of app, schema/,
+  );
+  assert.match((await machine.serai('compose up -scale schema=2', ci)).stderr, /pass -share-data/);
   assert.doesNotMatch(await machine.ok('operator api /v1/projects?namespace=*', ci), /"Namespace": ?"a"/);
   assert.match((await machine.serai('compose rollback -namespace=a', ci)).stderr, /403/);
 }

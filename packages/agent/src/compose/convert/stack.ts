@@ -70,6 +70,8 @@ export interface ConvertedStack {
   readonly profiles: readonly string[];
   /** The CIDR of each `host_network` that the node must define, by name. */
   readonly hostNetworks: ReadonlyMap<string, string>;
+  /** The services that publish a port without naming its address. */
+  readonly withoutPortAddress: readonly string[];
   /** The host volumes that the job mounts, as the cluster names them, without the index of a replica. */
   readonly hostVolumes: readonly string[];
   /** The Docker volumes that must exist, since Docker would create them empty. */
@@ -178,6 +180,7 @@ export function convertStack(
     pullPolicies: new Map(services.map(({ name, section }) => [name, scalarString(section['pull_policy'])])),
     fixedCounts: services.flatMap(({ name, hasCount }) => (hasCount ? name : [])),
     hostNetworks: context.hostNetworks,
+    withoutPortAddress: services.filter(lacksPortAddress).map(({ name }) => name),
     hostVolumes: [...context.hostVolumes],
     requiredVolumes: [...context.requiredVolumes],
     pathSources: context.pathSources,
@@ -188,6 +191,8 @@ export function convertStack(
     processes: new Map(services.map(({ name, section }) => [name, processSettingsOf(section)])),
   };
 }
+
+const lacksPortAddress = ({ ports }: ComposeService): boolean => ports.some(({ address }) => address === '');
 
 function imagePlatformsOf(services: readonly ComposeService[]): Map<string, string> {
   return new Map(

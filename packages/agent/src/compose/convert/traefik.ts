@@ -103,10 +103,17 @@ export function applyTraefikLabels(
   const note = (kind: Finding['kind'], ...texts: string[]): void =>
     void findings.push(...findingsOf(kind, texts));
   const routers = routersOf(services);
+  const published = routers.filter(({ problem, routes }) => problem === undefined && routes.length > 0);
   for (const { source, name, problem, notes } of routers)
     if (problem === undefined) note('difference', ...notes.map((text) => `${source.name}: ${text}`));
-    else note('risk', `${source.name}: the Traefik router ${name} is not published: ${problem}`);
-  const published = routers.filter(({ problem, routes }) => problem === undefined && routes.length > 0);
+    // Without any route, the stack's own Traefik stays, and serves the router.
+    else if (published.length === 0 && services.some(isTraefik))
+      note('risk', `${source.name}: the Traefik router ${name} is not published: ${problem}`);
+    else
+      note(
+        'error',
+        `${source.name}: the Traefik router ${name} is not published: ${problem}. Change or remove it, or keep Traefik with -ingress=false`,
+      );
   if (published.length === 0) return services;
   note(
     'detail',

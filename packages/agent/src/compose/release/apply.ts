@@ -168,18 +168,19 @@ function submitRelease(
   });
 }
 
-/** Keeps Docker from starting Compose's stopped containers beside the job, or warns if it can't. */
-async function keepStopped({ note, warn }: ComposeSession, local: LocalComposeProject): Promise<void> {
-  try {
-    for (const [policy, changed] of Map.groupBy(await local.keepStopped(), (each) => each.policy))
-      note(
-        `${[...new Set(changed.map(({ service }) => service))].join(', ')}: Compose's stopped containers now have "restart: ${policy}", so that a reboot does not start them beside the job. A rollback keeps that policy`,
-      );
-  } catch (error) {
-    warn(
-      `${AppError.from(error).message}\nDocker starts containers with "restart: always" or "on-failure" at its next start, on the job's data. Save any files outside their volumes, and remove them with "docker compose down", without -v.`,
+/** Keeps Docker from starting Compose's stopped containers beside the job. */
+async function keepStopped({ note }: ComposeSession, local: LocalComposeProject): Promise<void> {
+  const kept = await local.keepStopped().catch((cause: unknown) => {
+    throw new AppError(
+      'conflict',
+      `${AppError.from(cause).message}\nAfter a reboot, Docker would start Compose's containers on the job's data. Set their "restart" to "no" with "docker update", and try again`,
+      { cause },
     );
-  }
+  });
+  for (const [policy, changed] of Map.groupBy(kept, (each) => each.policy))
+    note(
+      `${[...new Set(changed.map(({ service }) => service))].join(', ')}: Compose's stopped containers now have "restart: ${policy}", so that a reboot does not start them beside the job. A rollback keeps that policy`,
+    );
 }
 
 /** Replaces the containers of Docker Compose with the job, and restores them if it does not become healthy. */

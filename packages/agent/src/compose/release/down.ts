@@ -39,7 +39,7 @@ interface DownRequest {
   readonly read: () => Promise<ComposeProject | undefined>;
 }
 
-/** Stops a Compose project. Returns false if containers may still run on a node that is down. */
+/** Stops a Compose project. Returns false if containers may still run on a node that is down, or `volumes` has left data. */
 export async function composeDown(session: ComposeSession, request: DownRequest): Promise<boolean> {
   const { project, id, purge } = request;
   const local = request.rollback ? await LocalComposeProject.find(project, session) : undefined;
@@ -65,7 +65,13 @@ export async function composeDown(session: ComposeSession, request: DownRequest)
   );
   if (local) await restartDockerComposeContainers(session, request, { job, local });
 
-  if (!purge) return isStopped;
+  const inDocker = request.volumes ? [...new Set(dockerVolumesOf(tasksOf(job)).map(({ name }) => name))] : [];
+  if (inDocker.length > 0)
+    session.warn(
+      `Docker volumes keep their data. To delete them, run "docker volume rm ${inDocker.join(' ')}" on their node.`,
+    );
+  const isComplete = isStopped && inDocker.length === 0;
+  if (!purge) return isComplete;
   if (local) await stopComposeJob(session, id, { Purge: true, KeptVolumes });
   const left = kept.length > 0 ? await listHostVolumes(session) : [];
   for (const { ID, Name } of kept.filter((volume) => left?.some((each) => each.ID === volume.ID)))
@@ -84,7 +90,7 @@ export async function composeDown(session: ComposeSession, request: DownRequest)
     session.note(
       `if the project had secrets, delete them with "serai var purge -namespace=${session.namespace} ${path}"`,
     );
-  return isStopped;
+  return isComplete;
 }
 
 /** Asks the user to confirm what `-volumes` deletes, and returns whether the project has any host volumes. */
@@ -97,11 +103,6 @@ async function confirmVolumes(
   if (!own) throw new AppError('denied', '-volumes needs a token that may list host volumes');
   if (!job && own.length > 0)
     throw new AppError('not-found', `there is no job "${id}": delete its volumes with -purge`);
-  const inDocker = [...new Set(dockerVolumesOf(tasksOf(job)).map(({ name }) => name))].join(' ');
-  if (inDocker)
-    session.warn(
-      `Docker volumes keep their data. To delete them, run "docker volume rm ${inDocker}" on their node.`,
-    );
   const lines = own.flatMap(({ Name }) => (whyVolumeOutlastsDown(Name, job) ? [] : `  host volume ${Name}`));
   if (lines.length > 0)
     await confirm([
@@ -119,7 +120,11 @@ async function confirmPurge(
 ): Promise<Record<'volumes' | 'kept', readonly HostVolumeStub[]>> {
   const { id, confirm } = request;
   const own = await purgedHostVolumes(session, id);
-  if (!own) session.warn('This token may not list host volumes, so none is deleted.');
+  if (!own && job?.TaskGroups?.some(({ Volumes }) => Object.keys(Volumes ?? {}).length > 0))
+    throw new AppError(
+      'denied',
+      '-purge needs a token that may list host volumes, to delete those of the project',
+    );
   const stack = own?.length && !request.volumes ? await convertFilesIfAny(session, request) : undefined;
   const selected = stack && selectedVolumes(stack.hostVolumes, job);
   const volumes = (own ?? []).filter(({ Name }) => !selected || isPurgedVolume(Name, selected));

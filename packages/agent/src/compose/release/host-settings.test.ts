@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { convertCompose } from '../convert/convert.ts';
 import { composeJobOf } from './converted-job.ts';
-import { checkDockerFirewall, hostSettingNotes as notesOf } from './host-settings.ts';
+import { checkBindAddress, checkDockerFirewall, hostSettingNotes as notesOf } from './host-settings.ts';
 
 function groupsOf(service: object, networks: object = {}) {
   const text = JSON.stringify({ services: { web: { image: 'web:1', ...service } }, networks });
@@ -59,6 +59,11 @@ test("Docker's proxies and DNS settings are reported unless the service sets its
 
 test("Docker's default address for published ports is reported", () => {
   const settings = { ...none, bindAddress: '127.0.0.1' };
-  assert.match(hostSettingNotes(open, settings).join(), /not limited to 127\.0\.0\.1/);
+  assert.throws(
+    () => checkBindAddress(['db'], settings.bindAddress),
+    /db: .* not be limited to 127\.0\.0\.1/,
+  );
+  checkBindAddress([], settings.bindAddress);
+  checkBindAddress(['db'], undefined);
   assert.deepEqual(hostSettingNotes(groupsOf({ ports: ['127.0.0.1:8080:80'] }), settings), []);
 });

@@ -48,6 +48,15 @@ export async function checkDockerFirewall(
   );
 }
 
+/** @throws AppError `conflict` if services publish ports on all addresses that this machine's Docker would keep on one */
+export function checkBindAddress(services: readonly string[], address: string | undefined): void {
+  if (address && services.length > 0)
+    throw new AppError(
+      'conflict',
+      `${services.join(', ')}: ports without an address would not be limited to ${address}, the default of Docker's daemon.json. Write them as "${address}:8080:80", or as "0.0.0.0:8080:80" to open them`,
+    );
+}
+
 /** Describes how published ports differ from Docker's, and the `settings` of this machine that the job does not inherit. */
 export function hostSettingNotes(
   groups: readonly Group[],
@@ -55,16 +64,13 @@ export function hostSettingNotes(
   environments: ReadonlyMap<string, ReadonlyMap<string, string>>,
 ): string[] {
   const notes: string[] = [];
-  if (publishesPorts(groups)) {
-    if (settings.firewall === undefined || blockingRules(settings.firewall).length > 0)
-      notes.push(
-        "firewall rules in DOCKER-USER do not protect published ports: set published_ports_allow_from in the node's client block",
-      );
-    if (settings.bindAddress)
-      notes.push(
-        `ports without an address are not limited to ${settings.bindAddress}, the default of Docker's daemon.json: write them as "${settings.bindAddress}:8080:80"`,
-      );
-  }
+  if (
+    publishesPorts(groups) &&
+    (settings.firewall === undefined || blockingRules(settings.firewall).length > 0)
+  )
+    notes.push(
+      "firewall rules in DOCKER-USER do not protect published ports: set published_ports_allow_from in the node's client block",
+    );
 
   const withoutProxy = groups
     .flatMap(({ Tasks }) => Tasks ?? [])

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Builds a Compose project's images, and pushes them and its mounted files to the servers.
 
-import { ApiError, type Job, routes, unlessStatus } from '@serai/api';
+import { type Job, routes, unlessStatus } from '@serai/api';
 import { AppError } from '#base';
 import {
   type BuiltImage,
@@ -161,18 +161,9 @@ async function buildAndPush(
     if (source.kind === 'push')
       session.step(`${service}: using this machine's ${source.tag}, which is not from a registry`);
     else session.note(`${service}: keeps the ${source.tag} that the servers store: ${source.why}`);
-    try {
-      const id = source.kind === 'push' ? (await push(service, name, source.image)).image.ID : source.id;
-      const isPrivate = source.kind === 'stored' && isStoredPrivate(source.tag, previous);
-      images.set(service, pushedReference(`${name}:${storedTagOf(source.tag, isPrivate)}`, id));
-    } catch (error) {
-      if (source.kind !== 'push' || !node?.isThisMachine || storedId(service) || !(error instanceof ApiError))
-        throw error;
-      session.warn(
-        `${service} can run only on this node, since the servers did not store its image: ${error.text.trim()}`,
-      );
-      images.set(service, source.image.id);
-    }
+    const id = source.kind === 'push' ? (await push(service, name, source.image)).image.ID : source.id;
+    const isPrivate = source.kind === 'stored' && isStoredPrivate(source.tag, previous);
+    images.set(service, pushedReference(`${name}:${storedTagOf(source.tag, isPrivate)}`, id));
   }
 
   return { images, files: await pushChangedFiles(session, stack, localIds) };

@@ -12,7 +12,7 @@ import { applyRelease, checkAdmission, type ReleaseOutcome } from './apply.ts';
 import { saveBuildArgs, withSavedBuildArgs } from './checkout.ts';
 import { checkJobType, checkProjectData } from './data-checks.ts';
 import { checkSameProject, type UpRequest } from './existing-project.ts';
-import { checkDockerFirewall, hostSettingNotes } from './host-settings.ts';
+import { checkBindAddress, checkDockerFirewall, hostSettingNotes } from './host-settings.ts';
 import { chooseImageSources, type ImageSources, isPullRequested } from './image-sources.ts';
 import { type Inspection, inspectProject } from './inspect.ts';
 import { localImages } from './local-images.ts';
@@ -127,6 +127,7 @@ async function checkRelease(
 
   const groups = job.TaskGroups ?? [];
   const settings = local && (await readLocalDockerSettings(session.env));
+  checkBindAddress(stack.withoutPortAddress, settings?.bindAddress);
   // A running job has published its ports already, and must remain updatable.
   if (!inspection.job || inspection.job.Stop)
     await checkDockerFirewall(groups, settings?.firewall, () => haveAllowLists(session).catch(() => false));

@@ -11,6 +11,7 @@ import { warnAboutChangedMounts } from './changed-mounts.ts';
 import { awaitProject } from './follow.ts';
 import { wantedAllocs } from './instances.ts';
 import {
+  checkStopTimeout,
   composeGlobalFlags,
   composeSession,
   ignoredSwitch,
@@ -18,7 +19,6 @@ import {
   selectedComposeNames,
   timeoutFlags,
   waitTimeoutFlag,
-  warnAboutTimeouts,
 } from './project.ts';
 
 const results = { stop: 'Stopped', start: 'Started', restart: 'Restarted' } as const;
@@ -56,10 +56,10 @@ const controlCommand = (verb: keyof typeof results, help: string) =>
     usesApi: true,
     flagsAnywhere: true,
     run: async (context, flags, services) => {
-      warnAboutTimeouts(context, flags);
       const { job: id } = await selectedComposeNames(context, flags);
       const api = connect(context, flags);
       const session = composeSession(api, context);
+      await checkStopTimeout(session, flags, { id, services });
       // A deploy script may begin with a stop, also the first time.
       const job = await (verb === 'stop' ? findComposeJob : requireComposeJob)(session, id);
       if (job && verb !== 'stop') await warnAboutChangedMounts(context, flags, { job, services });

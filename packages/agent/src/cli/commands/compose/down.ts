@@ -7,6 +7,7 @@ import { suggested } from '../../compose-line.ts';
 import { connect } from '../../connection/api.ts';
 import { confirmNamedLoss, guardFlags } from '../../guard.ts';
 import {
+  checkStopTimeout,
   composeGlobalFlags,
   composeProfileFlag,
   composeSession,
@@ -15,7 +16,6 @@ import {
   removeOrphansFlag,
   selectedComposeNames,
   timeoutFlags,
-  warnAboutTimeouts,
 } from './project.ts';
 
 /** The `serai compose down` command. */
@@ -54,9 +54,10 @@ of directories that no service has written to, except uploads that are declared 
       throw new UsageError(
         `this command takes no arguments: to stop single services, use "${suggested(context, 'stop')}"`,
       );
-    warnAboutTimeouts(context, flags);
     const { project, job: id } = await selectedComposeNames(context, flags);
-    const isStopped = await composeDown(composeSession(connect(context, flags), context), {
+    const session = composeSession(connect(context, flags), context);
+    await checkStopTimeout(session, flags, { id });
+    const isComplete = await composeDown(session, {
       project,
       id,
       isNamed: flags.has('project-name'),
@@ -67,6 +68,6 @@ of directories that no service has written to, except uploads that are declared 
       read: async () =>
         (await hasComposeFile(context, flags)) ? readWithProfiles(context, flags) : undefined,
     });
-    return isStopped ? 0 : incompleteExitCode;
+    return isComplete ? 0 : incompleteExitCode;
   },
 });

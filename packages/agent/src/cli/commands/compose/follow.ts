@@ -22,8 +22,6 @@ interface ProjectChange {
   readonly operation: Operation;
   /** Seconds after which the command stops waiting, or 0. */
   readonly waitSeconds?: number | undefined;
-  /** Whether a stored change that only waits for capacity counts as a success. */
-  readonly mayLackCapacity?: boolean | undefined;
 }
 
 /** Whether a rollout has reached its last step, which follows storing the job. */
@@ -91,9 +89,7 @@ export async function awaitProject(
   if (ended.Status === 'succeeded' || (ended.Status === 'failed' && ended.Cause === 'others-unhealthy')) {
     await change.onSuccess?.();
     if (ended.IsPartial) return reportOutcome(context, ended);
-    // "up -d" has always succeeded if nothing has changed.
-    if (ended.Cause !== 'others-unhealthy' || (ended.Status === 'succeeded' && change.mayLackCapacity))
-      return monitorExit.ok;
+    if (ended.Cause !== 'others-unhealthy') return monitorExit.ok;
     context.ui.error(`==> Not all services of "${id}" are healthy${ended.Error && `: ${ended.Error}`}`);
     return monitorExit.error;
   }
@@ -109,18 +105,14 @@ export async function awaitProject(
   const isUnplaced = ended.Cause === 'unplaced' || ended.Cause === 'unplaced-undone';
   const evals = isUnplaced ? await api.client.value(routes.jobs.evaluations, { params: { id } }) : [];
   const blocked = evals?.find(({ Status, FailedTGAllocs }) => Status === 'blocked' && FailedTGAllocs);
-  const isPending =
-    change.mayLackCapacity && failedCleanly && blocked && hasStoredJob(ended) && ended.Cause === 'unplaced';
-  if (isPending) context.ui.warn(`==> Registered job "${id}", but ${ended.Error}`);
-  else
-    context.ui.error(`==> ${failedCleanly ? `Failed to ${verb} "${id}": ${ended.Error}` : outcomeOf(ended)}`);
+  context.ui.error(`==> ${failedCleanly ? `Failed to ${verb} "${id}": ${ended.Error}` : outcomeOf(ended)}`);
 
   if (!isUnplaced) return monitorExit.error;
   if (!blocked) return monitorExit.placementFailure;
   const { groups, advice } = await explainEvaluation(api, context, blocked);
   for (const { title, reasons } of groups) context.ui.error([title, ...reasons].join('\n  '));
   for (const text of advice) context.ui.error(text);
-  return isPending ? monitorExit.ok : monitorExit.placementFailure;
+  return monitorExit.placementFailure;
 }
 
 /** Waits only until an operation has stored the job, unless it must wait for another, and returns the exit code. */

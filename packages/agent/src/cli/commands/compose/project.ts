@@ -4,7 +4,7 @@
 import { realpath } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, resolve } from 'node:path';
 import type { Job } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, UsageError } from '#base';
 import {
   type ComposeProject,
   type ComposeSession,
@@ -12,11 +12,13 @@ import {
   composeNames,
   defaultEnvPaths,
   findComposeFiles,
+  findComposeJob,
   maxComposeBytes,
   projectFiles,
   readProjectEnv,
   requireComposeJob,
 } from '#compose';
+import { tasksOf } from '#model';
 import type { ApiFlag } from '../../api-flags.ts';
 import type { CommandContext } from '../../command.ts';
 import { suggested } from '../../compose-line.ts';
@@ -90,11 +92,23 @@ export const waitTimeoutFlag = {
 } as const;
 
 /** The stop timeout of Docker Compose's commands. The servers take it from the files instead. */
-export const timeoutFlags = { timeout: { ...ignoredText, alias: 't' } } as const;
+export const timeoutFlags = { timeout: { ...ignoredText, kind: 'int', default: 0, alias: 't' } } as const;
 
-/** Warns that Docker Compose's `-timeout` has no effect, if it is set. */
-export function warnAboutTimeouts({ ui }: CommandContext, flags: Flags<keyof typeof timeoutFlags>): void {
-  if (flags.has('timeout')) ui.warn('-timeout has no effect: each service has its "stop_grace_period"');
+/** @throws UsageError if Docker Compose's `-timeout` asks for more time than a service of the project gets */
+export async function checkStopTimeout(
+  session: ComposeSession,
+  flags: Flags<keyof typeof timeoutFlags>,
+  { id, services = [] }: { readonly id: string; readonly services?: readonly string[] },
+): Promise<void> {
+  if (!flags.has('timeout')) return;
+  const seconds = flags.int('timeout');
+  const hurried = tasksOf(await findComposeJob(session, id))
+    .filter(({ Name }) => services.length === 0 || services.includes(Name))
+    .filter(({ KillTimeout }) => seconds < 0 || KillTimeout < seconds * 1e9);
+  if (hurried.length > 0)
+    throw new UsageError(
+      `-timeout can't extend the "stop_grace_period" of ${hurried.map(({ Name }) => Name).join(', ')}: release a longer one first, or remove the flag`,
+    );
 }
 
 /** A flag of Docker Compose that asks for what always happens. */

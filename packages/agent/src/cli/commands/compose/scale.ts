@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { routes } from '@serai/api';
+import { type Job, routes } from '@serai/api';
 import { UsageError } from '#base';
 import { type ComposeProject, groupOfService, selectServices, writesSharedData } from '#compose';
+import { findTaskGroup } from '#model';
 import { defineCommand } from '../../command.ts';
 import { verboseFlag } from '../../common-flags.ts';
 import { awaitProject } from './follow.ts';
@@ -31,9 +32,14 @@ export function withReplicas(source: ComposeProject, args: readonly string[]): C
 }
 
 /** Names the services to which `up -scale` would give a second writer of their volume. */
-export const secondWriterLines = (source: ComposeProject, args: readonly string[]): string[] =>
+export const secondWriterLines = (
+  source: ComposeProject,
+  args: readonly string[],
+  job: Job | undefined,
+): string[] =>
   parseReplicaCounts(args, '-scale')
     .filter(([service, count]) => count > 1 && writesSharedData(source, service))
+    .filter(([service]) => (findTaskGroup(job, service)?.Count ?? 0) <= 1)
     .map(
       ([service]) =>
         `The instances of ${service} will write to the same volume, which would corrupt a database.`,

@@ -8,6 +8,7 @@ import {
   composeNames,
   composeUp,
   type Finding,
+  findComposeJob,
   previewRelease,
   selectServices,
   shownFindings,
@@ -19,12 +20,13 @@ import { verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { contextDirectory } from '../../context/saved-context.ts';
 import type { Flags } from '../../flags.ts';
-import { confirmNamedLoss } from '../../guard.ts';
+import { confirmUnnamedLoss } from '../../guard.ts';
 import { withHangupAsInterrupt } from '../../hangup.ts';
 import { monitorExit } from '../../monitor/evaluation-monitor.ts';
 import { withPushProgress } from '../../output/push-progress.ts';
 import { awaitProject, detachFromProject, followProject } from './follow.ts';
 import {
+  checkStopTimeout,
   composeConversionFlags,
   composeGlobalFlags,
   composeSession,
@@ -34,7 +36,6 @@ import {
   removeOrphansFlag,
   timeoutFlags,
   waitTimeoutFlag,
-  warnAboutTimeouts,
 } from './project.ts';
 import { secondWriterLines, withReplicas } from './scale.ts';
 import { unplacedLines } from './unplaced.ts';
@@ -82,7 +83,7 @@ an option that no node allows.`,
     },
     'share-data': {
       kind: 'bool',
-      help: 'Run a service although a task of the same name in another job writes to the same Docker volume or path, or its replicas share an anonymous volume.',
+      help: 'Run a service although a task of the same name in another job writes to the same Docker volume or path, or its replicas share an anonymous volume, or -scale gives its volume a second writer.',
     },
     build: {
       kind: 'bool',
@@ -117,7 +118,6 @@ an option that no node allows.`,
   usesApi: true,
   flagsAnywhere: true,
   run: async (context, flags, args): Promise<number> => {
-    warnAboutTimeouts(context, flags);
     if (flags.bool('no-build') && flags.bool('build'))
       throw new UsageError('-build and -no-build cannot be combined');
     if (args.length > 0 && flags.bool('migrate'))
@@ -148,10 +148,13 @@ async function releaseOrPreview(
   const source = { ...files, names: composeNames(files) };
   const id = source.names.job;
   const session = upSession(api, context, { id, verbose: flags.bool('verbose') });
-  await confirmNamedLoss(
+  await checkStopTimeout(session, flags, { id, services: named });
+  const job = flags.has('scale') ? await findComposeJob(session, id) : undefined;
+  await confirmUnnamedLoss(
     context,
-    secondWriterLines(source, flags.list('scale')),
+    secondWriterLines(source, flags.list('scale'), job),
     flags.bool('share-data') || flags.bool('dry-run'),
+    '-share-data',
   );
 
   const services =
@@ -238,7 +241,6 @@ export async function release(
     id,
     operation: outcome.operation,
     verb: 'release',
-    mayLackCapacity: isDetached,
     waitSeconds,
   };
   if (isDetached) ui.output(`Operation ID: ${outcome.operation.ID}`);

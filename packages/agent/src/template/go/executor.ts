@@ -37,11 +37,14 @@ export interface ExecutorOptions {
   /** Further functions, used where `functions` lacks the name. Many executions can share one large table. */
   readonly shared?: FunctionTable;
   readonly missingKey: MissingKey;
-  /** Called with a missing map key for which an action printed an empty value or a placeholder. */
+  /** Called with a missing map key whose value an action has printed without a default. */
   readonly onPrintedMissingKey?: (key: string) => void;
 }
 
-/** What an action prints for a missing key, unless it supplies a default. */
+/** The functions that test a value, or replace a missing one. */
+const testingFunction = /^(and|or|not|eq|ne|len|(sprig_)?(default|coalesce|empty|ternary))$/;
+
+/** What such a function prints for a missing key, unless it supplies a default. */
 const missingValueText = /^(""|null)?$|<no value>|<nil>/;
 
 type Run<T> = Generator<void, T>;
@@ -49,6 +52,8 @@ type Run<T> = Generator<void, T>;
 interface Variable {
   readonly name: string;
   value: Value;
+  /** The missing map key that its value was made from. */
+  missedKey?: string | undefined;
 }
 
 /** How a list of nodes ended. */
@@ -77,6 +82,8 @@ export class Executor {
   readonly #onPrintedMissingKey: ExecutorOptions['onPrintedMissingKey'];
   /** The last missing map key that the current action has read. */
   #missedKey: string | undefined;
+  /** Whether the current action has called a `testingFunction`. */
+  #hasTested = false;
   #out: string[] = [];
   #length = 0;
   #steps = 0;
@@ -129,9 +136,14 @@ export class Executor {
     }
     this.#step(at, cost);
     const text = formatActionOutput(value);
-    if (this.#missedKey !== undefined && missingValueText.test(text))
-      this.#onPrintedMissingKey?.(this.#missedKey);
+    const key = this.#missedKeyIn(text);
+    if (key !== undefined) this.#onPrintedMissingKey?.(key);
     this.#write(text, at);
+  }
+
+  /** Returns the missing key that the current action's result was made from, unless it has got a default. */
+  #missedKeyIn(result: string): string | undefined {
+    return !this.#hasTested || missingValueText.test(result) ? this.#missedKey : undefined;
   }
 
   *#list(nodes: readonly TemplateNode[], dot: Value): Run<Flow> {
@@ -148,12 +160,13 @@ export class Executor {
       this.#nextStop = this.#steps + stepsPerTurn;
       yield;
     }
+    this.#missedKey = undefined;
+    this.#hasTested = false;
     switch (node.kind) {
       case 'text':
         this.#write(node.text, node);
         return 'on';
       case 'action': {
-        this.#missedKey = undefined;
         const value = this.#pipe(node.pipe, dot);
         if (node.pipe.variables.length === 0) this.#print(value, node);
         return 'on';
@@ -225,10 +238,10 @@ export class Executor {
     }
   }
 
-  #set(name: string, value: Value, at: { readonly offset: number }): void {
+  #set(name: string, value: Value, at: { readonly offset: number }, missedKey?: string): void {
     const variable = this.#variables.findLast((one) => one.name === name);
     if (!variable) throw this.#fail(at, `undefined variable: ${name}`);
-    variable.value = value;
+    Object.assign(variable, { value, missedKey });
   }
 
   *#call(node: { readonly name: string; readonly offset: number }, value: Value): Run<void> {
@@ -263,8 +276,9 @@ export class Executor {
     const value = this.#value(pipe, dot);
     const [name] = pipe.variables;
     if (name === undefined) return value;
-    if (pipe.assigns) this.#set(name, value, pipe);
-    else this.#variables.push({ name, value });
+    const missedKey = this.#hasTested && isTrue(value) ? undefined : this.#missedKey;
+    if (pipe.assigns) this.#set(name, value, pipe, missedKey);
+    else this.#variables.push({ name, value, missedKey });
     return value;
   }
 
@@ -296,8 +310,10 @@ export class Executor {
     const known = this.#functions.find((table) => Object.hasOwn(table, at.name))?.[at.name];
     if (!known) throw this.#fail(at, `function ${JSON.stringify(at.name)} not defined`);
     this.#checkCount(at, { name: at.name, known }, of.args.length + (of.piped === nothing ? 0 : 1));
+    this.#hasTested ||= testingFunction.test(at.name);
     if (at.name === 'and' || at.name === 'or') return this.#shortCircuit(at.name, of);
     const values = this.#arguments(of);
+    if (at.name === 'index') this.#noteMissingIndex(values);
     for (const position of known.required ?? []) {
       const arg = of.args[position < 0 ? values.length + position : position];
       if (arg && 'path' in arg && arg.path.length > 0 && values.at(position) === undefined)
@@ -305,6 +321,18 @@ export class Executor {
     }
     if (at.name === 'executeTemplate') return this.#executed(at, values);
     return this.#invoked(at, { name: at.name, known }, values);
+  }
+
+  /** Records the first key in the arguments of `index` that its map lacks. */
+  #noteMissingIndex([of, key, ...rest]: readonly Value[]): void {
+    if (!(of instanceof GoMap) || typeof key !== 'string') return;
+    if (of.has(key)) this.#noteMissingIndex([of.get(key), ...rest]);
+    else this.#noteMissingKey(of, key);
+  }
+
+  /** Maps of strings, such as a service's metadata, commonly have optional keys. */
+  #noteMissingKey(map: GoMap, key: string): void {
+    if (map.zero !== '') this.#missedKey = key;
   }
 
   #arguments({ args, dot, piped }: Call): Value[] {
@@ -367,6 +395,7 @@ export class Executor {
   #variable(operand: Extract<Operand, { kind: 'variable' }>): Value {
     const variable = this.#variables.findLast((one) => one.name === operand.name);
     if (!variable) throw this.#fail(operand, `undefined variable: ${operand.name}`);
+    this.#missedKey = variable.missedKey ?? this.#missedKey;
     return variable.value;
   }
 
@@ -407,8 +436,7 @@ export class Executor {
     if (!(of instanceof GoMap)) throw fail(`can't evaluate field ${name} in type ${typeName(of)}`);
     if (of.has(name)) return of.get(name);
     if (this.#missingKey === 'error') throw fail(`map has no entry for key ${JSON.stringify(name)}`);
-    // Maps of strings, such as a service's metadata, commonly have optional keys.
-    if (of.zero !== '') this.#missedKey = name;
+    this.#noteMissingKey(of, name);
     return this.#missingKey === 'zero' ? of.zero : undefined;
   }
 }

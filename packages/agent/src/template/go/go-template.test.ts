@@ -5,6 +5,8 @@ import { test } from 'node:test';
 import { any, int, list, map, ptr, str, struct } from '@serai/api';
 import { toTemplateValue } from '../values/convert.ts';
 import { maxTemplateCalls, maxTemplateDepth, maxTemplateLength, maxTemplateSteps } from '../values/limits.ts';
+import { builtinFunctions } from './builtin.ts';
+import { extraFunctions } from './extra.ts';
 import { GoTemplate } from './go-template.ts';
 import { TemplateError } from './template-error.ts';
 
@@ -145,4 +147,33 @@ test('printf rounds an exact tie to the even digit', () => {
 
 test('printf writes more than 100 digits', () => {
   assert.equal(run('{{ printf "%.120f" 0.5 }}'), `0.5${'0'.repeat(119)}`);
+});
+
+test('a missing key is reported in whatever form it is printed, unless it has a default or a condition', () => {
+  const reported = (text: string): string[] => {
+    const keys: string[] = [];
+    const options = { functions: { ...extraFunctions, ...builtinFunctions }, missingKey: 'zero' } as const;
+    const data = toTemplateValue({ user: 'a', inner: { n: 1 } });
+    const onPrintedMissingKey = (key: string): void => void keys.push(key);
+    for (const _ of GoTemplate.parse('t', text).steps(data, { ...options, onPrintedMissingKey }));
+    return keys;
+  };
+  for (const text of [
+    '{{ .pw }}',
+    '{{ index . "pw" }}',
+    '{{ index . "inner" "pw" }}',
+    '{{ printf "%.0s%s@db" .pw .user }}',
+    '{{ $p := .pw }}{{ $p }}',
+    '{{ or .pw "" }}',
+  ])
+    assert.deepEqual(reported(text), ['pw'], text);
+  for (const text of [
+    '{{ or .pw "none" }}',
+    '{{ .pw | default "none" }}',
+    '{{ if index . "pw" }}{{ .pw }}{{ end }}{{ .user }}',
+    '{{ $p := .pw }}{{ if $p }}{{ $p }}{{ end }}',
+    '{{ $p := or .pw "none" }}{{ $p }}',
+    '{{ not .pw }}',
+  ])
+    assert.deepEqual(reported(text), [], text);
 });

@@ -17,8 +17,11 @@ const isUnreachable = (pool: readonly Backend[]): boolean =>
 const hasLostAllocations = ({ pools }: Route): boolean =>
   pools.some((pool) => isUnreachable(pool) && pool.some(({ target }) => target.AllocID !== ''));
 
-const isReachable = ({ pools }: Route): boolean =>
-  pools.some((pool) => pool.length > 0) && !pools.some(isUnreachable);
+/** TCP routes are not probed, because databases such as MySQL block a host that keeps connecting without a login. */
+const isProbed = ({ spec }: Route): boolean => tcpPortOfHost(spec.Host) === undefined;
+
+const isReachable = (route: Route): boolean =>
+  isProbed(route) && route.pools.some((pool) => pool.length > 0) && !route.pools.some(isUnreachable);
 
 /** Tracks whether this machine should get traffic. */
 export class Readiness {
@@ -57,14 +60,11 @@ export class Readiness {
     });
   }
 
-  /**
-   * Tries the backends of stale routes while a load balancer asks, so that no visitor has to find out. TCP routes are
-   * left out, because databases such as MySQL block a host that keeps connecting without a login.
-   */
+  /** Tries the backends of stale routes while a load balancer asks, so that no visitor has to find out. */
   probe(): void {
     if (this.#wasAsked && this.#freshness !== 'current')
-      for (const { spec, pools } of this.#routes)
-        if (tcpPortOfHost(spec.Host) === undefined) for (const backend of pools.flat()) backend.probe();
+      for (const { pools } of this.#routes.filter(isProbed))
+        for (const backend of pools.flat()) backend.probe();
     this.#wasAsked = false;
   }
 

@@ -81,6 +81,9 @@ test('a node is not ready once its routes are stale and their instances unreacha
   assert.equal(await statusAfter(7), 200, 'without a quorum, it still serves the other site');
   ingress.set(gone, { isCutOff: true });
   assert.equal(await statusAfter(1), 503);
+  const idle = routesOf(`tcp=${await freePort()}`, [backendAt(await freePort())]);
+  ingress.set([...gone, ...idle], { isCutOff: true });
+  assert.equal(await statusAfter(7), 503, 'a TCP route is not probed, so it proves nothing');
 
   ingress.set([...working, ...routesOf('host=nas.test', [{ ...backendAt(await freePort()), AllocID: '' }])]);
   ingress.hasAgent = false;

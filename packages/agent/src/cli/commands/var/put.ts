@@ -21,7 +21,8 @@ export const command = defineCommand({
 Creates or replaces a variable with all of its items. Items come from an HCL or JSON file ("-" for standard input),
 from key=value arguments, or from both, in which case the arguments take precedence. A value of "@file" is read from
 that file, and a value of "-" from standard input, including any final newline. To use such a value literally, put a
-backslash before it. If that would delete other items of the variable, you are asked first, and a script needs -force.
+backslash before it. If that would delete other items of the variable, you are asked first, and a script needs -force,
+unless it names the version to replace by its modify index.
 
 A file written by "var get -out json" contains the modify index, so it is stored only if the variable has not changed
 since. -force skips this check. If -namespace differs from the file's, it stores a copy there, unless one exists.`,

@@ -156,6 +156,7 @@ export {
   multiWriterMode,
   singleWriterMode,
   solelyWrittenVolume,
+  soleWriterCanaryErrors,
   succeedsSoleWriter,
   volumeWriterErrors,
   volumeWriterWarnings,

@@ -16,6 +16,7 @@ import { allocIndex, findTaskGroup, isServerTerminal } from '../alloc.ts';
 import { isComposeJob } from '../healthcheck.ts';
 import { tasksOf } from '../job-parts.ts';
 import { groupLabel } from '../job-terms.ts';
+import { declaredVolumes, type VolumeUse } from '../volume-use.ts';
 import { runsOnce } from './release.ts';
 
 /** The access mode of a volume to which only one allocation writes at a time. */
@@ -49,8 +50,19 @@ export function conflictingVolume(a: Writer, b: Writer): string | undefined {
 }
 
 /** Returns a volume without an access mode that a group's only instance writes to. No replacement starts beside it. */
-export const solelyWrittenVolume = (group: TaskGroup): WrittenVolume | undefined =>
-  group.Count === 1 ? writtenVolumes(group).find(({ mode }) => mode === '') : undefined;
+export function solelyWrittenVolume(group: TaskGroup): { readonly name: string } | undefined {
+  if (group.Count !== 1) return undefined;
+  const uses = declaredVolumes(group);
+  const named = writtenVolumes(group);
+  const isOnlyRead = ({ kind, name }: WrittenVolume): boolean => {
+    const own = uses.filter((use) => use.kind === kind && use.name === name);
+    return own.length > 0 && own.every(({ readOnly }) => readOnly);
+  };
+  // A name with variables, or in `volumes`, can have no access mode.
+  const hasNoMode = ({ kind, name, readOnly }: VolumeUse): boolean =>
+    kind === 'docker' && !readOnly && !/ALLOC_ID\}/.test(name) && !named.some((each) => each.name === name);
+  return named.find((each) => each.mode === '' && !isOnlyRead(each)) ?? uses.find(hasNoMode);
+}
 
 /** Whether an allocation must wait for the exit of a stopping one with its name, even if that is of a purged job. */
 export function succeedsSoleWriter(next: Allocation, old: Allocation): boolean {
@@ -70,8 +82,7 @@ function concurrencyReason(group: TaskGroup, { perAlloc }: WrittenVolume): strin
  * scheduler, because each node may have one of that name.
  */
 export function volumeWriterErrors(job: Job): string[] {
-  const errors =
-    job.Type === 'service' ? (job.TaskGroups ?? []).flatMap((group) => canaryErrors(job, group)) : [];
+  const errors: string[] = [];
   const first = new Map<string, { readonly group: TaskGroup; readonly mode: string }>();
   for (const mount of tasksOf(job).flatMap(dockerMountsOf)) {
     const isKnown = isNamedVolume(mount) && !mountAccessMode(mount).includes('${');
@@ -99,13 +110,13 @@ export function volumeWriterErrors(job: Job): string[] {
   return errors;
 }
 
-/** Such a group is updated without its canary, which must not skip a promotion that is left to a person. */
-function canaryErrors(job: Job, group: TaskGroup): string[] {
-  const volume = group.Update?.Canary && !group.Update.AutoPromote && solelyWrittenVolume(group);
-  if (!volume) return [];
-  return [
-    `${groupLabel(job, group.Name)} has one instance, and its canary would write to volume ${JSON.stringify(volume.name)} beside it: remove canary, make the volume read-only, or set access_mode = "${multiWriterMode}" if that is safe`,
-  ];
+/** Returns why a job's groups would be updated without their canaries, although their promotion is left to a person. */
+export function soleWriterCanaryErrors(job: Job): string[] {
+  return (job.Type === 'service' ? (job.TaskGroups ?? []) : []).flatMap((group) => {
+    const volume = group.Update?.Canary && !group.Update.AutoPromote && solelyWrittenVolume(group);
+    if (!volume) return [];
+    return `${groupLabel(job, group.Name)} has one instance, and its canary would write to volume ${JSON.stringify(volume.name)} beside it: remove canary, make the volume read-only, or set access_mode = "${multiWriterMode}" if that is safe`;
+  });
 }
 
 /** Warns about each volume without an access mode that several allocations of a service job's group may write to. */

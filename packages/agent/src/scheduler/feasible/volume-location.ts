@@ -14,6 +14,7 @@ import {
   allocIndex,
   backupBlockOf,
   backupPolicyOf,
+  findTaskGroup,
   hasOutdatedFiles,
   hasWrittenTo,
   isHealthyReplica,
@@ -208,9 +209,12 @@ function newestWriter(
   { job, name }: VolumeUser,
   volume: { readonly Kind: string; readonly Name: string },
 ): Allocation | undefined {
+  // A renamed group succeeds the one that the job no longer has.
+  const isSameInstance = ({ Name, TaskGroup: group }: Allocation): boolean =>
+    Name === name || (!findTaskGroup(job, group) && allocIndex(Name) === allocIndex(name));
   return state
     .allocsIncludingPurged(job.Namespace, job.ID)
-    .filter((alloc) => alloc.Name === name && hasWrittenTo(alloc, volume))
+    .filter((alloc) => isSameInstance(alloc) && hasWrittenTo(alloc, volume))
     .sort((a, b) => Number(isTerminal(a)) - Number(isTerminal(b)) || b.CreateIndex - a.CreateIndex)[0];
 }
 

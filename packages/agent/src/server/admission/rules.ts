@@ -28,7 +28,7 @@ import { tagOverrideRule } from './rules/tag-override.ts';
 import { totalCountRule } from './rules/total-count.ts';
 import { unchangedTypeRule } from './rules/unchanged-type.ts';
 import { vaultRule } from './rules/vault.ts';
-import { volumeWritersRule } from './rules/volume-writers.ts';
+import { soleWriterCanaryRule, volumeWritersRule } from './rules/volume-writers.ts';
 
 /** All job admission rules, in the order in which their errors are reported. */
 export const admissionRules: readonly AdmissionRule[] = [
@@ -54,6 +54,7 @@ export const admissionRules: readonly AdmissionRule[] = [
   servedRoutesRule,
   claimedDomainRule,
   surgeRule,
+  soleWriterCanaryRule,
   volumeWritersRule,
   createdVolumesRule,
   dependenciesRule,

@@ -5,6 +5,8 @@ import type { Allocation, Job } from '@serai/api';
 import type { SlicedWork } from '#base';
 import { allRoutesOfJob, ingressRouteKey, isHostTemplate } from '#ingress';
 import {
+  allocIndex,
+  allocName,
   findTaskGroup,
   groupsToPull,
   hasFinished,
@@ -187,6 +189,8 @@ function* deadJobsExcept(
       evals.every((e) => isTerminalEval(e) && e.ModifyIndex <= cutoff) &&
       allocs.every((a) => isClientTerminal(a) && a.ModifyIndex <= cutoff);
     if (!over) continue;
+    // A stopped service may start again, and must then find its data.
+    if (job.Type === 'service' && allocs.some((alloc) => locatesData(state, alloc, job))) continue;
     found.take(1 + evals.length + allocs.length);
     for (const { ID } of evals) found.ofJobs.add(ID);
     for (const { ID } of allocs) {
@@ -355,16 +359,18 @@ function holdsVolumeClaim(state: StateReader, alloc: AllocOutline, job: Job): bo
 }
 
 /** Whether an allocation is the only record of which node has a volume's data. Its node is kept with it. */
-function locatesData(state: StateReader, { ID, Name: name, TaskGroup }: AllocOutline, job: Job): boolean {
-  const group = findTaskGroup(job, TaskGroup);
-  if (!group) return false;
-  const user = { job, group, name };
-  return volumeUses(job, group, name).some(
-    (use) =>
-      !state.volumeRecords(job.Namespace, use.name).some(({ Generation }) => Generation > 0) &&
-      !awaitedDockerVolume(state, user, use) &&
-      lastWriter(state, user, use)?.ID === ID,
-  );
+function locatesData(state: StateReader, { ID, Name, TaskGroup }: AllocOutline, job: Job): boolean {
+  const own = findTaskGroup(job, TaskGroup);
+  // Its group may have another name now.
+  return (own ? [own] : (job.TaskGroups ?? [])).some((group) => {
+    const user = { job, group, name: allocName(job.ID, group.Name, allocIndex(Name)) };
+    return volumeUses(job, group, user.name).some(
+      (use) =>
+        !state.volumeRecords(job.Namespace, use.name).some(({ Generation }) => Generation > 0) &&
+        !awaitedDockerVolume(state, user, use) &&
+        lastWriter(state, user, use)?.ID === ID,
+    );
+  });
 }
 
 /** Whether an allocation's replacement may still be copying its ephemeral disk, which its client deletes with it. */

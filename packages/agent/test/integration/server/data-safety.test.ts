@@ -7,10 +7,13 @@ import {
   type Allocation,
   DrainStrategy,
   type Job,
+  Job_Deregister,
+  Job_Scale,
   make,
   type Node,
   Node_Deregister,
   Node_UpdateDrain,
+  Node_UpdateEligibility,
   Overview_Attention,
   Overview_Impact,
   System_GarbageCollect,
@@ -103,6 +106,28 @@ test('a canary that awaits promotion is refused for the only writer of a volume'
   );
 });
 
+test('every form of a Docker volume has a sole writer, and a read-only mount has none', async (t) => {
+  const { cluster } = await scene(t);
+  const register = (more: object) => cluster.register(jobOf({ group: 'update { canary = 1 }', ...more }));
+  const named = (source: string) => ({ config: `mount {\nsource = "${source}"\ntarget = "/data"\n}` });
+  for (const more of [
+    named('${NOMAD_JOB_NAME}-pg'),
+    { config: 'volume_driver = "local"\nvolumes = ["pg:/data"]' },
+  ])
+    await assert.rejects(register(more), /canary would write to volume/);
+
+  await register(named('${NOMAD_ALLOC_ID}'));
+  const task = 'volume_mount {\nvolume = "data"\ndestination = "/data"\nread_only = true\n}';
+  await register({ task, group: `update { canary = 1 }\n${hostVolume()}` });
+});
+
+test('a group with a canary and a volume can be scaled to one instance', async (t) => {
+  const { cluster, deploy } = await scene(t);
+  await deploy(jobOf({ group: `count = 2\nupdate { canary = 1 }\n${hostVolume()}` }));
+  await cluster.call(Job_Scale, { JobID: 'db', Target: { Group: 'db' }, Count: 1 });
+  assert.equal(cluster.job('db').TaskGroups?.[0]?.Count, 1);
+});
+
 test('the sticky disk that a canary has replaced is kept until the next canary replaces one', async (t) => {
   const { cluster, deploy } = await scene(t);
   const version = (image: string): Job =>
@@ -190,6 +215,25 @@ test('the writer of a Docker volume without backups waits for its drained node, 
   await cluster.call(Node_UpdateDrain, { NodeID: node.id, MarkEligible: true });
   await cluster.advance(minute);
   assert.deepEqual(nodeIds(), [node.id]);
+});
+
+test('a stopped job outlasts garbage collection if it knows where data is, and a renamed group waits there', async (t) => {
+  const { cluster, node, addNode, deploy, nodeIds } = await scene(t);
+  const job = jobOf({ config: dockerVolume });
+  for (const each of [job, jobOf({ id: 'stateless' })]) {
+    await deploy(each);
+    await cluster.call(Job_Deregister, { JobID: each.ID });
+  }
+  await cluster.advance(minute);
+  await cluster.call(System_GarbageCollect, {});
+  assert.equal(cluster.state.job('default', 'stateless'), undefined);
+
+  await addNode();
+  await cluster.call(Node_UpdateEligibility, { NodeID: node.id, Eligibility: 'ineligible' });
+  await cluster.run({ ...job, TaskGroups: job.TaskGroups?.map((each) => ({ ...each, Name: 'pg' })) ?? null });
+  await cluster.call(System_GarbageCollect, {});
+  await cluster.evaluate('db');
+  assert.deepEqual(nodeIds(), []);
 });
 
 test('the writer of a Docker volume waits for its lost node until an operator removes that', async (t) => {

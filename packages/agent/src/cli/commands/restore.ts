@@ -71,7 +71,7 @@ arguments. It exits with 2 if the cluster runs, but a volume is left without its
     },
     trial: {
       kind: 'bool',
-      help: 'Make no backups, and send no alerts, pings, logs or certificate orders. The restored jobs still run.',
+      help: 'Start only the databases that load a dump. Make no backups, sync no Git source, and send no alerts, pings, logs or certificate orders.',
     },
     yes: { kind: 'bool', help: 'Do not ask before taking over a target that may still be in use.' },
     ...dataDirFlag,
@@ -146,9 +146,9 @@ const nextSteps = `==> The cluster is restored, and starts the jobs that can run
     If the address is new, change it in the context.json of each CLI on another machine ("address", "join_address").
     Tokens and certificates are as they were at the backup: repeat any later deletions and revocations.`;
 
-const trialSteps = `==> The trial cluster is restored, and starts the jobs that can run here. "serai attention" lists the others.
-    It makes no backups, and leaves the target to the original cluster.
-    It sends no alerts, pings, logs or certificate orders, but its jobs can reach whatever this machine can.`;
+const trialSteps = `==> The trial cluster is restored. It makes no backups, and sends no alerts, pings, logs or certificate orders.
+    Its Git sources are paused, and its jobs are stopped, except databases that load a dump.
+    What you start with "serai job start" or "serai compose start" has production's secrets, and can reach what this machine can.`;
 
 /** Returns where the backup of the state is downloaded. It is deleted once the command has succeeded. */
 const downloadOf = ({ dataDir }: DataDirLayout): string => join(dataDir, 'server', 'download');

@@ -27,6 +27,7 @@ import { nodeEvaluations } from '../nodes/node-evaluations.ts';
 import { staysHeld, stopUnreachableAllocs } from '../volumes/holds.ts';
 import { stateSourceRow } from '../volumes/sources.ts';
 import { missingVolumes, startClusterRestore } from './cluster-restore.ts';
+import { stopForTrial } from './trial-jobs.ts';
 
 /** What `serai restore` knows besides the state. */
 export interface Recovery extends TargetSecrets {
@@ -70,6 +71,7 @@ export function adoptRecoveredState(tx: Tx, recovery: Recovery, stamp: Stamp): N
   for (const { row, isLost } of missingVolumes(tx))
     if (isLost) updateBackupSource(tx, row, { Generation: row.Generation + 1 });
   const Trial = recovery.epoch === 0;
+  if (Trial) stopForTrial(tx, stamp);
   startClusterRestore(
     tx,
     { URL: target.URL, Backup: recovery.backup.ID, Trial, Surviving: surviving },

@@ -100,6 +100,7 @@ const takeOverLines = ({ URL }: BackupTargetSpec, isTrial: boolean): string[] =>
   ...(isTrial
     ? [
         "This ends the trial: this cluster sends alerts and logs, orders certificates, revokes the source cluster's Vault tokens and takes its CSI volumes.",
+        'The jobs and Git sources that the trial has stopped stay stopped until you start them.',
       ]
     : []),
 ];

@@ -6,7 +6,7 @@ import { copyFromBackup } from '#compose';
 import { defineCommand } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import { formatAge } from '../../output/format.ts';
-import { findSource, readOverview, warnOfDeletedNamesakes } from './operations.ts';
+import { deletedNamesakeLines, findSource, readOverview } from './operations.ts';
 
 /** The `serai backup cp` command. */
 export const command = defineCommand({
@@ -30,7 +30,7 @@ It needs the permissions of "serai volume restore -as". "serai compose cp" puts 
     const api = connect(context, flags);
     const overview = await readOverview(api);
     const source = findSource(overview, volume, { mayBeLost: true });
-    warnOfDeletedNamesakes(context.ui, overview, source);
+    for (const line of deletedNamesakeLines(overview, source)) context.ui.warn(line);
     const wanted = flags.text('backup');
     const found = source.Backups?.find(({ ID }) => ID.startsWith(wanted));
     const body = { Backup: wanted || (found?.ID ?? ''), Path: from };

@@ -13,7 +13,7 @@ import { connect } from '../../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatAge, formatBytes, formatDuration, formatTime, shortId } from '../../output/format.ts';
 import { formatKeyValue, formatList } from '../../output/ui.ts';
-import { findSource, readOverview, sourceName, warnOfDeletedNamesakes } from './operations.ts';
+import { deletedNamesakeLines, findSource, readOverview, sourceName } from './operations.ts';
 
 /** Number of finished operations that the list shows. */
 const shownOperations = 5;
@@ -39,7 +39,7 @@ Without -namespace, it covers all namespaces that your token can read.`,
     if (await printData(context, flags, { value, schema: schemaOf(routes.backup.list) })) return 0;
     const nowMs = context.clock.nowMs();
     context.ui.output((one ? sourceSections(one, nowMs) : overviewSections(all, nowMs)).join('\n\n'));
-    if (one) warnOfDeletedNamesakes(context.ui, all, one);
+    for (const line of one ? deletedNamesakeLines(all, one) : []) context.ui.warn(line);
     return 0;
   },
 });

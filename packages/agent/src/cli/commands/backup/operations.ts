@@ -15,7 +15,6 @@ import type { FlagSpecs } from '../../flags.ts';
 import { followOperation, reportOutcome } from '../../operations/follow.ts';
 import type { Terminal } from '../../operations/progress.ts';
 import { formatBytes, formatTime, shortId } from '../../output/format.ts';
-import type { Ui } from '../../terminal.ts';
 import { namesVolume } from '../volume/find.ts';
 
 /** The flag of the commands that start an operation. */
@@ -66,18 +65,17 @@ function backupsText({ Backups }: BackupSource): string {
 }
 
 /** Points to the backups of the deleted volumes that had a volume's name, as before a project was purged. */
-export function warnOfDeletedNamesakes(
-  ui: Pick<Ui, 'warn'>,
+export function deletedNamesakeLines(
   { Sources }: BackupOverview,
   { ID, Namespace, Name }: BackupSource,
-): void {
-  for (const other of Sources ?? []) {
-    const isNamesake = other.ID !== ID && other.Namespace === Namespace && other.Name === Name;
-    if (isNamesake && other.NodeID === '' && other.Backups?.length)
-      ui.warn(
+): string[] {
+  return (Sources ?? [])
+    .filter((other) => other.ID !== ID && other.Namespace === Namespace && other.Name === Name)
+    .filter((other) => other.NodeID === '' && other.Backups?.length)
+    .map(
+      (other) =>
         `Another, deleted volume ${sourceName(other)} has ${backupsText(other)}: see "serai backup list ${shortId(other.ID)}"`,
-      );
-  }
+    );
 }
 
 /** Announces an operation and, unless `detach`, follows it to its end. Returns the exit code. */

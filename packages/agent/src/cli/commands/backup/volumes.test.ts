@@ -63,10 +63,15 @@ test('commands that read backups by name point to those of a deleted volume with
   assert.match(both.warnings, /new .* has no backup\n +7b217dd0-1 .* has 1 backup, the last of/);
 });
 
-test('a restore of the newest backup names the one from before a shrink', async () => {
+test('a restore needs -backup if the newest one may be of an emptied volume', async () => {
   const shrunk = [{ Backups: [{ ID: 'b' }, { ID: 'a' }], BeforeShrink: 'a' }];
-  assert.match((await restore(shrunk)).warnings, /shrank.*-backup=a/);
-  assert.doesNotMatch((await restore(shrunk, '-backup=a')).warnings, /shrank/);
+  const purged = [{}, { ID: 'old', NodeID: '', NodeName: '' }];
+  assert.match((await restore(shrunk)).warnings, /shrank.*-backup=a\nNothing was changed.*-backup=b/);
+  for (const sources of [shrunk, purged]) {
+    const { code, path } = await restore(sources, '-yes');
+    assert.deepEqual([code, path], [1, '/v1/backups']);
+    assert.equal((await restore(sources, '-backup=b')).path, '/v1/backup/restore');
+  }
 });
 
 test('a dismissal with two shrinks only asks to choose', async () => {

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
 // The `volume restore` and `volume move` commands.
 
-import { type BackupSource, routes } from '@serai/api';
+import { type BackupOverview, type BackupSource, routes } from '@serai/api';
 import { defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { confirmNamedLoss, confirmUnnamedLoss } from '../../guard.ts';
 import { formatAge } from '../../output/format.ts';
 import {
+  deletedNamesakeLines,
   detachFlag,
   findSource,
   followBackup,
   readOverview,
   sourceName,
-  warnOfDeletedNamesakes,
 } from './operations.ts';
 
 /** The `serai volume restore` command. */
@@ -36,7 +36,7 @@ Exits with 2 if the data is in place but a service is not ready, or if a dump wa
     backup: {
       kind: 'text',
       hint: 'id',
-      help: 'The backup or kept copy to restore, or "empty" to start without data. Default: the newest backup.',
+      help: 'The backup or kept copy to restore, or "empty" to start without data. Default: the newest backup, unless the volume has shrunk sharply or a deleted one had its name.',
     },
     node: {
       kind: 'text',
@@ -56,8 +56,8 @@ Exits with 2 if the data is in place but a service is not ready, or if a dump wa
     const api = connect(context, flags);
     const overview = await readOverview(api);
     const source = findSource(overview, args[0] ?? '', { mayBeLost: true });
-    warnOfDeletedNamesakes(context.ui, overview, source);
     const wanted = flags.text('backup');
+    if (wanted === '') requireEvidentBackup(overview, source, args[0] ?? '');
     const copies = wanted === '' ? [] : (source.Copies ?? []);
     const found = [...(source.Backups ?? []), ...copies].find(({ ID }) => ID.startsWith(wanted));
     const age = found && `its contents of ${formatAge(Date.parse(found.Time), context.clock.nowMs())}`;
@@ -67,7 +67,6 @@ Exits with 2 if the data is in place but a service is not ready, or if a dump wa
       const losses = [
         ...lossLines(source, age),
         ...replicaLines(source, wanted),
-        ...(wanted === '' ? shrinkLines(source) : []),
         ...sameNameLines(source, overview.Sources ?? []),
       ];
       await (found ? confirmNamedLoss : confirmUnnamedLoss)(context, losses, flags.bool('yes'));
@@ -114,12 +113,22 @@ function replicaLines({ Replicated, Copies }: BackupSource, wanted: string): str
   ];
 }
 
-function shrinkLines({ Backups, BeforeShrink }: BackupSource): string[] {
-  const before = Backups?.find(({ ID }) => ID === BeforeShrink);
-  if (!before) return [];
-  return [
-    `The newest backup was made after the volume shrank sharply, and may lack data. To restore the one from before, use -backup=${before.ID}.`,
+/** Throws if the newest backup may be of an emptied volume, or of the empty successor of the one that `input` means. */
+function requireEvidentBackup(overview: BackupOverview, source: BackupSource, input: string): void {
+  const { ID, Backups, BeforeShrink } = source;
+  const doubts = [
+    ...(BeforeShrink
+      ? [
+          `The newest backup was made after the volume shrank sharply. To restore the one from before, pass -backup=${BeforeShrink}`,
+        ]
+      : []),
+    ...(ID.startsWith(input) ? [] : deletedNamesakeLines(overview, source)),
   ];
+  if (doubts.length === 0) return;
+  const newest = Backups?.[0]
+    ? `To restore the newest backup of this volume, pass -backup=${Backups[0].ID}`
+    : 'This volume has no backup';
+  throw new Error([...doubts, `Nothing was changed. ${newest}`].join('\n'));
 }
 
 /** Warns that a static or Docker volume which is restored on another node replaces the one of its name there. */

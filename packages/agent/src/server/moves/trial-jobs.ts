@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: MPL-2.0
+// Keeps a trial restore from doing production's work a second time, with production's secrets.
+
+import type { Job, TaskGroup } from '@serai/api';
+import { backupBlockOf, isProjectJob, volumeUses, withStops } from '#model';
+import { stopJob, type Tx, tagVersion, upsertJob, withScope } from '#state';
+import type { Stamp } from '../core/stamp.ts';
+import { inheritedSubmission } from '../jobs/project-edits.ts';
+
+/** Pauses all Git sources, and stops all jobs and Compose services except those that must run to load a dump. */
+export function stopForTrial(tx: Tx, { nowNs }: Stamp): void {
+  for (const source of [...tx.list('gitSources')]) tx.put('gitSources', { ...source, Paused: true });
+
+  for (const job of [...tx.jobs()].filter(({ Stop }) => !Stop)) {
+    if (isProjectJob(job)) {
+      const stopped = withStops(job, (group) => !loadsDump(job, group));
+      upsertJob(tx, {
+        job: { ...withScope(tx, stopped, { kind: 'change' }), SubmitTime: nowNs },
+        submission: inheritedSubmission(tx, job),
+      });
+    } else if (!job.TaskGroups?.every((group) => loadsDump(job, group))) stopAndKeep(tx, job, nowNs);
+  }
+}
+
+const loadsDump = (job: Job, group: TaskGroup): boolean =>
+  job.Type === 'service' &&
+  group.Count > 0 &&
+  volumeUses(job, group, '[0]').some((use) => backupBlockOf(use)?.Mode === 'dump');
+
+/** Stops a job. A tagged version keeps it from being garbage collected, which a job's runs may be. */
+function stopAndKeep(
+  tx: Tx,
+  { Namespace: namespace, ID: jobId, Version, ParentID }: Job,
+  nowNs: number,
+): void {
+  const tag = { Name: 'before-trial', Description: 'Stopped by "serai restore -trial"', TaggedTime: nowNs };
+  if (ParentID === '' && tx.jobVersionRows(namespace, jobId).every(({ Tag }) => Tag === null))
+    tagVersion(tx, { namespace, jobId, version: Version, tag });
+  stopJob(tx, { namespace, jobId, nowNs });
+}

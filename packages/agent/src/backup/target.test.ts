@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BackupTargetSpec, make } from '@serai/api';
-import { checkTarget, targetAccess, targetKind } from './target.ts';
+import { checkNodeTarget, checkTarget, targetAccess, targetKind } from './target.ts';
 
 const keys = { AccessKeyID: 'id', SecretAccessKey: 'hunter2' };
 const ssh = { SSHPrivateKey: 'hunter2', SSHKnownHosts: 'host key' };
@@ -58,4 +58,12 @@ test('an invalid bucket name is rejected before restic runs', () => {
       assert.throws(() => checkTarget(target(url, keys)), /invalid S3 bucket name .*3 to 63/, url);
   for (const url of ['s3:host/abc/x', 's3:https://[::1]:9000/my.Old_bucket-1'])
     assert.equal(checkTarget(target(url, keys)).URL, url);
+});
+
+test("a node target's password goes over plain HTTP only to loopback", () => {
+  const check = (URL: string) =>
+    checkNodeTarget(make(BackupTargetSpec, { URL, RESTUsername: 'u', RESTPassword: 'p' }));
+  assert.throws(() => check('rest:http://store.test:8000'), /unencrypted: use rest:https/);
+  for (const URL of ['rest:https://store.test', 'rest:http://127.0.0.1:8000'])
+    assert.equal(check(URL).URL, URL);
 });

@@ -3,7 +3,7 @@
 
 import { join } from 'node:path';
 import { BackupTargetSpec, make } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, isLoopbackHost } from '#base';
 
 const examples = 's3:https://host/bucket/path, sftp:user@host:/path or /mounted/directory';
 /** Its parts become lines of an SSH configuration, so they can contain neither white space nor options. */
@@ -39,6 +39,9 @@ function checkBucket(url: string): void {
 /** Returns a target's URL without a trailing slash. */
 export const normalTargetUrl = (url: string): string => url.replace(/(?<=[^/:])\/$/, '');
 
+const isPlainRemote = (url: string): boolean =>
+  url.startsWith('http://') && !isLoopbackHost(URL.parse(url)?.hostname ?? '');
+
 /** Validates the REST server through which nodes reach the target. @throws AppError `invalid` */
 export function checkNodeTarget(given: BackupTargetSpec): BackupTargetSpec {
   const { URL, CACertPEM, RESTUsername, RESTPassword } = given;
@@ -46,6 +49,11 @@ export function checkNodeTarget(given: BackupTargetSpec): BackupTargetSpec {
     throw new AppError(
       'invalid',
       'invalid node target: use rest:https://host/path, without a password in it',
+    );
+  if (isPlainRemote(URL.slice('rest:'.length)))
+    throw new AppError(
+      'invalid',
+      "the node target's password would cross the network unencrypted: use rest:https://",
     );
   if (!RESTUsername || !RESTPassword)
     throw new AppError('invalid', 'a node target needs RESTIC_REST_USERNAME and RESTIC_REST_PASSWORD');

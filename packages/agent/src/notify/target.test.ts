@@ -31,3 +31,11 @@ test('a ping takes an HTTP URL, and no namespaces', () => {
   assert.throws(() => check({ ...ping, Namespaces: ['shop'] }), /takes no namespaces/);
   assert.throws(() => check({ ...ping, URL: 'smtp://x.test' }), /the email format/);
 });
+
+test('credentials go over plain HTTP only to loopback', () => {
+  for (const login of ['ops:secret@', ':token@', 'token@']) {
+    assert.throws(() => check({ URL: `http://${login}x.test/` }), /unencrypted: use https/);
+    for (const URL of [`https://${login}x.test/`, `http://${login}127.0.0.1/`]) assert.ok(check({ URL }));
+  }
+  assert.ok(check({ URL: 'http://x.test/' }));
+});

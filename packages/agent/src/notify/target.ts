@@ -3,7 +3,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import type { NotifyTargetSpec } from '@serai/api';
-import { AppError, type Random } from '#base';
+import { AppError, isLoopbackHost, type Random } from '#base';
 
 /** Maximum length of a notification target's URL. */
 const maxNotifyUrlLength = 2_048;
@@ -27,6 +27,10 @@ export function checkTargetSpec(name: string, spec: NotifyTargetSpec): NotifyTar
   demand(
     url?.hostname && /^(http|smtp)s?:$/.test(url.protocol) && url.hash === '' && isDecodable(url),
     'the URL must begin with https://, http://, smtp:// or smtps:// and a host; percent-encode special characters in a password',
+  );
+  demand(
+    url.protocol !== 'http:' || url.username + url.password === '' || isLoopbackHost(url.hostname),
+    "the URL's credentials would cross the network unencrypted: use https://",
   );
   const isEmail = url.protocol.startsWith('smtp');
   const Format = spec.Format || (isEmail ? 'email' : formatOfUrl(url));

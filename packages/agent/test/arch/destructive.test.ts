@@ -39,7 +39,7 @@ const harmlessCommands = list(`
   consul tls ca create, consul tls cert create, consul validate, consul version, consul watch, context create,
   context invite, context join, deployment fail, deployment list, deployment pause, deployment promote,
   deployment resume, deployment status, deployment unblock, eval list, eval status, fmt, git status, git sync,
-  image list, image push, import client, import compose, import nomad, ingress ca, ingress certificate put,
+  image list, image push, import client, import compose, ingress ca, ingress certificate put,
   ingress certificate renew, ingress password, ingress status, job action,
   job allocs, job deployments, job dispatch, job eval, job history, job init, job inspect, job logs, job overview,
   job periodic force, job periodic times, job placement, job plan, job promote, job restart, job revert, job run,
@@ -59,9 +59,9 @@ const harmlessCommands = list(`
   operator snapshot inspect, operator snapshot save, plugin status, quota apply, quota init, quota inspect,
   quota list, quota status, scaling policy info, scaling policy list, sentinel list, sentinel read, sentinel test,
   server force-leave, server join, server members, server migrate-state, service delete, service info, service list,
-  status, system gc, system reconcile summaries, tls ca create, tls ca info, tls cert create, tls cert info,
+  status, system reconcile summaries, tls ca create, tls ca info, tls cert create, tls cert info,
   tls migrate, tls status, top, ui, var get, var init, var list, var lock, var patch, version,
-  volume claim delete, volume claim list, volume create, volume detach, volume init, volume move, volume register,
+  volume claim delete, volume claim list, volume detach, volume init, volume move, volume register,
   volume snapshot create, volume snapshot list, volume status`);
 
 const commands = new Map(

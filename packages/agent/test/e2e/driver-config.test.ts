@@ -101,7 +101,7 @@ test('mistakes in jobs, plugin blocks and volumes are reported where the user ma
     const corrected = stage.file('v2.hcl', volumeWith('mode = "0750"'));
     assert.match(
       (await agent.serai(['volume', 'create', corrected])).stderr,
-      /already exists on node .* -id=/,
+      /already exists on node .* -id=.*Nothing was changed/s,
     );
     assert.match(await agent.ok(`volume create -id=data ${corrected}`), /Updated host volume data/);
     const { HostPath } = JSON.parse(await agent.ok('volume status -type=host -json data')) as {

@@ -82,12 +82,13 @@ export type ImportKind = keyof typeof importKinds;
 
 /**
  * The result of importing a Nomad cluster's state. Index is the state's index afterwards, or 0 for a dry run. Remarks
- * explain what could not be preserved.
+ * explain what could not be preserved, and Replaced names this region's objects that the import overwrites.
  */
 export const ImportReport = struct('ImportReport', {
   Index: uint,
   Trial: bool,
   Counts: map(int),
   Remarks: list(str),
+  Replaced: opt(list(str)),
 });
 export interface ImportReport extends Static<typeof ImportReport> {}

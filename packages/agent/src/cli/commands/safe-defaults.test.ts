@@ -313,3 +313,9 @@ test("a token rotation ends the old secret unless it has an overlap, but not the
   assert.match(await use(third), /^0 /);
   assert.match(await run(`${own} -overlap=0s`), /^0 .*no longer works/s);
 });
+
+test('a garbage collection asks only a person', async (t) => {
+  const run = await setUp(t);
+  assert.match(await run('system gc', { answer: 'n' }), /^1 .*deletes the stopped.*Canceled/s);
+  assert.equal(await run('system gc'), '0 ');
+});

@@ -332,8 +332,8 @@ test('the check names the variables that an import would replace', async (t) => 
   ];
   await send(own, withVariable('db'));
   assert.match(
-    (await send(own, withVariable('db'), true)).Remarks?.join() ?? '',
+    (await send(own, withVariable('db'), true)).Replaced?.join() ?? '',
     /replaces these variables .*: default\/db$/,
   );
-  assert.deepEqual((await send(own, withVariable('other'), true)).Remarks ?? [], []);
+  assert.deepEqual((await send(own, withVariable('other'), true)).Replaced ?? [], []);
 });

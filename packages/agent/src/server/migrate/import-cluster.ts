@@ -40,16 +40,18 @@ function remarkOn<T>(
 }
 
 /** Returns a remark for each kind of object that both the region and the import have under one name. */
-function replacedObjectRemarks(state: StateSnapshot, sent: ImportedObjects): string[] {
+function replacedObjects(state: StateSnapshot, sent: ImportedObjects): string[] {
   const byName = ({ Name }: { readonly Name: string }): string => Name;
   const byPath = ({ Namespace, Path }: { readonly Namespace: string; readonly Path: string }): string =>
     `${Namespace}/${Path}`;
-  const limited = [...state.list('namespaces')].filter(({ Quota }) => Quota !== '');
+  const limited = [...state.list('namespaces')].filter(
+    ({ Quota, Capabilities }) => Quota !== '' || Capabilities,
+  );
   return [
     ...remarkOn('variables', [state.list('variables'), sent.variable], byPath),
     ...remarkOn('ACL policies', [state.list('aclPolicies'), sent.policy], byName),
     ...remarkOn('auth methods', [state.list('aclAuthMethods'), sent.authMethod], byName),
-    ...remarkOn('namespaces and their quota settings', [limited, sent.namespace], byName),
+    ...remarkOn('namespaces with a quota or restrictions', [limited, sent.namespace], byName),
   ];
 }
 
@@ -70,11 +72,8 @@ export async function importCluster(
   const index = prepared.cluster.Index;
   const policies = access.policies.map((policy) => ({ ...policy, CreateIndex: index, ModifyIndex: index }));
   const objects = { ...sent, policy: [...sent.policy, ...policies] };
-  const remarks = [
-    ...replacedObjectRemarks(context.store.snapshot(), sent),
-    ...remarksOn(sent),
-    ...access.remarks,
-  ];
+  const Replaced = replacedObjects(context.store.snapshot(), sent);
+  const remarks = [...remarksOn(sent), ...access.remarks];
   const { store, writes, engine, keyring, log } = context;
   if (trial) {
     const tx = txOver(store.snapshot(), prepared, objects);
@@ -101,6 +100,7 @@ export async function importCluster(
     Trial: trial,
     Counts: Object.fromEntries(counts.filter(([kind, count]) => count > 0 && kind !== 'cluster')),
     Remarks: remarks,
+    ...(Replaced.length > 0 && { Replaced }),
   };
 }
 

@@ -4,7 +4,7 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { BackupOverview } from '@serai/api';
@@ -199,6 +199,11 @@ function startOn({ machine }: MachineUser, args: readonly string[]): void {
 
 /** From here on, nodes reach the target through the guide's append-only server. */
 async function appendOnly({ server, at, run, source, tenant }: Scene): Promise<void> {
+  const cert = at('rest.pem');
+  const key = at('rest.key');
+  const request = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=rest -addext subjectAltName=IP:${server.address}`;
+  execFileSync('openssl', [...request.split(' '), '-out', cert, '-keyout', key], { stdio: 'ignore' });
+  chmodSync(key, 0o644);
   startOn(server, [
     'rclone',
     'serve',
@@ -206,11 +211,13 @@ async function appendOnly({ server, at, run, source, tenant }: Scene): Promise<v
     '--append-only',
     '--cache-objects=false',
     `--addr=${server.address}:8000`,
+    `--cert=${cert}`,
+    `--key=${key}`,
     '--user=nodes',
     '--pass=secret',
     at('target'),
   ]);
-  const setup = `backup setup -keep-last=1 -keep-daily=0 -keep-weekly=0 -node-target=rest:http://${server.address}:8000`;
+  const setup = `backup setup -keep-last=1 -keep-daily=0 -keep-weekly=0 -node-ca-file=${cert} -node-target=rest:https://${server.address}:8000`;
   const env = { RESTIC_REST_USERNAME: 'nodes', RESTIC_REST_PASSWORD: 'secret' };
   await holds('the REST server is accepted', async () => Boolean(await run(setup, { env })));
   await run('backup run', tenant);
@@ -223,9 +230,9 @@ async function appendOnly({ server, at, run, source, tenant }: Scene): Promise<v
 
   // With the environment that the node gave its own restic, the backup can be read, but not deleted or overwritten.
   const [command = '', ...words] = server.machine.enter();
-  const script = `. ${at('node-env')}; ${restic} --no-cache forget ${stored()[0]} >/dev/null 2>&1
+  const script = `. ${at('node-env')}; ${restic} --no-cache --cacert ${cert} forget ${stored()[0]} >/dev/null 2>&1
     for method in GET DELETE POST; do
-      curl -s --noproxy '*' -o /dev/null -w '%{http_code} ' -X $method -d x \${RESTIC_REPOSITORY#rest:}/snapshots/${stored()[0]}
+      curl -s --cacert ${cert} --noproxy '*' -o /dev/null -w '%{http_code} ' -X $method -d x \${RESTIC_REPOSITORY#rest:}/snapshots/${stored()[0]}
     done`;
   assert.equal(execFileSync(command, [...words, 'sh', '-c', script], { encoding: 'utf8' }), '200 403 403 ');
 }
@@ -259,7 +266,7 @@ async function testAccess(t: TestContext, { at, run, source, tenant }: Scene): P
 }
 
 /** A trial has production's monitor, alert channel and log sink, and sends nothing to them. */
-async function drill({ server, at, run, tenant }: Scene, trial: MachineUser): Promise<void> {
+async function drill({ server, at, run, tenant, volumeOn }: Scene, trial: MachineUser): Promise<void> {
   const receiver = `http.createServer((q, r) => r.end(fs.appendFileSync('${at('received')}', q.socket.remoteAddress + q.url + ' '))).listen(8099, '${server.address}')`;
   startOn(server, [process.execPath, '-e', receiver]);
   const url = `http://${server.address}:8099`;
@@ -279,6 +286,10 @@ async function drill({ server, at, run, tenant }: Scene, trial: MachineUser): Pr
     // The volume of the hung dump has no backup.
     code: 2,
   });
+  assertHas(taskLines(server, 'app'), volumeOn(trial));
+  assert.match(await run('job status', { on: trial }), /^app .*dead \(stopped\)/m);
+  assert.deepEqual(taskLines(trial, 'app'), []);
+  await run('job start -detach app', { on: trial });
   await untilWriting(trial, 30);
   assert.match((await trial.serai(['attention'])).stdout, /\[trial cluster\].*in the trial cluster only/s);
   assert.ok(!hasSent(trial, '/'));

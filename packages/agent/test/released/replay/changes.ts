@@ -29,6 +29,10 @@ export const changes: readonly { readonly pattern: RegExp; readonly reason: stri
       /^(consul kv put -modify-index=1|sentinel apply -(enforcement-level|registry)=a) .*: exits with 1, not 0/,
     reason: 'The flag had no effect.',
   },
+  {
+    pattern: /^(var put hyphen key=-: exits with 1|= var get .* hyphen: exits with 1)/,
+    reason: 'Without input, the command stored a hyphen over the secret.',
+  },
   { pattern: /^top -wide: exits with 1/, reason: 'Memory limits are always shown.' },
   {
     pattern:

@@ -9,6 +9,7 @@ import { exactArgs } from '../../common-flags.ts';
 import { nodeTransport } from '../../connection/api.ts';
 import { type ApiSettings, apiSettings } from '../../connection/settings.ts';
 import { type Flags, parseFlags } from '../../flags.ts';
+import { confirmUnnamedLoss, guardFlags } from '../../guard.ts';
 import { withHangupAsInterrupt } from '../../hangup.ts';
 import { waitFlagMs } from '../../wait-flag.ts';
 
@@ -79,6 +80,7 @@ or roll back with -undo. A run that resumes a migration never rolls back by itse
       help: 'File that records the progress of the migration.',
     },
     wait: { kind: 'text', default: '2m', help: 'How long to wait for each client to reach the servers.' },
+    ...guardFlags,
   },
   usesApi: true,
   run: async (context, flags, args): Promise<number> => {
@@ -87,6 +89,8 @@ or roll back with -undo. A run that resumes a migration never rolls back by itse
       throw new UsageError('-undo has no dry run, so nothing was changed: remove -check to roll back');
     if (flags.bool('without-lost-clients') && !flags.bool('undo'))
       throw new UsageError('-without-lost-clients needs -undo');
+    if (flags.has('consul-token') && !flags.has('consul'))
+      throw new UsageError('-consul-token needs -consul');
     const settings = apiSettings(flags, context.env);
     if (settings.anyServer) throw new UsageError('name a server of the old cluster with -address');
     const own = ownSettings(context, flags);
@@ -155,6 +159,7 @@ async function migrate(
     reach,
     withConsul,
     checkOnly: flags.bool('check'),
+    confirmReplacing: (lines: readonly string[]) => confirmUnnamedLoss(context, lines, flags.bool('yes')),
     waitMs,
     snapshotPath: `${stem}.snap`,
   };

@@ -7,9 +7,7 @@ import { variableFromArgs } from './arguments.ts';
 
 async function itemsOf(stdin: string, ...args: string[]): Promise<unknown> {
   const readInput = async (path: string): Promise<string> => (path === '-' ? stdin : `content of ${path}`);
-  return (
-    await variableFromArgs({ cwd: '/', readInput, stdinIsPiped: true, ui: {} as Ui }, ['app/db', ...args], '')
-  ).Items;
+  return (await variableFromArgs({ cwd: '/', readInput, ui: {} as Ui }, ['app/db', ...args], '')).Items;
 }
 
 test('a value of "-" is read from standard input, unless it is escaped', async () => {
@@ -28,12 +26,4 @@ test('standard input must not be empty, and is read only once', async () => {
   await assert.rejects(itemsOf('', 'a=-'), /standard input has no value for "a"/);
   await assert.rejects(itemsOf('x', 'a=-', 'b=@-'), /only one argument/);
   await assert.rejects(itemsOf('{}', '-', 'a=-'), /only one argument/);
-});
-
-test('without piped input, "-" is stored as it is, with a warning', async () => {
-  const warnings: string[] = [];
-  const ui = { warn: (text: string) => void warnings.push(text) } as Ui;
-  const context = { cwd: '/', readInput: async () => '', stdinIsPiped: false, ui };
-  assert.deepEqual((await variableFromArgs(context, ['app/db', 'a=-'], '')).Items, { a: '-' });
-  assert.match(warnings.join(), /no value for "a"/);
 });

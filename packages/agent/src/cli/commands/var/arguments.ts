@@ -8,7 +8,7 @@ import { parseVariable } from '#jobspec';
 import type { CommandContext } from '../../command.ts';
 import { readDocument } from '../../common-flags.ts';
 
-type Reading = Pick<CommandContext, 'cwd' | 'readInput' | 'stdinIsPiped' | 'ui'>;
+type Reading = Pick<CommandContext, 'cwd' | 'readInput' | 'ui'>;
 
 const isFile = (arg: string | undefined): arg is string => arg === '-' || arg?.startsWith('@') === true;
 
@@ -50,9 +50,8 @@ async function itemOf(context: Reading, pair: string): Promise<readonly [string,
   if (value !== '-') return [key, value.startsWith('\\@') || value === '\\-' ? value.slice(1) : value];
   const input = await readDocument(context, '-', 'value');
   if (input !== '') return [key, input];
-  const problem = `standard input has no value for ${JSON.stringify(key)}`;
   // Usually the command that should have supplied the value has failed.
-  if (context.stdinIsPiped) throw new UsageError(`${problem}; for a literal "-", write '\\-'`);
-  context.ui.warn(`Warning: ${problem}, so its value is "-". To avoid this warning, write '\\-'.`);
-  return [key, value];
+  throw new UsageError(
+    `standard input has no value for ${JSON.stringify(key)}; for a literal "-", write '\\-'`,
+  );
 }

@@ -10,6 +10,7 @@ import { exactArgs, readDocument, verboseFlag } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
+import { confirmUnnamedLoss } from '../../guard.ts';
 import { shortId } from '../../output/format.ts';
 import { putCsiVolume } from './csi.ts';
 import { findHostVolume } from './find.ts';
@@ -29,7 +30,7 @@ const putVolumeFlags = {
 async function putVolume(
   context: CommandContext,
   flags: Flags<'json' | 'id' | 'detach' | 'verbose' | ApiFlag>,
-  of: { readonly args: readonly string[]; readonly isCreate: boolean },
+  of: { readonly args: readonly string[]; readonly isCreate: boolean; readonly isAccepted?: boolean },
 ): Promise<number> {
   exactArgs(of.args, 1, 'the file with the volume, or "-"');
   const path = of.args[0] ?? '';
@@ -54,8 +55,8 @@ async function putVolume(
   const volume = flags.has('id')
     ? { ...parsed, ID: (await findHostVolume(client, flags.text('id'))).ID }
     : parsed;
-  if (of.isCreate && !volume.ID && !volume.NodeID && !(await confirmDuplicate(context, client, volume)))
-    return 1;
+  if (of.isCreate && !volume.ID && !volume.NodeID)
+    await confirmUnnamedLoss(context, await namesakeLines(client, volume), of.isAccepted === true);
 
   const body = { Volume: volume, PolicyOverride: false };
   const { Volume: stored, Warnings } = of.isCreate
@@ -79,15 +80,11 @@ async function putVolume(
   return 1;
 }
 
-/**
- * Warns if the namespace has a volume with this name, since a job could then start on the second, empty one, and asks on
- * a terminal. Scripts continue: they create a volume once per node this way. Returns whether to create it.
- */
-async function confirmDuplicate(
-  { ui, ask }: CommandContext,
+/** Says that the namespace has a volume with this name, since a job could then start on the second, empty one. */
+async function namesakeLines(
   client: ApiClient,
   { Name, Namespace }: ReturnType<typeof parseVolume>,
-): Promise<boolean> {
+): Promise<string[]> {
   const input = { query: { type: 'host' }, ...(Namespace ? { options: { namespace: Namespace } } : {}) };
   const volumes = (await client.value(routes.volumes.list, input).catch((error: unknown) => {
     // A token may be allowed to create volumes but not to list them.
@@ -95,12 +92,11 @@ async function confirmDuplicate(
     throw error;
   })) as readonly HostVolumeStub[] | null;
   const existing = volumes?.find((each) => each.Name === Name);
-  if (!existing) return true;
-  const warning =
-    `Host volume ${JSON.stringify(Name)} already exists on node ${shortId(existing.NodeID)}. ` +
-    `This creates an empty one with the same name on another node; use -id=${shortId(existing.ID)} to update it instead.`;
-  ui.warn(warning);
-  return !ask || /^y(es)?$/i.test((await ask('Create another volume? [y/N] ', warning)).trim());
+  if (!existing) return [];
+  return [
+    `Host volume ${JSON.stringify(Name)} already exists on node ${shortId(existing.NodeID)}.`,
+    `This creates an empty one with the same name on another node; use -id=${shortId(existing.ID)} to update it instead.`,
+  ];
 }
 
 /** The `serai volume create` command. */
@@ -111,9 +107,13 @@ Creates a host volume or a CSI volume from a specification file and, for a host 
 it. Use "-" for
 standard input. With -id, or the ID of an existing volume in the file, that volume is updated. "volume init" writes an
 example.`,
-  flags: putVolumeFlags,
+  flags: {
+    ...putVolumeFlags,
+    yes: { kind: 'bool', help: 'Create a host volume although another node has one with its name.' },
+  },
   usesApi: true,
-  run: (context, flags, args) => putVolume(context, flags, { args, isCreate: true }),
+  run: (context, flags, args) =>
+    putVolume(context, flags, { args, isCreate: true, isAccepted: flags.bool('yes') }),
 });
 
 /** The `serai volume register` command. */

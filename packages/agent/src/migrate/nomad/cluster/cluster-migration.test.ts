@@ -51,6 +51,7 @@ class Clusters {
   /** The job version of allocation 1 on the new servers. */
   jobVersion = 0;
   isBatch = false;
+  overwritten: string[] = [];
   replaced: string[] = [];
   queued: readonly QueuedJob[] = [];
   newJobs: Awaited<ReturnType<MigrationTarget['jobs']>> = [];
@@ -124,7 +125,7 @@ class Clusters {
       import: async (_, { trial }) => {
         if (this.own === 'imported') throw new AppError('conflict', 'this region has them already');
         if (!trial) await this.#change({ own: 'imported' });
-        return { counts: {}, remarks: [] };
+        return { counts: {}, remarks: [], replaced: this.overwritten };
       },
       save: () => this.#change({ saved: [...this.saved, this.own] }),
       restore: () => this.#change({ own: 'empty' }),
@@ -179,7 +180,8 @@ function scene(t: TestContext): {
   }: Options = {}): Promise<boolean> => {
     const reach = nodes.map((node) => ({ node, problem: node.id === movedByHand ? 'a server' : undefined }));
     const options = { findings, reach, checkOnly, waitMs: 1_000, snapshotPath: join(directory, 'snap') };
-    return await new ClusterMigration({ ...options, settleMs: 0 }, await parts())[method]();
+    const confirmReplacing = async (lines: readonly string[]) => assert.equal(lines.length, 0, 'no consent');
+    return await new ClusterMigration({ ...options, confirmReplacing, settleMs: 0 }, await parts())[method]();
   };
   return {
     clusters,
@@ -496,4 +498,13 @@ test('-without-lost-clients finishes a rollback without a client that died befor
   await back(0, true);
   assert.equal(clusters.scheduler['PauseEvalBroker'], false);
   assert.match(clusters.output, /NOW {2}client a does not respond/);
+});
+
+test('without consent to overwrite objects, neither cluster is changed, and a check only names them', async (t) => {
+  const { clusters, run } = scene(t);
+  clusters.overwritten = ['it replaces default/db'];
+  assert.ok(await run({ checkOnly: true }));
+  assert.match(clusters.output, /note it replaces default\/db/);
+  await assert.rejects(run({ method: 'runOrRollBack' }), /no consent/);
+  assert.equal(clusters.changes, 0);
 });

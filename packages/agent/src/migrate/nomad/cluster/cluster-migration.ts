@@ -21,6 +21,8 @@ interface ClusterMigrationOptions {
   readonly findings: readonly PreflightFinding[];
   readonly reach: readonly ClientReachability[];
   readonly checkOnly: boolean;
+  /** Gets consent to overwrite objects of the new servers. Throws without it. */
+  readonly confirmReplacing: (lines: readonly string[]) => Promise<void>;
   /** Whether Consul's data is copied too. */
   readonly withConsul?: boolean;
   /** How long to wait for each client to reach the new servers, in milliseconds. */
@@ -85,7 +87,8 @@ export class ClusterMigration {
     this.#title('Checks', 'nothing is changed');
     const { journal, say } = this.#deps;
     const found = [...this.#options.findings];
-    if (journal.progress.imported === undefined) found.push(...(await this.#trial()));
+    const trial = journal.progress.imported === undefined ? await this.#trial() : undefined;
+    if (trial) found.push(...trial.findings);
     else if (journal.progress.imported === 'done' && !(await holdsImport(this.#deps)))
       found.push(
         stop(
@@ -97,6 +100,7 @@ export class ClusterMigration {
         found.push(stop(`${change} on the old cluster after it was copied: run -undo, and migrate again`));
     for (const { level, text } of found) say(`  ${signs[level]} ${text}`);
     const stops = found.filter(({ level }) => level === 'stop').length;
+    if (stops === 0 && !this.#options.checkOnly) await this.#options.confirmReplacing(trial?.replaced ?? []);
     if (stops === 0) return true;
     say(
       `\n${stops} ${stops === 1 ? 'problem' : 'problems'} must be fixed first. ${journal.hasBegun ? `The completed steps remain: "serai import nomad -undo" rolls them back.` : 'Nothing was changed.'}`,
@@ -105,13 +109,16 @@ export class ClusterMigration {
   }
 
   /** Has the new servers validate the export without applying it. */
-  async #trial(): Promise<PreflightFinding[]> {
+  async #trial(): Promise<{ findings: PreflightFinding[]; replaced: readonly string[] }> {
     try {
-      const { remarks } = await this.#deps.own.import(await this.#deps.old.bundle(), { trial: true });
+      const { remarks, replaced } = await this.#deps.own.import(await this.#deps.old.bundle(), {
+        trial: true,
+      });
       const fine: PreflightFinding = { level: 'ok', text: 'the new servers can import everything' };
-      return [fine, ...remarks.map((text): PreflightFinding => ({ level: 'note', text }))];
+      const notes = [...replaced, ...remarks].map((text): PreflightFinding => ({ level: 'note', text }));
+      return { findings: [fine, ...notes], replaced };
     } catch (error) {
-      return [{ level: 'stop', text: AppError.from(error).message }];
+      return { findings: [stop(AppError.from(error).message)], replaced: [] };
     }
   }
 

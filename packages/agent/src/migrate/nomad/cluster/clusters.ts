@@ -204,7 +204,7 @@ export async function openMigrationTarget(client: ApiClient): Promise<MigrationT
     },
     import: async (lines, { trial }) => {
       const report = await client.value(routes.operator.import, { query: { trial }, body: piecesOf(lines) });
-      return { counts: report.Counts ?? {}, remarks: report.Remarks ?? [] };
+      return { counts: report.Counts ?? {}, remarks: report.Remarks ?? [], replaced: report.Replaced ?? [] };
     },
     save: async (path) => void (await saveSnapshotFile(client, { path, stale: false, key: undefined })),
     restore: async (path) => {

@@ -64,6 +64,8 @@ export interface MigrationTarget {
   ): Promise<{
     readonly counts: Readonly<Record<string, number>>;
     readonly remarks: readonly string[];
+    /** Describes the objects of the new servers that it overwrites. */
+    readonly replaced: readonly string[];
   }>;
   save(path: string): Promise<void>;
   restore(path: string): Promise<void>;

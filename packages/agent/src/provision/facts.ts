@@ -2,7 +2,7 @@
 // The script that describes a host without changing it, and the meaning of its output. Pure.
 
 import { isIP } from 'node:net';
-import { bool, decode, int, type Static, str, struct } from '@serai/api';
+import { bool, decode, int, type Static, str, struct, any, list, opt } from '@serai/api';
 import { isContainerInterface } from '#base';
 
 /** Keeps the installed package and its predecessor on each machine. Only root can read it. */
@@ -58,6 +58,10 @@ fact status "$(cat "$data/running.json")"`;
 /** An agent that is set up on a host, whether or not it runs. */
 export interface AgentFacts {
   readonly dataDir: string;
+  /** The files and directories of its configuration. */
+  readonly configPaths: readonly string[];
+  /** The values of some flags of "serai up" that describe it, if it runs. */
+  readonly settings: Readonly<Record<string, string>>;
   /** Empty unless it has run as a server. */
   readonly serverId: string;
   /** The number of etcd members that its server saw last, or 0. It includes those that gossip has forgotten. */
@@ -145,6 +149,7 @@ function agentOf(fact: (name: string) => string): AgentFacts | undefined {
   const status = statusOf(fact('status'), pid);
   return {
     dataDir: fact('data'),
+    configPaths: status?.origin?.paths ?? (fact('config') === '' ? [] : [fact('config')]),
     serverId: fact('server'),
     voters: Number(fact('voters')) || 0,
     nodeId: fact('node'),
@@ -155,6 +160,12 @@ function agentOf(fact: (name: string) => string): AgentFacts | undefined {
     program: programOf(fact('program')),
     runningVersion: status?.version ?? '',
     runsIngress: status?.config.ingress.enabled === true,
+    settings: {
+      datacenter: status?.config.datacenter ?? '',
+      'node-pool': status?.config.client.nodePool ?? '',
+      'no-client': String(!status?.config.client.enabled),
+      'raw-exec': String(status?.config.plugin.raw_exec.config.enabled ?? false),
+    },
     httpPort: status?.config.ports.http ?? 0,
   };
 }
@@ -168,10 +179,14 @@ function programOf(executable: string): AgentFacts['program'] {
 
 const StatusFile = struct('AgentStatus', {
   version: str,
+  origin: opt(struct('Origin', { paths: list(str) })),
   process: struct('Process', { pid: int }),
   config: struct('Config', {
     ports: struct('Ports', { http: int }),
     ingress: struct('Ingress', { enabled: bool }),
+    datacenter: str,
+    client: struct('Client', { enabled: bool, nodePool: str }),
+    plugin: struct('Plugins', { raw_exec: struct('RawExec', { config: struct('Options', { enabled: any }) }) }),
   }),
 });
 

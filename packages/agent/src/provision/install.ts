@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Uploads the package to a machine, and installs it with apt.
 
+import { shellQuote } from '#base';
 import type { Session } from './dependencies.ts';
 import { changeTimeoutMs, runDetached } from './detached.ts';
 import { buildFile, packageCache } from './facts.ts';
@@ -58,6 +59,27 @@ dpkg-deb --fsys-tarfile $$.part >/dev/null
 sync $$.part
 mv $$.part ${staged}`,
     { input: wanted.content, timeoutMs: changeTimeoutMs },
+  );
+}
+
+/** Throws if the uploaded release rejects a configuration that the installed one accepts: the agent would not restart. */
+export async function checkConfiguration(installation: Installation): Promise<void> {
+  const { host, facts, package: wanted } = installation;
+  if (isInstalled(installation) || !facts.agent?.configPaths.length) return;
+  const { configPaths, dataDir, serverId } = facts.agent;
+  // The agent may get these settings from its flags.
+  const implied = { data_dir: dataDir, [serverId === '' ? 'client' : 'server']: { enabled: true } };
+  const validate = `config validate unpacked/implied.json ${configPaths.map(shellQuote).join(' ')}`;
+  await host.run(
+    `cd ${packageCache}
+trap 'rm -rf unpacked' EXIT
+dpkg-deb -x ${wanted.checksum}.staged.deb unpacked
+cat >unpacked/implied.json
+if serai ${validate} >/dev/null 2>&1 && ! unpacked/usr/lib/serai/serai ${validate}; then
+  echo 'Serai ${wanted.version} would not start with this configuration, so nothing was installed. Fix it, and run this command again' >&2
+  exit 1
+fi`,
+    { input: JSON.stringify(implied), timeoutMs: changeTimeoutMs },
   );
 }
 

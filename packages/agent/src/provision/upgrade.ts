@@ -14,7 +14,7 @@ import {
 } from './facts.ts';
 import { recordsOf, untilHealthy } from './health.ts';
 import { about, forEachMachine, inspect, refuseProblems } from './inspect.ts';
-import { install, isInstalled, previousPackage, upload } from './install.ts';
+import { checkConfiguration, install, isInstalled, previousPackage, upload } from './install.ts';
 import { type Installation, withPackages } from './packages.ts';
 
 /** Time in milliseconds for which an upgraded machine must stay healthy. The leader's report lags by a few seconds. */
@@ -165,7 +165,10 @@ export async function upgradeMachines(
   { pending }: UpgradePlan,
   beforeEach: () => Promise<void>,
 ): Promise<void> {
-  await forEachMachine(session, pending, (installation) => upload(session, installation));
+  await forEachMachine(session, pending, async (installation) => {
+    await upload(session, installation);
+    await checkConfiguration(installation);
+  });
 
   const remaining = new Set(pending);
   while (remaining.size > 0) {

@@ -149,9 +149,9 @@ function checkReplication({ server, acl, region }: AgentSettings, problems: Conf
   if (!server.enabled || server.authoritativeRegion === '' || server.authoritativeRegion === region) return;
   if (acl.enabled && acl.replicationToken) return;
   const missing = acl.enabled ? 'acl.replication_token is not set' : 'ACLs are disabled';
-  problems.warning(
+  problems.error(
     'server.authoritative_region',
-    `nothing is replicated from region "${server.authoritativeRegion}", because ${missing}: policies, namespaces and token deletions made there do not apply here. Enable ACLs and set acl.replication_token to a global management token of that region`,
+    `nothing is replicated from region "${server.authoritativeRegion}", because ${missing}: policies, namespaces and token deletions made there do not apply here. Enable ACLs and set acl.replication_token to a global management token of that region, or remove authoritative_region`,
   );
 }
 
@@ -181,9 +181,9 @@ function checkKeyring({ keyring }: AgentSettings, problems: ConfigProblems): voi
   for (const name of Object.keys(keyring)) {
     if (name === 'aead' || problems.setKeys('keyring.<name>.active').includes(`keyring.${name}.active`))
       continue;
-    problems.warning(
+    problems.error(
       `keyring.${name}.key_name`,
-      `keyring ${JSON.stringify(name)} is not used, so a local sealing key wraps the root keys: set active = true in the block`,
+      `keyring ${JSON.stringify(name)} is not used, so a local sealing key wraps the root keys: set active = true in the block, or active = false`,
     );
   }
 }

@@ -404,12 +404,20 @@ test('warnings do not fail the configuration', () => {
   assert.deepEqual(config?.client.template.functionDenylist, ['x']);
 });
 
-test('a keyring block that is not marked active causes a warning', () => {
-  const warned = (active: string): boolean =>
-    compile(`keyring "transit" {\n key_name = "k"\n ${active}\n}\n`)
-      .warnings.map(formatHeadline)
-      .some((text) => text.includes('keyring "transit" is not used'));
-  assert.deepEqual(['', 'active = true', 'active = false'].map(warned), [true, false, false]);
+test('a security setting without effect is rejected, unless the file says that it is meant to be off', () => {
+  const sink = (address: string) => `client {\nlog_sink "a" {\ntype = "otlp"\naddress = "${address}"\nauthorization = "x"\n}\n}`;
+  const cases = [
+    ['keyring "transit" {\nkey_name = "k"\n}', 'keyring "transit" {\nkey_name = "k"\nactive = false\n}', /is not used/],
+    ['tls {\nca_file = "ca.pem"\n}', 'tls {\nca_file = "ca.pem"\nhttp = false\n}', /TLS is off/],
+    ['tls {\nverify_https_client = true\n}', 'tls {\nverify_https_client = true\nhttp = false\n}', /no effect without TLS/],
+    ['consul {\nallow_unauthenticated = false\n}', 'consul {\nallow_unauthenticated = true\n}', /restrict nothing/],
+    ['catalog {\nacl {\nenable_key_list_policy = true\n}\n}', 'catalog {\nacl {\nenable_key_list_policy = false\n}\n}', /restrict nothing/],
+    [sink('http://logs.test'), sink('http://127.0.0.1'), /unencrypted/],
+  ] as const;
+  for (const [rejected, accepted, message] of cases) {
+    assert.match(errors(rejected), message);
+    assert.doesNotMatch(errors(accepted), message);
+  }
 });
 
 test('a client accepts bootstrap_expect in a shared configuration, as in Nomad', () => {
@@ -512,15 +520,15 @@ test('the examples are valid', () => {
   }
 });
 
-test('a server that cannot replicate from its authoritative region gets a warning', () => {
-  const warnings = (region: string, acl: string): string =>
+test('a server that cannot replicate from its authoritative region is rejected', () => {
+  const errors = (region: string, acl: string): string =>
     compile(`region = "${region}"\nserver {\n authoritative_region = "east"\n}\nacl {\n${acl}\n}\n`)
-      .warnings.map(formatHeadline)
+      .errors.map(formatHeadline)
       .join('\n');
   const noToken = /nothing is replicated from region "east", because acl.replication_token is not set/;
-  assert.match(warnings('west', 'enabled = true'), noToken);
-  assert.match(warnings('west', 'enabled = true\nreplication_token = ""'), noToken);
-  assert.match(warnings('west', 'replication_token = "t"'), /because ACLs are disabled/);
-  assert.doesNotMatch(warnings('west', 'enabled = true\nreplication_token = "t"'), /replicated/);
-  assert.doesNotMatch(warnings('east', 'enabled = true'), /replicated/);
+  assert.match(errors('west', 'enabled = true'), noToken);
+  assert.match(errors('west', 'enabled = true\nreplication_token = ""'), noToken);
+  assert.match(errors('west', 'replication_token = "t"'), /because ACLs are disabled/);
+  assert.doesNotMatch(errors('west', 'enabled = true\nreplication_token = "t"'), /replicated/);
+  assert.doesNotMatch(errors('east', 'enabled = true'), /replicated/);
 });

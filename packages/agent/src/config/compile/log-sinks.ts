@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Validates the client's `log_sink` blocks.
 
+import { isLoopbackHost } from '#base';
 import type { AgentSettings } from '../schema/agent.ts';
 import type { ConfigProblems } from './problems.ts';
 
@@ -27,7 +28,10 @@ export function checkLogSinks({ client }: AgentSettings, problems: ConfigProblem
       problems.error(`${key}.authorization`, 'authorization requires type = "otlp"');
     if (['tls:', 'https:'].includes(url.protocol)) continue;
     if (caFile !== '') problems.error(`${key}.ca_file`, 'ca_file requires a tls:// or https:// address');
-    if (!/^(localhost|127(\.\d+){3}|\[::1\])$/.test(url.hostname))
+    if (isLoopbackHost(url.hostname)) continue;
+    if (authorization && !isSyslog)
+      problems.error(`${key}.authorization`, 'authorization would cross the network unencrypted: use https://');
+    else
       problems.warning(
         `${key}.address`,
         `task logs are sent to ${url.host} unencrypted: use ${isSyslog ? 'tls' : 'https'}://`,

@@ -140,9 +140,14 @@ export const withoutEffect: Readonly<Record<string, string>> = Object.fromEntrie
   groups.flatMap(([advice, keys]) => keys.map((key) => [key, advice])),
 );
 
-/** Warns about each configuration key that is set but has no effect. */
-export function checkWithoutEffect(_settings: AgentSettings, problems: ConfigProblems): void {
+/** Warns about each configuration key that is set but has no effect, and rejects those that promise a restriction. */
+export function checkWithoutEffect({ consul, catalog }: AgentSettings, problems: ConfigProblems): void {
+  const restricts: Readonly<Record<string, boolean>> = {
+    'consul.allow_unauthenticated': !consul.allowUnauthenticated && !consul.requireLogin,
+    'catalog.acl.enable_key_list_policy': catalog.acl.enableKeyListPolicy,
+  };
   for (const [pattern, instead] of Object.entries(withoutEffect))
     for (const key of problems.setKeys(pattern))
-      problems.warning(key, `${key} has no effect in this version; ${instead}`);
+      if (restricts[key]) problems.error(key, `${key} would restrict nothing, so remove it; ${instead}`);
+      else problems.warning(key, `${key} has no effect in this version; ${instead}`);
 }

@@ -102,12 +102,11 @@ test('lists are appended or replaced, maps and named blocks merged', () => {
   assert.deepEqual({ ...config.plugin['raw_exec']?.config }, { enabled: true, a: 2 });
 });
 
-test('non-pointer booleans can only be turned on, and this is reported', () => {
+test('non-pointer booleans can only be turned on, and an attempt to turn one off is rejected', () => {
   const files = { 'a.hcl': 'leave_on_terminate = true\n', 'b.hcl': 'leave_on_terminate = false\n' };
   const result = check({ files, flags: { server: true, 'data-dir': '/d' } });
-  assert.equal(result.config?.leaveOnTerminate, true);
   assert.match(
-    result.warnings.map(formatHeadline).join(),
+    result.errors.map(formatHeadline).join(),
     /b\.hcl:1,1-27: Value not overridden; leave_on_terminate = false does not turn off what was turned on at a\.hcl:1,1-26/,
   );
 });

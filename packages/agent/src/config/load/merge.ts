@@ -61,7 +61,7 @@ function mergeEntries(
   if (!field.isUnset(after.value))
     return { value: field.merge(before.value, after.value), range: after.range };
   if (!field.isUnset(before.value) && after.value === false) {
-    how.diagnostics.warning(
+    how.diagnostics.error(
       'Value not overridden',
       `${how.key} = false does not turn off what was turned on at ${before.range}: files can only turn this on. Remove it there.`,
       after.range,

@@ -3,7 +3,7 @@
 
 import { isIPv4 } from 'node:net';
 import { ApiError, networkNoteLabels } from '@serai/api';
-import { retry, shellQuote, UsageError } from '#base';
+import { poll, retry, shellQuote, UsageError } from '#base';
 import { chooseAddress, privateNetworkWarnings, probe, targetsOf } from './addresses.ts';
 import type { Cluster, Machine, Members, Session } from './dependencies.ts';
 import { runDetached } from './detached.ts';
@@ -16,6 +16,8 @@ import type { RemoteHost } from './ssh.ts';
 
 /** Time in milliseconds for a cluster to respond while one of its servers restarts. */
 const clusterTimeoutMs = 90_000;
+/** Time in milliseconds for a new node to detect its container engine. After it, the command exits with 2. */
+const driverTimeoutMs = 45_000;
 
 /** What the new machines are to be, and which cluster they join. */
 export interface AddRequest {
@@ -43,12 +45,18 @@ interface Step extends Machine {
   readonly address: string | undefined;
 }
 
+/** A machine that is a member of the cluster. */
+export interface AddedMachine extends Machine {
+  /** How it differs from the request. */
+  readonly shortfalls: readonly string[];
+}
+
 /** Returns the machines as members of the cluster, or undefined if the plan was not approved. */
 export async function addMachines(
   session: Session,
   machines: readonly [Machine, ...Machine[]],
   request: AddRequest,
-): Promise<Machine[] | undefined> {
+): Promise<AddedMachine[] | undefined> {
   const seed = seedOf(machines);
   const cas = request.connected ? certificatesIn(request.connected.caPem) : (seed?.facts.agent?.cas ?? []);
   refuseProblems(machines, (machine) => problemsOf(machine, machines, request, cas));
@@ -86,7 +94,7 @@ export async function addMachines(
     await install(session, installation);
   });
 
-  const added: Machine[] = [];
+  const added: AddedMachine[] = [];
   for (const step of steps) {
     added.push(...(await forEachMachine(session, [step], () => carryOut(session, cluster, step, request))));
     await request.onReady(added);
@@ -105,7 +113,7 @@ const seedOf = (machines: readonly Machine[]): Machine | undefined =>
 export function problemsOf(
   machine: Machine,
   all: readonly Machine[],
-  request: Pick<AddRequest, 'isServer' | 'hasIngress' | 'connected'>,
+  request: Pick<AddRequest, 'isServer' | 'hasIngress' | 'flags' | 'connected'>,
   cas: readonly string[],
 ): string[] {
   const { agent, hostname, listeningPorts } = machine.facts;
@@ -137,7 +145,7 @@ export function problemsOf(
 
 function unmetFlags(
   agent: AgentFacts | undefined,
-  { isServer, hasIngress }: Pick<AddRequest, 'isServer' | 'hasIngress'>,
+  { isServer, hasIngress, flags }: Pick<AddRequest, 'isServer' | 'hasIngress' | 'flags'>,
 ): string[] {
   if (!agent?.runningVersion) return [];
   return [
@@ -147,6 +155,11 @@ function unmetFlags(
     hasIngress &&
       !agent.runsIngress &&
       `it is a member without the ingress: add "ingress { enabled = true }" to ${agent.dataDir}/serai.hcl, and run "systemctl restart serai" there`,
+    ...Object.entries(agent.settings).map(
+      ([name, value]) =>
+        flags.some((flag) => flag.startsWith(`-${name}=`) && flag !== `-${name}=${value}`) &&
+        `it is a member with -${name}=${value}: change ${agent.dataDir}/serai.hcl, and run "systemctl restart serai" there`,
+    ),
   ].filter((problem) => problem !== false);
 }
 
@@ -228,7 +241,7 @@ async function carryOut(
   cluster: Cluster,
   step: Step,
   request: AddRequest,
-): Promise<Machine> {
+): Promise<AddedMachine> {
   const { host, facts, action, address } = step;
   // An agent with a single address finds it by itself, and then follows its changes.
   const isEvident = facts.addresses.filter((each) => isIPv4(each)).join() === address;
@@ -264,16 +277,19 @@ async function carryOut(
       needsNode && !recordsOf(members, agent).node ? 'its node has not registered' : undefined,
   });
   session.report(`ready, with Serai ${member.facts.agent?.runningVersion}`, host);
-  if (needsNode) await warnWithoutContainers(session, cluster, member);
-  return member;
+  const shortfalls = needsNode
+    ? await containerProblems(session, cluster, member)
+    : unmetFlags(facts.agent, request);
+  return { ...member, shortfalls };
 }
 
-async function warnWithoutContainers(
-  session: Session,
-  cluster: Cluster,
-  { host, facts }: Machine,
-): Promise<void> {
-  const drivers = recordsOf(await patiently(session, () => cluster.members()), facts.agent).node?.Drivers;
-  if (drivers?.['docker']?.Healthy || drivers?.['podman']?.Healthy) return;
-  session.report(`WARNING: it cannot run containers yet: ${drivers?.['docker']?.HealthDescription}`, host);
+/** Returns why a new node can't run containers. It can be ready before its driver is. */
+async function containerProblems(session: Session, cluster: Cluster, { facts }: Machine): Promise<string[]> {
+  let description = '';
+  const isHealthy = await poll(session, { everyMs: 2_000, forMs: driverTimeoutMs }, async () => {
+    const drivers = recordsOf(await patiently(session, () => cluster.members()), facts.agent).node?.Drivers;
+    description = drivers?.['docker']?.HealthDescription ?? '';
+    return Boolean(drivers?.['docker']?.Healthy || drivers?.['podman']?.Healthy);
+  });
+  return isHealthy ? [] : [`it cannot run containers: ${description}`];
 }

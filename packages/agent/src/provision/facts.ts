@@ -2,7 +2,7 @@
 // The script that describes a host without changing it, and the meaning of its output. Pure.
 
 import { isIP } from 'node:net';
-import { bool, decode, int, type Static, str, struct, any, list, opt } from '@serai/api';
+import { any, bool, decode, int, list, opt, type Static, str, struct } from '@serai/api';
 import { isContainerInterface } from '#base';
 
 /** Keeps the installed package and its predecessor on each machine. Only root can read it. */
@@ -186,7 +186,9 @@ const StatusFile = struct('AgentStatus', {
     ingress: struct('Ingress', { enabled: bool }),
     datacenter: str,
     client: struct('Client', { enabled: bool, nodePool: str }),
-    plugin: struct('Plugins', { raw_exec: struct('RawExec', { config: struct('Options', { enabled: any }) }) }),
+    plugin: struct('Plugins', {
+      raw_exec: struct('RawExec', { config: struct('Options', { enabled: any }) }),
+    }),
   }),
 });
 

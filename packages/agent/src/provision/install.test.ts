@@ -22,7 +22,10 @@ test('an upgrade stops at a configuration that only the new release rejects', {
   const rejecting = (pattern: string): string => `#!/bin/sh\n! grep -E '${pattern}' "$4" >&2\n`;
   write('bin/serai', rejecting('never'));
   write('tree/usr/lib/serai/serai', rejecting('never|outdated'));
-  write('tree/DEBIAN/control', 'Package: serai\nVersion: 1\nArchitecture: all\nMaintainer: a\nDescription: a\n');
+  write(
+    'tree/DEBIAN/control',
+    'Package: serai\nVersion: 1\nArchitecture: all\nMaintainer: a\nDescription: a\n',
+  );
   execFileSync('dpkg-deb', ['--nocheck', '-b', 'tree', 'new.staged.deb'], { cwd: cache });
 
   const run: RemoteHost['run'] = async (script, { input = '' } = {}) => {

@@ -86,14 +86,39 @@ test("another cluster's machine is refused, and so are flags that a member contr
   const ca = '-----BEGIN CERTIFICATE----- b3Vy cw== -----END CERTIFICATE-----';
   const client = machine('c', { ...running, node: 'n', ca });
   const problems = (cas: string[], wanted = false, connected: object | null = {}) =>
-    problemsOf(client, [client], { isServer: wanted, hasIngress: wanted, connected } as never, cas).join(
-      '\n',
-    );
+    problemsOf(
+      client,
+      [client],
+      { isServer: wanted, hasIngress: wanted, flags: [], connected } as never,
+      cas,
+    ).join('\n');
 
   assert.equal(problems(['b3Vycw==']), '');
   assert.match(problems(['b3RoZXI=']), /another cluster/);
   assert.match(problems(['b3Vycw=='], true), /it is a client.*\n.*without the ingress/);
   assert.equal(problems(['b3Vycw=='], true, null), '', 'a repeated run still has to connect the CLI');
+});
+
+test('a member is refused if its settings differ from the flags', () => {
+  const config = {
+    datacenter: 'dc1',
+    client: { enabled: true, nodePool: 'default' },
+    plugin: { raw_exec: { config: { enabled: true } } },
+  };
+  const status = JSON.stringify({ version: '0.6.0', process: { pid: 7 }, config });
+  const member = machine('m', {
+    pid: '7',
+    status,
+    ca: '-----BEGIN CERTIFICATE----- YQ== -----END CERTIFICATE-----',
+  });
+  const problems = (...flags: string[]) =>
+    problemsOf(member, [member], { flags, connected: {} } as never, ['YQ==']);
+  assert.deepEqual(
+    problems('-datacenter=dc1', '-node-pool=default', '-raw-exec=true', '-no-client=false'),
+    [],
+  );
+  for (const flag of ['-datacenter=dc2', '-node-pool=gpu', '-raw-exec=false', '-no-client=true'])
+    assert.match(problems(flag).join(), /it is a member with/, flag);
 });
 
 test('a stopped agent with its own configuration is not taken for a bare machine', () => {

@@ -171,6 +171,8 @@ export class WriteLoop {
 
   /** Runs work while no batch is being committed, for a restore. Writes wait meanwhile. */
   async pauseWhile<T>(work: () => Promise<T>): Promise<T> {
+    if (this.#phase === 'paused')
+      throw new AppError('unavailable', 'another restore or import is running, so nothing was changed');
     if (this.#phase !== 'running') throw notWriting();
     this.#phase = 'paused';
     try {

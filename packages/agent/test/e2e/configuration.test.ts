@@ -143,7 +143,9 @@ async function reportsPending(cluster: Cluster): Promise<void> {
     /WARN.*needs a restart: key=acl\.replication_token\n.*needs a restart: key=ports\.http\n/,
   );
   cluster.edit(/(raw_exec" \{\s+config \{\s+enabled = )true/, '$1false');
-  const summary = await cluster.ok('up -verbose');
+  const pending = await cluster.serai('up -verbose');
+  assert.equal(pending.code, 2);
+  const summary = pending.stdout + pending.stderr;
   assert.match(summary, /^HTTP API .*:5646,/m);
   assert.match(summary, /^raw_exec += on/m);
   assert.match(summary, /^Catalog DNS .*:18610$/m);

@@ -116,7 +116,7 @@ test('logs, profiles and a debug bundle are collected from a server and a client
   const env = { NOMAD_TOKEN: canary('cli-token'), DATABASE_PASSWORD: canary('cli-env') };
   const line = 'operator debug -duration=6s -interval=1s -log-level=TRACE -event-topic=all -event-index=1';
   const bundled = await server.serai(line, { env });
-  assert.equal(bundled.code, 0, bundled.stdout + bundled.stderr);
+  assert.equal(bundled.code, 2, bundled.stdout + bundled.stderr);
   assert.match(bundled.stderr, /profiles or host data are missing/);
   const [, archive = ''] = /Created debug archive: (\S+)/.exec(bundled.stdout) ?? [];
   execFileSync('tar', ['-xzf', archive], { cwd: stage.directory });

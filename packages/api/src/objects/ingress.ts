@@ -206,6 +206,9 @@ export const IngressCertificateStatus = struct('IngressCertificateStatus', {
 });
 export interface IngressCertificateStatus extends Static<typeof IngressCertificateStatus> {}
 
+/** The `Problem` of a certificate whose order has met no obstacle yet. */
+export const certificateBeingIssued = 'it is being issued';
+
 /** A node on which the ingress is enabled. */
 export const IngressNodeStatus = struct('IngressNodeStatus', {
   ID: str,

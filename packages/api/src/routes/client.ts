@@ -4,6 +4,7 @@
 import { AllocFileInfo, AllocResourceUsage, HostStats } from '../objects/stats.ts';
 import {
   Allocations_Exec,
+  AllocRestartResponse,
   ClientAllocations_GarbageCollect,
   ClientAllocations_GarbageCollectAll,
   ClientAllocations_Restart,
@@ -133,7 +134,7 @@ export const clientRoutes = routeGroup('client', {
     methods: anyWrite,
     path: '/v1/client/allocation/:id/restart',
     request: optionalBody(AllocRestartBody),
-    response: json(GenericResponse),
+    response: json(AllocRestartResponse),
     cors: true,
   }),
   allocExec: route({

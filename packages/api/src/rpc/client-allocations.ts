@@ -16,13 +16,16 @@ import {
 import { anyOf } from '../permissions/requirement.ts';
 import { any, bool, list, map, opt, ptr, str, struct } from '../schema.ts';
 import { AllocSpecificRequest } from './alloc.ts';
-import { GenericResponse, method, queryMeta, queryOptions, streamMethod } from './method.ts';
+import { GenericResponse, method, queryMeta, queryOptions, streamMethod, writeMeta } from './method.ts';
 import { NodeSpecificRequest } from './node.ts';
 import { ExecInput, StreamErrWrapper } from './stream-frames.ts';
 
+/** The reply to a restart. `Pending` names the tasks whose new process had not started when the wait ended. */
+export const AllocRestartResponse = struct('AllocRestartResponse', { ...writeMeta, Pending: opt(list(str)) });
+
 const restart = {
   request: struct('AllocRestartRequest', { AllocID: str, TaskName: str, AllTasks: bool, ...queryOptions }),
-  reply: GenericResponse,
+  reply: AllocRestartResponse,
 };
 const signal = {
   request: struct('AllocSignalRequest', { AllocID: str, Task: str, Signal: str, ...queryOptions }),

@@ -122,7 +122,7 @@ async function tryAddress(
       host,
       (await whyUnready()) ?? 'the agent does not report its settings. If it is another version, restart it',
     );
-  if (!(await reportPendingChanges(context, layout, status)))
+  if ((await reportPendingChanges(context, layout, status)) === 1)
     throw unchanged(host, 'fix the configuration first');
 
   const { Obstacles, Untested } = await lastVerdict(context, agent, { host, forMs: trialMs });

@@ -19,24 +19,24 @@ import {
   loadConfig,
   systemNetwork,
 } from '#config';
-import type { CommandContext } from '../command.ts';
+import { type CommandContext, incompleteExitCode } from '../command.ts';
 import { agentBuildContext } from './run-agent.ts';
 
-/** Warns about configuration changes that are not in effect. Returns false if the agent would not start with its files. */
+/** Warns about configuration changes that are not in effect. Returns an exit code: 1 if the agent would not start with its files. */
 export async function reportPendingChanges(
   { ui, env }: CommandContext,
   layout: DataDirLayout,
   { config: running, process, origin }: AgentStatus,
-): Promise<boolean> {
+): Promise<number> {
   const isOwnFile = runsOwnFile(running, layout);
-  if (!origin && !isOwnFile) return true;
+  if (!origin && !isOwnFile) return 0;
   const { paths = [layout.configFile], flags = {}, flagKeys = [] } = origin ?? {};
   const hasDropIns = isOwnFile && existsSync(`${layout.configFile}.d`);
   const where = hasDropIns ? `${layout.configFile} or serai.hcl.d` : paths.join(', ');
-  const fail = (what: string, error: unknown): false => {
+  const fail = (what: string, error: unknown): number => {
     const { message } = AppError.from(error);
     ui.error(`==> ${where} ${what}; the agent keeps its running configuration:\n${message}`);
-    return false;
+    return 1;
   };
   let loaded: CompiledConfig;
   try {
@@ -47,7 +47,7 @@ export async function reportPendingChanges(
     return fail('has errors', error);
   }
   const file = withSecretDigests(loaded);
-  if (changedKeys(running, file).length === 0) return true;
+  if (changedKeys(running, file).length === 0) return 0;
   const { agentOptions, checkRecordedProtections, pendingChanges } = await import('#agent');
   try {
     checkRecordedProtections(agentOptions({ ...loaded, dataDir: layout.dataDir }, agentBuildContext));
@@ -56,14 +56,16 @@ export async function reportPendingChanges(
   }
   const { reload, restart } = pendingChanges(running, file);
   const written = customizedKeys(file);
-  const report = (all: readonly string[], how: string): void => {
+  const report = (all: readonly string[], how: string): number => {
     const keys = all
       .filter((key) => !flagKeys.includes(key))
       .filter((key) => !environmentKeys.includes(key) || written.includes(key));
     if (keys.length > 0) ui.warn(`==> Changed in ${where} but not in effect: ${keys.join(', ')}. ${how}`);
+    return keys.length > 0 ? incompleteExitCode : 0;
   };
   const byHand = isOwnFile ? '"serai down" and "serai up"' : 'run its "serai agent" command again';
-  report(reload, `Reload the agent: kill -HUP ${process.pid}`);
-  report(restart, `Restart the agent: ${byHand}, or "systemctl restart serai"`);
-  return true;
+  return Math.max(
+    report(reload, `Reload the agent: kill -HUP ${process.pid}`),
+    report(restart, `Restart the agent: ${byHand}, or "systemctl restart serai"`),
+  );
 }

@@ -65,6 +65,12 @@ export const startFlags = {
   },
 } satisfies FlagSpecs;
 
+/** Throws if the flags choose two ways to run the agent. */
+export function checkStartFlags(flags: Flags<keyof typeof startFlags>): void {
+  if (flags.bool('systemd') && flags.bool('foreground'))
+    throw new UsageError('-systemd starts nothing, so it excludes -foreground');
+}
+
 /** The `-ui-port` flag of `serai up` and `serai join -server`. */
 export const uiPortFlag = {
   'ui-port': {

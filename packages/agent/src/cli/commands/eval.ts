@@ -152,7 +152,7 @@ Deletes evaluations by ID or by filter. Pause the eval broker first with "operat
     for (const input of args) evals.push(await findEval(api, input));
     const count = Filter === '' ? evals.length : await matching(api, Filter);
     if (count === 0) throw new Error('no evaluation matches the filter');
-    if (!flags.bool('yes') && !(await confirmed(context, count))) return 0;
+    if (!flags.bool('yes') && !(await confirmed(context, count))) return 1;
     const EvalIDs = Filter === '' ? evals.map(({ ID }) => ID) : null;
     const { Count } = await attempting(
       'Error deleting evaluations',

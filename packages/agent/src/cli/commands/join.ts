@@ -33,6 +33,7 @@ import { clusterHasIngress, missingIngressWarning } from '../agent/ingress-notic
 import { saveAgentContext } from '../agent/save-context.ts';
 import {
   canEnableCatalog,
+  checkStartFlags,
   dataDirFlag,
   newConfigFlag,
   optionalUiAddressOf,
@@ -43,8 +44,9 @@ import {
 } from '../agent/setup-flags.ts';
 import { agentSummaryRows } from '../agent/summary.ts';
 import { refuseUnmetFlags } from '../agent/unmet-flags.ts';
+import { describeUnreadyAgent, serverRole } from '../agent/unready-agent.ts';
 import { apiFlags } from '../api-flags.ts';
-import { type CommandContext, defineCommand } from '../command.ts';
+import { type CommandContext, defineCommand, incompleteExitCode } from '../command.ts';
 import { agentTransport } from '../connection/agent-transport.ts';
 import { type Api, connect } from '../connection/api.ts';
 import { readContextIfValid } from '../context/saved-context.ts';
@@ -95,6 +97,7 @@ A client that was offline during a CA rotation can rejoin with a new token and k
     ...newConfigFlag,
   },
   run: async (context, flags, args) => {
+    checkStartFlags(flags);
     useStandardUmask();
     const [input, ...rest] = args;
     if (input === undefined || rest.length > 0)
@@ -224,6 +227,12 @@ async function start(
       throw error;
     },
   );
+  if (running.waitsFor !== undefined) {
+    const role = agent.config.server.enabled ? serverRole(layout) : 'client';
+    const { text, failed } = describeUnreadyAgent(running, layout, role);
+    ui.error(text);
+    return failed ? 1 : incompleteExitCode;
+  }
   await forgetToken();
   const saved = await saveAgentContext(context, layout, agent);
   ui.output('==> This machine has joined; its agent is running in the background\n');

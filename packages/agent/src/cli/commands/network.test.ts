@@ -107,5 +107,5 @@ test('a key rotation names the nodes that it cuts off', async (t) => {
   await cluster.call(Network_Join, { NodeID, AuthToken, PublicKey: `${'A'.repeat(43)}=` });
   assert.equal(await warningsOf('network configure -rotate-keys'), '');
   await cluster.call(Node_UpdateStatus, { NodeID, AuthToken, Status: 'down' });
-  assert.match(await warningsOf('network configure -rotate-keys'), /attic.*cut off/);
+  assert.match(await warningsOf('network configure -rotate-keys', 2), /attic.*cut off/);
 });

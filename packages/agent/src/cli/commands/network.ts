@@ -3,7 +3,7 @@
 import { type ApiClient, ApiError, type NetworkStatus, routes } from '@serai/api';
 import { UsageError } from '#base';
 import { isAgentSilent } from '#model';
-import { defineCommand } from '../command.ts';
+import { defineCommand, incompleteExitCode } from '../command.ts';
 import { exactArgs } from '../common-flags.ts';
 import { connect } from '../connection/api.ts';
 import { CommandFailure } from '../failure.ts';
@@ -110,7 +110,8 @@ async function silentMembers(client: ApiClient): Promise<string[]> {
 export const configure = defineCommand({
   usage: 'network configure [options]',
   help: `
-Sets the cluster network's address range, or makes all its nodes replace their WireGuard keys. Needs operator:write.`,
+Sets the cluster network's address range, or makes all its nodes replace their WireGuard keys. Needs operator:write.
+It exits with 2 if a node is down, and so keeps its key, or if the token may not list the nodes.`,
   flags: {
     range: {
       kind: 'text',
@@ -131,10 +132,10 @@ Sets the cluster network's address range, or makes all its nodes replace their W
     context.ui.output('The nodes are replacing their keys.');
     // The rotation has begun, even if the token may not read nodes.
     const silent = await silentMembers(client).catch(() => ['any node whose agent is down']);
-    if (silent.length > 0)
-      context.ui.warn(
-        `The tasks on ${silent.join(', ')} are cut off from other nodes until the agent there runs again and learns the new keys. Start it, or remove a lost machine with "serai node revoke".`,
-      );
-    return 0;
+    if (silent.length === 0) return 0;
+    context.ui.warn(
+      `The tasks on ${silent.join(', ')} are cut off from other nodes until the agent there runs again and learns the new keys. Start it, or remove a lost machine with "serai node revoke".`,
+    );
+    return incompleteExitCode;
   },
 });

@@ -109,7 +109,7 @@ arguments. It exits with 2 if the cluster runs, but a volume is left without its
         parseFlags(up.flags, [`-data-dir=${layout.dataDir}`, ...derived]).flags,
         [],
       );
-      if (started !== 0) return started;
+      if (started === 1) return started;
     }
     const api = connect(context, flags.withDefaults(apiFlags));
     const body = {

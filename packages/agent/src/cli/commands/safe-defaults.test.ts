@@ -319,3 +319,18 @@ test('a garbage collection asks only a person', async (t) => {
   assert.match(await run('system gc', { answer: 'n' }), /^1 .*deletes the stopped.*Canceled/s);
   assert.equal(await run('system gc'), '0 ');
 });
+
+test('a flag that would have no effect is rejected', async (t) => {
+  const run = await setUp(t);
+  for (const [line, message] of [
+    ['consul services register -tag=a web.json', '-tag needs -name'],
+    ['node drain -enable -keep-ineligible n', 'requires -disable'],
+    ['node drain -monitor -force n', 'requires -enable'],
+    ['context invite -namespace=shop -management ada', 'limits nothing'],
+    ['import nomad -consul-token=a', 'needs -consul'],
+    ['up -systemd -foreground', 'excludes -foreground'],
+    ['join -systemd -foreground token', 'excludes -foreground'],
+    ['ingress reserve -namespace=default tcp:443', 'ingress.https_port.*pass -yes'],
+  ] as const)
+    assert.match(await run(line), new RegExp(`^1 .*${message}`, 's'));
+});

@@ -33,6 +33,7 @@ import { saveAgentContext } from '../agent/save-context.ts';
 import {
   advertisedAddress,
   canEnableCatalog,
+  checkStartFlags,
   dataDirFlag,
   newConfigFlag,
   settingsFromFlags,
@@ -94,6 +95,7 @@ given.`,
   run: async (context, flags, args): Promise<number> => {
     if (args.length > 0) throw new UsageError('this command takes no arguments');
     if (flags.bool('force') && !flags.has('advertise')) throw new UsageError('-force requires -advertise');
+    checkStartFlags(flags);
     useStandardUmask();
     const isRoot = process.getuid?.() === 0;
     const saved = readContextIfValid(context.env)?.dataDir;
@@ -227,7 +229,7 @@ async function start(
     repeatWorkloadWarnings(context, await running.output());
   }
   const exitCode = async (): Promise<number> =>
-    !status || (await reportPendingChanges(context, layout, status)) ? 0 : 1;
+    status ? await reportPendingChanges(context, layout, status) : 0;
   if (running.waitsFor !== undefined) {
     const { text, failed } = describeUnreadyAgent(
       running,
@@ -236,7 +238,8 @@ async function start(
     );
     if (failed) ui.error(text);
     else ui.output(text);
-    return Math.max(await exitCode(), Number(failed));
+    const code = await exitCode();
+    return failed ? 1 : code;
   }
   await printSummary(context, flags, { agent, layout, running });
   if (running.ranBefore && !readAgentStatus(layout)) {

@@ -9,7 +9,7 @@ import { hasApiReason } from '@serai/api';
 import { AppError, type Clock, Secret } from '#base';
 import { issuedFiles } from '#bootstrap';
 import { keyPem, newKey, peerIdentity, readPrivateKey } from '#pki';
-import { connectionFailure } from '#rpc';
+import { connectionFailure, hasReason } from '#rpc';
 import { type CliCertificate, requestCliCertificate } from '../context/cli-certificate.ts';
 import { renewInvitedCertificate } from '../context/invitation.ts';
 import {
@@ -64,6 +64,14 @@ export async function renewContext(
     const fix = saved.joinAddress
       ? 'ask for a new invitation ("serai context invite")'
       : '"serai up" on the server\'s machine issues a new one';
+    if (
+      leftMs <= 0 &&
+      (hasReason(error, 'no-leader', 'not-ready') || AppError.from(error).code === 'timeout')
+    )
+      throw new AppError(
+        'unavailable',
+        `the certificate of ${where} has expired and could not be replaced: ${message}; try again`,
+      );
     if (leftMs <= 0) {
       throw new AppError(
         'denied',

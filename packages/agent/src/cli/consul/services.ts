@@ -58,6 +58,10 @@ export const register = consulCommand({
     const named = flags.text('name') !== '';
     if (named === args.length > 0)
       throw new UsageError('Service registration requires either -name or files, and not both');
+    const unused = (['id', 'address', 'port', 'tag', 'meta', 'tagged-address', 'kind'] as const).find(
+      (name) => flags.has(name),
+    );
+    if (!named && unused) throw new UsageError(`-${unused} needs -name: with files, set it there`);
     const described = {
       Name: flags.text('name'),
       ID: flags.text('id') || flags.text('name'),

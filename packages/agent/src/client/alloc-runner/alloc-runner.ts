@@ -303,13 +303,13 @@ export class AllocRunner {
   // ── user requests ───────────────────────────────────────────────────────────────────────────────────────────────
 
   /** Restarts one task, the running tasks (empty name), or with `all` every task in lifecycle order. */
-  async restart(taskName: string, all: boolean): Promise<void> {
+  async restart(taskName: string, all: boolean): Promise<string[]> {
     if (all) {
       if (this.isOver || this.#mustStop) throw new AppError('invalid', 'Allocation is not running');
       this.#restartAll('User requested all tasks to restart');
-      return;
+      return [];
     }
-    await this.#tasks.restart(taskName, this.#deps.clock);
+    return await this.#tasks.restart(taskName, this.#deps.clock);
   }
 
   /** Signals one task, or all running tasks if the name is empty. */

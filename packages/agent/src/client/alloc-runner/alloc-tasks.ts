@@ -80,15 +80,17 @@ export class AllocTasks {
     for (const task of this.#meant(name)) await task.signal(signal);
   }
 
-  /** Restarts one task, or all running tasks, and waits for the new processes, so that the next request reaches them. */
-  async restart(name: string, clock: Clock): Promise<void> {
+  /** Restarts one task, or all running tasks, and waits for the new processes, so that the next request reaches them. Returns the late tasks. */
+  async restart(name: string, clock: Clock): Promise<string[]> {
     const reason = `User requested ${name === '' ? 'running tasks' : 'task'} to restart`;
     const tasks = this.#meant(name);
     for (const task of tasks) task.restart(reason);
     const late = new AbortController();
     const timer = clock.after(restartReplyTimeoutMs, () => late.abort());
-    for (const task of tasks) await task.untilRestarted(late.signal);
+    const pending: string[] = [];
+    for (const task of tasks) if (!(await task.untilRestarted(late.signal))) pending.push(task.name);
     timer.cancel();
+    return pending;
   }
 
   /** Adds an event to every task that is not dead. */

@@ -38,8 +38,8 @@ export function registerAllocations(router: Router, deps: AllocationsDependencie
       timed('allocations.restart', async () => {
         if (AllTasks && TaskName !== '')
           throw new AppError('invalid', 'cannot restart all tasks when one task is named');
-        await find(AllocID).restart(TaskName, AllTasks);
-        return make(Allocations_Restart.reply, {});
+        const Pending = await find(AllocID).restart(TaskName, AllTasks);
+        return make(Allocations_Restart.reply, Pending.length > 0 ? { Pending } : {});
       }),
     )
     .handle(Allocations_Signal, ({ AllocID, Task, Signal }) =>

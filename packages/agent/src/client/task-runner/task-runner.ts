@@ -195,11 +195,12 @@ export class TaskRunner {
     this.#stop.begin();
   }
 
-  /** Resolves when a requested restart has started a process or failed to, or when `signal` aborts. */
-  async untilRestarted(signal: AbortSignal): Promise<void> {
+  /** Resolves when a requested restart has started a process or failed to, or with false when `signal` aborts. */
+  async untilRestarted(signal: AbortSignal): Promise<boolean> {
     const end = AbortSignal.any([signal, this.#requests.detachSignal]);
-    while (this.#requests.restart && this.#machine.kind !== 'dead' && !end.aborted)
-      await this.#changes.next(end).catch(() => {});
+    const isPending = (): boolean => Boolean(this.#requests.restart) && this.#machine.kind !== 'dead';
+    while (isPending() && !end.aborted) await this.#changes.next(end).catch(() => {});
+    return !isPending();
   }
 
   /** Restarts the process when it is the allocation's turn in a rolling restart. */

@@ -405,13 +405,30 @@ test('warnings do not fail the configuration', () => {
 });
 
 test('a security setting without effect is rejected, unless the file says that it is meant to be off', () => {
-  const sink = (address: string) => `client {\nlog_sink "a" {\ntype = "otlp"\naddress = "${address}"\nauthorization = "x"\n}\n}`;
+  const sink = (address: string) =>
+    `client {\nlog_sink "a" {\ntype = "otlp"\naddress = "${address}"\nauthorization = "x"\n}\n}`;
   const cases = [
-    ['keyring "transit" {\nkey_name = "k"\n}', 'keyring "transit" {\nkey_name = "k"\nactive = false\n}', /is not used/],
+    [
+      'keyring "transit" {\nkey_name = "k"\n}',
+      'keyring "transit" {\nkey_name = "k"\nactive = false\n}',
+      /is not used/,
+    ],
     ['tls {\nca_file = "ca.pem"\n}', 'tls {\nca_file = "ca.pem"\nhttp = false\n}', /TLS is off/],
-    ['tls {\nverify_https_client = true\n}', 'tls {\nverify_https_client = true\nhttp = false\n}', /no effect without TLS/],
-    ['consul {\nallow_unauthenticated = false\n}', 'consul {\nallow_unauthenticated = true\n}', /restrict nothing/],
-    ['catalog {\nacl {\nenable_key_list_policy = true\n}\n}', 'catalog {\nacl {\nenable_key_list_policy = false\n}\n}', /restrict nothing/],
+    [
+      'tls {\nverify_https_client = true\n}',
+      'tls {\nverify_https_client = true\nhttp = false\n}',
+      /no effect without TLS/,
+    ],
+    [
+      'consul {\nallow_unauthenticated = false\n}',
+      'consul {\nallow_unauthenticated = true\n}',
+      /restrict nothing/,
+    ],
+    [
+      'catalog {\nacl {\nenable_key_list_policy = true\n}\n}',
+      'catalog {\nacl {\nenable_key_list_policy = false\n}\n}',
+      /restrict nothing/,
+    ],
     [sink('http://logs.test'), sink('http://127.0.0.1'), /unencrypted/],
   ] as const;
   for (const [rejected, accepted, message] of cases) {

@@ -30,7 +30,10 @@ export function checkLogSinks({ client }: AgentSettings, problems: ConfigProblem
     if (caFile !== '') problems.error(`${key}.ca_file`, 'ca_file requires a tls:// or https:// address');
     if (isLoopbackHost(url.hostname)) continue;
     if (authorization && !isSyslog)
-      problems.error(`${key}.authorization`, 'authorization would cross the network unencrypted: use https://');
+      problems.error(
+        `${key}.authorization`,
+        'authorization would cross the network unencrypted: use https://',
+      );
     else
       problems.warning(
         `${key}.address`,

@@ -93,7 +93,13 @@ function certificateEndpoints(context: IngressContext): readonly Endpoint[] {
             'invalid',
             `${Name} has a supplied certificate: replace it with "serai ingress certificate put"`,
           );
-        const change = { RenewAtMs: 0, RetryAtMs: 0, Failures: 0, IsRequested: host.directory !== '' };
+        const change = {
+          RenewAtMs: 0,
+          RetryAtMs: 0,
+          Failures: 0,
+          Problem: '',
+          IsRequested: host.directory !== '',
+        };
         updateIngressCertificate(tx, host.coveredBy || Name, change);
       });
       return { Index: index };

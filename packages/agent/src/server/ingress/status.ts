@@ -1,7 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // Builds the ingress status that a caller may see.
 
-import type { IngressCertificateStatus, IngressNodeStatus, IngressRoute, IngressStatus } from '@serai/api';
+import {
+  certificateBeingIssued,
+  type IngressCertificateStatus,
+  type IngressNodeStatus,
+  type IngressRoute,
+  type IngressStatus,
+} from '@serai/api';
 import {
   fallbackIngressHost,
   ingressRouteKey,
@@ -133,7 +139,7 @@ function hostStatus(
     host.obstacle ||
     (freeMs > Math.max(nowMs, dueMs) ? "waiting, so that orders stay within the CA's rate limits" : '') ||
     row?.Problem ||
-    'it is being issued';
+    certificateBeingIssued;
   return { ...status, NextAttempt: iso(Math.max(dueMs, freeMs, nowMs)), Problem: isWanted ? Problem : '' };
 }
 

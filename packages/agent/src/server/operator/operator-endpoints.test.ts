@@ -233,12 +233,15 @@ describe('snapshots', () => {
     assert.equal(cluster.job('web').Version, 0);
   });
 
-  test('a restore that this server may not write is a conflict, and leaves the state unchanged', async (t) => {
+  test('a restore during another is not reported as one to repeat, and leaves the state unchanged', async (t) => {
     const cluster = await TestCluster.start(t);
     const { archive } = await save(cluster);
     await cluster.run(web(1));
     await cluster.server.context.writes.pauseWhile(() =>
-      assert.rejects(restore(cluster, archive), { code: 'conflict', message: /nothing was changed/ }),
+      assert.rejects(
+        restore(cluster, archive),
+        (error: Error & { code: string }) => error.code !== 'conflict' && /another restore/.test(error.message),
+      ),
     );
     assert.equal(cluster.job('web').Version, 0);
   });

@@ -56,11 +56,9 @@ export async function restoreSnapshot(
   ).catch((error: unknown) => {
     if (!wasNotWritten(error)) throw error;
     // Status 409 tells the caller that it can send the snapshot again.
-    throw new AppError(
-      'conflict',
-      'the leader changed during the restore, or another restore is running: nothing was changed, try again',
-      { cause: error },
-    );
+    throw new AppError('conflict', 'the leader changed during the restore: nothing was changed, try again', {
+      cause: error,
+    });
   });
   await context.keyring.settled();
   const reply: Restored = make(SnapshotRestoreResponse, { Index: context.store.index, KnownLeader: true });

@@ -190,7 +190,7 @@ async function failOverDuringOrder(machines: TutorialMachines): Promise<void> {
   const before = await certificateSerial(machines);
   const leader = /^(m\d)\S* .* true /m.exec(await machines.shell('serai server members'))?.[1];
   assert.ok(leader);
-  await machines.shell(`serai ingress certificate renew ${host}`);
+  await machines.shell(`serai ingress certificate renew -detach ${host}`);
   await holds('the CA validates', () => existsSync(reached));
   await machines.shell('kill -9 $(head -n 1 /var/lib/serai/serai.pid); sleep 3; serai up', leader);
   await dns('clear-a');

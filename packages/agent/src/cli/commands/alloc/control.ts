@@ -3,7 +3,7 @@
 
 import { routes } from '@serai/api';
 import { UsageError } from '#base';
-import { defineCommand } from '../../command.ts';
+import { defineCommand, incompleteExitCode } from '../../command.ts';
 import { verboseFlag } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { findAlloc } from '../../connection/find.ts';
@@ -40,7 +40,7 @@ export const signal = defineCommand({
 /** The `serai alloc restart` command. */
 export const restart = defineCommand({
   usage: 'alloc restart [options] <allocation> [task]',
-  help: 'Restarts the running tasks of an allocation, or one task, in place. Without -all-tasks, it waits up to 20 seconds for the new processes to start.',
+  help: 'Restarts the running tasks of an allocation, or one task, in place. Without -all-tasks, it waits up to 20 seconds for the new processes to start, and otherwise exits with 2.',
   flags: {
     ...verboseFlag,
     ...taskFlag,
@@ -56,13 +56,15 @@ export const restart = defineCommand({
       throw new UsageError('specify either a task or -all-tasks, not both');
     const api = connect(context, flags);
     const alloc = await findAlloc(api, args[0] ?? '');
-    await attempting(
+    const { Pending } = await attempting(
       'Failed to restart allocation',
       api.client.value(routes.client.allocRestart, {
         params: { id: alloc.ID },
         body: { TaskName: task, AllTasks: flags.bool('all-tasks') },
       }),
     );
-    return 0;
+    if (!Pending?.length) return 0;
+    context.ui.error(`Still restarting: ${Pending.join(', ')}. See "serai alloc status ${alloc.ID}"`);
+    return incompleteExitCode;
   },
 });

@@ -7,6 +7,7 @@ import {
   type BackupSource,
   BackupTargetSpec,
   routes,
+  unlessStatus,
   zero,
 } from '@serai/api';
 import { newRecoveryKey, recoveryKeyId } from '#backup';
@@ -276,7 +277,11 @@ can then no longer be undone.`,
       context.ui.output(
         `==> Copy ${Item} of volume ${sourceName(source)} is deleted as soon as its node is ready`,
       );
-      return 0;
+      const { NodeName } = source.Copies?.find(({ ID }) => ID.startsWith(Item)) ?? {};
+      const nodes = await unlessStatus([403], api.client.value(routes.nodes.list, {}));
+      return nodes?.some(({ Name, Status }) => Name === NodeName && Status !== 'ready')
+        ? incompleteExitCode
+        : 0;
     }
 
     const chosen = dismissibleItems(source).filter(({ id }) => Item === 'all' || id.startsWith(Item));

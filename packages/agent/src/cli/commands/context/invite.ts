@@ -50,6 +50,8 @@ join-token delete" withdraws it. To end a context's access later, delete its ACL
   flagsAnywhere: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the name of the user or machine');
+    if (flags.has('namespace'))
+      throw new UsageError('-namespace limits nothing here: name the namespace in -viewer or -deployer');
     const Policies = [...flags.list('policy')];
     const Roles = flags.list('role');
     const Management = flags.bool('management');

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { routes } from '@serai/api';
-import { shellQuote } from '#base';
+import { certificateBeingIssued, type IngressCertificateStatus, routes } from '@serai/api';
+import { poll } from '#base';
 import { maxPemBytes } from '#pki';
-import { defineCommand } from '../../command.ts';
+import { defineCommand, incompleteExitCode } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { changeCommand } from '../../verbs.ts';
+
+/** Time in milliseconds for which a renewal is followed. After it, the command exits with 2. */
+const renewalTimeoutMs = 300_000;
 
 /** The `serai ingress certificate put` command. */
 export const put = defineCommand({
@@ -49,15 +52,34 @@ export const renew = defineCommand({
   help: `
 Replaces a host's certificate and key now, and skips the wait after a failed order and the namespace's limit on orders.
 The region's and the CA's rate limits still apply. Renewals are otherwise automatic. If you supplied the host's
-certificate, the new one is served once you delete yours.`,
-  flags: {},
+certificate, the new one is served once you delete yours.
+
+It waits up to five minutes for the certificate, and exits with 2 if the order fails or has to wait. The servers keep trying.`,
+  flags: { detach: { kind: 'bool', help: 'Return at once. "serai ingress status" shows the outcome.' } },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the host name');
     const name = args[0]?.toLowerCase() ?? '';
-    await connect(context, flags).client.value(routes.ingress.renew, { params: { name } });
-    const command = `serai ingress status -namespace='*' ${shellQuote(name)}`;
-    context.ui.output(`Requested a new certificate for ${name}. "${command}" shows the result.`);
-    return 0;
+    const { client } = connect(context, flags);
+    const read = async (): Promise<IngressCertificateStatus | undefined> => {
+      const { Certificates } = await client.value(routes.ingress.status, { options: { namespace: '*' } });
+      return Certificates?.find(({ Name }) => Name === name);
+    };
+    const before = await read();
+    await client.value(routes.ingress.renew, { params: { name } });
+    context.ui.output(`Requested a new certificate for ${name}`);
+    if (flags.bool('detach')) return 0;
+
+    let now = before;
+    const problem = (): string => now?.Problem ?? 'this token may not read its status';
+    const isRenewed = (): boolean =>
+      now?.Serial !== before?.Serial || (now?.Source === 'supplied' && now.Problem === '');
+    await poll(context, { everyMs: 1_000, forMs: renewalTimeoutMs }, async () => {
+      now = await read();
+      return isRenewed() || !['', certificateBeingIssued].includes(problem());
+    });
+    if (isRenewed()) return 0;
+    context.ui.error(`No new certificate is confirmed: ${problem() || certificateBeingIssued}`);
+    return incompleteExitCode;
   },
 });

@@ -7,7 +7,7 @@ import { type CommandContext, defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import type { Flags } from '../../flags.ts';
-import { guardFlags } from '../../guard.ts';
+import { confirmUnnamedLoss, guardFlags } from '../../guard.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatList } from '../../output/ui.ts';
 import { changeCommand } from '../../verbs.ts';
@@ -189,12 +189,11 @@ their values, and an empty value clears one. Setting -acme accepts that CA's ter
 });
 
 /** Returns a warning for the reservation of a TCP port that ingress nodes use for HTTP or HTTPS by default. */
-export function reservationWarning(name: string): string | undefined {
+function ownPortLines(name: string): string[] {
   const key = name === 'tcp:80' ? 'http_port' : name === 'tcp:443' ? 'https_port' : undefined;
-  return (
-    key &&
-    `Warning: ${name} is the default ingress.${key}, so only nodes that change that setting can serve it. Reserve another port.`
-  );
+  return key
+    ? [`${name} is the default ingress.${key}, so only nodes that change that setting can serve it.`]
+    : [];
 }
 
 /** The `serai ingress reserve` command. */
@@ -211,13 +210,12 @@ Wildcard hosts and TCP ports can be published only with a reservation. It needs 
     const name = args[0]?.toLowerCase() ?? '';
     const namespace = flags.has('namespace') ? flags.text('namespace') : '';
     if (namespace === '') throw new UsageError('this command needs -namespace');
+    await confirmUnnamedLoss(context, ownPortLines(name), flags.bool('yes'));
     await applyIngressChange(
       { ...context, api: connect(context, flags), flags },
       { Reservations: { [name]: namespace } },
     );
     context.ui.output(`Reserved ${name} for namespace "${namespace}"`);
-    const warning = reservationWarning(name);
-    if (warning) context.ui.warn(warning);
     return 0;
   },
 });

@@ -78,6 +78,10 @@ Set NOMAD_TOKEN to the secret ID that is printed. Without -method, it uses the d
     if (method.Type === 'JWT' && input === '') {
       throw new UsageError(`the auth method ${method.Name} needs a token: -login-token`);
     }
+    if (method.Type !== 'JWT' && input !== '')
+      throw new UsageError(
+        `the auth method ${method.Name} logs in through a browser, and takes no -login-token`,
+      );
     const token: ACLTokenResponse = await attempting(
       'Error performing login',
       method.Type === 'JWT'

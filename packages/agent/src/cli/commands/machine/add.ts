@@ -6,7 +6,7 @@ import { routes } from '@serai/api';
 import { AppError, joinHostPort, shellQuote, splitHostPort, UsageError } from '#base';
 import { addMachines, type Cluster, type Machine } from '#provision';
 import { setupFlags } from '../../agent/setup-flags.ts';
-import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
+import { type CommandContext, defineCommand, type FlagsOf, incompleteExitCode } from '../../command.ts';
 import { apiSettings } from '../../connection/settings.ts';
 import { readSavedHosts } from '../../context/saved-hosts.ts';
 import { attempting } from '../../failure.ts';
@@ -32,7 +32,7 @@ of a server among the hosts, or else the first host creates a cluster, which nee
 
 All hosts are inspected before any is changed. Each server gets an address that all named machines reach, a private one
 if possible. A machine that is a member already keeps its version and settings, so after an interruption, run the same
-command again.`,
+command again. It exits with 2 if a member differs from the flags, or a new machine can't run containers.`,
   flags: {
     server: {
       kind: 'bool',
@@ -88,6 +88,11 @@ command again.`,
 
       const server = added.find(({ facts }) => facts.agent?.serverId);
       if (!connected && server) await connectCli(context, server);
+      const shortfalls = added.flatMap(({ host, shortfalls }) =>
+        shortfalls.map((text) => `==> ${host.name}: ${text}`),
+      );
+      for (const line of shortfalls) ui.error(line);
+      if (shortfalls.length > 0) return incompleteExitCode;
       ui.output(
         '==> The machines are ready. "serai machine list" shows them, and "serai attention" any problems.',
       );

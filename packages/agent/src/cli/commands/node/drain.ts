@@ -93,7 +93,8 @@ function check(flags: FlagsOf<typeof command>, args: readonly string[]): void {
   const deadlines = (['deadline', 'force', 'no-deadline'] as const).filter((name) => flags.has(name));
   if (deadlines.length > 1)
     throw new UsageError(`-${deadlines[0]} and -${deadlines[1]} cannot be used together`);
-  if (disable && deadlines.length > 0) throw new UsageError(`-${deadlines[0]} requires -enable`);
+  if (flags.bool('keep-ineligible') && !disable) throw new UsageError('-keep-ineligible requires -disable');
+  if (!enable && deadlines.length > 0) throw new UsageError(`-${deadlines[0]} requires -enable`);
   if (flags.has('deadline') && flags.durationMs('deadline') <= 0)
     throw new UsageError('A positive drain duration must be given');
   if (args.length !== (flags.bool('self') ? 0 : 1))

@@ -138,7 +138,7 @@ async function finish(
       'Some profiles or host data are missing: they need agent:write, or enable_debug where ACLs are off.',
     );
   for (const { file, error } of bundle.errors) ui.error(`Could not capture ${file}: ${error}`);
-  return bundle.errors.length > 0 ? exitCaptureError : 0;
+  return bundle.errors.length + bundle.refused.length > 0 ? exitCaptureError : 0;
 }
 
 function announce(

@@ -2,7 +2,7 @@
 
 import { type RebalanceGroup, routes } from '@serai/api';
 import { counted, UsageError } from '#base';
-import { type CommandContext, defineCommand } from '../../command.ts';
+import { type CommandContext, defineCommand, incompleteExitCode } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { confirmNamedLoss } from '../../guard.ts';
@@ -23,7 +23,8 @@ Spreads the allocations of each service group evenly over the nodes, for example
 the plan, asks on a terminal, and then moves them in batches as each group's migrate block allows. Groups that use a
 host volume or other data on their node stay where they are.
 
-It waits until the replacements are healthy, and exits with 1 if one is not. If you interrupt it, no further move starts.
+It waits until the replacements are healthy, and exits with 1 if one is not, or with 2 if a group stops halfway for another reason.
+If you interrupt it, no further move starts.
 Without -namespace and -job, it covers all namespaces that your token can read.`,
   flags: {
     ...dataFlags,
@@ -43,13 +44,16 @@ Without -namespace and -job, it covers all namespaces that your token can read.`
     const first = await plan();
     if (await printData(context, flags, { value: first, schema: schemaOf(routes.rebalance.plan) })) return 0;
     context.ui.output(planText(first));
-    if (flags.bool('dry-run') || !first.some(isOpen)) return 0;
+    if (flags.bool('dry-run')) return 0;
+    if (!first.some(isOpen)) return Number(first.some(hasFailed));
     await confirmNamedLoss(context, ['Each move replaces an allocation with a new one.'], flags.bool('yes'));
     return await follow(context, first, { plan, step });
   },
 });
 
 const isOpen = ({ Status }: RebalanceGroup): boolean => Status === 'ready' || Status === 'moving';
+
+const hasFailed = ({ Status }: RebalanceGroup): boolean => Status === 'failed';
 
 const nameOf = ({ Namespace, JobID, Group }: RebalanceGroup): string => `${Namespace}/${JobID}.${Group}`;
 
@@ -90,5 +94,6 @@ async function follow(
   const stopped = plan.filter((group) => followed.has(nameOf(group)));
   for (const group of stopped) ui.warn(`Stopped moving ${nameOf(group)}: ${group.Reason}`);
   ui.output(`Moved ${counted(moved, 'allocation')}`);
-  return stopped.some(({ Status }) => Status === 'failed') ? 1 : 0;
+  if (plan.some(hasFailed)) return 1;
+  return stopped.length > 0 ? incompleteExitCode : 0;
 }

@@ -58,7 +58,10 @@ Deletes a volume and its data. The directory of a registered host volume is pres
     if (type === 'csi') throw new Error(`No CSI volume with the id ${JSON.stringify(arg)}`);
 
     const { ID, Namespace, Name, NodeID, PluginID } = await findHostVolume(client, arg);
-    const data = PluginID === '' ? 'Its directory remains' : 'Its data is permanently deleted';
+    const unlessForced = flags.bool('force')
+      ? ', but stays on the disk if the node is down or fails to delete it'
+      : '';
+    const data = PluginID === '' ? 'Its directory remains' : `Its data is permanently deleted${unlessForced}`;
     await confirmNamedLoss(
       context,
       [`This deletes volume ${Name} in namespace ${Namespace} on node ${shortId(NodeID)}. ${data}.`],

@@ -83,6 +83,13 @@ test('one task or all running tasks can be restarted, and an unknown task is rep
   );
 });
 
+test('a restart names the tasks that are still stopping when its wait ends', async (t) => {
+  const { bench, alloc, call } = await setUp(t, [fakeTask('web', { ShutdownDelay: 60e9 })]);
+  const reply = call(Allocations_Restart, { AllocID: alloc.ID });
+  await bench.pass(21_000);
+  assert.deepEqual((await reply).Pending, ['web']);
+});
+
 test('restarting all tasks reruns the allocation in lifecycle order', async (t) => {
   const init = fakeTask('init', { Lifecycle: { Hook: 'prestart', Sidecar: false } });
   const { bench, alloc, call } = await setUp(t, [init, fakeTask('web')]);

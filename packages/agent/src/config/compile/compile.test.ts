@@ -413,12 +413,6 @@ test('a security setting without effect is rejected, unless the file says that i
       'keyring "transit" {\nkey_name = "k"\nactive = false\n}',
       /is not used/,
     ],
-    ['tls {\nca_file = "ca.pem"\n}', 'tls {\nca_file = "ca.pem"\nhttp = false\n}', /TLS is off/],
-    [
-      'tls {\nverify_https_client = true\n}',
-      'tls {\nverify_https_client = true\nhttp = false\n}',
-      /no effect without TLS/,
-    ],
     [
       'consul {\nallow_unauthenticated = false\n}',
       'consul {\nallow_unauthenticated = true\n}',

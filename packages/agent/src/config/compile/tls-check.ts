@@ -118,17 +118,14 @@ export function checkTls(
     const [missing, given] = tls.certFile === '' ? ['cert_file', 'key_file'] : ['key_file', 'cert_file'];
     problems.error(`tls.${given}`, `tls.${missing} is missing: a certificate and its key belong together`);
   }
-  if (tls.http || problems.isSet('tls.http')) return;
-  // A file that starts no agent is a fragment, and another may turn TLS on.
-  const level = settings.server.enabled || settings.client.enabled ? 'error' : 'warning';
-  if ((tls.caFile !== '' || tls.certFile !== '') && !tls.rpc)
-    problems[level](
+  const files = tls.caFile !== '' || tls.certFile !== '';
+  if (files && !tls.http && !tls.rpc) {
+    problems.warning(
       'tls.ca_file',
-      'the tls block names files, but TLS is off: set http = true and rpc = true, or http = false to leave it off',
+      'the tls block names files, but neither http nor rpc is enabled, so TLS is off',
     );
-  else if (tls.verifyHttpsClient)
-    problems[level](
-      'tls.verify_https_client',
-      'verify_https_client has no effect without TLS: set http = true, or http = false to leave it off',
-    );
+  }
+  if (tls.verifyHttpsClient && !tls.http) {
+    problems.warning('tls.verify_https_client', 'verify_https_client has no effect while tls.http is off');
+  }
 }

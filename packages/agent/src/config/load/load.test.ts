@@ -472,7 +472,7 @@ test('secrets are never printed', () => {
   const config = good({
     files: {
       'a.hcl':
-        'server {\n encrypt = "cg8StVXbQJ0gPvMd9o7yrg=="\n}\nacl {\n replication_token = "tok-1"\n}\nvault {\n token = "tok-2"\n}\nconsul {\n token = "tok-3"\n auth = "u:tok-4"\n}\nkeyring "awskms" {\n secret_key = "tok-5"\n}\n',
+        'server {\n encrypt = "cg8StVXbQJ0gPvMd9o7yrg=="\n}\nacl {\n replication_token = "tok-1"\n}\nvault {\n token = "tok-2"\n}\nconsul {\n token = "tok-3"\n auth = "u:tok-4"\n}\nkeyring "awskms" {\n active = false\n secret_key = "tok-5"\n}\n',
     },
   });
   assert.doesNotMatch(JSON.stringify(config), /tok-\d|cg8StVX/);

@@ -213,6 +213,15 @@ test('an order is continued after a leader change and an error, so that only one
   );
 });
 
+test('a requested renewal no longer shows the failure of an earlier order', async (t) => {
+  const { cluster, ca, publish, eventually, row, status } = await start(t);
+  ca.reachable = [];
+  await publish(host);
+  await eventually(() => (row()?.Failures ?? 0) > 1);
+  await cluster.call(Ingress_Renew, { Name: host });
+  assert.equal((await status())?.Problem, 'it is being issued');
+});
+
 test('a host whose port 80 is closed gets its certificate by TLS-ALPN-01, and renews it that way', async (t) => {
   const { cluster, ca, publish, eventually, row } = await start(t);
   ca.reachable = ['tls-alpn-01'];

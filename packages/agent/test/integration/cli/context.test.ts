@@ -76,7 +76,7 @@ async function fake(t: TestContext): Promise<Fake> {
             .end('{}');
         if (request.url !== '/v1/pki/cli') return void response.end('[]');
         state.asked.push({ by: String(by), body: JSON.parse(text) });
-        if (state.broken) return void response.writeHead(500).end('no leader');
+        if (state.broken) return void response.writeHead(500).end('No cluster leader');
         const { RequestPEM, Label } = JSON.parse(text) as { RequestPEM: string; Label: string };
         if (state.revoked.has(Label))
           return void response
@@ -209,7 +209,7 @@ test('a running command tries again after it failed to replace an expired certif
   await putServerFiles(before.dataDir);
   const { request } = runningCommand(t, before);
   server.broken = true;
-  await assert.rejects(request(), /could not be replaced/);
+  await assert.rejects(request(), /could not be replaced: .*; try again/);
   server.broken = false;
   assert.equal(await request(), 200);
 });
@@ -222,7 +222,7 @@ test('a failed renewal blocks no command while the certificate is valid, and is 
   await renewContext(await saved(t, server, { expiresMs: nowMs + 30 * hourMs }), { clock: systemClock, ui });
   assert.equal(ui.err, '');
   await renewContext(await saved(t, server, { expiresMs: nowMs + hourMs }), { clock: systemClock, ui });
-  assert.match(ui.err, /expires soon and was not renewed: .*500.*no leader/);
+  assert.match(ui.err, /expires soon and was not renewed: .*500.*No cluster leader/);
 });
 
 test('an early renewal that fails, as during a change of the CA, is due at the next command', async (t) => {

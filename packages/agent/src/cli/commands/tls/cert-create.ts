@@ -38,7 +38,8 @@ these names, not host names. localhost and 127.0.0.1 are included for local acce
     },
     'exact-region': {
       kind: 'bool',
-      help: 'Omit <role>.global.nomad. Certificates of other regions include that name for older tools, which also makes them valid in the region global.',
+      default: true,
+      help: 'With false, add the name <role>.global.nomad as Nomad does, which makes the certificate valid in the region global too.',
     },
     domain: {
       kind: 'text',
@@ -82,11 +83,6 @@ these names, not host names. localhost and 127.0.0.1 are included for local acce
       { name: `${stem}-key.pem`, text: issued.keyPem, secret: true },
     ]);
     if (role === 'server') context.ui.warn(serverWarning);
-    if (region !== 'global' && !flags.bool('exact-region')) {
-      context.ui.warn(
-        `==> WARNING: it also names ${role}.global.nomad, so region global accepts it; -exact-region leaves that out.`,
-      );
-    }
     const title = { server: 'Server', client: 'Client', cli: 'Cli' }[role];
     context.ui.output(`==> Using CA file ${caFile} and CA key ${keyFile}`);
     context.ui.output(`==> ${title} Certificate saved to ${stem}.pem`);

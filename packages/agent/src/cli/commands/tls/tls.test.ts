@@ -93,11 +93,12 @@ test('names follow region and domain as in Nomad', () => {
   ]);
 });
 
-test('a certificate for another region also names the global region, unless -exact-region is set', async (t) => {
+test('a certificate for another region names the global region only with -exact-region=false', async (t) => {
   const { run, certificate } = await stage(t);
   await run('ca create');
-  assert.match((await run('cert create -client -region eu')).err, /also names client\.global\.nomad/);
-  assert.deepEqual(await run('cert create -server -region eu -exact-region').then(({ code }) => code), 0);
+  await run('cert create -client -region eu -exact-region=false');
+  assert.ok(altNames(await certificate('eu-client-nomad.pem'), 'DNS').includes('client.global.nomad'));
+  assert.deepEqual(await run('cert create -server -region eu').then(({ code }) => code), 0);
   assert.deepEqual(altNames(await certificate('eu-server-nomad.pem'), 'DNS'), [
     'server.eu.nomad',
     'localhost',

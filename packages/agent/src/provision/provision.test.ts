@@ -112,7 +112,9 @@ test('a member is refused if its settings differ from the flags', () => {
     ca: '-----BEGIN CERTIFICATE----- YQ== -----END CERTIFICATE-----',
   });
   const problems = (...flags: string[]) =>
-    problemsOf(member, [member], { isServer: false, hasIngress: false, flags, connected: {} } as never, ['YQ==']);
+    problemsOf(member, [member], { isServer: false, hasIngress: false, flags, connected: {} } as never, [
+      'YQ==',
+    ]);
   assert.deepEqual(
     problems('-datacenter=dc1', '-node-pool=default', '-raw-exec=true', '-no-client=false'),
     [],

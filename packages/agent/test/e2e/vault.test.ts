@@ -261,7 +261,13 @@ async function nobodyElse(
   }: { readonly server: TestAgent; readonly agents: readonly TestAgent[]; readonly id: string },
 ): Promise<void> {
   const bundle = join(stage.directory, 'debug');
-  const captured = await server.serai(['operator', 'debug', '-duration=1s', '-interval=1s', `-output=${bundle}`]);
+  const captured = await server.serai([
+    'operator',
+    'debug',
+    '-duration=1s',
+    '-interval=1s',
+    `-output=${bundle}`,
+  ]);
   assert.match(captured.stdout, /Created debug directory/);
   const told = [
     ...filesBelow(bundle).map((path) => readFileSync(path, 'latin1')),

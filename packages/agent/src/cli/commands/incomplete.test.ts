@@ -47,7 +47,9 @@ test('a renewal waits for the new certificate or its obstacle', async () => {
 
 test('a rebalancing fails after a failed move, and is incomplete if a group stops halfway', async () => {
   const rebalance = (...statuses: string[]) =>
-    run('operator rebalance', { 'GET /v1/operator/rebalance': statuses.map((Status) => (Status ? [{ Status }] : [])) });
+    run('operator rebalance', {
+      'GET /v1/operator/rebalance': statuses.map((Status) => (Status ? [{ Status }] : [])),
+    });
   assert.match(await rebalance('skipped'), /^0 /);
   assert.match(await rebalance('moving', ''), /^0 /);
   assert.match(await rebalance('moving', 'skipped'), /^2 /);

@@ -240,7 +240,8 @@ describe('snapshots', () => {
     await cluster.server.context.writes.pauseWhile(() =>
       assert.rejects(
         restore(cluster, archive),
-        (error: Error & { code: string }) => error.code !== 'conflict' && /another restore/.test(error.message),
+        (error: Error & { code: string }) =>
+          error.code !== 'conflict' && /another restore/.test(error.message),
       ),
     );
     assert.equal(cluster.job('web').Version, 0);

@@ -43,10 +43,11 @@ function diagnosticsOf(key: string, value: unknown): string {
     { paths: ['a.json'] },
     { kind: () => 'file', list: () => [], read: () => Buffer.from(json) },
   );
-  const { warnings } = checkConfig(raw, {
+  const { warnings, errors } = checkConfig(raw, {
     network: { hostName: 'host', addresses: [], defaultInterface: '' },
   });
-  return warnings.map(({ detail }) => detail).join('\n');
+  const rejections = errors.filter(({ detail }) => detail.startsWith(`${key} would restrict nothing`));
+  return [...warnings, ...rejections].map(({ detail }) => detail).join('\n');
 }
 
 test('a configuration key that the agent does not read produces a warning that names it', () => {

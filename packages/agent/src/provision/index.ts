@@ -3,6 +3,7 @@
 // between runs: each inspects the hosts and does what is left. Must not know about flags or terminals.
 
 export { addMachines } from './add.ts';
+export { findBreaks } from './breaks.ts';
 export type { Cluster, Machine, Members, Session } from './dependencies.ts';
 export { forEachMachine, inspect } from './inspect.ts';
 export { SshHost } from './ssh.ts';

@@ -14,7 +14,7 @@ import {
 } from '@serai/api';
 import { AppError, makeDurableDirectory, retry, UsageError } from '#base';
 import { checkClusterComposeDefaults } from '#model';
-import { planUpgrade, upgradeMachines } from '#provision';
+import { findBreaks, planUpgrade, upgradeMachines } from '#provision';
 import { type CommandContext, defineCommand, incompleteExitCode } from '../../command.ts';
 import { readSavedHosts } from '../../context/saved-hosts.ts';
 import { formatTime, shortId } from '../../output/format.ts';
@@ -80,6 +80,8 @@ Without arguments, it exits with 2 if it has left out a machine, such as one tha
         ui.warn('==> The present package was installed by hand. Keep its file, which you need to go back.');
       if (servers.length < 3 && plan.pending.some(({ facts }) => facts.agent?.serverId))
         ui.warn('==> With fewer than three servers, the API pauses while one restarts. Tasks keep running.');
+      if (plan.pending.some((each) => releaseOf(each.facts.version) !== releaseOf(each.package.version)))
+        await reportBreaks(context, client);
 
       if (!flags.bool('dry-run')) {
         await rememberMachines(directory, machines, ids);
@@ -104,6 +106,18 @@ Without arguments, it exits with 2 if it has left out a machine, such as one tha
     });
   },
 });
+
+/** Returns a version without its patch number. */
+const releaseOf = (version: string): string => version.split('.', 2).join('.');
+
+async function reportBreaks({ ui }: CommandContext, client: ApiClient): Promise<void> {
+  const breaks = await findBreaks(client);
+  if (breaks.length > 0)
+    ui.warn(['==> Breaking changes that affect this cluster:', ...breaks].join('\n  * '));
+  ui.warn(
+    "==> The changelog lists the breaking changes for scripts and files, which this command can't see.",
+  );
+}
 
 async function refuseDuringReboot(client: ApiClient): Promise<void> {
   // A cluster that is too old lacks the route. The plan then says which release it needs first.

@@ -7,7 +7,6 @@ import {
   defaultNamedNetwork,
   type NetworkResource,
   type Node,
-  type SchedulerConfiguration,
   type TaskGroup,
 } from '@serai/api';
 import { parseCidr, splitHostPort } from '#base';
@@ -130,7 +129,3 @@ export const publishedClusterPorts = ({
   ...(ReservedPorts ?? []),
   ...(DynamicPorts ?? []).filter(({ Protocol }) => Protocol),
 ];
-
-/** Whether confined tasks on the host's network need intentions. Not by default where only `ConfineTenants` is stored. */
-export const confinesNetwork = ({ ConfineTenants, ConfineNetwork }: SchedulerConfiguration): boolean =>
-  ConfineNetwork ?? typeof ConfineTenants !== 'boolean';

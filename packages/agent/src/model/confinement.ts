@@ -2,7 +2,7 @@
 // Confined jobs: those whose submitter may not act as the agent's user on a node.
 
 import { createHash } from 'node:crypto';
-import type { Job, Namespace, Task } from '@serai/api';
+import type { Job, Namespace, SchedulerConfiguration, Task } from '@serai/api';
 
 /** The user IDs of confined tasks. systemd and shadow-utils assign none of them. */
 const confinedUids = { first: 0x7000_0000, count: 0x0ffe_0000 };
@@ -35,3 +35,18 @@ export const isAllowableUser = (user: string): boolean =>
 
 /** Whether a capability's name is that for creating device files, which a confined job doesn't get. */
 export const isDeviceCapability = (name: string): boolean => /^\s*(cap_)?mknod\s*$/i.test(name);
+
+/** The flag of `operator scheduler set-config` from which a namespace can be exempt. */
+export type ConfinementSetting = 'confine-tenants' | 'confine-network';
+
+/** Returns the namespaces that are exempt from a setting. */
+export const exemptNamespaces = (config: SchedulerConfiguration, setting: ConfinementSetting): string[] =>
+  Object.entries(config.ExemptNamespaces ?? {}).flatMap(([name, from]) => (from === setting ? name : []));
+
+/** Whether the jobs that tenants submit to a namespace are confined. */
+export const confinesTenants = (config: SchedulerConfiguration, namespace: string): boolean =>
+  config.ConfineTenants === true && config.ExemptNamespaces?.[namespace] !== 'confine-tenants';
+
+/** Whether confined tasks on the host's network need intentions. The settings may be unset until all servers are upgraded. */
+export const confinesNetwork = ({ ConfineTenants, ConfineNetwork }: SchedulerConfiguration): boolean =>
+  ConfineNetwork ?? typeof ConfineTenants !== 'boolean';

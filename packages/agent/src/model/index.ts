@@ -24,8 +24,12 @@ export * from './canonicalize/job.ts';
 export { defaultReschedulePolicy, defaultRestartPolicy, defaultUpdate } from './canonicalize/policies.ts';
 export * from './cluster-network.ts';
 export {
+  type ConfinementSetting,
   confinedGid,
   confinedUid,
+  confinesNetwork,
+  confinesTenants,
+  exemptNamespaces,
   isAllowableUser,
   isDeviceCapability,
   keepsUser,

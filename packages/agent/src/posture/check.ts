@@ -93,6 +93,8 @@ export interface ClusterFacts {
   /** Deleted objects, with what still refers to their names. */
   readonly leftovers?: readonly { readonly object: string; readonly references: readonly string[] }[];
   readonly confinesTenants?: boolean;
+  /** The namespaces that are exempt from a scheduler setting, each with that setting. */
+  readonly exemptNamespaces?: Readonly<Record<string, string>>;
   /** If the cluster does not confine tenants: the jobs that doing so could affect. */
   readonly unconfinedJobs?: readonly string[];
   /** If confined tasks on the host's network reach other namespaces: the jobs that may have some. */

@@ -250,6 +250,7 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
   'tenant-raw-exec': {
     rawExecExposures: [{ namespace: 'dev', submitters: ['token c3a1b2d4'], nodes: ['a'] }],
   },
+  'namespace-exempt': { exemptNamespaces: { dev: 'confine-tenants' } },
   'tenant-network': { openNetworkJobs: ['dev/web'] },
   'deleted-references': { leftovers: [{ object: 'policy old', references: ['token c3a1b2d4'] }] },
   'ingress-reservation': { unreservedHosts: [{ Name: 'shop.example.com', Namespace: 'dev' }] },

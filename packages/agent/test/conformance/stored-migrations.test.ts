@@ -3,6 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { SchedulerConfiguration } from '@serai/api';
 import { must } from '#base';
 import {
   groupRelease,
@@ -11,7 +12,7 @@ import {
   tasksUpdatedReason,
   withoutComposeDefaults,
 } from '#model';
-import { findProject, jobKey, migrate, ownVolumes, type StateReader } from '#state';
+import { findProject, jobKey, migrate, ownVolumes, raiseSchemaVersion, type StateReader } from '#state';
 import { snapshotRows, TestState } from '#testing';
 import { archives, storedState } from '../released/stored/state.ts';
 
@@ -105,3 +106,42 @@ for (const [release, expected] of [
     const [db, web] = ['db', 'web'].map((name) => groupRelease(job, name)?.StartsInTime);
     assert.deepEqual({ db, web }, expected);
   });
+
+/** Returns an archive's settings after an upgrade of all servers. `edit` is a change under the earlier release. */
+async function upgradedSettings(archive: string, edit?: Partial<SchedulerConfiguration>): Promise<unknown[]> {
+  const state = await load(archive);
+  if (edit)
+    state.write((tx) =>
+      tx.put('schedulerConfig', { ...tx.schedulerConfig(), ...edit, ModifyIndex: tx.index }),
+    );
+  const before = state.snapshot.schedulerConfig();
+  state.write(migrate);
+  assert.deepEqual(state.snapshot.schedulerConfig(), before, 'the previous release may still lead');
+  state.write((tx) => raiseSchemaVersion(tx, '0.7.0'));
+  const now = state.snapshot.schedulerConfig();
+  return [now.ConfineTenants, now.ConfineNetwork, now.MemoryOversubscriptionEnabled, now.ExemptNamespaces];
+}
+
+test("an older cluster gets today's settings, from which its namespaces are exempt", async () => {
+  const tenants = 'confine-tenants';
+  for (const [archive, exempt] of [
+    ['0.2.0/machine.tar.gz', { default: tenants, payments: tenants }],
+    ['0.3.0/running.tar.gz', { default: tenants }],
+    ['0.4.0/running.tar.gz', { default: 'confine-network' }],
+    ['0.6.0/adopted.tar.gz', { default: 'confine-network' }],
+    ['0.6.0/running.tar.gz', undefined],
+  ] as const)
+    assert.deepEqual(await upgradedSettings(archive), [true, true, true, exempt], archive);
+});
+
+test('an upgrade keeps the settings that an operator or an import may have chosen', async () => {
+  const exempt = { default: 'confine-tenants' };
+  const imported = { ConfineTenants: null, ConfineNetwork: null, MemoryOversubscriptionEnabled: false };
+  for (const [archive, edit, expected] of [
+    ['0.6.0/running.tar.gz', imported, [true, true, false, exempt]],
+    ['0.6.0/running.tar.gz', { ConfineTenants: false }, [false, true, true, undefined]],
+    ['0.4.0/running.tar.gz', { ConfineNetwork: false }, [true, false, true, undefined]],
+    ['0.3.0/running.tar.gz', { ConfineNetwork: false }, [true, false, false, exempt]],
+  ] as const)
+    assert.deepEqual(await upgradedSettings(archive, edit), expected, JSON.stringify(edit));
+});

@@ -103,6 +103,8 @@ export const NetworkDelta = struct('NetworkDelta', {
   Guests: opt(struct('NetworkGuests', { Topics: list(str), HasCallees: bool })),
   /** Whether confined tasks on the host's network reach every address. */
   IsOpenToHosts: opt(bool),
+  /** If set, that holds only for the tasks of these namespaces. The previous release applies it to all. */
+  OpenNamespaces: opt(list(str)),
   /** The topics that are sent whole. */
   Reset: list(str),
   Entries: list(NetworkEntry),

@@ -279,6 +279,8 @@ export const Namespace = struct('Namespace', {
   Quota: str,
   Capabilities: ptr(NamespaceCapabilities),
   NodePoolConfiguration: ptr(NamespaceNodePoolConfiguration),
+  /** Its entry in the region's `ExemptNamespaces`. Only in the response that reads one namespace. */
+  ExemptFrom: opt(str),
   Meta: map(str),
   Hash: bytes,
   CreateIndex: uint,
@@ -304,6 +306,8 @@ export const SchedulerConfiguration = struct('SchedulerConfiguration', {
   ConfineTenants: opt(ptr(bool)),
   /** Whether confined tasks on the host's network need intentions. Set with the first `ConfineTenants`, and kept likewise. */
   ConfineNetwork: opt(ptr(bool)),
+  /** The namespaces that are older than `confine-tenants` or `confine-network`, each with that setting. A change can only remove some, and keeps all if it omits this. */
+  ExemptNamespaces: opt(ptr(map(str))),
   /** Whether the leader moves allocations onto nodes that return or join. Kept if a change omits it. */
   AutoRebalance: opt(ptr(bool)),
   /** The previous release's setting. A value that would change how Compose projects behave is rejected. */

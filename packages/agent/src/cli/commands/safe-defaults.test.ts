@@ -7,6 +7,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { raiseSchemaVersion } from '#state';
 import { aclCluster, FakeTerminal } from '#testing';
 import { dispatch } from '../run.ts';
 
@@ -20,8 +21,11 @@ interface Input {
 }
 
 /** Returns a function that runs a command, and returns its exit code, standard error and standard output. */
-async function setUp(t: TestContext): Promise<(line: string, input?: Input) => Promise<string>> {
-  const { root, port, cluster, token } = await aclCluster(t);
+async function setUp(
+  t: TestContext,
+  started?: Awaited<ReturnType<typeof aclCluster>>,
+): Promise<(line: string, input?: Input) => Promise<string>> {
+  const { root, port, cluster, token } = started ?? (await aclCluster(t));
   return async (line, { file = '', answer, policy } = {}) => {
     const ui = new FakeTerminal();
     const code = await dispatch(line.split(' '), {
@@ -57,6 +61,51 @@ test('a Sentinel policy keeps its level unless a flag lowers it', async (t) => {
   assert.equal(await level(), 'hard-mandatory');
   assert.match(await run(`${apply} -level advisory`), /^0 .*it becomes advisory instead of hard-mandatory/s);
   assert.equal(await level(), 'advisory');
+});
+
+test("only a namespace that is older than its cluster's confinement is exempt, until an operator ends that", async (t) => {
+  const started = await aclCluster(t);
+  const { cluster, root, ask, value } = started;
+  const run = await setUp(t, started);
+  for (const name of ['old', 'reborn']) await run(`namespace apply ${name}`);
+  await run('acl policy apply dev -', {
+    file: 'namespace "*" { policy = "write" }\noperator { policy = "write" }',
+  });
+  await cluster.server.context.writes.write('upgrade', (tx) => {
+    tx.put('schedulerConfig', { ...tx.schedulerConfig(), ConfineTenants: null, ConfineNetwork: null });
+    tx.delete('schema', 'version');
+    raiseSchemaVersion(tx, '0.7.0');
+  });
+  let count = 0;
+  const isConfined = async (namespace: string): Promise<boolean> => {
+    const id = `job${count++}`;
+    const file = `job "${id}" {\ntask "t" {\ndriver = "exec"\nconfig { command = "true" }\n}\n}`;
+    assert.match(await run(`job run -detach -namespace=${namespace} -`, { file, policy: 'dev' }), /^0 /);
+    return Boolean(cluster.state.job(namespace, id)?.ConfinedAs);
+  };
+
+  // Files, Nomad's clients and other settings keep an exemption, and none of them adds one.
+  const set = 'operator scheduler set-config';
+  const path = 'PUT /v1/operator/scheduler/configuration';
+  assert.match(await run('namespace apply -', { file: 'name = "old"' }), /^0 Successfully/);
+  assert.match(await run(`${set} -scheduler-algorithm=spread`, { policy: 'dev' }), /^0 /);
+  await value(root, path, { SchedulerAlgorithm: 'binpack' });
+  await value(root, 'PUT /v1/namespace/new', { Name: 'new', ExemptFrom: 'confine-tenants' });
+  assert.equal((await ask(root, path, { ExemptNamespaces: { new: 'confine-tenants' } })).status, 400);
+  assert.match(await run('namespace delete reborn'), /^0 /);
+  await run('namespace apply reborn');
+  assert.deepEqual(await Promise.all(['old', 'new', 'reborn'].map(isConfined)), [false, true, true]);
+  assert.match(await run('namespace status old', { policy: 'dev' }), /ExemptFrom += confine-tenants/);
+  assert.doesNotMatch(await run('namespace status new'), /ExemptFrom/);
+  assert.match(await run('audit posture'), /set-config -confine-namespace=old/);
+
+  assert.match(await run(`${set} -confine-namespace=old`, { policy: 'dev' }), /^1 .*Permission denied/s);
+  assert.match(await run(`${set} -confine-namespace=new`), /^1 .*has no exemption/);
+  assert.match(await run(`${set} -confine-namespace=old`), /^0 /);
+  assert.deepEqual(await Promise.all(['old', 'default'].map(isConfined)), [true, false]);
+  assert.match(await run(`${set} -confine-tenants=true`), /^0 /);
+  assert.equal(await isConfined('default'), true);
+  assert.doesNotMatch(await run('audit posture'), /confine-namespace/);
 });
 
 test('a namespace file that drops a restriction needs consent', async (t) => {

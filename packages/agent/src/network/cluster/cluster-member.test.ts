@@ -162,6 +162,20 @@ test("a cluster that is open to the host's network filters only the guests on br
   assert.match(await follow('10.98.0.0/24'), /skuid 7 jump/);
 });
 
+test("only the guests of exempt namespaces reach everything from the host's network", async (t) => {
+  const { member, follow, done } = await memberOn(t, {});
+  await follow('10.98.0.0/24');
+  member.view.apply({ ...member.view.whole(), IsOpenToHosts: true, OpenNamespaces: ['red'] });
+  for (const [namespace, uid] of Object.entries({ red: 7, blue: 8 })) {
+    await member.guests.put({ ...guest, allocId: namespace, namespace });
+    await member.guests.setSource(namespace, 'a', { cgroup: `/sys/fs/cgroup/${namespace}/alive`, uid });
+  }
+  const commands = done.join('\n');
+  assert.match(commands, /"red\/alive" : accept/);
+  assert.match(commands, /"blue\/alive" : goto guest_/);
+  assert.deepEqual(commands.match(/uidrange \S+/g), ['uidrange 8-8']);
+});
+
 test("the last task's map is deleted before the chain that it jumps to", async (t) => {
   const { member, follow, done } = await memberOn(t, {});
   await member.guests.put(guest);

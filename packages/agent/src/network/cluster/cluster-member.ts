@@ -353,12 +353,14 @@ export class ClusterMember {
 
   /** Applies the table, and returns the guests that it covers. */
   async #applyRules(input: Omit<Parameters<typeof planRules>[0], 'guests'>): Promise<Guest[]> {
-    const { IsOpenToHosts } = this.view.head;
+    const { IsOpenToHosts, OpenNamespaces } = this.view.head;
+    const isOpenToAll = IsOpenToHosts && !OpenNamespaces?.length;
     const all = this.guests.filtered().map((guest) => ({
       ...guest,
-      sources: (guest.sources ?? []).filter(({ address }) => address || !IsOpenToHosts),
+      isConfined: guest.isConfined && !OpenNamespaces?.includes(guest.namespace),
+      sources: (guest.sources ?? []).filter(({ address }) => address || !isOpenToAll),
     }));
-    const accounts = IsOpenToHosts ? [] : this.guests.accounts();
+    const accounts = isOpenToAll ? [] : this.guests.accounts();
     for (;;) {
       const resolved = await this.#guestHost.resolve(all, accounts);
       try {

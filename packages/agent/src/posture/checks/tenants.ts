@@ -153,6 +153,18 @@ export const tenantChecks: readonly SecurityCheck[] = [
       })),
   },
   {
+    id: 'namespace-exempt',
+    severity: 'medium',
+    title: 'No namespace is exempt from confinement',
+    why: "its deployers' tasks keep the access to nodes or other namespaces that they had before an upgrade",
+    find: ({ exemptNamespaces = {} }) =>
+      Object.entries(exemptNamespaces).map(([namespace, setting]) => ({
+        where: `namespace ${namespace}`,
+        what: `it is exempt from the scheduler setting -${setting}`,
+        fix: `serai operator scheduler set-config -confine-namespace=${namespace}`,
+      })),
+  },
+  {
     id: 'deleted-references',
     severity: 'low',
     title: 'Nothing refers to a deleted object',

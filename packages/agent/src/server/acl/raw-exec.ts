@@ -6,6 +6,7 @@ import type { Acl } from '#acl';
 import {
   allowsDriver,
   allowsPool,
+  confinesTenants,
   enableDriversCommand,
   grantsRawExec,
   isDriverUsable,
@@ -26,21 +27,19 @@ type Reach = Omit<RawExecExposure, 'submitters'>;
 
 /** Namespaces whose jobs can be placed on a node that runs their raw_exec tasks unconfined. Nodes that are down count: they may come back. */
 function reachingNamespaces(state: StateReader): Reach[] {
-  const { ConfineTenants } = state.schedulerConfig();
-  const nodes = [...state.nodes()].filter(
-    (node) => isDriverUsable('raw_exec', node) && !(ConfineTenants && nodeSupports(node, 'confinedRawExec')),
-  );
-  if (nodes.length === 0) return [];
-  const pools = [...new Set(nodes.map(({ NodePool }) => NodePool))];
+  const usable = [...state.nodes()].filter((node) => isDriverUsable('raw_exec', node));
+  const unconfining = usable.filter((node) => !nodeSupports(node, 'confinedRawExec'));
+  const pools = [...new Set(usable.map(({ NodePool }) => NodePool))];
   return [...state.list('namespaces')].flatMap((namespace) => {
+    const isConfined = confinesTenants(state.schedulerConfig(), namespace.Name);
     // A job in the built-in pool "all" can be placed on any node.
     const allowed = new Set(
       pools.filter((pool) => allowsPool(namespace, 'all') || allowsPool(namespace, pool)),
     );
-    const hasDriver = ConfineTenants ? grantsRawExec(namespace) : allowsDriver(namespace, 'raw_exec');
-    if (allowed.size === 0 || !hasDriver) return [];
-    const names = nodes.filter(({ NodePool }) => allowed.has(NodePool)).map(({ Name }) => Name);
-    return [{ namespace: namespace.Name, nodes: names }];
+    const hasDriver = isConfined ? grantsRawExec(namespace) : allowsDriver(namespace, 'raw_exec');
+    if (!hasDriver) return [];
+    const nodes = (isConfined ? unconfining : usable).filter(({ NodePool }) => allowed.has(NodePool));
+    return nodes.length > 0 ? [{ namespace: namespace.Name, nodes: nodes.map(({ Name }) => Name) }] : [];
   });
 }
 
@@ -160,7 +159,7 @@ export function rawExecWarnings(state: StateReader, subject: string, policies: r
       );
   const namespaces = abbreviateNames(reached.map(({ namespace }) => namespace));
   const nodes = abbreviateNames([...new Set(reached.flatMap(({ nodes }) => nodes))]);
-  const remedy = state.schedulerConfig().ConfineTenants
+  const remedy = confinesTenants(state.schedulerConfig(), first.namespace)
     ? `Only a Serai agent that runs as root confines such tasks. Disable the driver in each namespace: ${disableRawExecCommand(first.namespace)}`
     : `Confine such tasks: ${confineTenantsCommand}`;
   return [

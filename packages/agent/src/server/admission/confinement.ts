@@ -3,7 +3,7 @@
 // as a rollback or a dispatch, leaves that as it is.
 
 import type { Job } from '@serai/api';
-import { confinedUid, findTaskGroup, jobSpecChanged, tasksOf, withCounts } from '#model';
+import { confinedUid, confinesTenants, findTaskGroup, jobSpecChanged, tasksOf, withCounts } from '#model';
 import type { StateReader } from '#state';
 import { withServerFields } from './requests.ts';
 import type { Submitter } from './rule.ts';
@@ -19,7 +19,7 @@ export function withConfinement(
 ): Job {
   const { ConfinedAs, ConfinedUsers: _, ...job } = submitted;
   const namespace = state.namespace(job.Namespace);
-  if (!namespace || !state.schedulerConfig().ConfineTenants) return job;
+  if (!namespace || !confinesTenants(state.schedulerConfig(), job.Namespace)) return job;
   if (!ConfinedAs && (controlsNodes?.(job.Namespace) !== false || repeatsUnconfined(state, job))) return job;
   const named = tasksOf(job).flatMap(({ Driver, User }) => (Driver === 'raw_exec' ? User : []));
   const users = [...new Set(named)].filter((user) => namespace.Capabilities?.AllowedUsers?.includes(user));

@@ -40,9 +40,11 @@ export function namespaceEndpoints(context: KeyringContext): readonly Endpoint[]
         rpc.guard.demand({ on: 'any-of-namespace', namespace: args.Name });
         watch.row('namespaces', args.Name);
         const found = snapshot.namespace(args.Name) ?? null;
+        const exemptions = new Map(Object.entries(snapshot.schedulerConfig().ExemptNamespaces ?? {}));
+        const ExemptFrom = exemptions.get(args.Name);
         return {
           index: found?.ModifyIndex ?? snapshot.tableIndex('namespaces'),
-          value: { Namespace: found },
+          value: { Namespace: found && ExemptFrom ? { ...found, ExemptFrom } : found },
         };
       }),
     ),
@@ -80,7 +82,7 @@ function requireDistinctNames(existing: readonly string[], namespaces: readonly 
   }
 }
 
-function admitted(namespace: Namespace): Namespace {
+function admitted({ ExemptFrom: _, ...namespace }: Namespace): Namespace {
   const errors = validateNamespace(namespace);
   if (errors.length > 0) {
     throw rejected500(`invalid namespace ${JSON.stringify(namespace.Name)}: ${formatErrors(errors)}`);

@@ -2,7 +2,7 @@
 // Finds how an allocation in another network mode enters the cluster network, as its node's rules do. Pure.
 
 import { type Allocation, nodeConditions } from '@serai/api';
-import { confinesNetwork, findTaskGroup, sharedAccountCondition } from '#model';
+import { confinesNetwork, exemptNamespaces, findTaskGroup, sharedAccountCondition } from '#model';
 import type { StateReader } from '#state';
 import { isGuest, peerOf } from './entries.ts';
 
@@ -39,5 +39,7 @@ export function guestAccess(
     ];
   if (isOnHost && !confinesNetwork(state.schedulerConfig()))
     return ['everything', 'reaches every namespace, since the scheduler setting -confine-network is off'];
+  if (isOnHost && exemptNamespaces(state.schedulerConfig(), 'confine-network').includes(alloc.Namespace))
+    return ['everything', 'reaches every namespace, since its own is exempt from -confine-network'];
   return ['namespace', `connects through its node, as a member of namespace "${alloc.Namespace}"${caveat}`];
 }

@@ -4,7 +4,7 @@
 
 import type { NetworkCursor, NetworkDelta } from '@serai/api';
 import { type Clock, Notifier, type Random } from '#base';
-import { confinesNetwork } from '#model';
+import { confinesNetwork, exemptNamespaces } from '#model';
 import {
   catalogNodeKey,
   isAddressInUse,
@@ -149,9 +149,13 @@ export class NetworkFeed {
     const InUse = this.#used.size > 0;
     const ofGuests = InUse ? guestTopicsOf(state, nodeId) : [];
     const HasCallees = ofGuests.some((topic) => this.#usedIn.has(topic));
-    const IsOpenToHosts = !confinesNetwork(state.schedulerConfig());
+    const config = state.schedulerConfig();
+    const OpenNamespaces = confinesNetwork(config) ? exemptNamespaces(config, 'confine-network') : [];
+    const IsOpenToHosts = !confinesNetwork(config) || OpenNamespaces.length > 0;
+    // Exemptions are only ever removed, so their number identifies them.
+    const openness = `${IsOpenToHosts} ${OpenNamespaces.length}`;
     // What all nodes see is part of the epoch, so a node can't miss a change of it between two queries.
-    const Epoch = [this.#epoch, Range, InUse, KeyGeneration, HasCallees, IsOpenToHosts].join(' ');
+    const Epoch = [this.#epoch, Range, InUse, KeyGeneration, HasCallees, openness].join(' ');
     const own = topicsOf(state, nodeId);
     const Guests = {
       Topics: own.length > 0 ? ofGuests.filter((topic) => !own.includes(topic)) : [],
@@ -176,6 +180,7 @@ export class NetworkFeed {
       KeyGeneration,
       Guests,
       ...(IsOpenToHosts && { IsOpenToHosts }),
+      ...(OpenNamespaces.length > 0 && { OpenNamespaces }),
       Reset,
       Entries,
     };

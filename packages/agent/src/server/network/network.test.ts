@@ -320,6 +320,24 @@ test("a cluster of 0.4.0 stays open to the host's network until its operator clo
   assert.notEqual(open.Cursor.Epoch, closed.Cursor.Epoch);
 });
 
+test('a node learns which namespaces are exempt from the confinement of the network', async () => {
+  const state = new NetworkState();
+  state.join('n1');
+  const { next } = follower(state, 'n1');
+  const exempting = async (ExemptNamespaces: Record<string, string>): Promise<unknown> => {
+    state.write((tx) => tx.put('schedulerConfig', { ...tx.schedulerConfig(), ExemptNamespaces }));
+    const { IsOpenToHosts, OpenNamespaces, Cursor } = await next();
+    epochs.add(Cursor.Epoch);
+    return [IsOpenToHosts, OpenNamespaces];
+  };
+  const epochs = new Set<string>();
+  const open = 'confine-network';
+  assert.deepEqual(await exempting({ red: open, blue: open }), [true, ['red', 'blue']]);
+  assert.deepEqual(await exempting({ red: open }), [true, ['red']]);
+  assert.deepEqual(await exempting({ red: 'confine-tenants' }), [undefined, undefined]);
+  assert.equal(epochs.size, 3);
+});
+
 test('a failed allocation keeps its network until its last task has exited, but gets no new connections', async () => {
   const state = new NetworkState();
   state.join('n1');

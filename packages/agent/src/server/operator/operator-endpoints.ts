@@ -13,7 +13,13 @@ import {
   System_ReconcileJobSummaries,
 } from '@serai/api';
 import { AppError } from '#base';
-import { checkClusterComposeDefaults, confinesNetwork, jobListStub, vaultIdentityName } from '#model';
+import {
+  checkClusterComposeDefaults,
+  confinesNetwork,
+  equalObjects,
+  jobListStub,
+  vaultIdentityName,
+} from '#model';
 import { reconcileSummaries, setSchedulerConfig } from '#state';
 import type { CoreContext } from '../core/context.ts';
 import {
@@ -84,8 +90,13 @@ export function operatorEndpoints(context: OperatorContext): readonly Endpoint[]
       const now = context.store.snapshot().schedulerConfig();
       const tenants = now.ConfineTenants === true;
       const network = confinesNetwork(now);
-      const { ConfineTenants, ConfineNetwork } = args.Config;
-      if ((ConfineTenants ?? tenants) !== tenants || (ConfineNetwork ?? network) !== network)
+      const { ConfineTenants, ConfineNetwork, ExemptNamespaces } = args.Config;
+      const keepsExemptions = !ExemptNamespaces || equalObjects(ExemptNamespaces, now.ExemptNamespaces ?? {});
+      if (
+        (ConfineTenants ?? tenants) !== tenants ||
+        (ConfineNetwork ?? network) !== network ||
+        !keepsExemptions
+      )
         guard.demand({ on: 'management' });
       return setConfiguration(context, args);
     }),

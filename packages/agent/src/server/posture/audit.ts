@@ -82,6 +82,7 @@ function tenantFacts(
   ClusterFacts,
   | 'catalog'
   | 'confinesTenants'
+  | 'exemptNamespaces'
   | 'identityVaults'
   | 'rawExecExposures'
   | 'rawExecGrants'
@@ -105,6 +106,7 @@ function tenantFacts(
     openNetworkJobs: openNetworkJobs(state),
     leftovers: recentLeftovers(state),
     confinesTenants,
+    exemptNamespaces: state.schedulerConfig().ExemptNamespaces ?? {},
     ...(!confinesTenants && {
       unconfinedJobs: [...state.jobs()]
         .filter((job) => job.ParentID === '' && !job.Stop && usesNodeAccess(job))

@@ -5,6 +5,7 @@ import { currentSchemaVersion } from '../tables/schema.ts';
 import type { Tx } from '../tx.ts';
 import { backupHistory } from './backup-history.ts';
 import { composeDefaults, projectRecords, startTimes } from './compose-projects.ts';
+import { confineNewNamespaces } from './confinement.ts';
 import { type Migration, schemaVersion } from './migration.ts';
 import { oneOffJobs } from './one-off-jobs.ts';
 import { rawExecGrants } from './raw-exec-grants.ts';
@@ -33,8 +34,9 @@ export function migrate(tx: Tx): void {
   for (const migration of migrations) for (const write of migration.pending(tx)) write(tx);
 }
 
-/** Records that all servers know the current schema. `release` is this version of Serai. */
+/** Records that all servers know the current schema, and makes the changes that wait for that. `release` is this version of Serai. */
 export function raiseSchemaVersion(tx: Tx, release: string): void {
-  if (schemaVersion(tx) < currentSchemaVersion)
-    tx.put('schema', { Version: currentSchemaVersion, Release: release });
+  if (schemaVersion(tx) >= currentSchemaVersion) return;
+  confineNewNamespaces(tx);
+  tx.put('schema', { Version: currentSchemaVersion, Release: release });
 }

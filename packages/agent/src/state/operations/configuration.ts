@@ -21,15 +21,29 @@ export function setSchedulerConfig(
   if (existing?.ModifyIndex === tx.index) tx.defer();
   if (options.checkIndex !== undefined && (existing?.ModifyIndex ?? 0) !== options.checkIndex) return false;
   // Nomad's clients don't know these settings, and would reset them.
-  const { ConfineTenants: confines, ConfineNetwork: network, AutoRebalance: rebalances, ...rest } = config;
+  const {
+    ConfineTenants: confines,
+    ConfineNetwork: network,
+    AutoRebalance: rebalances,
+    ExemptNamespaces: exempt,
+    ...rest
+  } = config;
   const ConfineTenants = confines ?? existing?.ConfineTenants;
   const isFirst = typeof confines === 'boolean' && typeof existing?.ConfineTenants !== 'boolean';
   const ConfineNetwork = network ?? existing?.ConfineNetwork ?? (isFirst || undefined);
   const AutoRebalance = rebalances ?? existing?.AutoRebalance;
+  const ExemptNamespaces = exempt ?? existing?.ExemptNamespaces ?? {};
+  for (const [name, setting] of Object.entries(ExemptNamespaces))
+    if (existing?.ExemptNamespaces?.[name] !== setting)
+      throw new AppError(
+        'invalid',
+        `namespace ${JSON.stringify(name)} can't become exempt: grant the capability alloc-node-exec, or add an intention`,
+      );
   tx.put('schedulerConfig', {
     ...rest,
     ...(typeof ConfineTenants === 'boolean' && { ConfineTenants }),
     ...(typeof ConfineNetwork === 'boolean' && { ConfineNetwork }),
+    ...(Object.keys(ExemptNamespaces).length > 0 && { ExemptNamespaces }),
     ...(AutoRebalance && { AutoRebalance }),
     CreateIndex: existing?.CreateIndex ?? tx.index,
     ModifyIndex: tx.index,

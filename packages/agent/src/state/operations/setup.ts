@@ -18,7 +18,6 @@ export function initializeState(tx: Tx, scheduler: SchedulerConfiguration = defa
     if (!tx.nodePool(pool.Name)) tx.put('nodePools', { ...pool, ...indexes });
   }
   if (!tx.get('schedulerConfig', schedulerConfigKey)) {
-    // Only a new region gets these defaults. One from an earlier release keeps its behavior.
     tx.put('schedulerConfig', { ...scheduler, ConfineTenants: true, ConfineNetwork: true, ...indexes });
   }
 }

@@ -249,6 +249,7 @@ const ours: Readonly<Record<string, string>> = {
   'namespace apply -allowed-users': 'lists the accounts that confined tasks may use',
   'operator scheduler set-config -confine-tenants': 'confines the jobs of tenants',
   'operator scheduler set-config -confine-network': 'keeps confined tasks out of other namespaces',
+  'operator scheduler set-config -confine-namespace': "ends an older namespace's exemption",
   'operator scheduler set-config -compose-defaults': 'names the upgrade steps for a removed setting',
   'operator scheduler set-config -auto-rebalance': 'moves allocations to nodes that return or join',
   'node drain -move-volumes': 'moves host volumes with their allocations',

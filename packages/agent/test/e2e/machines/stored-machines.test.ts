@@ -45,6 +45,20 @@ const nextReleases = new Map<Workload, { directory: string; edit: string; advice
 /** The archives whose project is refused without its edit. */
 const needEdits = ['0.3.0/running.tar.gz', '0.4.0/running.tar.gz', '0.6.0/adopted.tar.gz'];
 
+/** The setting that is newer than an archive's cluster. */
+const exemptions: Readonly<Record<string, string>> = {
+  '0.2.0/running.tar.gz': 'confine-tenants',
+  '0.3.0/running.tar.gz': 'confine-tenants',
+  '0.4.0/running.tar.gz': 'confine-network',
+  '0.6.0/adopted.tar.gz': 'confine-network',
+};
+
+const checkExemption = (machine: ArchivedMachine, setting: string | undefined): Promise<true> =>
+  holds('the namespace has its exemption', async () => {
+    const status = await machine.shell('serai namespace status default');
+    assert.equal(/ExemptFrom += (\S+)/.exec(status)?.[1], setting);
+  });
+
 /** Releases the unchanged projects of the last release, with today's CLI and with its own. */
 async function releaseUnchanged(machine: ArchivedMachine): Promise<void> {
   const preview = 'cd shop; export PORTS=803; serai compose up -p preview';
@@ -75,6 +89,7 @@ async function openMachine(t: TestContext, archive: string, workloads: readonly 
     await keepsData('serai var put later a=b; serai operator snapshot restore state.snap');
     await assert.rejects(machine.shell('serai var get later'), /not found/i);
     await untilSameAllocations();
+    await checkExemption(machine, exemptions[archive]);
 
     if (workloads.includes(olderDefaults)) {
       await releaseUnchanged(machine);

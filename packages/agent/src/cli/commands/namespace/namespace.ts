@@ -61,6 +61,7 @@ function text(namespace: Namespace, ui: Ui): string {
       ['EnabledNetworkModes', list(capabilities?.EnabledNetworkModes, '*')],
       ['DisabledNetworkModes', list(capabilities?.DisabledNetworkModes, '')],
       ...(users === '' ? [] : [['AllowedUsers', users] as const]),
+      ...(namespace.ExemptFrom ? [['ExemptFrom', namespace.ExemptFrom] as const] : []),
     ]),
   ];
   const pairs = Object.entries(meta ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));

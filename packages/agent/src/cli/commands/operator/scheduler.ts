@@ -3,7 +3,7 @@
 
 import { routes, type SchedulerConfiguration } from '@serai/api';
 import { UsageError } from '#base';
-import { confinesNetwork } from '#model';
+import { type ConfinementSetting, confinesNetwork } from '#model';
 import { defineCommand, type FlagsOf } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
@@ -24,6 +24,7 @@ export const getConfig = showCommand({
 
 function text(config: SchedulerConfiguration): string {
   const { PreemptionConfig: preemption } = config;
+  const exempt = Object.keys(config.ExemptNamespaces ?? {}).join(',');
   return formatKeyValue([
     ['Scheduler Algorithm', config.SchedulerAlgorithm],
     ['Memory Oversubscription', formatBool(config.MemoryOversubscriptionEnabled)],
@@ -35,6 +36,7 @@ function text(config: SchedulerConfiguration): string {
     ['Preemption SysBatch Scheduler', formatBool(preemption.SysBatchSchedulerEnabled)],
     ['Confine Tenants', formatBool(config.ConfineTenants === true)],
     ['Confine Network', formatBool(confinesNetwork(config))],
+    ...(exempt === '' ? [] : [['Exempt Namespaces', exempt] as const]),
     ['Auto Rebalance', formatBool(config.AutoRebalance === true)],
     ['Modify Index', String(config.ModifyIndex)],
   ]);
@@ -64,6 +66,11 @@ export const setConfig = defineCommand({
     'confine-network': setting(
       "Let confined tasks on the host's network reach other namespaces only with an intention. Applies at once.",
     ),
+    'confine-namespace': {
+      kind: 'text',
+      hint: 'name',
+      help: "End a namespace's exemption from one of those two settings. Passing true for a setting ends all exemptions from it.",
+    },
     'auto-rebalance': setting(
       'Move allocations onto a node that has returned or joined, as "operator rebalance" does.',
     ),
@@ -106,6 +113,21 @@ function checkIndex(flags: Flags<'check-index'>): number | undefined {
   );
 }
 
+/** Returns null if the flags end no exemption, so that the servers keep what they have. */
+function remainingExemptions(
+  { ExemptNamespaces }: SchedulerConfiguration,
+  flags: FlagsOf<typeof setConfig>,
+): Record<string, string> | null {
+  const all = Object.entries(ExemptNamespaces ?? {});
+  const named = flags.text('confine-namespace');
+  if (flags.has('confine-namespace') && !all.some(([name]) => name === named))
+    throw new Error(`namespace ${JSON.stringify(named)} has no exemption`);
+  const remaining = all.filter(
+    ([name, setting]) => name !== named && flags.text(setting as ConfinementSetting) !== 'true',
+  );
+  return remaining.length < all.length ? Object.fromEntries(remaining) : null;
+}
+
 function changed(now: SchedulerConfiguration, flags: FlagsOf<typeof setConfig>): SchedulerConfiguration {
   const bool = (name: Parameters<typeof flags.text>[0], old: boolean): boolean => {
     if (!flags.has(name)) return old;
@@ -124,6 +146,7 @@ function changed(now: SchedulerConfiguration, flags: FlagsOf<typeof setConfig>):
     PauseEvalBroker: bool('pause-eval-broker', now.PauseEvalBroker),
     ...(flags.has('confine-tenants') && { ConfineTenants: bool('confine-tenants', false) }),
     ...(flags.has('confine-network') && { ConfineNetwork: bool('confine-network', false) }),
+    ExemptNamespaces: remainingExemptions(now, flags),
     ...(flags.has('auto-rebalance') && { AutoRebalance: bool('auto-rebalance', false) }),
     ...(flags.has('compose-defaults') && { ComposeDefaults: flags.text('compose-defaults') }),
     PreemptionConfig: {

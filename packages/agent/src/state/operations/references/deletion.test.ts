@@ -89,6 +89,7 @@ function populated(): Tx {
     put('gitSources', { Name: n, Namespace: n, AccessorID: `git-${n}` });
     put('sentinelPolicies', { Name: n, Namespace: n });
   }
+  put('schedulerConfig', { ExemptNamespaces: { x: 'confine-tenants', y: 'confine-tenants' } });
   put('ingressSettings', { Settings: { Reservations: { 'x.example.com': 'x', 'y.example.com': 'y' } } });
   tx = new Tx({ index: 6, tables: tx.tables, tableIndexes: {}, freezeRows: false });
   return tx;

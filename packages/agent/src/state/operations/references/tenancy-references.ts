@@ -258,6 +258,22 @@ const grants: readonly Reference[] = [
       })),
   },
   {
+    what: 'exemption from confinement',
+    fate: 'removed',
+    isLink: true,
+    find: (state, name) =>
+      Object.entries(state.schedulerConfig().ExemptNamespaces ?? {})
+        .filter(([namespace]) => namespace === name)
+        .map(([, setting]) => ({
+          label: setting,
+          remove: (tx) => {
+            const config = tx.schedulerConfig();
+            const { [name]: _, ...ExemptNamespaces } = config.ExemptNamespaces ?? {};
+            tx.put('schedulerConfig', { ...config, ExemptNamespaces, ModifyIndex: tx.index });
+          },
+        })),
+  },
+  {
     what: 'ingress reservation',
     fate: 'kept',
     isLink: true,

@@ -29,8 +29,6 @@ export interface DeclaredObjects {
   readonly warnings: readonly string[];
   /** A Git submodule was not fetched. It may declare more objects, so nothing may be pruned. */
   readonly isPartial: boolean;
-  /** The IDs of the jobs in `.hcl` files that are ignored because of their names. They must not be pruned. */
-  readonly ignoredJobs: readonly string[];
   /** The strings in the values of the jobs' sensitive variables. */
   readonly secrets: readonly string[];
 }
@@ -61,18 +59,25 @@ export function readDeclaredObjects(root: string, access: DirectoryAccess): Decl
   for (const path of submodules)
     warnings.push(`${path} is a Git submodule that was not fetched, so nothing is pruned`);
   const varFiles = new Set(paths.filter((path) => jobName.test(path)).map(varFileOf));
-  const ignoredJobs: string[] = [];
   let bytes = 0;
   for (const path of paths) {
     if (errors.length >= maxErrors) break;
     if (!jobName.test(path) && !otherName.test(basename(path))) {
       if (varFiles.has(path)) continue;
       const varFile = path.replace(/\.vars(\.\w+)?$/, '.vars.hcl');
-      if (varFiles.has(varFile)) warnings.push(`${path} is ignored: variables are read only from ${varFile}`);
-      if (path.endsWith('.hcl')) {
-        warnings.push(`${path} is ignored: ${whyIgnored(path)}`);
-        ignoredJobs.push(...jobIdIn(join(root, path), access));
-      }
+      if (varFiles.has(varFile)) errors.push(`${path}: variables are read only from ${varFile}`);
+      else if (path.endsWith('.vars.hcl'))
+        errors.push(
+          `${path}: there is no job file ${path.replace(/vars\.hcl$/, 'nomad.hcl')}; rename or delete it`,
+        );
+      else if (path.endsWith('.hcl') && declaresJob(join(root, path), access))
+        errors.push(
+          `${path} declares a job: name it *.nomad.hcl to apply it, or move it to a hidden directory`,
+        );
+      else if (path.endsWith('.hcl'))
+        warnings.push(
+          `${path} is ignored: its name does not end in .nomad.hcl, .namespace.hcl, .policy.hcl, .volume.hcl or .intentions.hcl`,
+        );
       continue;
     }
     try {
@@ -92,16 +97,16 @@ export function readDeclaredObjects(root: string, access: DirectoryAccess): Decl
       'invalid',
       ['the directory declares no objects, such as jobs in *.nomad.hcl', ...warnings].join('\n'),
     );
-  return { objects, warnings, isPartial: submodules.length > 0, ignoredJobs, secrets };
+  return { objects, warnings, isPartial: submodules.length > 0, secrets };
 }
 
-/** Returns the label of a file's `job` block, if it has one. The file need not be valid or readable. */
-function jobIdIn(file: string, { filesAt }: DirectoryAccess): string[] {
+/** Whether a file has a `job` block. The file need not be valid or readable. */
+function declaresJob(file: string, { filesAt }: DirectoryAccess): boolean {
   try {
     const text = decodeTextFile(filesAt(dirname(file)).read(`./${basename(file)}`, maxFileBytes));
-    return /^[ \t]*job[ \t]+"?([^"\s{]{1,128})/m.exec(text)?.slice(1) ?? [];
+    return /^[ \t]*job[ \t]+["\w]/m.test(text);
   } catch {
-    return [];
+    return false;
   }
 }
 
@@ -115,11 +120,6 @@ function isInGitmodules(directory: string, above = dirname(directory)): boolean 
 }
 
 const varFileOf = (jobPath: string): string => jobPath.replace(jobName, '.vars.hcl');
-
-const whyIgnored = (path: string): string =>
-  path.endsWith('.vars.hcl')
-    ? `there is no job file ${path.replace(/vars\.hcl$/, 'nomad.hcl')}`
-    : 'its name does not end in .nomad.hcl, .namespace.hcl, .policy.hcl, .volume.hcl or .intentions.hcl';
 
 function listFiles(
   root: string,

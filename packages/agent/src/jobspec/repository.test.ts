@@ -63,14 +63,15 @@ test('random functions depend only on the seed', (t) => {
   assert.equal(new Set([...values('a'), ...values('b')]).size, 6);
 });
 
-test('the warning about an unused variable file names the missing job file', (t) => {
+test('the error about an unused variable file names the missing job file', (t) => {
   const checkout = mkdtempSync(join(tmpdir(), 'serai-repository-'));
   t.after(() => rmSync(checkout, { recursive: true }));
   writeFileSync(join(checkout, 'a.nomad.hcl'), 'job "a" {}');
   writeFileSync(join(checkout, 'b.vars.hcl'), '');
-  assert.deepEqual(readRepository({ checkout, path: '', seed: 'a' }).warnings, [
-    'b.vars.hcl is ignored: there is no job file b.nomad.hcl',
-  ]);
+  assert.throws(
+    () => readRepository({ checkout, path: '', seed: 'a' }),
+    /b.vars.hcl: there is no job file b.nomad.hcl/,
+  );
 });
 
 // maxApplyEntries
@@ -87,25 +88,24 @@ test('a directory with more than 20,000 entries is rejected', (t) => {
   assert.throws(read, /more than 20000 files/);
 });
 
-test('misnamed job and variable files are reported', (t) => {
+test('misnamed job and variable files are rejected', (t) => {
   const checkout = mkdtempSync(join(tmpdir(), 'serai-repository-'));
   t.after(() => rmSync(checkout, { recursive: true }));
   const files = {
     'web.nomad.hcl': 'job "web" {}',
     'db.hcl': '# job "old" {}\njob "db" {}',
+    'notes.hcl': '# job "old" {}\njob = "web"',
     'web.vars': '',
     'web.vars.json': '{}',
     'other.vars.json': '{}',
   };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(checkout, name), text);
   symlinkSync('missing', join(checkout, 'link.hcl'));
-  const { warnings, ignoredJobs } = readRepository({ checkout, path: '', seed: 'a' });
-  assert.deepEqual(
-    warnings.filter((text) => text.includes('.vars')),
-    [
-      'web.vars is ignored: variables are read only from web.vars.hcl',
-      'web.vars.json is ignored: variables are read only from web.vars.hcl',
-    ],
-  );
-  assert.deepEqual(ignoredJobs, ['db']);
+  assert.throws(() => readRepository({ checkout, path: '', seed: 'a' }), {
+    message: [
+      'db.hcl declares a job: name it *.nomad.hcl to apply it, or move it to a hidden directory',
+      'web.vars: variables are read only from web.vars.hcl',
+      'web.vars.json: variables are read only from web.vars.hcl',
+    ].join('\n'),
+  });
 });

@@ -26,7 +26,7 @@ export const ApplyRequest = struct('ApplyRequest', {
   Objects: list(ApplyObject),
   /** Whether to remove the objects that the source created and no longer declares. */
   Prune: bool,
-  /** The IDs of the jobs in files that were ignored because of their names. They are not pruned. */
+  /** Sent only by the previous release's CLI: the IDs of the jobs in files that it ignored. They are not pruned. */
   IgnoredJobs: opt(list(str)),
   /** Whether to return the plan without carrying it out. */
   DryRun: bool,

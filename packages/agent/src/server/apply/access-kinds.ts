@@ -17,20 +17,43 @@ import { parsePolicy } from '#acl';
 import { intentionBetween, meshKey, parseMeshIdentity } from '#mesh';
 import { validateAclPolicy, validateNamespace } from '#model';
 import { aclPolicy, imagesOf, intentionOfPair } from '#state';
+import { cascadeOf } from '../core/cascade.ts';
+import { unnamedLosses } from '../overview/impact/change.ts';
 import {
+  type Difference,
   fieldDifference,
   type ObjectKind,
   type ObjectName,
+  type Planning,
   rejectInvalidObject,
   requireForApply,
   requirePlannedNamespace,
 } from './kind.ts';
 
+/** Holds a Git source's write if `serai apply` would ask a person about it. */
+function holdForConsent(
+  { state, commit }: Planning,
+  Kind: 'namespace' | 'policy',
+  wanted: Namespace | ACLPolicy,
+): Difference | undefined {
+  if (commit === '') return undefined;
+  const losses = unnamedLosses(state, {
+    Kind,
+    Name: wanted.Name,
+    Cascade: false,
+    Spec: JSON.stringify(wanted),
+  });
+  if (losses.length === 0) return undefined;
+  const command = Kind === 'policy' ? `acl policy apply ${wanted.Name}` : 'namespace apply';
+  return { Action: 'hold', Details: [`${losses.join('; ')}. To accept this, run "serai ${command} <file>"`] };
+}
+
 /** Namespaces as objects of `serai apply`. */
 export const namespaceKind: ObjectKind = {
   reads: 'management',
   find: (state, { ID }) => state.namespace(ID),
-  declare: ({ Spec }, { state, namespaces }) => {
+  declare: ({ Spec }, planning) => {
+    const { state, namespaces } = planning;
     const wanted = decode(Namespace, Spec);
     return {
       Namespace: '',
@@ -39,6 +62,8 @@ export const namespaceKind: ObjectKind = {
         rejectInvalidObject(validateNamespace(wanted));
         if (wanted.Quota !== '' && !state.get('quotaSpecs', wanted.Quota))
           rejectInvalidObject([`quota ${JSON.stringify(wanted.Quota)} does not exist`]);
+        const hold = holdForConsent(planning, 'namespace', wanted);
+        if (hold) return hold;
         namespaces.set(wanted.Name, wanted);
         const fields = ['Description', 'Quota', 'Capabilities', 'NodePoolConfiguration', 'Meta'] as const;
         return fieldDifference(
@@ -52,8 +77,20 @@ export const namespaceKind: ObjectKind = {
     imagesOf(state, ID).length > 0 || state.list('backupSources').some((row) => row.Namespace === ID)
       ? `it has pushed images, or records of volumes and their backups; "serai namespace delete ${ID}" discards them`
       : undefined,
-  remove: ({ ID }) => ({
-    run: (call) => call(Namespace_DeleteNamespaces, { Namespaces: [ID] }).then(() => ({})),
+  remove: ({ ID }, { context, guard }) => ({
+    run: async (call) => {
+      // Decided only now, since earlier steps may have pruned its policies.
+      const change = { Kind: 'namespace', Name: ID, Cascade: false, Spec: '' };
+      const losses = unnamedLosses(
+        context.store.snapshot(),
+        change,
+        cascadeOf(context, { Cascade: true }, guard),
+      );
+      if (losses.length > 0)
+        rejectInvalidObject([`${losses.join('; ')}. To accept this, run "serai namespace delete ${ID}"`]);
+      await call(Namespace_DeleteNamespaces, { Namespaces: [ID], References: true });
+      return {};
+    },
   }),
 };
 
@@ -61,7 +98,8 @@ export const namespaceKind: ObjectKind = {
 export const policyKind: ObjectKind = {
   reads: 'management',
   find: (state, { ID }) => aclPolicy(state, ID),
-  declare: ({ Spec }, { state, context }) => {
+  declare: ({ Spec }, planning) => {
+    const { state, context } = planning;
     const { Name, Rules } = decode(ACLPolicy, Spec);
     return {
       Namespace: '',
@@ -72,6 +110,8 @@ export const policyKind: ObjectKind = {
         const wanted = make(ACLPolicy, { ...stored, Name, Rules });
         rejectInvalidObject(context.options.acl.enabled ? validateAclPolicy(wanted) : ['ACLs are disabled']);
         parsePolicy(Rules, { name: Name });
+        const hold = holdForConsent(planning, 'policy', wanted);
+        if (hold) return hold;
         return {
           Action: stored ? 'update' : 'create',
           Details: stored

@@ -22,8 +22,6 @@ export interface CommitObjects {
   readonly warnings: readonly string[];
   /** Some files were not fetched, so nothing may be pruned. */
   readonly isPartial: boolean;
-  /** See `ApplyRequest.IgnoredJobs`. */
-  readonly ignoredJobs?: readonly string[];
 }
 
 /**

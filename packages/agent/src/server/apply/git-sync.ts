@@ -115,12 +115,11 @@ export class GitSourceSync {
       return failed(
         `the source's ACL token was deleted; "serai git update ${source.Name}" creates a new one`,
       );
-    const { objects, warnings, isPartial, ignoredJobs = [] } = must(progress.parsed, 'the parsed commit');
+    const { objects, warnings, isPartial } = must(progress.parsed, 'the parsed commit');
     const Apply = {
       Source: `git:${source.Name}`,
       Objects: objects,
       Prune: source.Prune && !isPartial,
-      IgnoredJobs: ignoredJobs,
       DryRun: false,
       PlanID: '',
     };

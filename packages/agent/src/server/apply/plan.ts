@@ -80,8 +80,13 @@ class Problems {
     }
   }
 
-  throwIfAny(): void {
-    if (this.#errors.length > 0) throw new AppError('invalid', this.#errors.join('\n'));
+  /** The held ones among `steps` come first, since they may be the cause. */
+  throwIfAny(steps: readonly PlanStep[] = []): void {
+    if (this.#errors.length === 0) return;
+    const held = steps.flatMap(({ Action, Path, Details }) =>
+      Action === 'hold' ? `${Path} is held: ${Details?.[0]}` : [],
+    );
+    throw new AppError('invalid', [...held, ...this.#errors].join('\n'));
   }
 }
 
@@ -102,15 +107,17 @@ export async function planApply(request: ApplyRequest, planning: Planning): Prom
       const { Kind, Namespace, ID, Path, ranDigest = '', imageIds = [] } = object;
       const rival = gitSourceOf(state, object, owner);
       if (rival && isGitOwner(owner))
-        rejectInvalidObject([`${rival} already manages ${appliedObjectId(object)}`]);
+        rejectInvalidObject([`Git source "${rival}" already manages ${appliedObjectId(object)}`]);
       const record = recordOf(state, object, owner);
       // A job that was garbage collected must run again for a job that depends on it.
       const hasRun = !awaited.has(appliedObjectId(object)) && wasSubmitted(state, object, owner);
       const difference = await object.compare({ record, hasRun });
       if (!difference) return;
       if (!request.DryRun) difference.authorize?.();
+      const undone =
+        rival && state.get('gitSources', rival)?.Paused === false ? [undoneBy(rival, object)] : [];
+      if (!request.DryRun) rejectInvalidObject(undone);
       steps.push({ ...difference, Kind, Namespace, ID, Path, ranDigest, imageIds });
-      const undone = rival ? [`${rival} manages ${appliedObjectId(object)} and will undo this change`] : [];
       warnings.push(...[...(difference.warnings ?? []), ...undone].map((text) => `${Path}: ${text}`));
     });
   }
@@ -134,7 +141,7 @@ export async function planApply(request: ApplyRequest, planning: Planning): Prom
       steps.push({ ...step, Action: 'remove', Kind, Namespace, ID, Path: '' });
     }
   }
-  problems.throwIfAny();
+  problems.throwIfAny(steps);
   const postponed = postponeRemovals(steps, declared, planning);
   warnings.push(...postponed.warnings, ...prunedDependencyWarnings(state, declared, steps));
   return {
@@ -267,8 +274,11 @@ export function otherRecords(state: StateReader, name: ObjectName, owner: string
 /** Names the Git source, other than `owner`, that declares an object. */
 function gitSourceOf(state: StateReader, name: ObjectName, owner: string): string | undefined {
   const row = otherRecords(state, name, owner).find(({ Owner, Declared }) => Declared && isGitOwner(Owner));
-  return row && `Git source "${row.Owner.replace(/^.*git:/, '')}"`;
+  return row?.Owner.replace(/^.*git:/, '');
 }
+
+const undoneBy = (source: string, object: ObjectName): string =>
+  `Git source "${source}" would undo the change of ${appliedObjectId(object)}: push it there, or first run "serai git update -paused ${source}"`;
 
 async function declareAll(
   objects: readonly ApplyObject[],

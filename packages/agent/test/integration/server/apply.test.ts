@@ -8,6 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import {
   ACL_Bootstrap,
+  ACL_UpsertPolicies,
   ACL_UpsertTokens,
   ACLPolicy,
   ACLToken,
@@ -24,6 +25,8 @@ import {
   type Job,
   Job_Scale,
   make,
+  Namespace,
+  Namespace_UpsertNamespaces,
   Node_UpdateStatus,
   Notify_Put,
   NotifyTargetSpec,
@@ -32,7 +35,7 @@ import {
 import { must, runToCompletion } from '#base';
 import { canonicalizeSubmitted, decodeApiJob, imagePlatformAttribute, pushedReference } from '#model';
 import { noAcls, type ServerOptions } from '#server';
-import { nameImage, newBackupSource, putHostVolume } from '#state';
+import { ingressSettingsRow, nameImage, newBackupSource, putHostVolume, updateIngressSettings } from '#state';
 import { FakeRpc, mockNode, TestCluster } from '#testing';
 
 const job = (
@@ -393,6 +396,77 @@ test('pruning keeps a namespace that has pushed images or records of volumes', a
     ['web', 'empty'],
   );
   assert.equal(Warnings?.filter((text) => text.includes('serai namespace delete')).length, 2);
+});
+
+const declared = (Kind: string, Spec: { Name: string } & Record<string, unknown>): ApplyObject =>
+  make(ApplyObject, { Kind, Path: `${Spec.Name}.${Kind}.hcl`, Spec });
+
+test('a Git source holds a namespace that lifts a restriction, until a person applies it', async (t) => {
+  const { cluster, push, sync } = await start(t);
+  const Capabilities = { DisabledTaskDrivers: ['raw_exec'] };
+  await push('a', [declared('namespace', { Name: 'team', Capabilities })]);
+  const open = declared('namespace', { Name: 'team' });
+  const { Held } = await push('a', [open, job('web')]);
+  assert.match(String(Held), /team: it no longer denies the task drivers raw_exec.*serai namespace apply/);
+  assert.partialDeepStrictEqual(cluster.state.namespace('team'), { Capabilities });
+  assert.equal(cluster.job('web').Stop, false);
+
+  const failed = await push('a', [open, job('db', { Namespace: 'team' })]);
+  assert.match(failed.Error, /team.namespace.hcl is held: .*db.nomad.hcl: .*not allowed/s);
+  await cluster.call(Namespace_UpsertNamespaces, { Namespaces: [make(Namespace, { Name: 'team' })] });
+  const synced = await sync('a');
+  assert.deepEqual([synced.Error, synced.Held ?? []], ['', []]);
+});
+
+test('a Git source holds a policy that drops a denial, and prunes no namespace that a policy names', async (t) => {
+  const { cluster, head } = await start(t, { acl: { ...noAcls, enabled: true } });
+  const AuthToken = (await cluster.call(ACL_Bootstrap, {})).Tokens?.[0]?.SecretID ?? '';
+  const Source = make(GitSourceSpec, { URL: 'https://git.invalid/a', Management: true, Prune: true });
+  const push = async (...objects: ApplyObject[]) => {
+    Object.assign(head, { commit: `${head.commit}c`, objects });
+    if (head.commit === 'c') await cluster.call(GitSource_Put, { Name: 'a', Source, AuthToken });
+    return (await cluster.call(GitSource_Sync, { Name: 'a', AuthToken })).Source;
+  };
+  const policy = (Name: string, level: string) => ({
+    Name,
+    Rules: `namespace "${Name}" { policy = "${level}" }`,
+  });
+  const namespaces = ['own', 'named'].map((Name) => declared('namespace', { Name }));
+  await push(
+    ...namespaces,
+    declared('policy', policy('own', 'read')),
+    declared('policy', policy('x', 'deny')),
+  );
+  const Policies = [make(ACLPolicy, policy('named', 'read'))];
+  await cluster.call(ACL_UpsertPolicies, { Policies, AuthToken });
+  await cluster.server.context.writes.write('reserve', (tx) => {
+    const { Settings } = ingressSettingsRow(tx);
+    updateIngressSettings(tx, { Settings: { ...Settings, Reservations: { 'example.com': 'own' } } });
+  });
+
+  const { Held, Warnings } = await push(declared('policy', policy('x', 'write')));
+  assert.match(String(Held), /policy x: it no longer denies namespace x.*serai acl policy apply x/);
+  assert.match(cluster.state.get('aclPolicies', 'x')?.Rules ?? '', /deny/);
+  assert.match(String(Warnings), /it also deletes .*named.*serai namespace delete named/);
+  assert.deepEqual(
+    [...cluster.state.namespaces('')].map(({ Name }) => Name),
+    ['default', 'named'],
+  );
+  assert.deepEqual(Object.keys(ingressSettingsRow(cluster.state).Settings.Reservations ?? {}), []);
+});
+
+test('a directory changes what a Git source declares only while that is paused', async (t) => {
+  const { cluster, apply, push } = await start(t);
+  await push('a', [job('web')]);
+  const changed = [job('web', { version: 'fix' })];
+  assert.equal((await apply(changed, { DryRun: true })).Changes?.length, 1);
+  await assert.rejects(apply(changed), /would undo the change.*serai git update -paused a/);
+  assert.equal(cluster.job('web').Version, 0);
+  await cluster.server.context.writes.write('pause', (tx) =>
+    tx.put('gitSources', { ...must(tx.get('gitSources', 'a'), 'source'), Paused: true }),
+  );
+  await apply(changed);
+  assert.equal(cluster.job('web').Version, 1);
 });
 
 test('a Git source prunes a job that a directory has applied too, also after a pause of its pruning', async (t) => {

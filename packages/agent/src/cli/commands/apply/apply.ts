@@ -56,7 +56,7 @@ or a job has failed.`,
     const root = resolve(context.cwd, args[0] ?? '');
     if (!statSync(root, { throwIfNoEntry: false })?.isDirectory())
       throw new UsageError(`${JSON.stringify(args[0])} is not a directory`);
-    const { objects, warnings, isPartial, ignoredJobs, secrets } = readDeclaredObjects(root, {
+    const { objects, warnings, isPartial, secrets } = readDeclaredObjects(root, {
       random: systemRandom,
       filesAt: localFiles,
       env,
@@ -69,7 +69,6 @@ or a job has failed.`,
     const request = {
       Source: flags.text('source') || `${hostname()}${realpathSync(root)}`,
       Prune: flags.bool('prune'),
-      IgnoredJobs: ignoredJobs,
     };
     const Objects = objects.map((object) => ({ ...object, Submission: null }));
     const plan = await api.client.value(routes.apply.run, {

@@ -27,7 +27,7 @@ export function gitSourceIssues(state: StateReader): readonly Issue[] {
           sinceMs: Date.parse(source.FailingSince),
         },
       ];
-    // Low, because the rollback itself is announced.
+    // Low, because a rollback itself is announced, and a restriction that stays does no harm.
     return (Held ?? []).slice(0, 1).map((why) => ({
       ...subject,
       ...ofKind('git-source-held'),

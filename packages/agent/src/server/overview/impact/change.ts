@@ -6,6 +6,7 @@ import {
   type ChangeImpact,
   decode,
   Namespace,
+  needsConsent,
   Overview_ChangeImpact,
   type ProposedChange,
   SentinelPolicy,
@@ -160,6 +161,14 @@ function ofNamespaceDeletion(
     ...(impact.VaultMounts ? [`in Vault: any secrets under ${Name}/, which you delete there`] : []),
   ];
   return { ...impact, Kept, ...(!exists && !impact.Removed?.length && { AlreadyDeleted: true }) };
+}
+
+/** Lists what a change loses or weakens if that needs a person's consent, and otherwise nothing. */
+export function unnamedLosses(state: StateReader, change: ProposedChange, cascade?: Cascade): string[] {
+  const impact = changeImpact(state, change, cascade);
+  if (!needsConsent(impact, change)) return [];
+  if (change.Spec === '') return (impact.Removed ?? []).map((line) => `it also deletes ${line}`);
+  return [...(impact.Weakened ?? []), ...(impact.Kept ?? []).map((line) => `it inherits ${line}`)];
 }
 
 /** Computes what a deletion or a write would remove, leave behind or weaken. */

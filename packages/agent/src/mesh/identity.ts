@@ -63,3 +63,8 @@ export function parseSpiffeId(uri: string, trustDomain: string): MeshIdentity | 
   const [, domain, namespace = '', name = ''] = spiffePattern.exec(uri) ?? [];
   return domain === trustDomain ? { namespace, name } : undefined;
 }
+
+/** Returns the keys of the destinations whose intentions cover a service. */
+export const coveringKeys = (service: MeshIdentity): string[] => [
+  ...new Set([meshKey(service), `${service.namespace}/*`, '*/*']),
+];

@@ -72,6 +72,11 @@ test('a denial that would not be enforced is rejected with the reason', async (t
     /prod\/cache still reaches prod\/db.*networks/,
   );
   assert.equal(await warningsOf('mesh deny prod/admin prod/db'), '');
+  await assert.rejects(
+    register('prod', ['admin']),
+    /no longer be enforced: prod\/admin still reaches prod\/db/,
+  );
+  await register('prod', ['admin'], ['lab']);
 
   const Services = [mockService({ Name: 'plain', PortLabel: '', Checks: null })];
   const TaskGroups = [mockTaskGroup({ Services, Tasks: [mockTask({ Services: null })] })];
@@ -98,6 +103,8 @@ test('a denial that would not be enforced is rejected with the reason', async (t
   assert.deepEqual(denied(), ['*', 'admin', 'worker']);
   assert.equal(await warningsOf('mesh remove staging/* prod/*'), '');
   assert.equal(await warningsOf('mesh deny staging/web prod/db'), '');
+  assert.match(await warningsOf('mesh allow staging/web-metrics prod/db', 1), /no longer be enforced/);
+  assert.equal(await warningsOf('mesh allow staging/web prod/db'), '');
 });
 
 test('a key rotation names the nodes that it cuts off', async (t) => {

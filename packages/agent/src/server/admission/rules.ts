@@ -12,6 +12,7 @@ import { dispatchFootprintRule, footprintRule } from './rules/footprint.ts';
 import { identityRule } from './rules/identity.ts';
 import { ingressRule } from './rules/ingress.ts';
 import { meshRule } from './rules/mesh.ts';
+import { meshDenialsRule } from './rules/mesh-denials.ts';
 import { multiregionRule } from './rules/multiregion.ts';
 import { namespaceRule } from './rules/namespace.ts';
 import { nodePoolRule } from './rules/node-pool.ts';
@@ -53,6 +54,7 @@ export const admissionRules: readonly AdmissionRule[] = [
   ingressRule,
   servedRoutesRule,
   claimedDomainRule,
+  meshDenialsRule,
   surgeRule,
   soleWriterCanaryRule,
   volumeWritersRule,

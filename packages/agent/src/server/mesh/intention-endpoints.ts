@@ -31,6 +31,7 @@ import {
   type Tx,
   type WatchSet,
 } from '#state';
+import { enforcedDenials, unenforcedDenials } from '../admission/unenforced-denials.ts';
 import type { AccessGuard } from '../authz/guard.ts';
 import { parseServiceName } from '../consul/service-owners.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
@@ -40,7 +41,6 @@ import type { MeshContext } from './context.ts';
 import { decideForVersions, meshRuleSets } from './lookups.ts';
 import { MeshPermissions, meshAllowsByDefault } from './permissions.ts';
 import { auditMeshDenial } from './reports.ts';
-import { unenforcedDenials } from './unenforced-denials.ts';
 import { declaredIntentionsIn, meshVersionsOfAlloc } from './versions.ts';
 
 /** Maximum size in characters of a mesh intention's description and metadata together, as JSON. A larger one is rejected. */
@@ -129,7 +129,10 @@ async function write(
   const home = args.Namespace === '*' ? '*' : permissions.home;
   const writer = { context, permissions: { home, requireWrite } };
   const { index, result } = await context.writes.write('apply intentions', (tx) => {
+    const allows = args.Mode !== 'delete' && args.Intentions?.some(({ Action }) => Action === 'allow');
+    const enforced = allows ? enforcedDenials(tx, () => true) : [];
     const written = apply(tx, args, writer);
+    checkStillEnforced(tx, enforced, permissions);
     const stored = args.Mode === 'delete' ? [] : (written ?? []);
     return { written, Warnings: stored.flatMap((each) => checkEnforcement(tx, each, permissions)) };
   });
@@ -158,6 +161,22 @@ function checkEnforcement(
     'invalid',
     `the denial was not stored, because it can't be enforced: ${problems.join('; ')}`,
   );
+}
+
+/** Rejects a change after which one of the `denials` remains, but is no longer enforced. */
+function checkStillEnforced(
+  state: StateReader,
+  denials: readonly MeshIntention[],
+  permissions: MeshPermissions,
+): void {
+  const problems = denials
+    .filter(({ ID }) => state.get('meshIntentions', ID)?.Action === 'deny')
+    .flatMap((denial) => unenforcedDenials(state, denial, (of) => permissions.mayRead(of)));
+  if (problems.length > 0)
+    throw new AppError(
+      'invalid',
+      `nothing was stored, because a denial would no longer be enforced: ${problems.join('; ')}`,
+    );
 }
 
 function check(

@@ -2,7 +2,14 @@
 // Finds the intentions and instances of mesh services in the cluster state.
 
 import type { MeshEndpoint, MeshIntention, Service, ServiceRegistration } from '@serai/api';
-import { byPrecedence, decideConnection, type MeshDecision, type MeshIdentity, meshKey } from '#mesh';
+import {
+  byPrecedence,
+  coveringKeys,
+  decideConnection,
+  type MeshDecision,
+  type MeshIdentity,
+  meshKey,
+} from '#mesh';
 import { readinessOf } from '#model';
 import type { StateReader, WatchSet } from '#state';
 import { instancesInMesh } from '../consul/instances.ts';
@@ -21,7 +28,7 @@ export function intentionsFor(
   destination: MeshIdentity,
   { watch, version }: { readonly watch?: WatchSet; readonly version: MeshServiceVersion | undefined },
 ): MeshIntention[] {
-  const keys = [...new Set([meshKey(destination), `${destination.namespace}/*`, '*/*'])];
+  const keys = coveringKeys(destination);
   for (const key of keys) watch?.index('meshIntentions', 'destination', key);
   return byPrecedence([
     ...keys.flatMap((key) => state.byIndex('meshIntentions', 'destination', key)),

@@ -1,11 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds connections that an intention denies but nothing blocks, as the cluster network filters whole groups. Pure.
 
-import type { MeshIntention, TaskGroup } from '@serai/api';
-import { decideConnection, intentionDestination, intentionSource, type MeshIdentity, meshKey } from '#mesh';
+import type { Job, MeshIntention, TaskGroup } from '@serai/api';
+import {
+  byPrecedence,
+  coveringKeys,
+  decideConnection,
+  intentionDestination,
+  intentionSource,
+  type MeshIdentity,
+  meshKey,
+} from '#mesh';
 import { clusterNamesOf, namedNetworksOf, usesClusterNetwork } from '#model';
 import type { StateReader } from '#state';
-import { intentionsFor } from './lookups.ts';
 
 /** Maximum number of groups on each side that are examined for a denial with a wildcard destination. */
 const maxExaminedGroups = 100;
@@ -19,10 +26,14 @@ interface Group {
   readonly identities: readonly MeshIdentity[];
 }
 
-/** Returns the groups that one side of an intention covers. */
-function groupsOf(state: StateReader, side: MeshIdentity): Group[] {
-  const jobs = state.jobs(side.namespace === '*' ? {} : { namespace: side.namespace });
-  return [...jobs]
+/** Returns the groups that one side of an intention covers, if a `planned` job replaced the stored one. */
+function groupsOf(state: StateReader, side: MeshIdentity, planned: Job | undefined): Group[] {
+  const stored = [...state.jobs(side.namespace === '*' ? {} : { namespace: side.namespace })];
+  const jobs =
+    planned?.Namespace === side.namespace
+      ? [...stored.filter(({ ID }) => ID !== planned.ID), planned]
+      : stored;
+  return jobs
     .filter(({ Stop, ParentID }) => !Stop && ParentID === '')
     .flatMap(({ Namespace: namespace, TaskGroups }) =>
       (TaskGroups ?? []).map((spec) => {
@@ -57,10 +68,11 @@ export function unenforcedDenials(
   state: StateReader,
   denial: MeshIntention,
   mayRead: (of: MeshIdentity) => boolean,
+  planned?: Job,
 ): string[] {
   const destination = intentionDestination(denial);
   const isNamed = destination.name !== '*';
-  const groups = groupsOf(state, destination);
+  const groups = groupsOf(state, destination, planned);
   const callees = groups.filter(({ spec }) => usesClusterNetwork(spec));
   if (callees.length === 0)
     return isNamed && groups.length > 0 && !groups.some(isInMesh)
@@ -70,12 +82,14 @@ export function unenforcedDenials(
       : [];
 
   const limit = isNamed ? undefined : maxExaminedGroups;
-  const callers = groupsOf(state, intentionSource(denial)).slice(0, limit);
+  const callers = groupsOf(state, intentionSource(denial), planned).slice(0, limit);
   const problems = new Set<string>();
   for (const to of callees.slice(0, limit)) {
     const rules = to.identities.map((callee) => ({
       callee,
-      intentions: intentionsFor(state, callee, { version: undefined }),
+      intentions: byPrecedence(
+        coveringKeys(callee).flatMap((key) => state.byIndex('meshIntentions', 'destination', key)),
+      ),
     }));
     for (const from of callers) {
       const pairs = rules.flatMap(({ callee, intentions }) =>
@@ -104,3 +118,17 @@ export function unenforcedDenials(
   }
   return [...problems];
 }
+
+/** Returns the stored denials from one named service to another that are enforced, which no later change may undo. */
+export const enforcedDenials = (
+  state: StateReader,
+  concerns: (side: MeshIdentity) => boolean,
+): MeshIntention[] =>
+  state
+    .list('meshIntentions')
+    .filter((each) => {
+      const sides = [intentionSource(each), intentionDestination(each)];
+      const isNamed = each.Action === 'deny' && sides.every(({ name }) => name !== '*');
+      return isNamed && sides.some(concerns) && unenforcedDenials(state, each, () => true).length === 0;
+    })
+    .toArray();

@@ -43,7 +43,7 @@ const jobBreaks: readonly Break<Job>[] = [
   },
   {
     affects: (job) => Boolean(job.ConfinedAs) && usesRawExec(job),
-    text: 'Tenants will need a grant for raw_exec, which the upgrade gives these namespaces. Add enabled_task_drivers = ["*", "raw_exec"] to their files',
+    text: 'Tenants will need a grant for raw_exec, which the upgrade gives these namespaces. Add it to enabled_task_drivers in their files, as ["*", "raw_exec"] if they have no list',
   },
   {
     affects: (job) =>

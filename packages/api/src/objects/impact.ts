@@ -107,4 +107,4 @@ export interface ChangeImpact extends Static<typeof ChangeImpact> {}
 
 /** Whether a change loses or weakens something that its request doesn't name, so that a script must accept that too. */
 export const needsConsent = (impact: ChangeImpact, { Spec }: Pick<ProposedChange, 'Spec'>): boolean =>
-  Spec === '' ? impact.RemovesOthers === true : Boolean(impact.Weakened?.length || impact.Kept?.length);
+  Boolean(impact.Weakened?.length || (Spec === '' ? impact.RemovesOthers : impact.Kept?.length));

@@ -185,6 +185,36 @@ test('apply guards the policies and namespaces of its directory', async (t) => {
   assert.match(await apply('read', '-yes '), /^0 /);
 });
 
+test('a policy whose denials are in use is deleted or pruned only with consent', async (t) => {
+  const run = await setUp(t);
+  const directory = await mkdtemp(join(tmpdir(), 'serai-apply-'));
+  t.after(() => rm(directory, { recursive: true }));
+  await writeFile(join(directory, 'all.policy.hcl'), 'namespace "*" { policy = "write" }');
+  for (const name of ['no-prod', 'unused'])
+    await writeFile(join(directory, `${name}.policy.hcl`), 'namespace "prod" { policy = "deny" }');
+  assert.match(await run(`apply ${directory}`), /^0 /);
+  await run('acl token create -policy=all -policy=no-prod');
+
+  await rm(join(directory, 'unused.policy.hcl'));
+  assert.match(await run(`apply -prune ${directory}`), /^0 /);
+  await rm(join(directory, 'no-prod.policy.hcl'));
+  assert.match(
+    await run(`apply -prune ${directory}`),
+    /^1 .*no longer denies namespace prod.*policy delete no-prod/s,
+  );
+  assert.match(await run('acl policy delete no-prod'), /^1 .*no longer denies namespace prod.*pass -yes/s);
+  assert.match(await run('acl policy delete -yes no-prod'), /^0 /);
+});
+
+test('a namespace file that omits the grant of raw_exec says so', async (t) => {
+  const run = await setUp(t);
+  await run('namespace apply -enabled-task-drivers=*,raw_exec team');
+  assert.match(
+    await run('namespace apply -', { file: 'name = "team"' }),
+    /^1 .*loses its grant of raw_exec/s,
+  );
+});
+
 test('a new policy, role or auth method inherits nothing from a deleted namesake', async (t) => {
   const run = await setUp(t);
   const file = 'node { policy = "read" }';

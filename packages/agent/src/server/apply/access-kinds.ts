@@ -48,6 +48,19 @@ function holdForConsent(
   return { Action: 'hold', Details: [`${losses.join('; ')}. To accept this, run "serai ${command} <file>"`] };
 }
 
+/** Keeps an object whose deletion needs a person's consent. Call it when the step runs, since earlier ones prune what refers to it. */
+function rejectUnnamedLosses({ context, guard }: Planning, Kind: 'namespace' | 'policy', Name: string): void {
+  const change = { Kind, Name, Cascade: false, Spec: '' };
+  const losses = unnamedLosses(
+    context.store.snapshot(),
+    change,
+    cascadeOf(context, { Cascade: true }, guard),
+  );
+  const command = Kind === 'policy' ? 'acl policy delete' : 'namespace delete';
+  if (losses.length > 0)
+    rejectInvalidObject([`${losses.join('; ')}. To accept this, run "serai ${command} ${Name}"`]);
+}
+
 /** Namespaces as objects of `serai apply`. */
 export const namespaceKind: ObjectKind = {
   reads: 'management',
@@ -77,17 +90,9 @@ export const namespaceKind: ObjectKind = {
     imagesOf(state, ID).length > 0 || state.list('backupSources').some((row) => row.Namespace === ID)
       ? `it has pushed images, or records of volumes and their backups; "serai namespace delete ${ID}" discards them`
       : undefined,
-  remove: ({ ID }, { context, guard }) => ({
+  remove: ({ ID }, planning) => ({
     run: async (call) => {
-      // Decided only now, since earlier steps may have pruned its policies.
-      const change = { Kind: 'namespace', Name: ID, Cascade: false, Spec: '' };
-      const losses = unnamedLosses(
-        context.store.snapshot(),
-        change,
-        cascadeOf(context, { Cascade: true }, guard),
-      );
-      if (losses.length > 0)
-        rejectInvalidObject([`${losses.join('; ')}. To accept this, run "serai namespace delete ${ID}"`]);
+      rejectUnnamedLosses(planning, 'namespace', ID);
       await call(Namespace_DeleteNamespaces, { Namespaces: [ID], References: true });
       return {};
     },
@@ -124,8 +129,12 @@ export const policyKind: ObjectKind = {
       },
     };
   },
-  remove: ({ ID }) => ({
-    run: (call) => call(ACL_DeletePolicies, { Names: [ID], Cascade: true }).then(() => ({})),
+  remove: ({ ID }, planning) => ({
+    run: async (call) => {
+      rejectUnnamedLosses(planning, 'policy', ID);
+      await call(ACL_DeletePolicies, { Names: [ID], Cascade: true });
+      return {};
+    },
   }),
 };
 

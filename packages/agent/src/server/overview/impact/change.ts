@@ -13,6 +13,7 @@ import {
 } from '@serai/api';
 import { parsePolicy } from '#acl';
 import { AppError } from '#base';
+import { grantsRawExec } from '#model';
 import { sentinelWeakenings } from '#sentinel';
 import {
   type Affected,
@@ -167,7 +168,8 @@ function ofNamespaceDeletion(
 export function unnamedLosses(state: StateReader, change: ProposedChange, cascade?: Cascade): string[] {
   const impact = changeImpact(state, change, cascade);
   if (!needsConsent(impact, change)) return [];
-  if (change.Spec === '') return (impact.Removed ?? []).map((line) => `it also deletes ${line}`);
+  if (change.Spec === '')
+    return [...(impact.Weakened ?? []), ...(impact.Removed ?? []).map((line) => `it also deletes ${line}`)];
   return [...(impact.Weakened ?? []), ...(impact.Kept ?? []).map((line) => `it inherits ${line}`)];
 }
 
@@ -197,7 +199,7 @@ function changeImpact(state: StateReader, change: ProposedChange, cascade?: Casc
     Removed: having('removed'),
     Kept: having('kept'),
     InUse: having('in use'),
-    Weakened: null,
+    Weakened: kind === 'policy' && all.length > 0 ? deniedBy(state.get('aclPolicies', name)) : null,
     ...(plain && losses(all) > losses(plain) && { RemovesOthers: true }),
   };
 }
@@ -215,19 +217,23 @@ function weakened(state: StateReader, { Kind, Name, Spec }: ProposedChange): str
   return [];
 }
 
+/** Lists the denials that the holders of a policy lose with it. */
+function deniedBy(policy: ACLPolicy | undefined): string[] {
+  return policy ? denials(policy).map((rule) => `it no longer denies ${rule}`) : [];
+}
+
+const denials = ({ Rules, Name: name }: ACLPolicy): string[] =>
+  parsePolicy(Rules, { name })
+    .rules.filter(({ grants }) => grants.has('deny'))
+    .map(({ on, name, path }) => [on, name, path].filter(Boolean).join(' '));
+
 function ofPolicy(before: ACLPolicy | undefined, after: ACLPolicy): string[] {
   if (!before) return [];
-  const denials = ({ Rules, Name: name }: ACLPolicy): string[] =>
-    parsePolicy(Rules, { name })
-      .rules.filter(({ grants }) => grants.has('deny'))
-      .map(({ on, name, path }) => [on, name, path].filter(Boolean).join(' '));
-  const kept = denials(after);
+  const kept = deniedBy(after);
   const isMoved = before.JobACL?.Namespace && attachedTo(before) !== attachedTo(after);
   return [
     ...(isMoved ? [`it no longer applies to ${attachedTo(before)}`] : []),
-    ...denials(before)
-      .filter((rule) => !kept.includes(rule))
-      .map((rule) => `it no longer denies ${rule}`),
+    ...deniedBy(before).filter((line) => !kept.includes(line)),
   ];
 }
 
@@ -250,12 +256,14 @@ function ofNamespace(before: Namespace | undefined, after: Namespace): string[] 
         (name) => !nowDenied?.includes(name) && (!nowAllowed?.length || nowAllowed.includes(name)),
       ) ?? [];
     return [
-      ...(allowed?.length && !nowAllowed?.length
+      ...(allowed?.length && !allowed.includes('*') && !nowAllowed?.length
         ? [`it is no longer limited to the ${what} ${allowed.join(', ')}`]
         : []),
       ...(opened.length > 0 ? [`it no longer denies the ${what} ${opened.join(', ')}`] : []),
     ];
   });
+  if (grantsRawExec(before) && !after.Capabilities?.EnabledTaskDrivers?.length)
+    lifted.push('it loses its grant of raw_exec, which enabled_task_drivers must name');
   if (before.Quota && !after.Quota) lifted.unshift(`it loses the quota ${before.Quota}`);
   return [...lifted, ...ofDefaultPool(before.NodePoolConfiguration, after.NodePoolConfiguration)];
 }

@@ -206,6 +206,27 @@ test('a policy whose denials are in use is deleted or pruned only with consent',
   assert.match(await run('acl policy delete -yes no-prod'), /^0 /);
 });
 
+test('a namespace file that widens a list needs consent, and flags that do so need none', async (t) => {
+  const run = await setUp(t);
+  const file = (drivers: string) => ({
+    file: `name = "team"\ncapabilities { enabled_task_drivers = [${drivers}] }`,
+  });
+  assert.match(await run('namespace apply -', file('"docker", "exec"')), /^0 /);
+  assert.match(await run('namespace apply -', file('"docker"')), /^0 /);
+  assert.match(
+    await run('namespace apply -', file('"*"')),
+    /^1 .*also allows the task drivers \*.*pass -yes/s,
+  );
+  assert.match(await run('namespace apply -enabled-task-drivers=docker,exec team'), /^0 /);
+});
+
+test('a modify index is no consent to delete the other items of a variable', async (t) => {
+  const run = await setUp(t);
+  const index = /"ModifyIndex": (\d+)/.exec(await run('var put -out=json app user=a password=b'))?.[1];
+  assert.match(await run(`var put -check-index=${index} app password=c`), /^1 .*"user".*pass -yes/s);
+  assert.match(await run(`var put -yes -check-index=${index} app password=c`), /^0 /);
+});
+
 test('a namespace file that omits the grant of raw_exec says so', async (t) => {
   const run = await setUp(t);
   await run('namespace apply -enabled-task-drivers=*,raw_exec team');

@@ -22,7 +22,7 @@ Creates or replaces a variable with all of its items. Items come from an HCL or 
 from key=value arguments, or from both, in which case the arguments take precedence. A value of "@file" is read from
 that file, and a value of "-" from standard input, including any final newline. To use such a value literally, put a
 backslash before it. If that would delete other items of the variable, you are asked first, and a script needs -force,
-unless it names the version to replace by its modify index.
+or -yes beside -check-index.
 
 A file written by "var get -out json" contains the modify index, so it is stored only if the variable has not changed
 since. -force skips this check. If -namespace differs from the file's, it stores a copy there, unless one exists.`,
@@ -33,6 +33,7 @@ since. -force skips this check. If -namespace differs from the file's, it stores
       help: 'Store only if the variable has this modify index. 0 requires that it does not exist.',
     },
     force: { kind: 'bool', help: 'Store the variable regardless of its modify index and its other items.' },
+    yes: { kind: 'bool', help: "Accept that the variable's other items are deleted." },
     in: { kind: 'text', hint: 'hcl|json', help: 'Format of the file. Default: detected from its content.' },
     verbose: { kind: 'bool', help: 'Print progress messages.' },
     ...variableWriteFlags,
@@ -56,8 +57,14 @@ since. -force skips this check. If -namespace differs from the file's, it stores
     const params = { path: input.Path };
     if (flags.bool('verbose')) context.ui.error(`Writing to path ${JSON.stringify(input.Path)}`);
     const isGuarded =
-      known === undefined && !flags.bool('force') && Object.keys(input.Items ?? {}).length > 0;
+      known === undefined &&
+      !flags.bool('force') &&
+      !flags.bool('yes') &&
+      Object.keys(input.Items ?? {}).length > 0;
     const replaceable = isGuarded ? await replaceableIndex(context, api, input) : known;
+    // An index says when to write, and only a file from "var get" also what to delete.
+    if (known && given.ModifyIndex === 0 && !flags.bool('yes'))
+      await replaceableIndex(context, api, input, known);
     const cas = replaceable === 'unreadable' ? 0 : replaceable;
     const query = cas === undefined ? {} : { cas };
     try {
@@ -89,19 +96,22 @@ async function replaceableIndex(
   context: CommandContext,
   { client }: Api,
   { Path: path, Namespace: namespace, Items }: Pick<Variable, 'Path' | 'Namespace' | 'Items'>,
+  checkIndex?: number,
 ): Promise<number | 'unreadable'> {
   const place = { params: { path }, ...(namespace !== '' && { options: { namespace } }) };
   const reading = unlessStatus([404], client.value(routes.variables.get, place)).then((found) => ({ found }));
   const read = await attempting('Error creating variable', unlessStatus([403], reading));
   if (!read) return 'unreadable';
   const stored = read.found;
+  // The write will fail.
+  if (checkIndex !== undefined && checkIndex !== stored?.ModifyIndex) return checkIndex;
 
   const names = Object.keys(stored?.Items ?? {})
     .filter((key) => !Object.hasOwn(Items ?? {}, key))
     .map((key) => JSON.stringify(key))
     .join(', ');
   const loss = `Replacing ${JSON.stringify(path)} deletes its other items: ${names}. "serai var patch" keeps them.`;
-  await confirmUnnamedLoss(context, names ? [loss] : [], false, '-force');
+  await confirmUnnamedLoss(context, names ? [loss] : [], false, checkIndex === undefined ? '-force' : '-yes');
   return stored?.ModifyIndex ?? 0;
 }
 

@@ -12,7 +12,7 @@ import {
   SentinelPolicy,
 } from '@serai/api';
 import { parsePolicy } from '#acl';
-import { AppError } from '#base';
+import { AppError, Glob } from '#base';
 import { grantsRawExec } from '#model';
 import { sentinelWeakenings } from '#sentinel';
 import {
@@ -255,7 +255,11 @@ function ofNamespace(before: Namespace | undefined, after: Namespace): string[] 
       denied?.filter(
         (name) => !nowDenied?.includes(name) && (!nowAllowed?.length || nowAllowed.includes(name)),
       ) ?? [];
+    const isListed = (name: string): boolean =>
+      allowed?.some((each) => new Glob(each).matches(name)) === true;
+    const added = allowed?.length ? (nowAllowed ?? []).filter((name) => !isListed(name)) : [];
     return [
+      ...(added.length > 0 ? [`it also allows the ${what} ${added.join(', ')}`] : []),
       ...(allowed?.length && !allowed.includes('*') && !nowAllowed?.length
         ? [`it is no longer limited to the ${what} ${allowed.join(', ')}`]
         : []),

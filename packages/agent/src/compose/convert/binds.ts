@@ -2,7 +2,7 @@
 // Converts a Compose service's bind mounts. Pure.
 
 import { AppError } from '#base';
-import { isSystemPath, isTimeZonePath, legacyFilesDirectory } from '#model';
+import { isSystemPath, isTimeZonePath, legacyFilesDirectory, mountedFileItemPrefix } from '#model';
 import type { ComposeMount } from '../read/values.ts';
 import { bindSourceOf, filesDirectory, filesSeedOf, recordSource } from './bind-sources.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
@@ -105,7 +105,9 @@ export function addBind(given: ComposeMount, mounts: Mounts): void {
     );
   } else {
     const file = context.absolute(mount.source);
-    const key = context.secrets.addOwn(context.serviceName, `file${mount.target}`, { file });
+    const key = context.secrets.addOwn(context.serviceName, `${mountedFileItemPrefix}${mount.target}`, {
+      file,
+    });
     const options = permissionsOf(context.localFile(mount.source) ?? { mode: 0o644, text: '' });
     mountItem(key, { path: mount.target, options }, mounts);
   }

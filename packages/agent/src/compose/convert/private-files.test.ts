@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
@@ -14,6 +14,8 @@ const checkout = {
   '.env': 'KEY=HUSH-1\n',
   'conf/db.env': 'PASSWORD=HUSH-2\n',
   'conf/token': 'HUSH-3',
+  '.env.staging': 'KEY=HUSH-5\n',
+  'conf/linked': 'KEY=HUSH-6\n',
   '.git/config': 'HUSH-4',
   'wiki/.git/config': 'pages',
   'app.js': 'code',
@@ -27,6 +29,8 @@ async function release(t: TestContext, ...volumes: unknown[]) {
     mkdirSync(dirname(join(directory, path)), { recursive: true });
     writeFileSync(join(directory, path), content);
   }
+
+  symlinkSync('conf/linked', join(directory, 'web.env'));
 
   const services = {
     web: { image: 'web:1', volumes },
@@ -51,7 +55,7 @@ for (const mount of ['.:/app', '.:/app:ro'])
     const { hcl, items, uploaded } = await release(t, mount);
     assert.doesNotMatch(uploaded + hcl, /HUSH/);
     for (const text of ['code', 'pages', '/conf/db.env']) assert.ok(uploaded.includes(text), text);
-    assert.deepEqual(items, [checkout['.env'], checkout['conf/db.env'], checkout['conf/token']]);
+    assert.deepEqual(new Set(items.map((text) => /HUSH-(\d)/.exec(text)?.[1])), new Set('12356'));
     for (const path of ['.env', 'conf/db.env', 'conf/token'])
       assert.ok(hcl.includes(`:/app/${path}:ro"`), path);
   });
@@ -59,7 +63,7 @@ for (const mount of ['.:/app', '.:/app:ro'])
 test('an env file that is mounted by itself is not uploaded, and not mounted twice', async (t) => {
   const { hcl, uploaded } = await release(t, '.:/app:ro', './.env:/app/.env');
   assert.doesNotMatch(uploaded + hcl, /HUSH/);
-  assert.equal(hcl.split(':/app/.env').length, 2);
+  assert.equal(hcl.split(':/app/.env:').length, 2);
 });
 
 test("a repository that is not the project's, and what is declared as data, are uploaded whole", async (t) => {

@@ -4,6 +4,7 @@
 import { posix } from 'node:path';
 import { AppError } from '#base';
 import type { PushedPath } from '#images';
+import { mountedFileItemPrefix } from '#model';
 import { type ComposeMount, mappingOf, scalarString } from '../read/values.ts';
 import type { ServiceContext } from './service-context.ts';
 import { type Mounts, mountSecretFile } from './task-mounts.ts';
@@ -17,14 +18,14 @@ function pathBelow(directory: string, path: string): string | undefined {
   return inner.startsWith(outer) ? inner.slice(outer.length, -1) : undefined;
 }
 
-/** Returns the absolute paths of the files that a project reads secrets from. */
-function privateFiles({ file, envPaths = [], absolute, localFile }: ServiceContext): string[] {
+/** Returns the absolute paths of the files that a project reads secrets from, in this release or another. */
+function privateFiles({ file, envPaths = [], absolute, localFile, moreEnvFiles }: ServiceContext): string[] {
   const envFiles = Object.values(file.services)
     .flatMap((service) => [service['env_file'] ?? []].flat())
     .map((entry) => scalarString(entry) ?? scalarString(mappingOf(entry)['path']));
   const secretFiles = Object.values(file.secrets).map((secret) => scalarString(mappingOf(secret)['file']));
   const paths = [...envPaths, ...envFiles, ...secretFiles].flatMap((path) => (path ? absolute(path) : []));
-  return [...new Set(paths)].filter((path) => {
+  return [...new Set([...paths, ...(moreEnvFiles?.(paths) ?? [])])].filter((path) => {
     const found = localFile(path);
     return found !== undefined && !found.directory && found.bytes?.length !== 0;
   });
@@ -36,7 +37,8 @@ function mountPrivateFile(path: string, target: string, mounts: Mounts): void {
   const found = localFile(path);
   if (!found?.bytes)
     throw new AppError('invalid', `${path} is unreadable, or too large to encrypt: move it out of the mount`);
-  const add = (value: string): string => secrets.addOwn(serviceName, `file${target}`, { value });
+  const add = (value: string): string =>
+    secrets.addOwn(serviceName, `${mountedFileItemPrefix}${target}`, { value });
   mountSecretFile({ ...found, bytes: found.bytes }, { add, target }, mounts);
 }
 

@@ -2,7 +2,7 @@
 // Reads a Compose project from disk: its files, its `.env`, and the files that its services name.
 
 import { isUtf8 } from 'node:buffer';
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, globSync, lstatSync, readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { basename, delimiter, dirname, join, relative, resolve } from 'node:path';
 import { AppError, decodeTextFile } from '#base';
@@ -108,6 +108,13 @@ export function projectFiles(directory: string, values: Variables): ComposeProje
       return isRaw
         ? rawVariables(text, values)
         : parseEnvFile(text, path, { ...scope?.service, ...values }, scope);
+    },
+    moreEnvFiles: (known) => {
+      const own = globSync(['.env', '.env.*', '*.env'], { cwd: directory }).sort().map(absolute);
+      const links = [...known, ...own].filter((path) =>
+        lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink(),
+      );
+      return [...own, ...links.map((path) => resolve(dirname(path), readlinkSync(path)))];
     },
     variable: (name) => (Object.hasOwn(values, name) ? values[name] : undefined),
     localFile: (path) => {

@@ -19,6 +19,12 @@ export const unversionedKey = (key: string): string => key.replace(/__v\d+$/, ''
 /** Starts the names of the items that hold the variables of one-off runs. No item of a Compose file is capitalized. */
 export const runItemPrefix = 'Serai_run_';
 
+/** Starts the name of a service's item that holds a file of one of its bind mounts. The file's path follows. */
+export const mountedFileItemPrefix = 'file';
+
+/** Whether an item holds a file of a bind mount, such as `web__file_app__env`. */
+export const isMountedFileItem = (key: string): boolean => key.includes(`__${mountedFileItemPrefix}_`);
+
 const itemPattern = /(?<=\{\{ \.)\w+/g;
 
 /** Whether a template reads the project's variable in the converter's form: one `with nomadVar` block around everything. */

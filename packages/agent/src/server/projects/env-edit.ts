@@ -9,6 +9,7 @@ import {
   environmentSizeError,
   hasCopy,
   interpolatedName,
+  isMountedFileItem,
   itemUses,
   plainSecretTags,
   projectVariablePath,
@@ -166,6 +167,12 @@ function checkNamesAreEditable(
         ({ text }) => hasCopy(other.text, text) || (other.live.value === text && other.text !== text),
       ),
     );
+    const file = copies.find(({ key }) => isMountedFileItem(key));
+    if (value !== null && file)
+      throw new AppError(
+        'invalid',
+        `the value of ${name} is also in a file that ${bound.get(file.key)?.service} mounts: change it in your files, and run "compose up"`,
+      );
     if (value !== null && copies.length > 0)
       throw new AppError(
         'invalid',

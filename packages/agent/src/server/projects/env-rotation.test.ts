@@ -263,6 +263,12 @@ test('a value that has stayed in the tags of a route is refused', async (t) => {
   await assert.rejects(set({ PW: 'rotated' }), /only a release/);
 });
 
+test('a value that a mounted env file also holds is changed only in the files', async (t) => {
+  const { up, set } = await start(t, 'PW=old-password\nAPP_KEY=kept');
+  await up({ web: { environment: { PW: '${PW}' }, volumes: ['./.env:/app/.env:ro'] } });
+  await assert.rejects(set({ PW: 'rotated' }), /also in a file that web mounts: change it in your files/);
+});
+
 test('a value that would close a route is refused', async (t) => {
   const users = (name: string): string => `${name}:$2b$04$${'a'.repeat(53)}`;
   const { up, set, reads } = await start(t, `PW='${users('ann')}'`);

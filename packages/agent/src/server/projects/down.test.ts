@@ -2,12 +2,19 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { ClientHostVolume_CheckSeed, ClientHostVolume_Delete, Node_Register, Project_Down } from '@serai/api';
+import {
+  ClientHostVolume_CheckSeed,
+  ClientHostVolume_Delete,
+  HostVolume,
+  make,
+  Node_Register,
+  Project_Down,
+} from '@serai/api';
 import { must } from '#base';
-import { tasksOf } from '#model';
+import { hostVolumePrefixes, tasksOf } from '#model';
 import { connectionError } from '#rpc';
 import { deleteHostVolume } from '#state';
-import { FakeRpc, mockProjectJob, seraiAttributes, TestCluster, TestProject } from '#testing';
+import { aclCluster, FakeRpc, mockProjectJob, seraiAttributes, TestCluster, TestProject } from '#testing';
 
 /** Runs a project with a volume, on a node that the server can't call yet. */
 async function start(t: TestContext, Source = 'shop--data', SeedMode = '') {
@@ -89,4 +96,27 @@ test('a purge deletes a kept volume only if its node confirms that it is unwritt
     );
     assert.equal(cluster.state.hostVolumesOf('default').length, left);
   }
+});
+
+test("a purge is refused before it stops anything if the token may not delete the project's volumes", async (t) => {
+  const { cluster, root, value, ask, token } = await aclCluster(t);
+  await value(root, 'PUT /v1/acl/policy/write', {
+    Name: 'write',
+    Rules: 'namespace "default" { policy = "write" }',
+  });
+  const data = {
+    Name: 'data',
+    Type: 'host',
+    Source: `${hostVolumePrefixes('default', 'shop')[0]}data`,
+    Create: true,
+  };
+  await cluster.register(mockProjectJob('one', { web: { Volumes: { data } } }), { AuthToken: root });
+  await cluster.server.context.writes.write('add volume', (tx) =>
+    tx.put('hostVolumes', make(HostVolume, { ID: 'v', Namespace: 'default', Name: data.Source })),
+  );
+
+  const { status, text } = await ask((await token('write')).SecretID, 'PUT /v1/project/shop/down', {
+    Purge: true,
+  });
+  assert.equal(status, 403, text);
 });

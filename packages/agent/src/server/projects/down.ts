@@ -110,11 +110,10 @@ async function deleteVolumes(run: Run): Promise<void> {
   if (!project) return;
 
   const own = ownVolumes(project, job);
-  const versions = state.jobVersions(args.Namespace, args.ID);
   for (const volume of state.hostVolumesOf(args.Namespace)) {
     const { ID, Name } = volume;
     const isKept = args.KeptVolumes?.includes(Name);
-    if (isKept && (args.OnlyVolumes || !isPurgedIfUnwritten(Name, versions))) continue;
+    if (isLeftAlone(state, args, Name)) continue;
     if (!isPurgedVolume(Name, own)) {
       if (isProjectVolume(Name, args, job))
         await log(`Kept host volume ${Name}, which the project is not known to have created`);
@@ -135,6 +134,22 @@ async function deleteVolumes(run: Run): Promise<void> {
 
   await awaitVolumesUnlisted(run, (name) => isPurgedVolume(name, own));
 }
+
+/** Whether the step that deletes volumes would try to delete any. */
+export function deletesVolumes(state: StateReader, args: DownArgs): boolean {
+  const project = findProject(state, args.Namespace, args.ID);
+  const job = state.job(args.Namespace, args.ID);
+  const own = project ? ownVolumes(project, job) : [];
+  return state.hostVolumesOf(args.Namespace).some(({ Name }) => {
+    const outlasts = args.OnlyVolumes && whyVolumeOutlastsDown(Name, job);
+    return isPurgedVolume(Name, own) && !outlasts && !isLeftAlone(state, args, Name);
+  });
+}
+
+/** Whether the caller keeps a volume, and it can't be one that holds only uploaded files. */
+const isLeftAlone = (state: StateReader, args: DownArgs, name: string): boolean =>
+  args.KeptVolumes?.includes(name) === true &&
+  (args.OnlyVolumes || !isPurgedIfUnwritten(name, state.jobVersions(args.Namespace, args.ID)));
 
 /** Deletes a directory's volume if its node confirms that no task has written to it. A failure only keeps the volume. */
 async function deleteIfUnwritten(run: Run, { ID, Name, NodeID }: HostVolume): Promise<void> {

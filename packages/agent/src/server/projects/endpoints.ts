@@ -3,6 +3,7 @@
 
 import {
   anyOf,
+  HostVolume_Delete,
   JobSubmission,
   make,
   type Operation,
@@ -48,7 +49,7 @@ import { withConcealedRoutes } from './conceal.ts';
 import { onProject, type ProjectContext, type ProjectName } from './context.ts';
 import { controlActions, controlKind } from './control.ts';
 import { admitConvertedFiles } from './converted-files.ts';
-import { downKind } from './down.ts';
+import { deletesVolumes, downKind } from './down.ts';
 import { editNames } from './env-edit.ts';
 import { currentObservations } from './observations.ts';
 import { pullImages } from './pull.ts';
@@ -258,6 +259,9 @@ async function startDown(
 
   const what = request.Purge ? 'purge' : 'shutdown';
   const options = { OnlyVolumes: !request.Purge, KeptVolumes };
+  if (steps.includes('volumes') && deletesVolumes(state, { ...args, ...options }))
+    guard.require(HostVolume_Delete.access.capability);
+
   const operation = { kind: downKind, args: { ...args, ...options }, steps, by: guard.caller };
   return await commitOperation(context, (tx, stamp) =>
     startOperation(tx, { ...onProject(tx, args, what), ...operation }, stamp),

@@ -183,14 +183,15 @@ export { addWarnings, formatErrors, formatWarnings } from './validate/error-list
 export * from './validate/job.ts';
 export * from './validate/job-update.ts';
 export { groupCountError } from './validate/list-lengths.ts';
+export { jobMistakes } from './validate/mistakes.ts';
 export * from './validate/namespaces-and-pools.ts';
 export { isClusterName, isHostName } from './validate/network.ts';
 export { escapesAllocDir } from './validate/path.ts';
 export * from './validate/service/size.ts';
+export { isUnsupportedArtifact, unsupportedTemplateFunction } from './validate/start-failures.ts';
 export * from './validate/variable.ts';
 export * from './validate/volumes/csi-volume.ts';
 export * from './validate/volumes/host-volume.ts';
-export { isUnsupportedArtifact, unsupportedTemplateFunction } from './validate/warnings/start-failures.ts';
 export { noOversubscriptionWarning } from './validate/warnings/warnings.ts';
 export { vaultIdentityName } from './vault-identity.ts';
 export * from './version.ts';

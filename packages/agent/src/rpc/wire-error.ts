@@ -44,6 +44,7 @@ const reasonTexts = {
   'consul-token-denied': /Permission denied: .{0,200}token.{0,200} lacks permission '/,
   'node-not-found': /node not found/i,
   'unknown-node': /Unknown node "/,
+  'unknown-allocation': /unknown allocation (ID )?"/i,
   'node-secret-mismatch': /node secret ID does not match/i,
   'service-not-found': /service registration not found/,
   // Serai's own text, for streams, which carry no reason code.

@@ -13,6 +13,7 @@ import { identityRule } from './rules/identity.ts';
 import { ingressRule } from './rules/ingress.ts';
 import { meshRule } from './rules/mesh.ts';
 import { meshDenialsRule } from './rules/mesh-denials.ts';
+import { mistakesRule } from './rules/mistakes.ts';
 import { multiregionRule } from './rules/multiregion.ts';
 import { namespaceRule } from './rules/namespace.ts';
 import { nodePoolRule } from './rules/node-pool.ts';
@@ -36,6 +37,7 @@ export const admissionRules: readonly AdmissionRule[] = [
   totalCountRule,
   specificationRule,
   driverConfigRule,
+  mistakesRule,
   footprintRule,
   dispatchFootprintRule,
   unchangedTypeRule,

@@ -117,12 +117,12 @@ const validation = known(
   '`job validate`',
   {
     where:
-      /network \{ mode = "other"|port = "none"|volume "v" \{ type = "other"|identity \{ name = "a" \}|SIGNONE/,
+      /network \{ (mode = "other"|hostname = "a" )|port = "none"|volume "v" \{ type = "other"|identity \{ name = "a" \}|SIGNONE/,
     serai: /^rejected$/,
   },
   {
     where:
-      /unlimited = true; attempts = 2|disk = 10|data = "a"; source = "b"|network \{ (hostname = "a" |dns )/,
+      /unlimited = true; attempts = 2|disk = 10|data = "a"; source = "b"|network \{ dns /,
     serai: /^warning$/,
   },
   // The warning comes from parsing the file, which the CLI does.

@@ -1,18 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // Allocation hook that waits for the allocations that this one replaces, and migrates its predecessor's ephemeral disk.
 
-import type { EphemeralDisk } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, type Backoff, backoffMs } from '#base';
+import { keepsDisk } from '#model';
 import { taskEvents } from '../../task/task-events.ts';
 import type { AllocHook, AllocHookContext } from '../alloc-hook.ts';
 
-/**
- * Maximum number of attempts to migrate an ephemeral disk from another node. After that, the allocation starts with an
- * empty disk.
- */
-const maxTries = 3;
-/** Delay in milliseconds between attempts. */
-const retryMs = 2_000;
+const retryBackoff: Backoff = { minMs: 2_000, maxMs: 60_000 };
 
 /** Allocation hook that waits for replaced and preempted allocations, and migrates the ephemeral disk. */
 export const previousAllocHook: AllocHook = {
@@ -41,25 +35,20 @@ async function replacePrevious(context: AllocHookContext): Promise<void> {
     ),
   );
 
-  const disk = group.EphemeralDisk;
-  if (!disk || !movesFrom(disk, localAllocs.isLocal(previous))) return;
+  if (!keepsDisk(group)) return;
   if (localAllocs.isLocal(previous)) await dir.takeOver(previous, taskNames(context));
   else await fetchDisk(context, previous);
-}
-
-function movesFrom({ Sticky, Migrate }: EphemeralDisk, local: boolean): boolean {
-  return local ? Sticky || Migrate : Migrate;
 }
 
 function taskNames({ group }: AllocHookContext): string[] {
   return (group.Tasks ?? []).map((task) => task.Name);
 }
 
-/** Copies the disk from another node. If that fails, the allocation starts with an empty one, since the node may be gone. */
+/** Copies the disk from another node. It retries until the files or their node are gone, and only then starts empty. */
 async function fetchDisk(context: AllocHookContext, previous: string): Promise<void> {
   const { dir, localAllocs, signal, clock, log } = context;
   const names = taskNames(context);
-  for (let tried = 1; ; tried++) {
+  for (let failures = 0; ; failures++) {
     try {
       const skipped = { count: 0, first: '' };
       const bytes = await dir.unpackDisk(localAllocs.readDisk(previous, signal), names, (path) => {
@@ -78,8 +67,16 @@ async function fetchDisk(context: AllocHookContext, previous: string): Promise<v
       signal.throwIfAborted();
       const failure = AppError.from(error);
       await dir.clearDisk(names);
-      if (tried < maxTries && failure.code !== 'not-found') {
-        await clock.sleep(retryMs, signal);
+      if (failure.code !== 'not-found') {
+        if (failures === 0)
+          context.emit(
+            taskEvents.hookMessage(`Retrying the migration of the ephemeral disk: ${failure.message}`),
+          );
+        log.warn('failed to migrate ephemeral disk; retrying', {
+          previous_alloc_id: previous,
+          error: failure.message,
+        });
+        await clock.sleep(backoffMs(retryBackoff, failures), signal);
         continue;
       }
       log.warn('failed to migrate ephemeral disk; the allocation starts with an empty one', {

@@ -93,24 +93,7 @@ function problemsOf(task: ConfiguredTask, group: ConfiguredGroup): readonly Conf
     return schema ? checkTaskConfig(schema, config).problems : [];
   }
   const { parsed, problems } = checkTaskConfig(dockerTaskSchema, config);
-  return parsed
-    ? [...problems, ...networkProblems(parsed, task, group), ...unnamedVolumeProblems(config)]
-    : problems;
-}
-
-/** Warns of `volumes = ["data:/data"]`, which in Docker and Compose is a named volume. */
-function unnamedVolumeProblems({
-  volumes,
-  volume_driver,
-}: Readonly<Record<string, unknown>>): ConfigProblem[] {
-  if (volume_driver || !Array.isArray(volumes)) return [];
-  return volumes
-    .filter((volume) => /^(?!(local|secrets|tmp):)\w[\w-]*:/.test(String(volume)))
-    .map((volume) => ({
-      path: ['volumes'],
-      isWarning: true,
-      message: `${JSON.stringify(volume)} is a directory of the task, not a named volume, and is deleted with the allocation: use a volume block to keep its files, or start it with "./"`,
-    }));
+  return parsed ? [...problems, ...networkProblems(parsed, task, group)] : problems;
 }
 
 function podmanProblems(task: ConfiguredTask, group: ConfiguredGroup): readonly ConfigProblem[] {

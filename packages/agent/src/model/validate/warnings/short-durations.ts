@@ -4,7 +4,7 @@
 import type { Schema } from '@serai/api';
 
 /** Durations below this many nanoseconds are assumed to be mistakes. */
-const shortestMeant = 1_000_000;
+export const shortestMeant = 1_000_000;
 
 /**
  * Returns a warning for each duration in a job that is shorter than a millisecond, which usually means a missing unit:

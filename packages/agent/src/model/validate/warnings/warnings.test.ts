@@ -11,7 +11,6 @@ import {
   second,
   Template,
   UpdateStrategy,
-  VolumeMount,
 } from '@serai/api';
 import { runToCompletion } from '#base';
 import { mockJob, mockTask, mockTaskGroup } from '#testing';
@@ -44,30 +43,6 @@ test('canaries that cannot inherit a sticky or migrated disk are reported', () =
   assert.ok(!warns('system', 1, { Sticky: true }));
 });
 
-test('two volume mounts with one destination are reported', () => {
-  const warnings = (...destinations: string[]): string => {
-    const VolumeMounts = destinations.map((Destination) => make(VolumeMount, { Destination }));
-    const TaskGroups = [mockTaskGroup({ Tasks: [mockTask({ VolumeMounts })] })];
-    return runToCompletion(jobWarnings(mockJob({ TaskGroups }), {})).join();
-  };
-  assert.match(warnings('/data', '/data/'), /several volumes are mounted at "\/data"/);
-  assert.equal(warnings('/data', '/data/wal'), '');
-});
-
-test('a template below a volume mount is reported', () => {
-  const warnings = (Driver: string, Destination: string, DestPath: string, Envvars = false): string => {
-    const VolumeMounts = [make(VolumeMount, { Destination })];
-    const Templates = [make(Template, { DestPath, Envvars })];
-    const TaskGroups = [mockTaskGroup({ Tasks: [mockTask({ Driver, VolumeMounts, Templates })] })];
-    return runToCompletion(jobWarnings(mockJob({ TaskGroups }), {})).join();
-  };
-  assert.match(warnings('exec', '/data', 'data/app.conf'), /"data\/app.conf" is hidden by .* at "\/data"/);
-  assert.match(warnings('docker', '/local/conf/', 'local/conf/a'), /is hidden/);
-  assert.equal(warnings('docker', '/data', 'data/app.conf'), '');
-  assert.equal(warnings('exec', '/data', 'data2/app.conf'), '');
-  assert.equal(warnings('exec', '/data', 'data/env', true), '');
-});
-
 test('parts of a template that have no effect are reported', () => {
   const Templates = [
     make(Template, {
@@ -96,7 +71,7 @@ test("a task's restart attempts that don't fit the interval are accepted, as in 
   assert.equal(warnings(30 * second), '');
 });
 
-test('a hostname on the host network, and DNS settings that no task uses, are reported', () => {
+test('DNS settings that no task uses are reported', () => {
   const warnings = (network: Partial<NetworkResource>, Driver = 'exec'): string => {
     const group = mockTaskGroup({
       Networks: [make(NetworkResource, network)],
@@ -104,9 +79,6 @@ test('a hostname on the host network, and DNS settings that no task uses, are re
     });
     return runToCompletion(jobWarnings(mockJob({ TaskGroups: [group] }), {})).join();
   };
-  assert.match(warnings({ Hostname: 'a' }), /will fail to start: network\.hostname/);
-  assert.match(warnings({ Hostname: 'a', Mode: 'host' }), /network\.hostname/);
-  assert.doesNotMatch(warnings({ Hostname: 'a', Mode: 'bridge' }), /network\.hostname/);
   const DNS = { Servers: ['192.0.2.1'], Searches: null, Options: null };
   assert.match(warnings({ DNS }, 'raw_exec'), /network\.dns has no effect/);
   assert.doesNotMatch(warnings({ DNS }), /network\.dns/);

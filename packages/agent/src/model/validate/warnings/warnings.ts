@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Warnings about job settings that are valid but probably unintended.
 
-import { posix } from 'node:path';
 import { Job, type Task, TaskGroup } from '@serai/api';
 import type { SlicedWork } from '#base';
 import { isGatewayGroup } from '../../canonicalize/group.ts';
@@ -17,7 +16,6 @@ import { releaseWarnings } from '../release.ts';
 import { surgeWarnings } from '../surge.ts';
 import { ignoredFieldWarnings } from './ignored-fields.ts';
 import { shortDurations } from './short-durations.ts';
-import { startFailureWarnings } from './start-failures.ts';
 
 const reference = /env +["`]CONSUL_TOKEN["`]|\$\{CONSUL_TOKEN\}/;
 
@@ -133,7 +131,7 @@ function groupWarnings(group: TaskGroup, job: Job, { catalog = false }: WarningO
   if ((group.Tasks?.length ?? 0) === 0 && isGatewayGroup(group))
     warnings.push('no task runs for it: Consul gateways are not supported');
   for (const task of group.Tasks ?? []) {
-    warnings.push(...unusedParts(task), ...mountWarnings(task), ...startFailureWarnings(task));
+    warnings.push(...unusedParts(task));
     if (task.Identity && ignoresIdentityTtl(task.Identity))
       warnings.push(
         `Task ${quote(task.Name)}: the identity's ttl is ignored, because NOMAD_TOKEN can't be renewed while the task runs. Set change_mode = "restart", or use file instead of env`,
@@ -156,14 +154,10 @@ function groupWarnings(group: TaskGroup, job: Job, { catalog = false }: WarningO
 
 function networkWarnings({ Networks, Tasks }: TaskGroup): string[] {
   const warnings: string[] = [];
-  for (const { MBits, Mode, Hostname, DNS } of Networks ?? []) {
+  for (const { MBits, DNS } of Networks ?? []) {
     if (MBits > 0)
       warnings.push(
         'mbits has been deprecated as of Nomad 0.12.0. Please remove mbits from the network block',
-      );
-    if (Hostname && (Mode === '' || Mode === 'host'))
-      warnings.push(
-        'its allocations will fail to start: network.hostname cannot be set on the host network. Set mode = "bridge", or remove it',
       );
     if (DNS && Tasks?.every(({ Driver }) => Driver === 'raw_exec'))
       warnings.push("network.dns has no effect: raw_exec tasks use the node's /etc/resolv.conf");
@@ -221,39 +215,4 @@ function oversubscriptionWarnings(group: TaskGroup): string[] {
       (task) =>
         `${noOversubscriptionWarning}; Task "${group.Name}.${task.Name}" memory_max value will be ignored. Update the Scheduler Configuration to allow oversubscription.`,
     );
-}
-
-/** Returns warnings about what a task's volume mounts hide. */
-function mountWarnings(task: Task): string[] {
-  const byTarget = Map.groupBy(task.VolumeMounts ?? [], ({ Destination }) => pathInTask(Destination));
-  const repeated = [...byTarget]
-    .filter(([, mounts]) => mounts.length > 1)
-    .map(
-      ([target]) =>
-        `several volumes are mounted at ${quote(target)}, and only one can be used. Give each its own destination`,
-    );
-  return [...repeated, ...hiddenTemplates(task, [...byTarget.keys()])].map(
-    (warning) => `Task ${quote(task.Name)}: ${warning}`,
-  );
-}
-
-function hiddenTemplates({ Driver, Templates }: Task, targets: readonly string[]): string[] {
-  const isContainer = Driver === 'docker' || Driver === 'podman';
-  return (Templates ?? []).flatMap(({ DestPath, Envvars }) => {
-    const path = pathInTask(DestPath);
-    // A container has only these directories of the task. It gets other files through a bind mount at any path.
-    if (Envvars || (isContainer && !/^\/(local|secrets)\//.test(path))) return [];
-    const target = targets.find((each) => path.startsWith(`${each}/`));
-    return target === undefined
-      ? []
-      : `template ${quote(DestPath)} is hidden by the volume that is mounted at ${quote(target)}. Render it to another directory`;
-  });
-}
-
-/** Returns the absolute path at which a task sees a destination. */
-function pathInTask(destination: string): string {
-  const path = destination
-    .replace(/^\$\{NOMAD_TASK_DIR\}/, 'local')
-    .replace(/^\$\{NOMAD_SECRETS_DIR\}/, 'secrets');
-  return posix.resolve('/', path);
 }

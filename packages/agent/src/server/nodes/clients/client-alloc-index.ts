@@ -3,7 +3,7 @@
 // incrementally, so a client with hundreds of allocations costs no more than one with none.
 
 import type { Allocation } from '@serai/api';
-import { clientStatus, findTaskGroup, isServerTerminal } from '#model';
+import { clientStatus, findTaskGroup, isServerTerminal, keepsDisk } from '#model';
 import type { AllocOutline, StateStore } from '#state';
 
 /**
@@ -116,6 +116,5 @@ export class ClientAllocIndex {
 
 function takesDisk(alloc: AllocOutline): boolean {
   if (alloc.PreviousAllocation === '' || alloc.ClientStatus !== clientStatus.pending) return false;
-  const disk = findTaskGroup(alloc.Job, alloc.TaskGroup)?.EphemeralDisk;
-  return !isServerTerminal(alloc) && disk?.Sticky === true && disk.Migrate;
+  return !isServerTerminal(alloc) && keepsDisk(findTaskGroup(alloc.Job, alloc.TaskGroup));
 }

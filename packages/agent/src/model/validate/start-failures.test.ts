@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { make, TaskArtifact, Template } from '@serai/api';
 import { mockTask } from '#testing';
-import { startFailureWarnings } from './start-failures.ts';
+import { startFailures } from './start-failures.ts';
 
-test('a template that calls a refused sprig function gets a warning', () => {
+test('a template that calls a refused sprig function is reported', () => {
   const warnings = (EmbeddedTmpl: string) =>
-    startFailureWarnings(mockTask({ Templates: [make(Template, { EmbeddedTmpl, DestPath: 'local/a' })] }));
+    startFailures(mockTask({ Templates: [make(Template, { EmbeddedTmpl, DestPath: 'local/a' })] }));
   assert.match(
     warnings('{{ $key := sprig_genPrivateKey "rsa" }}').join(),
     /"local\/a" calls sprig_genPrivateKey/,
@@ -16,9 +16,9 @@ test('a template that calls a refused sprig function gets a warning', () => {
   assert.deepEqual(warnings('sprig_genCA is refused. {{ env "HOME" | sprig_upper }}'), []);
 });
 
-test('an artifact from Mercurial or Google Cloud Storage gets a warning', () => {
+test('an artifact from Mercurial or Google Cloud Storage is reported', () => {
   const count = (GetterSource: string) =>
-    startFailureWarnings(mockTask({ Artifacts: [make(TaskArtifact, { GetterSource })] })).length;
+    startFailures(mockTask({ Artifacts: [make(TaskArtifact, { GetterSource })] })).length;
   const sources = [
     'hg::https://example.com/r',
     'gcs::https://example.com/b',

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// Warnings about what Nomad runs but a Serai client refuses. They are not errors, since a cluster may have Nomad clients.
+// What Nomad runs, but a Serai client refuses. Pure.
 
 import type { Task } from '@serai/api';
-import { quote } from '../error-list.ts';
+import { quote } from './error-list.ts';
 
 /** Whether an artifact's source is in Mercurial or Google Cloud Storage, which Serai clients can't download from. */
 export const isUnsupportedArtifact = (source: string): boolean => /^((hg|gcs)::|gs:\/\/)/i.test(source);
@@ -13,17 +13,17 @@ export const unsupportedTemplateFunction = (template: string): string | undefine
     template,
   )?.[1];
 
-/** Returns warnings about the artifacts and templates of a task that make it fail on a Serai client. */
-export function startFailureWarnings({ Name, Artifacts, Templates }: Task): string[] {
-  const warnings = (Templates ?? []).flatMap(({ DestPath, EmbeddedTmpl }) => {
+/** Describes the artifacts and templates of a task that make it fail on a Serai client. */
+export function startFailures({ Artifacts, Templates }: Task): string[] {
+  const failures = (Templates ?? []).flatMap(({ DestPath, EmbeddedTmpl }) => {
     const name = unsupportedTemplateFunction(EmbeddedTmpl);
     return name === undefined
       ? []
       : `template ${quote(DestPath)} calls ${name}, which Serai clients refuse. Use env, pkiCert, nomadService or a variable instead`;
   });
   if (Artifacts?.some(({ GetterSource }) => isUnsupportedArtifact(GetterSource)))
-    warnings.push(
+    failures.push(
       'Serai clients cannot download artifacts from hg:: or gcs::. Use an archive over HTTPS, or s3::https://storage.googleapis.com/<bucket>/<key> with an HMAC key',
     );
-  return warnings.map((warning) => `Task ${quote(Name)} will fail to start: ${warning}`);
+  return failures;
 }

@@ -2,7 +2,8 @@
 // Implements -detach for commands that create an evaluation.
 
 import { ApiError } from '@serai/api';
-import type { CommandContext } from '../command.ts';
+import { isPartlyInEffect } from '#model';
+import { type CommandContext, incompleteExitCode } from '../command.ts';
 import type { Api } from '../connection/api.ts';
 import type { Flags } from '../flags.ts';
 
@@ -26,15 +27,17 @@ export async function followUnlessDetached(
   options: FollowOptions,
 ): Promise<number> {
   const { flags, evalId, done, printedWarnings } = options;
+  const whenDone = isPartlyInEffect(printedWarnings ?? '') ? incompleteExitCode : 0;
   if (evalId !== '' && !flags.bool('detach')) {
     const { EvaluationMonitor } = await import('./evaluation-monitor.ts');
     const monitor = new EvaluationMonitor(api, context, { verbose: flags.bool('verbose'), printedWarnings });
-    return monitor.follow(evalId).catch((error: unknown) => {
+    const code = await monitor.follow(evalId).catch((error: unknown) => {
       if (error instanceof ApiError && error.status === 403) context.ui.warn(unmonitored);
       throw error;
     });
+    return code || whenDone;
   }
   if (done !== undefined) context.ui.output(done);
   if (evalId !== '') context.ui.output(done === undefined ? evalId : `Evaluation ID: ${evalId}`);
-  return 0;
+  return whenDone;
 }

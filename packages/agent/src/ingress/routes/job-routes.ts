@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // The ingress routes that a job declares, and what is wrong with them. Pure.
 
-import type { IngressPolicy, IngressRoute, IngressSettings, Job } from '@serai/api';
+import type { IngressRoute, IngressSettings, Job } from '@serai/api';
 import { sidecarLocalPort } from '#mesh';
 import { usesClusterNetwork } from '#model';
 import { allowsStaticIngressPorts } from './backends.ts';
 import { isSamePolicy } from './item-options.ts';
 import { type JobService, jobServices } from './job-services.ts';
-import { guardMiddlewaresOf } from './middlewares.ts';
 import { hasIngressOptions, type PublishedService, publishedServices } from './publications.ts';
 import { type IngressPublication, isIngressTag, parseIngressTags } from './tags.ts';
 
@@ -136,44 +135,6 @@ export function ingressForeignTagWarnings(job: Job): string[] {
         .flatMap((tags) => parseIngressTags(tags).errors)
         .map((error) => `service "${Name}" is not published: ${error}`),
     );
-}
-
-/** Returns the kinds of guard that a route has. */
-const guardsOf = (policy: IngressPolicy): string[] => [
-  ...(['Allow', 'BasicAuth'] as const).filter((key) => policy[key]?.length),
-  ...guardMiddlewaresOf(policy).map(({ Kind }) => Kind),
-];
-
-/**
- * Returns a warning for each service whose `canary_tags` add a guard to a route that its other instances serve too, or
- * publish a guarded service on a route of their own without a guard.
- */
-export function ingressCanaryWarnings(job: Job, settings: IngressSettings): string[] {
-  const routes = new Map(
-    ingressRoutesOfJob(job, settings).map((route) => [ingressRouteKey(route), route.Policy]),
-  );
-  if (routes.size > maxIngressRoutes) return [];
-  const addsGuard = (route: DeclaredIngressRoute): boolean => {
-    const inForce = guardsOf(routes.get(ingressRouteKey(route)) ?? route.Policy);
-    return guardsOf(route.Policy).some((guard) => !inForce.includes(guard));
-  };
-  const isOpen = (route: DeclaredIngressRoute): boolean =>
-    route.RedirectTo === '' &&
-    guardsOf(route.Policy).length === 0 &&
-    !regularIngressRoutes(job, settings).has(ingressRouteKey(route));
-  return publishedServices(job, settings).flatMap(({ service, regular: own, canary }) => {
-    const ofCanary = canary.flatMap((publication) => [
-      ...routesOfPublication(publication, { Namespace: '', JobID: '', Service: '' }),
-    ]);
-    const shared = ofCanary.find(addsGuard);
-    const open = own.some(({ policy }) => guardsOf(policy).length > 0) ? ofCanary.find(isOpen) : undefined;
-    return [
-      shared &&
-        `a guard in canary_tags restricts all of ${ingressRouteKey(shared)} while a canary runs: give the canary its own host`,
-      open &&
-        `${ingressRouteKey(open)} is open to everyone while a canary runs, because canary_tags replace tags: repeat the login or allow list in canary_tags`,
-    ].flatMap((text) => (text ? `service "${service.Name}": ${text}` : []));
-  });
 }
 
 /** Services of one job may share a route, as with blue and green groups, but not with different options. */

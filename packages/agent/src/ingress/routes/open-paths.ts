@@ -6,6 +6,9 @@ import { ingressRouteKey } from './job-routes.ts';
 import { isGuardedIngressPolicy } from './middlewares.ts';
 import { ingressPathIncludes } from './paths.ts';
 
+/** How a route says that it is meant to be open. An allow list counts as a guard, whatever it admits. */
+export const openOnPurposeAdvice = 'open it on purpose with an allow list of 0.0.0.0/0,::/0';
+
 const isGuarded = ({ Closed, Policy }: IngressRoute): boolean =>
   Closed !== undefined || isGuardedIngressPolicy(Policy);
 
@@ -26,7 +29,7 @@ export function openIngressPaths(routes: readonly IngressRoute[]): OpenPath[] {
       (other) => other.JobID !== JobID && other.Path !== Path && ingressPathIncludes(other.Path, Path),
     );
     if (!guarded) return [];
-    const warning = `${ingressRouteKey(open)} of job "${JobID}" is open to everybody, since the guard of job "${guarded.JobID}" for ${ingressRouteKey(guarded)} doesn't cover it: if that is not intended, give it its own guard`;
+    const warning = `${ingressRouteKey(open)} of job "${JobID}" is open to everybody, since the guard of job "${guarded.JobID}" for ${ingressRouteKey(guarded)} doesn't cover it: give it its own guard, or ${openOnPurposeAdvice}`;
     return [{ open, guarded, warning }];
   });
 }

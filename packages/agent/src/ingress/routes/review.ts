@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // What the ingress will not serve of a job, as far as that is known before the job runs. Pure.
 
-import { IngressBackend, IngressRoute, type IngressSettings, type Job, make } from '@serai/api';
+import {
+  IngressBackend,
+  type IngressPolicy,
+  IngressRoute,
+  type IngressSettings,
+  type Job,
+  make,
+} from '@serai/api';
 import { wildcardOfHost } from './hosts.ts';
 import {
   allRoutesOfJob,
@@ -11,9 +18,11 @@ import {
   ingressRoutesOfJob,
   maxIngressRoutes,
   regularIngressRoutes,
+  routesOfPublication,
 } from './job-routes.ts';
 import { jobServices } from './job-services.ts';
-import { openIngressPaths } from './open-paths.ts';
+import { guardMiddlewaresOf } from './middlewares.ts';
+import { openIngressPaths, openOnPurposeAdvice } from './open-paths.ts';
 import { ingressPathIncludes } from './paths.ts';
 import { publishedServices } from './publications.ts';
 import { type IngressScope, ingressClosedReason, ingressRouteResolver } from './resolve.ts';
@@ -26,6 +35,8 @@ interface IngressFinding {
   readonly text: string;
   /** Whether requests will be denied or not served. */
   readonly isFailure: boolean;
+  /** For a route without a guard that leads past one: whether the job has that route, or only the guard. */
+  readonly bypass?: 'route' | 'guard';
 }
 
 /** Returns a job's Traefik routers that are not served and close nothing, as routes with a problem. */
@@ -119,7 +130,7 @@ function* sharedHostFindings(job: Job, scope: IngressReviewScope): Generator<Ing
   const byJob = traefikPriorityCheck([job], settings);
   for (const route of own) {
     const why = byAll(route);
-    if (why) yield finding(route, `${ingressRouteKey(route)} is not served: ${why}`);
+    if (why) yield { ...finding(route, `${ingressRouteKey(route)} is not served: ${why}`), isFailure: true };
   }
   for (const route of neighbors.filter(byJob))
     yield finding(
@@ -132,8 +143,8 @@ function* sharedHostFindings(job: Job, scope: IngressReviewScope): Generator<Ing
     resolve({ ...route, Backends: [], Problem: byAll(route) ?? '' }),
   );
   for (const { open, guarded, warning } of openIngressPaths(routes))
-    if (open.JobID === job.ID || guarded.JobID === job.ID)
-      yield finding(open.JobID === job.ID ? open : guarded, warning);
+    if (open.JobID === job.ID) yield { ...finding(open, warning), bypass: 'route' };
+    else if (guarded.JobID === job.ID) yield { ...finding(guarded, warning), bypass: 'guard' };
 }
 
 /** Yields the hosts of a job that lose paths of their namespace's wildcard, which applies only to hosts without routes. */
@@ -172,6 +183,47 @@ function* passwordFindings(job: Job, { jobs, settings }: IngressReviewScope): Ge
   }
 }
 
+/** Returns the kinds of guard that a route has. */
+const guardsOf = (policy: IngressPolicy): string[] => [
+  ...(['Allow', 'BasicAuth'] as const).filter((key) => policy[key]?.length),
+  ...guardMiddlewaresOf(policy).map(({ Kind }) => Kind),
+];
+
+/**
+ * Yields each service whose `canary_tags` add a guard to a route that its other instances serve too, or
+ * publish a guarded service on a route of their own without a guard.
+ */
+function* canaryFindings(job: Job, settings: IngressSettings): Generator<IngressFinding> {
+  const routes = new Map(
+    ingressRoutesOfJob(job, settings).map((route) => [ingressRouteKey(route), route.Policy]),
+  );
+  if (routes.size > maxIngressRoutes) return;
+  const addsGuard = (route: DeclaredIngressRoute): boolean => {
+    const inForce = guardsOf(routes.get(ingressRouteKey(route)) ?? route.Policy);
+    return guardsOf(route.Policy).some((guard) => !inForce.includes(guard));
+  };
+  const isOpen = (route: DeclaredIngressRoute): boolean =>
+    route.RedirectTo === '' &&
+    guardsOf(route.Policy).length === 0 &&
+    !regularIngressRoutes(job, settings).has(ingressRouteKey(route));
+  for (const { service, regular: own, canary } of publishedServices(job, settings)) {
+    const ofCanary = canary.flatMap((publication) => [
+      ...routesOfPublication(publication, { Namespace: '', JobID: '', Service: '' }),
+    ]);
+    const shared = ofCanary.find(addsGuard);
+    const open = own.some(({ policy }) => guardsOf(policy).length > 0) ? ofCanary.find(isOpen) : undefined;
+    const finding = (text: string): IngressFinding => ({ service: service.Name, text, isFailure: false });
+    if (shared)
+      yield finding(
+        `a guard in canary_tags restricts all of ${ingressRouteKey(shared)} while a canary runs: give the canary its own host`,
+      );
+    if (open) {
+      const text = `${ingressRouteKey(open)} is open to everyone while a canary runs, because canary_tags replace tags: repeat the login or allow list in canary_tags, or ${openOnPurposeAdvice}`;
+      yield { ...finding(text), bypass: 'route' };
+    }
+  }
+}
+
 /** Yields the routes of a job that would be closed, and what the ingress makes of its Traefik tags. */
 export function* reviewIngressJob(job: Job, scope: IngressReviewScope): Generator<IngressFinding> {
   const { settings } = scope;
@@ -187,6 +239,7 @@ export function* reviewIngressJob(job: Job, scope: IngressReviewScope): Generato
       };
   }
   yield* sharedHostFindings(job, scope);
+  yield* canaryFindings(job, settings);
   yield* wildcardFindings(job, scope);
   yield* passwordFindings(job, scope);
   for (const { Service: service, Problem: text } of unservedTraefikRoutes(job, settings))

@@ -6,7 +6,7 @@ import type { Job, Task, TaskGroup } from '@serai/api';
 import type { SlicedWork } from '#base';
 import { mapGroupsInSlices } from '../canonicalize/group-slices.ts';
 import { quote } from './error-list.ts';
-import { startFailures } from './start-failures.ts';
+import { unsupportedArtifacts } from './start-failures.ts';
 import { shortestMeant } from './warnings/short-durations.ts';
 
 /** A setting that loses data or can never work, with its place and its fix. */
@@ -26,7 +26,7 @@ export function* jobMistakes(job: Job): SlicedWork<JobMistake[]> {
     for (const task of group.Tasks ?? []) {
       const where = `task ${quote(task.Name)} in group ${quote(group.Name)}`;
       add(where, [...scratchVolumes(task), ...instantKill(task), ...hiddenByMounts(task)]);
-      add(where, startFailures(task), true);
+      add(where, unsupportedArtifacts(task), true);
     }
   });
   return found;

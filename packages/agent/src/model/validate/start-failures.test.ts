@@ -3,11 +3,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { make, TaskArtifact, Template } from '@serai/api';
 import { mockTask } from '#testing';
-import { startFailures } from './start-failures.ts';
+import { templateFunctionWarnings, unsupportedArtifacts } from './start-failures.ts';
 
 test('a template that calls a refused sprig function is reported', () => {
   const warnings = (EmbeddedTmpl: string) =>
-    startFailures(mockTask({ Templates: [make(Template, { EmbeddedTmpl, DestPath: 'local/a' })] }));
+    templateFunctionWarnings(
+      mockTask({ Templates: [make(Template, { EmbeddedTmpl, DestPath: 'local/a' })] }),
+    );
   assert.match(
     warnings('{{ $key := sprig_genPrivateKey "rsa" }}').join(),
     /"local\/a" calls sprig_genPrivateKey/,
@@ -18,7 +20,7 @@ test('a template that calls a refused sprig function is reported', () => {
 
 test('an artifact from Mercurial or Google Cloud Storage is reported', () => {
   const count = (GetterSource: string) =>
-    startFailures(mockTask({ Artifacts: [make(TaskArtifact, { GetterSource })] })).length;
+    unsupportedArtifacts(mockTask({ Artifacts: [make(TaskArtifact, { GetterSource })] })).length;
   const sources = [
     'hg::https://example.com/r',
     'gcs::https://example.com/b',

@@ -13,17 +13,20 @@ export const unsupportedTemplateFunction = (template: string): string | undefine
     template,
   )?.[1];
 
-/** Describes the artifacts and templates of a task that make it fail on a Serai client. */
-export function startFailures({ Artifacts, Templates }: Task): string[] {
-  const failures = (Templates ?? []).flatMap(({ DestPath, EmbeddedTmpl }) => {
+/** Returns a warning for each template with a function that Serai clients refuse. It may be in a branch that never runs. */
+export function templateFunctionWarnings({ Name, Templates }: Task): string[] {
+  return (Templates ?? []).flatMap(({ DestPath, EmbeddedTmpl }) => {
     const name = unsupportedTemplateFunction(EmbeddedTmpl);
     return name === undefined
       ? []
-      : `template ${quote(DestPath)} calls ${name}, which Serai clients refuse. Use env, pkiCert, nomadService or a variable instead`;
+      : `Task ${quote(Name)} will fail to start: template ${quote(DestPath)} calls ${name}, which Serai clients refuse. Use env, pkiCert, nomadService or a variable instead`;
   });
-  if (Artifacts?.some(({ GetterSource }) => isUnsupportedArtifact(GetterSource)))
-    failures.push(
-      'Serai clients cannot download artifacts from hg:: or gcs::. Use an archive over HTTPS, or s3::https://storage.googleapis.com/<bucket>/<key> with an HMAC key',
-    );
-  return failures;
 }
+
+/** Returns an error if a task has an artifact that Serai clients can't download. */
+export const unsupportedArtifacts = ({ Artifacts }: Task): string[] =>
+  Artifacts?.some(({ GetterSource }) => isUnsupportedArtifact(GetterSource))
+    ? [
+        'Serai clients cannot download artifacts from hg:: or gcs::. Use an archive over HTTPS, or s3::https://storage.googleapis.com/<bucket>/<key> with an HMAC key',
+      ]
+    : [];

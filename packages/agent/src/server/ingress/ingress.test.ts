@@ -539,14 +539,15 @@ test('a plan warns if a route would check two lists of passwords', async (t) => 
   assert.doesNotMatch(await warnings(own), /in both/);
 });
 
-test("a plan warns if a canary's own host lacks the service's guards", async (t) => {
+test("a job is rejected if a canary's own host lacks the service's guards", async (t) => {
   const { cluster } = await start(t);
   const warnings = async (regular: string, canary: string): Promise<string> => {
     const Job = jobWith(`host=a.test ${regular}`, { service: { CanaryTags: tagsOf(canary) } });
     return (await cluster.call(Job_Plan, { Job })).Warnings;
   };
   const guard = 'allow=192.0.2.0/24';
-  assert.match(await warnings(guard, 'host=canary.test'), /canary.test\/ is open to everyone/);
+  await assert.rejects(warnings(guard, 'host=canary.test'), /canary.test\/ is open to everyone/);
+  assert.doesNotMatch(await warnings(guard, 'host=canary.test allow=0.0.0.0/0,::/0'), /canary_tags/);
   assert.doesNotMatch(await warnings(guard, `host=canary.test ${guard}`), /canary_tags/);
   assert.doesNotMatch(await warnings(guard, 'host=a.test'), /canary_tags/);
   assert.doesNotMatch(await warnings('compress=true', 'host=canary.test'), /canary_tags/);

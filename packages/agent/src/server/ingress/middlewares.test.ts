@@ -428,6 +428,14 @@ test("a guarded router's priority holds against ingress tags, and without it the
   assert.doesNotMatch(await plan(jobWith('open', [...open, 'ingress.allow=192.0.2.1'])), warning);
 });
 
+test("a new path below another job's guard is rejected, unless it is open on purpose", async (t) => {
+  const { run, plan } = await start(t);
+  await run('admin', ['ingress.host=a.test', 'ingress.path=/admin', 'ingress.allow=10.0.0.0/8']);
+  const api = ['ingress.host=a.test', 'ingress.path=/admin/api'];
+  await assert.rejects(plan(jobWith('api', api)), /a.test\/admin\/api of job "api" is open to everybody/);
+  assert.doesNotMatch(await plan(jobWith('api', [...api, 'ingress.allow=0.0.0.0/0,::/0'])), /is open/);
+});
+
 test("a stopped job's guarded host doesn't fall to a wildcard until the job is purged", async (t) => {
   const { cluster, run, route, find } = await start(t, { Reservations: { 'a.test': 'default' } });
   await run('all', ['ingress.host=*.a.test']);
@@ -618,4 +626,35 @@ test("a node's host is not asked by an operator's middleware", async (t) => {
   await route('one.a.test');
   await run('app', router('app.test', 'sso@file'));
   assert.deepEqual(await asked('app.test'), []);
+});
+
+test('a route that no ingress serves is marked as not in effect, unless its tags may be for another proxy', async (t) => {
+  const bare = await TestCluster.start(t);
+  await bare.call(Ingress_Configure, { Change: { TraefikTags: true } });
+  const withoutNode = async (tags: readonly string[]): Promise<string> =>
+    (await bare.call(Job_Plan, { Job: jobWith('web', tags) })).Warnings;
+  assert.match(await withoutNode(['ingress.host=a.test']), /Not in effect: .*no node serves the ingress/);
+  for (const tags of [router('a.test', 'missing'), ['ingress.domain=a.test']])
+    assert.doesNotMatch(await withoutNode(tags), /Not in effect/);
+
+  const { cluster, plan, run } = await start(t);
+  await run('held', ['ingress.host=held.test'], 'blue');
+  await until(
+    () => cluster.clock.advance(60).then(() => !!cluster.state.get('ingressHosts', 'held.test')),
+    'host',
+  );
+  const closed = jobWith('closed', ['ingress.host=c.test', 'ingress.basic_auth_variable=ingress/missing']);
+  await cluster.register(closed);
+  assert.match(await plan(closed), /Not in effect: .*c.test\/ is closed/);
+  assert.doesNotMatch(await plan(jobWith('web', router('a.test'))), /Not in effect/);
+  for (const [at, tags] of [
+    router('a.test', 'missing'),
+    router('held.test'),
+    ['ingress.domain=a.test'],
+  ].entries()) {
+    const job = jobWith(`web${at}`, tags);
+    assert.match(await plan(job), /Not in effect/, tags.join());
+    await cluster.register(job);
+    assert.doesNotMatch(await plan(job), /Not in effect/, 'the stored job has it too');
+  }
 });

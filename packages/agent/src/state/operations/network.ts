@@ -87,10 +87,12 @@ const literalNames = (group: TaskGroup): string[] => {
 const declaringGroups = (job: Job | null | undefined): TaskGroup[] =>
   job && !job.Stop ? (job.TaskGroups ?? []).filter(usesClusterNetwork) : [];
 
-/** Returns the service names and aliases that a job declares in each named network, unless it is stopped. */
-export const declaredClusterNames = (job: Job): { network: string; name: string }[] =>
+/** Returns the service names and aliases that a job's groups declare in each named network, unless it is stopped. */
+export const declaredClusterNames = (job: Job): { network: string; name: string; group: TaskGroup }[] =>
   declaringGroups(job).flatMap((group) =>
-    namedNetworksOf(group).flatMap((network) => literalNames(group).map((name) => ({ network, name }))),
+    namedNetworksOf(group).flatMap((network) =>
+      literalNames(group).map((name) => ({ network, name, group })),
+    ),
   );
 
 /** Returns the cluster network's range or, before it is set, the default that contains no node. */

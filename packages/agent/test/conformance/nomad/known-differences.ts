@@ -121,8 +121,7 @@ const validation = known(
     serai: /^rejected$/,
   },
   {
-    where:
-      /unlimited = true; attempts = 2|disk = 10|data = "a"; source = "b"|network \{ dns /,
+    where: /unlimited = true; attempts = 2|disk = 10|data = "a"; source = "b"|network \{ dns /,
     serai: /^warning$/,
   },
   // The warning comes from parsing the file, which the CLI does.

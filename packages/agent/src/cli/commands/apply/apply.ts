@@ -6,6 +6,7 @@ import { resolve } from 'node:path';
 import { type ApplyChange, type ApplyObject, type ApplyRequest, type ApplyResult, routes } from '@serai/api';
 import { counted, systemRandom, UsageError } from '#base';
 import { localFiles, readDeclaredObjects } from '#jobspec';
+import { isPartlyInEffect } from '#model';
 import { type CommandContext, defineCommand, incompleteExitCode } from '../../command.ts';
 import { exactArgs, verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
@@ -122,7 +123,8 @@ or a job has failed.`,
       );
     const isLeft = (change: ApplyChange): boolean =>
       !change.Done && !removed.includes(nameOf(change)) && !(detach && isPostponed(change));
-    return code === 0 && result.Changes?.some(isLeft) ? incompleteExitCode : code;
+    const isIncomplete = result.Changes?.some(isLeft) || result.Warnings?.some(isPartlyInEffect);
+    return code === 0 && isIncomplete ? incompleteExitCode : code;
   },
 });
 

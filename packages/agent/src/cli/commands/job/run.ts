@@ -23,8 +23,9 @@ Registers or updates a job and monitors its evaluation, which shows where alloca
 be. The file is HCL2 or JSON. Use "-" for standard input.
 
 Exits with 0 if all allocations were placed and the deployment, if any, succeeded or has healthy canaries that wait
-for promotion. Exits with 2 on a placement failure, without waiting for the deployment. Exits with 1 on any other
-error or when interrupted. If the deployment fails, it prints the last output of the failing tasks.`,
+for promotion. Exits with 2 on a placement failure, without waiting for the deployment, and if the ingress can't
+serve one of the job's routes. Exits with 1 on any other error or when interrupted. If the deployment fails, it prints
+the last output of the failing tasks.`,
   flags: {
     ...jobFileFlags,
     ...detachFlag,

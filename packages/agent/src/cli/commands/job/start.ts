@@ -53,7 +53,12 @@ Exits with 0 on success, as "job run" does, 2 on a placement failure, and 1 on a
     if (response.Warnings !== '')
       context.ui.output(paint(context.ui, 'yellow', `Job Warnings:\n${response.Warnings}\n`));
     const done = `Job ${name} started with version ${before.Version}`;
-    return followUnlessDetached(api, context, { flags, evalId: response.EvalID, done });
+    return followUnlessDetached(api, context, {
+      flags,
+      evalId: response.EvalID,
+      done,
+      printedWarnings: response.Warnings,
+    });
   },
 });
 

@@ -13,6 +13,7 @@ import { mayFinish } from '../../release/release.ts';
 import { quote } from '../error-list.ts';
 import { restartsForever } from '../policies.ts';
 import { releaseWarnings } from '../release.ts';
+import { templateFunctionWarnings } from '../start-failures.ts';
 import { surgeWarnings } from '../surge.ts';
 import { ignoredFieldWarnings } from './ignored-fields.ts';
 import { shortDurations } from './short-durations.ts';
@@ -131,7 +132,7 @@ function groupWarnings(group: TaskGroup, job: Job, { catalog = false }: WarningO
   if ((group.Tasks?.length ?? 0) === 0 && isGatewayGroup(group))
     warnings.push('no task runs for it: Consul gateways are not supported');
   for (const task of group.Tasks ?? []) {
-    warnings.push(...unusedParts(task));
+    warnings.push(...unusedParts(task), ...templateFunctionWarnings(task));
     if (task.Identity && ignoresIdentityTtl(task.Identity))
       warnings.push(
         `Task ${quote(task.Name)}: the identity's ttl is ignored, because NOMAD_TOKEN can't be renewed while the task runs. Set change_mode = "restart", or use file instead of env`,

@@ -2,7 +2,6 @@
 import type { IngressSettings, Job } from '@serai/api';
 import {
   type DeclaredIngressRoute,
-  ingressCanaryWarnings,
   ingressForeignTagWarnings,
   ingressHostProblem,
   ingressJobProblems,
@@ -13,52 +12,92 @@ import {
   publishedServices,
   reviewIngressJob,
 } from '#ingress';
-import { isProjectJob, noIngressNodeWarning } from '#model';
+import { isProjectJob, noIngressNodeWarning, notInEffect } from '#model';
 import { hasIngressService, ingressSettingsRow, type StateReader } from '#state';
 import { ingressReviewScope } from '../ingress-previews.ts';
-import type { AdmissionRule } from '../rule.ts';
+import type { AdmissionInput, AdmissionRule } from '../rule.ts';
 
-/** Maximum number of ingress errors that are reported for one job. */
+/** Maximum number of ingress errors, and of each kind of warning, that are reported for one job. */
 const maxIngressErrors = 20;
 
+/** Something that keeps a job's routes from working as written. */
+interface Finding {
+  readonly text: string;
+  readonly kind: keyof typeof verdicts;
+}
+
+type Verdict = 'reject' | 'not-in-effect' | 'warn';
+
+/** What a finding leads to if it is new, and if the stored version of the job has it too. */
+const verdicts = {
+  invalid: { added: 'reject', stored: 'reject' },
+  /** A route without a guard leads past a login or an allow list. */
+  open: { added: 'reject', stored: 'warn' },
+  /** What the route lacks, such as an ingress node or a variable, may come later. */
+  unserved: { added: 'not-in-effect', stored: 'not-in-effect' },
+  /** The tags may be meant for another proxy, or the cause lies in another job. */
+  suspect: { added: 'not-in-effect', stored: 'warn' },
+  note: { added: 'warn', stored: 'warn' },
+} as const satisfies Record<string, Record<'added' | 'stored', Verdict>>;
+
 /**
- * Job admission rule: checks `ingress.*` tags, the ports that they publish, and that their hosts are free. Traefik tags
- * only cause warnings, since they may be meant for a Traefik as well.
+ * Job admission rule: checks `ingress.*` tags, the ports that they publish, that their hosts are free, and that no route
+ * leads past a guard. A job with a route that no ingress serves is stored, and its warning says so.
  */
 export const ingressRule: AdmissionRule = {
   name: 'ingress',
   skipForDerivedJobs: true,
-  check: (job, { state, keyring }) => {
-    const settings = ingressSettingsRow(state).Settings;
-    const problems = ingressJobProblems(job, settings);
-    const foreign = ingressForeignTagWarnings(job).slice(0, maxIngressErrors);
-    if (!hasIngressService(job)) return { errors: problems.slice(0, maxIngressErrors), warnings: foreign };
-    const routes = ingressRoutesOfJob(job, settings);
-    const native = new Set(
-      publishedServices(job, settings).flatMap(({ service, isNative }) => (isNative ? service.Name : [])),
-    );
-    const conflicts = (isNative: boolean): string[] => [
-      ...conflictsOf(state, job, {
-        routes: routes.filter(({ Service }) => native.has(Service) === isNative),
-        settings,
-      }),
-    ];
-    const scope = ingressReviewScope(state, keyring);
-    const findings = [...reviewIngressJob(job, scope)].map(
-      ({ service, text }) => `service "${service}": ${text}`,
-    );
-    const hasNodes = state.countByIndex('nodes', 'ingress', 'yes') > 0;
+  check: (job, cluster) => {
+    const found = [...findingsOf(job, cluster)];
+    const stored = found.some(({ kind }) => verdicts[kind].added !== verdicts[kind].stored)
+      ? cluster.state.job(job.Namespace, job.ID)
+      : undefined;
+    const known = new Set(stored && findingsOf(stored, cluster).map(({ text }) => text));
+    const texts = (verdict: Verdict): string[] => {
+      const own = found.filter(
+        ({ text, kind }) => verdicts[kind][known.has(text) ? 'stored' : 'added'] === verdict,
+      );
+      return [...new Set(own.map(({ text }) => text))].slice(0, maxIngressErrors);
+    };
     return {
-      errors: [...problems, ...conflicts(true)].slice(0, maxIngressErrors),
-      warnings: [
-        ...foreign,
-        ...(hasNodes || routes.length === 0 ? [] : [noIngressNodeWarning]),
-        ...ingressCanaryWarnings(job, settings).slice(0, maxIngressErrors),
-        ...[...conflicts(false), ...new Set(findings)].slice(0, maxIngressErrors),
-      ],
+      errors: texts('reject'),
+      warnings: [...texts('not-in-effect').map(notInEffect), ...texts('warn')],
     };
   },
 };
+
+function* findingsOf(job: Job, { state, keyring }: AdmissionInput): Generator<Finding> {
+  const settings = ingressSettingsRow(state).Settings;
+  const hasNodes = state.countByIndex('nodes', 'ingress', 'yes') > 0;
+  // Without an ingress node, tags other than the ingress's own are for another proxy.
+  const foreign = hasNodes ? 'suspect' : 'note';
+  for (const text of ingressJobProblems(job, settings)) yield { text, kind: 'invalid' };
+  for (const text of ingressForeignTagWarnings(job)) yield { text, kind: foreign };
+  if (!hasIngressService(job)) return;
+
+  const native = new Set(
+    publishedServices(job, settings).flatMap(({ service, isNative }) => (isNative ? service.Name : [])),
+  );
+  const routes = ingressRoutesOfJob(job, settings);
+  const { own = [], traefik = [] } = Object.groupBy(routes, ({ Service }) =>
+    native.has(Service) ? 'own' : 'traefik',
+  );
+  if (!hasNodes && routes.length > 0)
+    yield { text: noIngressNodeWarning, kind: own.length > 0 ? 'unserved' : 'note' };
+  for (const text of conflictsOf(state, job, { routes: own, settings })) yield { text, kind: 'invalid' };
+  for (const text of conflictsOf(state, job, { routes: traefik, settings })) yield { text, kind: foreign };
+
+  for (const { service, text, isFailure, bypass } of reviewIngressJob(
+    job,
+    ingressReviewScope(state, keyring),
+  )) {
+    const line = `service "${service}": ${text}`;
+    if (bypass)
+      yield { text: line, kind: bypass === 'route' && (hasNodes || native.has(service)) ? 'open' : foreign };
+    else if (isFailure) yield { text: line, kind: native.has(service) ? 'unserved' : foreign };
+    else yield { text: line, kind: 'note' };
+  }
+}
 
 /** Compares some of a job's routes with the owners of their hosts, and with the other jobs of its namespace. */
 function* conflictsOf(

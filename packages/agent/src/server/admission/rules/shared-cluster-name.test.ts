@@ -1,32 +1,57 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Job, make, NetworkResource } from '@serai/api';
-import { mockJob, mockTask, mockTaskGroup } from '#testing';
+import { type Job, make, NetworkResource, VolumeRequest } from '@serai/api';
+import { mockJob, mockService, mockTask, mockTaskGroup } from '#testing';
 import type { AdmissionInput, AdmissionResult } from '../rule.ts';
 import { sharedClusterNameRule } from './shared-cluster-name.ts';
 
-function job(ID: string, Aliases: string[], Networks: string[] = []): Job {
-  const network = make(NetworkResource, { Mode: 'cluster', Aliases, Networks });
-  const group = mockTaskGroup({ Networks: [network], Services: null, Tasks: [mockTask({ Services: null })] });
+function job(
+  ID: string,
+  { Aliases = [] as string[], Networks = [] as string[], Tags = [] as string[], hasData = false } = {},
+): Job {
+  const group = mockTaskGroup({
+    Networks: [make(NetworkResource, { Mode: 'cluster', Aliases, Networks })],
+    Services: [mockService({ Name: 'db', Tags })],
+    Volumes: hasData ? { data: make(VolumeRequest, { Type: 'host', Source: ID }) } : null,
+    EphemeralDisk: null,
+    Tasks: [mockTask({ Services: null })],
+  });
   return mockJob({ ID, TaskGroups: [group] });
 }
 
-function warnings(submitted: Job, ...stored: Job[]): readonly string[] {
-  const input = { state: { jobs: () => stored } } as unknown as AdmissionInput;
-  return (sharedClusterNameRule.check(submitted, input) as AdmissionResult).warnings ?? [];
+function check(submitted: Job, ...stored: Job[]): AdmissionResult {
+  const state = { jobs: () => stored, job: (_: string, id: string) => stored.find(({ ID }) => ID === id) };
+  return sharedClusterNameRule.check(submitted, { state } as unknown as AdmissionInput) as AdmissionResult;
 }
 
-test('a name that another running job has in the same network is a warning', () => {
-  const shop = job('shop', ['db']);
-  assert.match(warnings(job('blog', ['DB']), shop).join(), /job "shop" also has the name "db"/);
-  assert.deepEqual(warnings(job('blog', ['db'], ['blog']), shop), []);
-  assert.deepEqual(warnings(job('blog', ['db']), { ...shop, Stop: true }), []);
-  assert.deepEqual(warnings(shop, shop), []);
+const none = { errors: [], warnings: [] };
+
+test('a name that another running job has in the same network is rejected', () => {
+  const shop = job('shop');
+  assert.match(check(job('blog'), shop).errors?.join() ?? '', /job "shop" also has the name "db".*aliases/);
+  assert.deepEqual(check(job('blog', { Networks: ['blog'] }), shop), none);
+  assert.deepEqual(check(job('blog'), { ...shop, Stop: true }), none);
+  assert.deepEqual(check(shop, shop), none);
+});
+
+test('jobs that share a name already can be updated', () => {
+  const blog = job('blog', { hasData: true });
+  const { errors, warnings } = check(blog, job('shop'), blog);
+  assert.deepEqual([errors, warnings?.length], [[], 1]);
+});
+
+test('an alias shares a name on purpose, but never with a database', () => {
+  const Aliases = ['DB'];
+  assert.deepEqual(check(job('green', { Aliases }), job('blue')).errors, []);
+  assert.equal(check(job('blog', { Aliases }), job('shop', { hasData: true })).errors?.length, 1);
+  assert.equal(check(job('blog', { Aliases, hasData: true }), job('shop')).errors?.length, 1);
+  const site = (id: string): Job => job(id, { Aliases, hasData: true, Tags: [`ingress.host=${id}.test`] });
+  assert.deepEqual(check(site('blog'), site('shop')).errors, []);
 });
 
 // maxSharedClusterNames
 test('limit: ten shared names are reported', () => {
-  const names = [...'abcdefghijk'];
-  assert.equal(warnings(job('blog', names), job('shop', names)).length, 10);
+  const Aliases = [...'abcdefghijk'];
+  assert.equal(check(job('blog', { Aliases }), job('shop', { Aliases })).warnings?.length, 10);
 });

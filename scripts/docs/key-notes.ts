@@ -71,7 +71,7 @@ export const keyNotes: Readonly<Record<string, string>> = {
   'vault.create_from_role':
     'On servers with a token: the token role used to create task tokens. On clients: the role that tasks log in with.',
   'vault.allow_unauthenticated':
-    "On servers with a token: accept jobs whose submitter presents no Vault token with the job's policies.",
+    "On servers with a token: accept jobs whose submitter presents no Vault token with the job's policies, unless they are confined and outside `default`.",
   'vault.task_token_ttl': 'On servers with a token: the TTL of a task token.',
   'vault.namespace': 'Vault namespace for jobs that do not specify one. Also `VAULT_NAMESPACE`.',
   'vault.ca_file': 'CA certificate used to verify Vault.',

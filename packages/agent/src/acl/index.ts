@@ -10,7 +10,6 @@ export * from './expectations/check.ts';
 export { type ExpectationFile, parseExpectations } from './expectations/parse-expectations.ts';
 export { generatePolicy, type UsedPermission } from './generate.ts';
 export { type NameTemplate, parseNameTemplate } from './name-template.ts';
-export { overriddenDenials } from './overridden-denials.ts';
 export { type PolicySource, parsePolicy } from './parse/parse-policy.ts';
 export type * from './policy.ts';
 export { type WorkloadClaims, workloadAcl } from './workload.ts';

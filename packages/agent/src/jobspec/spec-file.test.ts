@@ -19,18 +19,22 @@ const random = seededRandom(1);
 const hcl = (source: string) => ({ source, filename: 'x.hcl', json: false });
 const json = (source: string) => ({ source, filename: 'x.json', json: true });
 
-test('an unknown entry of a deny list gets a warning', () => {
-  const warnings: string[] = [];
-  const source = `name = "dev"
-capabilities {
-  disabled_task_drivers  = ["docker,exec", "raw_exec"]
-  disabled_network_modes = ["hots", "cni/internal"]
-}`;
-  parseNamespace({ source, filename: 'x.hcl', json: false, warn: (text) => warnings.push(text) }, random);
-  assert.deepEqual(warnings, [
-    'x.hcl: disabled_task_drivers: "docker,exec" is not built in, so it may deny nothing.',
-    'x.hcl: disabled_network_modes: "hots" is not built in, so it may deny nothing. Did you mean "host"?',
-  ]);
+test('a misspelled entry of a deny list is rejected', () => {
+  const denying = (lines: string) => () =>
+    parseNamespace(hcl(`name = "dev"\ncapabilities {\n${lines}\n}`), random);
+  assert.throws(denying('disabled_task_drivers = ["docker,exec"]'), /x.hcl: .*"docker,exec" is unknown/);
+  assert.throws(denying('disabled_task_drivers = ["dokcer"]'), /Did you mean "docker"/);
+  assert.throws(denying('disabled_network_modes = ["hots"]'), /Did you mean "host"/);
+  denying('disabled_task_drivers = ["raw_exec", "exec2", "containerd-driver"]')();
+  denying('disabled_network_modes = ["host", "cni/internal"]')();
+});
+
+test("a quota's limits for node pools are rejected, since nothing enforces them", () => {
+  const Limits = [{ Region: 'global', RegionLimit: { NodePools: [{ NodePool: 'gpu' }] } }];
+  assert.throws(
+    () => parseQuota(json(JSON.stringify({ Name: 'q', Limits })), random),
+    /NodePools is not enforced/,
+  );
 });
 
 test('a misspelled field of a JSON file gets a warning, and free-form keys and empty fields get none', () => {
@@ -115,19 +119,6 @@ describe('quota files', () => {
     assert.deepEqual(quota, parseQuota(json(exampleQuotaJson), random));
     assert.deepEqual([quota.Limits?.[0]?.CountLimit, quota.Limits?.[0]?.RegionLimit?.CPU], [20, 2500]);
     assert.deepEqual(validateQuota(quota), []);
-  });
-
-  test('limits on node pools get a warning', () => {
-    const warnings: string[] = [];
-    for (const NodePools of [null, [{ NodePool: 'gpu' }]]) {
-      const source = JSON.stringify({
-        Name: 'q',
-        Limits: [{ Region: 'global', RegionLimit: { NodePools } }],
-      });
-      parseQuota({ ...json(source), warn: (text) => warnings.push(text) }, random);
-    }
-    assert.equal(warnings.length, 1);
-    assert.match(warnings.join(), /NodePools is not enforced/);
   });
 
   test('storage is given in MiB, or with a unit', () => {

@@ -29,7 +29,7 @@ import {
   schemaOf,
   standardFunctions,
 } from '#hcl';
-import { namespaceWarnings, quotaWarnings } from '#model';
+import { misspelledDenials, quotaWarnings } from '#model';
 import { type BlockSpec, blockSpec, type Fields, many, one } from './decode/block-spec.ts';
 import { Decoder } from './decode/decoder.ts';
 
@@ -155,7 +155,7 @@ export function parseNamespace(input: SpecFileInput, random: Random): Namespace 
   const namespace = isApiForm(input)
     ? named(fromJson(Namespace, input), input)
     : fromHcl(Namespace, { input, random }, (root) => new Decoder().body(root, namespaceSpec));
-  for (const warning of namespaceWarnings(namespace)) input.warn?.(`${input.filename}: ${warning}`);
+  rejectIneffective(input, misspelledDenials(namespace));
   return namespace;
 }
 
@@ -164,8 +164,14 @@ export function parseQuota(input: SpecFileInput, random: Random): QuotaSpec {
   const quota = isApiForm(input)
     ? named(fromJson(QuotaSpec, input), input)
     : fromHcl(QuotaSpec, { input, random }, (root) => new Decoder().body(root, quotaSpec));
-  for (const warning of quotaWarnings(quota)) input.warn?.(`${input.filename}: ${warning}`);
+  rejectIneffective(input, quotaWarnings(quota));
   return quota;
+}
+
+/** Rejects restrictions that would restrict nothing. The HTTP API accepts them, as Nomad's does. */
+function rejectIneffective({ filename }: SpecFileInput, problems: readonly string[]): void {
+  if (problems.length > 0)
+    throw new AppError('invalid', problems.map((text) => `${filename}: ${text}`).join('\n'));
 }
 
 /** Whether a source is the API's JSON, whose keys are capitalized, unlike those of HCL's JSON syntax. */

@@ -130,6 +130,6 @@ export function quotaWarnings({ Limits }: QuotaSpec): string[] {
     .filter(({ RegionLimit }) => RegionLimit?.NodePools?.length)
     .map(
       ({ Region }) =>
-        `NodePools is not enforced: only the limits of the whole region ${JSON.stringify(Region)} apply`,
+        `NodePools is not enforced: only the limits of the whole region ${JSON.stringify(Region)} apply. Remove it`,
     );
 }

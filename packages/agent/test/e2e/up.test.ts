@@ -245,7 +245,7 @@ test("the caller's own CLI certificate does not block finishing a root CA rotati
   assert.match(await certificates(), /valid\n.*root removed/, 'the removed root stays removed');
 
   const policy = 'sentinel apply -builtin image-registries -registry example.com -namespace';
-  assert.match((await user.ok(`${policy} nosuch`)).stderr, /the namespace "nosuch" does not exist/);
+  assert.match((await user.ok(`${policy} nosuch`)).stderr, /The namespace "nosuch" does not exist/);
   assert.equal((await user.ok(`${policy} default`)).stderr, '');
   assert.match((await user.ok('join-token create -node-pool gpu')).stderr, /pass -node-pool=gpu/);
 

@@ -137,3 +137,14 @@ test('an explanation names the rule and what would allow it', () => {
   assert.equal(rights.explain(on('prod-web')).allowed, true);
   assert.equal(rights.explain({ on: 'management' }).remedy, '');
 });
+
+test('a denial of variables holds in a closer namespace, unless a grant names the path as closely', () => {
+  const reads = (name: string, ...more: string[]): boolean =>
+    acl(namespace('*', path('keys/*', 'deny')), namespace('production', path('*', 'read')), ...more).allows(
+      variable(name, 'read', 'production'),
+    );
+  assert.equal(reads('keys/tls'), false);
+  assert.equal(reads('app/db'), true);
+  assert.equal(reads('keys/tls', namespace('production', path('keys/*', 'read'))), true);
+  assert.equal(reads('keys/t', namespace('*', path('keys/t*', 'read'))), true);
+});

@@ -13,6 +13,8 @@ interface NamespaceRules {
   /** By path; namespace and path are both exact. */
   readonly exact: ReadonlyMap<string, AclEntry>;
   readonly globs: readonly AclEntry[];
+  /** The globs with the most specific path first. Empty if none of them denies. */
+  readonly byPath: readonly AclEntry[];
 }
 
 /** Looks up the most specific ACL rule for a variable's namespace and path. */
@@ -24,10 +26,15 @@ export class VariableTable {
     this.entries = [...entries].sort(mostSpecificFirst);
   }
 
+  /** A long namespace name doesn't let a grant override the denial of a more specific path, as it does in Nomad. */
   find(namespace: string, path: string): AclEntry | undefined {
     if (this.entries.length === 0) return undefined;
     const rules = this.#rulesOf(namespace);
-    return rules.exact.get(path) ?? rules.globs.find((each) => each.path.matches(path));
+    const matches = (each: AclEntry): boolean => each.path.matches(path);
+    const closest = rules.exact.get(path) ?? rules.globs.find(matches);
+    if (!closest || closest.denied) return closest;
+    const narrowest = rules.byPath.find(matches);
+    return narrowest?.denied && narrowest.path.literals > closest.path.literals ? narrowest : closest;
   }
 
   /** Returns all rules that may apply in a namespace. */
@@ -40,9 +47,13 @@ export class VariableTable {
     const known = this.#cache.get(namespace);
     if (known) return known;
     const matching = this.entries.filter((each) => each.name.matches(namespace));
+    const globs = matching.filter((each) => !each.exact);
     const rules: NamespaceRules = {
       exact: new Map(matching.filter((each) => each.exact).map((each) => [each.path.text, each])),
-      globs: matching.filter((each) => !each.exact),
+      globs,
+      byPath: globs.some(({ denied }) => denied)
+        ? globs.toSorted((a, b) => b.path.literals - a.path.literals)
+        : [],
     };
     if (this.#cache.size >= maxCachedNamespaces) this.#cache.clear();
     this.#cache.set(namespace, rules);

@@ -52,14 +52,13 @@ test('a Sentinel policy keeps its level unless a flag lowers it', async (t) => {
   const level = async (): Promise<string | undefined> =>
     /advisory|\w+-mandatory/.exec(await run('sentinel list'))?.[0];
   assert.match(await run(apply, { answer: 'n' }), /^0 Successfully/);
-  assert.equal(await level(), 'advisory');
-  assert.match(await run(`${apply} -level hard-mandatory`), /^0 Successfully/);
-  assert.match(await run(apply, { answer: 'n' }), /^0 Successfully/);
+  assert.equal(await level(), 'hard-mandatory');
   assert.match(await run(`${apply} -level advisory`, { answer: 'n' }), /^1 .*becomes advisory.*Canceled/s);
   assert.equal(await level(), 'hard-mandatory');
   assert.match(await run(apply), /^0 Successfully/);
   assert.equal(await level(), 'hard-mandatory');
   assert.match(await run(`${apply} -level advisory`), /^0 .*it becomes advisory instead of hard-mandatory/s);
+  assert.match(await run(apply), /^0 Successfully/);
   assert.equal(await level(), 'advisory');
 });
 
@@ -106,6 +105,46 @@ test("only a namespace that is older than its cluster's confinement is exempt, u
   assert.match(await run(`${set} -confine-tenants=true`), /^0 /);
   assert.equal(await isConfined('default'), true);
   assert.doesNotMatch(await run('audit posture'), /confine-namespace/);
+});
+
+test('a Sentinel policy for a misspelled namespace needs consent, unlike one for a future namespace', async (t) => {
+  const run = await setUp(t);
+  const apply = 'sentinel apply -builtin no-privileged -namespace';
+  assert.match(await run(`${apply}=defualt`), /^1 .*Did you mean "default".*pass -yes/s);
+  assert.match(await run(`${apply}=defualt -yes`), /^0 /);
+  assert.match(await run(`${apply}=production`), /^0 .*does not exist/);
+});
+
+test('a policy is not stored unattached because of -job=*', async (t) => {
+  const run = await setUp(t);
+  const file = 'node { policy = "read" }';
+  assert.match(await run('acl policy apply -namespace=default -job=* p -', { file }), /^1 .*exact name/);
+});
+
+test('a job whose route no ingress serves is stored, and the command exits with 2', async (t) => {
+  const run = await setUp(t);
+  const job = (tag: string): Input => ({
+    file: `job "web" {
+      group "web" {
+        network {
+          port "http" {}
+        }
+        service {
+          provider = "nomad"
+          port = "http"
+          tags = ["${tag}"]
+        }
+        task "web" {
+          driver = "docker"
+          config { image = "web:1" }
+        }
+      }
+    }`,
+  });
+  assert.match(await run('job run -detach -', job('traefik.enable=true')), /^0 /);
+  assert.match(await run('job run -detach -', job('ingress.host=a.test')), /^2 .*Not in effect.*successful/s);
+  await run('job stop -detach web');
+  assert.match(await run('job start -detach web'), /^2 .*Not in effect/s);
 });
 
 test('a namespace file that drops a restriction needs consent', async (t) => {
@@ -251,8 +290,11 @@ test('a new policy, role or auth method inherits nothing from a deleted namesake
   const role = (await run('acl role create -name=ops -policy=nodes -t {{.ID}}')).slice(2).trim();
   const token = (await run('acl token create -policy=nodes -t {{.AccessorID}}')).slice(2).trim();
   assert.match(await run(method, { file: config }), /^0 /);
-  for (const grant of ['role -bind-name=ops', 'policy -bind-name=nodes', 'management'])
-    assert.match(await run(`acl binding-rule create -auth-method=sso -bind-type=${grant}`), /^0 /);
+  for (const grant of ['role -bind-name=ops', 'policy -bind-name=nodes', 'management']) {
+    const create = `acl binding-rule create -auth-method=sso -bind-type=${grant}`;
+    assert.match(await run(create), /^1 .*every account that can log in.*pass -yes/s);
+    assert.match(await run(`${create} -yes`), /^0 /);
+  }
   const rules = async (): Promise<number> => (await run('acl binding-rule list')).split('sso').length - 1;
 
   assert.match(await run('acl policy delete nodes'), /^0 .*also deletes.*reference in token/s);

@@ -76,18 +76,22 @@ function checkSpelling(
   }
 }
 
-/** Returns warnings about restrictions of a valid namespace that probably restrict less than intended. */
-export function namespaceWarnings({ Capabilities: capabilities }: Namespace): readonly string[] {
-  const drivers = Object.keys(knownDrivers);
+/** Returns the entries of a namespace's deny lists that are misspelled, and so deny nothing. */
+export function misspelledDenials({ Capabilities: capabilities }: Namespace): readonly string[] {
+  const builtIn = Object.keys(knownDrivers);
+  // Any other name may be a plugin of a Nomad client, such as exec2.
+  const drivers = (capabilities?.DisabledTaskDrivers ?? []).filter(
+    (name) => name !== 'exec2' && (/[^\w-]/.test(name) || didYouMean(name, builtIn) !== ''),
+  );
+  const modes = (capabilities?.DisabledNetworkModes ?? []).filter((mode) => !mode.startsWith('cni/'));
   const unknown = (key: string, names: readonly string[], known: readonly string[]): string[] =>
     names
       .filter((name) => !known.includes(name))
       .map(
-        (name) => `${key}: ${quote(name)} is not built in, so it may deny nothing.${didYouMean(name, known)}`,
+        (name) => `${key}: ${quote(name)} is unknown, so it would deny nothing.${didYouMean(name, known)}`,
       );
-  const modes = (capabilities?.DisabledNetworkModes ?? []).filter((mode) => !mode.startsWith('cni/'));
   return [
-    ...unknown('disabled_task_drivers', capabilities?.DisabledTaskDrivers ?? [], drivers),
+    ...unknown('disabled_task_drivers', drivers, builtIn),
     ...unknown('disabled_network_modes', modes, builtInNetworkModes),
   ];
 }

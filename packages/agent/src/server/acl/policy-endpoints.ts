@@ -10,7 +10,7 @@ import {
   type ACLPolicy,
   type ACLPolicyListStub,
 } from '@serai/api';
-import { overriddenDenials, parsePolicy } from '#acl';
+import { parsePolicy } from '#acl';
 import { AppError } from '#base';
 import { validateAclPolicy } from '#model';
 import { aclPolicy, deleteAclPolicies, upsertAclPolicies } from '#state';
@@ -129,7 +129,7 @@ function admitted(submitted: ACLPolicy, at: number): Admission {
 function checkedRules({ Name, Rules }: ACLPolicy): Record<'warnings' | 'errors', readonly string[]> {
   try {
     const parsed = parsePolicy(Rules, { name: Name });
-    return { warnings: [...parsed.warnings, ...overriddenDenials([parsed])], errors: [] };
+    return { warnings: parsed.warnings, errors: [] };
   } catch (error) {
     return { warnings: [], errors: [`failed to parse rules: ${AppError.from(error).message}`] };
   }

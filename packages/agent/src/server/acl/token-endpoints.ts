@@ -10,7 +10,6 @@ import {
   ACLTokenListStub,
   isSessionSecret,
 } from '@serai/api';
-import { overriddenDenials } from '#acl';
 import { accessorToken, paginate } from '#model';
 import {
   type AclTokenRow,
@@ -26,7 +25,6 @@ import {
   withoutTokenSecrets,
   withSecretsOf,
 } from '#state';
-import { AclCache } from '../authz/acl-cache.ts';
 import { findSession } from '../authz/session-secret.ts';
 import { cascadeOf } from '../core/cascade.ts';
 import type { Endpoint } from '../core/endpoint.ts';
@@ -46,7 +44,6 @@ const tokenWarnings = (state: StateReader, policies: readonly string[]): string[
       (name) => `Policy ${JSON.stringify(name)} does not exist, so it grants nothing until it is created.`,
     ),
   ...rawExecWarnings(state, 'This token', policies),
-  ...overriddenDenials(new AclCache().parsedPolicies(state, policies)),
 ];
 
 /** Returns the RPC endpoints that read and write ACL tokens. */

@@ -29,6 +29,7 @@ import { withConfinement } from './confinement.ts';
 import { withProjectValues } from './project-jobs.ts';
 import type { AdmissionResult, Submitter } from './rule.ts';
 import { admissionRules } from './rules.ts';
+import { storedJobOf } from './stored-tasks.ts';
 import { lookUpVaultTokens, type VaultTokenLookups } from './vault-token-lookup.ts';
 
 interface AdmissionContext extends Pick<CoreContext, 'options' | 'log' | 'clock'> {
@@ -88,7 +89,8 @@ async function aboutSubmitted(
   { store, vaults }: AdmissionContext,
   of: { readonly submitted: Job; readonly job: Job; readonly submitter: Submitter },
 ): Promise<RuleInput> {
-  const vaultLookups = await lookUpVaultTokens(vaults, of.job, of.submitted.VaultToken);
+  const admitted = storedJobOf(store.snapshot(), of.job);
+  const vaultLookups = await lookUpVaultTokens(vaults, of.job, { token: of.submitted.VaultToken, admitted });
   return { state: () => store.snapshot(), submitter: of.submitter, vaultLookups };
 }
 

@@ -10,6 +10,10 @@ interface StoredTask {
   readonly group: TaskGroup;
 }
 
+/** Returns the stored version of a submitted job or, for a one-off run, the job that it is made from. */
+export const storedJobOf = (state: StateReader, { Namespace, ID, ParentID }: Job): Job | undefined =>
+  state.job(Namespace, ID) ?? state.job(Namespace, ParentID);
+
 /** Returns a lookup from a task of a submitted job to the task of the same name and group in the stored job. */
 export function storedTasks(
   state: StateReader,

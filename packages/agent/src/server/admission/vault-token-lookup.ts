@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Looks up the Vault policies of a job's submitter, when `vault.allow_unauthenticated` is false.
+// Looks up the Vault policies of a job's submitter: always if `vault.allow_unauthenticated` is false, and else for tenants.
 
 import type { Job } from '@serai/api';
 import { AppError, Secret } from '#base';
+import { tasksOf } from '#model';
 import { defaultVaultCluster, type VaultClusters } from '#vault';
 
 /**
@@ -15,26 +16,38 @@ export type VaultTokenLookup =
   | { readonly kind: 'refused'; readonly reason: string };
 
 /**
- * The results of looking up the Vault token submitted with a job, by Vault cluster name. Clusters that allow
- * unauthenticated submissions are omitted.
+ * The results of looking up the Vault token submitted with a job, by Vault cluster name. Clusters that need no
+ * token for this job are omitted.
  */
 export type VaultTokenLookups = ReadonlyMap<string, VaultTokenLookup>;
 
-/** Looks up the submitter's token in each Vault cluster that the job uses and that requires one. */
+/**
+ * Looks up the submitter's token in each Vault cluster that the job uses and that requires one. A tenant needs one for
+ * any policy that `admitted`, a stored version of the job, doesn't have.
+ */
 export async function lookUpVaultTokens(
   vaults: VaultClusters,
   job: Job,
-  token: string,
+  { token, admitted }: { readonly token: string; readonly admitted: Job | undefined },
 ): Promise<VaultTokenLookups> {
-  const tasks = (job.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []);
-  const used = new Set(tasks.flatMap(({ Vault }) => (Vault ? [Vault.Cluster || defaultVaultCluster] : [])));
+  const isTenant = Boolean(job.ConfinedAs) && job.Namespace !== 'default';
+  const held = admitted && policiesByCluster(admitted);
   const found = new Map<string, VaultTokenLookup>();
-  for (const name of used) {
+  for (const [name, policies] of policiesByCluster(job)) {
     const auth = vaults.find(name)?.auth;
-    if (auth?.kind === 'token' && !auth.allowUnauthenticated)
+    const addsPolicy = !policies.isSubsetOf(held?.get(name) ?? new Set());
+    if (auth?.kind === 'token' && (!auth.allowUnauthenticated || (isTenant && addsPolicy)))
       found.set(name, await lookUpToken(vaults, name, token.trim()));
   }
   return found;
+}
+
+function policiesByCluster(job: Job): Map<string, Set<string>> {
+  const blocks = tasksOf(job).flatMap(({ Vault }) => Vault ?? []);
+  const byCluster = Map.groupBy(blocks, ({ Cluster }) => Cluster || defaultVaultCluster);
+  return new Map(
+    [...byCluster].map(([name, own]) => [name, new Set(own.flatMap(({ Policies }) => Policies ?? []))]),
+  );
 }
 
 async function lookUpToken(vaults: VaultClusters, name: string, token: string): Promise<VaultTokenLookup> {

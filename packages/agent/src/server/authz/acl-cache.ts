@@ -27,13 +27,13 @@ export class AclCache {
   of(state: StateReader, names: Iterable<string>): Acl {
     const wanted = [...new Set(names)].sort();
     return this.#cached(state, wanted.join('\0'), () => {
-      const policies = this.parsedPolicies(state, wanted);
+      const policies = this.#parsedPolicies(state, wanted);
       return policies.length > 0 ? compileAcl(policies) : denyAll;
     });
   }
 
   /** Returns the named policies that exist, or none if one of them doesn't parse. */
-  parsedPolicies(state: StateReader, names: Iterable<string>): readonly ParsedPolicy[] {
+  #parsedPolicies(state: StateReader, names: Iterable<string>): readonly ParsedPolicy[] {
     return this.#read([...new Set(names)].flatMap((name) => state.get('aclPolicies', name) ?? [])) ?? [];
   }
 

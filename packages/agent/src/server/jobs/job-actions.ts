@@ -77,7 +77,10 @@ async function revert(
   const override = args.PolicyOverride === true;
   requireJobPermissions(guard, { job: wanted, override });
   const submitter = submitterOf(guard, override);
-  const vaultLookups = await lookUpVaultTokens(context.vaults, wanted, args.VaultToken);
+  const vaultLookups = await lookUpVaultTokens(context.vaults, wanted, {
+    token: args.VaultToken,
+    admitted: wanted,
+  });
   if (isProjectJob(wanted)) await context.keyring.settled();
   const { index, result } = await context.writes.write('revert job', (tx) => {
     const at = stamp();

@@ -24,6 +24,7 @@ import {
   VirtualClock,
 } from '#testing';
 import type { VaultAuthMode } from '#vault';
+import { lookUpVaultTokens } from '../admission/vault-token-lookup.ts';
 
 const server = { address: 'http://vault', namespace: '', tls: { serverName: '', skipVerify: false } };
 const hour = 3_600_000;
@@ -196,6 +197,18 @@ test("without allow_unauthenticated, the submitter's Vault token must have the j
   await submit('carol');
   await submit(vault.root.reveal());
   assert.equal(JSON.stringify(cluster.job('shop')).includes('alice'), false);
+});
+
+test("a tenant's job needs its submitter's Vault token for a policy that the stored job lacks", async (t) => {
+  const { cluster } = await scene(t);
+  const needsToken = async (job: Job, admitted?: Job): Promise<boolean> =>
+    (await lookUpVaultTokens(cluster.server.context.vaults, job, { token: '', admitted })).size > 0;
+  const confined: Job = { ...jobOf('web'), Namespace: 'team', ConfinedAs: 200_000 };
+  assert.equal(await needsToken(confined), true);
+  assert.equal(await needsToken(confined, mockJob()), true);
+  assert.equal(await needsToken(confined, jobOf('other')), false);
+  assert.equal(await needsToken({ ...confined, Namespace: 'default' }), false);
+  assert.equal(await needsToken({ ...jobOf('web'), Namespace: 'team' }), false);
 });
 
 test('starting or reverting a job without a Vault token fails with the commands that accept one', async (t) => {

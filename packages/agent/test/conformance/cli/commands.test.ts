@@ -229,6 +229,8 @@ const ours: Readonly<Record<string, string>> = {
   'volume register -id': 'updates a host volume, as in Nomad 1.10',
   'acl auth-method create -yes': 'skips the question about a loss',
   'acl auth-method delete -yes': 'skips the question about a loss',
+  'acl binding-rule create -yes': 'skips the question about a loss',
+  'acl binding-rule update -yes': 'skips the question about a loss',
   'acl binding-rule delete -yes': 'skips the question about a loss',
   'acl policy apply -yes': 'skips the question about a loss',
   'acl policy delete -yes': 'skips the question about a loss',

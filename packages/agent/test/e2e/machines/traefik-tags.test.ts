@@ -135,7 +135,7 @@ test('jobs are served from their Traefik tags, with their logins', {
         'routers.foreign.middlewares=other',
         `middlewares.other.forwardauth.address=http://${Address}:${Port}/cgi-bin/check`,
       ]);
-      await blue.run(jobOf('blue', foreign));
+      await assert.rejects(blue.run(jobOf('blue', foreign)), /Not in effect: .*foreign\.blue\.test/);
       const denied = /authentication server has no healthy instance.* 503/s;
       await responds('foreign.blue.test/', denied, '-H', 'Cookie: red');
     });

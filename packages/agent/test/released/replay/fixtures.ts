@@ -140,7 +140,10 @@ export const fixtures: Readonly<Record<string, Fixture>> = {
   method: {
     line: 'acl auth-method create -name=$new -type=JWT -token-locality=local -max-token-ttl=1h -config=@$f/jwt.json',
   },
-  rule: { line: 'acl binding-rule create -auth-method=$method -bind-type=policy -bind-name=read', pattern },
+  rule: {
+    line: 'acl binding-rule create -auth-method=$method -bind-type=policy -bind-name=read -selector=value.team==a',
+    pattern,
+  },
   namespace: { line: 'namespace apply $new' },
   variable: { line: 'var put $new a=b' },
   sentinel: { line: 'sentinel apply -level=advisory $new $f/allow.sentinel' },

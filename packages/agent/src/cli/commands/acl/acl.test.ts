@@ -19,8 +19,6 @@ const files: Readonly<Record<string, string>> = {
     BoundAudiences: ['serai'],
     ClaimMappings: { repo: 'repo' },
   }),
-  'no-keys.hcl': 'namespace "*" {\nvariables {\npath "keys/*" { capabilities = ["deny"] }\n}\n}',
-  'all.hcl': 'namespace "production" {\nvariables {\npath "*" { capabilities = ["read"] }\n}\n}',
   'bad.hcl': 'namespace "x" { polizy = "read" }',
   '-': '2b778dd9-f5f1-6f29-b4b4-9a5fa948757a\n',
 };
@@ -213,25 +211,4 @@ test('deleting an unknown policy causes a warning instead of a success message',
   assert.match(mistyped.err, /Policy "wbe" does not exist/);
   const deleted = await run('acl policy delete web');
   assert.deepEqual([deleted.out, deleted.err], ['Successfully deleted web policy!\n', '']);
-});
-
-test("a token or role gets a warning if one of its policies overrides another's denial", async (t) => {
-  const { run } = await setUp(t);
-  const warning =
-    /policy "no-keys", line \d+: the denial of "keys\/\*" has no effect in namespace "production"/;
-  for (const name of ['no-keys', 'all']) await run(`acl policy apply ${name} ${name}.hcl`);
-  const token = await run('acl token create -policy no-keys');
-  const role = await run('acl role create -name careful -policy no-keys');
-  assert.doesNotMatch(token.err + role.err, /has no effect/);
-  for (const line of [
-    'acl token create -policy no-keys -policy all',
-    'acl token create -role-name careful -policy all',
-    `acl token update -policy no-keys -policy all ${field(token.out, 'Accessor ID')}`,
-    'acl role create -name both -policy no-keys -policy all',
-    `acl role update -policy all ${field(role.out, 'ID')}`,
-  ]) {
-    const { code, err } = await run(line);
-    assert.equal(code, 0, err);
-    assert.match(err, warning, line);
-  }
 });

@@ -8,7 +8,7 @@ import { connect } from '../../connection/api.ts';
 import { findBindingRuleId } from '../../connection/find-acl.ts';
 import { attempting } from '../../failure.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
-import { guardDeletion, guardFlags } from '../../guard.ts';
+import { confirmUnnamedLoss, type Guarded, guardDeletion, guardFlags } from '../../guard.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { changeCommand, listCommand, showCommand } from '../../verbs.ts';
 import { bindingRuleText } from './show.ts';
@@ -38,12 +38,15 @@ All rules whose selector matches apply.`,
   flags: {
     'auth-method': { kind: 'text', hint: 'name', help: 'Auth method that the rule applies to.' },
     ...bindingRuleFlags,
+    ...guardFlags,
   },
   attempt: 'Error creating ACL binding rule',
   route: routes.aclBindingRules.create,
-  input: ({ flags }) => ({
-    body: merged(make(ACLBindingRule, { AuthMethod: flags.text('auth-method') }), flags),
-  }),
+  input: async (call) => {
+    const body = merged(make(ACLBindingRule, { AuthMethod: call.flags.text('auth-method') }), call.flags);
+    await guardOpenRule(call, body);
+    return { body };
+  },
   text: bindingRuleText,
 });
 
@@ -93,6 +96,7 @@ export const update = defineCommand({
   help: 'Updates a binding rule. Fields without a flag are unchanged. The auth method cannot be changed.',
   flags: {
     ...bindingRuleFlags,
+    ...guardFlags,
     ...dataFlags,
     'no-merge': {
       kind: 'bool',
@@ -115,6 +119,7 @@ export const update = defineCommand({
       ? make(ACLBindingRule, { ID: known.ID, AuthMethod: known.AuthMethod })
       : known;
     const body = merged(base, flags);
+    if (!admitsEveryone(known)) await guardOpenRule({ ...context, flags }, body);
     const route = routes.aclBindingRules.put;
     const rule = await attempting('Error updating ACL binding rule', client.value(route, { params, body }));
     if (await printData(context, flags, { value: rule, schema: schemaOf(route) })) return 0;
@@ -122,6 +127,19 @@ export const update = defineCommand({
     return 0;
   },
 });
+
+/** A name with a claim in it selects too, since a login gets only a role or policy that exists. */
+const admitsEveryone = ({ Selector, BindName }: ACLBindingRule): boolean =>
+  Selector === '' && !BindName.includes('${');
+
+async function guardOpenRule(call: Omit<Guarded, 'api'>, rule: ACLBindingRule): Promise<void> {
+  // The servers reject a rule without these.
+  if (rule.AuthMethod === '' || rule.BindType === '' || !admitsEveryone(rule)) return;
+  const grant =
+    rule.BindType === 'management' ? 'a management token' : `the ${rule.BindType} "${rule.BindName}"`;
+  const line = `Without -selector, every account that can log in at the provider of "${rule.AuthMethod}" gets ${grant}.`;
+  await confirmUnnamedLoss(call, [line], call.flags.bool('yes'));
+}
 
 function merged(base: ACLBindingRule, flags: Flags<keyof typeof bindingRuleFlags>): ACLBindingRule {
   return {

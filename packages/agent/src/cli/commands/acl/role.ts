@@ -2,14 +2,13 @@
 // The `acl role` commands.
 
 import { ACLRole, make, routes } from '@serai/api';
-import { overriddenDenials, parsePolicy } from '#acl';
 import { defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { findRoleId } from '../../connection/find-acl.ts';
 import { attempting } from '../../failure.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
-import { type Guarded, guardDeletion, guardFlags, guardWrite } from '../../guard.ts';
+import { guardDeletion, guardFlags, guardWrite } from '../../guard.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { changeCommand, listCommand, showCommand } from '../../verbs.ts';
 import { policyNames, roleText } from './show.ts';
@@ -30,7 +29,6 @@ export const create = showCommand({
   route: routes.aclRoles.create,
   input: async (call) => {
     const body = merged(make(ACLRole, {}), call.flags);
-    await warnOfOverriddenDenials(call, body);
     await guardWrite(call, 'role', body);
     return { body };
   },
@@ -118,7 +116,6 @@ export const update = defineCommand({
       'Error updating ACL role',
       client.value(routes.aclRoles.put, { params, body }),
     );
-    await warnOfOverriddenDenials({ api, ui: context.ui }, role);
     if (await printData(context, flags, { value: role, schema: schemaOf(routes.aclRoles.put) })) return 0;
     context.ui.output(roleText(role));
     return 0;
@@ -132,19 +129,4 @@ function merged(role: ACLRole, flags: Flags<'name' | 'description' | 'policy'>):
     Description: flags.textOr('description', role.Description),
     Policies: [...(role.Policies ?? []), ...flags.list('policy').map((Name) => ({ Name }))],
   };
-}
-
-/** Warns of the denials that have no effect once a role's policies are combined. */
-async function warnOfOverriddenDenials(
-  { api, ui }: Pick<Guarded, 'api' | 'ui'>,
-  role: ACLRole,
-): Promise<void> {
-  const names = new Set((role.Policies ?? []).map(({ Name }) => Name));
-  const reading = Array.from(names, async (name) => {
-    const { Rules } = await api.client.value(routes.aclPolicies.get, { params: { name } });
-    return parsePolicy(Rules, { name });
-  });
-  // The write itself reports a missing policy or permission.
-  const policies = await Promise.all(reading).catch(() => []);
-  for (const warning of overriddenDenials(policies)) ui.warn(warning);
 }

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { make, routes, SentinelPolicy, unlessStatus } from '@serai/api';
-import { AppError, UsageError } from '#base';
+import { AppError, didYouMean, UsageError } from '#base';
 import { builtinPolicies, nomadImport, nomadImportWarning, Policy } from '#sentinel';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { readDocument } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
-import { guardFlags, guardWrite } from '../../guard.ts';
+import { confirmUnnamedLoss, guardFlags, guardWrite } from '../../guard.ts';
 
 const imports = new Map([['nomad', nomadImport]]);
 
@@ -65,7 +65,7 @@ file is needed; "sentinel list -builtin" lists the built-in policies.`,
     level: {
       kind: 'text',
       hint: 'level',
-      help: 'Enforcement level: "advisory" warns, "soft-mandatory" rejects the job unless -policy-override is set, and "hard-mandatory" always rejects it. Default: that of the existing policy, or advisory.',
+      help: 'Enforcement level: "advisory" warns, "soft-mandatory" rejects the job unless -policy-override is set, and "hard-mandatory" always rejects it. Default: that of the existing policy, else hard-mandatory with -builtin, else advisory.',
     },
     'enforcement-level': { kind: 'text', hint: 'level', help: 'Alias of -level.' },
     scope: { kind: 'text', help: 'Scope of the policy: "submit-job".' },
@@ -104,9 +104,18 @@ file is needed; "sentinel list -builtin" lists the built-in policies.`,
       Namespace: namespace,
       Description: flags.textOr('description', before?.Description || found.description),
       Scope: flags.text('scope') || before?.Scope || 'submit-job',
-      EnforcementLevel: level || before?.EnforcementLevel || 'advisory',
+      EnforcementLevel: level || before?.EnforcementLevel || (isBuiltin ? 'hard-mandatory' : 'advisory'),
       Policy: found.text,
     });
+    const namespaces =
+      namespace === '' ? undefined : await client.value(routes.namespaces.list, {}).catch(() => undefined);
+    const names = namespaces?.map(({ Name }) => Name);
+    // A policy may be put in place before its namespace is created, so only a likely misspelling is guarded.
+    const isMissing = names?.includes(namespace) === false;
+    const missing = `The namespace ${JSON.stringify(namespace)} does not exist, so this policy applies to no job until it is created.`;
+    const hint = isMissing && !before ? didYouMean(namespace, names) : '';
+    if (hint) await confirmUnnamedLoss(context, [missing + hint], flags.bool('yes'));
+    else if (isMissing) context.ui.warn(missing);
     // Only -level can lower the level, but a name can also collide with that of another namespace's policy.
     await guardWrite({ ...context, api, flags }, 'sentinel', policy, (before?.Namespace ?? '') === namespace);
     await attempting(
@@ -116,12 +125,6 @@ file is needed; "sentinel list -builtin" lists the built-in policies.`,
     context.ui.output(`Successfully wrote ${JSON.stringify(stored)} Sentinel policy!`);
     if (namespace === '') return 0;
     context.ui.output(`It applies only to jobs in the namespace ${JSON.stringify(namespace)}.`);
-    // Not an error, because a policy may be put in place before its namespace is created.
-    const namespaces = await client.value(routes.namespaces.list, {}).catch(() => undefined);
-    if (namespaces && !namespaces.some(({ Name }) => Name === namespace))
-      context.ui.warn(
-        `Warning: the namespace ${JSON.stringify(namespace)} does not exist, so this policy applies to no job until it is created. Check the name with "serai namespace list".`,
-      );
     return 0;
   },
 });

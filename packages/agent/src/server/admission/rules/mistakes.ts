@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import { isNomadNode, jobMistakes } from '#model';
 import type { AdmissionRule } from '../rule.ts';
+import { storedJobOf } from '../stored-tasks.ts';
 
 /** Maximum number of errors, and of warnings, about one job's settings that lose data or can never work. */
 const maxMistakes = 50;
@@ -15,7 +16,7 @@ export const mistakesRule: AdmissionRule = {
   *check(job, { state }) {
     const found = yield* jobMistakes(job);
     if (found.length === 0) return {};
-    const stored = state.job(job.Namespace, job.ID) ?? state.job(job.Namespace, job.ParentID);
+    const stored = storedJobOf(state, job);
     const known = new Set((stored ? yield* jobMistakes(stored) : []).map(({ text }) => text));
     const hasNomad = [...state.nodes()].some(isNomadNode);
     const errors: string[] = [];

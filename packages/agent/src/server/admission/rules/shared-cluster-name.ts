@@ -4,6 +4,7 @@ import { isIngressTag } from '#ingress';
 import { clusterNamesOf, declaredVolumes, keepsDisk } from '#model';
 import { declaredClusterNames } from '#state';
 import type { AdmissionRule } from '../rule.ts';
+import { storedJobOf } from '../stored-tasks.ts';
 
 /** Maximum number of names in the cluster network that are reported as shared for one job. */
 const maxSharedClusterNames = 10;
@@ -21,7 +22,7 @@ export const sharedClusterNameRule: AdmissionRule = {
   check: (job, { state }) => {
     const own = new Map(declaredClusterNames(job).map((each) => [keyOf(each), each]));
     if (own.size === 0) return {};
-    const stored = state.job(job.Namespace, job.ID) ?? state.job(job.Namespace, job.ParentID);
+    const stored = storedJobOf(state, job);
     const known = new Set(stored && declaredClusterNames(stored).map(keyOf));
     const errors = new Set<string>();
     const warnings = new Set<string>();

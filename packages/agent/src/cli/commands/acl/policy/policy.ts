@@ -98,6 +98,10 @@ token. Each takes an exact name. -namespace alone attaches it to every job in th
   run: async (context, flags, args) => {
     exactArgs(args, 2, 'the name of the policy and the path of its file');
     const [name = '', path = ''] = args;
+    if (flags.text('job') === '*')
+      throw new UsageError(
+        '-job takes an exact name. To attach the policy to every job, pass only -namespace',
+      );
     const api = connect(context, flags);
     const workload = policyWorkload(context, flags, { attach: flags.has('namespace') || flags.has('job') });
     await applyPolicy(

@@ -72,7 +72,7 @@ export * from './drivers/qemu-args.ts';
 export { privilegedSetting, records } from './drivers/request-values.ts';
 export { isSystemPath, isTimeZonePath } from './drivers/system-paths.ts';
 export * from './drivers/task-users.ts';
-export { diskSetAsideReason, isDiskSetAside, keepsDisk } from './ephemeral-disk.ts';
+export { awaitsDisk, diskSetAsideReason, isDiskSetAside, keepsDisk } from './ephemeral-disk.ts';
 export * from './equality.ts';
 export * from './healthcheck.ts';
 export { ignoresIdentityTtl } from './identity-ttl.ts';

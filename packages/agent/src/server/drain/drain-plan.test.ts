@@ -101,6 +101,25 @@ const completed = (state: TestState, atMs = nowMs): string[] =>
   plan(state, atMs).complete.map((node) => node.nodeId);
 
 describe('services', () => {
+  test('keep the drain open until their sticky disk is copied, or the deadline has passed', () => {
+    const EphemeralDisk = { Sticky: true, Migrate: false, SizeMB: 300 };
+    const job = mockJob({ ID: 'web', TaskGroups: [mockTaskGroup({ Count: 1, EphemeralDisk })] });
+    const old = on('a', job, 0, {
+      DesiredStatus: 'stop',
+      ClientStatus: 'complete',
+      NextAllocation: 'b0-web',
+    });
+    const withHeir = (ClientStatus: string): TestState =>
+      stateWith({
+        jobs: [job],
+        allocs: [old, on('b', job, 0, { ClientStatus, PreviousAllocation: old.ID })],
+      });
+    assert.deepEqual(completed(withHeir('pending')), []);
+    assert.equal(plan(withHeir('pending')).wakeAtMs, nowMs + 600_000);
+    assert.deepEqual(completed(withHeir('pending'), nowMs + 600_000), [ids.a]);
+    assert.deepEqual(completed(withHeir('running')), [ids.a]);
+  });
+
   test('migrate only while enough healthy allocations remain across all nodes', () => {
     const job = web(4);
     const allocs = [on('a', job, 0), on('a', job, 1), on('b', job, 2), on('b', job, 3)];

@@ -14,6 +14,7 @@
 import type { Allocation, DrainStrategy, Job, TaskGroup } from '@serai/api';
 import {
   availabilityOf,
+  awaitsDisk,
   findTaskGroup,
   hasFinished,
   isAllocRestarting,
@@ -73,6 +74,14 @@ export function drainDeadlineMs(drain: DrainStrategy): number {
   return drain.Deadline > 0 && deadlineMs > 0 ? deadlineMs : Number.POSITIVE_INFINITY;
 }
 
+/** Whether a replacement on another node has yet to copy an ephemeral disk from this one. */
+function isHandingOverDisk(state: StateReader, nodeId: string): boolean {
+  return state.allocsByNode(nodeId).some(({ NextAllocation }) => {
+    const heir = NextAllocation === '' ? undefined : state.alloc(NextAllocation);
+    return heir !== undefined && awaitsDisk(heir);
+  });
+}
+
 class Planner {
   readonly #state: StateReader;
   readonly #nowMs: number;
@@ -104,7 +113,9 @@ class Planner {
     const system = drained.filter((alloc) => jobTypeOf(alloc) === 'system');
     const others = drained.filter((alloc) => jobTypeOf(alloc) !== 'system');
     if (others.length + system.length === 0) {
-      this.#complete.push({ nodeId, deadlineReached });
+      if (deadlineReached || !isHandingOverDisk(this.#state, nodeId))
+        this.#complete.push({ nodeId, deadlineReached });
+      else this.#wakeAtMs = Math.min(this.#wakeAtMs, deadlineMs);
       return;
     }
 

@@ -70,7 +70,9 @@ async function fetchDisk(context: AllocHookContext, previous: string): Promise<v
       if (failure.code !== 'not-found') {
         if (failures === 0)
           context.emit(
-            taskEvents.hookMessage(`Retrying the migration of the ephemeral disk: ${failure.message}`),
+            taskEvents.hookMessage(
+              `Retrying the migration of the ephemeral disk: ${failure.message}. To start without its files, stop this allocation`,
+            ),
           );
         log.warn('failed to migrate ephemeral disk; retrying', {
           previous_alloc_id: previous,

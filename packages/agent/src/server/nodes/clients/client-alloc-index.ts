@@ -3,8 +3,8 @@
 // incrementally, so a client with hundreds of allocations costs no more than one with none.
 
 import type { Allocation } from '@serai/api';
-import { clientStatus, findTaskGroup, isServerTerminal, keepsDisk } from '#model';
-import type { AllocOutline, StateStore } from '#state';
+import { awaitsDisk } from '#model';
+import type { StateStore } from '#state';
 
 /**
  * A server's in-memory list of each node's allocations, which clients poll with blocking queries, and the index at
@@ -67,7 +67,7 @@ export class ClientAllocIndex {
       const heirs = new Set<string>();
       for (const alloc of this.#store.snapshot().allocOutlines.inIndex('node', nodeId)) {
         list.set(alloc.ID, alloc.AllocModifyIndex);
-        if (takesDisk(alloc)) heirs.add(alloc.ID);
+        if (awaitsDisk(alloc)) heirs.add(alloc.ID);
       }
       this.#lists.set(nodeId, list);
       this.#diskMigrations.set(nodeId, heirs);
@@ -91,7 +91,7 @@ export class ClientAllocIndex {
     }
     if (after.PreviousAllocation !== '') {
       const heirs = this.#diskMigrations.get(after.NodeID);
-      if (takesDisk(after)) heirs?.add(after.ID);
+      if (awaitsDisk(after)) heirs?.add(after.ID);
       else heirs?.delete(after.ID);
     }
     if (before?.AllocModifyIndex === after.AllocModifyIndex) return;
@@ -112,9 +112,4 @@ export class ClientAllocIndex {
   isRestoredSince(index: number): boolean {
     return index > 0 && this.#restoredIndex > index;
   }
-}
-
-function takesDisk(alloc: AllocOutline): boolean {
-  if (alloc.PreviousAllocation === '' || alloc.ClientStatus !== clientStatus.pending) return false;
-  return !isServerTerminal(alloc) && keepsDisk(findTaskGroup(alloc.Job, alloc.TaskGroup));
 }

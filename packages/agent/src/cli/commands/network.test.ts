@@ -77,6 +77,10 @@ test('a denial that would not be enforced is rejected with the reason', async (t
     /no longer be enforced: prod\/admin still reaches prod\/db/,
   );
   await register('prod', ['admin'], ['lab']);
+  await register('prod', ['tool']);
+  await register('prod', ['tool'], ['lab']);
+  assert.equal(await warningsOf('mesh deny prod/tool prod/db'), '');
+  assert.match(await warningsOf('job revert -detach -namespace=prod tool 0', 1), /no longer be enforced/);
 
   const Services = [mockService({ Name: 'plain', PortLabel: '', Checks: null })];
   const TaskGroups = [mockTaskGroup({ Services, Tasks: [mockTask({ Services: null })] })];
@@ -97,7 +101,7 @@ test('a denial that would not be enforced is rejected with the reason', async (t
       .filter(({ Action }) => Action === 'deny')
       .map(({ SourceName }) => SourceName)
       .sort();
-  assert.deepEqual(denied(), ['admin', 'worker']);
+  assert.deepEqual(denied(), ['admin', 'tool', 'worker']);
 
   assert.match(await warningsOf('mesh deny */* */*', 2), /still reaches/);
   assert.deepEqual(denied(), ['*', 'admin', 'worker']);

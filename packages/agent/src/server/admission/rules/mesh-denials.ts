@@ -6,14 +6,14 @@ import { enforcedDenials, unenforcedDenials } from '../unenforced-denials.ts';
 /** Admission rule: a job opens no connection that an intention denies. The denial's namespace may not be the submitter's. */
 export const meshDenialsRule: AdmissionRule = {
   name: 'mesh denials',
-  skipForDerivedJobs: true,
   check: (job, { state }) => {
+    if (job.ParentID !== '') return {};
     const services = (job.TaskGroups ?? []).flatMap((group) => clusterNamesOf(group).services);
     const names = new Set(services.map((name) => name.toLowerCase()));
     const isOwn = ({ namespace }: { readonly namespace: string }): boolean => namespace === job.Namespace;
     const errors = enforcedDenials(state, (side) => isOwn(side) && names.has(side.name))
       .flatMap((denial) => unenforcedDenials(state, denial, isOwn, job))
-      .map((problem) => `a mesh denial would no longer be enforced: ${problem}`);
+      .map((problem) => `a mesh denial would no longer be enforced: ${problem}, or delete the denial`);
     return { errors };
   },
 };

@@ -27,9 +27,11 @@ function check(submitted: Job, ...stored: Job[]): AdmissionResult {
 
 const none = { errors: [], warnings: [] };
 
-test('a name that another running job has in the same network is rejected', () => {
+test('a name that another running job has in the same network is a warning, so that a job can be renamed', () => {
   const shop = job('shop');
-  assert.match(check(job('blog'), shop).errors?.join() ?? '', /job "shop" also has the name "db".*aliases/);
+  const { errors, warnings } = check(job('blog'), shop);
+  assert.deepEqual(errors, []);
+  assert.match(warnings?.join() ?? '', /job "shop" also has the name "db"/);
   assert.deepEqual(check(job('blog', { Networks: ['blog'] }), shop), none);
   assert.deepEqual(check(job('blog'), { ...shop, Stop: true }), none);
   assert.deepEqual(check(shop, shop), none);
@@ -41,7 +43,7 @@ test('jobs that share a name already can be updated', () => {
   assert.deepEqual([errors, warnings?.length], [[], 1]);
 });
 
-test('an alias shares a name on purpose, but never with a database', () => {
+test('a name is never shared with a database', () => {
   const Aliases = ['DB'];
   assert.deepEqual(check(job('green', { Aliases }), job('blue')).errors, []);
   assert.equal(check(job('blog', { Aliases }), job('shop', { hasData: true })).errors?.length, 1);

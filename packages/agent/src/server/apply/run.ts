@@ -89,7 +89,8 @@ async function apply(
   if (request.DryRun) return result;
   if (request.PlanID !== '' && request.PlanID !== PlanID)
     throw new AppError('conflict', 'the cluster has changed since the plan was made; nothing was applied');
-  for (const [at, step] of steps.entries()) {
+  const queue = steps.map((step, at) => ({ step, at, isRetry: false }));
+  for (const { step, at, isRetry } of queue) {
     if (!step.run) continue;
     try {
       rpc.signal.throwIfAborted();
@@ -98,10 +99,17 @@ async function apply(
       Warnings.push(...warnings.filter((text) => text !== '').map((text) => `${step.Path}: ${text}`));
       await context.writes.write('record applied object', (tx) => recordStep(tx, owner, step));
     } catch (error) {
-      const text = `failed to ${step.Action} ${appliedObjectId(step)}: ${AppError.from(error).message.trim()}`;
+      const reason = AppError.from(error).message.trim();
+      const text = `failed to ${step.Action} ${appliedObjectId(step)}: ${reason}`;
+      const isRemoval = step.Action === 'remove';
+      // A denial may become enforceable only once a later step has separated its jobs.
+      if (step.Kind === 'intention' && !isRetry) queue.push({ step, at, isRetry: true });
       // A namespace can be deleted only after the allocations of its pruned jobs have stopped.
-      if (step.Action !== 'remove' || step.Kind !== 'namespace') return { ...result, Error: text };
-      Warnings.push(`${text}; the next apply tries again`);
+      else if (isRemoval && step.Kind === 'namespace') Warnings.push(`${text}; the next apply tries again`);
+      else if (isRemoval && step.Kind === 'policy') {
+        Changes[at] = make(ApplyChange, { ...Changes[at], Action: 'hold', Details: [reason] });
+        Warnings.push(text);
+      } else return { ...result, Error: text };
     }
   }
   await updateRecords(context, (current) => recordUpdates(current, plan, rpc));

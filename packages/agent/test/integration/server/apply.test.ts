@@ -455,6 +455,51 @@ test('a Git source holds a policy that drops a denial, and prunes no namespace t
   assert.deepEqual(Object.keys(ingressSettingsRow(cluster.state).Settings.Reservations ?? {}), []);
 });
 
+test('a policy whose denial is in use is held, and the rest is pruned', async (t) => {
+  const { cluster, head } = await start(t, { acl: { ...noAcls, enabled: true } });
+  const AuthToken = (await cluster.call(ACL_Bootstrap, {})).Tokens?.[0]?.SecretID ?? '';
+  const Source = make(GitSourceSpec, { URL: 'https://git.invalid/a', Management: true, Prune: true });
+  const denial = declared('policy', { Name: 'x', Rules: 'namespace "default" { policy = "deny" }' });
+  Object.assign(head, { commit: 'a', objects: [job('web'), denial, declared('namespace', { Name: 'old' })] });
+  await cluster.call(GitSource_Put, { Name: 'a', Source, AuthToken });
+  await cluster.call(GitSource_Sync, { Name: 'a', AuthToken });
+  const Tokens = [make(ACLToken, { Type: 'client', Policies: ['x'] })];
+  await cluster.call(ACL_UpsertTokens, { Tokens, AuthToken });
+
+  Object.assign(head, { commit: 'b', objects: [job('web')] });
+  const synced = (await cluster.call(GitSource_Sync, { Name: 'a', AuthToken })).Source;
+  assert.equal(synced.Error, '');
+  assert.match(String(synced.Held), /serai acl policy delete x/);
+  assert.ok(cluster.state.get('aclPolicies', 'x'));
+  assert.equal(cluster.state.namespace('old'), undefined);
+});
+
+test('one apply separates two jobs and denies their connection, and renames a job', async (t) => {
+  const { cluster, apply } = await start(t, { catalog: true });
+  const inNetwork = (ID: string, Name: string, network: string): ApplyObject => {
+    const object = job(ID);
+    const { TaskGroups } = object.Spec as { TaskGroups: object[] };
+    const own = {
+      Networks: [{ Mode: 'cluster', Networks: [network] }],
+      Services: [{ Name, PortLabel: '80' }],
+    };
+    return { ...object, Spec: { ID, TaskGroups: [{ ...TaskGroups[0], ...own }] } };
+  };
+  const db = inNetwork('db', 'db', 'back');
+  await apply([inNetwork('web', 'web', 'back'), db]);
+  const denial = declared('intention', {
+    Name: 'd',
+    SourceName: 'web',
+    DestinationName: 'db',
+    Action: 'deny',
+  });
+  assert.equal((await apply([inNetwork('web', 'web', 'front'), db, denial])).Error, '');
+  assert.equal(cluster.state.count('meshIntentions'), 1);
+
+  assert.equal((await apply([inNetwork('web2', 'web', 'front'), db, denial], { Prune: true })).Error, '');
+  assert.deepEqual([cluster.job('web').Stop, cluster.job('web2').Stop], [true, false]);
+});
+
 test('a directory changes what a Git source declares only while that is paused', async (t) => {
   const { cluster, apply, push } = await start(t);
   await push('a', [job('web')]);

@@ -147,7 +147,7 @@ const nextSteps = `==> The cluster is restored, and starts the jobs that can run
     Tokens and certificates are as they were at the backup: repeat any later deletions and revocations.`;
 
 const trialSteps = `==> The trial cluster is restored. It makes no backups, and sends no alerts, pings, logs or certificate orders.
-    Its Git sources are paused, and its jobs are stopped, except databases that load a dump.
+    Its Git sources are paused, and its jobs are stopped, except databases that load a dump and run alone in their group.
     What you start with "serai job start" or "serai compose start" has production's secrets, and can reach what this machine can.`;
 
 /** Returns where the backup of the state is downloaded. It is deleted once the command has succeeded. */

@@ -10,6 +10,7 @@ import { stampNow } from '../core/stamp.ts';
 import { stopForTrial } from './trial-jobs.ts';
 
 const worker = mockTaskGroup({ Name: 'worker', Count: 2 });
+const mailer = mockTask({ Name: 'mailer' });
 const database = mockTaskGroup({
   Name: 'db',
   Count: 1,
@@ -32,6 +33,7 @@ test('a trial runs only what loads a dump, syncs no Git source, and keeps the st
       mockJob({ ID: 'invoices', Type: 'batch', Periodic, TaskGroups: [database] }),
       mockJob({ ID: 'db', TaskGroups: [database] }),
       mockJob({ ID: 'mixed', TaskGroups: [database, worker] }),
+      mockJob({ ID: 'beside', TaskGroups: [{ ...database, Tasks: [...(database.Tasks ?? []), mailer] }] }),
       mockJob({ ID: 'shop', Meta: { compose_project: 'shop' }, TaskGroups: [database, worker] }),
     ])
       upsertJob(tx, { job });
@@ -49,6 +51,7 @@ test('a trial runs only what loads a dump, syncs no Git source, and keeps the st
     invoices: true,
     db: false,
     mixed: true,
+    beside: true,
     shop: false,
   });
   assert.deepEqual(cluster.job('shop').TaskGroups?.map(isStoppedGroup), [false, true]);

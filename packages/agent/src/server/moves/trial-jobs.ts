@@ -22,10 +22,16 @@ export function stopForTrial(tx: Tx, { nowNs }: Stamp): void {
   }
 }
 
-const loadsDump = (job: Job, group: TaskGroup): boolean =>
-  job.Type === 'service' &&
-  group.Count > 0 &&
-  volumeUses(job, group, '[0]').some((use) => backupBlockOf(use)?.Mode === 'dump');
+/** Whether a group is only a database with a dump, and at most its mesh proxy. */
+function loadsDump(job: Job, group: TaskGroup): boolean {
+  if (job.Type !== 'service' || group.Count === 0) return false;
+  const databases = volumeUses(job, group, '[0]').flatMap((use) =>
+    backupBlockOf(use)?.Mode === 'dump' ? use.task.Name : [],
+  );
+  return (
+    databases.length > 0 && (group.Tasks ?? []).every(({ Name, Kind }) => Kind || databases.includes(Name))
+  );
+}
 
 /** Stops a job. A tagged version keeps it from being garbage collected, which a job's runs may be. */
 function stopAndKeep(

@@ -16,6 +16,8 @@ const checkout = {
   'conf/token': 'HUSH-3',
   '.env.staging': 'KEY=HUSH-5\n',
   'conf/linked': 'KEY=HUSH-6\n',
+  'api/config/.env': 'KEY=HUSH-7\n',
+  'node_modules/lib/.env': 'FIXTURE=1\n',
   '.git/config': 'HUSH-4',
   'wiki/.git/config': 'pages',
   'app.js': 'code',
@@ -55,7 +57,7 @@ for (const mount of ['.:/app', '.:/app:ro'])
     const { hcl, items, uploaded } = await release(t, mount);
     assert.doesNotMatch(uploaded + hcl, /HUSH/);
     for (const text of ['code', 'pages', '/conf/db.env']) assert.ok(uploaded.includes(text), text);
-    assert.deepEqual(new Set(items.map((text) => /HUSH-(\d)/.exec(text)?.[1])), new Set('12356'));
+    assert.deepEqual(new Set(items.map((text) => /HUSH-(\d)/.exec(text)?.[1])), new Set('123567'));
     for (const path of ['.env', 'conf/db.env', 'conf/token'])
       assert.ok(hcl.includes(`:/app/${path}:ro"`), path);
   });
@@ -64,6 +66,14 @@ test('an env file that is mounted by itself is not uploaded, and not mounted twi
   const { hcl, uploaded } = await release(t, '.:/app:ro', './.env:/app/.env');
   assert.doesNotMatch(uploaded + hcl, /HUSH/);
   assert.equal(hcl.split(':/app/.env:').length, 2);
+});
+
+test('env files below the project are not uploaded, in a directory or by themselves', async (t) => {
+  for (const mount of ['./api:/app', './api/config/.env:/app/.env']) {
+    const { hcl, items, uploaded } = await release(t, mount);
+    assert.doesNotMatch(uploaded + hcl, /HUSH/);
+    assert.deepEqual(items, ['KEY=HUSH-7\n']);
+  }
 });
 
 test("a repository that is not the project's, and what is declared as data, are uploaded whole", async (t) => {

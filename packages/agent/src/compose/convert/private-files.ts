@@ -18,14 +18,19 @@ function pathBelow(directory: string, path: string): string | undefined {
   return inner.startsWith(outer) ? inner.slice(outer.length, -1) : undefined;
 }
 
-/** Returns the absolute paths of the files that a project reads secrets from, in this release or another. */
-function privateFiles({ file, envPaths = [], absolute, localFile, moreEnvFiles }: ServiceContext): string[] {
+/** Returns the absolute paths of the files that a project reads secrets from, and of `more`, with the targets of links. */
+function privateFiles(
+  { file, envPaths = [], absolute, localFile, linkTarget }: ServiceContext,
+  more: readonly string[],
+): string[] {
   const envFiles = Object.values(file.services)
     .flatMap((service) => [service['env_file'] ?? []].flat())
     .map((entry) => scalarString(entry) ?? scalarString(mappingOf(entry)['path']));
   const secretFiles = Object.values(file.secrets).map((secret) => scalarString(mappingOf(secret)['file']));
-  const paths = [...envPaths, ...envFiles, ...secretFiles].flatMap((path) => (path ? absolute(path) : []));
-  return [...new Set([...paths, ...(moreEnvFiles?.(paths) ?? [])])].filter((path) => {
+  const paths = [...envPaths, ...envFiles, ...secretFiles, ...more].flatMap((path) =>
+    path ? absolute(path) : [],
+  );
+  return [...new Set([...paths, ...paths.flatMap((path) => linkTarget?.(path) ?? [])])].filter((path) => {
     const found = localFile(path);
     return found !== undefined && !found.directory && found.bytes?.length !== 0;
   });
@@ -45,7 +50,8 @@ function mountPrivateFile(path: string, target: string, mounts: Mounts): void {
 /** Mounts the source of a bind mount from the job's variable if it is a private file, and returns whether it is. */
 export function mountIfPrivate({ source, target }: ComposeMount, mounts: Mounts): boolean {
   const path = mounts.context.absolute(source);
-  const isPrivate = privateFiles(mounts.context).includes(path);
+  const isEnvFile = /(\.env|[/\\]\.env\.[^/\\]*)$/.test(path);
+  const isPrivate = privateFiles(mounts.context, isEnvFile ? [path] : []).includes(path);
   if (isPrivate) mountPrivateFile(path, target, mounts);
   return isPrivate;
 }
@@ -58,9 +64,11 @@ export function withheldFrom(
   { source, target }: ComposeMount,
   mounts: Mounts,
 ): Pick<PushedPath, 'omitted' | 'emptied'> {
-  const { absolute } = mounts.context;
+  const { absolute, envFilesIn } = mounts.context;
   const directory = absolute(source);
-  const emptied = privateFiles(mounts.context).filter((path) => pathBelow(directory, path));
+  const emptied = privateFiles(mounts.context, envFilesIn?.(directory) ?? []).filter((path) =>
+    pathBelow(directory, path),
+  );
   for (const path of emptied) {
     const place = posix.join(target, pathBelow(directory, path) ?? '');
     if (!mounts.targets.has(place)) mountPrivateFile(path, place, mounts);

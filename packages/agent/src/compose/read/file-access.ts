@@ -37,8 +37,10 @@ export interface ComposeFileAccess {
   ) => Readonly<Record<string, string>> | undefined;
   /** Returns undefined if the path does not exist. `text` is set only for a small, readable text file. */
   readonly localFile: (path: string) => LocalFile | undefined;
-  /** Lists the project directory's env files, such as `.env.staging`, and the targets of links among them and `known`. */
-  readonly moreEnvFiles?: (known: readonly string[]) => string[];
+  /** Returns the absolute paths of the files below a directory that are named like env files, except in hidden directories and packages. */
+  readonly envFilesIn?: (path: string) => string[];
+  /** Returns the absolute path that a symbolic link leads to. */
+  readonly linkTarget?: (path: string) => string | undefined;
   readonly absolute: (path: string) => string;
   /** Looks a variable up in the environment and the project's `.env`. */
   readonly variable: (name: string) => string | undefined;

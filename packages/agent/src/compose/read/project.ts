@@ -99,6 +99,7 @@ function readText(path: string): string {
 /** Returns access to the files that a Compose file in `directory` names. `values` are interpolated in env files. */
 export function projectFiles(directory: string, values: Variables): ComposeProjectFiles {
   const absolute = (path: string): string => resolve(directory, path.replace(/^~(?=\/|$)/, homedir()));
+  const envFiles = new Map<string, string[]>();
   return {
     absolute,
     readFile: (path) => readText(absolute(path)),
@@ -109,13 +110,17 @@ export function projectFiles(directory: string, values: Variables): ComposeProje
         ? rawVariables(text, values)
         : parseEnvFile(text, path, { ...scope?.service, ...values }, scope);
     },
-    moreEnvFiles: (known) => {
-      const own = globSync(['.env', '.env.*', '*.env'], { cwd: directory }).sort().map(absolute);
-      const links = [...known, ...own].filter((path) =>
-        lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink(),
-      );
-      return [...own, ...links.map((path) => resolve(dirname(path), readlinkSync(path)))];
+    envFilesIn: (path) => {
+      const cwd = absolute(path);
+      const exclude = ['**/node_modules'];
+      const found = envFiles.get(cwd) ?? globSync('**/{.env,.env.*,*.env}', { cwd, exclude }).sort();
+      envFiles.set(cwd, found);
+      return found.map((name) => join(cwd, name));
     },
+    linkTarget: (path) =>
+      lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink()
+        ? resolve(dirname(path), readlinkSync(path))
+        : undefined,
     variable: (name) => (Object.hasOwn(values, name) ? values[name] : undefined),
     localFile: (path) => {
       if (!existsSync(absolute(path))) return undefined;

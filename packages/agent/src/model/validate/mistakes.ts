@@ -5,6 +5,7 @@ import { posix } from 'node:path';
 import type { Job, Task, TaskGroup } from '@serai/api';
 import type { SlicedWork } from '#base';
 import { mapGroupsInSlices } from '../canonicalize/group-slices.ts';
+import { mountSources } from '../project/mounts.ts';
 import { quote } from './error-list.ts';
 import { unsupportedArtifacts } from './start-failures.ts';
 import { shortestMeant } from './warnings/short-durations.ts';
@@ -75,11 +76,14 @@ function hiddenByMounts(task: Task): string[] {
   return [...repeated, ...hiddenTemplates(task, [...byTarget.keys()])];
 }
 
-function hiddenTemplates({ Driver, Templates }: Task, targets: readonly string[]): string[] {
+function hiddenTemplates(task: Task, targets: readonly string[]): string[] {
+  const { Driver, Templates } = task;
+  const bound = isContainer(Driver) ? mountSources(task).map(pathInTask) : [];
   return (Templates ?? []).flatMap(({ DestPath, Envvars }) => {
     const path = pathInTask(DestPath);
     // A container has only these directories of the task. It gets other files through a bind mount at any path.
     if (Envvars || (isContainer(Driver) && !/^\/(local|secrets)\//.test(path))) return [];
+    if (bound.some((each) => `${path}/`.startsWith(`${each}/`))) return [];
     const target = targets.find((each) => path.startsWith(`${each}/`));
     return target === undefined
       ? []

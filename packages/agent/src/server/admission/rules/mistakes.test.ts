@@ -83,6 +83,16 @@ test('a template below a volume mount is rejected', () => {
   assert.equal(of('exec', '/data', 'data/env', true), '');
 });
 
+test('a template that a container gets through a bind mount is not hidden', () => {
+  const task = {
+    Driver: 'docker',
+    VolumeMounts: [make(VolumeMount, { Destination: '/secrets' })],
+    Templates: [make(Template, { DestPath: 'secrets/key' })],
+  };
+  assert.match(errors(task), /is hidden/);
+  assert.equal(errors({ ...task, Config: { volumes: ['secrets/key:/etc/key:ro'] } }), '');
+});
+
 test('a hostname on the host network is rejected', () => {
   const count = (Mode: string): number => {
     const Networks = [make(NetworkResource, { Mode, Hostname: 'a' })];

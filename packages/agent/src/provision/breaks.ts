@@ -3,7 +3,8 @@
 // with each release.
 
 import { type ApiClient, type GitSource, type Job, routes, type TaskGroup, unlessStatus } from '@serai/api';
-import { isProjectJob, solelyWrittenVolume, usesRawExec } from '#model';
+import { runToCompletion } from '#base';
+import { isProjectJob, jobMistakes, solelyWrittenVolume, tasksOf, usesRawExec } from '#model';
 
 /** A breaking change, with what it affects. */
 interface Break<T> {
@@ -44,6 +45,17 @@ const jobBreaks: readonly Break<Job>[] = [
   {
     affects: (job) => Boolean(job.ConfinedAs) && usesRawExec(job),
     text: 'Tenants will need a grant for raw_exec, which the upgrade gives these namespaces. Add it to enabled_task_drivers in their files, as ["*", "raw_exec"] if they have no list',
+  },
+  {
+    affects: (job) => runToCompletion(jobMistakes(job)).length > 0,
+    text: 'A setting that loses data or can never work will be rejected once the job is submitted as a new one. After the upgrade, "job validate" names it',
+  },
+  {
+    affects: (job) =>
+      Boolean(job.ConfinedAs) &&
+      job.Namespace !== 'default' &&
+      tasksOf(job).some(({ Vault }) => Vault?.Policies?.length),
+    text: 'Tenants will need a Vault token with each policy that they add to a job. Set VAULT_TOKEN, or use workload identities',
   },
   {
     affects: (job) =>

@@ -104,7 +104,7 @@ test('a denial that would not be enforced is rejected with the reason', async (t
   assert.deepEqual(denied(), ['admin', 'tool', 'worker']);
 
   assert.match(await warningsOf('mesh deny */* */*', 2), /still reaches/);
-  assert.deepEqual(denied(), ['*', 'admin', 'worker']);
+  assert.deepEqual(denied(), ['*', 'admin', 'tool', 'worker']);
   assert.equal(await warningsOf('mesh remove staging/* prod/*'), '');
   assert.equal(await warningsOf('mesh deny staging/web prod/db'), '');
   assert.match(await warningsOf('mesh allow staging/web-metrics prod/db', 1), /no longer be enforced/);

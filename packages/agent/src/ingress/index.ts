@@ -27,10 +27,18 @@ export * from './routes/job-routes.ts';
 export { jobServices } from './routes/job-services.ts';
 export { type TraefikLabels, traefikLabelsOfTags } from './routes/labels.ts';
 export { isPasswordEntry, maxBasicAuthUsers } from './routes/middleware-kinds.ts';
-export { closingReason, guardMiddlewaresOf, isGuardedIngressPolicy } from './routes/middlewares.ts';
+export {
+  closingReason,
+  expandMiddlewares,
+  guardMiddlewaresOf,
+  isGuardedIngressPolicy,
+  middlewareDefinitions,
+} from './routes/middlewares.ts';
 export { fillHostTemplate, isHostTemplate } from './routes/node-hosts.ts';
 export { openIngressPaths } from './routes/open-paths.ts';
 export { ingressPathIncludes, ingressPathRank } from './routes/paths.ts';
+export * from './routes/project-priorities.ts';
+export { priorityTags, sharedMiddlewareTags } from './routes/project-tags.ts';
 export { instancePublications, publishedServices, restartsPublishedGroup } from './routes/publications.ts';
 export * from './routes/resolve.ts';
 export * from './routes/review.ts';

@@ -10,6 +10,7 @@ import {
   type TaskGroup,
 } from '@serai/api';
 import { parseCidr, splitHostPort } from '#base';
+import { isMiddlewareService } from './middleware-service.ts';
 
 /** Whether a group uses the cluster network. */
 export const usesClusterNetwork = (group: Pick<TaskGroup, 'Networks'> | undefined): boolean =>
@@ -27,7 +28,10 @@ export function namedNetworksOf(group: Pick<TaskGroup, 'Networks'>): readonly st
 /** Returns the names of the services of a group and its tasks, and its aliases, as the job writes them. */
 export function clusterNamesOf(group: TaskGroup): { services: string[]; aliases: readonly string[] } {
   const services = [group, ...(group.Tasks ?? [])].flatMap(({ Services }) => Services ?? []);
-  return { services: services.map(({ Name }) => Name), aliases: group.Networks?.[0]?.Aliases ?? [] };
+  return {
+    services: services.filter((each) => !isMiddlewareService(each)).map(({ Name }) => Name),
+    aliases: group.Networks?.[0]?.Aliases ?? [],
+  };
 }
 
 /** Returns a group's aliases if the servers know them all, or undefined if a node must interpolate one. */

@@ -90,6 +90,7 @@ export * from './legacy-healthcheck.ts';
 export * from './log-search.ts';
 export * from './memory-limit.ts';
 export * from './meta.ts';
+export * from './middleware-service.ts';
 export * from './node-class.ts';
 export * from './node-usage.ts';
 export { awaitsSessionDetail, oneOffJob, runItems } from './one-off.ts';

@@ -6,6 +6,7 @@ import { clusterNamesOf, literalAliasesOf, usesClusterNetwork } from './cluster-
 import { keepsUser } from './confinement.ts';
 import { equalObjects } from './equality.ts';
 import { combinedMeta } from './meta.ts';
+import { isMiddlewareService } from './middleware-service.ts';
 import { pinnedReference } from './release/release.ts';
 import { updateSurge } from './rollout.ts';
 import { vaultIdentityName } from './vault-identity.ts';
@@ -50,7 +51,9 @@ function namesAtStart(group: TaskGroup): ReturnType<typeof clusterNamesOf> {
 
 function healthOf(group: TaskGroup): readonly Pick<Service, 'Name' | 'PortLabel' | 'Checks'>[] {
   const services = [group, ...(group.Tasks ?? [])].flatMap(({ Services }) => Services ?? []);
-  return services.map(({ Name, PortLabel, Checks }) => ({ Name, PortLabel, Checks: Checks ?? [] }));
+  return services
+    .filter((each) => !isMiddlewareService(each))
+    .map(({ Name, PortLabel, Checks }) => ({ Name, PortLabel, Checks: Checks ?? [] }));
 }
 
 function everyTaskReason(a: Job, b: Job, group: TaskGroup): string | undefined {

@@ -5,7 +5,7 @@ import { isIP } from 'node:net';
 import { allocAddressKeyword, make, type NetworkResource, type Service, Task } from '@serai/api';
 import { AppError } from '#base';
 import type { TaskDriver } from '#drivers';
-import { isHostName, publishedClusterPorts } from '#model';
+import { isHostName, isMiddlewareService, publishedClusterPorts } from '#model';
 import type { ClusterRequest, HostNetworkUse, NetworkRequest } from '#network';
 import type { TaskDrivers } from '../options.ts';
 import { buildTaskEnv, type TaskEnv, type TaskEnvInput } from '../task/env-builder.ts';
@@ -59,7 +59,7 @@ function clusterRequest(input: GroupNetworkInput, { Aliases, Internal }: Network
   return {
     namespace: alloc.Namespace,
     services: [
-      ...namesOf(group.Services),
+      ...namesOf((group.Services ?? []).filter((each) => !isMiddlewareService(each))),
       ...(group.Tasks ?? []).flatMap((task) => namesOf(task.Services, task)),
     ],
     aliases: Aliases ?? [],

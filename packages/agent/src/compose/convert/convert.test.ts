@@ -43,7 +43,7 @@ const routesOf = ({ parsed }: Result): string[] =>
   (parsed.TaskGroups ?? [])
     .flatMap(({ Services }) => Services ?? [])
     .flatMap(({ PortLabel, Tags }) =>
-      Tags?.length ? [`${PortLabel} ${Tags.join(' ').replaceAll('ingress.', '')}`] : [],
+      PortLabel && Tags?.length ? [`${PortLabel} ${Tags.join(' ').replaceAll('ingress.', '')}`] : [],
     );
 
 const labeled = (...labels: readonly string[]): string =>
@@ -181,6 +181,7 @@ services:
       'middleware.lan.ipallowlist.sourcerange=10.0.0.0/8, 127.0.0.1',
       'middleware.strip.stripprefix.prefixes=/api',
       'middleware.limit.ratelimit.average=120 middleware.limit.ratelimit.period=1m',
+      'compose.rule_length.a.test=56 compose.rule_length.b.test=56',
     ].join(' '),
   ]);
   assert.doesNotMatch(result.hcl, /traefik|port "/);

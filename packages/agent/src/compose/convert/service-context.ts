@@ -179,6 +179,8 @@ export interface ComposeService {
   readonly listens: readonly number[];
   /** Its ingress routes. Undefined if the stack's Traefik labels are not converted. */
   readonly routes?: readonly ComposeRoute[];
+  /** The tags that offer the middlewares of its Traefik labels to the project's other services. */
+  readonly sharedMiddlewares?: readonly string[];
   /** The Traefik labels that replace the ports and schemes of its backends, if it keeps its labels. */
   readonly backendUrls?: Readonly<Record<string, string>>;
   /** Whether it must run on the machine of the project's Traefik, which sees only local containers. */

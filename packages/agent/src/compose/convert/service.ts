@@ -81,7 +81,10 @@ export function convertService(service: ComposeService, conversion: ServiceConte
       block('resources', [], [...resourcesOf(section, conversion), ...gpus]),
     ],
   );
-  return { task, routes: routeServices(service, conversion, check) };
+  return {
+    task,
+    routes: [...routeServices(service, conversion, check), ...middlewareService(service, conversion)],
+  };
 }
 
 /** Returns the entrypoint, command and user that a Compose service sets. */
@@ -364,6 +367,12 @@ function registrationOf(context: ServiceContext, check: readonly HclNode[]): Hcl
   if (check.length === 0 && port === undefined) return [];
   const checks = check.length === 0 ? [] : [block('check', [], check)];
   return [serviceBlock(discoveryName(context), [...attribute('port', port), ...checks])];
+}
+
+/** Holds the middlewares that a service defines, where the ingress looks them up for the project's other routes. */
+function middlewareService({ sharedMiddlewares = [] }: ComposeService, context: ServiceContext): HclNode[] {
+  if (sharedMiddlewares.length === 0) return [];
+  return [serviceBlock(discoveryName(context, '-middlewares'), attribute('tags', sharedMiddlewares))];
 }
 
 /** Without a health check, a new instance gets requests once it accepts connections. */

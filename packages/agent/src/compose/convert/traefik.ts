@@ -4,7 +4,12 @@
 
 import type { IngressMiddleware } from '@serai/api';
 import {
+  closingReason,
   entrypointKind,
+  expandMiddlewares,
+  middlewareDefinitions,
+  priorityTags,
+  sharedMiddlewareTags,
   type TraefikLabels,
   type TraefikRouter,
   type TraefikSource,
@@ -67,11 +72,53 @@ function middlewareProblem({ Kind, Name }: IngressMiddleware): string | undefine
     : undefined;
 }
 
+/** Names the requests of a router's routes for HTTPS. */
+const secureAddresses = ({ routes }: TraefikRouter<Source>): string[] =>
+  routes
+    .filter((tags) => !tags.includes('ingress.tls=off'))
+    .flatMap((tags) => {
+      const path = tags.find((tag) => tag.startsWith('ingress.path='));
+      return tags.filter((tag) => tag.startsWith('ingress.host=')).map((host) => `${host} ${path}`);
+    });
+
+/**
+ * Translates each service on its own: the ingress applies priorities and the middlewares of other services. Only the
+ * problems and notes come from the whole stack.
+ */
+function checkedRouters(sources: readonly Source[]): TraefikRouter<Source>[] {
+  const shared = middlewareDefinitions(sources.map(({ labels }) => labels));
+  const borrowedProblem = (middleware: IngressMiddleware): string | undefined => {
+    if (middleware.Kind !== 'reference') return middlewareProblem(middleware);
+    const { chain } = expandMiddlewares([middleware.Name], (name) => shared.get(name));
+    return closingReason(chain) ?? chain.map(middlewareProblem).find(Boolean);
+  };
+  const routers = sources.flatMap((source) =>
+    translateTraefikLabels([source], { middlewareProblem: borrowedProblem }),
+  );
+  const together = translateTraefikLabels(sources, { middlewareProblem });
+  const withTls = new Map(
+    routers
+      .filter(({ scheme }) => scheme === 'https')
+      .flatMap((router) => secureAddresses(router).map((address) => [address, router.name] as const)),
+  );
+  return routers.map((router) => {
+    const same = together.filter(({ source, name }) => source === router.source && name === router.name);
+    const closed = same.find(({ problem }) => problem !== undefined);
+    if (closed) return closed;
+    // Traefik's own configuration decides whether this one gets requests for HTTPS.
+    const rival = router.scheme === 'either' && secureAddresses(router).find((each) => withTls.has(each));
+    const unclear = rival
+      ? `the router ${withTls.get(rival)} has the same host and path with TLS, so this one needs tls=true or entrypoints=web`
+      : undefined;
+    return { ...router, notes: same[0]?.notes ?? router.notes, problem: router.problem ?? unclear };
+  });
+}
+
 /** Returns the routers of a stack. One that shares a host with a router that has a problem gets one too. */
 function routersOf(services: readonly ComposeService[]): TraefikRouter<Source>[] {
   const restriction = services.filter(isTraefik).map(restrictionOf).find(Boolean);
   const sources = services.filter((each) => !isTraefik(each)).map((each) => sourceOf(each, restriction));
-  const routers = translateTraefikLabels(sources, { middlewareProblem });
+  const routers = checkedRouters(sources);
   const hostsOf = ({ hosts, routes }: TraefikRouter<Source>): string[] => [
     ...hosts.map((host) => `ingress.host=${host}`),
     ...routes.flat().filter((tag) => tag.startsWith('ingress.host=')),
@@ -124,10 +171,13 @@ export function applyTraefikLabels(
   if (usesTls && services.some((each) => isTraefik(each) || namesResolver(each)))
     note('difference', localCertificatesNote);
   return services.flatMap((service) => {
-    if (!isTraefik(service))
-      return [{ ...service, routes: routesOf(published.filter(({ source }) => source.service === service)) }];
-    note('difference', ...replacementRemarks(service));
-    return [];
+    if (isTraefik(service)) {
+      note('difference', ...replacementRemarks(service));
+      return [];
+    }
+    const routes = routesOf(published.filter(({ source }) => source.service === service));
+    const { labels } = sourceOf(service, undefined);
+    return [{ ...service, routes, sharedMiddlewares: sharedMiddlewareTags(labels, middlewareProblem) }];
   });
 }
 
@@ -183,14 +233,18 @@ function restrictionOf({ name, section, variables, ports, network }: ComposeServ
 
 /** Combines the routers of one service into as few sets of tags as possible. */
 function routesOf(routers: readonly TraefikRouter<Source>[]): ComposeRoute[] {
-  const merged = new Map<string, { port: number; hosts: Set<string>; rest: string[] }>();
-  for (const { source, backend, routes } of routers)
-    for (const tags of routes) {
-      const port = portOf(source.service, backend);
+  const merged = new Map<string, { port: number; hosts: Set<string>; rest: string[]; ranks: string[] }>();
+  for (const router of routers)
+    for (const tags of router.routes) {
+      const port = portOf(router.source.service, router.backend);
       const rest = tags.filter((tag) => !tag.startsWith('ingress.host='));
-      const route = merged.get(`${port} ${rest}`) ?? { port, hosts: new Set(), rest };
+      const route = merged.get(`${port} ${rest}`) ?? { port, hosts: new Set(), rest, ranks: [] };
       merged.set(`${port} ${rest}`, route);
       for (const tag of tags) if (!rest.includes(tag)) route.hosts.add(tag);
+      route.ranks.push(...priorityTags(router, tags));
     }
-  return [...merged.values()].map(({ port, hosts, rest }) => ({ port, tags: [...hosts, ...rest] }));
+  return [...merged.values()].map(({ port, hosts, rest, ranks }) => ({
+    port,
+    tags: [...hosts, ...rest, ...ranks],
+  }));
 }

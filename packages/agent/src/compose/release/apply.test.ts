@@ -3,6 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { routes } from '@serai/api';
+import { noIngressNodeWarning, notInEffect } from '#model';
+import { mockJob, mockService, mockTaskGroup } from '#testing';
+import { convertCompose } from '../convert/convert.ts';
 import { applyRelease, checkAdmission } from './apply.ts';
 import { readableNodes } from './nodes.ts';
 
@@ -59,4 +62,30 @@ test("a release is submitted if its volume's writer is stopping", async () => {
   };
   assert.ok('unplaced' in (await apply('run')));
   await assert.rejects(apply('stop'), /submitted/);
+});
+
+test('a release reports routes that no ingress serves, unless it keeps their services', async () => {
+  const Services = [mockService({ Tags: ['ingress.host=shop.test'] })];
+  const job = mockJob({ TaskGroups: [mockTaskGroup({ Name: 'web', Services })] });
+  const stack = convertCompose({ text: 'name: shop\nservices: { web: { image: web } }' });
+  const isReported = async (Warnings: string, kept: string[] = []) => {
+    const session = sessionWith(
+      [
+        [routes.jobs.plan, { Warnings }],
+        [routes.project.release, {}],
+      ],
+      { warn: () => {} },
+    );
+    const outcome = await applyRelease(
+      session,
+      { request: {} } as never,
+      { job, stack, kept, items: new Map() } as never,
+    );
+    return 'hasUnservedRoutes' in outcome && outcome.hasUnservedRoutes;
+  };
+  const unserved = notInEffect(noIngressNodeWarning);
+  assert.deepEqual(
+    [await isReported(unserved), await isReported(unserved, ['web']), await isReported('another warning')],
+    [true, false, false],
+  );
 });

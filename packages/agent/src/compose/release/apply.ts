@@ -11,7 +11,8 @@ import {
   unlessStatus,
 } from '@serai/api';
 import { AppError, counted } from '#base';
-import { findTaskGroup, isVolumeRefusal, noIngressNodeWarning, tasksOf } from '#model';
+import { isIngressTag, jobServices } from '#ingress';
+import { findTaskGroup, isPartlyInEffect, isVolumeRefusal, noIngressNodeWarning, tasksOf } from '#model';
 import { releaseOptionsOf } from '../convert/stack.ts';
 import type { LocalComposeProject } from '../docker/local-docker.ts';
 import { checkSameDaemon } from './container-checks.ts';
@@ -19,14 +20,18 @@ import { dockerVolumesOf } from './data-mounts.ts';
 import type { Inspection } from './inspect.ts';
 import { purgeLegacyBatchJob } from './legacy.ts';
 import type { planRelease, ReleasePlan } from './plan.ts';
-import { recreatedGroups } from './selection.ts';
+import { recreatedGroups, releasedPart } from './selection.ts';
 import type { ComposeSession } from './session.ts';
 import { checkNoTaskRuns, stopComposeJob } from './stop.ts';
 import { adviceAfterMigration } from './writable-layer.ts';
 
 /** A release's operation, which has ended only with `-migrate`, or the unplaced groups that prevented its submission. */
 export type ReleaseOutcome =
-  | { readonly operation: Operation }
+  | {
+      readonly operation: Operation;
+      /** Whether it releases services with routes, and the servers have warned that no ingress will serve some route. */
+      readonly hasUnservedRoutes: boolean;
+    }
   | { readonly unplaced: Readonly<Record<string, AllocMetric>> };
 
 /**
@@ -42,7 +47,8 @@ export async function applyRelease(
   const { ID: id } = plan.job;
   await purgeLegacyBatchJob(session, previous);
 
-  const unplaced = withoutKnownShortages(await dryRun(session, inspection, plan), inspection, plan);
+  const planned = await dryRun(session, inspection, plan);
+  const unplaced = withoutKnownShortages(planned.unplaced, inspection, plan);
   const isStopping = previous && Object.keys(unplaced).length > 0 && (await hasStoppingAllocs(session, id));
   // The release waits for a move, a restore or its volume's old writer, and the servers plan again then.
   const isTemporary = (reason: string): boolean =>
@@ -51,10 +57,13 @@ export async function applyRelease(
     !inspection.isMigration && Object.keys(ConstraintFiltered ?? {}).some(isTemporary);
   if (!Object.values(unplaced).every(waits)) return { unplaced };
 
+  const hasUnservedRoutes =
+    isPartlyInEffect(planned.warnings) &&
+    jobServices(releasedPart(plan)).some(({ service }) => service.Tags?.some(isIngressTag));
   if (inspection.isMigration && local)
-    return { operation: await migrateFromDockerCompose(session, inspection, plan, local) };
+    return { operation: await migrateFromDockerCompose(session, inspection, plan, local), hasUnservedRoutes };
   if (local && plan.stack.usesLocalData) await keepStopped(session, local);
-  return { operation: await submitRelease(session, inspection, plan) };
+  return { operation: await submitRelease(session, inspection, plan), hasUnservedRoutes };
 }
 
 /**
@@ -111,12 +120,12 @@ function explainDenial({ warn }: ComposeSession, { job, requirements }: ReleaseP
     warn('With -volumes=host, named volumes need no node setting, but start empty.');
 }
 
-/** Has the servers plan a release's job, prints their warnings, and returns the groups that can't be placed. */
+/** Has the servers plan a release's job, prints their warnings, and returns those and the groups that can't be placed. */
 async function dryRun(
   session: ComposeSession,
   { request }: Inspection,
   plan: ReleasePlan,
-): Promise<Readonly<Record<string, AllocMetric>>> {
+): Promise<{ readonly unplaced: Readonly<Record<string, AllocMetric>>; readonly warnings: string }> {
   const input = { params: { id: plan.job.ID }, body: { Job: plan.spec, Diff: false } };
   // A conflict is a running schema migration. The release waits for it, and the servers plan again then.
   const planning = unlessStatus([409], session.client.value(routes.jobs.plan, input));
@@ -139,7 +148,7 @@ async function dryRun(
     session.warn(
       'On the nodes that run it, the ingress holds ports 80 and 443: publish another port, or use Traefik labels.',
     );
-  return unplaced;
+  return { unplaced, warnings: planned?.Warnings ?? '' };
 }
 
 function submitRelease(

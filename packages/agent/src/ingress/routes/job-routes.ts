@@ -3,12 +3,13 @@
 
 import type { IngressRoute, IngressSettings, Job } from '@serai/api';
 import { sidecarLocalPort } from '#mesh';
-import { usesClusterNetwork } from '#model';
+import { isMiddlewareService, isProjectJob, usesClusterNetwork } from '#model';
 import { allowsStaticIngressPorts } from './backends.ts';
 import { isSamePolicy } from './item-options.ts';
 import { type JobService, jobServices } from './job-services.ts';
+import { impliedRoutePriority } from './paths.ts';
 import { hasIngressOptions, type PublishedService, publishedServices } from './publications.ts';
-import { type IngressPublication, isIngressTag, parseIngressTags } from './tags.ts';
+import { type IngressPublication, isIngressTag, type ProjectRank, parseIngressTags } from './tags.ts';
 
 /** Maximum number of ingress routes (host names times paths) of one namespace. A job that exceeds it is rejected. */
 export const maxIngressRoutes = 2_000;
@@ -18,22 +19,34 @@ export const maxIngressRoutes = 2_000;
  * as backends.
  */
 export type DeclaredIngressRoute = Omit<IngressRoute, 'Backends' | 'Problem'> &
-  Pick<IngressPublication, 'priority'>;
+  Pick<IngressPublication, 'priority'> & { readonly rank?: ProjectRank };
 
 /** Returns the key that identifies an ingress route: its host and path. */
 export const ingressRouteKey = ({ Host, Path }: Pick<IngressRoute, 'Host' | 'Path'>): string => Host + Path;
+
+/** Returns the priority of a route among those of its Compose project. */
+export const priorityInProject = (route: DeclaredIngressRoute): number =>
+  route.rank?.priority ?? impliedRoutePriority(route);
+
+/** Returns the key of the routes of a job that share their requests. In a Compose project, several compete for a path. */
+export const contenderKey = (route: DeclaredIngressRoute): string =>
+  route.rank
+    ? `${ingressRouteKey(route)} ${priorityInProject(route)} ${route.Policy.TLS === 'off'}`
+    : ingressRouteKey(route);
 
 /**
  * Yields the ingress routes that one service's `ingress.*` tags declare: one per host and path, and one per host that
  * redirects.
  */
 export function* routesOfPublication(
-  { hosts, paths, redirectFrom, policy: Policy, priority }: IngressPublication,
+  { hosts, paths, redirectFrom, policy: Policy, priority, ranks }: IngressPublication,
   owner: Pick<IngressRoute, 'Namespace' | 'JobID' | 'Service'>,
 ): Generator<DeclaredIngressRoute> {
-  const rank = priority === undefined ? {} : { priority };
-  for (const Host of hosts)
-    for (const Path of paths) yield { Host, Path, ...owner, RedirectTo: '', Policy, ...rank };
+  for (const Host of hosts) {
+    const rank = ranks?.get(Host);
+    const order = { ...(priority !== undefined && { priority }), ...(rank && { rank }) };
+    for (const Path of paths) yield { Host, Path, ...owner, RedirectTo: '', Policy, ...order };
+  }
   for (const Host of redirectFrom) yield { Host, Path: '/', ...owner, RedirectTo: hosts[0] ?? '', Policy };
 }
 
@@ -45,7 +58,9 @@ const declared = new WeakMap<readonly PublishedService[], readonly DeclaredIngre
  */
 export function ingressRoutesOfJob(job: Job, settings: IngressSettings): readonly DeclaredIngressRoute[] {
   const services = publishedServices(job, settings);
-  const routes = declared.get(services) ?? [...collectRoutes(job, services, ['regular', 'canary']).values()];
+  const routes = declared.get(services) ?? [
+    ...collectRoutes(job, services, ['regular', 'canary'], { keyOf: contenderKey }).values(),
+  ];
   declared.set(services, routes);
   return routes;
 }
@@ -69,7 +84,9 @@ const templated = new WeakMap<readonly PublishedService[], readonly DeclaredIngr
 export function templateRoutesOfJob(job: Job, settings: IngressSettings): readonly DeclaredIngressRoute[] {
   const services = publishedServices(job, settings);
   const routes = templated.get(services) ?? [
-    ...collectRoutes(job, services, ['regular', 'canary'], templateRoutesOfPublication).values(),
+    ...collectRoutes(job, services, ['regular', 'canary'], {
+      routesOf: templateRoutesOfPublication,
+    }).values(),
   ];
   templated.set(services, routes);
   return routes;
@@ -89,7 +106,7 @@ function collectRoutes(
   { Namespace, ID: JobID }: Job,
   services: readonly PublishedService[],
   fields: readonly ('regular' | 'canary')[],
-  routesOf = routesOfPublication,
+  { routesOf = routesOfPublication, keyOf = (route: DeclaredIngressRoute) => ingressRouteKey(route) } = {},
 ): Map<string, DeclaredIngressRoute> {
   const routes = new Map<string, DeclaredIngressRoute>();
   for (const field of fields)
@@ -100,7 +117,7 @@ function collectRoutes(
           JobID,
           Service: each.service.Name,
         })) {
-          if (!routes.has(ingressRouteKey(route))) routes.set(ingressRouteKey(route), route);
+          if (!routes.has(keyOf(route))) routes.set(keyOf(route), route);
           if (routes.size > maxIngressRoutes) return routes;
         }
   return routes;
@@ -110,7 +127,7 @@ function collectRoutes(
 export function ingressJobProblems(job: Job, settings: IngressSettings): string[] {
   const problems = new Set<string>();
   const routes = ingressRoutesOfJob(job, settings);
-  const first = new Map(routes.map((route) => [ingressRouteKey(route), route]));
+  const first = new Map(routes.map((route) => [contenderKey(route), route]));
   for (const each of publishedServices(job, settings)) {
     const { service, isNative } = each;
     const tags = parseIngressTags(service.Tags);
@@ -129,7 +146,9 @@ export function ingressJobProblems(job: Job, settings: IngressSettings): string[
 /** Returns a warning for each `ingress.*` tag of a service that has no option of the ingress, and is not published. */
 export function ingressForeignTagWarnings(job: Job): string[] {
   return jobServices(job)
-    .filter(({ service }) => !hasIngressOptions(service))
+    .filter(
+      ({ service }) => !hasIngressOptions(service) && !(isProjectJob(job) && isMiddlewareService(service)),
+    )
     .flatMap(({ service: { Name, Tags, CanaryTags } }) =>
       [Tags, CanaryTags]
         .flatMap((tags) => parseIngressTags(tags).errors)
@@ -144,7 +163,7 @@ function overlapProblems(
 ): string[] {
   const same = new Set([publication.policy]);
   for (const route of routesOfPublication(publication, { Namespace: '', JobID: '', Service: '' })) {
-    const other = first.get(ingressRouteKey(route)) ?? route;
+    const other = first.get(contenderKey(route)) ?? route;
     if (!same.has(other.Policy) && isSamePolicy(other.Policy, route.Policy)) same.add(other.Policy);
     if (!same.has(other.Policy) || other.RedirectTo !== route.RedirectTo)
       return [

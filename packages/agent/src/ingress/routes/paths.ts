@@ -2,6 +2,8 @@
 // Matches request paths against `ingress.path`. A path covers whole segments, unless it ends in `*`, which also covers
 // partial ones, or in `$`, which covers nothing below it.
 
+import type { IngressRoute } from '@serai/api';
+
 /** Whether a string is a valid `ingress.path`. */
 export const isIngressPath = (text: string): boolean =>
   text.length <= 256 && /^(?=\/)(\/(?!\.\.?(\/|$))[\w.~@:+-]+)*([/*]|\/?\$)?$/.test(text);
@@ -31,4 +33,9 @@ export function ingressPathIncludes(routePath: string, other: string): boolean {
 export function ingressPathRank(routePath: string): number {
   if (isExactIngressPath(routePath)) return routePath.length - 0.75;
   return routePath.endsWith('*') ? routePath.length - 1.5 : routePath.length;
+}
+
+/** Returns the priority that Traefik would give a route of `ingress.*` tags: the length of the rule for it. */
+export function impliedRoutePriority({ Host, Path }: Pick<IngressRoute, 'Host' | 'Path'>): number {
+  return `Host(\`${Host}\`)${Path === '/' ? '' : ` && PathPrefix(\`${ingressPathPrefix(Path)}\`)`}`.length;
 }

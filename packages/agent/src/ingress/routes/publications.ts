@@ -7,6 +7,7 @@ import { type JobService, jobServices } from './job-services.ts';
 import { type TraefikLabels, traefikLabelsOfTags } from './labels.ts';
 import { closingMiddleware } from './middlewares.ts';
 import { isHostTemplate } from './node-hosts.ts';
+import { projectPublication } from './project-tags.ts';
 import { type IngressPublication, isIngressOption, maxRequestTimeoutMs, parseIngressTags } from './tags.ts';
 import { guardedIngressPublication } from './traefik/guards.ts';
 import type { TraefikSource } from './traefik/routers.ts';
@@ -102,7 +103,8 @@ function publish(job: Job, settings: IngressSettings): PublishedService[] {
   return services.map((each) => {
     const own = regular.get(each) ?? [];
     const ofCanary = canary.get(each) ?? [];
-    const native = (tags: readonly string[] | null) => [guardedIngressPublication(tags) ?? []].flat();
+    const native = (tags: readonly string[] | null) =>
+      [guardedIngressPublication(tags) ?? []].flat().map((one) => projectPublication(one, tags, [job]));
     return {
       ...each,
       isNative: hasIngressOptions(each.service),
@@ -134,16 +136,16 @@ export const restartsPublishedGroup = (job: Job, group: TaskGroup, settings: Ing
   );
 
 /**
- * Returns the publications of a registered instance. Its `ingress.*` tags are complete in themselves. Traefik's depend on
- * the job's other services, so they are taken from the job version that the instance runs.
+ * Returns the publications of a registered instance. Its `ingress.*` tags are complete, except for the middlewares of its
+ * Compose project. Traefik's depend on the job's other services, so they are taken from the version that the instance runs.
  */
 export function instancePublications(
   { ID, ServiceName, Tags }: ServiceRegistration,
-  alloc: Allocation | undefined,
+  { alloc, job }: { readonly alloc: Allocation | undefined; readonly job: Job | undefined },
   settings: IngressSettings,
 ): readonly IngressPublication[] {
   const native = guardedIngressPublication(Tags);
-  if (native) return [native];
+  if (native) return [projectPublication(native, Tags, [job ?? [], alloc?.Job ?? []].flat())];
   if (!alloc?.Job) return [];
   const found = publishedServices(alloc.Job, settings).find(
     ({ group, task, service: { Name, PortLabel } }) =>

@@ -37,6 +37,16 @@ export interface IngressPublication {
   readonly policy: IngressPolicy;
   /** Set if it comes from a Traefik router. */
   readonly priority?: number;
+  /** Set in a Compose project, for each of `hosts`. */
+  readonly ranks?: ReadonlyMap<string, ProjectRank>;
+}
+
+/** How a route competes with the others of its Compose project. */
+export interface ProjectRank {
+  /** Undefined if the route's host and path imply it. */
+  readonly priority: number | undefined;
+  /** Whether a label sets the priority. */
+  readonly isSet: boolean;
 }
 
 /** The result of parsing a service's `ingress.*` tags. There is no publication if there are errors or no such tags. */

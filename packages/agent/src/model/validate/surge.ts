@@ -3,6 +3,7 @@
 
 import { type Job, type TaskGroup, type VolumeRequest, writtenVolumes } from '@serai/api';
 import { usesClusterNetwork } from '../cluster-network.ts';
+import { isMiddlewareService } from '../middleware-service.ts';
 import { handoverModes } from '../release/handover.ts';
 import { multiWriterMode, singleWriterMode, solelyWrittenVolume } from '../release/volume-writers.ts';
 import { groupSurge, hasRollingTemplate } from '../rollout.ts';
@@ -109,7 +110,7 @@ export function surgeWarnings(group: TaskGroup, job: Job): string[] {
     if (kind === 'docker' && mode === '')
       warnings.push(`during a surge, the old and the new allocation may both write to volume ${quote(name)}`);
   const services = [group, ...(group.Tasks ?? [])].flatMap((each) => each.Services ?? []);
-  for (const { Name, Checks } of services)
+  for (const { Name, Checks } of services.filter((each) => !isMiddlewareService(each)))
     if (!Checks?.length)
       warnings.push(
         `service ${quote(Name)} has no check, so a surge replacement gets traffic before it is ready`,

@@ -4,17 +4,18 @@
 
 import type { Allocation, IngressBackend, IngressRoute } from '@serai/api';
 import {
+  type DeclaredIngressRoute,
   type IngressPublication,
   ingressAddressProblem,
   ingressBackendKey,
   ingressRouteKey,
-  instancePublications,
   routesOfPublication,
   withIngressBackends,
 } from '#ingress';
 import { hasRoleCheck, isServing, isTerminal, readinessReason } from '#model';
 import { ingressPortKey, ingressSettingsRow, type StateReader, serviceTarget, type WatchSet } from '#state';
 import { type Candidate, candidateOf, lostCandidates } from '../services/backends.ts';
+import { publicationsOfInstance } from './host-claims.ts';
 
 /** The kinds of second-best backends, best first. */
 const fallbacks = ['degraded', 'stale'] as const;
@@ -95,17 +96,24 @@ function withBestFallback(backends: readonly IngressBackend[]): readonly Ingress
 const keyOf = (route: Omit<IngressRoute, 'Backends' | 'Problem'>): string =>
   `${route.Namespace} ${ingressRouteKey(route)} ${route.JobID}`;
 
+/** Whether other services of its Compose project get all requests of a job's route, or of an allocation's. */
+export type OutrankedCheck = (route: DeclaredIngressRoute, allocId?: string) => boolean;
+
 /** Returns the instances of lost nodes by the key of each route that they served. */
-function lostBackends(state: StateReader, watch: WatchSet): Map<string, IngressBackend[]> {
+function lostBackends(
+  state: StateReader,
+  isOutranked: OutrankedCheck,
+  watch: WatchSet,
+): Map<string, IngressBackend[]> {
   const found = new Map<string, IngressBackend[]>();
-  const settings = ingressSettingsRow(state).Settings;
   for (const candidate of lostCandidates(state, { watch })) {
     const { Namespace, JobID, AllocID, ServiceName: Service } = candidate.service;
-    for (const publication of instancePublications(candidate.service, state.alloc(AllocID), settings)) {
+    for (const publication of publicationsOfInstance(state, candidate.service)) {
       // What a node may serve of such a rule is decided only for registered instances.
       if (publication.hostTemplates) continue;
       const backend = backendOf(state, candidate, { publication, watch, isLost: true });
-      for (const key of routesOfPublication(publication, { Namespace, JobID, Service }).map(keyOf))
+      const routes = routesOfPublication(publication, { Namespace, JobID, Service });
+      for (const key of routes.filter((route) => !isOutranked(route, AllocID)).map(keyOf))
         found.get(key)?.push(backend) ?? found.set(key, [backend]);
     }
   }
@@ -116,9 +124,10 @@ function lostBackends(state: StateReader, watch: WatchSet): Map<string, IngressB
 export function withFallbackBackends(
   state: StateReader,
   routes: readonly IngressRoute[],
+  isOutranked: OutrankedCheck,
   watch: WatchSet,
 ): IngressRoute[] {
-  const lost = lostBackends(state, watch);
+  const lost = lostBackends(state, isOutranked, watch);
   const settings = ingressSettingsRow(state).Settings;
   return routes.map((route) => {
     const Middlewares = route.Policy.Middlewares?.map((each) =>

@@ -17,6 +17,16 @@ import { type HostClaim, NodeHosts } from './node-hosts.ts';
 export const ingressJobs = (state: StateReader): Job[] =>
   state.byIndex('jobs', 'ingress', 'yes').toSorted((a, b) => a.CreateIndex - b.CreateIndex);
 
+/** Returns the ways in which an instance is published. */
+export function publicationsOfInstance(
+  state: StateReader,
+  service: ServiceRegistration,
+): readonly IngressPublication[] {
+  const alloc = state.alloc(service.AllocID);
+  const job = state.job(service.Namespace, alloc?.Job?.ParentID || service.JobID);
+  return instancePublications(service, { alloc, job }, ingressSettingsRow(state).Settings);
+}
+
 /** Yields each registered instance with each way in which it is published. */
 export function* publishedInstances(
   state: StateReader,
@@ -35,8 +45,7 @@ export function* publishedInstances(
     if (isPromoted) services.set(`${service.AllocID} ${service.ID}`, { ...service, Tags: tags });
   for (const service of services.values())
     if (service.Mesh?.Native !== false)
-      for (const publication of instancePublications(service, state.alloc(service.AllocID), settings))
-        yield [service, publication];
+      for (const publication of publicationsOfInstance(state, service)) yield [service, publication];
 }
 
 /**

@@ -32,6 +32,7 @@ import { candidateOf } from '../services/backends.ts';
 import { backendOf, excludedBackend, withFallbackBackends } from './backends.ts';
 import { ingressJobs, publishedInstances } from './host-claims.ts';
 import { NodeHosts } from './node-hosts.ts';
+import { projectPriorityCheck } from './project-priorities.ts';
 import { awaitsFirstInstance, promotedIngressRoutes, withLimitsOf } from './rollouts.ts';
 
 /** Maximum size in bytes of one namespace's ingress routes with their backends. Further ones are left out and reported. */
@@ -105,6 +106,7 @@ export function deriveRoutes(state: StateReader, watch = new WatchSet()): Ingres
   const priorityProblem = traefikPriorityCheck(ingressJobs(state), settings, (job) =>
     templateRoutesOfJob(job, settings).flatMap((route) => nodeHosts.covered(route)),
   );
+  const isOutranked = projectPriorityCheck(state, instances, watch);
   const routeOf = (route: DeclaredIngressRoute): GrowingRoute | undefined => {
     const { Namespace: namespace, JobID } = route;
     const key = ingressRouteKey(route);
@@ -124,9 +126,8 @@ export function deriveRoutes(state: StateReader, watch = new WatchSet()): Ingres
     routes.set(`${namespace} ${key} ${JobID}`, created);
     return created;
   };
-  for (const job of ingressJobs(state))
-    if (!job.Stop)
-      for (const route of promotedIngressRoutes(state, job, watch)) nodeHosts.ofJob(route).forEach(routeOf);
+  for (const route of routesOfRunningJobs(state, watch))
+    if (!isOutranked(route)) nodeHosts.ofJob(route).forEach(routeOf);
   const running = new Set<Job | null | undefined>();
   /** What the instances of other job versions make of a route whose redirect has changed. */
   const earlier = new Map<GrowingRoute, GrowingRoute>();
@@ -141,6 +142,7 @@ export function deriveRoutes(state: StateReader, watch = new WatchSet()): Ingres
     const backend = backendOf(state, candidateOf(state, service, watch), { publication, watch });
     registered.add(instanceKey(backend, Service));
     for (const [written, declared] of nodeHosts.ofInstance(publication, service, JobID)) {
+      if (isOutranked(declared, AllocID)) continue;
       const isKnown = routes.has(`${Namespace} ${ingressRouteKey(declared)} ${JobID}`);
       const route = routeOf(isKnown ? declared : { ...withLastPolicy(written, job), Host: declared.Host });
       if (!route || (route.RedirectTo !== '' && route.RedirectTo === declared.RedirectTo)) continue;
@@ -154,12 +156,15 @@ export function deriveRoutes(state: StateReader, watch = new WatchSet()): Ingres
     }
   }
   for (const route of guardedPaths(state, running, routes.values(), nodeHosts))
-    if (!served.has(ingressRouteKey(route))) routeOf(route);
+    if (!served.has(ingressRouteKey(route)) && !isOutranked(route)) routeOf(route);
   const inForce = [...routes.values()].map((route) => routeInForce(route, earlier.get(route)));
   bindItems(inForce, watch);
   serveNewRoutes(state, inForce, { registered, fits });
-  return withFallbackBackends(state, withOperatorRoutes(state, inForce, watch), watch);
+  return withFallbackBackends(state, withOperatorRoutes(state, inForce, watch), isOutranked, watch);
 }
+
+const routesOfRunningJobs = (state: StateReader, watch: WatchSet): DeclaredIngressRoute[] =>
+  ingressJobs(state).flatMap((job) => (job.Stop ? [] : promotedIngressRoutes(state, job, watch)));
 
 /** Lets each route read the items of its own job's variable, and of no other. */
 function bindItems(routes: readonly GrowingRoute[], watch: WatchSet): void {

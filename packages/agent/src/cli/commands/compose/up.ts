@@ -15,7 +15,7 @@ import {
   type UpRequest,
   type UpSession,
 } from '#compose';
-import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
+import { type CommandContext, defineCommand, type FlagsOf, incompleteExitCode } from '../../command.ts';
 import { verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { contextDirectory } from '../../context/saved-context.ts';
@@ -56,7 +56,7 @@ The servers carry out the release, so it continues if this command ends. It wait
 containers only after the cluster has accepted the job's plan, and starts them again if the job fails.
 
 Exits with 2, before any secret or job is written, if the job cannot be placed, and with 1 on any other error, such as
-an option that no node allows.`,
+an option that no node allows. It also exits with 2, after the release, if no ingress serves a route.`,
   flags: {
     ...composeGlobalFlags,
     ...composeConversionFlags,
@@ -172,6 +172,7 @@ async function releaseOrPreview(
       returnsAtOnce: flags.has('wait') && !flags.bool('wait'),
       isDetached: detaches(flags),
       waitSeconds: flags.int('wait-timeout'),
+      needsIngress: true,
     });
 
   const { lines, unplaced } = await previewRelease(session, source, request);
@@ -214,13 +215,15 @@ interface Release {
   readonly returnsAtOnce?: boolean;
   readonly isDetached?: boolean;
   readonly waitSeconds?: number;
+  /** Whether it fails if no ingress serves its routes. The dependencies of a one-off run need none. */
+  readonly needsIngress?: boolean;
 }
 
 /** Releases a project, reports the result, and returns the exit code. */
 export async function release(
   context: CommandContext,
   api: Api,
-  { session, source, request, returnsAtOnce, isDetached, waitSeconds }: Release,
+  { session, source, request, returnsAtOnce, isDetached, waitSeconds, needsIngress }: Release,
 ): Promise<number> {
   const { ui } = context;
   const { plan, outcome } = await composeUp(session, source, request);
@@ -244,13 +247,14 @@ export async function release(
     waitSeconds,
   };
   if (isDetached) ui.output(`Operation ID: ${outcome.operation.ID}`);
-  if (returnsAtOnce) return await detachFromProject(context, api, change);
+  const whenDone = needsIngress && outcome.hasUnservedRoutes ? incompleteExitCode : 0;
+  if (returnsAtOnce) return (await detachFromProject(context, api, change)) || whenDone;
   if (isOperationOpen(change.operation)) session.step(`Releasing "${id}"`);
   const onSuccess = async (): Promise<void> => {
     session.report(plan.findings.filter(({ kind }) => kind === 'withheld'));
     ui.output([`==> Released "${id}"`, ...(await composeAddresses(session, id))].join('\n    '));
   };
-  return await awaitProject(context, api, { ...change, onSuccess });
+  return (await awaitProject(context, api, { ...change, onSuccess })) || whenDone;
 }
 
 /** Milliseconds that Git has to name the project's commit. Then the release records none. */

@@ -5,14 +5,9 @@
 import type { IngressSettings, Job } from '@serai/api';
 import { type DeclaredIngressRoute, ingressRouteKey, regularIngressRoutes } from '../job-routes.ts';
 import { isGuardedIngressPolicy } from '../middlewares.ts';
-import { ingressPathIncludes, ingressPathPrefix } from '../paths.ts';
+import { impliedRoutePriority, ingressPathIncludes } from '../paths.ts';
 
 const siteOf = ({ Namespace, Host }: DeclaredIngressRoute): string => `${Namespace} ${Host}`;
-
-/** Returns the priority that Traefik would give a route of `ingress.*` tags: the length of the rule for it. */
-function impliedPriority({ Host, Path }: DeclaredIngressRoute): number {
-  return `Host(\`${Host}\`)${Path === '/' ? '' : ` && PathPrefix(\`${ingressPathPrefix(Path)}\`)`}`.length;
-}
 
 /**
  * Whether priorities decide between a router's route and another route. Routers of one job are settled already, and those
@@ -47,7 +42,7 @@ export function traefikPriorityCheck(
   );
   const sites = Map.groupBy(rivals, ({ route }) => siteOf(route));
   return (own) => {
-    const ownPriority = own.priority ?? impliedPriority(own);
+    const ownPriority = own.priority ?? impliedRoutePriority(own);
     const winner = sites
       .get(siteOf(own))
       ?.find(

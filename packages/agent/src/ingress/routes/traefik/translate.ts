@@ -26,6 +26,7 @@ export interface TraefikRouter<Source> {
   /** The host names in its rule. */
   readonly hosts: readonly string[];
   readonly priority: number;
+  readonly scheme: RouterDraft<Source>['scheme'];
   /** One list of `ingress.*` tags for each path or TCP port. With a problem, these routes must deny all requests. */
   readonly routes: readonly (readonly string[])[];
   /** What it has that the ingress leaves out. */
@@ -135,7 +136,7 @@ function settle<Source>(router: RouterDraft<Source>, all: readonly Claim<Source>
         ...(problem === undefined ? tagsOf(first) : first.isPlain ? ['ingress.tls=off'] : []),
       ]),
   );
-  const { source, name, backend, hosts, priority } = router;
+  const { source, name, backend, hosts, priority, scheme } = router;
   const isReplaced = own.length > 0 && kept.length === 0 && hosts.length > 0;
   return {
     source,
@@ -143,6 +144,7 @@ function settle<Source>(router: RouterDraft<Source>, all: readonly Claim<Source>
     backend,
     hosts,
     priority,
+    scheme,
     routes,
     notes: [...notes],
     problem: isReplaced ? undefined : problem,

@@ -10,7 +10,7 @@ export { defaultCpuMhz } from './convert/service.ts';
 export { type ConvertedStack, releaseOptionsOf } from './convert/stack.ts';
 export { copyFromBackup, copyFromContainer, copyIntoContainer } from './copy/copy.ts';
 export { readLocalDockerSettings } from './docker/local-settings.ts';
-export { parseEnvFile } from './read/env-file.ts';
+export { envFileLine, parseEnvFile } from './read/env-file.ts';
 export { composeNames } from './read/names.ts';
 export {
   composeEnvFiles,
@@ -30,6 +30,7 @@ export { hostSettingNotes } from './release/host-settings.ts';
 export { composeBuild, composePull } from './release/new-images.ts';
 export { previewRelease } from './release/preview.ts';
 export { runDependencies, unreleasedImage, whyRunFromFiles } from './release/run-plan.ts';
+export { withClusterValues } from './release/secrets.ts';
 export { selectServices, writesSharedData } from './release/selection.ts';
 export {
   type ComposeSession,

@@ -125,6 +125,7 @@ export * from './project/scope.ts';
 export * from './project/shared-data.ts';
 export * from './project/spans.ts';
 export * from './project/stops.ts';
+export * from './project/stored-values.ts';
 export * from './pushed-images.ts';
 export { canSpareServer } from './quorum.ts';
 export * from './quota.ts';

@@ -163,6 +163,22 @@ async function checkRotation(
     /^API_TOKEN +web +live +true\nCHECK_PASSWORD +web +live +false\nFROM_SHELL .*\nUSERS +web +live +false$/m,
   );
   assert.match((await machine.serai('compose -p guarded env set API_TOKEN=x', viewer)).stderr, /403/);
+  for (const words of ['get API_TOKEN', 'export']) {
+    const { stdout, stderr } = await machine.serai(`compose -p guarded env ${words}`, viewer);
+    assert.deepEqual([stdout, /403/.test(stderr)], ['', true]);
+  }
+  assert.equal((await machine.serai('compose env get API_TOKEN', deployer)).stdout, 'HUSHnew');
+  assert.match(await machine.ok('compose env export', deployer), /^CHECK_PASSWORD='HUSH&check'$/m);
+
+  // Neither the shell nor a file has the values now.
+  machine.file('guarded/.env', '');
+  machine.file('guarded/more.env', '');
+  assert.match(await machine.ok(`compose up ${envFiles}`, deployer), /Nothing has changed/);
+  assert.match(
+    await machine.ok(`compose run ${envFiles} -build web busybox env`, deployer),
+    /^FROM_SHELL=HUSHshell$/m,
+  );
+  machine.file('guarded/more.env', 'FROM_FILE=HUSHfile');
 
   await machine.ok(
     `compose env unset -namespace=${deployer.env['NOMAD_NAMESPACE']} -p guarded API_TOKEN`,

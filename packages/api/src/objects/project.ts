@@ -133,6 +133,8 @@ export const ProjectEnvName = struct('ProjectEnvName', {
   IsEdited: bool,
   /** Whether it is a secret whose value is in base64. */
   IsBinary: bool,
+  /** Whether `.env` can hold it, unlike a secret file or a literal of the Compose file. */
+  IsVariable: opt(bool),
   /** Where its value is in the items of the variable. Empty unless the caller may read those. */
   Places: list(struct('ValuePlace', { Key: str, Start: uint, End: uint })),
 });
@@ -182,6 +184,8 @@ export const Project = struct('Project', {
   Environment: list(ProjectItem),
   /** The same by name. */
   EnvNames: opt(list(ProjectEnvName)),
+  /** The variables and env files that a release can take from the cluster. */
+  StoredValues: opt(list(struct('StoredValue', { Name: str, IsEmpty: bool }))),
   /** Null if they are unknown, because the job was registered directly. */
   Profiles: list(str),
   /** The interpolated variables that have a value. */
@@ -207,6 +211,10 @@ export const ReleaseOptions = struct('ReleaseOptions', {
   PathSources: opt(map(list(str))),
   /** Values that were interpolated into the release's items. They are stored encrypted, so that nodes redact them. */
   Interpolated: opt(list(str)),
+  /** The variables and env files that the conversion has used. They are stored encrypted, for later releases. */
+  Values: opt(map(str)),
+  /** Those that it has taken from the cluster instead, as it has used them. */
+  ClusterValues: opt(map(str)),
   /** The names that have filled each item. A route's secret option has no key yet, so `=<its value>` stands for it. */
   Spans: opt(map(list(ValueSpan))),
   /** The variables that the job itself depends on, such as an image's tag. Default: those of the last release. */

@@ -98,7 +98,13 @@ export const projectRoutes = routeGroup('project', {
     by: Project_Run,
     path: '/v1/project/:id/run',
     request: sparseBody(
-      struct('', { Run: ServiceRun, Job: ptr(JobSpec), Items: map(str), Spans: ReleaseOptions.fields.Spans }),
+      struct('', {
+        Run: ServiceRun,
+        Job: ptr(JobSpec),
+        Items: map(str),
+        Spans: ReleaseOptions.fields.Spans,
+        ClusterValues: ReleaseOptions.fields.ClusterValues,
+      }),
     ),
     response: json(Project_Run.reply),
     security: { bodyLimitBytes: jobBodyBytes, rate: 'expensive', audit: 'critical' },

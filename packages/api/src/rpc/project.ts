@@ -6,7 +6,7 @@ import { Operation } from '../objects/operation.ts';
 import { Project, ProjectStub, ReleaseOptions } from '../objects/project.ts';
 import { lists, reads, writes } from '../permissions/access.ts';
 import { allOf, anyOf } from '../permissions/requirement.ts';
-import { bool, int, list, map, ptr, str, struct, uint } from '../schema.ts';
+import { bool, int, list, map, opt, ptr, str, struct, uint } from '../schema.ts';
 import { GenericRequest, method, queryMeta, queryOptions, writeMeta, writeRequest } from './method.ts';
 import { OperationResponse } from './operation.ts';
 
@@ -48,8 +48,8 @@ export const Project_Scale = method('Project.Scale', writes(anyOf('scale-job', '
 /** RPC that sets values by name, or returns them to those of the files. The caller must be able to read and write the job's variable. */
 export const Project_Env = method('Project.Env', writes('read-job'), {
   request: struct('ProjectEnvRequest', { JobID: str, Items: map(str), Unset: list(str), ...writeRequest }),
-  /** There is no operation if nothing has to be rolled out. */
-  reply: struct('ProjectEnvResponse', { Operation: ptr(Operation), ...writeMeta }),
+  /** There is no operation if nothing has to be rolled out, or only a release can do that. */
+  reply: struct('ProjectEnvResponse', { Operation: ptr(Operation), NeedsRelease: opt(bool), ...writeMeta }),
 });
 /** RPC that does `stop`, `start` or `restart` to services, or without any to all. */
 export const Project_Control = method('Project.Control', writes('submit-job'), {
@@ -96,6 +96,7 @@ export const Project_Run = method('Project.Run', writes(allOf('submit-job', 'rea
     Job: ptr(Job),
     Items: map(str),
     Spans: ReleaseOptions.fields.Spans,
+    ClusterValues: ReleaseOptions.fields.ClusterValues,
     ...writeRequest,
   }),
   reply: struct('ProjectRunResponse', {

@@ -29,9 +29,14 @@ export const Variables_List = method('Variables.List', lists('variables:list'), 
   request: GenericRequest,
   reply: struct('VariablesListResponse', { Data: list(VariableMetadata), ...queryMeta }),
 });
-/** Reads a variable by path. Data is null if it does not exist. */
+/** Reads a variable by path. Data is null if it does not exist. `ByName` returns a project's values by their names in `.env`. */
 export const Variables_Read = method('Variables.Read', returnsSecret(reads('variables:read')), {
-  request: struct('VariablesReadRequest', { Path: str, Unedited: opt(bool), ...queryOptions }),
+  request: struct('VariablesReadRequest', {
+    Path: str,
+    Unedited: opt(bool),
+    ByName: opt(bool),
+    ...queryOptions,
+  }),
   reply: struct('VariablesReadResponse', { Data: ptr(Variable), ...queryMeta }),
 });
 /**

@@ -7,7 +7,7 @@ import type { ComposeMount } from '../read/values.ts';
 import { bindSourceOf, filesDirectory, filesSeedOf, recordSource } from './bind-sources.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
 import { checkMayBecomeVolume, isLegacyCopy } from './legacy.ts';
-import { mountIfPrivate, withheldFrom } from './private-files.ts';
+import { checkEnvFilesStay, mountIfPrivate, withheldFrom } from './private-files.ts';
 import {
   isOwnerChosen,
   type Mounts,
@@ -86,6 +86,7 @@ export function addBind(given: ComposeMount, mounts: Mounts): void {
   const { context, templates } = mounts;
   const mount = { ...given, holds: context.contents.get(dataKeyOf(given, context)) };
   const place = bindSourceOf(mount, context);
+  checkEnvFilesStay(mount, mounts);
   const isUploaded = ['seeded', 'late', 'copy'].includes(place.kind);
   if (isUploaded && mount.holds !== 'data' && mountIfPrivate(mount, mounts)) return;
 

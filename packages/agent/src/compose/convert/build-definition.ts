@@ -137,7 +137,9 @@ export function buildDefinitionOf(name: string, reading: Reading): BuildDefiniti
   }
   const used = [...services.values()].flatMap(({ build }) => secretsOf(build, reading));
   const variables = used.flatMap(({ source }) => ('environment' in source ? source.environment : []));
-  for (const variable of variables.filter((each) => files.variable(each) === undefined))
+  // A build's secrets stay on this machine, where the project's tasks can't read them.
+  const secretIn = files.localVariable ?? files.variable;
+  for (const variable of variables.filter((each) => secretIn(each) === undefined))
     remarks.push(`${name}: the build secret in ${variable} has no value, so it is empty`);
   const secrets = Object.fromEntries(used.map((each) => [each.name, each.source]));
   return {
@@ -148,7 +150,7 @@ export function buildDefinitionOf(name: string, reading: Reading): BuildDefiniti
       () => '$$',
     ),
     service: builtService,
-    env: Object.fromEntries(variables.map((each) => [each, files.variable(each) ?? ''])),
+    env: Object.fromEntries(variables.map((each) => [each, secretIn(each) ?? ''])),
     flags: Object.fromEntries(Object.keys(own).map((key) => [key, flagsOf(key, own, reading)])),
     contexts: Object.keys(stringMap(own['additional_contexts'])),
     inlineDockerfile: scalarString(own['dockerfile_inline']),

@@ -3,11 +3,19 @@
 
 import { parseDuration } from '@serai/api';
 import { AppError } from '#base';
-import { maxStopGraceMs } from '#model';
+import { envFileName, maxStopGraceMs } from '#model';
+import { type ClusterValues, UsedValues } from '../read/cluster-values.ts';
 import { type ComposeFile, type ComposeInput, type ProfileChoice, readCompose } from '../read/document.ts';
 import type { ComposeProjectFiles } from '../read/file-access.ts';
 import { composeNames, type NamedFiles } from '../read/names.ts';
-import { keyValuePairs, scalarString, stringList } from '../read/values.ts';
+import {
+  envFilePaths,
+  keyValuePairs,
+  mappingOf,
+  scalarString,
+  stringList,
+  type YamlMapping,
+} from '../read/values.ts';
 import { findingsOf, rankedFindings } from './findings.ts';
 import { Marks } from './marks.ts';
 import { itemSpans } from './origins.ts';
@@ -24,6 +32,8 @@ export interface ComposeProject extends NamedFiles, Partial<Omit<StackOptions, '
   readonly named?: readonly string[];
   /** Access to the files that the project names. Without it, a relative path is an error. */
   readonly files?: ComposeProjectFiles;
+  /** Completes `variables` and `files`. */
+  readonly cluster?: ClusterValues | undefined;
   /** Sees the project after aliases and variables are expanded, and may throw to prevent its conversion. */
   readonly check?: (file: ComposeFile) => void;
 }
@@ -34,7 +44,9 @@ export function resolveCompose(
   verbatimKey?: string,
   markAt?: ComposeInput['markAt'],
 ) {
-  const values = { ...source.variables, COMPOSE_PROJECT_NAME: composeNames(source).project };
+  const { variables, cluster } = source;
+  const values = { ...cluster?.values, ...variables, COMPOSE_PROJECT_NAME: composeNames(source).project };
+  const used = new UsedValues(variables, cluster);
   const missing = new Set<string>();
   const filled = new Set<string>();
   const chosen = source.profiles?.length
@@ -47,6 +59,7 @@ export function resolveCompose(
     scope: {
       values,
       envPaths: source.envPaths,
+      onUse: used.use,
       onMissing: (name) => missing.add(name),
       onExpand: (name, text) => {
         if (text !== '') filled.add(name);
@@ -58,14 +71,15 @@ export function resolveCompose(
     markAt,
     readFile: (source.files ?? withoutFiles(values)).readFile,
   });
-  return { file, chosen, missing, filled };
+  return { file, chosen, missing, filled, used };
 }
 
 /** Converts a Compose project to a job file. @throws AppError `invalid` with the file or service and the fix */
 export function convertCompose(source: ComposeProject): ConvertedStack {
   const { project, job } = composeNames(source);
   const values = { ...source.variables, COMPOSE_PROJECT_NAME: project };
-  const access = source.files ?? withoutFiles(values);
+  const { file, chosen, missing, filled, used } = resolveCompose(source);
+  const access = used.around(source.files ?? withoutFiles(values));
   const files: ComposeProjectFiles = {
     ...access,
     envFile: (path, isRaw, scope) =>
@@ -74,7 +88,6 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
         earlier: { ...scope?.earlier, COMPOSE_PROJECT_NAME: project },
       }),
   };
-  const { file, chosen, missing, filled } = resolveCompose(source);
   source.check?.(file);
 
   const { variable, ...stack } = convertStack(file, {
@@ -89,6 +102,10 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
   const marked = resolveCompose(source, undefined, (path) => marks.at(path)).file;
   markLabelFiles(file, files, marks);
   const spans = itemSpans(marked, stack.environments, { marks, secrets: variable, files });
+  const fixed = new Set([...marks.outside].map(({ name }) => name));
+  for (const name of passedVariables(file, ({ build }) => mappingOf(build)['args']))
+    if (used.use(name) !== undefined) fixed.add(name);
+  used.requireReadable([...fixed]);
   const exposed = marks.exposedIn(stack.hcl);
 
   const names = [...missing].join(', ');
@@ -97,7 +114,7 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
       ? `the variables ${names} have no value: they are empty`
       : `the variable ${names} has no value: it is empty`;
   const empty = missing.size > 0 ? [text] : [];
-  for (const name of passedVariables(file)) {
+  for (const name of passedVariables(file, ({ environment }) => environment)) {
     if (files.variable(name) === undefined) missing.add(name);
     else if (files.variable(name) !== '') filled.add(name);
   }
@@ -107,13 +124,16 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
   return {
     ...stack,
     spans,
-    fixedVariables: [...new Set([...marks.outside].map(({ name }) => name))],
+    fixedVariables: [...fixed],
+    values: used.given,
+    clusterValues: new Map([...unreadEnvFiles(file, source.cluster, used), ...used.ofCluster]),
     profiles: file.profiles,
     // An unset variable may have a default in some of its uses.
     variableNames: { filled: [...filled.difference(missing)].sort(), unset: [...missing] },
     findings: rankedFindings([
       ...findingsOf('risk', [...empty, ...exposed]),
       ...stack.findings,
+      ...findingsOf('difference', clusterValueNotes(used)),
       ...findingsOf('difference', [...kept, ...gracePeriodRemarks(file), ...swarmTemplateRemarks(file)]),
     ]),
   };
@@ -129,10 +149,23 @@ function markLabelFiles({ services }: ComposeFile, files: ComposeProjectFiles, m
 }
 
 /** Returns the variables that services take by their name alone, as in `environment: [TOKEN]`. */
-const passedVariables = ({ services }: ComposeFile): string[] =>
+const passedVariables = ({ services }: ComposeFile, listIn: (service: YamlMapping) => unknown): string[] =>
   Object.values(services)
-    .flatMap(({ environment }) => Object.entries(keyValuePairs(environment)))
+    .flatMap((service) => Object.entries(keyValuePairs(listIn(service))))
     .flatMap(([name, value]) => (value === undefined ? name : []));
+
+/** Returns the stored env files of the services of other profiles, which the cluster must keep. */
+function unreadEnvFiles(file: ComposeFile, cluster: ClusterValues | undefined, { given }: UsedValues) {
+  return envFilePaths(file.allServices)
+    .map(envFileName)
+    .filter((name) => cluster?.values[name] !== undefined && !given.has(name))
+    .map((name) => [name, ''] as const);
+}
+
+function clusterValueNotes({ ofCluster }: UsedValues): string[] {
+  const names = [...ofCluster.keys()].sort().map((name) => name.replace('file:', 'the env_file '));
+  return names.length > 0 ? [`taken from the cluster: ${names.join(', ')}`] : [];
+}
 
 function swarmTemplateRemarks({ services, volumes }: ComposeFile): string[] {
   return [...Object.entries(services), ...Object.entries(volumes)].flatMap(([name, section]) => {

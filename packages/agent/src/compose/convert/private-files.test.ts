@@ -6,8 +6,11 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
+import type { Job } from '@serai/api';
 import { listFiles, packFiles } from '#images';
 import { projectFiles } from '../read/project.ts';
+import { composeJobOf } from '../release/converted-job.ts';
+import { earlierServices } from '../release/plan.ts';
 import { convertCompose } from './convert.ts';
 
 const checkout = {
@@ -81,3 +84,27 @@ test("a repository that is not the project's, and what is declared as data, are 
   const data = { type: 'bind', source: './conf', target: '/conf', 'x-serai-mount': 'data' };
   assert.match((await release(t, data)).uploaded, /HUSH-2/);
 });
+
+for (const mount of ['.:/app', './.env:/app/.env:ro'])
+  test(`a checkout without .env does not take it out of the mount ${mount} unnoticed`, (t) => {
+    const directory = mkdtempSync(join(tmpdir(), 'serai-private-'));
+    t.after(() => rmSync(directory, { recursive: true }));
+    const path = join(directory, '.env');
+    const convert = (job?: Job) =>
+      convertCompose({
+        text: JSON.stringify({ name: 'shop', services: { web: { image: 'web:1', volumes: [mount] } } }),
+        files: projectFiles(directory, {}),
+        envPaths: [path],
+        pushed: { images: new Map(), files: new Map() },
+        volumes: 'host',
+        earlier: earlierServices(job),
+      });
+    const refusals = (job?: Job) => convert(job).findings.filter(({ text }) => /would lose/.test(text));
+    writeFileSync(path, 'KEY=1');
+    const { job } = composeJobOf(convert(), directory);
+
+    rmSync(path);
+    assert.deepEqual([refusals(job).map(({ kind }) => kind), refusals()], [['error'], []]);
+    writeFileSync(path, '');
+    assert.deepEqual(refusals(job), []);
+  });

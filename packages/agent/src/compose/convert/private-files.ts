@@ -5,8 +5,8 @@ import { posix } from 'node:path';
 import { AppError } from '#base';
 import type { PushedPath } from '#images';
 import { mountedFileItemPrefix } from '#model';
-import { type ComposeMount, mappingOf, scalarString } from '../read/values.ts';
-import type { ServiceContext } from './service-context.ts';
+import { type ComposeMount, envFilePaths, mappingOf, scalarString } from '../read/values.ts';
+import { earlierSourceOf, type ServiceContext } from './service-context.ts';
 import { type Mounts, mountSecretFile } from './task-mounts.ts';
 
 const withSlashes = (path: string): string => path.replaceAll('\\', '/');
@@ -23,9 +23,7 @@ function privateFiles(
   { file, envPaths = [], absolute, localFile, linkTarget }: ServiceContext,
   more: readonly string[],
 ): string[] {
-  const envFiles = Object.values(file.services)
-    .flatMap((service) => [service['env_file'] ?? []].flat())
-    .map((entry) => scalarString(entry) ?? scalarString(mappingOf(entry)['path']));
+  const envFiles = envFilePaths(file.services);
   const secretFiles = Object.values(file.secrets).map((secret) => scalarString(mappingOf(secret)['file']));
   const paths = [...envPaths, ...envFiles, ...secretFiles, ...more].flatMap((path) =>
     path ? absolute(path) : [],
@@ -45,6 +43,21 @@ function mountPrivateFile(path: string, target: string, mounts: Mounts): void {
   const add = (value: string): string =>
     secrets.addOwn(serviceName, `${mountedFileItemPrefix}${target}`, { value });
   mountSecretFile({ ...found, bytes: found.bytes }, { add, target }, mounts);
+}
+
+/** Refuses to take an env file out of a mount because this checkout lacks it. The cluster replaces only its values. */
+export function checkEnvFilesStay({ source, target }: ComposeMount, { context }: Mounts): void {
+  const { file, envPaths = [], absolute, localFile, remark } = context;
+  for (const path of [...envPaths, ...envFilePaths(file.services)].map(absolute)) {
+    const below = pathBelow(absolute(source), path);
+    if (below === undefined || localFile(path)) continue;
+    const place = posix.join(target, below);
+    if (earlierSourceOf(place, context).startsWith('secrets/'))
+      remark(
+        `would lose ${place}, since ${path} does not exist: add that file, or an empty one if the service doesn't read it`,
+        'error',
+      );
+  }
 }
 
 /** Mounts the source of a bind mount from the job's variable if it is a private file, and returns whether it is. */

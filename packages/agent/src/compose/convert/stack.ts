@@ -51,6 +51,10 @@ export interface ConvertedStack {
   readonly spans: ReadonlyMap<string, readonly ValueSpan[]>;
   /** The variables that the job itself depends on. */
   readonly fixedVariables: readonly string[];
+  /** The variables and env files that it has used from this machine. */
+  readonly values: ReadonlyMap<string, string>;
+  /** Those that it has taken from the cluster instead. */
+  readonly clusterValues: ReadonlyMap<string, string>;
   /** What was changed or omitted, the most important first. */
   readonly findings: readonly Finding[];
   /** Why sites that the project's own proxy serves would not work. The findings include them. */
@@ -101,6 +105,8 @@ export const releaseOptionsOf = ({
   pathSources,
   spans,
   fixedVariables,
+  values,
+  clusterValues,
 }: ConvertedStack): ReleaseOptions => ({
   Profiles: profiles,
   Variables: variableNames.filled,
@@ -109,6 +115,8 @@ export const releaseOptionsOf = ({
   ...(pathSources.size > 0 && { PathSources: Object.fromEntries(pathSources) }),
   ...(spans.size > 0 && { Spans: Object.fromEntries(spans) }),
   FixedVariables: fixedVariables,
+  ...(values.size > 0 && { Values: Object.fromEntries(values) }),
+  ...(clusterValues.size > 0 && { ClusterValues: Object.fromEntries(clusterValues) }),
   ...(interpolated.length > 0 && { Interpolated: interpolated }),
 });
 
@@ -116,7 +124,10 @@ export const releaseOptionsOf = ({
 export function convertStack(
   given: ComposeFile,
   options: StackOptions,
-): Omit<ConvertedStack, 'variableNames' | 'profiles' | 'spans' | 'fixedVariables'> & {
+): Omit<
+  ConvertedStack,
+  'variableNames' | 'profiles' | 'spans' | 'fixedVariables' | 'values' | 'clusterValues'
+> & {
   readonly variable: ComposeSecrets;
 } {
   const remarks: string[] = [];

@@ -36,8 +36,9 @@ export function parseEnvFile(
     earlier = {},
     onIncomplete,
     onBareName,
+    onUse,
     mark,
-  }: Pick<Interpolation, 'mark'> & {
+  }: Pick<Interpolation, 'mark' | 'onUse'> & {
     readonly earlier?: Interpolation['values'];
     readonly onIncomplete?: (name: string) => void;
     readonly onBareName?: () => void;
@@ -47,7 +48,7 @@ export function parseEnvFile(
   // The environment takes precedence over the file's earlier lines.
   const visible = { ...earlier, ...known };
   const expand = (key: string, value: string): string =>
-    interpolate(value, { values: visible, mark, onMissing: () => onIncomplete?.(key) });
+    interpolate(value, { values: visible, mark, onUse, onMissing: () => onIncomplete?.(key) });
   let length = 0;
   const set = (key: string, value: string): void => {
     length += value.length;
@@ -69,6 +70,7 @@ export function parseEnvFile(
     const [, key = '', rest] = match;
     if (rest === undefined) {
       onBareName?.();
+      onUse?.(key);
       // A bare name takes its value from the environment.
       const value = Object.hasOwn(known, key) ? known[key] : undefined;
       if (value !== undefined) set(key, value);
@@ -91,6 +93,17 @@ export function parseEnvFile(
     set(key, quote === "'" ? singleQuoted(inner) : expand(key, doubleQuoted(inner)));
   }
   return values;
+}
+
+/** Returns the line of an env file that gives a name exactly this value, in Docker Compose too. */
+export function envFileLine(name: string, value: string): string {
+  if (/^[\w@%+=:,./-]*$/.test(value)) return `${name}=${value}\n`;
+  if (!/['\\\r\n]/.test(value)) return `${name}='${value}'\n`;
+  const escaped = value
+    .replace(/["\\$]/g, '\\$&')
+    .replaceAll('\n', '\\n')
+    .replaceAll('\r', '\\r');
+  return `${name}="${escaped}"\n`;
 }
 
 /** `\0` and three octal digits are a character. Before anything else, Compose drops the 0. */

@@ -22,7 +22,12 @@ interface EnvFileScope {
   /** The service's `environment`. */
   readonly service?: Readonly<Record<string, string>>;
   /** The variables of the service's preceding files. */
-  readonly earlier: Readonly<Record<string, string>>;
+  readonly earlier?: Readonly<Record<string, string>>;
+  /** The project's variables in the cluster, for those that this machine lacks. */
+  readonly cluster?: Readonly<Record<string, string>>;
+  /** Returns the text to parse, given that of the file if it exists. */
+  readonly textOf?: (found: string | undefined) => string | undefined;
+  readonly onUse?: Interpolation['onUse'];
   readonly mark?: Interpolation['mark'];
   readonly onIncomplete?: (name: string) => void;
 }
@@ -44,6 +49,8 @@ export interface ComposeFileAccess {
   readonly absolute: (path: string) => string;
   /** Looks a variable up in the environment and the project's `.env`. */
   readonly variable: (name: string) => string | undefined;
+  /** Does the same for a variable that the cluster must not store. Default: `variable`. */
+  readonly localVariable?: (name: string) => string | undefined;
 }
 
 /** Access to a Compose project's files, including those that `extends` and `include` name. */

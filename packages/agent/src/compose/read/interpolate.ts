@@ -14,6 +14,8 @@ export interface Interpolation {
   readonly values: Readonly<Record<string, string | undefined>>;
   /** Called for a variable without a value or default, which expands to an empty string. */
   readonly onMissing: (name: string) => void;
+  /** Called for each variable that is looked up. */
+  readonly onUse?: ((name: string) => void) | undefined;
   /** Called with the text that each variable expands to. */
   readonly onExpand?: (name: string, text: string) => void;
   /** Returns what stands for a variable's text. A use is indirect if it only tests the variable. */
@@ -76,6 +78,7 @@ function braced(inner: string, scope: Interpolation, depth: number): string {
   const match = /^([A-Za-z_]\w*)(?:(:?[-?+])([\s\S]*))?$/.exec(inner);
   if (!match) throw new AppError('invalid', `\${${inner.slice(0, 100)}} is not a valid variable`);
   const [, name = '', operator = '', rest = ''] = match;
+  scope.onUse?.(name);
   const value = getOwn(scope.values, name);
   const isSet = operator.startsWith(':') ? (value ?? '') !== '' : value !== undefined;
   const other = (): string => interpolate(rest, scope, depth + 1);
@@ -92,7 +95,8 @@ function braced(inner: string, scope: Interpolation, depth: number): string {
   return textOf(name, scope);
 }
 
-function textOf(name: string, { values, onMissing, onExpand }: Interpolation): string {
+function textOf(name: string, { values, onUse, onMissing, onExpand }: Interpolation): string {
+  onUse?.(name);
   const value = getOwn(values, name);
   if (value === undefined) onMissing(name);
   else onExpand?.(name, value);

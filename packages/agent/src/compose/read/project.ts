@@ -104,11 +104,13 @@ export function projectFiles(directory: string, values: Variables): ComposeProje
     absolute,
     readFile: (path) => readText(absolute(path)),
     envFile: (path, isRaw, scope) => {
-      if (!existsSync(absolute(path))) return undefined;
-      const text = readText(absolute(path));
+      const found = existsSync(absolute(path)) ? readText(absolute(path)) : undefined;
+      const text = scope?.textOf?.(found) ?? found;
+      if (text === undefined) return undefined;
+      const known = { ...scope?.cluster, ...values };
       return isRaw
-        ? rawVariables(text, values)
-        : parseEnvFile(text, path, { ...scope?.service, ...values }, scope);
+        ? rawVariables(text, known, scope?.onUse)
+        : parseEnvFile(text, path, { ...scope?.service, ...known }, scope);
     },
     envFilesIn: (path) => {
       const cwd = absolute(path);
@@ -146,10 +148,15 @@ export function projectFiles(directory: string, values: Variables): ComposeProje
  * Parses an env file with `format: raw`, in which quotes and dollar signs are part of the value. A bare name takes its
  * value from `known`.
  */
-function rawVariables(text: string, known: Variables): Record<string, string> {
+function rawVariables(
+  text: string,
+  known: Variables,
+  onUse?: (name: string) => void,
+): Record<string, string> {
   const lines = text.matchAll(/^[ \t]*([^\s#=]+)(?:=(.*))?$/gm);
   return Object.fromEntries(
     [...lines].flatMap(([, name = '', given]) => {
+      if (given === undefined) onUse?.(name);
       const value = given ?? (Object.hasOwn(known, name) ? known[name] : undefined);
       return value === undefined ? [] : [[name, value]];
     }),

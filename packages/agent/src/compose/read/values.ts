@@ -325,3 +325,9 @@ export function extraHostEntries(value: unknown): string[] {
     : stringList(value).map((each) => each.replace('=', ':'));
   return entries.map((entry) => entry.replace(/^([^[]*):\[(.*)\]$/, '$1:$2'));
 }
+
+/** Returns the paths in the `env_file` of services. */
+export const envFilePaths = (services: YamlMapping): string[] =>
+  Object.values(services)
+    .flatMap((service) => [mappingOf(service)['env_file'] ?? []].flat())
+    .flatMap((entry) => scalarString(entry) ?? scalarString(mappingOf(entry)['path']) ?? []);

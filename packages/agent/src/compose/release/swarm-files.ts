@@ -25,7 +25,7 @@ export function withSwarmVariables(
     const envFiles = composeEnvFiles(cwd, request.envFiles, {}) ?? [];
     const variables = readProjectEnv(directory, envFiles, { ...env, COMPOSE_PROJECT_NAME: project });
     const files = projectFiles(directory, variables);
-    const envFile = (path: string) => files.envFile(path, true);
+    const envFile: typeof files.envFile = (path, _, scope) => files.envFile(path, true, scope);
     return { ...source, name: job, variables, envPaths: envFiles, files: { ...files, envFile } };
   };
 

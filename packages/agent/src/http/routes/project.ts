@@ -25,10 +25,10 @@ export const projectHandlers: HandlersOf<typeof routes.project> = {
   run: async (call) => {
     const { Job: spec, ...rest } = call.body;
     const { job, write } = spec ? await prepareJob(call, spec, {}) : { job: null, write: call.write() };
-    const { Run, Items, Spans = null } = decode(Project_Run.request, rest);
+    const { Run, Items, Spans = null, ClusterValues = null } = decode(Project_Run.request, rest);
     const reply = await call.services.rpc.call(
       Project_Run,
-      { ...write, JobID: call.params.id, Run, Job: job, Items, Spans },
+      { ...write, JobID: call.params.id, Run, Job: job, Items, Spans, ClusterValues },
       call,
     );
     return json(reply, { Index: reply.Index });

@@ -42,7 +42,11 @@ export const variableHandlers: HandlersOf<typeof routes.variables> = {
     const args = { ...call.read(), Path: call.params.path };
     const reply = await call.services.rpc.call(
       Variables_Read,
-      call.query.unedited ? { ...args, Unedited: true } : args,
+      {
+        ...args,
+        ...(call.query.unedited && { Unedited: true }),
+        ...(call.query.by_name && { ByName: true }),
+      },
       call,
     );
     if (!reply.Data) throw notFound(reply, 'variable not found');

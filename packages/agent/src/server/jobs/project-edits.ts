@@ -35,6 +35,8 @@ export interface NameEdit {
   readonly old: string;
   /** What they last had. Each use of a name can have its own default. */
   readonly ofFiles: readonly string[];
+  /** The earlier values of the name, as far as they are stored. An outdated file may still have one. */
+  readonly replaced: readonly string[];
 }
 
 type NameEdits = ReadonlyMap<string, NameEdit>;
@@ -45,7 +47,25 @@ export function nameEdits(project: ProjectRow | undefined, values: ProjectValues
   return new Map(
     values.nameEdits.map(({ Name, Key, OldKey }) => {
       const old = values.stored.get(OldKey) ?? '';
-      return [Name, { value: values.stored.get(Key ?? ''), old, ofFiles: texts.get(Name) ?? [old] }];
+      const ofFiles = texts.get(Name) ?? [old];
+      const earlier = values.nameEdits.flatMap((each) => (each.Name === Name ? [each.Key, each.OldKey] : []));
+      const given = project?.Releases.map(({ Inputs }) => new Map(Inputs.Values).get(Name)) ?? [];
+      const replaced = [...earlier, ...given].flatMap((key) => values.stored.get(key ?? '') ?? []);
+      return [
+        Name,
+        { value: values.stored.get(Key ?? ''), old, ofFiles, replaced: [...ofFiles, ...replaced] },
+      ];
+    }),
+  );
+}
+
+/** Returns the variables and env files that a release can take from the cluster: those that were set, or else last given. */
+export function storedValues(project: ProjectRow | undefined, values: ProjectValues): Map<string, string> {
+  const set = new Map(values.nameEdits.map(({ Name, Key }) => [Name, Key]));
+  return new Map(
+    [...(currentRelease(project)?.Inputs.Values ?? []), ...set].flatMap(([name, key]) => {
+      const value = values.stored.get(key ?? '');
+      return value === undefined ? [] : [[name, value] as const];
     }),
   );
 }

@@ -20,8 +20,10 @@ import {
   currentRelease,
   findProject,
   findVariable,
+  isSuccessfulRelease,
   type NameEditRow,
   type ProjectRow,
+  type ReleaseRow,
   type StateReader,
   setVariable,
   type Tx,
@@ -228,9 +230,12 @@ function keysInUse(
   const overridden = [...FileKeys, ...(currentRelease(project)?.Files?.Keys ?? [])].filter(
     ([name]) => set.has(name) || refillable.has(name),
   );
+  const inUse = [currentRelease(project), project.Releases.findLast(isSuccessfulRelease)];
+  const givenTo = (release: ReleaseRow | undefined): string[] =>
+    release?.Inputs.Values?.map(([, key]) => key) ?? [];
   const named = [...Edits, ...Kept, ...Unread, ...overridden].map(([, key]) => key);
   return {
-    needed: new Set([...named, ...ofNames, ...[...active].flatMap(keysOf)]),
-    earlier: new Set(versions.flatMap(keysOf)),
+    needed: new Set([...named, ...ofNames, ...inUse.flatMap(givenTo), ...[...active].flatMap(keysOf)]),
+    earlier: new Set([...versions.flatMap(keysOf), ...project.Releases.toReversed().flatMap(givenTo)]),
   };
 }

@@ -25,6 +25,7 @@ import {
   checkClusterComposeDefaults,
   interpolatedItems,
   isProjectJob,
+  maxProjectEnvironmentBytes,
   projectVariablePath,
 } from '#model';
 import {
@@ -53,7 +54,7 @@ import { deletesVolumes, downKind } from './down.ts';
 import { editNames } from './env-edit.ts';
 import { currentObservations } from './observations.ts';
 import { pullImages } from './pull.ts';
-import { releaseKind } from './release.ts';
+import { draftValuesKey, releaseKind } from './release.ts';
 import { lastSettledRelease, rollbackKind } from './rollback.ts';
 import { projectJob, type RolloutKind } from './rollout.ts';
 import { runService } from './run.ts';
@@ -170,7 +171,7 @@ async function startRelease(
       'invalid',
       `its commit, profiles and variable names exceed ${maxReleaseNoteBytes} bytes`,
     );
-  const { Source = '', Interpolated, Spans: _, ...settings } = Options;
+  const { Source = '', Interpolated, Values, ClusterValues, Spans: _, ...settings } = Options;
   if (Buffer.byteLength(JSON.stringify(settings)) > maxReleaseOptionBytes)
     throw new AppError('invalid', `its options exceed ${maxReleaseOptionBytes} bytes`);
 
@@ -178,7 +179,10 @@ async function startRelease(
   const { job: Job, source, items } = withConcealedRoutes(given);
   const submission = keptSubmission(context, make(JobSubmission, { Source: source }));
   const parts = items.size > 0 ? interpolatedItems(Interpolated ?? []) : [];
-  const values = Object.fromEntries([...items, ...parts]);
+  const byName = JSON.stringify({ Values, ClusterValues });
+  if (Buffer.byteLength(byName) > maxProjectEnvironmentBytes)
+    throw new AppError('invalid', `its variables and env files exceed ${maxProjectEnvironmentBytes} bytes`);
+  const values = Object.fromEntries([...items, ...parts, [draftValuesKey, byName]]);
 
   const args = { Namespace: Job.Namespace, ID: Job.ID };
   return await commitOperation(context, (tx, stamp) => {

@@ -48,8 +48,8 @@ test('a part of a value outlasts an old .env, a rollback and a change around it,
   await ends(edit({}, ['PW']));
   assert.equal(await project.running(), 'four:old@other');
   await ends(edit({ PW: 'again' }));
-  await up('four', 'newer@other');
-  assert.equal(await project.running(), 'four:newer@other');
+  await up('four', 'old@other');
+  assert.equal(await project.running(), 'four:again@other');
 });
 
 test('a failed rollout is undone, and fails a repeated command too', async (t) => {
@@ -66,11 +66,12 @@ test('a failed rollout is undone, and fails a repeated command too', async (t) =
   assert.equal((await project.get()).EnvNames?.[0]?.IsEdited, false);
 });
 
-test('a fixed or unknown name changes nothing', async (t) => {
+test('an invalid name changes nothing', async (t) => {
   const { project, edit, up } = await start(t);
   await up('one', 'old@db');
-  await assert.rejects(edit({ PW: 'x', TAG: 'two' }), /only a release can change TAG.*compose up/);
-  await assert.rejects(edit({ PW: 'x', TYPO: 'x' }), /no value has the name TYPO/);
+  for (const name of ['a b', 'web__KEY', 'file:web.env'])
+    await assert.rejects(edit({ PW: 'x', [name]: 'x' }), /no value has the name/);
+  await assert.rejects(edit({}, ['TYPO']), /no value has the name TYPO/);
   await assert.rejects(edit({}, ['PW']), /overrides no value/);
   await up('two', 'old@db');
   assert.equal(await project.running(), 'two:old@db');
@@ -96,7 +97,7 @@ test('a release advises to unset a secret file that was set, and that works', as
   };
   await up('one');
   await ends(edit({ web__KEY: 'second' }));
-  assert.match(await up('two'), /env unset -namespace=default -p shop web__KEY"/);
+  assert.match(await up('two'), /-namespace=default -p shop env unset web__KEY"/);
 
   await ends(edit({}, ['web__KEY']));
   assert.equal(await project.running(), 'two:first');

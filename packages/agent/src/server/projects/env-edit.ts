@@ -6,9 +6,11 @@ import { AppError, must } from '#base';
 import { isValidSecretOption } from '#ingress';
 import {
   bindingsOf,
+  composeCommand,
   environmentSizeError,
   hasCopy,
   interpolatedName,
+  isEnvFileName,
   isMountedFileItem,
   itemUses,
   plainSecretTags,
@@ -22,6 +24,7 @@ import {
   findVariable,
   type ItemKeys,
   type NameEditRow,
+  type ProjectRow,
   pendingEdits,
   touchProjectVariable,
 } from '#state';
@@ -29,6 +32,7 @@ import type { AccessGuard } from '../authz/guard.ts';
 import type { Args, Reply } from '../core/endpoint.ts';
 import { namespaceOf } from '../core/query.ts';
 import { stampFor } from '../core/stamp.ts';
+import { storedValues } from '../jobs/project-edits.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import type { ProjectContext } from './context.ts';
 import { type NamedItem, namedItems, nameUses } from './env-names.ts';
@@ -52,8 +56,6 @@ export async function editNames(
   for (const capability of ['read', 'write'] as const) guard.demand({ on: 'variable', ...place, capability });
 
   const given = new Map(Object.entries(request.Items ?? {}));
-  const tooLarge = environmentSizeError(given);
-  if (tooLarge) throw new AppError('invalid', tooLarge);
   const changes = new Map<string, string | null>(given);
   for (const each of request.Unset ?? []) changes.set(each, null);
 
@@ -67,14 +69,25 @@ export async function editNames(
     const values = new ProjectValues(context, tx, project);
     const items = namedItems(job, project, values);
     const bound = bindingsOf(job);
-    checkNamesAreEditable(changes, items, { job, fixed: currentRelease(project)?.Inputs.Fixed ?? [] });
+    const fixed = currentRelease(project)?.Inputs.Fixed ?? [];
+    const stored = storedValues(project, values);
+    checkNamesAreEditable(changes, items, { job, stored });
+    const tooLarge = environmentSizeError(
+      new Map([...stored, ...given].filter(([each]) => !isEnvFileName(each))),
+    );
+    if (tooLarge) throw new AppError('invalid', tooLarge);
 
+    // The job itself depends on such a name. The others wait with it, so that no rotation is applied by half.
+    const NeedsRelease = [...given].some(
+      ([each, value]) => fixed.includes(each) && value !== stored.get(each),
+    );
+    const isApplied = (each: string): boolean => changes.has(each) && !(NeedsRelease && given.has(each));
     const written = values.view();
-    const touched = items.filter(({ live }) => live.spans.some(({ Name }) => changes.has(Name)));
+    const touched = items.filter(({ live }) => live.spans.some(({ Name }) => isApplied(Name)));
     const keys = new Map<string, string>();
     for (const { key, live, ofFiles, isRecorded } of touched) {
       const next = refilled(live, (each) =>
-        changes.has(each) ? (changes.get(each) ?? ofFiles.get(each)) : undefined,
+        isApplied(each) ? (changes.get(each) ?? ofFiles.get(each)) : undefined,
       );
       written.set(key, next.value);
       if (bound.has(key)) keys.set(key, values.add(key, next.value, isRecorded ? next.spans : null));
@@ -85,9 +98,15 @@ export async function editNames(
       if (keys.has(key) && key.startsWith('Ingress_') && !isValidSecretOption(variable, written.get(key)))
         throw new AppError('invalid', `the new value is invalid for ${variable}, and would close its route`);
 
-    const NameEdits = recordedEdits(changes, touched, { values, keys, untried: pendingEdits(project, job) });
+    const NameEdits = recordedEdits(changes, items, {
+      values,
+      keys,
+      stored,
+      untried: pendingEdits(project, job),
+    });
+    const forgotten = forgottenNames(changes, items, { values, fixed });
     const started = editEnvironment(context, tx, {
-      project: { ...project, NameEdits },
+      project: withoutValues({ ...project, NameEdits }, forgotten),
       values,
       refilled: new Set(touched.flatMap(({ key, isRecorded }) => (isRecorded ? key : []))),
       variable: { Items: Object.fromEntries(written) },
@@ -97,9 +116,17 @@ export async function editNames(
     touchProjectVariable(tx, name);
 
     // A repeated command waits for the first one's result.
-    return started ?? openEditOf(tx, name, [...keys.keys()]);
+    return { Operation: started ?? openEditOf(tx, name, [...keys.keys()]), NeedsRelease };
   });
-  return { Operation: result, Index: index };
+  return { ...result, Index: index };
+}
+
+interface EditBasis {
+  readonly values: ProjectValues;
+  /** The new key of each item that the edit changes. */
+  readonly keys: ReadonlyMap<string, string>;
+  readonly stored: ReadonlyMap<string, string>;
+  readonly untried: ItemKeys;
 }
 
 /**
@@ -108,30 +135,60 @@ export async function editNames(
  */
 function recordedEdits(
   changes: Changes,
-  touched: readonly NamedItem[],
-  { values, keys, untried }: { values: ProjectValues; keys: ReadonlyMap<string, string>; untried: ItemKeys },
+  items: readonly NamedItem[],
+  { values, keys, stored, untried }: EditBasis,
 ): NameEditRow[] {
   const waiting = new Map(untried);
-  const uses = Map.groupBy(nameUses(touched), ({ name }) => name);
+  const uses = Map.groupBy(nameUses(items), ({ name }) => name);
   const added = [...changes].flatMap(([Name, value]) => {
-    const use = uses.get(Name)?.find(({ key, isRecorded }) => keys.has(key) && (isRecorded || key !== Name));
-    if (!use) return [];
+    const own = uses.get(Name) ?? [];
+    const use = own.find(({ key }) => keys.has(key)) ?? own.find(({ isRecorded }) => isRecorded);
+    const old = use ? (use.old ?? use.text) : (stored.get(Name) ?? value);
+    // An item that no service reads is the user's own, and has been changed in place.
+    if (old === null || (!use && own.length > 0)) return [];
 
     const Key = value === null ? null : values.add(interpolatedName, value);
-    const OldKey = values.add(interpolatedName, use.old ?? use.text);
+    const OldKey = values.add(interpolatedName, old);
+    const Pending = use && keys.has(use.key) ? [...keys] : [];
     const earlier = values.nameEdits
       .filter((each) => each.Name === Name && !each.Pending.some(([item, key]) => waiting.get(item) === key))
       .filter((each) => each.Key !== Key || each.Pending.length === 0);
-    return [...earlier.slice(-keptEditsPerName), { Name, Key, OldKey, Pending: [...keys] }];
+    return [...earlier.slice(-keptEditsPerName), { Name, Key, OldKey, Pending }];
   });
   return [...values.nameEdits.filter(({ Name }) => !changes.has(Name)), ...added];
 }
 
-/** @throws AppError `invalid` if a changed `.env` name is unknown, or its old value would remain somewhere in the project */
+/** Returns the unset names that the cluster stops storing: those that nothing uses, or that have no edit to discard. */
+function forgottenNames(
+  changes: Changes,
+  items: readonly NamedItem[],
+  { values, fixed }: { readonly values: ProjectValues; readonly fixed: readonly string[] },
+): string[] {
+  const uses = Map.groupBy(nameUses(items), ({ name }) => name);
+  const isUsed = (name: string): boolean => uses.has(name) || fixed.includes(name);
+  const isEdited = (name: string): boolean =>
+    Boolean(values.nameEdits.findLast(({ Name }) => Name === name)?.Key) ||
+    uses.get(name)?.some(({ text, old = text }) => text !== old) === true;
+  return [...changes].flatMap(([name, value]) =>
+    value === null && !(isUsed(name) && isEdited(name)) ? name : [],
+  );
+}
+
+/** Returns a project that stores no value under these names, also after a rollback. */
+const withoutValues = (project: ProjectRow, names: readonly string[]): ProjectRow => ({
+  ...project,
+  NameEdits: project.NameEdits?.filter(({ Name }) => !names.includes(Name)) ?? [],
+  Releases: project.Releases.map((release) => {
+    const Values = release.Inputs.Values?.filter(([name]) => !names.includes(name));
+    return Values ? { ...release, Inputs: { ...release.Inputs, Values } } : release;
+  }),
+});
+
+/** @throws AppError `invalid` if a changed `.env` name is invalid, or its old value would remain somewhere in the project */
 function checkNamesAreEditable(
   changes: Changes,
   items: readonly NamedItem[],
-  { job, fixed }: { readonly job: Job; readonly fixed: readonly string[] },
+  { job, stored }: { readonly job: Job; readonly stored: ReadonlyMap<string, string> },
 ): void {
   const bound = new Map(itemUses(job).map((use) => [use.name, use]));
   const uses = nameUses(items);
@@ -147,15 +204,22 @@ function checkNamesAreEditable(
   for (const [name, value] of changes) {
     const own = uses.filter((use) => use.name === name);
     const changed = own.filter(({ key, text, old = text }) => bound.has(key) && text !== (value ?? old));
-    const isFixed = fixed.includes(name) && (own.length === 0 || changed.length > 0);
-    if (value !== null && (isFixed || changed.some(hasUntracedUse)))
+    if (value !== null && changed.some(hasUntracedUse))
       throw new AppError(
         'invalid',
-        `only a release can change ${name} in all of its places, such as an image, a build, a route, a default or a backup command: change it in your files, and run "compose up"`,
+        `only a release can change ${name} in all of its places, such as a route or a backup command: change it in your files, and run "compose up"`,
       );
-    if (own.length === 0)
-      throw new AppError('invalid', `no value has the name ${name}: list the names, or change your files`);
-    if (value === null && own.every(({ key, old }) => bound.has(key) && old === undefined))
+    const canAdd = value !== null && /^[A-Za-z_]\w{0,127}$/.test(name) && !bound.has(name);
+    if (own.length === 0 && !canAdd && (!stored.has(name) || isEnvFileName(name)))
+      throw new AppError(
+        'invalid',
+        `no value has the name ${name}: see "${composeCommand(job, 'env list')}"`,
+      );
+    if (
+      value === null &&
+      !stored.has(name) &&
+      own.every(({ key, old }) => bound.has(key) && old === undefined)
+    )
       throw new AppError(
         'invalid',
         `${name} overrides no value of the files: set it to an empty value, or remove it from the Compose file`,

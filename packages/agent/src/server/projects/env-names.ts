@@ -2,9 +2,17 @@
 // A project's values by the names in its .env, or by their own names where no release has recorded any.
 
 import type { Job, ProjectEnvName, ProjectItem } from '@serai/api';
-import { type FilledValue, isPositionalItem, itemUses, spanTexts, wholeValue } from '#model';
+import {
+  type FilledValue,
+  isEnvFileName,
+  isMountedFileItem,
+  isPositionalItem,
+  itemUses,
+  spanTexts,
+  wholeValue,
+} from '#model';
 import { clusterKeys, currentRelease, type ProjectRow } from '#state';
-import { nameEdits } from '../jobs/project-edits.ts';
+import { type NameEdit, nameEdits, storedValues } from '../jobs/project-edits.ts';
 import type { ProjectValues } from '../jobs/project-values.ts';
 
 /** An item of a project's variable. */
@@ -68,30 +76,50 @@ export const nameUses = (items: readonly NamedItem[]) =>
     [...spanTexts(item.live)].map(([name, text]) => ({ ...item, name, text, old: item.ofFiles.get(name) })),
   );
 
-/**
- * Returns the rows of `compose env list`: the names in the `visible` variable items, and the `fixed` ones that only a
- * release changes.
- */
+/** Whether a name was generated for a command's argument or a mounted file, which only the files change. */
+const isInternal = (name: string): boolean => isPositionalItem(name) || isMountedFileItem(name);
+
+/** Returns the value of each name in a project, and the text of its stored env files. */
+export function valuesByName(job: Job, project: ProjectRow, values: ProjectValues): Map<string, string> {
+  const live = nameUses(namedItems(job, project, values)).map(({ name, text }) => [name, text] as const);
+  return new Map([...live.filter(([name]) => !isInternal(name)), ...storedValues(project, values)]);
+}
+
+interface NameRecords {
+  /** The names that only a release changes. */
+  readonly fixed: readonly string[];
+  readonly stored: ReadonlyMap<string, string>;
+  readonly edits: ReadonlyMap<string, NameEdit>;
+  readonly mayRead: boolean;
+}
+
+/** Returns the rows of `compose env list`: the names in the `visible` variable items, and the fixed and stored ones. */
 export function envNamesView(
   items: readonly NamedItem[],
   visible: readonly ProjectItem[],
-  { fixed, mayRead }: { readonly fixed: readonly string[]; readonly mayRead: boolean },
+  { fixed, stored, edits, mayRead }: NameRecords,
 ): ProjectEnvName[] {
   const texts = Map.groupBy(nameUses(items), ({ name }) => name);
   const spans = new Map(items.map(({ key, live }) => [key, live.spans]));
   const uses = visible.flatMap((item) => (spans.get(item.Key) ?? []).map((span) => ({ ...item, ...span })));
   const byName = Map.groupBy(uses, ({ Name }) => Name);
+  const names = [...new Set([...byName.keys(), ...fixed, ...stored.keys()])];
 
-  return [...new Set([...byName.keys(), ...fixed])].sort().map((Name) => {
-    const own = byName.get(Name) ?? [];
-    const state = ['pending', 'live'].find((each) => own.some(({ State }) => State === each)) ?? 'unused';
-    return {
-      Name,
-      Services: [...new Set(own.flatMap(({ Services }) => Services ?? []))].sort(),
-      State: fixed.includes(Name) ? 'fixed' : state,
-      IsEdited: texts.get(Name)?.some(({ text, old = text }) => text !== old) === true,
-      IsBinary: texts.get(Name)?.some(({ isBinary }) => isBinary) === true,
-      Places: mayRead ? own.map(({ Key, Start, End }) => ({ Key, Start, End })) : [],
-    };
-  });
+  return names
+    .filter((name) => !isInternal(name) && !isEnvFileName(name))
+    .sort()
+    .map((Name) => {
+      const own = byName.get(Name) ?? [];
+      const used = texts.get(Name) ?? [];
+      const state = ['pending', 'live'].find((each) => own.some(({ State }) => State === each)) ?? 'unused';
+      return {
+        Name,
+        Services: [...new Set(own.flatMap(({ Services }) => Services ?? []))].sort(),
+        State: fixed.includes(Name) ? 'fixed' : state,
+        IsEdited: edits.get(Name)?.value !== undefined || used.some(({ text, old = text }) => text !== old),
+        IsBinary: used.some(({ isBinary }) => isBinary),
+        IsVariable: used.length === 0 || used.some(({ isRecorded }) => isRecorded),
+        Places: mayRead ? own.map(({ Key, Start, End }) => ({ Key, Start, End })) : [],
+      };
+    });
 }

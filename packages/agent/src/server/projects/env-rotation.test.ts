@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import {
+  ApiError,
   ClientAllocations_PullImage,
   Job_Revert,
   JobSubmission,
@@ -17,10 +18,19 @@ import {
   Project_Release,
   Project_Rollback,
   Project_Run,
+  routes,
   ServiceRun,
+  Variables_Read,
 } from '@serai/api';
 import { must, systemRandom } from '#base';
-import { convertCompose, projectFiles, readProjectEnv, releaseOptionsOf } from '#compose';
+import {
+  type ComposeProject,
+  convertCompose,
+  projectFiles,
+  readProjectEnv,
+  releaseOptionsOf,
+  withClusterValues,
+} from '#compose';
 import { localFiles, parseJob } from '#jobspec';
 import { bindingsOf, canonicalizeJob } from '#model';
 import { FakeRpc, mockNode, mockNodeResources, TestCluster, TestProject } from '#testing';
@@ -63,7 +73,7 @@ async function start(t: TestContext, env: string) {
     writeFileSync(join(directory, name), content);
   write('.env', env);
 
-  const convert = (services: Record<string, object>, top = {}) => {
+  const convert = (services: Record<string, object>, top = {}, stored?: ComposeProject['cluster']) => {
     const sections = Object.entries(services).map(([name, each]) => [
       name,
       { image: 'app:1', restart: 'always', ...each },
@@ -72,6 +82,7 @@ async function start(t: TestContext, env: string) {
     const stack = convertCompose({
       text: JSON.stringify({ name: JobID, services: Object.fromEntries(sections), ...top }),
       variables,
+      cluster: stored,
       files: projectFiles(directory, variables),
       pushed: { images: new Map(), files: new Map() },
       node: { hostname: 'foobar' },
@@ -97,6 +108,24 @@ async function start(t: TestContext, env: string) {
       cluster.call(Project_Release, { ...convert(services, top), ...(!traces && { Options: {} }) }),
       status,
     );
+  /** Releases as the CLI does, which completes this checkout's values from the cluster. */
+  const upFromCluster = async (
+    services: Record<string, object>,
+    { mayRead = true, status = 'succeeded' } = {},
+  ) => {
+    const value = async (route: unknown) => {
+      if (route === routes.project.get) return await project.get();
+      if (!mayRead) throw new ApiError(403, 'Permission denied');
+      return (await cluster.call(Variables_Read, { Path: 'nomad/jobs/shop', ByName: true })).Data;
+    };
+    const source = { text: `name: ${JobID}`, variables: readProjectEnv(directory, undefined, {}) };
+    const completed = await withClusterValues({ client: { value } } as never, source);
+    return await project.ends(
+      cluster.call(Project_Release, convert(services, {}, completed.cluster)),
+      status,
+    );
+  };
+  const remove = (name: string): void => rmSync(join(directory, name));
   const set = async (Items: Record<string, string>, Unset: string[] = []): Promise<void> => {
     await cluster.call(Project_Env, { JobID, Items, Unset });
     await project.idle();
@@ -112,7 +141,7 @@ async function start(t: TestContext, env: string) {
       expected,
     );
   };
-  return { cluster, node, project, write, convert, up, set, rollback, reads };
+  return { cluster, node, project, write, remove, convert, up, upFromCluster, set, rollback, reads };
 }
 
 const app = { environment: { PW: '$PW' } };
@@ -211,10 +240,11 @@ for (const traces of [true, false]) {
   const by = traces ? 'this CLI' : 'the CLI of 0.5.0';
 
   test(`no rotation changes the literal text of a backup command from ${by}`, async (t) => {
-    const { up, set } = await start(t, 'PW=postgres');
+    const { up, set, reads } = await start(t, 'PW=postgres');
     const data = { 'x-serai-backup': { dump_command: 'pg_dump -U postgres', restore_command: 'load' } };
     await up({ web: { ...app, volumes: ['data:/data'] } }, { top: { volumes: { data } }, traces });
-    await assert.rejects(set({ PW: 'strong' }), /backup command/);
+    await (traces ? set({ PW: 'strong' }) : assert.rejects(set({ PW: 'strong' }), /backup command/));
+    await reads('postgres');
   });
 
   test(`a service that a rollback brings back from ${by} gets the new value`, async (t) => {
@@ -279,17 +309,17 @@ test('a value that would close a route is refused', async (t) => {
 });
 
 test('a name stays fixed until a traced release frees it, and none fixes half of a rotation', async (t) => {
-  const { cluster, project, up, set } = await start(t, 'PW=a.test');
+  const { cluster, project, up, reads } = await start(t, 'PW=a.test');
   const web = routed({}, '${PW}');
   await up({ web });
   await up({ web }, { traces: false });
-  await assert.rejects(set({ PW: 'b.test' }), /compose up/);
   await cluster.register(JSON.parse(JSON.stringify(cluster.job(JobID)).replaceAll('app:1', 'app:2')));
   await project.idle();
-  await assert.rejects(set({ PW: 'b.test' }), /compose up/);
+  assert.equal((await cluster.call(Project_Env, { JobID, Items: { PW: 'b.test' } })).NeedsRelease, true);
+  await reads('a.test');
 
   await up({ web: app });
-  await set({ PW: 'b.test' });
+  await reads('b.test');
   assert.match(await up({ web }, { status: 'failed' }), /PW was set in the cluster/);
 });
 
@@ -382,3 +412,118 @@ for (const how of ['rollback', 'revert'])
       await reads('rotated');
     }
   });
+
+test('a value that was set stays when one copy of .env agrees and another does not', async (t) => {
+  const { write, up, set, reads } = await start(t, 'PW=leaked');
+  await up({ web: app });
+  await set({ PW: 'rotated' });
+  for (const PW of ['rotated', 'leaked']) {
+    write('.env', `PW=${PW}`);
+    assert.equal(/PW keeps the value/.test(await up({ web: app })), PW === 'leaked');
+    await reads('rotated');
+  }
+
+  write('.env', 'PW=unknown');
+  assert.match(await up({ web: app }, { status: 'failed' }), /PW was set in the cluster/);
+  await reads('rotated');
+  await set({}, ['PW']);
+  await up({ web: app });
+  await reads('unknown');
+});
+
+test('so does a secret file, and a literal', async (t) => {
+  const { write, up, set, reads } = await start(t, '');
+  const release = (value: string): Promise<string> => {
+    write('key', value);
+    const top = { secrets: { key: { file: 'key' } } };
+    return up({ web: { environment: { LEVEL: value }, secrets: ['key'] } }, { top });
+  };
+  await release('leaked');
+  await set({ key: 'rotated', LEVEL: 'rotated' });
+  for (const value of ['rotated', 'leaked']) await release(value);
+  await reads('rotated', 'rotated');
+  await set({}, ['key', 'LEVEL']);
+  await release('newer');
+  await reads('newer', 'newer');
+});
+
+for (const mayRead of [true, false])
+  test(`without .env, a token that ${mayRead ? 'may' : 'may not'} read values releases the same project`, async (t) => {
+    const users = `ann:$2b$04$${'a'.repeat(53)}`;
+    const env = `PW='${users}'\nKEY='a b'\nLEVEL=debug\nEMPTY=\nPASSED=yes`;
+    const { cluster, write, up, upFromCluster, set, reads } = await start(t, env);
+    const web = {
+      ...guarded('basicauth.users'),
+      environment: ['A=u:${KEY:?}@db', 'B=${LEVEL:-info}', 'C=${EMPTY:-default}', 'D=${EMPTY-x}', 'PASSED'],
+    };
+    await up({ web });
+    write('.env', '');
+    assert.match(await upFromCluster({ web }, { mayRead }), /Nothing has changed/);
+
+    await set({ KEY: 'rotated', ADDED: 'new' });
+    const worker = { environment: ['ADDED', 'KEY'] };
+    assert.doesNotMatch(await upFromCluster({ web, worker }, { mayRead }), /keeps the value/);
+    await reads(users, 'u:rotated@db', 'debug', 'default', '', 'yes', 'new', 'rotated');
+
+    await set({}, ['KEY', 'LEVEL']);
+    await upFromCluster({ web }, { mayRead });
+    await reads(users, 'u:a b@db', 'info', 'default', '', 'yes');
+    assert.doesNotMatch(JSON.stringify(cluster.job(JobID)), /unreadable/);
+  });
+
+test('a public value and an env_file come from the cluster, only for a token that may read them', async (t) => {
+  const { cluster, write, remove, up, upFromCluster, set, rollback, reads } = await start(
+    t,
+    'TAG=1\nPW=old1',
+  );
+  write('web.env', 'URL=u:${PW}@db');
+  const web = { image: 'app:${TAG:-latest}', env_file: 'web.env' };
+  const image = () => cluster.job(JobID).TaskGroups?.[0]?.Tasks?.[0]?.Config?.['image'];
+  await up({ web });
+  write('.env', 'TAG=2');
+  await upFromCluster({ web });
+  await rollback();
+
+  write('.env', '');
+  await assert.rejects(upFromCluster({ web }, { mayRead: false }), /needs TAG from the cluster/);
+  remove('web.env');
+  write('.env', 'TAG=1');
+  await assert.rejects(upFromCluster({ web }, { mayRead: false }), /needs the env_file web.env/);
+  remove('.env');
+  assert.match(await upFromCluster({ web }), /Nothing has changed/);
+
+  await set({ TAG: '3', PW: 'rotated' });
+  await reads('u:old1@db');
+  await upFromCluster({ web });
+  await reads('u:rotated@db');
+  assert.equal(image(), 'app:3');
+});
+
+test('unsetting a name that only had a default returns to it, also after a release without .env', async (t) => {
+  const { up, upFromCluster, set, reads } = await start(t, '');
+  const web = { environment: { DEBUG: '${DEBUG:-false}' } };
+  await up({ web });
+  await set({ DEBUG: 'true' });
+  await upFromCluster({ web });
+  await set({}, ['DEBUG']);
+  await reads('false');
+  assert.match(await upFromCluster({ web }), /Nothing has changed/);
+});
+
+test('no generated name is listed, and a build gets no stand-in and stores no secret', async (t) => {
+  const { project, write, convert, up } = await start(t, 'PW=secret\nARGS=-a -b');
+  await up({ web: { ...app, command: 'run $ARGS', volumes: ['./.env:/app/.env:ro'] } });
+  assert.equal((await project.get()).EnvNames?.map(({ Name }) => Name).join(), 'ARGS,PW');
+
+  const cluster = { values: { X: 'stand-in' }, unreadable: ['X'], fixed: [] };
+  assert.throws(
+    () => convert({ web: { image: undefined, build: { args: ['X'] } } }, {}, cluster),
+    /needs X from the cluster/,
+  );
+  write('.env', 'NPM=token');
+  const top = { secrets: { npm: { environment: 'NPM' } } };
+  assert.equal(
+    convert({ web: { image: undefined, build: { secrets: ['npm'] } } }, top).Options.Values,
+    undefined,
+  );
+});

@@ -1,14 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
-// Chooses a release's values between those of the files and those that were set in the cluster.
+// Chooses a release's values. A value that was set by its name wins over the files, and the files over the last release.
 
 import type { Job, ReleaseOptions } from '@serai/api';
 import { AppError } from '#base';
 import {
   bindingsOf,
+  composeCommand,
+  type FilledValue,
+  isEnvFileName,
   itemUses,
   missingSecretError,
   projectVariablePath,
   refilled,
+  spanTexts,
+  standInFor,
+  standInSuffix,
+  unreadableValueError,
   unversionedKey,
 } from '#model';
 import {
@@ -20,10 +27,10 @@ import {
   type ProjectRow,
   type StateReader,
 } from '#state';
-import { editedKey, type NameEdit, nameEdits } from '../jobs/project-edits.ts';
+import { editedKey, type NameEdit, nameEdits, storedValues } from '../jobs/project-edits.ts';
 import type { ProjectValues } from '../jobs/project-values.ts';
 
-/** The values that a project's files have, those that the cluster stores, and how the files' were interpolated. */
+/** The items that a project's files have, the values that the cluster stores, and how the items were interpolated. */
 export interface ValueSources {
   readonly files: ReadonlyMap<string, string>;
   readonly values: ProjectValues;
@@ -32,37 +39,45 @@ export interface ValueSources {
 
 /**
  * Returns the stored key that a release reads for each variable item, with notes for the user, and adds the files'
- * values to `values`. A value that was set in the cluster wins until the files' own value changes.
+ * items to `values`. An item that was written to the variable directly wins until the files' own value changes.
  */
-export function mergeValues(state: StateReader, job: Job, { files, values, options }: ValueSources) {
+export function mergeValues(state: StateReader, job: Job, sources: ValueSources) {
+  const { values, options } = sources;
   const project = findProject(state, job.Namespace, job.ID);
   const setInCluster = clusterKeys(project);
   const before = new Map(project?.FileKeys);
   const external = new Set(currentRelease(project)?.Inputs.External);
-  const names = [...bindingsOf(job).keys()];
-  const visible = new Map(names.map((name) => [name, values.keyOf(name)]));
-  const inEnvironment = new Set(itemUses(job).flatMap(({ name, variable }) => (variable ? name : [])));
+  const variables = new Map(itemUses(job).map(({ name, variable }) => [name, variable]));
+  const visible = new Map(variables.keys().map((name) => [name, values.keyOf(name)]));
   const hasVariable = values.stored.size > 0;
   const allEdits = nameEdits(project, values);
+  const edits = new Map([...allEdits].filter(([, { value }]) => value !== undefined));
 
-  const spans = new Map(Object.entries(options.Spans ?? {}));
-  const given = [...files].filter(([name]) => visible.has(name));
-  const ofFiles = new Map(given.map(([name, value]) => [name, values.add(name, value, spans.get(name))]));
-  const { edits, notes } = lastingEdits(allEdits, values.textsIn(ofFiles.values()), options);
-
+  const ofFiles = addItems(project, job, sources);
+  const texts = values.textsIn(ofFiles.values());
   const keys = new Map<string, string>();
+  const notes: string[] = [];
   const warnings: string[] = [];
-  for (const name of names) {
+  for (const [name, variable = name] of variables) {
     const live = setInCluster.get(name) ?? visible.get(name);
     const key = ofFiles.get(name) ?? live;
     if (key === undefined) throw new AppError('invalid', missingSecretError(name, job, hasVariable));
 
-    const base = before.get(name) ?? '';
-    const override = values.stored.get(base) === files.get(name) ? setInCluster.get(name) : undefined;
     const own = values.filled(key);
-    const edited = own.spans.flatMap(({ Name }) => (edits.has(Name) ? Name : []));
+    const set = setInCluster.get(name);
+    // A literal or a secret file has no interpolated name, and was set by its own.
+    const ownName = [name, variable].find((each) => edits.get(each)?.value === values.filled(set).value);
+    if (set && ownName && own.spans.length === 0 && !values.refilled.has(set)) {
+      texts.set(ownName, [...(texts.get(ownName) ?? []), own.value]);
+      keys.set(name, set);
+      continue;
+    }
+
+    const base = before.get(name) ?? '';
+    const override = ofFiles.has(name) && values.stored.get(base) === own.value ? set : undefined;
+    const isEdited = own.spans.some(({ Name }) => edits.has(Name));
     // An unchanged item that has lost its name keeps its value as a whole.
-    const isDetached = override && override !== key && edited.length === 0;
+    const isDetached = override && override !== key && !isEdited;
     if (
       isDetached &&
       refilled(values.filled(override), (each) => allEdits.get(each)?.old).value === own.value
@@ -70,63 +85,106 @@ export function mergeValues(state: StateReader, job: Job, { files, values, optio
       values.refilled.delete(override);
       values.spans.delete(override);
     }
-    const chosen = files.has(name) ? editedKey(key, override, values, edits) : key;
+    const chosen = ofFiles.has(name) ? editedKey(key, override, values, edits) : key;
     keys.set(name, chosen);
 
-    // `compose env` knows a file without interpolated values by its item's name.
-    const isPlainFile =
-      !inEnvironment.has(name) && own.spans.length + values.filled(chosen).spans.length === 0;
-    if (chosen !== key) warnings.push(keptEditWarning(job, name, isPlainFile ? [name] : edited));
+    if (chosen !== key) warnings.push(...(isEdited ? [] : [keptItemWarning(job, name)]));
     else if (live === undefined || live === key || values.refilled.has(live)) continue;
-    else if (live !== base && (setInCluster.has(name) || external.has(name) || !values.owns(name)))
-      notes.push(replacedNote(name));
+    else if (live !== base && (set || external.has(name) || !values.owns(name)))
+      notes.push(
+        `${name} was changed both in the cluster and in the files: the files' value replaces the other`,
+      );
     else notes.push(...outdatedFileNotes(state, project, [name, key]));
   }
 
+  for (const [name, edit] of edits) warnings.push(...keptEditWarnings(job, [name, edit], texts, options));
   const Replaced = (project?.Edits ?? []).filter(([name, key]) => (keys.get(name) ?? key) !== key);
-  const ReplacedNames = values.nameEdits.filter(({ Name }) => !edits.has(Name));
   return {
     keys,
-    Files: { Keys: [...ofFiles], Replaced, ReplacedNames },
+    Files: { Keys: [...ofFiles], Replaced },
     notes: [...notes, ...unreadItemNotes(values, keys)],
-    warnings: [...new Set(warnings)],
+    warnings,
   };
 }
 
-/** Says that a release has not applied the files' value of an item. */
-const keptEditWarning = ({ Namespace, ID }: Job, name: string, envNames: readonly string[]): string =>
-  envNames.length > 0
-    ? `${envNames.join(', ')} keeps the value that was set in the cluster: update your files, or discard that value with "serai compose env unset -namespace=${Namespace} -p ${ID} ${envNames.join(' ')}"`
-    : `${name} keeps the value that was set in the cluster, which differs from the files. To reset it: serai var patch -out=none -namespace=${Namespace} ${projectVariablePath(ID)} ${name}=VALUE`;
+/**
+ * Adds the files' items to `values`, and returns their keys. A name that the conversion has taken from the cluster gets
+ * the text that the files last had, since the conversion may have used a stand-in, or a value that was set since.
+ */
+function addItems(
+  project: ProjectRow | undefined,
+  job: Job,
+  { files, values, options }: ValueSources,
+): Map<string, string> {
+  const stored = storedValues(project, values);
+  const edits = nameEdits(project, values);
+  const taken = new Map(Object.entries(options.ClusterValues ?? {}));
+  for (const [name, value] of taken) {
+    if (value === stored.get(name) || isEnvFileName(name)) continue;
+    if (stored.has(name) && !options.FixedVariables?.includes(name)) continue;
+    throw value === standInFor(name)
+      ? new AppError('denied', unreadableValueError(name))
+      : new AppError('conflict', `${name} has changed in the cluster since the files were read: try again`);
+  }
 
-const replacedNote = (name: string): string =>
-  `${name} was changed both in the cluster and in the files: the files' value replaces the other`;
+  const before = new Map(project?.FileKeys);
+  const spans = new Map(Object.entries(options.Spans ?? {}));
+  const completed = (item: string, given: FilledValue): FilledValue =>
+    refilled(given, (name) => {
+      if (!taken.has(name) || options.FixedVariables?.includes(name)) return undefined;
+      const edit = edits.get(name);
+      // An empty value may have selected a default.
+      if (edit?.value === undefined) return taken.get(name) === '' ? undefined : stored.get(name);
+      return spanTexts(values.filled(before.get(item))).get(name) ?? edit.ofFiles[0];
+    });
+
+  const read = bindingsOf(job);
+  const keys = new Map<string, string>();
+  for (const [item, text] of files) {
+    if (!read.has(item)) continue;
+    const own = completed(item, { value: text, spans: spans.get(item) ?? [] });
+    const untraced =
+      own.value.includes(standInSuffix) && taken.keys().find((name) => own.value.includes(standInFor(name)));
+    if (untraced) throw new AppError('denied', unreadableValueError(untraced));
+    keys.set(item, values.add(item, own.value, spans.has(item) ? own.spans : null));
+  }
+  return keys;
+}
 
 /**
- * Returns the cluster's edits of `.env` names that survive a release, and a note for each that a new value in the files
- * replaces.
+ * Returns a warning if the files still have a value that an edit has replaced.
+ * @throws AppError `conflict` if they have a new one, or the edit can't be applied, since either would be lost
  */
-function lastingEdits(
-  allEdits: ReadonlyMap<string, NameEdit>,
+function keptEditWarnings(
+  job: Job,
+  [name, { value, replaced }]: readonly [string, NameEdit],
   texts: ReadonlyMap<string, readonly string[]>,
-  { FixedVariables }: ReleaseOptions,
-) {
-  const edits = new Map<string, NameEdit>();
-  const notes: string[] = [];
-  for (const [name, edit] of allEdits) {
-    if (edit.value === undefined) continue;
-    const others = texts.get(name)?.filter((text) => text !== edit.value) ?? [];
-    const isOutdated = others.some((text) => edit.ofFiles.includes(text));
-    if (isOutdated && FixedVariables?.includes(name))
-      throw new AppError(
-        'invalid',
-        `${name} was set in the cluster, but the files now use it where that value can't go: update it in .env`,
-      );
-    if (isOutdated || others.length === 0) edits.set(name, edit);
-    else if (!edit.ofFiles.includes(edit.value)) notes.push(replacedNote(name));
-  }
-  return { edits, notes };
+  { Values, ClusterValues, FixedVariables }: ReleaseOptions,
+): string[] {
+  const taken = Object.keys(ClusterValues ?? {});
+  const isFixed = FixedVariables?.includes(name);
+  const given = new Map(Object.entries(Values ?? {})).get(name);
+  const own = given ? [given] : (texts.get(name) ?? (given === undefined ? [] : [given]));
+  const others = own.filter((text) => text !== value);
+  if (others.length === 0 || taken.includes(name)) return [];
+
+  const unset = composeCommand(job, `env unset ${name}`);
+  const isKnown = others.every((text) => replaced.includes(text));
+  if (isFixed || !isKnown)
+    throw new AppError(
+      'conflict',
+      `${name} was set in the cluster, and your files or shell have another value. To keep the cluster's, remove yours. To change it, run "${composeCommand(job, `env set ${name}=VALUE`)}". To let the files decide again, run "${unset}"`,
+    );
+  // The stored copy of an env file is as old as its last release.
+  if (given === undefined && taken.some(isEnvFileName)) return [];
+  return [
+    `${name} keeps the value that was set in the cluster: remove the old one from your files, or return to it with "${unset}"`,
+  ];
 }
+
+/** Says that a release has not applied the files' value of an item that was written to the variable directly. */
+const keptItemWarning = ({ Namespace, ID }: Job, name: string): string =>
+  `${name} keeps the value that was set in the cluster, which differs from the files. To reset it: serai var patch -out=none -namespace=${Namespace} ${projectVariablePath(ID)} ${name}=VALUE`;
 
 /** Returns a note if a release brings back a value that an earlier one replaced, which suggests outdated files. */
 function outdatedFileNotes(

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // A release: merges what the Compose files say with what has happened to the project, once the release leaves the queue.
 
-import { type Job, Job_Plan, JobSubmission, make, Project_Release, type ReleaseOptions } from '@serai/api';
+import { decode, type Job, Job_Plan, JobSubmission, make, Project_Release, ReleaseOptions } from '@serai/api';
 import { AppError } from '#base';
 import {
   bindingsOf,
   interpolatedName,
+  isEnvFileName,
   isInterpolatedKey,
   lostVariablesError,
   projectMounts,
@@ -19,6 +20,7 @@ import {
 import {
   currentRelease,
   findProject,
+  type ItemKeys,
   isSuccessfulRelease,
   type ProjectRow,
   pathSourcesOf,
@@ -43,6 +45,9 @@ import { awaitRunningDeployment, type Change, type RolloutKind, rolloutKind } fr
 import type { Rollout } from './rollout-data.ts';
 import { checkSharedWriters, sharedWriteWarnings } from './shared-volumes.ts';
 import { awaitsVolume } from './volume-conflicts.ts';
+
+/** The key under which a draft's encrypted items hold its options `Values` and `ClusterValues`, as JSON. */
+export const draftValuesKey = '=values';
 
 /** The operation behind `compose up`. Its job and values wait in a row of their own, so that its record has no secret. */
 export const releaseKind: RolloutKind<ProjectName> = {
@@ -122,9 +127,11 @@ function planRelease(
   const files = new Map(
     Object.entries<string>(JSON.parse(context.keyring.open(Sealed, releaseDraftPurpose))),
   );
+  const options = { ...Options, ...decode(ReleaseOptions, JSON.parse(files.get(draftValuesKey) ?? '{}')) };
+  files.delete(draftValuesKey);
   const kept = keptGroupsOf(given, current, Options);
   const released = withoutGroups(given, kept);
-  const { keys, Files, notes, warnings } = mergeValues(state, released, { files, values, options: Options });
+  const { keys, Files, notes, warnings } = mergeValues(state, released, { files, values, options });
   for (const [key, value] of files) if (isInterpolatedKey(key)) values.add(interpolatedName, value);
 
   const withImages = withKeptImages(given, current, Options.KeptImages ?? []);
@@ -140,10 +147,12 @@ function planRelease(
     keys.has(name) ? !files.has(name) : earlier?.External?.includes(name),
   );
   const Fixed = Options.FixedVariables ?? earlier?.Fixed;
+  const Values = givenValues(earlier?.Values ?? [], options, values);
   const Inputs = {
     Profiles: Options.Profiles ?? [],
     Variables: Options.Variables ?? [],
     ...(Fixed?.length ? { Fixed } : {}),
+    ...(Values.length > 0 && { Values }),
     External,
     ...pathSourcesOf(project, { current, job }, Options.PathSources),
   };
@@ -176,10 +185,29 @@ function planRelease(
         ? withSettledValues(next, stored, { Kind: 'release', Files, Inputs })
         : withCurrentRelease(next, { Files });
     });
-    if (files.size > 0) values.save(tx);
+    if (files.size + Values.length > 0) values.save(tx);
     return stored;
   };
   return { job, notes, warnings, store, kept, skipped: skippedGroups(nextVersion(state, registration)) };
+}
+
+/**
+ * Adds the variables and env files that a release was given to `values`, and returns their keys with the `earlier` ones.
+ * A variable stays until it is unset, and an env file until no service names it.
+ */
+function givenValues(
+  earlier: ItemKeys,
+  { Values, ClusterValues, FixedVariables }: ReleaseOptions,
+  values: ProjectValues,
+): ItemKeys {
+  const taken = new Map(Object.entries(ClusterValues ?? {}));
+  const kept = earlier.filter(([name]) => !isEnvFileName(name) || taken.has(name));
+  // A value that was set in the cluster is part of the job from now on, so `env unset` can't take it back.
+  const fixed = [...taken].filter(([name]) => FixedVariables?.includes(name));
+  const added = [...Object.entries(Values ?? {}), ...fixed].map(
+    ([name, value]) => [name, values.add(interpolatedName, value)] as const,
+  );
+  return [...new Map([...kept, ...added])];
 }
 
 /** Returns the groups whose images a release pulls. An unplaced one skips an optional pull, which would block the release. */

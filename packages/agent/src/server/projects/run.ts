@@ -101,7 +101,8 @@ export async function runService(
       const values = new ProjectValues(context, tx, source);
       const envKeys = new Map([...env].map(([name, value]) => [name, values.add(name, value)]));
       const job = withKeys(unbound, envKeys);
-      const options = admittedSpans({ Spans: request.Spans ?? null }, converted.items);
+      const { Spans = null, ClusterValues = null } = request;
+      const options = { ...admittedSpans({ Spans }, converted.items), ClusterValues };
       const sources = { files: converted.items, values, options };
       if (given) storeRunFromFiles(context, tx, { ...sources, given: converted.job, job, store });
       else store(job);

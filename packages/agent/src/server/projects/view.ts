@@ -41,6 +41,7 @@ import {
   type StateReader,
 } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
+import { nameEdits, storedValues } from '../jobs/project-edits.ts';
 import type { ProjectValues } from '../jobs/project-values.ts';
 import { isReady } from '../overview/status/failing-checks.ts';
 import { jobView } from '../overview/status/service.ts';
@@ -196,7 +197,7 @@ function environmentOf(
   job: Job,
   project: ProjectRow,
   { values, guard }: ViewInputs,
-): Pick<Project, 'Environment' | 'EnvNames'> {
+): Pick<Project, 'Environment' | 'EnvNames' | 'StoredValues'> {
   const uses = Map.groupBy(itemUses(job), ({ name }) => name);
   const pending = new Map(project.Edits);
   const kept = new Map(project.Kept);
@@ -214,8 +215,11 @@ function environmentOf(
     }));
 
   const fixed = currentRelease(project)?.Inputs.Fixed ?? [];
+  const stored = storedValues(project, values);
+  const edits = nameEdits(project, values);
   return {
     Environment: visible,
-    EnvNames: envNamesView(namedItems(job, project, values), visible, { fixed, mayRead }),
+    EnvNames: envNamesView(namedItems(job, project, values), visible, { fixed, stored, edits, mayRead }),
+    StoredValues: [...stored].map(([Name, value]) => ({ Name, IsEmpty: value === '' })),
   };
 }

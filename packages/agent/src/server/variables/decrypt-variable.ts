@@ -5,7 +5,9 @@ import { make, Variable, VariableMetadata } from '@serai/api';
 import { aliasItems, type StateReader, type VariableRow } from '#state';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { variablePurpose } from '../keyring/sealed-fields.ts';
+import { valuesByName } from '../projects/env-names.ts';
 import { projectOfVariable } from '../projects/environment.ts';
+import { projectJob } from '../projects/rollout.ts';
 import type { VariableContext } from './context.ts';
 
 /** Returns a variable's metadata without the lock ID, which only the lock's owner may know. */
@@ -26,12 +28,12 @@ export function visibleVariable(
   context: VariableContext,
   state: StateReader,
   row: VariableRow,
-  { Unedited, isTask }: { readonly Unedited?: boolean; readonly isTask?: boolean } = {},
+  { Unedited, ByName, isTask }: Partial<Record<'Unedited' | 'ByName' | 'isTask', boolean>> = {},
 ): Variable {
   const project = projectOfVariable(state, row);
   if (!project) return decryptVariable(context, row);
   const values = new ProjectValues(context, state, project);
-  const items = values.view();
+  const items = ByName ? valuesByName(projectJob(state, project), project, values) : values.view();
   if (isTask) for (const [alias, value] of aliasItems(project, items)) items.set(alias, value);
   for (const [name, key] of Unedited ? (project.FileKeys ?? []) : []) {
     const value = values.stored.get(key);

@@ -12,6 +12,8 @@ export interface ReleaseInputs {
   readonly Profiles: readonly string[] | null;
   /** The interpolated variables that have a value. */
   readonly Variables: readonly string[];
+  /** The stored keys of the variables and env files that this and earlier releases were given. */
+  readonly Values?: ItemKeys;
   /** The variables that the job itself depends on. */
   readonly Fixed?: readonly string[];
   /** The items that the files have no value for, as far as they are known. */
@@ -36,7 +38,6 @@ export interface FileValues {
   readonly Keys: ItemKeys;
   /** The edits that they replace. */
   readonly Replaced: ItemKeys;
-  readonly ReplacedNames?: readonly NameEditRow[];
 }
 
 /** A release in the record of its project. */

@@ -162,6 +162,7 @@ export const fileAdvice: readonly Advice[] = [
     says: 'empty on purpose, set',
     provoke: async (app) => {
       app.file('.env', '');
+      await app.compose('env unset TOKEN');
       return await app.composeFails('up');
     },
     follow: async (app) => {

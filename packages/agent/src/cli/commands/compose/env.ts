@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type Project, routes } from '@serai/api';
-import { UsageError } from '#base';
-import { parseEnvFile } from '#compose';
+import { type Project, type ProjectEnvName, routes, unlessStatus } from '@serai/api';
+import { AppError, UsageError } from '#base';
+import { envFileLine, parseEnvFile } from '#compose';
 import { maxProjectEnvironmentBytes } from '#model';
-import { type CommandContext, defineCommand } from '../../command.ts';
+import { type CommandContext, defineCommand, incompleteExitCode } from '../../command.ts';
 import { formatList } from '../../output/ui.ts';
 import { awaitProject } from './follow.ts';
 import { composeGlobalFlags, selectedComposeJob } from './project.ts';
@@ -42,12 +42,65 @@ Lists the names in a project's environment with the services that use them, and 
   },
 });
 
+/** Reads a project's values by name. This is a read of its variable, which is audited. */
+async function readValues({ api }: Selected, { VariablePath: path }: Project): Promise<Map<string, string>> {
+  const reading = api.client.value(routes.variables.get, { params: { path }, query: { by_name: true } });
+  return new Map(Object.entries((await unlessStatus([404], reading))?.Items ?? {}));
+}
+
+/** The `serai compose env get` command. */
+export const get = defineCommand({
+  usage: 'compose env get [options] <name>',
+  help: `
+Prints one value, without a line break unless the output is a terminal. A binary secret is in base64. It needs "read"
+on the project's variable.`,
+  flags: composeGlobalFlags,
+  usesApi: true,
+  flagsAnywhere: true,
+  run: async (context, flags, [name, ...others]) => {
+    if (name === undefined || others.length > 0) throw new UsageError('this command takes one name');
+    const selected = await selectedComposeJob(context, flags);
+    const value = (await readValues(selected, await readProject(selected))).get(name);
+    if (value === undefined)
+      throw new AppError(
+        'not-found',
+        `no value has the name ${name}: see "${selected.session.suggested('env list')}"`,
+      );
+    await context.ui.write(context.ui.interactive ? `${value}\n` : value);
+    return 0;
+  },
+});
+
+/** The `serai compose env export` command. */
+export const exportAll = defineCommand({
+  usage: 'compose env export [options]',
+  help: `
+Prints a project's variables with their values, in the syntax of .env. Secret files and the literals of the Compose
+file are left out. It needs "read" on the project's variable.`,
+  flags: composeGlobalFlags,
+  usesApi: true,
+  run: async (context, flags, args) => {
+    if (args.length > 0) throw new UsageError('this command takes no arguments');
+    const selected = await selectedComposeJob(context, flags);
+    const project = await readProject(selected);
+    const values = await readValues(selected, project);
+    const lines = (project.EnvNames ?? []).flatMap(({ Name, IsVariable }) => {
+      const value = values.get(Name);
+      return IsVariable && value !== undefined ? envFileLine(Name, value) : [];
+    });
+    await context.ui.write(lines.join(''));
+    return 0;
+  },
+});
+
 /** The `serai compose env set` command. */
 export const set = defineCommand({
   usage: 'compose env set [options] <name>[=<value>]... | -',
   help: `
-Changes values by their names in .env, in all services that use them, and waits for the rollout. If a service fails,
-the change is undone. Releases and rollbacks keep the new value until the one in your files changes.
+Adds or changes values by their names in .env, in all services that use them, and waits for the rollout. If a service
+fails, the change is undone. From then on, no release or rollback changes the value, until "compose env unset".
+
+Exits with 2 if a name is "fixed": the values are then stored for the next "compose up".
 
 A single name without a value reads it from standard input. One line loses its line break, and several lines are
 kept as they are. So are the bytes of a binary secret, which is in base64 as an argument.
@@ -69,7 +122,8 @@ export const unset = defineCommand({
   usage: 'compose env unset [options] <name>...',
   help: `
 Discards values that were set in the cluster, so that services get those of the last "compose up" again, and waits
-for the rollout. A value that no service reads is deleted. Only the Compose file removes a variable from a service.`,
+for the rollout. Any other value is deleted from the cluster, so that the next release has only what its files say.
+Only the Compose file removes a variable from a service.`,
   flags: composeGlobalFlags,
   usesApi: true,
   flagsAnywhere: true,
@@ -139,20 +193,45 @@ async function applyEnvChange(
   body: { readonly Items: Record<string, string>; readonly Unset: readonly string[] },
 ): Promise<number> {
   const { api, session } = selected;
-  const { ID: id } = await readProject(selected);
-  const { Operation: operation } = await api.client.value(routes.project.env, { params: { id }, body });
+  const before = await readProject(selected);
+  const { ID: id } = before;
+  const { Operation: operation, NeedsRelease } = await api.client.value(routes.project.env, {
+    params: { id },
+    body,
+  });
 
   const code = operation
     ? await awaitProject(context, api, { id, operation, verb: 'change the environment of' })
     : 0;
   if (code !== 0) return code;
 
-  const { EnvNames } = await readProject(selected);
-  for (const name of [...Object.keys(body.Items), ...body.Unset]) {
-    const row = EnvNames?.find(({ Name }) => Name === name);
-    const what = body.Unset.includes(name) ? `Returned ${name} to the value of the files` : `Set ${name}`;
-    const when = row?.State === 'pending' ? ': it applies with the next start or rollout' : '';
-    session.step(row ? `${what} for ${row.Services?.join(', ') || 'no service'}${when}` : `Deleted ${name}`);
-  }
-  return 0;
+  const after = await readProject(selected);
+  const up = `"${session.suggested('up')}"`;
+  for (const name of Object.keys(body.Items))
+    session.step(NeedsRelease ? `Stored ${name}: it applies with the next ${up}` : setText(name, after));
+  for (const name of body.Unset) session.step(unsetText(name, before, after));
+  return NeedsRelease ? incompleteExitCode : 0;
+}
+
+const rowOf = ({ EnvNames }: Project, name: string) => EnvNames?.find(({ Name }) => Name === name);
+
+/** Says which services have the new value of a name, and when. */
+function reachText(row: ProjectEnvName | undefined): string {
+  const services = row?.Services?.length ? ` for ${row.Services.join(', ')}` : '';
+  return row?.State === 'pending' ? `${services}: it applies with the next start or rollout` : services;
+}
+
+function setText(name: string, project: Project): string {
+  const row = rowOf(project, name);
+  return row?.State === 'unused'
+    ? `Set ${name}, which no service uses: write \${${name}} in the Compose file, and release it`
+    : `Set ${name}${reachText(row)}`;
+}
+
+function unsetText(name: string, before: Project, after: Project): string {
+  const row = rowOf(after, name);
+  if (!row) return `Deleted ${name}`;
+  return rowOf(before, name)?.IsEdited
+    ? `Returned ${name} to the value of the files${reachText(row)}`
+    : `Deleted ${name}: services keep its value until the next release`;
 }

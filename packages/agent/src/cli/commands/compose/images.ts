@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `serai compose build` and `pull`.
 
-import { composeBuild, composeNames, composePull } from '#compose';
+import { composeBuild, composeNames, composePull, withClusterValues } from '#compose';
 import type { ApiFlag } from '../../api-flags.ts';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
@@ -27,7 +27,8 @@ async function openProject(outer: CommandContext, flags: Flags<keyof typeof imag
   const context = flags.bool('quiet') ? withOutputOnStderr(outer) : outer;
   const source = await readWithProfiles(context, flags);
   const { job: id } = composeNames(source);
-  return { source, session: upSession(connect(context, flags), context, { id, verbose: false }) };
+  const session = upSession(connect(context, flags), context, { id, verbose: false });
+  return { source: await withClusterValues(session, source), session };
 }
 
 /** The `serai compose build` command. */

@@ -13,6 +13,7 @@ import {
   type UpSession,
   unreleasedImage,
   whyRunFromFiles,
+  withClusterValues,
 } from '#compose';
 import { findTaskGroup, seedSourcesOf } from '#model';
 import type { CommandContext } from '../../command.ts';
@@ -47,7 +48,7 @@ export async function prepareRun(context: CommandContext, flags: RunFlags, targe
   // With -project-name, a run needs no file, not even a readable .env.
   const source =
     asked || (await hasComposeFile(context, flags).catch(() => false))
-      ? await readComposeProject(context, flags, flags.list('file'))
+      ? await withClusterValues(session, await readComposeProject(context, flags, flags.list('file')))
       : undefined;
   const job = await (source ? findComposeJob : requireComposeJob)(session, id);
   const record = await unlessStatus([404], api.client.value(routes.project.get, { params: { id } }));
@@ -95,6 +96,7 @@ export async function prepareRun(context: CommandContext, flags: RunFlags, targe
       Job: plan.spec,
       Items: Object.fromEntries(plan.items),
       Spans: Object.fromEntries(plan.stack.spans),
+      ClusterValues: Object.fromEntries(plan.stack.clusterValues),
     },
     pulls: plan.pulled.some((name) => !plan.optionallyPulled.includes(name)),
   };

@@ -14,6 +14,7 @@ import {
   shownFindings,
   type UpRequest,
   type UpSession,
+  withClusterValues,
 } from '#compose';
 import { type CommandContext, defineCommand, type FlagsOf, incompleteExitCode } from '../../command.ts';
 import { verboseFlag } from '../../common-flags.ts';
@@ -140,11 +141,12 @@ async function releaseOrPreview(
   flags: FlagsOf<typeof command>,
   named: readonly string[],
 ): Promise<number> {
+  const read = await readComposeProject(context, flags, flags.list('file'));
+  const api = connect(context, flags);
   const files = withReplicas(
-    await readComposeProject(context, flags, flags.list('file')),
+    await withClusterValues(composeSession(api, context), read),
     flags.list('scale'),
   );
-  const api = connect(context, flags);
   const source = { ...files, names: composeNames(files) };
   const id = source.names.job;
   const session = upSession(api, context, { id, verbose: flags.bool('verbose') });

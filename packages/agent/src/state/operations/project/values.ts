@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Which value of a variable item is live. One that was set in the cluster belongs to the project, not a release: it stays
-// until it is set again, or a release with a changed value in the files succeeds. Only its own failure undoes it. Pure.
+// until it is set again, or a release replaces it. Only its own failure undoes it. Pure.
 
 import type { Job } from '@serai/api';
 import { bindingsOf, itemUses } from '#model';
@@ -39,7 +39,7 @@ export function withSettledValues(
     ...project,
     Edits: project.Edits.filter(([name, key]) => bound.get(name) !== key && replaced.get(name) !== key),
     Kept: [...new Map([...kept, ...applied])],
-    NameEdits: nameEditsExcept(project, files?.ReplacedNames).map((edit) =>
+    NameEdits: (project.NameEdits ?? []).map((edit) =>
       edit.Pending.some(([name, key]) => bound.get(name) === key) ? { ...edit, Pending: [] } : edit,
     ),
     FileKeys: [...new Map([...(project.FileKeys ?? []), ...(files?.Keys ?? [])])],

@@ -5,7 +5,7 @@ import { posix } from 'node:path';
 import type { Job, Task, TaskGroup } from '@serai/api';
 import type { SlicedWork } from '#base';
 import { mapGroupsInSlices } from '../canonicalize/group-slices.ts';
-import { mountSources } from '../project/mounts.ts';
+import { records, strings } from '../drivers/request-values.ts';
 import { quote } from './error-list.ts';
 import { unsupportedArtifacts } from './start-failures.ts';
 import { shortestMeant } from './warnings/short-durations.ts';
@@ -76,9 +76,12 @@ function hiddenByMounts(task: Task): string[] {
   return [...repeated, ...hiddenTemplates(task, [...byTarget.keys()])];
 }
 
-function hiddenTemplates(task: Task, targets: readonly string[]): string[] {
-  const { Driver, Templates } = task;
-  const bound = isContainer(Driver) ? mountSources(task).map(pathInTask) : [];
+function hiddenTemplates({ Driver, Config, Templates }: Task, targets: readonly string[]): string[] {
+  const sources = [
+    ...strings(Config?.['volumes']).map((entry) => entry.split(':')[0] ?? ''),
+    ...records(Config?.['mount']).flatMap(({ source }) => strings(source)),
+  ];
+  const bound = isContainer(Driver) ? sources.map(pathInTask) : [];
   return (Templates ?? []).flatMap(({ DestPath, Envvars }) => {
     const path = pathInTask(DestPath);
     // A container has only these directories of the task. It gets other files through a bind mount at any path.

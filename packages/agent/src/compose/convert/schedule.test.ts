@@ -24,6 +24,13 @@ test('a scheduled service becomes a group without instances', () => {
   ]);
 });
 
+test('a variable can turn a schedule off, and the service then has no instance', () => {
+  const { job } = composeJobOf(convert('x-serai-schedule: "${NIGHTLY:-off}"'), '/');
+  assert.deepEqual(scheduledGroups(job), []);
+  assert.equal(job.TaskGroups?.find(({ Name }) => Name === 'report')?.Count, 0);
+  assert.throws(() => convert('x-serai-schedule: "${NIGHTLY}"'), /To turn it off, write "off"/);
+});
+
 test('a schedule that would not work is rejected with its service and a fix', () => {
   const global = 'deploy: { mode: global }';
   for (const [fix, report, web] of [

@@ -13,7 +13,7 @@ export const scheduleKey = 'x-serai-schedule';
 
 const invalid = (problem: string): AppError => new AppError('invalid', `"${scheduleKey}" ${problem}`);
 
-/** Returns a service's schedule, if it has one. @throws AppError `invalid` */
+/** Returns a service's schedule, if it has one that is not `off`. @throws AppError `invalid` */
 export function composeSchedule(service: ComposeService, context: ProjectContext): CronSchedule | undefined {
   const { section } = service;
   const misspelled = Object.keys(section).find(
@@ -28,9 +28,10 @@ export function composeSchedule(service: ComposeService, context: ProjectContext
   if (unknown !== undefined) throw invalid(`has the unknown key "${unknown}": use cron and time_zone`);
 
   const schedule = { Cron: scalarString(cron) ?? '', TimeZone: scalarString(zone) ?? '' };
-  const problem = scheduleError(schedule) ?? conflictOf(service, context);
-  if (problem) throw invalid(problem);
-  return schedule;
+  const isOff = schedule.Cron === 'off';
+  const problem = (isOff ? undefined : scheduleError(schedule)) ?? conflictOf(service, context);
+  if (problem) throw invalid(schedule.Cron === '' ? `${problem}. To turn it off, write "off"` : problem);
+  return isOff ? undefined : schedule;
 }
 
 function conflictOf(

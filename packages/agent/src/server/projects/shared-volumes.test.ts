@@ -13,7 +13,7 @@ import {
   Project_Scale,
   ServiceRun,
 } from '@serai/api';
-import { tasksOf, whyVolumeOutlastsDown, withRevertedRelease } from '#model';
+import { mapTasks, tasksOf, whyVolumeOutlastsDown, withRevertedRelease } from '#model';
 import { mockProjectJob, seraiAttributes, TestCluster, TestProject } from '#testing';
 
 async function start(t: TestContext) {
@@ -35,11 +35,12 @@ function mounting(Volume: string, Source: string, Seed?: string): Job {
   return mockProjectJob('one', { web: { Volumes, Tasks } });
 }
 
-test("a copy of a service joins another project's volume only as an external one", async (t) => {
+test("a second writer joins another project's volume only as an external one", async (t) => {
   const { cluster, release } = await start(t);
   const job = mounting('name.pg', 'shared.pg');
-  await cluster.call(Job_Register, { Job: { ...job, ID: 'live', Name: 'live' } });
-  assert.match(await release(job, 'failed'), /web of another project writes to/);
+  const live = mapTasks(job, (task) => ({ ...task, Name: `other-${task.Name}` }));
+  await cluster.call(Job_Register, { Job: { ...live, ID: 'live', Name: 'live' } });
+  assert.match(await release(job, 'failed'), /other-web of the project live writes to/);
   await release(mounting('external.pg', 'shared.pg'));
 });
 

@@ -29,7 +29,7 @@ export function otherJobUsingVolume(state: StateReader, name: ProjectName, volum
   });
 }
 
-/** @throws AppError `conflict` if a project would join a volume that a copy of one of its services writes to */
+/** @throws AppError `conflict` if a project would join a volume that another one writes to, without having asked for that */
 export function checkSharedWriters(state: StateReader, job: Job): void {
   const agreed = [
     ...externalVolumes(job),
@@ -37,15 +37,13 @@ export function checkSharedWriters(state: StateReader, job: Job): void {
   ];
   const added = sharedWriters(job).filter(({ source }) => !agreed.includes(source));
   if (added.length === 0) return;
-  const twin = otherJobs(state, job)
-    .flatMap((other) => (isProjectJob(other) ? sharedWriters(other) : []))
-    .find((theirs) =>
-      added.some(({ service, source }) => service === theirs.service && source === theirs.source),
-    );
-  if (twin)
+  const other = otherJobs(state, job)
+    .flatMap((each) => (isProjectJob(each) ? sharedWriters(each) : []))
+    .find((theirs) => added.some(({ source }) => source === theirs.source));
+  if (other)
     throw new AppError(
       'conflict',
-      `${twin.service} of another project writes to the volume ${twin.source}: give the volume another "name", or pass -share-data if both can safely write there`,
+      `${other.service} of the project ${other.project} writes to the volume ${other.source}: give the volume another "name", mount it read-only, or pass -share-data if both can safely write there`,
     );
 }
 
